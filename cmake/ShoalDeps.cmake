@@ -28,8 +28,9 @@ foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY 
         unset(${variable} CACHE)
     endif()
 endforeach()
-foreach(file native/Cargo.lock native/CMakeLists.txt native.sh llama.txt llama/CMakeLists.txt
-        llama/cpu.c llama.sh pdfium.txt pdfium.sh models.txt models.sh lib.sh install.sh)
+foreach(file native/Cargo.lock native/CMakeLists.txt native/no_fused.cpp native.sh llama.txt
+        llama/CMakeLists.txt llama/cpu.c llama.sh pdfium.txt pdfium.sh models.txt models.sh lib.sh
+        install.sh)
     set_property(DIRECTORY APPEND PROPERTY
         CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/deps/${file}")
 endforeach()

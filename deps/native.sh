@@ -35,7 +35,7 @@ build_native() {
 }
 
 KEY=$(key_of 2 "$(march_expanded)" "$(compiler_version)" \
-    "$(cat "$DEPS_DIR"/native/{Cargo.lock,CMakeLists.txt})")
+    "$(cat "$DEPS_DIR"/native/{Cargo.lock,CMakeLists.txt,*.cpp})")
 FINAL="$SHOAL_CACHE/native-$KEY"
 case ${1:-} in
 path) echo "$FINAL" ;;

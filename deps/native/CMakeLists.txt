@@ -16,7 +16,6 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 # one piece, since reading the headers takes longest.
 
 set(hot Clustering.cpp IndexFlat.cpp impl/HNSW.cpp utils/distances.cpp utils/distances_simd.cpp
-    utils/distances_fused/distances_fused.cpp utils/distances_fused/simdlib_based.cpp
     utils/partitioning.cpp)
 set(cold Index.cpp VectorTransform.cpp impl/AuxIndexStructures.cpp impl/CodePacker.cpp
     impl/FaissException.cpp impl/IDSelector.cpp impl/ProductQuantizer.cpp impl/kmeans1d.cpp
@@ -28,7 +27,7 @@ endforeach()
 set_source_files_properties(${hot} PROPERTIES COMPILE_OPTIONS -O3 SKIP_UNITY_BUILD_INCLUSION ON)
 set_source_files_properties(${metrics}
     PROPERTIES COMPILE_OPTIONS -O0 SKIP_UNITY_BUILD_INCLUSION ON)
-add_library(faiss STATIC ${hot} ${cold} ${metrics})
+add_library(faiss STATIC ${hot} ${cold} ${metrics} no_fused.cpp)
 set_target_properties(faiss PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 target_compile_features(faiss PRIVATE cxx_std_17)
 target_compile_definitions(faiss PRIVATE FINTEGER=int)
