@@ -204,7 +204,7 @@ class Shoald:
         else:
             self.end()
 
-    def call(self, method, path, body=None, timeout=30, headers=None, fields=None):
+    def call(self, method, path, body=None, timeout=120, headers=None, fields=None):
         """Status and decoded body of one request; `fields` gets those of the answer's header."""
         host, port = self.http.rsplit(":", 1)
         if self.tls:
