@@ -1,6 +1,6 @@
 /* The first item of a flow stands for it: it is in the chain of its head and in the line of flows
  * (next_flow), and knows the flow's last item and its length. When it goes, the item behind it
- * takes its place in the chain, and the end of the line. */
+ * takes its place in the chain, and the end of the line if the flow's turn is over. */
 #include "base/flows.h"
 
 #include <assert.h>
@@ -62,23 +62,6 @@ static struct flow_item *succeed(struct flow_item **in_chain, const struct flow_
     return next;
 }
 
-struct flow_item *flows_take(struct flows *t)
-{
-    struct flow_item *item = t->first;
-    if (item == NULL) {
-        return NULL;
-    }
-    struct flow_item **in_chain = find(t, item->flow);
-    assert(*in_chain == item && t->len > 0);
-    t->first = item->next_flow;
-    t->len--;
-    struct flow_item *next = succeed(in_chain, item);
-    if (next != NULL) {
-        join_line(t, next);
-    }
-    return item;
-}
-
 /* The flow keeps its place in the line. */
 static void remove_first(struct flows *t, struct flow_item **in_chain, struct flow_item *item)
 {
@@ -91,11 +74,35 @@ static void remove_first(struct flows *t, struct flow_item **in_chain, struct fl
     struct flow_item *next = succeed(in_chain, item);
     if (next != NULL) {
         next->next_flow = item->next_flow;
+    } else if (before == NULL) {
+        t->taken = 0; /* the turn is the next flow's */
     }
     *in_line = next != NULL ? next : item->next_flow;
     if (t->last == item) {
         t->last = next != NULL ? next : before;
     }
+}
+
+struct flow_item *flows_take(struct flows *t)
+{
+    struct flow_item *item = t->first;
+    if (item == NULL) {
+        return NULL;
+    }
+    struct flow_item **in_chain = find(t, item->flow);
+    assert(*in_chain == item && t->len > 0);
+    t->len--;
+    if (++t->taken < flow_weight(item->flow)) {
+        remove_first(t, in_chain, item);
+        return item;
+    }
+    t->taken = 0;
+    t->first = item->next_flow;
+    struct flow_item *next = succeed(in_chain, item);
+    if (next != NULL) {
+        join_line(t, next);
+    }
+    return item;
 }
 
 bool flows_remove(struct flows *t, struct flow_item *item)
@@ -121,8 +128,18 @@ bool flows_remove(struct flows *t, struct flow_item *item)
     return true;
 }
 
+struct flow_item *flows_first_of(struct flows *t, uint64_t flow)
+{
+    return *find(t, flow);
+}
+
 size_t flows_len_of(struct flows *t, uint64_t flow)
 {
     const struct flow_item *first = *find(t, flow);
     return first == NULL ? 0 : first->flow_len;
+}
+
+bool flows_has_room(struct flows *t, uint64_t flow, size_t room)
+{
+    return room > (flow == 0 ? 0 : flows_len_of(t, flow));
 }

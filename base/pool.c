@@ -16,6 +16,9 @@
 #include <stdio.h>
 
 #define NAME_LEN 16 /* what the system keeps */
+/* One of so many threads is kept for flows that have no job running. */
+#define KEPT_ONE_OF 8
+#define NS_PER_S UINT64_C(1000000000)
 
 struct pool_worker {
     struct pool *pool;
@@ -24,6 +27,7 @@ struct pool_worker {
     /* guarded by the pool's mutex */
     struct pool_worker *below; /* on the stack of the idle */
     bool idle;
+    uint64_t flow; /* of the job that it runs; 0 without one */
 };
 
 struct pool {
@@ -35,6 +39,7 @@ struct pool {
     struct mutex mutex;
     /* guarded by mutex */
     unsigned threads_len; /* begun; stays as it is once the pool is closed */
+    unsigned running;     /* jobs */
     struct pool_worker *idle;
     struct flows queue;
     size_t reserved;
@@ -93,6 +98,50 @@ static void wake_all(struct pool *p)
     }
 }
 
+static void find_thread(struct pool *p)
+{
+    assert(mutex_is_held(&p->mutex));
+    if (p->idle != NULL) {
+        wake_one(p);
+    } else if (p->threads_len < p->threads_max && !p->closed) {
+        (void)begin_thread(p, NULL); /* without another one, those that are busy come to it */
+    }
+}
+
+/* False: only threads that are kept are free, and the flow has a job running. */
+static bool may_begin(const struct pool *p, uint64_t flow)
+{
+    if (flow == 0 || p->closed || p->running < p->threads_max - p->threads_max / KEPT_ONE_OF) {
+        return true;
+    }
+    for (unsigned i = 0; i < p->threads_len; i++) {
+        if (p->workers[i].flow == flow) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The first in the line that may begin; NULL: none. Looks at no more flows than have threads. */
+static struct flow_item *next_job(const struct pool *p)
+{
+    struct flow_item *item = p->queue.first;
+    while (item != NULL && !may_begin(p, item->flow)) {
+        item = item->next_flow;
+    }
+    return item;
+}
+
+static struct pool_job *take_job(struct pool *p)
+{
+    assert(mutex_is_held(&p->mutex));
+    struct flow_item *item = next_job(p);
+    if (item == p->queue.first) {
+        return (struct pool_job *)flows_take(&p->queue);
+    }
+    return item != NULL && flows_remove(&p->queue, item) ? (struct pool_job *)item : NULL;
+}
+
 static void run_jobs(void *arg)
 {
     struct pool_worker *w = arg;
@@ -103,14 +152,23 @@ static void run_jobs(void *arg)
     mutex_lock(&p->mutex);
     /* A reserved place is a job that will still come, also after closing. */
     while (p->queue.len > 0 || !p->closed || p->reserved > 0) {
-        struct pool_job *job = (struct pool_job *)flows_take(&p->queue);
+        struct pool_job *job = take_job(p);
         if (job == NULL) {
             sleep_until_woken(p, w);
             continue;
         }
+        w->flow = job->turn.flow;
+        p->running++;
+        /* The end of one job may let two begin: the next of its flow, and that of another. */
+        const struct flow_item *next = next_job(p);
+        if (next != NULL && next->flow != 0) {
+            find_thread(p);
+        }
         mutex_unlock(&p->mutex);
         job->run(job->arg); /* the job may be gone after this */
         mutex_lock(&p->mutex);
+        w->flow = 0;
+        p->running--;
     }
     mutex_unlock(&p->mutex);
 }
@@ -147,11 +205,12 @@ static void enqueue(struct pool *p, struct pool_job *job)
 {
     assert(mutex_is_held(&p->mutex));
     assert(job->run != NULL);
+    const bool may = may_begin(p, job->turn.flow);
+    const bool waits = !may || p->idle == NULL || p->queue.len > 0;
+    job->queued_ns = waits && p->clock != NULL ? clock_mono_ns(p->clock) : 0;
     flows_put(&p->queue, &job->turn);
-    if (p->idle != NULL) {
-        wake_one(p);
-    } else if (p->threads_len < p->threads_max && !p->closed) {
-        (void)begin_thread(p, NULL); /* without another one, those that are busy come to it */
+    if (may) {
+        find_thread(p);
     }
 }
 
@@ -164,8 +223,7 @@ static enum shoal_err refusal(struct pool *p, uint64_t flow)
     }
     const size_t taken = p->queue.len + p->reserved;
     const size_t room = taken < p->queue_len_max ? p->queue_len_max - taken : 0;
-    const size_t others_need = flow == 0 ? 0 : flows_len_of(&p->queue, flow);
-    return room > others_need ? SHOAL_OK : SHOAL_EBUSY;
+    return flows_has_room(&p->queue, flow, room) ? SHOAL_OK : SHOAL_EBUSY;
 }
 
 enum shoal_err pool_submit(struct pool *p, struct pool_job *job)
@@ -283,6 +341,18 @@ bool pool_withdraw(struct pool *p, struct pool_job *job)
 }
 
 /* --- the rest --------------------------------------------------------------------------------- */
+
+uint64_t pool_retry_after_s(struct pool *p, uint64_t flow)
+{
+    assert(p->clock != NULL);
+    mutex_lock(&p->mutex);
+    const struct flow_item *own = flows_first_of(&p->queue, flow);
+    const struct pool_job *next = (const struct pool_job *)(own != NULL ? own : p->queue.first);
+    const uint64_t since_ns = next == NULL ? 0 : next->queued_ns;
+    mutex_unlock(&p->mutex);
+    const uint64_t now_ns = clock_mono_ns(p->clock);
+    return since_ns == 0 || now_ns <= since_ns ? 1 : (now_ns - since_ns + NS_PER_S - 1) / NS_PER_S;
+}
 
 size_t pool_queue_len(struct pool *p)
 {

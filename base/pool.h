@@ -2,7 +2,8 @@
  *
  * Jobs may say whom they are for (`turn`). Those take turns (base/flows.h), and none of them may
  * have more jobs waiting than there is room left for others: so one who sends fifty times as much
- * as the rest is refused, and the rest is not.
+ * as the rest is refused, and the rest is not. Nor can its jobs take all threads, however long they
+ * last: the last eighth is kept for flows that have no job running.
  *
  * A job that was accepted runs exactly once, on a thread of the pool, with no lock held. Jobs are
  * embedded in the caller's own struct, so submitting allocates nothing.
@@ -28,6 +29,7 @@ struct pool_job {
     void *arg;
     struct pool_job *later; /* private to the pool while the job waits for its time, as is due_ns */
     uint64_t due_ns;
+    uint64_t queued_ns; /* private; 0: a thread was free for it, or the pool has no clock */
 };
 
 struct pool_config {
@@ -35,7 +37,8 @@ struct pool_config {
     unsigned threads_len; /* at most, 1..POOL_THREADS_MAX; the first begins now, others with work */
     size_t queue_len_max; /* jobs waiting, not those running; >= 1 */
     bool low_priority;
-    const struct clock *clock; /* of pool_submit_at; NULL: that is never called */
+    const struct clock
+        *clock; /* of pool_submit_at and pool_retry_after_s; NULL: neither is called */
 };
 
 #define POOL_THREADS_MAX 256
@@ -60,6 +63,9 @@ SHOAL_MUST_CHECK enum shoal_err pool_submit_at(struct pool *pool, struct pool_jo
                                                uint64_t due_ns);
 /* Takes back a job that has not begun. False: it runs already, or has run. */
 bool pool_withdraw(struct pool *pool, struct pool_job *job);
+/* When a job that was refused should come again, in seconds, at least 1: after as long as the next
+ * job of its flow has waited, or the next of all if the flow has none. */
+uint64_t pool_retry_after_s(struct pool *pool, uint64_t flow);
 size_t pool_queue_len(struct pool *pool);
 void pool_close(struct pool *pool); /* idempotent */
 void pool_stop(struct pool *pool);  /* closes too; not from a job */

@@ -82,19 +82,20 @@ static struct sequence *sequence_of(struct flow_item *turn)
 /* Takes those out that have ended while waiting, as a list. */
 static struct sequence *queue_sweep(struct generator *g, uint64_t now)
 {
-    struct flows rest = { .len = 0 };
     struct sequence *ended = NULL;
-    while (g->waiting.len > 0) {
-        struct sequence *s = sequence_of(flows_take(&g->waiting));
-        sequence__check(s, g->closing, now);
-        if (s->ended) {
-            s->next = ended;
-            ended = s;
-        } else {
-            flows_put(&rest, &s->turn);
+    for (struct flow_item *first = g->waiting.first; first != NULL; first = first->next_flow) {
+        for (struct flow_item *item = first; item != NULL; item = item->next) {
+            struct sequence *s = sequence_of(item);
+            sequence__check(s, g->closing, now);
+            if (s->ended) {
+                s->next = ended;
+                ended = s;
+            }
         }
     }
-    g->waiting = rest;
+    for (struct sequence *s = ended; s != NULL; s = s->next) {
+        (void)flows_remove(&g->waiting, &s->turn);
+    }
     return ended;
 }
 
@@ -431,9 +432,10 @@ enum shoal_err generator_submit(struct generator *g, const struct generator_requ
     }
     s->submitted_ns = now_ns(g);
     mutex_lock(&g->lock);
+    const size_t room = g->sequences_max + g->queue_len_max - g->waiting.len - g->active_len;
     if (g->closing) {
         rc = err_set(why, SHOAL_ECANCELED, "the generator is closing");
-    } else if (g->waiting.len + g->active_len >= g->sequences_max + g->queue_len_max) {
+    } else if (!flows_has_room(&g->waiting, s->turn.flow, room)) {
         rc = err_set(why, SHOAL_EBUSY,
                      "%zu requests wait for the generator already: try again later",
                      g->waiting.len);

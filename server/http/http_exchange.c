@@ -13,22 +13,30 @@
 #include "base/clock.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <microhttpd.h>
 #include <stdio.h>
 #include <string.h>
 
 /* --- refusals ------------------------------------------------------------------------------- */
 
-static void refuse(struct http_conn *c, unsigned status, enum shoal_err code, const char *text)
+/* retry_after: the field's value, which lives as long as the request; NULL: none. */
+static void refuse_for(struct http_conn *c, unsigned status, enum shoal_err code, const char *text,
+                       const char *retry_after)
 {
     const struct http_app *app = &c->server->config.app;
     buf_reset(&c->res.body);
     c->res.fields_len = 0;
     c->lane = HTTP_LANE_REFUSED;
     app->refuse(app->arg, &c->req, &c->res, status, code, text);
-    if (status == 503) {
-        http_response_field(&c->res, "Retry-After", "1");
+    if (retry_after != NULL) {
+        http_response_field(&c->res, "Retry-After", retry_after);
     }
+}
+
+static void refuse(struct http_conn *c, unsigned status, enum shoal_err code, const char *text)
+{
+    refuse_for(c, status, code, text, status == 503 ? "1" : NULL);
 }
 
 static void refuse_body(struct http_conn *c)
@@ -46,9 +54,18 @@ static void refuse_overloaded(struct http_conn *c)
 
 static void refuse_busy(struct http_conn *c, enum shoal_err rc)
 {
-    refuse(c, 503, rc,
-           rc == SHOAL_EBUSY ? "too many requests wait already; repeat later"
-                             : "the server is stopping");
+    char text[80];
+    if (rc != SHOAL_EBUSY) {
+        refuse(c, 503, rc, "the server is stopping");
+        return;
+    }
+    struct pool *pool = c->lane == HTTP_LANE_SLOW ? c->server->slow : c->server->fast;
+    const uint64_t after_s = pool_retry_after_s(pool, c->req.flow);
+    const int len = snprintf(text, sizeof(text), "%" PRIu64, after_s);
+    const char *seconds = arena_strndup(c->req.arena, text, (size_t)len);
+    snprintf(text, sizeof(text), "too many requests wait already; repeat in %" PRIu64 " s",
+             after_s);
+    refuse_for(c, 503, rc, text, seconds == NULL ? "1" : seconds);
 }
 
 /* --- answering ------------------------------------------------------------------------------ */

@@ -207,6 +207,80 @@ static void test_one_flow_leaves_room_for_others(void **state)
     mutex_release(&g.mutex);
 }
 
+static void gate_await(struct gate *g, unsigned waiting)
+{
+    mutex_lock(&g->mutex);
+    while (g->waiting != waiting) {
+        cond_wait(&g->cond, &g->mutex);
+    }
+    mutex_unlock(&g->mutex);
+}
+
+static void test_one_flow_leaves_threads_to_others(void **state)
+{
+    (void)state;
+    enum { THREADS = 16, KEPT = 2, MANY = 20 };
+    struct gate gates[2] = { { .open = false }, { .open = false } };
+    struct pool_job jobs[MANY + 2];
+    struct pool *p = make(THREADS, 100);
+    for (size_t i = 0; i < 2; i++) {
+        mutex_init(&gates[i].mutex);
+        cond_init(&gates[i].cond);
+    }
+    for (size_t i = 0; i < MANY; i++) {
+        jobs[i] = (struct pool_job){ .run = gate_wait, .arg = &gates[0], .turn.flow = 1 };
+        assert_int_equal(pool_submit(p, &jobs[i]), SHOAL_OK);
+    }
+    gate_await(&gates[0], THREADS - KEPT);
+    for (size_t i = 0; i < KEPT; i++) {
+        jobs[MANY + i] =
+            (struct pool_job){ .run = gate_wait, .arg = &gates[1], .turn.flow = 2 + i };
+        assert_int_equal(pool_submit(p, &jobs[MANY + i]), SHOAL_OK);
+    }
+    gate_await(&gates[1], KEPT); /* though jobs of the first flow came before them */
+    assert_int_equal(pool_queue_len(p), MANY - (THREADS - KEPT));
+    gate_open(&gates[1]);
+    gate_open(&gates[0]);
+    while (pool_queue_len(p) > 0) { /* they begin without the pool's being closed */
+        sched_yield();
+    }
+    pool_free(p);
+    for (size_t i = 0; i < 2; i++) {
+        cond_release(&gates[i].cond);
+        mutex_release(&gates[i].mutex);
+    }
+}
+
+static void test_who_is_refused_is_told_how_long_its_flow_waits(void **state)
+{
+    (void)state;
+    struct clock_manual time;
+    struct gate g = { .open = false };
+    struct pool *p = NULL;
+    struct pool_job jobs[3];
+    clock_manual_init(&time, 1000);
+    mutex_init(&g.mutex);
+    cond_init(&g.cond);
+    const struct pool_config config = {
+        .name = "test", .threads_len = 1, .queue_len_max = 2, .clock = &time.clock
+    };
+    assert_int_equal(pool_new(&config, &p, NULL), SHOAL_OK);
+    assert_int_equal(pool_retry_after_s(p, 1), 1);
+    for (size_t i = 0; i < 3; i++) {
+        jobs[i] = (struct pool_job){ .run = gate_wait, .arg = &g, .turn.flow = i };
+        assert_int_equal(pool_submit(p, &jobs[i]), SHOAL_OK);
+        gate_await(&g, 1);
+        clock_manual_advance_ns(&time, 2500000000);
+    }
+    assert_int_equal(pool_retry_after_s(p, 1), 5);
+    assert_int_equal(pool_retry_after_s(p, 2), 3);
+    assert_int_equal(pool_retry_after_s(p, 3), 5); /* it has none there: as the next of all */
+    gate_open(&g);
+    pool_free(p);
+    cond_release(&g.cond);
+    mutex_release(&g.mutex);
+}
+
 /* Notes in which order jobs ran. */
 struct turns {
     struct mutex mutex;
@@ -373,6 +447,8 @@ int main(void)
         cmocka_unit_test(test_all_threads_wake_when_they_are_needed),
         cmocka_unit_test(test_the_queue_is_bounded_and_places_can_be_reserved),
         cmocka_unit_test(test_one_flow_leaves_room_for_others),
+        cmocka_unit_test(test_one_flow_leaves_threads_to_others),
+        cmocka_unit_test(test_who_is_refused_is_told_how_long_its_flow_waits),
         cmocka_unit_test(test_jobs_for_later_run_by_their_time_and_not_before),
         cmocka_unit_test(test_a_job_that_is_withdrawn_does_not_run),
         cmocka_unit_test(test_low_priority_still_makes_progress),

@@ -363,6 +363,9 @@ static void test_those_who_wait_take_turns(void **state)
         if (i < SEQUENCES) {
             await(&runs[i], 1); /* admitted: the next ones wait */
         }
+        if (i == LEN - 2) { /* the last place is for somebody else */
+            assert_int_equal(generator_submit(shared, &request, NULL), SHOAL_EBUSY);
+        }
     }
     cancel(&runs[0]);
     await(&runs[SEQUENCES], 1);
