@@ -55,7 +55,7 @@ static const struct usage {
     { "cluster cancel", "gives up all that is planned; nodes that were drained take shards again" },
     { "limits", "shows who has used most of what the rate limits hold" },
     { "tenant create NAME", "begins a tenant: who has keys, limits and points of its own" },
-    { "tenant update NAME", "changes its --limits or --parent" },
+    { "tenant update NAME", "changes its --limits, --parent or --weight" },
     { "tenant list", "names all tenants" },
     { "tenant delete NAME", "ends its keys; its points stay" },
     { "key create TENANT", "prints a new access key, this once" },

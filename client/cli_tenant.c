@@ -67,6 +67,9 @@ static int send_tenant(struct cli *cli, const char *method, const char *done)
     json_begin_object(&w);
     put_option(&w, cli, "limits");
     put_option(&w, cli, "parent");
+    if (config_is_set(cli->options, "weight")) {
+        json_member_u64(&w, "weight", config_u64(cli->options, "weight"));
+    }
     json_end_object(&w);
     const int code = call_and_tell(cli, method, path, &body, NULL);
     if (code == CLI_OK && !config_bool(cli->options, "json")) {
@@ -93,12 +96,14 @@ static int delete_tenant(struct cli *cli)
 static const struct table_column tenant_columns[] = { { "tenant", TABLE_WHOLE },
                                                       { "parent", TABLE_WHOLE },
                                                       { "keys", TABLE_WHOLE },
+                                                      { "weight", TABLE_WHOLE },
                                                       { "limits", TABLE_CUT_END } };
 static const struct table_column key_columns[] = {
     { "key", TABLE_WHOLE },     { "access", TABLE_WHOLE },        { "points", TABLE_WHOLE },
     { "expires", TABLE_WHOLE }, { "collections", TABLE_CUT_END }, { "limits", TABLE_CUT_END }
 };
 
+#define TENANT_COLUMNS (sizeof(tenant_columns) / sizeof(tenant_columns[0]))
 #define KEY_COLUMNS (sizeof(key_columns) / sizeof(key_columns[0]))
 
 static void put_limits(struct cli_table *t, struct json_value v)
@@ -110,9 +115,12 @@ static void put_limits(struct cli_table *t, struct json_value v)
 static void put_tenant(struct cli_table *t, struct json_value tenant)
 {
     struct json_value keys = { { 0 } };
+    uint64_t weight = 1; /* an earlier server tells none */
+    (void)json_get_u64(tenant, "weight", &weight);
     table_put(t, cli_text(tenant, "name", "?"));
     table_put(t, cli_text(tenant, "parent", "-"));
     table_printf(t, "%zu", json_get(tenant, "keys", &keys) ? json_len(keys) : 0);
+    table_printf(t, "%llu", (unsigned long long)weight);
     put_limits(t, tenant);
 }
 
@@ -210,9 +218,10 @@ int cli_tenant(struct cli *cli)
     }
     if (strcmp(what, "update") == 0 && cli->words_len == 2) {
         if (config_string(cli->options, "limits") == NULL &&
-            config_string(cli->options, "parent") == NULL) {
-            return cli_usage("tenant update NAME --limits RULES --parent TENANT: give one or both; "
-                             "an empty text takes it away");
+            config_string(cli->options, "parent") == NULL &&
+            !config_is_set(cli->options, "weight")) {
+            return cli_usage("tenant update NAME --limits RULES --parent TENANT --weight N: give "
+                             "at least one; an empty text takes limits or the parent away");
         }
         return send_tenant(cli, "PATCH", "updated");
     }
@@ -220,7 +229,7 @@ int cli_tenant(struct cli *cli)
         return delete_tenant(cli);
     }
     if (strcmp(what, "list") == 0 && cli->words_len == 1) {
-        return list(cli, tenant_columns, 4, put_tenant);
+        return list(cli, tenant_columns, TENANT_COLUMNS, put_tenant);
     }
     return cli_usage("tenant create|update|delete NAME | list");
 }

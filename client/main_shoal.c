@@ -1,4 +1,5 @@
 /* The `shoal` program: options, then one command. */
+#include "base/flows.h"
 #include "base/mem.h"
 #include "base/typo.h"
 #include "client/cli.h"
@@ -185,6 +186,14 @@ static const struct config_option table[] = {
       .value = "TENANT",
       .section = "Options",
       .help = "tenant: another tenant, whose limits it shares with others." },
+    { .key = "weight",
+      .kind = CONFIG_U64,
+      .fallback = "1",
+      .value = "N",
+      .section = "Options",
+      .min = 1,
+      .max = FLOW_WEIGHT_MAX,
+      .help = "tenant: how many of its requests begin in one turn, where requests wait." },
     { .key = "read",
       .kind = CONFIG_BOOL,
       .fallback = "false",

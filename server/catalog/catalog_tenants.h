@@ -57,6 +57,7 @@ struct catalog_tenant {
     const char *parent; /* empty: none */
     const char *limits; /* as those of a key */
     const struct limit_rules *rules;
+    uint32_t weight; /* where its requests wait (base/flows.h); in a command 0 stands for 1 */
     size_t keys_len;
     struct access_key *keys;
     char *strings; /* what the members above point to */

@@ -23,6 +23,7 @@ static enum shoal_err change_once(struct directory *d, const struct catalog_map 
                                    .name = now->name,
                                    .parent = now->parent,
                                    .limits = now->limits,
+                                   .weight = now->weight,
                                    .keys_len = now->keys_len,
                                    .keys = keys };
     memcpy(keys, now->keys, now->keys_len * sizeof(*keys));

@@ -1,5 +1,6 @@
 #include "server/catalog/tenant_record.h"
 
+#include "base/flows.h"
 #include "base/mem.h"
 
 #include <assert.h>
@@ -39,6 +40,9 @@ void tenant_record_print(struct json_writer *w, const struct catalog_tenant *t)
     json_member_u64(w, "revision", t->revision);
     json_member_str(w, "parent", t->parent);
     json_member_str(w, "limits", t->limits);
+    if (t->weight > 1) {
+        json_member_u64(w, "weight", t->weight);
+    }
     json_key(w, "keys");
     json_begin_array(w);
     for (size_t i = 0; i < t->keys_len; i++) {
@@ -130,6 +134,17 @@ static void read_right(struct tenant_reader *r, struct access_key *k)
     k->right = r->fits ? (enum access_right)i : ACCESS_READ;
 }
 
+/* Most records have none. */
+static uint32_t read_weight(struct tenant_reader *r)
+{
+    struct json_value member;
+    uint64_t weight = 1;
+    if (json_get(r->v, "weight", &member)) {
+        r->fits = r->fits && json_u64(member, &weight) && weight >= 1 && weight <= FLOW_WEIGHT_MAX;
+    }
+    return (uint32_t)weight;
+}
+
 static void read_key(struct tenant_reader *r, struct access_key *k)
 {
     struct json_value member;
@@ -204,6 +219,7 @@ static enum shoal_err read_members(struct json_value v, size_t text_len, struct 
     t->name = read_text(&r, "name");
     t->parent = read_text(&r, "parent");
     t->limits = read_text(&r, "limits");
+    t->weight = read_weight(&r);
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &key);) {
         r.v = key;
         read_key(&r, &t->keys[t->keys_len++]);

@@ -1,6 +1,5 @@
 #include "server/gateway/caller.h"
 
-#include "base/hash.h"
 #include "query/own.h"
 #include "server/gateway/caller_private.h"
 #include "server/gateway/gateway.h"
@@ -97,11 +96,6 @@ static const struct caller_grant *find_grant(const struct caller *c, struct slic
         }
     }
     return NULL;
-}
-
-uint64_t caller_flow(const struct caller *c)
-{
-    return c->kind == CALLER_TENANT ? hash64(c->tenant.data, c->tenant.len) : 0;
 }
 
 bool caller_covers(const struct caller *c, struct slice collection)

@@ -65,6 +65,9 @@ struct caller {
      * empty: it always is. */
     struct slice exists_in, exists;
     struct limit_who who;
+    /* Whom its requests take turns with (base/flows.h): those of its tenant; 0: all who are none.
+     */
+    uint64_t flow;
 };
 
 /* Whether caller_identify needs the catalog's map; else it may be NULL. */
@@ -94,8 +97,6 @@ SHOAL_MUST_CHECK enum shoal_err caller_confirm(const struct caller *c, struct ga
                                                const struct query_context *ctx, struct errbuf *why);
 /* Whether others have points there that the caller may not know of. */
 bool caller_shares(const struct caller *c, struct slice collection);
-/* Whom its requests take turns with (base/pool.h): those of its tenant; 0: all who are none. */
-uint64_t caller_flow(const struct caller *c);
 /* Whether the caller may know of a collection of that name. */
 bool caller_covers(const struct caller *c, struct slice collection);
 

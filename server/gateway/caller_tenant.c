@@ -1,3 +1,5 @@
+#include "base/flows.h"
+#include "base/hash.h"
 #include "base/json_read.h"
 #include "server/gateway/caller_private.h"
 #include "server/gateway/gateway.h"
@@ -71,6 +73,12 @@ static void add_levels(struct caller *c, struct arena *arena, const struct catal
     c->tenant = c->who.levels[c->who.len - 1].name;
 }
 
+/* `t` NULL: the catalog does not know the tenant. */
+static uint64_t flow_of(const struct catalog_tenant *t, struct slice name)
+{
+    return flow_make(hash64(name.data, name.len), t == NULL ? 1 : t->weight);
+}
+
 /* --- keys of the catalog ---------------------------------------------------------------------- */
 
 /* {"tenant": NAME}; names need no escapes. */
@@ -110,7 +118,7 @@ enum shoal_err caller__of_key(const struct catalog_map *m, const struct access_f
     bool ok = true;
     const struct catalog_tenant *t = found->tenant;
     const struct access_key *k = found->key;
-    *out = (struct caller){ .kind = CALLER_TENANT };
+    *out = (struct caller){ .kind = CALLER_TENANT, .flow = flow_of(t, slice_from_str(t->name)) };
     (void)snprintf(out->name, sizeof(out->name), "%s/%s", t->name, k->id);
     grant_patterns(t, k, arena, out, &ok);
     add_levels(out, arena, m, t, slice_from_str(t->name), &ok);
@@ -277,10 +285,12 @@ enum shoal_err caller__of_claims(const struct catalog_map *m, struct json_value 
     struct slice sub = SLICE_LIT("api key");
     bool ok = true;
     *out = (struct caller){ .kind = CALLER_OPERATOR };
-    (void)get_text(claims, "sub", &sub);
+    const bool is_named = get_text(claims, "sub", &sub);
     sub.len = sub.len < LIMIT_TENANT_MAX ? sub.len : LIMIT_TENANT_MAX;
     (void)snprintf(out->name, sizeof(out->name), "jwt:%.*s", (int)sub.len, sub.data);
-    add_levels(out, arena, m, catalog_tenants_find(m, sub), sub, &ok);
+    const struct catalog_tenant *t = catalog_tenants_find(m, sub);
+    add_levels(out, arena, m, t, sub, &ok);
     enum shoal_err rc = ok ? read_access(&r, claims) : SHOAL_ENOMEM;
+    out->flow = is_named || out->kind == CALLER_TENANT ? flow_of(t, sub) : 0;
     return rc == SHOAL_OK ? read_condition(&r, claims) : rc;
 }

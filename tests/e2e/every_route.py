@@ -278,7 +278,7 @@ REQUESTS = {
     "GET /v1/tenants": ("/v1/tenants?limit=2&offset=a", None),
     "GET /v1/tenants/{t}": ("/v1/tenants/ada", None),
     "PUT /v1/tenants/{t}": ("/v1/tenants/made", {"limits": "search=requests:5/s", "parent": "ada"}),
-    "PATCH /v1/tenants/{t}": ("/v1/tenants/made", {"limits": "", "parent": ""}),
+    "PATCH /v1/tenants/{t}": ("/v1/tenants/made", {"limits": "", "parent": "", "weight": 3}),
     "POST /v1/tenants/{t}/keys": ("/v1/tenants/ada/keys", {
         "access": "read", "collections": ["victim", "d*"], "all_points": True, "limits": "",
         "expires_in_s": 60}),

@@ -85,9 +85,11 @@ expect 1 'already' tenant create ada
 expect 1 'letters, digits' tenant create 'a b'
 expect 1 'no tenant "ogr"' tenant create eve --parent ogr
 expect 1 'which has no parent' tenant create eve --parent ada
-expect 2 'give one or both' tenant update ada
+expect 2 'at least one' tenant update ada
 expect 1 'expected a unit' --limits 'search=fish:5/s' tenant update ada
-expect 0 '^ada +org +0 +search=requests:5/s' tenant list
+expect 0 '^ada +org +0 +1 +search=requests:5/s' tenant list
+expect 0 '^updated ada$' tenant update ada --weight 5
+expect 2 'weight' tenant update ada --weight 0
 expect 2 'usage: shoal key' key create
 expect 1 'no tenant "eve"' key create eve
 expect 1 'wants all_points' key create ada --manage
@@ -96,6 +98,7 @@ key=$(shoal key create ada --read --collections 'n*, docs' --expires 90d 2>/dev/
 [[ $key =~ ^shoal_ada_([0-9a-f]{8})_[0-9a-f]{64}$ ]] || fail "no key: $key"
 id=ada/${BASH_REMATCH[1]}
 expect 0 "^$id +read +own +20[0-9TZ:-]+ +n[*],docs +-$" key list
+expect 0 '^ada +org +1 +5 +search=requests:5/s' tenant list
 expect 0 "^$id +read" key list ada
 expect 0 '^key +access' key list org
 expect 1 'no tenant "eve"' key list eve

@@ -6,6 +6,8 @@
 
 #include <cmocka.h>
 
+#include "base/flows.h"
+#include "base/hash.h"
 #include "server/catalog/catalog_command.h"
 #include "server/rest/core/auth.h"
 #include "server/rest/core/run.h"
@@ -171,7 +173,7 @@ static struct catalog_map *map_with_key(const struct access_key *like, char text
     struct access_key key = *like;
     uint64_t value = 0;
     const struct catalog_tenant t = {
-        .name = "ada", .parent = "", .limits = "", .keys_len = 1, .keys = &key
+        .name = "ada", .parent = "", .limits = "", .weight = 7, .keys_len = 1, .keys = &key
     };
     key.limits = "";
     access_draw(rand_system(), "ada", &key, text);
@@ -314,22 +316,24 @@ static void test_each_key_has_a_budget_of_its_own(void **state)
     assert_status(ask_with(f, line, "api-key: " READS "\r\n", body), 429);
 }
 
-/* Whom requests take turns with (base/pool.h). */
-static uint64_t flow_of(enum caller_kind kind, struct slice tenant)
-{
-    const struct caller caller = { .kind = kind,
-                                   .tenant = tenant,
-                                   .who = limit_who_tenant(tenant) };
-    return caller_flow(&caller);
-}
-
-static void test_tenants_take_turns(void **state)
+static void test_tenants_take_turns_by_their_weight(void **state)
 {
     (void)state;
-    const uint64_t ada = flow_of(CALLER_TENANT, SLICE_LIT("ada"));
-    assert_true(ada != 0 && ada == flow_of(CALLER_TENANT, SLICE_LIT("ada")));
-    assert_true(ada != flow_of(CALLER_TENANT, SLICE_LIT("bob")));
-    assert_int_equal(flow_of(CALLER_OPERATOR, SLICE_LIT("api key")), 0);
+    const struct operator_keys keys = { .full = FULL };
+    const struct access_key key = { .patterns = "" };
+    char text[ACCESS_TEXT_MAX];
+    struct arena arena;
+    struct caller caller;
+    struct catalog_map *m = map_with_key(&key, text);
+    arena_init(&arena, 1 << 20);
+    assert_int_equal(caller_identify(&keys, m, slice_from_str(text), 0, &arena, &caller, NULL),
+                     SHOAL_OK);
+    assert_int_equal(caller.flow, flow_make(hash64("ada", 3), 7));
+    assert_int_equal(caller_identify(&keys, m, SLICE_LIT(FULL), 0, &arena, &caller, NULL),
+                     SHOAL_OK);
+    assert_int_equal(caller.flow, 0);
+    arena_release(&arena);
+    catalog_map_unref(m);
 }
 
 int main(void)
@@ -345,7 +349,7 @@ int main(void)
         WITH(test_a_refusal_is_plain_text),
         WITH(test_a_refusal_has_the_form_of_its_api),
         WITH(test_health_and_preflights_need_no_key),
-        WITH(test_tenants_take_turns),
+        WITH(test_tenants_take_turns_by_their_weight),
         LIMITED(test_who_has_no_key_uses_up_nothing),
         LIMITED(test_each_key_has_a_budget_of_its_own),
     };

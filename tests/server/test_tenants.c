@@ -89,6 +89,21 @@ static void test_tenants_are_kept(void **state)
     assert_string_equal(kept->former, key.former);
 }
 
+static void test_a_weight_is_kept(void **state)
+{
+    struct fixture *f = *state;
+    struct catalog_tenant t = { .name = "ada", .parent = "", .limits = "", .weight = 101 };
+    assert_int_equal(put(f, &t), SHOAL_EVALIDATION);
+    t.weight = 100;
+    assert_int_equal(put(f, &t), SHOAL_OK);
+    assert_int_equal(begin(f, "bob", ""), SHOAL_OK);
+    assert_kept(f);
+    assert_int_equal(tenant(f, "ada")->weight, 100);
+    /* Without one the record is as those of earlier versions are. */
+    assert_null(memmem(tenant(f, "bob")->text, tenant(f, "bob")->text_len, "weight", 6));
+    assert_int_equal(tenant(f, "bob")->weight, 1);
+}
+
 static void test_many_tenants_come_and_go(void **state)
 {
     struct fixture *f = *state;
@@ -265,6 +280,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_tenants_are_kept, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_weight_is_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(test_many_tenants_come_and_go, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_change_of_an_older_state_is_refused, setup,
                                         teardown),

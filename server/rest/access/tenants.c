@@ -1,4 +1,5 @@
 /* Tenants: who uses the cluster for himself, and how much of it. */
+#include "base/flows.h"
 #include "base/json_read.h"
 #include "server/catalog/catalog_command.h"
 #include "server/rest/access/handlers.h"
@@ -52,6 +53,7 @@ void access_put_tenant(struct json_writer *w, const struct catalog_tenant *t)
         json_put_str(w, t->parent);
     }
     json_member_str(w, "limits", t->limits);
+    json_member_u64(w, "weight", t->weight);
     json_key(w, "keys");
     json_begin_array(w);
     for (size_t i = 0; i < t->keys_len; i++) {
@@ -116,6 +118,7 @@ struct tenant_words {
     struct rest_call *call;
     struct slice limits;
     struct slice parent;
+    uint32_t weight; /* 0: not given */
 };
 
 enum shoal_err access_take_limits(struct rest_call *call, struct slice text, const char **out)
@@ -139,6 +142,9 @@ static enum shoal_err edit_tenant(void *arg, struct catalog_tenant *t, struct er
     const struct tenant_words *words = arg;
     struct rest_call *call = words->call;
     (void)why; /* it is the call's own */
+    if (words->weight != 0) {
+        t->weight = words->weight;
+    }
     if (words->parent.data != NULL) {
         t->parent = arena_strndup(call->arena, words->parent.data, words->parent.len);
         if (t->parent == NULL) {
@@ -154,6 +160,7 @@ static enum shoal_err read_words(struct rest_call *call, struct tenant_words *ou
     static const struct json_key keys[] = {
         { JSON_TO_TEXT("limits", struct tenant_words, limits) },
         { JSON_TO_TEXT("parent", struct tenant_words, parent) },
+        { JSON_TO_U32("weight", struct tenant_words, weight, 1, FLOW_WEIGHT_MAX) },
     };
     struct json_reader r = { .why = &call->why, .manner = JSON_OF_SETTINGS };
     struct json_value body;

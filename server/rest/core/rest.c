@@ -242,7 +242,7 @@ enum shoal_err rest_admit(struct rest *r, struct http_request *req, struct slice
     a->who = caller.who;
     *out = a;
     req->route = a;
-    req->flow = caller_flow(&caller);
+    req->flow = caller.flow;
     rc = check_route(r, req, a, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -572,7 +572,7 @@ enum shoal_err rest_new(const struct rest_config *config, struct rest **out, str
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = rest_wire_new(r, &r->wire, why);
+    rc = rest_wire_new(r, gateway_clock(config->gateway), &r->wire, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }

@@ -93,8 +93,8 @@ void rest_add_limit_fields(struct http_response *res, struct arena *arena, enum 
 /* --- wire.c: calls and streams over the wire ------------------------------------------- */
 
 struct rest_wire;
-SHOAL_MUST_CHECK enum shoal_err rest_wire_new(struct rest *r, struct rest_wire **out,
-                                              struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err rest_wire_new(struct rest *r, const struct clock *clock,
+                                              struct rest_wire **out, struct errbuf *why);
 /* Waits for the streams under way. NULL is fine. */
 void rest_wire_free(struct rest_wire *wire);
 const struct front_routes *rest_wire_routes(struct rest_wire *wire);

@@ -10,6 +10,7 @@
 #include "wire/frame.h"
 
 #include <assert.h>
+#include <inttypes.h>
 
 /* Scratch of one call. */
 #define WIRE_ARENA_MAX (512u << 20)
@@ -184,9 +185,11 @@ static enum shoal_err front_open(void *arg, const struct front_request *request,
     if (rc != SHOAL_OK) {
         goto fail;
     }
+    job->base.turn.flow = job->req.flow;
     rc = pool_submit(wire->pool, &job->base);
     if (rc != SHOAL_OK) {
-        rc = err_set(why, rc, "too many answers are under way; repeat later");
+        rc = err_set(why, rc, "too many answers are under way; repeat in %" PRIu64 " s",
+                     pool_retry_after_s(wire->pool, job->req.flow));
         goto fail;
     }
     return SHOAL_OK;
@@ -218,7 +221,8 @@ static void front_note(void *arg, const struct front_note *note)
 
 /* --- life ----------------------------------------------------------------------------------- */
 
-enum shoal_err rest_wire_new(struct rest *r, struct rest_wire **out, struct errbuf *why)
+enum shoal_err rest_wire_new(struct rest *r, const struct clock *clock, struct rest_wire **out,
+                             struct errbuf *why)
 {
     *out = NULL;
     struct rest_wire *wire = mem_calloc(1, sizeof(*wire));
@@ -233,7 +237,8 @@ enum shoal_err rest_wire_new(struct rest *r, struct rest_wire **out, struct errb
                                           .arg = wire };
     const struct pool_config pool = { .name = "answers",
                                       .threads_len = REST_STREAM_THREADS,
-                                      .queue_len_max = REST_STREAM_QUEUE_MAX };
+                                      .queue_len_max = REST_STREAM_QUEUE_MAX,
+                                      .clock = clock };
     enum shoal_err rc = pool_new(&pool, &wire->pool, why);
     if (rc != SHOAL_OK) {
         mem_free(wire);
