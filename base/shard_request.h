@@ -313,6 +313,7 @@ struct shard_request {
     uint64_t shard;       /* id; set by the channel when it sends a message */
     uint64_t deadline_ns; /* real monotonic clock; shard_answer copies it to the members below */
     uint64_t trace_id;
+    uint64_t flow; /* whom it takes turns with at another node (base/flows.h); set by the fan-out */
     struct shard_fresh fresh;               /* of reads of points */
     struct slice filter_json, formula_json; /* in messages only; empty: none */
     struct shard_fetch what;                /* SEARCH, FETCH */

@@ -67,6 +67,7 @@ static bool is_asked(const struct fanout *f, size_t shard, bool remote)
 static void prepare(struct fanout *f, size_t shard)
 {
     struct shard_request q = *f->requests[shard];
+    q.flow = f->ctx->flow;
     if (shard_request_reads(q.kind)) {
         q.fresh.latest = f->ctx->latest;
         q.fresh.since = f->ctx->session == NULL ? 0

@@ -37,6 +37,9 @@ SENT = (
     ("shard_request", "fresh", "terms_rows", ""),
     ("shard_request", "fresh", "words_rows", ""),
     ("shard_request", "fresh", "count_rows", ""),
+    ("shard_request", "flow", "search_rows", "of."),
+    *(("shard_request", "flow", f"{kind}_rows", "")
+      for kind in ("fetch", "scroll", "order", "facet", "terms", "words", "count", "write")),
     ("shard_record", "", "record_rows", ""),
     ("shard_facet_value", "", "facet_value_rows", ""),
     ("shard_answer", "terms", "terms_counts_rows", ""),

@@ -82,10 +82,9 @@ static const struct message_table facet_value = { TABLE(facet_value_rows, 6) };
 
 #define OF struct wire_call
 static const struct message_row call_rows[] = {
-    FIELD(op, WIRE_OP_MAX),
-    FIELD(json, WIRE_MESSAGE_MAX),
-    FIELD(session, SESSION_TEXT_MAX),
-    FIELD(credential, WIRE_CREDENTIAL_MAX),
+    FIELD(op, WIRE_OP_MAX),           FIELD(json, WIRE_MESSAGE_MAX),
+    FIELD(session, SESSION_TEXT_MAX), FIELD(credential, WIRE_CREDENTIAL_MAX),
+    FIELD(flow, UINT64_MAX),
 };
 static const struct message_table call = { TABLE(call_rows, 2) };
 #undef OF
@@ -233,6 +232,7 @@ static const struct message_row search_rows[] = {
     FIELD(of.fresh.since, UINT64_MAX),
     FIELD(session, SESSION_TEXT_MAX),
     FIELD(credential, WIRE_CREDENTIAL_MAX),
+    FIELD(of.flow, UINT64_MAX),
     RAW_IF_SET(of.search.scorer.lens, of.search.scorer.examples_len),
     RAW_COUNTED(of.search.vector, count_words),
     RAW_IF_SET(of.search.scorer.weights, of.search.scorer.examples_len),
@@ -250,6 +250,7 @@ static const struct message_row fetch_rows[] = {
     FIELD(what.spaces, SPACES_ALL), LIST(fetch.ids, fetch.len, WIRE_POINTS_MAX, id),
     FIELD(what.path, WIRE_KEY_MAX), FIELD(filter_json, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),         FIELD(fresh.since, UINT64_MAX),
+    FIELD(flow, UINT64_MAX),
 };
 static const struct message_table fetch = { TABLE(fetch_rows, 4) };
 
@@ -262,6 +263,7 @@ static const struct message_row scroll_rows[] = {
     FIELD(filter_json, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),
     FIELD(fresh.since, UINT64_MAX),
+    FIELD(flow, UINT64_MAX),
 };
 static const struct message_table scroll = { TABLE(scroll_rows, 6) };
 
@@ -276,6 +278,7 @@ static const struct message_row order_rows[] = {
     FIELD(filter_json, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),
     FIELD(fresh.since, UINT64_MAX),
+    FIELD(flow, UINT64_MAX),
 };
 static const struct message_table order = { TABLE(order_rows, 8) };
 
@@ -287,6 +290,7 @@ static const struct message_row facet_rows[] = {
     FIELD(filter_json, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),
     FIELD(fresh.since, UINT64_MAX),
+    FIELD(flow, UINT64_MAX),
 };
 static const struct message_table facet = { TABLE(facet_rows, 5) };
 
@@ -294,21 +298,21 @@ static const struct message_row terms_rows[] = {
     FIELD(shard, UINT64_MAX),         FIELD(terms.space, SPACES_MAX - 1),
     FIELD(terms.len, WIRE_TERMS_MAX), FIELD(filter_json, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),           FIELD(fresh.since, UINT64_MAX),
-    RAW(terms.terms, terms.len),
+    FIELD(flow, UINT64_MAX),          RAW(terms.terms, terms.len),
 };
 static const struct message_table terms = { TABLE(terms_rows, 3) };
 
 static const struct message_row words_rows[] = {
     FIELD(shard, UINT64_MAX), FIELD(words.key, WIRE_KEY_MAX), FIELD(words.text, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),   FIELD(fresh.since, UINT64_MAX), FIELD(filter_json, WIRE_PAYLOAD_MAX),
+    FIELD(flow, UINT64_MAX),
 };
 static const struct message_table words = { TABLE(words_rows, 3) };
 
 static const struct message_row count_rows[] = {
-    FIELD(shard, UINT64_MAX),
-    FIELD(filter_json, WIRE_PAYLOAD_MAX),
-    FIELD(fresh.latest, 0),
-    FIELD(fresh.since, UINT64_MAX),
+    FIELD(shard, UINT64_MAX), FIELD(filter_json, WIRE_PAYLOAD_MAX),
+    FIELD(fresh.latest, 0),   FIELD(fresh.since, UINT64_MAX),
+    FIELD(flow, UINT64_MAX),
 };
 static const struct message_table count = { TABLE(count_rows, 2) };
 
@@ -316,6 +320,7 @@ static const struct message_row write_rows[] = {
     FIELD(shard, UINT64_MAX),
     FIELD(write.until, SHARD_VISIBLE),
     FIELD(write.op.len, WIRE_MESSAGE_MAX),
+    FIELD(flow, UINT64_MAX),
     FIELD_AS(ROW_RAW_BYTES, write.op),
 };
 static const struct message_table write = { TABLE(write_rows, 3) };
@@ -448,6 +453,42 @@ enum shoal_err wire_read_shard(struct slice message, enum shard_request_kind kin
     return message__read_reply(message, arena, shard_messages[kind].answer, a, why);
 }
 
+enum shoal_err wire_decode_sender(const struct frame *f, struct arena *arena,
+                                  struct wire_sender *out)
+{
+    union {
+        struct wire_call call;
+        struct wire_upsert upsert;
+        struct wire_search search;
+        struct wire_embed embed;
+        struct shard_request shard;
+    } m;
+    enum shoal_err rc;
+    switch (f->kind) {
+    case WIRE_CALL:
+    case WIRE_STREAM_OPEN:
+        rc = wire_decode_call(f, arena, &m.call, NULL);
+        *out = (struct wire_sender){ .credential = m.call.credential, .flow = m.call.flow };
+        return rc;
+    case WIRE_UPSERT:
+        rc = wire_decode_upsert(f, arena, &m.upsert, NULL);
+        *out = (struct wire_sender){ .credential = m.upsert.credential };
+        return rc;
+    case WIRE_SEARCH:
+        rc = wire_decode_search(f, arena, &m.search, NULL);
+        *out = (struct wire_sender){ .credential = m.search.credential };
+        return rc;
+    case WIRE_EMBED:
+        rc = wire_decode_embed(f, arena, &m.embed, NULL);
+        *out = (struct wire_sender){ .flow = m.embed.flow };
+        return rc;
+    default:
+        rc = wire_decode_shard(f, arena, &m.shard, NULL);
+        *out = (struct wire_sender){ .flow = m.shard.flow };
+        return rc;
+    }
+}
+
 void wire_print_shard(const struct shard_request *q, char *out, size_t size)
 {
     const struct wire_search msg = { .of = *q };
@@ -482,6 +523,7 @@ static const struct message_table piece_reply = { TABLE(piece_reply_rows, 1) };
 static const struct message_row embed_rows[] = {
     FIELD(model, WIRE_NAME_MAX),
     LIST(texts, texts_len, WIRE_TEXTS_MAX, text),
+    FIELD(flow, UINT64_MAX),
 };
 static const struct message_table embed = { TABLE(embed_rows, 2) };
 #undef OF

@@ -41,6 +41,8 @@ struct wire_call {
     struct slice json;       /* the argument; may be empty */
     struct slice session;    /* of routes (session.h); empty: none, as in all messages below */
     struct slice credential; /* an access key; empty: none, as below */
+    uint64_t
+        flow; /* of calls of models: whom it takes turns with (base/flows.h); 0: nobody special */
 };
 /* What a route answers, where the session went on: as one JSON text, with this behind it. */
 struct wire_answer {
@@ -94,6 +96,17 @@ SHOAL_MUST_CHECK enum shoal_err wire_read_shard(struct slice message, enum shard
                                                 struct arena *arena, struct shard_answer *a,
                                                 struct errbuf *why);
 
+/* Whose request it is, for the queue that it waits in: a client brings a key, and a gateway tells
+ * the flow of its client. Both may be empty. */
+struct wire_sender {
+    struct slice credential; /* borrowed from the frame */
+    uint64_t flow;
+};
+/* Of a frame of any kind. On failure *out is empty; SHOAL_EPROTO also for kinds that do not tell.
+ */
+enum shoal_err wire_decode_sender(const struct frame *f, struct arena *arena,
+                                  struct wire_sender *out);
+
 /* For traces, without users' data: "shard=3 scroll.limit=10 scroll.filter=14". */
 void wire_print_shard(const struct shard_request *q, char *out, size_t size);
 
@@ -126,6 +139,7 @@ struct wire_embed {
     struct slice model; /* empty: the default */
     uint32_t texts_len;
     const struct slice *texts;
+    uint64_t flow; /* as of a call */
 };
 
 struct wire_embed_reply {

@@ -110,8 +110,8 @@ static enum shoal_err read_passage(struct gateway *g, const struct query_context
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = generators_read(gateway_generators(g), question, text, ctx->deadline_ns, &words,
-                         &out->score, why);
+    const struct generator_wait wait = { ctx->deadline_ns, ctx->flow };
+    rc = generators_read(gateway_generators(g), question, text, wait, &words, &out->score, why);
     if (rc != SHOAL_OK && rc != SHOAL_EUNAVAILABLE) {
         return rc;
     }

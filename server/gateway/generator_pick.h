@@ -41,7 +41,7 @@ SHOAL_MUST_CHECK enum shoal_err generators__ask(const struct generator_pick *pic
  * one that comes back. *out is the caller's (json_free); NULL on failure. */
 SHOAL_MUST_CHECK enum shoal_err generators__call(struct generators *g, enum model_kind kind,
                                                  struct slice op, const struct buf *json,
-                                                 uint64_t deadline_ns, struct json_doc **out,
+                                                 struct generator_wait wait, struct json_doc **out,
                                                  struct errbuf *why);
 /* Until the deadline, rounded up; 0 when it has passed. */
 uint32_t generators__ms_left(const struct generator_pick *pick, uint64_t deadline_ns);

@@ -91,16 +91,22 @@ SHOAL_MUST_CHECK enum shoal_err generators_model(struct generators *g, enum mode
 /* Every live model, each name once, asleep if it is nowhere in memory; out has room for max. */
 size_t generators_models(struct generators *g, struct generator_model *out, size_t max);
 
+/* How a call waits for its model. */
+struct generator_wait {
+    uint64_t deadline_ns;
+    uint64_t flow; /* whom it takes turns with (base/flows.h); 0: nobody in particular */
+};
+
 /* Vectors of the texts, len x dim floats in the arena, each of unit length. */
 SHOAL_MUST_CHECK enum shoal_err generators_embed(struct generators *g, struct slice model,
                                                  const struct slice *texts, size_t len,
-                                                 uint64_t deadline_ns, struct arena *arena,
+                                                 struct generator_wait wait, struct arena *arena,
                                                  const float **vectors, uint32_t *dim,
                                                  uint64_t *tokens, struct errbuf *why);
 
 /* The words of the text that answer the question best, and how well (slm/reader.h). */
 SHOAL_MUST_CHECK enum shoal_err generators_read(struct generators *g, struct slice question,
-                                                struct slice text, uint64_t deadline_ns,
+                                                struct slice text, struct generator_wait wait,
                                                 struct slice *answer, float *score,
                                                 struct errbuf *why);
 
@@ -108,14 +114,14 @@ SHOAL_MUST_CHECK enum shoal_err generators_read(struct generators *g, struct sli
  * begun any more; those that were not read have NaN. */
 SHOAL_MUST_CHECK enum shoal_err generators_rank(struct generators *g, struct slice question,
                                                 const struct slice *texts, size_t len,
-                                                uint32_t within_ms, uint64_t deadline_ns,
+                                                uint32_t within_ms, struct generator_wait wait,
                                                 float *scores, struct errbuf *why);
 
 /* Passes on a call by its name ("read", "rank") for another gateway; appends the answer.
  * SHOAL_EPROTO: there is none of that name. */
 bool generators_takes_call(struct slice op);
 SHOAL_MUST_CHECK enum shoal_err generators_pass_on(struct generators *g, struct slice op,
-                                                   struct slice json, uint64_t deadline_ns,
+                                                   struct slice json, struct generator_wait wait,
                                                    struct buf *out, struct errbuf *why);
 
 struct generate_request {

@@ -43,9 +43,10 @@ done:
 
 /* *again: the generator is lost, and another one can be asked. */
 static enum shoal_err call_once(struct generators *g, enum model_kind kind, struct slice op,
-                                const struct buf *json, uint64_t deadline_ns, struct json_doc **out,
-                                bool *again, struct errbuf *why)
+                                const struct buf *json, struct generator_wait wait,
+                                struct json_doc **out, bool *again, struct errbuf *why)
 {
+    const uint64_t deadline_ns = wait.deadline_ns;
     struct generator_pick pick;
     const struct slice any = { NULL, 0 };
     *again = false;
@@ -57,7 +58,7 @@ static enum shoal_err call_once(struct generators *g, enum model_kind kind, stru
     struct transport_reply *reply = NULL;
     buf_init(&request, WIRE_MESSAGE_MAX);
     const struct wire_meta meta = { .timeout_ms = generators__ms_left(&pick, deadline_ns) };
-    const struct wire_call call = { .op = op, .json = buf_slice(json) };
+    const struct wire_call call = { .op = op, .json = buf_slice(json), .flow = wait.flow };
     rc = json->failed;
     if (rc != SHOAL_OK) {
         goto done;
@@ -80,15 +81,15 @@ done:
 }
 
 enum shoal_err generators__call(struct generators *g, enum model_kind kind, struct slice op,
-                                const struct buf *json, uint64_t deadline_ns, struct json_doc **out,
-                                struct errbuf *why)
+                                const struct buf *json, struct generator_wait wait,
+                                struct json_doc **out, struct errbuf *why)
 {
     bool again = true;
     enum shoal_err rc = SHOAL_OK;
     *out = NULL;
     while (again) {
         err_clear(why);
-        rc = call_once(g, kind, op, json, deadline_ns, out, &again, why);
+        rc = call_once(g, kind, op, json, wait, out, &again, why);
     }
     return rc;
 }
@@ -106,7 +107,7 @@ bool generators_takes_call(struct slice op)
 }
 
 enum shoal_err generators_pass_on(struct generators *g, struct slice op, struct slice json,
-                                  uint64_t deadline_ns, struct buf *out, struct errbuf *why)
+                                  struct generator_wait wait, struct buf *out, struct errbuf *why)
 {
     enum model_kind kind;
     struct buf text;
@@ -116,7 +117,7 @@ enum shoal_err generators_pass_on(struct generators *g, struct slice op, struct 
     }
     buf_init(&text, WIRE_MESSAGE_MAX);
     (void)buf_append_slice(&text, json);
-    const enum shoal_err rc = generators__call(g, kind, op, &text, deadline_ns, &answer, why);
+    const enum shoal_err rc = generators__call(g, kind, op, &text, wait, &answer, why);
     buf_release(&text);
     if (rc != SHOAL_OK) {
         return rc;
@@ -154,7 +155,7 @@ struct embedding {
     struct slice model;
     const struct slice *texts;
     size_t len;
-    uint64_t deadline_ns;
+    struct generator_wait wait;
     struct arena *arena;
     const float *vectors;
     uint32_t dim;
@@ -164,7 +165,7 @@ struct embedding {
 static enum shoal_err embed_once(struct generators *g, struct embedding *e, bool *again,
                                  struct errbuf *why)
 {
-    const uint64_t deadline_ns = e->deadline_ns;
+    const uint64_t deadline_ns = e->wait.deadline_ns;
     struct generator_pick pick;
     *again = false;
     enum shoal_err rc = generators__pick(g, MODEL_EMBEDDER, e->model, deadline_ns, &pick, why);
@@ -176,7 +177,8 @@ static enum shoal_err embed_once(struct generators *g, struct embedding *e, bool
     const struct wire_meta meta = { .timeout_ms = generators__ms_left(&pick, deadline_ns) };
     const struct wire_embed msg = { .model = slice_from_str(pick.model.name),
                                     .texts_len = (uint32_t)e->len,
-                                    .texts = e->texts };
+                                    .texts = e->texts,
+                                    .flow = e->wait.flow };
     struct transport_reply *reply = NULL;
     rc = wire_encode_embed(&request, WIRE_EMBED, &meta, &msg);
     if (rc != SHOAL_OK) {
@@ -197,12 +199,12 @@ done:
 }
 
 enum shoal_err generators_embed(struct generators *g, struct slice model, const struct slice *texts,
-                                size_t len, uint64_t deadline_ns, struct arena *arena,
+                                size_t len, struct generator_wait wait, struct arena *arena,
                                 const float **vectors, uint32_t *dim, uint64_t *tokens,
                                 struct errbuf *why)
 {
     struct embedding e = {
-        .model = model, .texts = texts, .len = len, .deadline_ns = deadline_ns, .arena = arena
+        .model = model, .texts = texts, .len = len, .wait = wait, .arena = arena
     };
     bool again = true;
     enum shoal_err rc = SHOAL_OK;
@@ -244,7 +246,7 @@ static enum shoal_err take_answer(struct json_value found, struct slice text, st
 }
 
 enum shoal_err generators_read(struct generators *g, struct slice question, struct slice text,
-                               uint64_t deadline_ns, struct slice *answer, float *score,
+                               struct generator_wait wait, struct slice *answer, float *score,
                                struct errbuf *why)
 {
     struct buf json;
@@ -258,8 +260,8 @@ enum shoal_err generators_read(struct generators *g, struct slice question, stru
     json_member_string(&w, "question", question);
     json_member_string(&w, "text", text);
     json_end_object(&w);
-    enum shoal_err rc = generators__call(g, MODEL_READER, SLICE_LIT("read"), &json, deadline_ns,
-                                         &found, why);
+    enum shoal_err rc = generators__call(g, MODEL_READER, SLICE_LIT("read"), &json, wait, &found,
+                                         why);
     if (rc != SHOAL_OK) {
         goto done;
     }

@@ -24,7 +24,7 @@ static enum shoal_err take_scores(struct json_value ranked, size_t len, float *s
 
 enum shoal_err generators_rank(struct generators *g, struct slice question,
                                const struct slice *texts, size_t len, uint32_t within_ms,
-                               uint64_t deadline_ns, float *scores, struct errbuf *why)
+                               struct generator_wait wait, float *scores, struct errbuf *why)
 {
     struct buf json;
     struct json_writer w;
@@ -41,8 +41,8 @@ enum shoal_err generators_rank(struct generators *g, struct slice question,
     json_end_array(&w);
     json_member_u64(&w, "within_ms", within_ms);
     json_end_object(&w);
-    enum shoal_err rc = generators__call(g, MODEL_RERANKER, SLICE_LIT("rank"), &json, deadline_ns,
-                                         &ranked, why);
+    enum shoal_err rc = generators__call(g, MODEL_RERANKER, SLICE_LIT("rank"), &json, wait, &ranked,
+                                         why);
     if (rc != SHOAL_OK) {
         goto done;
     }

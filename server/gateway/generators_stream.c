@@ -82,7 +82,9 @@ static enum shoal_err open_stream(struct generation_stream *n,
     if (rc != SHOAL_OK) {
         goto done;
     }
-    const struct wire_call call = { .op = SLICE_LIT("generate"), .json = buf_slice(&json) };
+    const struct wire_call call = { .op = SLICE_LIT("generate"),
+                                    .json = buf_slice(&json),
+                                    .flow = request->flow };
     rc = wire_encode_call(&message, WIRE_STREAM_OPEN, &meta, &call);
     if (rc != SHOAL_OK) {
         goto done;

@@ -24,8 +24,8 @@ enum shoal_err metered_embed(struct generators *g, const struct query_context *c
         return rc;
     }
     *tokens = 0;
-    rc = generators_embed(g, model, texts, len, ctx->deadline_ns, ctx->arena, vectors, dim, tokens,
-                          why);
+    const struct generator_wait wait = { ctx->deadline_ns, ctx->flow };
+    rc = generators_embed(g, model, texts, len, wait, ctx->arena, vectors, dim, tokens, why);
     const struct limit_cost used = { .amount = { [LIMIT_EMBEDDED_TOKENS] = *tokens } };
     count(ctx, &used);
     budget_settle(ctx->budget, &guess, &used);

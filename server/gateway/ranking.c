@@ -231,8 +231,9 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
         }
     }
     const uint32_t within_ms = r->rerank == PASSAGES_RERANK ? half_left_ms(r->ctx) : READ_MS;
-    rc = generators_rank(gateway_generators(r->gateway), r->question, texts, len, within_ms,
-                         r->ctx->deadline_ns, scores, why);
+    const struct generator_wait wait = { r->ctx->deadline_ns, r->ctx->flow };
+    rc = generators_rank(gateway_generators(r->gateway), r->question, texts, len, within_ms, wait,
+                         scores, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -340,8 +341,9 @@ enum shoal_err ranking_read(struct gateway *g, const struct query_context *ctx,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = generators_rank(gateway_generators(g), question, windows, len, half_left_ms(ctx),
-                         ctx->deadline_ns, likely, why);
+    const struct generator_wait wait = { ctx->deadline_ns, ctx->flow };
+    rc = generators_rank(gateway_generators(g), question, windows, len, half_left_ms(ctx), wait,
+                         likely, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -18,8 +18,9 @@ enum shoal_err front_models_embed(struct generators *own, const struct frame *f,
         return rc;
     }
     out.texts_len = msg.texts_len;
-    rc = generators_embed(own, msg.model, msg.texts, msg.texts_len, deadline_ns, arena,
-                          &out.vectors, &out.dim, &out.tokens, why);
+    const struct generator_wait wait = { deadline_ns, msg.flow };
+    rc = generators_embed(own, msg.model, msg.texts, msg.texts_len, wait, arena, &out.vectors,
+                          &out.dim, &out.tokens, why);
     return rc == SHOAL_OK ? wire_reply_embed_reply(reply, f->kind, f->trace_id, &out) : rc;
 }
 
@@ -104,16 +105,17 @@ static void run(void *arg)
 }
 
 enum shoal_err front_models_generate(struct generators *own, struct slice json,
-                                     uint64_t deadline_ns, struct streams *streams,
+                                     struct generator_wait wait, struct streams *streams,
                                      struct pool *pool, uint64_t *id, struct errbuf *why)
 {
     struct passing *p = mem_alloc(sizeof(*p) + json.len);
     if (p == NULL) {
         return SHOAL_ENOMEM;
     }
-    *p = (struct passing){
-        .job = { .run = run, .arg = p }, .own = own, .deadline_ns = deadline_ns, .len = json.len
-    };
+    *p = (struct passing){ .job = { .turn.flow = wait.flow, .run = run, .arg = p },
+                           .own = own,
+                           .deadline_ns = wait.deadline_ns,
+                           .len = json.len };
     memcpy(p->json, json.data, json.len);
     enum shoal_err rc = json.len > 2 ? stream_open(streams, &p->stream, id)
                                      : err_set(why, SHOAL_EPROTO, "generate: no request");

@@ -16,8 +16,8 @@ SHOAL_MUST_CHECK enum shoal_err front_models_embed(struct generators *own, const
                                                    struct buf *reply, struct errbuf *why);
 /* Opens a stream, whose text is generated on a thread of the pool. */
 SHOAL_MUST_CHECK enum shoal_err front_models_generate(struct generators *own, struct slice json,
-                                                      uint64_t deadline_ns, struct streams *streams,
-                                                      struct pool *pool, uint64_t *id,
-                                                      struct errbuf *why);
+                                                      struct generator_wait wait,
+                                                      struct streams *streams, struct pool *pool,
+                                                      uint64_t *id, struct errbuf *why);
 
 #endif

@@ -9,7 +9,9 @@
 #include "server/nng/front_points.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <string.h>
 
 /* Scratch of one call. */
@@ -26,6 +28,8 @@ struct front_nng {
     struct pool *writes;          /* which may be held back */
     struct pool *calls;           /* which may last for minutes: may_last */
     struct pool *models;          /* for other gateways, whose calls may wait for ours */
+    struct pool *searches;        /* of clients, which wait for the shards of other nodes */
+    struct pool *upserts;         /* of clients, as well */
     struct pool *pieces;          /* of shards that are copied: others go first */
     struct front_nng_parts parts; /* set once, before `serving` */
     atomic_bool serving;
@@ -110,7 +114,8 @@ static enum shoal_err run_model_call(struct front_nng *front, const struct frame
         generators_print(own, front->parts.name, front->parts.url, &w);
         return json->failed;
     }
-    return generators_pass_on(own, call->op, call->json, deadline_of(front, f), json, why);
+    const struct generator_wait wait = { deadline_of(front, f), call->flow };
+    return generators_pass_on(own, call->op, call->json, wait, json, why);
 }
 
 /* A route, with the session that the call came with. */
@@ -234,9 +239,9 @@ static enum shoal_err open_stream(struct front_nng *front, const struct frame *f
     }
     uint64_t id = 0;
     if (slice_is(call.op, "generate") && front->parts.generators != NULL) {
-        rc = front_models_generate(generators_own(front->parts.generators), call.json,
-                                   deadline_of(front, f), front->parts.streams, front->models, &id,
-                                   why);
+        const struct generator_wait wait = { deadline_of(front, f), call.flow };
+        rc = front_models_generate(generators_own(front->parts.generators), call.json, wait,
+                                   front->parts.streams, front->models, &id, why);
         return rc == SHOAL_OK ? wire_reply_stream_id(reply, f->kind, f->trace_id, &id) : rc;
     }
     struct session session;
@@ -400,7 +405,10 @@ static struct pool *pool_for_call(const struct front_nng *front, const struct fr
 
 static struct pool *pool_for(const struct front_nng *front, const struct frame *f)
 {
-    if (f->kind == WIRE_UPSERT || f->kind == WIRE_SHARD_WRITE) {
+    if (f->kind == WIRE_SEARCH || f->kind == WIRE_UPSERT) {
+        return f->kind == WIRE_SEARCH ? front->searches : front->upserts;
+    }
+    if (f->kind == WIRE_SHARD_WRITE) {
         return front->writes;
     }
     if (f->kind == WIRE_EMBED) {
@@ -410,6 +418,26 @@ static struct pool *pool_for(const struct front_nng *front, const struct frame *
         return front->pieces;
     }
     return f->kind == WIRE_CALL ? pool_for_call(front, f) : front->pool;
+}
+
+/* Whom the request takes turns with. A client's key says so, and only processes of the cluster are
+ * believed without one. Of what will be refused it is 0; run_job tells why. */
+static uint64_t flow_of(const struct front_nng *front, const struct frame *f, bool is_stranger)
+{
+    struct arena arena;
+    struct wire_sender sender;
+    struct caller caller;
+    arena_init(&arena, CALL_ARENA_MAX);
+    (void)wire_decode_sender(f, &arena, &sender);
+    uint64_t flow = is_stranger ? 0 : sender.flow;
+    if (sender.credential.len > 0 && atomic_load_explicit(&front->serving, memory_order_acquire)) {
+        const struct front_routes *routes = front->parts.routes;
+        const bool is_known = routes != NULL && routes->identify(routes->arg, sender.credential,
+                                                                 &arena, &caller, NULL) == SHOAL_OK;
+        flow = is_known ? caller.flow : 0;
+    }
+    arena_release(&arena);
+    return flow;
 }
 
 static void on_request(void *arg, struct transport_exchange *x, struct slice message)
@@ -422,20 +450,25 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
         return;
     }
     struct front_job *job = mem_alloc(sizeof(*job));
-    enum shoal_err rc = SHOAL_ENOMEM;
-    if (job != NULL) {
-        *job = (struct front_job){ .base = { .run = run_job, .arg = job },
-                                   .front = front,
-                                   .exchange = x,
-                                   .message = message };
-        if (run_here(front, job, f.kind)) {
-            return;
-        }
-        rc = pool_submit(pool_for(front, &f), &job->base);
+    if (job == NULL) {
+        refuse(x, &f, SHOAL_EBUSY, "no memory for the request now; repeat later");
+        return;
     }
-    if (rc != SHOAL_OK) {
+    *job = (struct front_job){
+        .base = { .run = run_job, .arg = job }, .front = front, .exchange = x, .message = message
+    };
+    if (run_here(front, job, f.kind)) {
+        return;
+    }
+    struct pool *pool = pool_for(front, &f);
+    job->base.turn.flow = flow_of(front, &f, x->is_stranger);
+    if (pool_submit(pool, &job->base) != SHOAL_OK) {
+        char text[80];
+        (void)snprintf(text, sizeof(text),
+                       "too many requests wait already; repeat in %" PRIu64 " s",
+                       pool_retry_after_s(pool, job->base.turn.flow));
         mem_free(job);
-        refuse(x, &f, SHOAL_EBUSY, "too many requests wait already; repeat later");
+        refuse(x, &f, SHOAL_EBUSY, text);
     }
 }
 
@@ -447,8 +480,12 @@ static enum shoal_err open_pools(struct front_nng *f, const struct front_nng_con
         const char *name;
         bool low_priority;
     } pools[] = {
-        { &f->pool, "nng", false },         { &f->writes, "nng-write", false },
-        { &f->calls, "nng-call", false },   { &f->models, "nng-models", false },
+        { &f->pool, "nng", false },
+        { &f->writes, "nng-write", false },
+        { &f->calls, "nng-call", false },
+        { &f->models, "nng-models", false },
+        { &f->searches, "nng-search", false },
+        { &f->upserts, "nng-upsert", false },
         { &f->pieces, "nng-pieces", true },
     };
     enum shoal_err rc = SHOAL_OK;
@@ -456,7 +493,8 @@ static enum shoal_err open_pools(struct front_nng *f, const struct front_nng_con
         const struct pool_config pool = { .name = pools[i].name,
                                           .threads_len = config->threads_len,
                                           .queue_len_max = config->queue_len_max,
-                                          .low_priority = pools[i].low_priority };
+                                          .low_priority = pools[i].low_priority,
+                                          .clock = config->clock };
         rc = pool_new(&pool, pools[i].out, why);
     }
     return rc;
@@ -506,6 +544,8 @@ void front_nng_close(struct front_nng *f)
         return;
     }
     transport_listener_free(f->listener);
+    pool_free(f->searches);
+    pool_free(f->upserts);
     pool_free(f->pool);
     pool_free(f->writes);
     pool_free(f->calls);

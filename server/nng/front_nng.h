@@ -1,7 +1,7 @@
 /* NNG front: takes frames from clients, other processes and generators, and hands each to whom it
  * is for. A search is answered by the thread that brought it, while the transport can spare one:
  * waking another costs as much as a small search. All else is queued for pools of the front's own;
- * when a queue is full the answer is SHOAL_EBUSY at once.
+ * tenants take turns there, and when a queue is full the answer is SHOAL_EBUSY at once.
  *
  * Where the processes of the cluster have a secret (transport_nng_set_secret), others can ask for
  * the last three alone, and need a key as over HTTP.
@@ -37,8 +37,8 @@ struct front_nng;
 struct front_nng_config {
     struct transport *transport; /* outlives the front */
     const char *url;             /* to listen on; borrowed during the call */
-    unsigned threads_len;        /* for reads; as many for writes, and for calls that may last */
-    size_t queue_len_max;        /* of each of the three */
+    unsigned threads_len;        /* of each pool */
+    size_t queue_len_max;        /* of each pool */
     const struct clock *clock;
 };
 

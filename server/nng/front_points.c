@@ -104,6 +104,7 @@ static enum shoal_err admit(struct points_request *r, struct slice credential,
     if (rc != SHOAL_OK) {
         return rc;
     }
+    r->ctx.flow = r->caller.flow;
     if (r->caller.kind == CALLER_READER && need == NEEDS_WRITE) {
         return err_set(&r->why, SHOAL_EDENIED, "this key is for reading");
     }

@@ -317,6 +317,17 @@ static void refuse(struct transport_exchange *x, enum shoal_err rc, const char *
     buf_release(&reply);
 }
 
+/* Of a message that cannot be read it is 0; run_job tells what is wrong. */
+static uint64_t flow_of(const struct frame *f)
+{
+    struct arena arena;
+    struct wire_sender sender;
+    arena_init(&arena, ARENA_MAX);
+    (void)wire_decode_sender(f, &arena, &sender);
+    arena_release(&arena);
+    return sender.flow;
+}
+
 static void on_request(void *arg, struct transport_exchange *x, struct slice message)
 {
     struct role_generator *r = arg;
@@ -334,7 +345,10 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
     enum shoal_err rc = SHOAL_ENOMEM;
     if (job != NULL) {
         *job = (struct generator_job){
-            .base = { .run = run_job, .arg = job }, .role = r, .exchange = x, .message = message
+            .base = { .turn.flow = flow_of(&f), .run = run_job, .arg = job },
+            .role = r,
+            .exchange = x,
+            .message = message
         };
         rc = pool_submit(r->pool, &job->base);
     }

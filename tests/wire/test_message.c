@@ -196,11 +196,12 @@ static void test_fields_of_a_later_version_are_skipped(void **state)
     struct mp_writer w;
     buf_init(&head, 4096);
     mp_writer_init(&w, &head);
-    mp_put_array(&w, 6);
+    mp_put_array(&w, 7);
     mp_put_u64(&w, 16);
     mp_put_str(&w, SLICE_LIT("{}"));
     mp_put_bool(&w, true);
     mp_put_u64(&w, 7);
+    mp_put_u64(&w, 0);
     mp_put_map(&w, 1);
     mp_put_cstr(&w, "new");
     mp_put_array(&w, 2);
@@ -334,6 +335,49 @@ static void test_weights_that_were_not_sent_are_none(void **state)
     assert_int_equal(wire_decode_shard(&f, &arena, &out, NULL), SHOAL_OK);
     assert_null(out.search.scorer.weights);
     arena_release(&arena);
+    buf_release(&b);
+}
+
+static struct wire_sender sender_of(struct buf *message)
+{
+    struct frame f;
+    struct arena arena;
+    struct wire_sender sender;
+    arena_init(&arena, 1 << 20);
+    assert_int_equal(frame_decode(buf_slice(message), &f, NULL), SHOAL_OK);
+    assert_int_equal(wire_decode_sender(&f, &arena, &sender), SHOAL_OK);
+    arena_release(&arena);
+    buf_reset(message);
+    return sender;
+}
+
+/* Gateways say whom a request is for. Clients cannot: their keys do. */
+static void test_requests_tell_their_flow(void **state)
+{
+    const uint64_t flow = UINT64_MAX - 1;
+    const struct wire_search search = {
+        .credential = SLICE_LIT("key"),
+        .of = { .kind = SHARD_SEARCH,
+                .flow = flow,
+                .search = { .dim = 1, .vector = floats_sample, .scorer.examples_len = 1 } }
+    };
+    const struct wire_embed embed = { .flow = flow };
+    const struct wire_call call = { .flow = flow };
+    const struct shard_request write = { .kind = SHARD_WRITE, .flow = flow };
+    struct buf b;
+    (void)state;
+    buf_init(&b, WIRE_MESSAGE_MAX);
+    assert_int_equal(wire_encode_shard(&b, &meta_sample, &search.of), SHOAL_OK);
+    assert_int_equal(sender_of(&b).flow, flow);
+    assert_int_equal(wire_encode_shard(&b, &meta_sample, &write), SHOAL_OK);
+    assert_int_equal(sender_of(&b).flow, flow);
+    assert_int_equal(wire_encode_embed(&b, WIRE_EMBED, &meta_sample, &embed), SHOAL_OK);
+    assert_int_equal(sender_of(&b).flow, flow);
+    assert_int_equal(wire_encode_call(&b, WIRE_CALL, &meta_sample, &call), SHOAL_OK);
+    assert_int_equal(sender_of(&b).flow, flow);
+    assert_int_equal(wire_encode_search(&b, WIRE_SEARCH, &meta_sample, &search), SHOAL_OK);
+    const struct wire_sender client = sender_of(&b);
+    assert_true(client.flow == 0 && client.credential.len == 3);
     buf_release(&b);
 }
 
@@ -475,6 +519,7 @@ int main(void)
         CASE(test_lengths_that_no_vector_has_are_refused),
         CASE(test_weights_that_were_not_sent_are_none),
         CASE(test_freshness_travels_with_every_read),
+        CASE(test_requests_tell_their_flow),
         CASE(test_a_request_is_printed_without_users_data),
         CASE(test_what_is_over_a_limit_is_not_written),
         CASE(test_what_is_over_a_limit_is_not_read),
