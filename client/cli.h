@@ -42,6 +42,10 @@ int cli_tenant(struct cli *cli);
 int cli_key(struct cli *cli);
 int cli_model(struct cli *cli);
 
+/* "/v1/tenants/<tenant><rest>"; false: no tenant has such a name, as the next call tells. */
+bool cli_tenant_path(char out[CLI_PATH_MAX], const char *tenant, size_t len, const char *rest);
+int cli_refuse_tenant_name(void);
+
 /* Prints "shoal: <why>" and gives CLI_FAILED. */
 int cli_fail(const char *why);
 /* Prints how the command is used and gives CLI_USAGE. */

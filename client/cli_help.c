@@ -53,7 +53,7 @@ static const struct usage {
     { "cluster drain NODE", "moves all shards off a node, which stays and takes no others" },
     { "cluster remove NODE", "takes a node out of the cluster; its shards move to the others" },
     { "cluster cancel", "gives up all that is planned; nodes that were drained take shards again" },
-    { "limits", "shows who has used most of what the rate limits hold" },
+    { "limits [TENANT]", "shows who has used most of what the rate limits hold" },
     { "tenant create NAME", "begins a tenant: who has keys, limits and points of its own" },
     { "tenant update NAME", "changes its --limits, --parent or --weight" },
     { "tenant list", "names all tenants" },

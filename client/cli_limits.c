@@ -3,6 +3,7 @@
 #include "client/cli_table.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #define LIST_BYTES_MAX (4u << 20)
 
@@ -42,10 +43,15 @@ int cli_limits(struct cli *cli)
     struct json_doc *doc = NULL;
     struct json_value result;
     struct json_value use;
-    if (cli->words_len != 0) {
-        return cli_usage("limits");
+    char path[CLI_PATH_MAX] = "/v1/limits";
+    if (cli->words_len > 1) {
+        return cli_usage("limits [TENANT]");
     }
-    int code = cli_call(cli, "GET", "/v1/limits", NULL, &doc, &result);
+    if (cli->words_len == 1 &&
+        !cli_tenant_path(path, cli->words[0], strlen(cli->words[0]), "/limits")) {
+        return cli_refuse_tenant_name();
+    }
+    int code = cli_call(cli, "GET", path, NULL, &doc, &result);
     if (code == CLI_OK && config_bool(cli->options, "json")) {
         code = cli_print_json(result, LIST_BYTES_MAX);
     } else if (code == CLI_OK && json_len(result) == 0) {

@@ -31,14 +31,13 @@ static int call_and_tell(struct cli *cli, const char *method, const char *path, 
     return code;
 }
 
-/* "/v1/tenants/<tenant><rest>"; false: no tenant has such a name. */
-static bool tenant_path(char out[CLI_PATH_MAX], const char *tenant, size_t len, const char *rest)
+bool cli_tenant_path(char out[CLI_PATH_MAX], const char *tenant, size_t len, const char *rest)
 {
     const int n = snprintf(out, CLI_PATH_MAX, "/v1/tenants/%.*s%s", (int)len, tenant, rest);
     return n > 0 && n < CLI_PATH_MAX && len > 0 && strcspn(tenant, "/?#% ") >= len;
 }
 
-static int refuse_name(void)
+int cli_refuse_tenant_name(void)
 {
     return cli_fail("a tenant's name has letters, digits, '.', '_' and '-'");
 }
@@ -59,8 +58,8 @@ static int send_tenant(struct cli *cli, const char *method, const char *done)
     struct json_writer w;
     struct buf body;
     const char *name = cli->words[1];
-    if (!tenant_path(path, name, strlen(name), "")) {
-        return refuse_name();
+    if (!cli_tenant_path(path, name, strlen(name), "")) {
+        return cli_refuse_tenant_name();
     }
     buf_init(&body, BODY_MAX);
     json_writer_init(&w, &body);
@@ -83,8 +82,8 @@ static int delete_tenant(struct cli *cli)
 {
     char path[CLI_PATH_MAX];
     const char *name = cli->words[1];
-    if (!tenant_path(path, name, strlen(name), "")) {
-        return refuse_name();
+    if (!cli_tenant_path(path, name, strlen(name), "")) {
+        return cli_refuse_tenant_name();
     }
     const int code = call_and_tell(cli, "DELETE", path, NULL, NULL);
     if (code == CLI_OK && !config_bool(cli->options, "json")) {
@@ -243,8 +242,8 @@ static int list_keys(struct cli *cli)
     struct json_doc *doc = NULL;
     struct json_value result;
     const char *name = cli->words[1];
-    if (!tenant_path(path, name, strlen(name), "")) {
-        return refuse_name();
+    if (!cli_tenant_path(path, name, strlen(name), "")) {
+        return cli_refuse_tenant_name();
     }
     int code = cli_call(cli, "GET", path, NULL, &doc, &result);
     if (code == CLI_OK && config_bool(cli->options, "json")) {
@@ -310,8 +309,8 @@ static int create_key(struct cli *cli)
     struct buf body;
     const char *names = config_string(cli->options, "collections");
     const bool manages = config_bool(cli->options, "manage");
-    if (!tenant_path(path, cli->words[1], strlen(cli->words[1]), "/keys")) {
-        return refuse_name();
+    if (!cli_tenant_path(path, cli->words[1], strlen(cli->words[1]), "/keys")) {
+        return cli_refuse_tenant_name();
     }
     if (manages && config_bool(cli->options, "read")) {
         return cli_fail("give one of --read and --manage");
@@ -351,8 +350,8 @@ static int change_key(struct cli *cli, const char *method, const char *rest, tel
         return cli_fail("a key is named TENANT/KEY, as `shoal key list` shows it");
     }
     (void)snprintf(tail, sizeof(tail), "/keys%s%s", id, rest);
-    if (!tenant_path(path, word, (size_t)(id - word), tail)) {
-        return refuse_name();
+    if (!cli_tenant_path(path, word, (size_t)(id - word), tail)) {
+        return cli_refuse_tenant_name();
     }
     buf_init(&body, BODY_MAX);
     json_writer_init(&w, &body);

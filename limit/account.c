@@ -178,6 +178,10 @@ static void tell_about(const struct asked *a, uint64_t now_ns, struct limit_stat
     status->remaining = a->algorithm->told(rule, a->state, now_ns);
     const uint64_t missing = rule->burst - status->remaining;
     status->more_after_ms = missing == 0 ? 0 : window_ms / rule->quota + 1;
+    if (status->remaining == 0 && window_ms > 0) { /* of a window nothing comes before its end */
+        const uint64_t at_ns = a->algorithm->ready_at_ns(rule, a->state, 1, now_ns);
+        status->more_after_ms = limit__most(status->more_after_ms, ms_until(at_ns, now_ns));
+    }
     status->reset_after_ms = (uint64_t)((double)missing * (double)window_ms / (double)rule->quota);
 }
 
@@ -325,10 +329,10 @@ void account__tell_uses(const struct account *account, uint64_t now_ns, struct l
                                  .state = state };
         struct limit_status status;
         tell_rest(&a, now_ns, now_ns, &status);
+        out[i].source = LIMIT_FROM_LIMITER;
         out[i].rule = *rule;
         out[i].remaining = status.remaining;
         out[i].reset_after_ms = status.reset_after_ms;
-        out[i].part = 1 - (double)out[i].remaining / (double)rule->burst;
         state += state_bytes(rule, account->is_leased);
     }
 }

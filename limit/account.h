@@ -6,6 +6,7 @@
 #define SHOAL_LIMIT_ACCOUNT_H
 
 #include "limit/algorithm.h"
+#include "limit/uses.h"
 
 /* Accounts are small: the most that 16 states of any algorithm take. */
 #define ACCOUNT_BYTES_MAX (16u << 20)

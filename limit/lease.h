@@ -28,8 +28,8 @@
  *     have given are over. Otherwise it begins with a full one, and up to `burst` more may pass.
  *   - The owner does not answer for LEASE_ASK_MS. An `exact` rule refuses what is not leased.
  *     Otherwise each gateway lets an even share of the limit pass, beginning with its part of the
- *     burst: at most one more burst in all, and up to twice the quota if the owner goes on with the
- *     others.
+ *     burst, which is at least 1. So one more burst may pass in all, or one token for each gateway
+ *     if that is more; and up to twice the quota if the owner goes on with the others.
  *
  * A portion is small beside the burst, and at most half of a bucket is lent unless a request needs
  * it, so that under steady demand the bucket always has room to refill and nothing of the quota is
@@ -106,6 +106,9 @@ void lease_owner_free(struct lease_owner *o); /* NULL is fine */
 SHOAL_MUST_CHECK enum shoal_err lease_owner_answer(struct lease_owner *o,
                                                    const struct lease_ask *ask, uint64_t since_ns,
                                                    uint64_t now_ns, struct lease_reply *out);
+
+/* Adds what names have used to the list (limit/uses.h). What is lent counts as used. */
+void lease_owner_uses(struct lease_owner *o, uint64_t now_ns, struct limit_uses *uses);
 
 /* --- holder ----------------------------------------------------------------------------------- */
 

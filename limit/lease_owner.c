@@ -2,6 +2,7 @@
  * in which they were given, as all last equally long. */
 #include "limit/leased.h"
 #include "limit/store.h"
+#include "limit/uses.h"
 
 #include "base/hash.h"
 #include "base/mem.h"
@@ -331,6 +332,26 @@ enum shoal_err lease_owner_answer(struct lease_owner *o, const struct lease_ask 
     }
     mutex_unlock(&o->mutex);
     return rc;
+}
+
+void lease_owner_uses(struct lease_owner *o, uint64_t now_ns, struct limit_uses *uses)
+{
+    for (size_t i = 0; i < HEADS; i++) {
+        mutex_lock(&o->mutex); /* for one chain at a time: requests may wait for it */
+        for (struct owned *b = o->heads[i]; b != NULL; b = b->next) {
+            const struct limit_algorithm *algorithm = b->rule.algorithm;
+            struct limit_use use = { .source = LIMIT_FROM_OWNER, .kind = b->kind, .rule = b->rule };
+            end_due(b, now_ns);
+            if (algorithm->is_held) {
+                use.remaining = limit__less(b->rule.quota, b->out);
+            } else {
+                use.remaining = algorithm->left(&b->rule, b->state, now_ns);
+                use.reset_after_ms = ms_until(algorithm->full_at_ns(&b->rule, b->state), now_ns);
+            }
+            limit_uses_add(uses, slice_make(b->name, b->name_len), &use);
+        }
+        mutex_unlock(&o->mutex);
+    }
 }
 
 /* --- life ------------------------------------------------------------------------------------- */

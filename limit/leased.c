@@ -204,6 +204,9 @@ static bool leased_wants(const struct limit_rule *rule, void *state, uint64_t am
 static uint64_t leased_told(const struct limit_rule *rule, const void *state, uint64_t now_ns)
 {
     const struct leased *s = state;
+    if (s->last_ns == 0) {
+        return rule->burst; /* nobody has wanted any here, so the owner was not asked */
+    }
     return limit__least(leased_left(rule, state, now_ns) + (s->is_away ? 0 : s->owner_left),
                         rule->burst);
 }

@@ -125,6 +125,9 @@ static bool holds_wants(const struct limit_rule *rule, void *state, uint64_t amo
 static uint64_t holds_told(const struct limit_rule *rule, const void *state, uint64_t now_ns)
 {
     const struct leased_holds *h = state;
+    if (h->last_ns == 0) {
+        return rule->quota; /* nobody has wanted any here, so the owner was not asked */
+    }
     return limit__least(holds_left(rule, state, now_ns) + (h->is_away ? 0 : h->owner_left),
                         rule->quota);
 }

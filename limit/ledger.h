@@ -45,6 +45,11 @@ struct ledger_grant {
     uint64_t left; /* of the quota, to be borrowed by anybody */
 };
 
+/* Sets budget, ends_s and quota of a name's rule, and zeroes the rest. False: the rule is not of a
+ * day or a month. */
+bool ledger_name_budget(enum limit_kind kind, struct slice name, const struct limit_rule *rule,
+                        uint64_t now_s, struct ledger_ask *out);
+
 /* Identifies who asked, for the answer. */
 struct ledger_place {
     uint64_t hash;

@@ -13,20 +13,32 @@
 #define BUDGET_DIGITS 16
 
 /* The same for each quota that the rule may have. */
-static uint64_t budget_of(const struct local_bucket *p, const struct limit_rule *rule)
+static uint64_t budget_of(enum limit_kind kind, struct slice name, const struct limit_rule *rule)
 {
     char text[64 + LIMIT_NAME_MAX];
     struct digest d;
     char hex[DIGEST_HEX_LEN + 1];
-    const int len = snprintf(text, sizeof(text), "%s %s %s %u ", limit_kind_name(p->kind),
-                             rule->name, limit_unit_name(rule->unit), rule->window_s);
+    const int len = snprintf(text, sizeof(text), "%s %s %s %u ", limit_kind_name(kind), rule->name,
+                             limit_unit_name(rule->unit), rule->window_s);
     assert(len > 0 && (size_t)len < sizeof(text));
     digest_init(&d);
     digest_update(&d, text, (size_t)len);
-    digest_update(&d, p->name, p->name_len);
+    digest_update(&d, name.data, name.len);
     digest_end(&d, hex);
     hex[BUDGET_DIGITS] = '\0';
     return strtoull(hex, NULL, 16);
+}
+
+bool ledger_name_budget(enum limit_kind kind, struct slice name, const struct limit_rule *rule,
+                        uint64_t now_s, struct ledger_ask *out)
+{
+    if (rule->algorithm != &limit_calendar) {
+        return false;
+    }
+    *out = (struct ledger_ask){ .budget = budget_of(kind, name, rule),
+                                .ends_s = calendar_end_s(rule, now_s),
+                                .quota = rule->quota };
+    return true;
 }
 
 struct ledger_round {
@@ -49,7 +61,7 @@ static void ask_of(struct ledger_round *r, struct local_bucket *p)
             !calendar_ask(rule, state, r->now_ns, r->now_s, r->all, ask)) {
             continue;
         }
-        ask->budget = budget_of(p, rule);
+        ask->budget = budget_of(p->kind, slice_make(p->name, p->name_len), rule);
         r->places[r->len++] = (struct ledger_place){
             .hash = p->hash, .serial = p->serial, .rule = i, .ends_s = ask->ends_s
         };

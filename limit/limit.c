@@ -2,6 +2,7 @@
 #include "limit/limit.h"
 
 #include "limit/algorithm.h"
+#include "limit/refusals.h"
 #include "limit/store.h"
 
 #include <assert.h>
@@ -76,18 +77,6 @@ static void decide_nothing(struct limit_decision *out, bool allowed)
     out->statuses_len = 0;
 }
 
-static void count_refusals(const struct limiter *l, const struct limit_decision *d)
-{
-    for (size_t i = 0; i < d->statuses_len; i++) {
-        const struct limit_status *s = &d->statuses[i];
-        const bool is_own = s->rule >= l->rules.rules && s->rule < l->rules.rules + l->rules.len;
-        const size_t at = is_own ? (size_t)(s->rule - l->rules.rules) : LIMIT_RULES_MAX;
-        if (s->refused) {
-            metric_add(l->refusals[at][s->rule->dry_run ? 1 : 0], 1);
-        }
-    }
-}
-
 enum shoal_err limiter_check(struct limiter *l, const struct limit_who *who,
                              const struct limit_cost *cost, uint64_t now_ns,
                              struct limit_decision *out)
@@ -104,7 +93,9 @@ enum shoal_err limiter_check(struct limiter *l, const struct limit_who *who,
         return rc;
     }
     assert(out->is_pending || out->allowed == (out->refused_by == NULL));
-    count_refusals(l, out);
+    if (l->refusals != NULL) {
+        refusals__count(l->refusals, &cut, out);
+    }
     return SHOAL_OK;
 }
 
@@ -129,9 +120,14 @@ void limiter_await(struct limiter *l, const struct clock *clock, uint64_t seen, 
     l->ops->await(l, clock, seen, until_ns);
 }
 
-size_t limiter_uses(struct limiter *l, uint64_t now_ns, struct limit_use *out, size_t max)
+void limiter_uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses)
 {
-    return max == 0 ? 0 : l->ops->uses(l, time_of(now_ns), out, max);
+    l->ops->uses(l, time_of(now_ns), uses);
+}
+
+const struct limit_rules *limiter_rules(const struct limiter *l)
+{
+    return &l->rules;
 }
 
 size_t limiter_tenants(struct limiter *l)

@@ -225,17 +225,11 @@ void limiter_settle(struct limiter *l, const struct limit_who *who,
                     struct limit_reservation *reservation, const struct limit_cost *actual,
                     uint64_t now_ns);
 
-/* One rule of one name that has used something. */
-struct limit_use {
-    enum limit_kind kind;
-    char who[LIMIT_TENANT_MAX + 1];
-    struct limit_rule rule;
-    uint64_t remaining;
-    uint64_t reset_after_ms;
-    double part; /* of what the rule holds is used */
-};
-/* Those that have used the largest part, in no order. Returns how many, at most `max`. */
-size_t limiter_uses(struct limiter *l, uint64_t now_ns, struct limit_use *out, size_t max);
+/* Adds what names have used to the list (limit/uses.h). */
+struct limit_uses;
+void limiter_uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses);
+/* Those that it was made with. */
+const struct limit_rules *limiter_rules(const struct limiter *l);
 /* Buckets remembered now, by name. */
 size_t limiter_tenants(struct limiter *l);
 

@@ -30,6 +30,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/thread.h"
+#include "limit/refusals.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -432,48 +433,23 @@ static void local_settle(struct limiter *limiter, const struct limit_who *who,
     }
 }
 
-/* Keeps those with the largest part: a new one takes the place of the least. */
-static void keep_use(struct limit_use *out, size_t max, size_t *len, const struct limit_use *use)
-{
-    size_t at = *len;
-    if (*len == max) {
-        at = 0;
-        for (size_t i = 1; i < max; i++) {
-            at = out[i].part < out[at].part ? i : at;
-        }
-        if (out[at].part >= use->part) {
-            return;
-        }
-    } else {
-        ++*len;
-    }
-    out[at] = *use;
-}
-
-static size_t local_uses(struct limiter *limiter, uint64_t now_ns, struct limit_use *out,
-                         size_t max)
+static void local_uses(struct limiter *limiter, uint64_t now_ns, struct limit_uses *uses)
 {
     struct local_store *l = local__of(limiter);
-    struct limit_use uses[LIMIT_RULES_MAX];
-    size_t len = 0;
+    struct limit_use told[LIMIT_RULES_MAX];
     for (size_t s = 0; s < l->stripes_len; s++) {
         struct local_stripe *stripe = &l->stripes[s];
         mutex_lock(&stripe->mutex);
         for (size_t i = 0; i < stripe->heap_len; i++) {
             const struct local_bucket *p = stripe->heaps[DUE_FORGET][i];
-            account__tell_uses(&p->account, now_ns, uses);
+            account__tell_uses(&p->account, now_ns, told);
             for (size_t r = 0; r < p->account.rules_len; r++) {
-                if (uses[r].part > 0) {
-                    uses[r].kind = p->kind;
-                    memcpy(uses[r].who, p->name, p->name_len);
-                    uses[r].who[p->name_len] = '\0';
-                    keep_use(out, max, &len, &uses[r]);
-                }
+                told[r].kind = p->kind;
+                limit_uses_add(uses, slice_make(p->name, p->name_len), &told[r]);
             }
         }
         mutex_unlock(&stripe->mutex);
     }
-    return len;
 }
 
 static size_t local_tenants(struct limiter *limiter)
@@ -492,6 +468,7 @@ static void local_free(struct limiter *limiter)
     assert(atomic_load(&l->tenants) == 0);
     mem_free(l->stripes);
     mem_free(l->shared);
+    refusals__free(l->limiter.refusals);
     cond_release(&l->changed);
     mutex_release(&l->wait_mutex);
     mem_free(l);
@@ -537,32 +514,9 @@ static enum shoal_err alloc_stripes(struct local_store *l)
     return rc;
 }
 
-/* A metric that cannot be made counts nothing. */
-static void make_metrics(struct limiter *l, struct metrics *metrics)
-{
-    for (size_t i = 0; metrics != NULL && i <= LIMIT_RULES_MAX; i++) {
-        if (i >= l->rules.len && i < LIMIT_RULES_MAX) {
-            continue;
-        }
-        for (size_t dry_run = 0; dry_run < 2; dry_run++) {
-            const struct metric_label labels[] = {
-                { "rule", i < LIMIT_RULES_MAX ? l->rules.rules[i].name : "of tenants" },
-                { "enforced", dry_run == 0 ? "true" : "false" },
-            };
-            const struct metric_desc desc = { .name = "shoal_limit_refusals_total",
-                                              .help = "Requests over a rate limit; with "
-                                                      "enforced=\"false\" of rules in dry_run.",
-                                              .labels = labels,
-                                              .labels_len = 2 };
-            (void)metrics_counter(metrics, &desc, &l->refusals[i][dry_run]);
-        }
-    }
-}
-
 static enum shoal_err local_fill(struct local_store *l, const struct limiter_config *config)
 {
     l->limiter = (struct limiter){ .ops = &local_ops, .rules = *config->rules };
-    make_metrics(&l->limiter, config->metrics);
     l->tenants_max = config->tenants_max;
     l->seed = rand_u64(config->rand);
     atomic_init(&l->tenants, 0);
@@ -572,6 +526,10 @@ static enum shoal_err local_fill(struct local_store *l, const struct limiter_con
     atomic_init(&l->answers, 0);
     mutex_init(&l->wait_mutex);
     cond_init(&l->changed);
+    if (config->metrics != NULL &&
+        refusals__new(config->metrics, &l->limiter.rules, &l->limiter.refusals) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
     const struct bucket_id own = { .rules = &l->limiter.rules, .gateways = 1 };
     const struct bucket_id id = shared_id(&own);
     l->shared = bucket_new(l, &id);

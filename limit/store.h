@@ -18,7 +18,7 @@ struct limit_store_ops {
                    uint64_t now_ns);
     uint64_t (*answers)(struct limiter *l);
     void (*await)(struct limiter *l, const struct clock *clock, uint64_t seen, uint64_t until_ns);
-    size_t (*uses)(struct limiter *l, uint64_t now_ns, struct limit_use *out, size_t max);
+    void (*uses)(struct limiter *l, uint64_t now_ns, struct limit_uses *uses);
     size_t (*tenants)(struct limiter *l);
     void (*free)(struct limiter *l);
 };
@@ -27,9 +27,7 @@ struct limiter {
     /* immutable */
     const struct limit_store_ops *ops;
     struct limit_rules rules;
-    /* What each rule refused, and would have refused; the last are those of tenants' own rules.
-     * NULL where there are no metrics. */
-    struct metric_counter *refusals[LIMIT_RULES_MAX + 1][2];
+    struct limit_refusals *refusals; /* NULL where there are no metrics */
 };
 
 /* What the rule takes of a cost. */

@@ -46,6 +46,7 @@ struct courier {
     struct courier_config config;
     char *url; /* of this process: the listener that named it ends before the courier */
     struct lease_owner *owner;
+    struct usage_sources usage;
     struct lease_redis *redis; /* NULL: nodes are the owners */
     struct thread thread;
     struct mutex mutex;
@@ -502,8 +503,19 @@ enum shoal_err courier_new(const struct courier_config *config, struct courier *
         courier_free(c);
         return rc;
     }
+    c->usage = (struct usage_sources){ .limiter = config->limiter,
+                                       .owner = c->owner,
+                                       .directory = config->directory,
+                                       .peers = config->peers,
+                                       .url = c->url,
+                                       .clock = config->clock };
     *out = c;
     return SHOAL_OK;
+}
+
+const struct usage_sources *courier_usage(const struct courier *c)
+{
+    return &c->usage;
 }
 
 void courier_free(struct courier *c)

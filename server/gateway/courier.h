@@ -10,6 +10,7 @@
 #include "limit/limit.h"
 #include "server/catalog/directory.h"
 #include "server/gateway/peers.h"
+#include "server/gateway/usage.h"
 
 struct courier;
 
@@ -33,5 +34,7 @@ void courier_free(struct courier *c);
  */
 SHOAL_MUST_CHECK enum shoal_err courier_answer(struct courier *c, struct slice json,
                                                struct buf *out, struct errbuf *why);
+/* What tells who uses what; lives as long as the courier. */
+const struct usage_sources *courier_usage(const struct courier *c);
 
 #endif

@@ -18,15 +18,40 @@ static struct slice text_of(struct json_value v, const char *key)
     return json_get(v, key, &member) && json_string(member, &text) ? text : SLICE_LIT("");
 }
 
+/* Members of the object that is open. */
+static void put_budget(struct json_writer *w, enum limit_kind kind, struct slice name,
+                       const struct limit_rule *rule)
+{
+    struct buf text;
+    buf_init(&text, RULE_TEXT_MAX);
+    (void)limit_print_rule(rule, &text);
+    json_member_u64(w, "kind", kind);
+    json_member_string(w, "name", name);
+    json_member_string(w, "rule", buf_slice(&text));
+    buf_release(&text);
+}
+
+static enum shoal_err read_budget(struct json_value v, enum limit_kind *kind, struct slice *name,
+                                  struct limit_rule *rule, struct errbuf *why)
+{
+    struct limit_rules rules;
+    const uint64_t number = number_of(v, "kind");
+    *name = text_of(v, "name");
+    if (name->len > LIMIT_TENANT_MAX || number >= LIMIT_KINDS_LEN) {
+        return err_set(why, SHOAL_EPARSE, "an ask about no budget");
+    }
+    if (limit_rules_parse(text_of(v, "rule"), &rules, why) != SHOAL_OK || rules.len != 1) {
+        return err_set(why, SHOAL_EPARSE, "an ask about no rule");
+    }
+    *kind = (enum limit_kind)number;
+    *rule = rules.rules[0];
+    return SHOAL_OK;
+}
+
 void lease_text_put_ask(struct json_writer *w, const struct lease_ask *ask)
 {
-    struct buf rule;
-    buf_init(&rule, RULE_TEXT_MAX);
-    (void)limit_print_rule(&ask->rule, &rule);
     json_begin_object(w);
-    json_member_u64(w, "kind", ask->kind);
-    json_member_string(w, "name", slice_make(ask->name, ask->name_len));
-    json_member_string(w, "rule", buf_slice(&rule));
+    put_budget(w, ask->kind, slice_make(ask->name, ask->name_len), &ask->rule);
     json_key(w, "returns");
     json_begin_array(w);
     for (size_t i = 0; i < ask->returns_len; i++) {
@@ -43,7 +68,6 @@ void lease_text_put_ask(struct json_writer *w, const struct lease_ask *ask)
     json_member_u64(w, "want", ask->want);
     json_member_bool(w, "some", ask->some);
     json_end_object(w);
-    buf_release(&rule);
 }
 
 static void read_returns(struct json_value list, struct lease_ask *out)
@@ -65,21 +89,15 @@ static void read_returns(struct json_value list, struct lease_ask *out)
 
 enum shoal_err lease_text_read_ask(struct json_value v, struct lease_ask *out, struct errbuf *why)
 {
-    struct limit_rules rules;
     struct json_value member;
-    const struct slice name = text_of(v, "name");
-    const uint64_t kind = number_of(v, "kind");
-    *out = (struct lease_ask){ .name_len = name.len };
-    if (name.len > LIMIT_TENANT_MAX || kind >= LIMIT_KINDS_LEN) {
-        return err_set(why, SHOAL_EPARSE, "an ask about no budget");
-    }
-    enum shoal_err rc = limit_rules_parse(text_of(v, "rule"), &rules, why);
-    if (rc != SHOAL_OK || rules.len != 1) {
-        return err_set(why, SHOAL_EPARSE, "an ask about no rule");
+    struct slice name;
+    *out = (struct lease_ask){ .name_len = 0 };
+    const enum shoal_err rc = read_budget(v, &out->kind, &name, &out->rule, why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     memcpy(out->name, name.data, name.len);
-    out->kind = (enum limit_kind)kind;
-    out->rule = rules.rules[0];
+    out->name_len = name.len;
     if (json_get(v, "returns", &member) && json_kind(member) == JSON_ARRAY) {
         read_returns(member, out);
     }
@@ -111,4 +129,26 @@ bool lease_text_read_reply(struct json_value v, struct lease_reply *out)
                                  .retry_after_ms = number_of(v, "retry_after_ms"),
                                  .wait_us = number_of(v, "wait_us") };
     return json_kind(v) == JSON_OBJECT;
+}
+
+void lease_text_put_use(struct json_writer *w, const struct limit_use *use)
+{
+    json_begin_object(w);
+    put_budget(w, use->kind, slice_from_str(use->who), &use->rule);
+    json_member_u64(w, "source", use->source);
+    json_member_u64(w, "remaining", use->remaining);
+    json_member_u64(w, "reset_after_ms", use->reset_after_ms);
+    json_end_object(w);
+}
+
+bool lease_text_read_use(struct json_value v, struct slice *who, struct limit_use *out)
+{
+    const uint64_t source = number_of(v, "source");
+    if (source >= LIMIT_SOURCES_LEN) {
+        return false;
+    }
+    *out = (struct limit_use){ .source = (enum limit_source)source,
+                               .remaining = number_of(v, "remaining"),
+                               .reset_after_ms = number_of(v, "reset_after_ms") };
+    return read_budget(v, &out->kind, who, &out->rule, NULL) == SHOAL_OK;
 }

@@ -162,6 +162,8 @@ static enum shoal_err run_call(struct front_nng *front, const struct frame *f,
         rc = run_model_call(front, f, call, &json, why);
     } else if (slice_is(call->op, "limits.lease") && front->parts.courier != NULL) {
         rc = courier_answer(front->parts.courier, call->json, &json, why);
+    } else if (slice_is(call->op, USAGE_CALL) && front->parts.courier != NULL) {
+        rc = usage_answer(courier_usage(front->parts.courier), call->json, &json, why);
     } else if (front->parts.routes == NULL) {
         rc = err_set(why, SHOAL_EUNSUPPORTED, "this process has no gateway role");
     } else {

@@ -12,7 +12,7 @@
  *     SHARD_*, "shard.*"        the node
  *     "catalog.*"               the directory
  *     "generator.*"             the generators' list
- *     "limits.lease"            the courier
+ *     "limits.*"                the courier
  *     EMBED, "read", "rank",    the generators of this gateway, for another one (front_models.h)
  *     "generate"
  *     UPSERT, SEARCH            collections, through the gateway

@@ -310,6 +310,7 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
         .gateway = engine_gateway(p->engine),
         .snapshots = engine_snapshots(p->engine),
         .backups = p->backups,
+        .usage = courier_usage(p->courier),
         .routes = rest_routes,
         .routes_len = rest_routes_len,
         .version = SHOAL_VERSION,

@@ -189,7 +189,9 @@ const struct route rest_routes[] = {
 
     /* rate limits, also for other programs */
     { HTTP_GET, "/v1/limits", rest_list_limits, NEEDS_OPERATOR, REST_ARG_TIMEOUT | REST_ARG_LIMIT,
-      ROUTE_FREE, ROUTE_RESULT, NULL },
+      ROUTE_FREE | ROUTE_WAITS, ROUTE_RESULT, NULL },
+    { HTTP_GET, "/v1/tenants/{t}/limits", rest_list_limits_of_tenant, NEEDS_OPERATOR,
+      REST_ARG_TIMEOUT | REST_ARG_LIMIT, ROUTE_FREE | ROUTE_WAITS, ROUTE_RESULT, NULL },
     { HTTP_POST, "/v1/limits/check", rest_check_limits, NEEDS_READ, REST_ARG_TIMEOUT,
       ROUTE_FREE | ROUTE_READ, ROUTE_RESULT, NULL },
     { HTTP_POST, "/v1/limits/settle", rest_settle_limits, NEEDS_READ, REST_ARG_TIMEOUT,

@@ -269,6 +269,7 @@ REQUESTS = {
                                             {"shard_key": "b"}),
 
     "GET /v1/limits": ("/v1/limits?limit=5", None),
+    "GET /v1/tenants/{t}/limits": ("/v1/tenants/ada/limits?limit=5", None),
     "POST /v1/limits/check": ("/v1/limits/check", {
         "key": "someone", "limits": "a=requests:5/s,burst=9; c=concurrent_requests:3",
         "cost": {"requests": 1, "concurrent_requests": 1}, "reserve": True, "refuse": True}),

@@ -214,6 +214,35 @@ def test_gateways_keep_a_limit_together(cluster: list[Shoald]) -> None:
     assert set(statuses) == {200, 429} and statuses.count(200) <= 6, statuses
 
 
+def key_of(server: Shoald, tenant: str, key_limits: str = "", **wanted: object) -> str:
+    server.ok("PUT", f"/v1/tenants/{tenant}", wanted, headers=OPERATOR)
+    made = server.ok("POST", f"/v1/tenants/{tenant}/keys", {"limits": key_limits}, headers=OPERATOR)
+    return str(made["key"])
+
+
+def test_parent_tenant_and_key_all_have_to_agree(cluster: list[Shoald]) -> None:
+    cluster[0].ok("PUT", "/v1/tenants/firm", {"limits": "all=requests:4/h"}, headers=OPERATOR)
+    keys = (key_of(cluster[0], "ida", "one=requests:1/h", parent="firm"),
+            key_of(cluster[0], "jon", parent="firm", limits="two=requests:2/h"),
+            key_of(cluster[0], "kim", parent="firm"))
+    for key, passing, rule in zip(keys, (1, 2, 1), ("one", "two", "all"), strict=True):
+        answers = [ask(cluster[0], key, "GET", "/collections") for _ in range(passing + 1)]
+        assert [status for status, _ in answers] == [200] * passing + [429], answers
+        assert f'{rule}"' in answers[-1][1]["status"]["error"]
+
+
+def test_every_gateway_tells_who_uses_what(cluster: list[Shoald]) -> None:
+    """Also one that the tenant has never asked."""
+    key = key_of(cluster[0], "lea", limits="r=requests:10/h; d=requests:50/day; t=tokens:9/h")
+    for _ in range(3):
+        assert ask(cluster[0], key, "GET", "/collections")[0] == 200
+    for server in cluster:
+        uses = server.ok("GET", "/v1/tenants/lea/limits", headers=OPERATOR)
+        left = {(use["who"], use["limit"]["name"]): use["remaining"] for use in uses}
+        assert left.keys() == {("lea", "r"), ("lea", "d")}, uses
+        assert left["lea", "r"] in (6, 7) and left["lea", "d"] >= 47, uses  # one may be lent
+
+
 def test_no_budget_waits_for_a_node_that_is_known_to_be_silent(cluster: list[Shoald]) -> None:
     """Half of them are its own. The first of these waits for a fifth of a second, no other."""
     with cluster[1].standing_still():

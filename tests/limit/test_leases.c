@@ -487,12 +487,102 @@ static void test_without_its_owner_a_gateway_lets_its_share_pass(void **state)
     limiter_free(l);
 }
 
+/* One gateway's asks, answered at once. Returns how many there were. */
+static size_t carry(struct limiter *l, struct lease_owner *owner, uint64_t now_ns)
+{
+    struct lease_place places[4];
+    struct lease_ask asks[4];
+    struct lease_reply reply;
+    const size_t len = limiter_lease_asks(l, now_ns, places, asks, 4);
+    for (size_t i = 0; i < len; i++) {
+        if (owner != NULL) {
+            assert_int_equal(lease_owner_answer(owner, &asks[i], 0, now_ns, &reply), SHOAL_OK);
+        }
+        limiter_lease_answer(l, &places[i], owner == NULL ? NULL : &reply, now_ns);
+    }
+    return len;
+}
+
+/* The bucket is empty when its owner stops, and each gateway begins with its part of a full one. */
+static void test_without_the_owner_at_most_one_more_burst_passes(void **state)
+{
+    (void)state;
+    enum { QUOTA = 2, BURST = 10, STOPS_MS = 10000, ENDS_MS = 20000 };
+    struct limiter *l[GATEWAYS];
+    struct lease_owner *owner = NULL;
+    int64_t level = 0; /* of a bucket that leaks at the quota's rate, in thousandths */
+    int64_t most[2] = { 0 };
+    assert_int_equal(lease_owner_new(10, rand_system(), &owner), SHOAL_OK);
+    for (size_t g = 0; g < GATEWAYS; g++) {
+        l[g] = limiter_of("a=requests:2/s,burst=10", 10);
+        limiter_set_gateways(l[g], GATEWAYS);
+    }
+    for (uint64_t ms = 1; ms < ENDS_MS; ms++) {
+        const bool is_away = ms >= STOPS_MS;
+        level = level > QUOTA ? level - QUOTA : 0;
+        for (size_t g = 0; g < GATEWAYS; g++) {
+            level += ask(l[g], "t", 1, 0, ms * NS_PER_MS).allowed ? 1000 : 0;
+            (void)carry(l[g], is_away ? NULL : owner, ms * NS_PER_MS);
+        }
+        most[is_away] = level > most[is_away] ? level : most[is_away];
+    }
+    assert_true(most[0] <= BURST * 1000);
+    assert_in_range(most[1], BURST * 1000 + 1, 2 * BURST * 1000);
+    for (size_t g = 0; g < GATEWAYS; g++) {
+        limiter_free(l[g]);
+    }
+    lease_owner_free(owner);
+}
+
+/* Half of what the rule allows, with a look at the leases every 20 ms. */
+static void test_under_steady_demand_no_request_waits_for_the_owner(void **state)
+{
+    (void)state;
+    struct limiter *l = limiter_of("a=requests:2000/s", 10);
+    struct lease_owner *owner = NULL;
+    size_t messages = 0;
+    assert_int_equal(lease_owner_new(10, rand_system(), &owner), SHOAL_OK);
+    limiter_set_gateways(l, GATEWAYS);
+    assert_true(ask(l, "t", 1, 0, NS_PER_S).is_pending);
+    for (uint64_t ms = 1000; ms < 11000; ms++) {
+        messages += ms % 20 == 0 ? carry(l, owner, ms * NS_PER_MS) : 0;
+        assert_true(ask(l, "t", 1, 0, ms * NS_PER_MS).allowed);
+    }
+    assert_true(messages <= 200);
+    lease_owner_free(owner);
+    limiter_free(l);
+}
+
+static void test_a_window_that_is_used_up_says_when_there_is_more(void **state)
+{
+    (void)state;
+    struct limiter *l = limiter_of("a=requests:60/min,algorithm=fixed_window", 10);
+    struct lease_owner *owner = NULL;
+    const uint64_t now_ns = 70 * NS_PER_S;
+    struct limit_decision d;
+    assert_int_equal(lease_owner_new(10, rand_system(), &owner), SHOAL_OK);
+    limiter_set_gateways(l, GATEWAYS);
+    for (uint64_t i = 0; i < 2; i++) {
+        assert_true(ask(l, "t", i == 0 ? 60 : 1, 0, now_ns + i * NS_PER_S).is_pending);
+        assert_int_equal(carry(l, owner, now_ns + i * NS_PER_S), 1);
+        d = ask(l, "t", i == 0 ? 60 : 1, 0, now_ns + i * NS_PER_S);
+    }
+    assert_int_equal(d.retry_after_ms, 49000);
+    assert_int_equal(d.statuses[0].more_after_ms, 49000);
+    lease_owner_free(owner);
+    limiter_free(l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_no_failure_lets_more_pass_than_the_limit, teardown),
         cmocka_unit_test_teardown(test_under_steady_demand_nothing_of_the_quota_is_lost, teardown),
         cmocka_unit_test_teardown(test_without_its_owner_a_gateway_lets_its_share_pass, teardown),
+        cmocka_unit_test_teardown(test_without_the_owner_at_most_one_more_burst_passes, teardown),
+        cmocka_unit_test_teardown(test_under_steady_demand_no_request_waits_for_the_owner,
+                                  teardown),
+        cmocka_unit_test_teardown(test_a_window_that_is_used_up_says_when_there_is_more, teardown),
     };
     return cmocka_run_group_tests_name("leases", tests, NULL, NULL);
 }

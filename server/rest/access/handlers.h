@@ -20,5 +20,6 @@ route_fn rest_revoke_key;
 route_fn rest_check_limits;
 route_fn rest_settle_limits;
 route_fn rest_list_limits;
+route_fn rest_list_limits_of_tenant;
 
 #endif

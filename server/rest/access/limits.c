@@ -2,16 +2,15 @@
  */
 #include "base/json_read.h"
 #include "limit/loans.h"
+#include "server/gateway/usage.h"
 #include "server/rest/access/handlers.h"
 #include "server/rest/core/run.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 /* Names that are shown. */
 #define USES_DEFAULT 100u
-#define USES_MAX 1000u
 /* Bytes of a name that the asking program has chosen. */
 #define KEY_MAX 200
 
@@ -206,11 +205,14 @@ static void put_decision(struct json_writer *w, const struct limit_decision *d,
     json_end_object(w);
 }
 
+static enum shoal_err refuse_without_limits(struct rest_call *call)
+{
+    return err_set(&call->why, SHOAL_EUNSUPPORTED, "rate limits, which a server keeps");
+}
+
 static enum shoal_err need_limiter(struct rest_call *call)
 {
-    return gateway_limiter(call->gateway) != NULL
-               ? SHOAL_OK
-               : err_set(&call->why, SHOAL_EUNSUPPORTED, "rate limits, which a server keeps");
+    return gateway_limiter(call->gateway) != NULL ? SHOAL_OK : refuse_without_limits(call);
 }
 
 enum shoal_err rest_check_limits(struct rest_call *call)
@@ -286,46 +288,55 @@ enum shoal_err rest_settle_limits(struct rest_call *call)
 
 /* --- who uses what ---------------------------------------------------------------------------- */
 
-/* Who has used the largest part of what a rule holds comes first. */
-static int by_use(const void *a, const void *b)
+static void put_use(struct json_writer *w, const struct limit_use *use)
 {
-    const struct limit_use *x = a;
-    const struct limit_use *y = b;
-    return (x->part < y->part) - (x->part > y->part);
+    json_begin_object(w);
+    json_member_str(w, "of", limit_kind_name(use->kind));
+    json_member_str(w, "who", use->who);
+    json_key(w, "limit");
+    json_begin_object(w);
+    put_rule(w, &use->rule);
+    json_end_object(w);
+    json_member_u64(w, "remaining", use->remaining);
+    put_ms(w, "reset_after_ms", use->reset_after_ms);
+    json_end_object(w);
+}
+
+/* Who has used the largest part of what a rule holds comes first. An empty tenant: all. */
+static enum shoal_err list_uses(struct rest_call *call, struct slice tenant)
+{
+    struct limit_uses uses = { .tenant = tenant,
+                               .max = call->args.limit == 0 ? USES_DEFAULT : call->args.limit };
+    if (uses.max > USAGE_USES_MAX) {
+        return err_set(&call->why, SHOAL_EVALIDATION, "query argument limit: must be from 1 to %u",
+                       USAGE_USES_MAX);
+    }
+    if (call->config->usage == NULL) {
+        return refuse_without_limits(call);
+    }
+    uses.list = arena_array(call->arena, uses.max, sizeof(*uses.list));
+    const enum shoal_err rc = uses.list == NULL ? SHOAL_ENOMEM
+                                                : usage_gather(call->config->usage, &uses);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_begin_array(&call->w);
+    for (size_t i = 0; i < uses.len; i++) {
+        put_use(&call->w, &uses.list[i]);
+    }
+    json_end_array(&call->w);
+    return SHOAL_OK;
 }
 
 enum shoal_err rest_list_limits(struct rest_call *call)
 {
-    const uint32_t max = call->args.limit == 0 ? USES_DEFAULT : call->args.limit;
-    if (max > USES_MAX) {
-        return err_set(&call->why, SHOAL_EVALIDATION, "query argument limit: must be from 1 to %u",
-                       USES_MAX);
-    }
-    const enum shoal_err rc = need_limiter(call);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct limit_use *uses = arena_array(call->arena, max, sizeof(*uses));
-    if (uses == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    struct json_writer *w = &call->w;
-    const size_t len = limiter_uses(gateway_limiter(call->gateway), clock_mono_ns(call->ctx.clock),
-                                    uses, max);
-    qsort(uses, len, sizeof(*uses), by_use);
-    json_begin_array(w);
-    for (size_t i = 0; i < len; i++) {
-        json_begin_object(w);
-        json_member_str(w, "of", limit_kind_name(uses[i].kind));
-        json_member_str(w, "who", uses[i].who);
-        json_key(w, "limit");
-        json_begin_object(w);
-        put_rule(w, &uses[i].rule);
-        json_end_object(w);
-        json_member_u64(w, "remaining", uses[i].remaining);
-        put_ms(w, "reset_after_ms", uses[i].reset_after_ms);
-        json_end_object(w);
-    }
-    json_end_array(w);
-    return SHOAL_OK;
+    return list_uses(call, SLICE_LIT(""));
+}
+
+/* The catalog need not know the tenant: a JWT may name any. */
+enum shoal_err rest_list_limits_of_tenant(struct rest_call *call)
+{
+    const struct slice name = rest_param(call, 0);
+    const enum shoal_err rc = catalog_tenant_check_name(name, &call->why);
+    return rc == SHOAL_OK ? list_uses(call, name) : rc;
 }

@@ -34,7 +34,8 @@ struct rest_config {
     struct gateway *gateway;     /* brings limiter, generators, metrics, clock and randomness */
     struct snapshots *snapshots; /* NULL: this process keeps none */
     struct backups *backups;     /* the same */
-    const struct route *routes;  /* of all APIs (server/rest/routes.h) */
+    const struct usage_sources *usage; /* NULL: this process keeps no limits */
+    const struct route *routes;        /* of all APIs (server/rest/routes.h) */
     size_t routes_len;
     const char *version; /* "0.1.0" */
     const char *name;    /* of this process's node */

@@ -1,0 +1,72 @@
+#include "limit/uses.h"
+
+#include "limit/store.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+static double part_of(const struct limit_use *use)
+{
+    return 1 - (double)use->remaining / (double)use->rule.burst;
+}
+
+static bool is_wanted(struct slice tenant, struct slice who)
+{
+    if (tenant.len == 0) {
+        return true;
+    }
+    return who.len >= tenant.len && memcmp(who.data, tenant.data, tenant.len) == 0 &&
+           (who.len == tenant.len || who.data[tenant.len] == '/');
+}
+
+static size_t find_least(const struct limit_uses *uses)
+{
+    size_t least = 0;
+    for (size_t i = 1; i < uses->len; i++) {
+        least = part_of(&uses->list[i]) < part_of(&uses->list[least]) ? i : least;
+    }
+    return least;
+}
+
+/* NULL: what the list has of the budget stays. */
+static struct limit_use *find_place(struct limit_uses *uses, struct slice who,
+                                    const struct limit_use *use)
+{
+    for (size_t i = 0; i < uses->len; i++) {
+        struct limit_use *had = &uses->list[i];
+        if (had->kind == use->kind && slice_is(who, had->who) &&
+            limit__rule_equal(&had->rule, &use->rule)) {
+            const bool is_better = use->source == had->source ? use->remaining < had->remaining
+                                                              : use->source > had->source;
+            return is_better ? had : NULL;
+        }
+    }
+    return &uses->list[uses->len < uses->max ? uses->len++ : find_least(uses)];
+}
+
+void limit_uses_add(struct limit_uses *uses, struct slice who, const struct limit_use *use)
+{
+    assert(uses->max > 0 && who.len <= LIMIT_TENANT_MAX);
+    if (part_of(use) <= uses->least || !is_wanted(uses->tenant, who)) {
+        return;
+    }
+    struct limit_use *place = find_place(uses, who, use);
+    if (place == NULL) {
+        return;
+    }
+    *place = *use;
+    memcpy(place->who, who.data, who.len);
+    place->who[who.len] = '\0';
+    uses->least = uses->len == uses->max ? part_of(&uses->list[find_least(uses)]) : 0;
+}
+
+static int by_part(const void *a, const void *b)
+{
+    return (part_of(a) < part_of(b)) - (part_of(a) > part_of(b));
+}
+
+void limit_uses_sort(struct limit_uses *uses)
+{
+    qsort(uses->list, uses->len, sizeof(uses->list[0]), by_part);
+}
