@@ -1,16 +1,19 @@
 """One limit at several gateways that are killed under their clients. SHOAL_TEST_SECONDS=600 does it
-for a minute."""
+for a minute, and for another with four gateways whose links are cut, too."""
 
 from __future__ import annotations
 
 import dataclasses
+import http.client
 import os
 import random
 import threading
 import time
 from pathlib import Path
 
+import pytest
 from conftest import SEED
+from links import linked_processes, may_link
 from shoald import Shoald, processes, restart, scaled
 
 GATEWAYS = 3
@@ -32,9 +35,10 @@ class Passed:
 class Client(threading.Thread):
     """Asks one gateway as often as it can."""
 
-    def __init__(self, server: Shoald, stop: threading.Event) -> None:
+    def __init__(self, server: Shoald, stop: threading.Event,
+                 key: dict[str, str] | None = None) -> None:
         super().__init__()
-        self.server, self.stop = server, stop
+        self.server, self.stop, self.key = server, stop, key or {}
         self.passed: list[Passed] = []
         self.statuses: set[int] = set()
 
@@ -42,8 +46,8 @@ class Client(threading.Thread):
         while not self.stop.is_set():
             sent = time.monotonic()
             try:
-                status = self.server.call("GET", "/collections")[0]
-            except OSError:  # it is down
+                status = self.server.call("GET", "/collections", headers=self.key)[0]
+            except (OSError, http.client.HTTPException):  # it is down
                 continue
             self.statuses.add(status)
             if status == 200:
@@ -95,6 +99,12 @@ def check_quota(nodes: list[Shoald]) -> None:
     for node in nodes * 30:
         node.ok("GET", "/collections", headers=key)
     restart(nodes)
+    # No gateway remembers the tenant, but the catalog does.
+    while nodes[1].call("GET", "/readyz")[0] != 200 or not (
+            uses := nodes[1].ok("GET", "/v1/tenants/ada/limits")):
+        assert time.monotonic() < deadline
+        time.sleep(0.05)
+    assert uses[0]["remaining"] <= QUOTA - 30 * len(nodes), uses
     passed = 30 * len(nodes) + use_up(nodes, key)
     assert QUOTA - len(nodes) * QUOTA // 50 <= passed <= QUOTA
 
@@ -150,4 +160,35 @@ def test_no_span_has_more_than_the_limit(tmp_path: Path) -> None:
             client.join()
     assert set().union(*(client.statuses for client in clients)) <= {200, 429}
     passed = [p for client in clients for p in client.passed]
+    check_spans(passed)
+
+
+@pytest.mark.skipif("SHOAL_TEST_SECONDS" not in os.environ or not may_link(),
+                    reason="long, and needs network namespaces")
+def test_nor_has_any_while_links_are_cut(tmp_path: Path) -> None:
+    chance = random.Random(SEED)
+    stop = threading.Event()
+    with linked_processes(tmp_path, 4) as nodes:
+        key = key_of(nodes[0], "ada", f"r=requests:{RATE}/s,burst={BURST},exact")
+        clients = [Client(node, stop, key) for node in nodes]
+        for client in clients:
+            client.start()
+        end = time.monotonic() + SECONDS
+        while time.monotonic() < end:
+            sender, *others = chance.sample(nodes, chance.choice((2, 4)))
+            for arrives in (False, True):
+                for other in others:
+                    sender.sends_to(other, arrives)
+                time.sleep(chance.uniform(0.5, 2))
+            victim = chance.choice(nodes)
+            victim.kill()
+            victim.start()
+        stop.set()
+        for client in clients:
+            client.join()
+    # 401 and 503: a gateway that has just started knows no tenant yet.
+    assert set().union(*(client.statuses for client in clients)) <= {200, 401, 429, 503}
+    assert all(client.passed for client in clients)
+    passed = [p for client in clients for p in client.passed]
+    print(f"{len(passed)} requests passed; statuses {set().union(*(c.statuses for c in clients))}")
     check_spans(passed)
