@@ -2,6 +2,7 @@
  * and bounds both. */
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "base/thread.h"
 #include "wire/frame.h"
 #include "wire/transport_nng_pipe.h"
@@ -69,14 +70,11 @@ static void resume_first(struct listener *l)
     }
 }
 
-/* Looks at every byte. */
+/* The secret is what the ids begin with. */
 static bool knows_secret(const struct nng_transport *t, struct slice ids)
 {
-    unsigned different = ids.len < t->secret_len;
-    for (size_t i = 0; i < t->secret_len && i < ids.len; i++) {
-        different |= (unsigned char)t->secret[i] ^ (unsigned char)ids.data[i];
-    }
-    return different == 0;
+    ids.len = ids.len < t->secret_len ? ids.len : t->secret_len;
+    return t->secret_len == 0 || secret_matches(slice_make(t->secret, t->secret_len), ids);
 }
 
 static void take_request(struct pipe *p, struct message *m)

@@ -1,5 +1,7 @@
 #include "server/catalog/access.h"
 
+#include "base/secret.h"
+
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -49,14 +51,10 @@ static bool split(struct slice text, struct slice *tenant, struct slice *id)
     return tenant->data[tenant->len] == '_' && id->data[ACCESS_ID_LEN] == '_';
 }
 
-/* Looks at every digit. */
-static bool is_sum(const char *sum, const char given[DIGEST_HEX_LEN + 1])
+/* An empty sum takes as long, and matches none. */
+static bool is_sum(const char sum[DIGEST_HEX_LEN + 1], const char given[DIGEST_HEX_LEN + 1])
 {
-    unsigned different = sum[0] == '\0';
-    for (size_t i = 0; i < DIGEST_HEX_LEN; i++) {
-        different |= (unsigned char)sum[i] ^ (unsigned char)given[i];
-    }
-    return different == 0;
+    return secret_matches(slice_make(sum, DIGEST_HEX_LEN), slice_make(given, DIGEST_HEX_LEN));
 }
 
 enum shoal_err access_find(const struct catalog_map *m, struct slice text, uint64_t now_s,

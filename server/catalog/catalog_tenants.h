@@ -32,6 +32,11 @@ enum access_right {
     ACCESS_RIGHTS_LEN
 };
 
+/* "read", "write" or "manage", in records as in the HTTP API. */
+const char *access_right_name(enum access_right right);
+/* False: no right has that name. */
+bool access_right_find(struct slice name, enum access_right *out);
+
 struct access_key {
     char id[ACCESS_ID_LEN + 1];
     char sum[DIGEST_HEX_LEN + 1];    /* of the key's text */

@@ -8,6 +8,23 @@
 
 static const char *const right_names[ACCESS_RIGHTS_LEN] = { "read", "write", "manage" };
 
+const char *access_right_name(enum access_right right)
+{
+    assert(right < ACCESS_RIGHTS_LEN);
+    return right_names[right];
+}
+
+bool access_right_find(struct slice name, enum access_right *out)
+{
+    for (unsigned i = 0; i < ACCESS_RIGHTS_LEN; i++) {
+        if (slice_is(name, right_names[i])) {
+            *out = (enum access_right)i;
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- printing --------------------------------------------------------------------------------- */
 
 static void print_key(struct json_writer *w, const struct access_key *k)
@@ -21,7 +38,7 @@ static void print_key(struct json_writer *w, const struct access_key *k)
     }
     json_member_u64(w, "created", k->created_s);
     json_member_u64(w, "expires", k->expires_s);
-    json_member_str(w, "access", right_names[k->right]);
+    json_member_str(w, "access", access_right_name(k->right));
     json_member_bool(w, "all_points", k->all_points);
     json_key(w, "collections");
     json_begin_array(w);
@@ -125,13 +142,8 @@ static void read_right(struct tenant_reader *r, struct access_key *k)
 {
     struct json_value member;
     struct slice s = { 0 };
-    unsigned i = 0;
-    r->fits = r->fits && json_get(r->v, "access", &member) && json_string(member, &s);
-    while (i < ACCESS_RIGHTS_LEN && !slice_is(s, right_names[i])) {
-        i++;
-    }
-    r->fits = r->fits && i < ACCESS_RIGHTS_LEN;
-    k->right = r->fits ? (enum access_right)i : ACCESS_READ;
+    r->fits = r->fits && json_get(r->v, "access", &member) && json_string(member, &s) &&
+              access_right_find(s, &k->right);
 }
 
 /* Most records have none. */

@@ -1,5 +1,6 @@
 #include "server/gateway/caller.h"
 
+#include "base/secret.h"
 #include "query/own.h"
 #include "server/gateway/caller_private.h"
 #include "server/gateway/gateway.h"
@@ -8,20 +9,6 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
-
-/* Looks at every byte of the key, whatever was given. */
-static bool is_key(const char *key, struct slice given)
-{
-    if (key == NULL || given.len == 0) {
-        return false;
-    }
-    size_t len = strlen(key);
-    unsigned different = len != given.len;
-    for (size_t i = 0; i < len; i++) {
-        different |= (unsigned char)key[i] ^ (unsigned char)given.data[i % given.len];
-    }
-    return different == 0;
-}
 
 /* Whose names no tenant can have (catalog_tenant_check_name). */
 static void become(struct caller *out, enum caller_kind kind, struct slice tenant, const char *name)
@@ -73,8 +60,8 @@ enum shoal_err caller_identify(const struct operator_keys *keys, const struct ca
         return err_set(why, SHOAL_ENOKEY,
                        "Must provide an API key or an Authorization bearer token");
     }
-    const bool full = is_key(keys->full, credential);
-    const bool reads = is_key(keys->read_only, credential);
+    const bool full = secret_matches(slice_from_str(keys->full), credential);
+    const bool reads = secret_matches(slice_from_str(keys->read_only), credential);
     if (!full && !reads) {
         return identify_by_jwt(keys, m, credential, now_s, arena, out, why);
     }

@@ -3,6 +3,7 @@
 #include "base/base64.h"
 #include "base/digest.h"
 #include "base/json_read.h"
+#include "base/secret.h"
 
 #include <string.h>
 
@@ -67,20 +68,15 @@ static bool is_our_kind(struct slice header, struct arena *arena)
     return is;
 }
 
-/* Looks at every byte. */
 static bool is_signature(const struct jwt_parts *p, struct slice secret, struct arena *arena)
 {
     uint8_t sum[DIGEST_LEN];
     struct slice given;
-    if (base64url_decode(p->signature, arena, &given) != SHOAL_OK || given.len != sizeof(sum)) {
+    if (base64url_decode(p->signature, arena, &given) != SHOAL_OK) {
         return false;
     }
     digest_keyed(secret, p->is_signed, sum);
-    unsigned different = 0;
-    for (size_t i = 0; i < sizeof(sum); i++) {
-        different |= sum[i] ^ (uint8_t)given.data[i];
-    }
-    return different == 0;
+    return secret_matches(slice_make(sum, sizeof(sum)), given);
 }
 
 /* Seconds since 1970, perhaps with a fraction; false: they are given as something else. */

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/order_value.h"
 #include "base/scalar.h"
+#include "base/secret.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -94,11 +95,23 @@ static void test_what_names_nothing_is_no_scalar(void **state)
     }
 }
 
+static void test_only_the_whole_secret_matches(void **state)
+{
+    (void)state;
+    static const char *const wrong[] = { "", "a", "aba", "abaab", "abab", "bbaa" };
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+        assert_false(secret_matches(SLICE_LIT("abaa"), slice_from_str(wrong[i])));
+        assert_false(secret_matches(slice_from_str(NULL), slice_from_str(wrong[i])));
+    }
+    assert_true(secret_matches(SLICE_LIT("abaa"), SLICE_LIT("abaa")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_order_values_compare_by_value),
         cmocka_unit_test(test_scalars_compare_and_come_back),
+        cmocka_unit_test(test_only_the_whole_secret_matches),
         cmocka_unit_test(test_what_names_nothing_is_no_scalar),
     };
     return cmocka_run_group_tests_name("values", tests, NULL, NULL);

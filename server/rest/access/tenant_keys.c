@@ -80,17 +80,11 @@ static enum shoal_err take_patterns(struct json_reader *r, struct json_value v, 
 
 static enum shoal_err take_right(struct rest_call *call, struct slice word, enum access_right *out)
 {
-    static const char *const names[ACCESS_RIGHTS_LEN] = { "read", "write", "manage" };
     *out = ACCESS_WRITE;
-    for (unsigned i = 0; i < ACCESS_RIGHTS_LEN; i++) {
-        if (slice_is(word, names[i])) {
-            *out = (enum access_right)i;
-            return SHOAL_OK;
-        }
-    }
-    return word.len == 0 ? SHOAL_OK
-                         : err_set(&call->why, SHOAL_EINVAL,
-                                   "access: must be \"read\", \"write\" or \"manage\"");
+    return word.len == 0 || access_right_find(word, out)
+               ? SHOAL_OK
+               : err_set(&call->why, SHOAL_EINVAL,
+                         "access: must be \"read\", \"write\" or \"manage\"");
 }
 
 static enum shoal_err read_key(struct key_change *c)

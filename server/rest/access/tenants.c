@@ -26,9 +26,8 @@ static void put_time(struct json_writer *w, const char *key, uint64_t since_1970
 
 void access_put_key(struct json_writer *w, const struct access_key *k)
 {
-    static const char *const rights[ACCESS_RIGHTS_LEN] = { "read", "write", "manage" };
     json_member_str(w, "id", k->id);
-    json_member_str(w, "access", rights[k->right]);
+    json_member_str(w, "access", access_right_name(k->right));
     json_key(w, "collections");
     json_begin_array(w);
     for (const char *p = k->patterns; *p != '\0'; p += strlen(p) + 1) {
