@@ -10,6 +10,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -110,7 +111,9 @@ struct lease_redis {
     char sum[41];          /* of the script for buckets, as the server names it */
     char windows_sum[41];  /* of redis__windows */
     char holds_sum[41];    /* of redis__holds */
-    uint64_t again_ns;     /* not before */
+    bool is_away;          /* the last connection failed */
+    redisContext *probe;   /* asks whether it is back; NULL: none is under way */
+    uint64_t again_ns;     /* of the next probe */
 };
 
 /* --- the address ------------------------------------------------------------------------------ */
@@ -165,6 +168,7 @@ static void hang_up(struct lease_redis *r, const char *what)
              LOG_STR("host", r->host), LOG_STR("error", what));
     redisFree(r->context);
     r->context = NULL;
+    r->is_away = true;
     r->again_ns = clock_mono_ns(r->clock) + RETRY_NS;
 }
 
@@ -221,13 +225,44 @@ static bool enter(struct lease_redis *r)
            load(r, redis__holds, r->holds_sum);
 }
 
+/* Whether a server that failed answers again, found out without waiting: requests of new names wait
+ * for this thread. Once a second a connection is begun; later calls send a PING over it and look
+ * for an answer. Any will do, also one that wants the password. */
+static bool is_back(struct lease_redis *r)
+{
+    const uint64_t now_ns = clock_mono_ns(r->clock);
+    void *reply = NULL;
+    int is_sent = 0;
+    if (now_ns >= r->again_ns) {
+        redisFree(r->probe);
+        r->again_ns = now_ns + RETRY_NS;
+        r->probe = redisConnectNonBlock(r->host, r->port);
+        if (r->probe != NULL && r->probe->err == 0) {
+            (void)redisAppendCommand(r->probe, "PING"); /* a failure stays in `err` */
+        }
+    }
+    if (r->probe == NULL || r->probe->err != 0) {
+        return false;
+    }
+    struct pollfd ready = { .fd = r->probe->fd, .events = POLLOUT };
+    if (poll(&ready, 1, 0) != 1 || redisBufferWrite(r->probe, &is_sent) != REDIS_OK ||
+        redisBufferRead(r->probe) != REDIS_OK || redisGetReply(r->probe, &reply) != REDIS_OK ||
+        reply == NULL) {
+        return false;
+    }
+    freeReplyObject(reply);
+    redisFree(r->probe);
+    r->probe = NULL;
+    return true;
+}
+
 static bool is_connected(struct lease_redis *r)
 {
     const struct timeval patience = { .tv_usec = LEASE_ASK_MS * 1000 };
     if (r->context != NULL) {
         return true;
     }
-    if (clock_mono_ns(r->clock) < r->again_ns) {
+    if (r->is_away) {
         return false;
     }
     r->context = redisConnectWithTimeout(r->host, r->port, patience);
@@ -352,6 +387,7 @@ void lease_redis_answer(struct lease_redis *r, const struct lease_ask *asks, siz
                         struct lease_reply *replies, bool *is_answered)
 {
     memset(is_answered, 0, len * sizeof(*is_answered));
+    r->is_away = r->is_away && !is_back(r);
     if (len == 0 || !is_connected(r)) {
         return;
     }
@@ -408,9 +444,8 @@ void lease_redis_free(struct lease_redis *r)
     if (r == NULL) {
         return;
     }
-    if (r->context != NULL) {
-        redisFree(r->context);
-    }
+    redisFree(r->context);
+    redisFree(r->probe);
     mem_free(r->host);
     mem_free(r->user);
     mem_free(r->password);

@@ -24,7 +24,8 @@ SHOAL_MUST_CHECK enum shoal_err lease_redis_new(const char *url, const struct cl
 void lease_redis_free(struct lease_redis *r); /* NULL is fine */
 
 /* Asks for all of it in one round trip. is_answered[i]: replies[i] is the answer to asks[i]. After
- * a failure nothing is asked for a second. */
+ * a failure calls return at once until the server is back. They find that out, also those with
+ * len 0, so call it a few times a second. */
 void lease_redis_answer(struct lease_redis *r, const struct lease_ask *asks, size_t len,
                         struct lease_reply *replies, bool *is_answered);
 

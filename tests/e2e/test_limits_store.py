@@ -2,6 +2,7 @@
 
 import pathlib
 import shutil
+import signal
 import socket
 import subprocess
 import time
@@ -89,6 +90,25 @@ def test_an_exact_limit_needs_the_store(redis: Redis, tmp_path: pathlib.Path) ->
         wait_until(server, passing=False)
         redis.start()
         wait_until(server, passing=True)
+
+
+def test_a_store_that_hangs_is_waited_for_once(redis: Redis, tmp_path: pathlib.Path) -> None:
+    """Each wait is in the log. A server looks once a second whether the store is back."""
+    with Shoald(tmp_path / "a", args=("--limits-store", redis.url)) as server:
+        def allows(key: str, limits: str) -> bool:
+            asked = {"key": key, "limits": limits}
+            return bool(server.ok("POST", "/v1/limits/check", asked)["allowed"])
+
+        redis.process.send_signal(signal.SIGSTOP)
+        end = time.monotonic() + 1.6
+        while (now := time.monotonic()) < end:
+            assert allows(f"open-{now}", "r=requests:2/h")
+            assert not allows("closed", "r=requests:2/h,exact")
+        assert server.times_logged("keeps the rate limits does not answer") == 1
+        redis.process.send_signal(signal.SIGCONT)
+        deadline = time.monotonic() + scaled(20)
+        while not allows("closed", "r=requests:2/h,exact"):
+            assert time.monotonic() < deadline
 
 
 def test_an_address_that_is_none_is_refused(tmp_path: pathlib.Path) -> None:
