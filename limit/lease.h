@@ -29,7 +29,8 @@
  *   - The owner does not answer for LEASE_ASK_MS. An `exact` rule refuses what is not leased.
  *     Otherwise each gateway lets an even share of the limit pass, beginning with its part of the
  *     burst, which is at least 1. So one more burst may pass in all, or one token for each gateway
- *     if that is more; and up to twice the quota if the owner goes on with the others.
+ *     if that is more; and up to twice the quota if the owner goes on with the others. The owner is
+ *     not told of all that, so its bucket may be full when it is back: that is another burst.
  *
  * A portion is small beside the burst, and at most half of a bucket is lent unless a request needs
  * it, so that under steady demand the bucket always has room to refill and nothing of the quota is

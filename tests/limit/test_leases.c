@@ -503,31 +503,33 @@ static size_t carry(struct limiter *l, struct lease_owner *owner, uint64_t now_n
     return len;
 }
 
-/* The bucket is empty when its owner stops, and each gateway begins with its part of a full one. */
-static void test_without_the_owner_at_most_one_more_burst_passes(void **state)
+/* The bucket is empty when its owner stops, and each gateway begins with its part of a full one.
+ * When the owner goes on, its own has filled. */
+static void test_one_more_burst_passes_when_the_owner_goes_and_when_it_is_back(void **state)
 {
     (void)state;
-    enum { QUOTA = 2, BURST = 10, STOPS_MS = 10000, ENDS_MS = 20000 };
+    enum { QUOTA = 2, BURST = 10, PHASE_MS = 10000 };
     struct limiter *l[GATEWAYS];
     struct lease_owner *owner = NULL;
     int64_t level = 0; /* of a bucket that leaks at the quota's rate, in thousandths */
-    int64_t most[2] = { 0 };
+    int64_t most[3] = { 0 };
     assert_int_equal(lease_owner_new(10, rand_system(), &owner), SHOAL_OK);
     for (size_t g = 0; g < GATEWAYS; g++) {
         l[g] = limiter_of("a=requests:2/s,burst=10", 10);
         limiter_set_gateways(l[g], GATEWAYS);
     }
-    for (uint64_t ms = 1; ms < ENDS_MS; ms++) {
-        const bool is_away = ms >= STOPS_MS;
+    for (uint64_t ms = 1; ms < 3 * PHASE_MS; ms++) {
+        const size_t phase = ms / PHASE_MS;
         level = level > QUOTA ? level - QUOTA : 0;
         for (size_t g = 0; g < GATEWAYS; g++) {
             level += ask(l[g], "t", 1, 0, ms * NS_PER_MS).allowed ? 1000 : 0;
-            (void)carry(l[g], is_away ? NULL : owner, ms * NS_PER_MS);
+            (void)carry(l[g], phase == 1 ? NULL : owner, ms * NS_PER_MS);
         }
-        most[is_away] = level > most[is_away] ? level : most[is_away];
+        most[phase] = level > most[phase] ? level : most[phase];
     }
     assert_true(most[0] <= BURST * 1000);
     assert_in_range(most[1], BURST * 1000 + 1, 2 * BURST * 1000);
+    assert_in_range(most[2], 2 * BURST * 1000 + 1, 3 * BURST * 1000);
     for (size_t g = 0; g < GATEWAYS; g++) {
         limiter_free(l[g]);
     }
@@ -579,7 +581,8 @@ int main(void)
         cmocka_unit_test_teardown(test_no_failure_lets_more_pass_than_the_limit, teardown),
         cmocka_unit_test_teardown(test_under_steady_demand_nothing_of_the_quota_is_lost, teardown),
         cmocka_unit_test_teardown(test_without_its_owner_a_gateway_lets_its_share_pass, teardown),
-        cmocka_unit_test_teardown(test_without_the_owner_at_most_one_more_burst_passes, teardown),
+        cmocka_unit_test_teardown(
+            test_one_more_burst_passes_when_the_owner_goes_and_when_it_is_back, teardown),
         cmocka_unit_test_teardown(test_under_steady_demand_no_request_waits_for_the_owner,
                                   teardown),
         cmocka_unit_test_teardown(test_a_window_that_is_used_up_says_when_there_is_more, teardown),
