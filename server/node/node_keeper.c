@@ -16,25 +16,14 @@
 #include "base/mem.h"
 #include "query/info_json.h"
 #include "server/catalog/catalog_command.h"
-#include "server/node/lost_replica.h"
 #include "server/node/node_pictures.h"
 #include "server/node/node_private.h"
 #include "server/node/node_restores.h"
 #include "server/node/shard_replicas.h"
 #include "server/node/shard_split.h"
-#include "shard/shard_copy.h"
-#include "shard/upkeep/build_budget.h"
 
 #include <assert.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
-/* For a shard's log to take a change of the schema. */
-#define SCHEMA_WAIT_MS 5000u
-/* Wait before a shard that could not be opened is tried again. */
-#define REOPEN_MS 2000u
 /* Where it is not said: as shards do. */
 #define SCRUB_EVERY_MS (UINT64_C(7) * 24 * 3600 * 1000)
 /* So long a shard stays that was split: for gateways that have not seen the map yet. */
@@ -141,198 +130,6 @@ void node__follow_map(struct node *n)
     catalog_map_unref(m);
 }
 
-/* --- opening ---------------------------------------------------------------------------------- */
-
-/* New vectors are there when this returns, or are tried again with the next look at the map. */
-static enum shoal_err bring_schema(const struct node_shard *h, const struct catalog_collection *of,
-                                   struct shard *shard)
-{
-    struct errbuf why = { 0 };
-    const uint64_t deadline_ns = clock_mono_ns(h->node->config.clock) +
-                                 SCHEMA_WAIT_MS * UINT64_C(1000000);
-    enum shoal_err rc = shard_set_schema(shard, &of->schema, deadline_ns, &why);
-    if (rc != SHOAL_OK && rc != SHOAL_ENOTLEADER) { /* the leader's node brings it */
-        log_warn("a shard has not taken a change of the collection's vectors yet",
-                 LOG_U64("shard", h->id), LOG_ERR(rc, &why));
-    }
-    return rc;
-}
-
-static enum shoal_err shard_dir(const struct node *n, uint64_t id, char out[DISK_PATH_MAX],
-                                struct errbuf *why)
-{
-    const int len = snprintf(out, DISK_PATH_MAX, "%s/shards/%" PRIu64, n->config.dir, id);
-    return len > 0 && len < DISK_PATH_MAX
-               ? SHOAL_OK
-               : err_set(why, SHOAL_ETOOBIG, "the data directory's path is too long");
-}
-
-static struct shard_config config_of(const struct node *n, const struct node_shard *h,
-                                     const struct catalog_collection *of, const char *dir)
-{
-    return (struct shard_config){
-        .id = h->id,
-        .dir = dir,
-        .schema = of->schema,
-        .options = of->options,
-        .log = n->config.log,
-        .builders = n->config.builders,
-        .awaited_builders = n->config.awaited_builders,
-        .budget = n->config.budget,
-        .reserve = n->reserve,
-        .scrub = n->config.scrub,
-        .log_bytes_keep = n->config.log_bytes_keep,
-        .disk = n->config.disk,
-        .clock = n->config.clock,
-        .rand = n->config.rand,
-        .metrics = n->config.metrics,
-        .collection = of->name,
-    };
-}
-
-static const struct catalog_shard *shard_of(const struct catalog_collection *c, uint64_t id)
-{
-    size_t i = 0;
-    while (c->shards[i].id != id) {
-        i++;
-        assert(i < c->shards_len);
-    }
-    return &c->shards[i];
-}
-
-/* The only replica of a shard came here from another node, with all that it had: without its files
- * it is not begun anew. */
-static enum shoal_err check_files(const struct node *n, const struct catalog_shard *shard,
-                                  const char *dir, struct errbuf *why)
-{
-    const struct catalog_replica *own = catalog_shard_on(shard, n->id);
-    return !own->joined || own->comes || shard->replicas_len > 1 || access(dir, F_OK) == 0
-               ? SHOAL_OK
-               : err_set(why, SHOAL_ECORRUPT,
-                         "its files are missing (%s), and no other node has a copy; put them back, "
-                         "or restore a snapshot",
-                         dir);
-}
-
-static enum shoal_err open_files(struct node *n, const struct node_shard *h,
-                                 const struct catalog_collection *of, struct shard **out,
-                                 struct shard_replicas **replicas, struct errbuf *why)
-{
-    char dir[DISK_PATH_MAX];
-    enum shoal_err rc = shard_dir(n, h->id, dir, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = check_files(n, shard_of(of, h->id), dir, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = lost_replica_check(n, h, of, shard_of(of, h->id), why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (h->restored) {
-        rc = node_restore_adopt(n->restores, h->id, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    struct shard_config config = config_of(n, h, of, dir);
-    const struct replica_copy_config state = { .dir = n->config.dir,
-                                               .place = dir,
-                                               .pictures = n->pictures,
-                                               .transport = n->config.transport,
-                                               .directory = n->config.directory,
-                                               .shard = config,
-                                               .node = n->id };
-    rc = shard_replicas_new(n->post, &state, shard_of(of, h->id), replicas, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    config.group = *replicas == NULL ? NULL : &(*replicas)->group;
-    rc = shard_open(&config, out, why);
-    if (rc == SHOAL_ECANCELED && *replicas != NULL && replica_copy_waits((*replicas)->state)) {
-        rc = replica_copy_adopt((*replicas)->state, why);
-        if (rc != SHOAL_OK) {
-            goto fail;
-        }
-        rc = shard_open(&config, out, why);
-    }
-    if (rc != SHOAL_OK) {
-        goto fail;
-    }
-    return SHOAL_OK;
-fail:
-    shard_replicas_free(*replicas);
-    *replicas = NULL;
-    return rc;
-}
-
-void node_shard__close(struct node_shard *h)
-{
-    if (h->replicas != NULL) {
-        replica_copy_stop(h->replicas->state);
-    }
-    shard_close(h->shard);
-    shard_replicas_free(h->replicas);
-    h->shard = NULL;
-    h->replicas = NULL;
-}
-
-/* Mutex held. */
-static void note_failure(struct node *n, struct node_shard *h, enum shoal_err rc,
-                         const struct errbuf *why)
-{
-    assert(mutex_is_held(&n->mutex));
-    if (h->failure == NULL || h->failure->rc != rc) { /* not with each new attempt */
-        log_error("shard is out of service", LOG_U64("shard", h->id), LOG_ERR(rc, why));
-    }
-    if (h->failure == NULL) {
-        h->failure = mem_calloc(1, sizeof(*h->failure)); /* without it, who asks opens it again */
-    }
-    if (h->failure != NULL) {
-        *h->failure = (struct node_failure){
-            .rc = rc, .why = *why, .retry_ns = clock_mono_ns(n->config.clock) + REOPEN_MS * 1000000u
-        };
-    }
-    n->has_work = true;
-}
-
-enum shoal_err node__open_shard(struct node *n, struct node_shard *h, struct errbuf *why)
-{
-    assert(mutex_is_held(&n->mutex));
-    assert(h->shard == NULL && !h->busy);
-    struct shard *shard = NULL;
-    struct shard_replicas *replicas = NULL;
-    struct catalog_collection *of = h->of;
-    const uint64_t member = h->member;
-    catalog_collection_ref(of);
-    err_clear(why);
-    h->busy = true;
-    h->changed = false;
-    mutex_unlock(&n->mutex);
-    const enum shoal_err rc = open_files(n, h, of, &shard, &replicas, why);
-    const bool is_behind = rc == SHOAL_OK &&
-                           (bring_schema(h, of, shard) != SHOAL_OK || shard_is_closed(shard));
-    mutex_lock(&n->mutex);
-    catalog_collection_unref(of);
-    h->busy = false;
-    h->shard = shard;
-    h->replicas = replicas;
-    h->opened_as = member;
-    h->changed = h->changed || is_behind || replicas != NULL;
-    if (rc == SHOAL_OK) {
-        mem_free(h->failure);
-        h->failure = NULL;
-        n->has_work = n->has_work || h->changed || h->leaving;
-        node_shards__touch(&n->shards, h);
-    } else {
-        note_failure(n, h, rc, why);
-    }
-    cond_broadcast(&n->changed);
-    return rc;
-}
-
 /* --- the node's thread ------------------------------------------------------------------------ */
 
 /* False: the catalog wants other replicas by now, or does not answer. */
@@ -363,7 +160,7 @@ enum arrival { ON_THE_WAY, IN_PLACE, LEFT };
 static enum arrival bring_replicas(const struct node *n, struct node_shard *h,
                                    const struct catalog_collection *of)
 {
-    const struct catalog_shard *shard = shard_of(of, h->id);
+    const struct catalog_shard *shard = node__shard_of(of, h->id);
     const struct catalog_replica *other = catalog_shard_parting(shard, n->id);
     const enum shoal_err rc = shard_replicas_change(h->replicas, h->shard, shard);
     if (!catalog_shard_moves(shard)) {
@@ -402,7 +199,7 @@ static void tell_change(struct node *n, struct node_shard *h)
     mutex_unlock(&n->mutex);
     shard_set_options(h->shard, &of->options);
     const bool has_begun = !begins || shard_split_has_begun(n->split, h->shard, h->id);
-    const bool has_schema = bring_schema(h, of, h->shard) == SHOAL_OK;
+    const bool has_schema = node_shard__bring_schema(h, of, h->shard) == SHOAL_OK;
     const bool is_behind = !shard_split_is_settled(n->split, h->shard, h->id) || !has_schema ||
                            !has_begun;
     const enum arrival arrival = h->replicas == NULL ? IN_PLACE : bring_replicas(n, h, of);
@@ -434,9 +231,9 @@ static void remove_shard(struct node *n, struct node_shard *h)
     h->busy = true;
     mutex_unlock(&n->mutex);
     node_shard__close(h);
-    enum shoal_err rc = shard_dir(n, h->id, dir, &why);
+    enum shoal_err rc = node__shard_dir(n, h->id, dir, &why);
     if (rc == SHOAL_OK) {
-        const struct shard_config config = config_of(n, h, of, dir);
+        const struct shard_config config = node__shard_config(n, h, of, dir);
         rc = shard_remove(&config, &why);
     }
     if (rc == SHOAL_OK) {
@@ -461,8 +258,8 @@ static void remove_shard(struct node *n, struct node_shard *h)
 static enum shoal_err go_alone(const struct node *n, const struct node_shard *h,
                                const struct catalog_collection *of, struct errbuf *why)
 {
-    const struct shard_config config = config_of(n, h, of, NULL);
-    const struct catalog_replica *other = catalog_shard_parting(shard_of(of, h->id), n->id);
+    const struct shard_config config = node__shard_config(n, h, of, NULL);
+    const struct catalog_replica *other = catalog_shard_parting(node__shard_of(of, h->id), n->id);
     if (other == NULL || !other->is_gone) {
         return SHOAL_OK; /* the group got there by itself */
     }
@@ -507,7 +304,7 @@ static void renew(struct node *n, struct node_shard *h)
     h->busy = false;
     h->is_left = false;
     if (rc != SHOAL_OK) {
-        note_failure(n, h, rc, &why);
+        node__note_failure(n, h, rc, &why);
         return;
     }
     (void)node__open_shard(n, h, &why); /* it keeps what came of it */
@@ -678,7 +475,7 @@ void node__run(void *arg)
         const uint64_t pause_ms = n->shards.open_len >= NODE_OPEN_MAX ? LOOK_MS
                                   : looked                            ? 0
                                   : n->is_moving                      ? STEP_MS
-                                                                      : REOPEN_MS;
+                                                                      : NODE_REOPEN_MS;
         struct catalog_map *m = n->map;
         const uint64_t epoch = m->epoch;
         catalog_map_ref(m);

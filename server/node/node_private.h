@@ -1,6 +1,7 @@
 /* The inside of a node. Private to
  *     node.c            opening and closing the node, and what others ask of it
- *     node_keeper.c     its thread, and how shards are opened and closed
+ *     node_keeper.c     its thread, which follows the map
+ *     node_opening.c    how a shard is opened
  *     node_join.c       what it tells the catalog of itself
  *     node_leftovers.c  what is left of shards that were deleted while the node was away */
 #ifndef SHOAL_SERVER_NODE_PRIVATE_H
@@ -17,6 +18,9 @@ struct store_reserve;
 /* Shards that stay open. Each takes some hundred kilobytes, and four descriptors beside those of
  * its segments. */
 #define NODE_OPEN_MAX 256u
+
+/* Wait before a shard that could not be opened is tried again. */
+#define NODE_REOPEN_MS 2000u
 
 /* For the catalog to take a command. */
 #define NODE_PROPOSE_WAIT_NS UINT64_C(5000000000)
@@ -48,6 +52,18 @@ struct node {
 void node__follow_map(struct node *n);
 /* Mutex held, and given away meanwhile. Opens a closed shard, or keeps why that failed. */
 enum shoal_err node__open_shard(struct node *n, struct node_shard *h, struct errbuf *why);
+/* Mutex held. It is out of service, and is tried again later. */
+void node__note_failure(struct node *n, struct node_shard *h, enum shoal_err rc,
+                        const struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err node__shard_dir(const struct node *n, uint64_t id,
+                                                char out[DISK_PATH_MAX], struct errbuf *why);
+struct shard_config node__shard_config(const struct node *n, const struct node_shard *h,
+                                       const struct catalog_collection *of, const char *dir);
+/* The collection has it. */
+const struct catalog_shard *node__shard_of(const struct catalog_collection *c, uint64_t id);
+/* New vectors are there when this returns, or are tried again with the next look at the map. */
+enum shoal_err node_shard__bring_schema(const struct node_shard *h,
+                                        const struct catalog_collection *of, struct shard *shard);
 /* Closes it, if it is open. Nobody uses it. */
 void node_shard__close(struct node_shard *h);
 /* By the node's thread, without the mutex. While the catalog has no leader, a node that was there

@@ -1,0 +1,205 @@
+/* Opening a shard: by whoever asks for it first, or by the node's thread (node_keeper.c). */
+#include "base/log.h"
+#include "base/mem.h"
+#include "server/node/lost_replica.h"
+#include "server/node/node_private.h"
+#include "server/node/node_restores.h"
+#include "server/node/shard_replicas.h"
+#include "shard/shard_copy.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+/* For a shard's log to take a change of the schema. */
+#define SCHEMA_WAIT_MS 5000u
+
+enum shoal_err node_shard__bring_schema(const struct node_shard *h,
+                                        const struct catalog_collection *of, struct shard *shard)
+{
+    struct errbuf why = { 0 };
+    const uint64_t deadline_ns = clock_mono_ns(h->node->config.clock) +
+                                 SCHEMA_WAIT_MS * UINT64_C(1000000);
+    enum shoal_err rc = shard_set_schema(shard, &of->schema, deadline_ns, &why);
+    if (rc != SHOAL_OK && rc != SHOAL_ENOTLEADER) { /* the leader's node brings it */
+        log_warn("a shard has not taken a change of the collection's vectors yet",
+                 LOG_U64("shard", h->id), LOG_ERR(rc, &why));
+    }
+    return rc;
+}
+
+enum shoal_err node__shard_dir(const struct node *n, uint64_t id, char out[DISK_PATH_MAX],
+                               struct errbuf *why)
+{
+    const int len = snprintf(out, DISK_PATH_MAX, "%s/shards/%" PRIu64, n->config.dir, id);
+    return len > 0 && len < DISK_PATH_MAX
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ETOOBIG, "the data directory's path is too long");
+}
+
+struct shard_config node__shard_config(const struct node *n, const struct node_shard *h,
+                                       const struct catalog_collection *of, const char *dir)
+{
+    return (struct shard_config){
+        .id = h->id,
+        .dir = dir,
+        .schema = of->schema,
+        .options = of->options,
+        .log = n->config.log,
+        .builders = n->config.builders,
+        .awaited_builders = n->config.awaited_builders,
+        .budget = n->config.budget,
+        .reserve = n->reserve,
+        .scrub = n->config.scrub,
+        .log_bytes_keep = n->config.log_bytes_keep,
+        .disk = n->config.disk,
+        .clock = n->config.clock,
+        .rand = n->config.rand,
+        .metrics = n->config.metrics,
+        .collection = of->name,
+    };
+}
+
+const struct catalog_shard *node__shard_of(const struct catalog_collection *c, uint64_t id)
+{
+    size_t i = 0;
+    while (c->shards[i].id != id) {
+        i++;
+        assert(i < c->shards_len);
+    }
+    return &c->shards[i];
+}
+
+/* The only replica of a shard came here from another node, with all that it had: without its files
+ * it is not begun anew. */
+static enum shoal_err check_files(const struct node *n, const struct catalog_shard *shard,
+                                  const char *dir, struct errbuf *why)
+{
+    const struct catalog_replica *own = catalog_shard_on(shard, n->id);
+    return !own->joined || own->comes || shard->replicas_len > 1 || access(dir, F_OK) == 0
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ECORRUPT,
+                         "its files are missing (%s), and no other node has a copy; put them back, "
+                         "or restore a snapshot",
+                         dir);
+}
+
+static enum shoal_err open_files(struct node *n, const struct node_shard *h,
+                                 const struct catalog_collection *of, struct shard **out,
+                                 struct shard_replicas **replicas, struct errbuf *why)
+{
+    char dir[DISK_PATH_MAX];
+    enum shoal_err rc = node__shard_dir(n, h->id, dir, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = check_files(n, node__shard_of(of, h->id), dir, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = lost_replica_check(n, h, of, node__shard_of(of, h->id), why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (h->restored) {
+        rc = node_restore_adopt(n->restores, h->id, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    struct shard_config config = node__shard_config(n, h, of, dir);
+    const struct replica_copy_config state = { .dir = n->config.dir,
+                                               .place = dir,
+                                               .pictures = n->pictures,
+                                               .transport = n->config.transport,
+                                               .directory = n->config.directory,
+                                               .shard = config,
+                                               .node = n->id };
+    rc = shard_replicas_new(n->post, &state, node__shard_of(of, h->id), replicas, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    config.group = *replicas == NULL ? NULL : &(*replicas)->group;
+    rc = shard_open(&config, out, why);
+    if (rc == SHOAL_ECANCELED && *replicas != NULL && replica_copy_waits((*replicas)->state)) {
+        rc = replica_copy_adopt((*replicas)->state, why);
+        if (rc != SHOAL_OK) {
+            goto fail;
+        }
+        rc = shard_open(&config, out, why);
+    }
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    return SHOAL_OK;
+fail:
+    shard_replicas_free(*replicas);
+    *replicas = NULL;
+    return rc;
+}
+
+void node_shard__close(struct node_shard *h)
+{
+    if (h->replicas != NULL) {
+        replica_copy_stop(h->replicas->state);
+    }
+    shard_close(h->shard);
+    shard_replicas_free(h->replicas);
+    h->shard = NULL;
+    h->replicas = NULL;
+}
+
+void node__note_failure(struct node *n, struct node_shard *h, enum shoal_err rc,
+                        const struct errbuf *why)
+{
+    assert(mutex_is_held(&n->mutex));
+    if (h->failure == NULL || h->failure->rc != rc) { /* not with each new attempt */
+        log_error("shard is out of service", LOG_U64("shard", h->id), LOG_ERR(rc, why));
+    }
+    if (h->failure == NULL) {
+        h->failure = mem_calloc(1, sizeof(*h->failure)); /* without it, who asks opens it again */
+    }
+    if (h->failure != NULL) {
+        *h->failure = (struct node_failure){ .rc = rc,
+                                             .why = *why,
+                                             .retry_ns = clock_mono_ns(n->config.clock) +
+                                                         NODE_REOPEN_MS * 1000000u };
+    }
+    n->has_work = true;
+}
+
+enum shoal_err node__open_shard(struct node *n, struct node_shard *h, struct errbuf *why)
+{
+    assert(mutex_is_held(&n->mutex));
+    assert(h->shard == NULL && !h->busy);
+    struct shard *shard = NULL;
+    struct shard_replicas *replicas = NULL;
+    struct catalog_collection *of = h->of;
+    const uint64_t member = h->member;
+    catalog_collection_ref(of);
+    err_clear(why);
+    h->busy = true;
+    h->changed = false;
+    mutex_unlock(&n->mutex);
+    const enum shoal_err rc = open_files(n, h, of, &shard, &replicas, why);
+    const bool is_behind = rc == SHOAL_OK && (node_shard__bring_schema(h, of, shard) != SHOAL_OK ||
+                                              shard_is_closed(shard));
+    mutex_lock(&n->mutex);
+    catalog_collection_unref(of);
+    h->busy = false;
+    h->shard = shard;
+    h->replicas = replicas;
+    h->opened_as = member;
+    h->changed = h->changed || is_behind || replicas != NULL;
+    if (rc == SHOAL_OK) {
+        mem_free(h->failure);
+        h->failure = NULL;
+        n->has_work = n->has_work || h->changed || h->leaving;
+        node_shards__touch(&n->shards, h);
+    } else {
+        node__note_failure(n, h, rc, why);
+    }
+    cond_broadcast(&n->changed);
+    return rc;
+}
