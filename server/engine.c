@@ -5,6 +5,7 @@
 #include "base/thread.h"
 #include "server/crash_mark.h"
 #include "server/gateway/gateway_config.h"
+#include "server/node/log_loss.h"
 #include "server/snapshot/snapshots.h"
 
 #include <assert.h>
@@ -90,6 +91,10 @@ static enum shoal_err open_log(struct engine *e, const struct engine_config *con
     if (rc != SHOAL_OK) {
         return err_set(why, rc, "the data directory's path is too long");
     }
+    rc = e->is_new ? SHOAL_OK : log_loss_note(disk_real(), config->data_dir, path, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     const struct log_store_config log = { .path = path, .clock = config->clock };
     rc = log_store_open(&log, &e->log, why);
     return rc == SHOAL_EBUSY
@@ -172,7 +177,6 @@ static enum shoal_err open_node(struct engine *e, const struct engine_config *co
         .identity = e->identity,
         .url = config->url,
         .dir = config->data_dir,
-        .is_new = e->is_new,
         .directory = e->directory,
         .transport = config->transport,
         .breaker = config->breaker == NULL ? config->transport : config->breaker,

@@ -7,11 +7,17 @@
 
 #include "server/node/node_private.h"
 
-/* Before the shard is opened. SHOAL_EUNAVAILABLE: it is lost, and another member is to take its
- * place on this node. May block until the catalog has heard of it. */
-SHOAL_MUST_CHECK enum shoal_err lost_replica_check(const struct node *n, const struct node_shard *h,
+/* Before the shard in `dir` is opened. SHOAL_EUNAVAILABLE: it is lost, and another member is to
+ * take its place on this node. SHOAL_ECORRUPT: it is lost, and was the only one. May block until
+ * the catalog has heard of it. */
+SHOAL_MUST_CHECK enum shoal_err lost_replica_check(const struct node *n,
                                                    const struct catalog_collection *of,
                                                    const struct catalog_shard *shard,
-                                                   struct errbuf *why);
+                                                   const char *dir, struct errbuf *why);
+/* Tells the catalog that the replica of this node is gone for good; blocks for a second at most.
+ * SHOAL_ECONFLICT: the others cannot go on without it now. */
+SHOAL_MUST_CHECK enum shoal_err lost_replica_give_up(const struct node *n,
+                                                     const struct catalog_collection *of,
+                                                     const struct catalog_shard *shard);
 
 #endif

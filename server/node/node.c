@@ -1,5 +1,6 @@
 #include "base/mem.h"
 #include "query/info_json.h"
+#include "server/node/log_loss.h"
 #include "server/node/node_pictures.h"
 #include "server/node/node_private.h"
 #include "server/node/node_restores.h"
@@ -83,7 +84,13 @@ static enum shoal_err open_parts(struct node *n, struct errbuf *why)
                   .clock = c->clock,
                   .rand = c->rand },
     };
-    enum shoal_err rc = node_pictures_new(&pictures, &n->pictures, why);
+    uint64_t lost_below = 0;
+    enum shoal_err rc = log_loss_read(c->disk, c->dir, &lost_below, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    atomic_init(&n->lost_below, lost_below);
+    rc = node_pictures_new(&pictures, &n->pictures, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -34,7 +34,6 @@ struct node_config {
     const char *identity;        /* copied; see catalog_node */
     const char *url;             /* where other processes reach it; copied */
     const char *dir;             /* shards lie in <dir>/shards/<id>; copied */
-    bool is_new;                 /* the directory was made by this process */
     struct directory *directory; /* outlives the node, as do all below */
     struct transport *transport; /* to other nodes; NULL: shards have one replica */
     struct transport *breaker;   /* over it, for the messages of raft */

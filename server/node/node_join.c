@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_plan.h"
+#include "server/node/log_loss.h"
 #include "server/node/node_private.h"
 #include "shard/upkeep/build_budget.h"
 
@@ -18,6 +19,30 @@ static enum shoal_err join(struct node *n, uint64_t *id, struct errbuf *why)
     return directory_propose_printed(n->config.directory, &command,
                                      clock_mono_ns(n->config.clock) + NODE_PROPOSE_WAIT_NS, id,
                                      why);
+}
+
+/* The map is a late one now: shards that it does not have yet never had a log here. */
+static void bound_loss(struct node *n)
+{
+    struct errbuf why = { 0 };
+    if (atomic_load(&n->lost_below) != LOG_LOSS_ALL) {
+        return;
+    }
+    struct catalog_map *m = directory_map(n->config.directory);
+    const uint64_t below = m->next_shard;
+    catalog_map_unref(m);
+    atomic_store(&n->lost_below, below);
+    const enum shoal_err rc = log_loss_bound(n->config.disk, n->config.dir, below, &why);
+    if (rc != SHOAL_OK) { /* with the next start again */
+        log_warn("which shards have lost their log could not be kept", LOG_ERR(rc, &why));
+    }
+}
+
+static void note_joined(struct node *n, uint64_t id)
+{
+    log_info("node joined", LOG_STR("name", n->config.name), LOG_U64("node", id));
+    n->has_joined = true;
+    bound_loss(n);
 }
 
 static bool wait_ms(struct node *n, uint64_t ms)
@@ -81,8 +106,7 @@ uint64_t node__join(struct node *n)
     do {
         const enum shoal_err rc = join(n, &id, &why);
         if (rc == SHOAL_OK) {
-            log_info("node joined", LOG_STR("name", n->config.name), LOG_U64("node", id));
-            n->has_joined = true;
+            note_joined(n, id);
             return id;
         }
         if (!told) {
@@ -99,8 +123,7 @@ static void join_late(struct node *n)
 {
     uint64_t id = 0;
     if (join(n, &id, NULL) == SHOAL_OK) {
-        log_info("node joined", LOG_STR("name", n->config.name), LOG_U64("node", id));
-        n->has_joined = true;
+        note_joined(n, id);
     }
 }
 

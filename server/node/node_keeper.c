@@ -48,7 +48,6 @@ static enum shoal_err place_shard(struct node *n, struct catalog_collection *of,
         if (h == NULL) {
             return SHOAL_ENOMEM;
         }
-        h->was_there = n->map->epoch == 0 && !n->config.is_new;
     }
     if (h->of == NULL || h->of->revision != of->revision) {
         h->changed = true;

@@ -10,7 +10,6 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <unistd.h>
 
 /* For a shard's log to take a change of the schema. */
 #define SCHEMA_WAIT_MS 5000u
@@ -71,20 +70,6 @@ const struct catalog_shard *node__shard_of(const struct catalog_collection *c, u
     return &c->shards[i];
 }
 
-/* The only replica of a shard came here from another node, with all that it had: without its files
- * it is not begun anew. */
-static enum shoal_err check_files(const struct node *n, const struct catalog_shard *shard,
-                                  const char *dir, struct errbuf *why)
-{
-    const struct catalog_replica *own = catalog_shard_on(shard, n->id);
-    return !own->joined || own->comes || shard->replicas_len > 1 || access(dir, F_OK) == 0
-               ? SHOAL_OK
-               : err_set(why, SHOAL_ECORRUPT,
-                         "its files are missing (%s), and no other node has a copy; put them back, "
-                         "or restore a snapshot",
-                         dir);
-}
-
 static enum shoal_err open_files(struct node *n, const struct node_shard *h,
                                  const struct catalog_collection *of, struct shard **out,
                                  struct shard_replicas **replicas, struct errbuf *why)
@@ -94,11 +79,7 @@ static enum shoal_err open_files(struct node *n, const struct node_shard *h,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = check_files(n, node__shard_of(of, h->id), dir, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = lost_replica_check(n, h, of, node__shard_of(of, h->id), why);
+    rc = lost_replica_check(n, of, node__shard_of(of, h->id), dir, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -34,7 +34,8 @@ struct node {
     struct shard_split *split;
     struct store_reserve *reserve; /* of all shards */
     struct thread thread;
-    bool has_joined; /* the thread's: the catalog knows of this start */
+    bool has_joined;             /* the thread's: the catalog knows of this start */
+    _Atomic uint64_t lost_below; /* as log_loss_read says */
     struct mutex mutex;
     struct cond changed;
     /* guarded by mutex */

@@ -32,7 +32,6 @@ struct node_shard {
     uint64_t opened_as; /* while it is open: the one that it is */
     uint64_t unled_ns; /* since when nobody leads two replicas that are to part; 0: somebody does */
     bool is_left;      /* the other one of two replicas is given up: it is to go on alone */
-    bool was_there;    /* before this process began */
     bool restored;     /* see node_restore_adopt */
     bool busy;         /* some thread opens, closes or removes it */
     bool changed;      /* the open shard is to be told of its collection's settings */
