@@ -403,6 +403,27 @@ bool shard_is_led(struct shard *s)
     return status.stopped != SHOAL_OK || status.leader != 0;
 }
 
+bool shard_is_damaged(struct shard *s, struct errbuf *why)
+{
+    struct rlog_status status = { .stopped = SHOAL_OK };
+    char text[HEALTH_TEXT_MAX] = "its log cannot be applied";
+    if (s->rlog != NULL) {
+        rlog_status(s->rlog, &status);
+    }
+    if (status.has_forgotten) {
+        err_set(why, SHOAL_ECORRUPT,
+                "it lacks writes that it has acknowledged: its data directory is an older copy");
+        return true;
+    }
+    if (health_check(&s->health, NULL) == SHOAL_OK && !atomic_load(&s->health.corrupt) &&
+        status.stopped != SHOAL_ECORRUPT) {
+        return false;
+    }
+    (void)health_is_red(&s->health, text);
+    err_set(why, SHOAL_ECORRUPT, "%s", text);
+    return true;
+}
+
 enum shoal_err shard_go_alone(const struct shard_config *config, uint64_t member, uint64_t other,
                               struct errbuf *why)
 {

@@ -105,6 +105,9 @@ void shard_cancel_builds(struct shard *s);
 void shard_resign(struct shard *s);
 /* False: its log works, and no replica leads the group, as far as this one knows. */
 bool shard_is_led(struct shard *s);
+/* Whether a copy from another replica would serve better: stored data was found damaged, or is
+ * older than what this replica has acknowledged. `why` says so then. */
+bool shard_is_damaged(struct shard *s, struct errbuf *why);
 /* As rlog_go_alone: a closed shard goes on without the other one of two replicas. */
 SHOAL_MUST_CHECK enum shoal_err shard_go_alone(const struct shard_config *config, uint64_t member,
                                                uint64_t other, struct errbuf *why);
@@ -135,6 +138,9 @@ SHOAL_MUST_CHECK enum shoal_err shard_remove(const struct shard_config *config, 
 SHOAL_MUST_CHECK enum shoal_err shard_catch_up(struct shard *s, const struct shard_fresh *fresh,
                                                uint64_t deadline_ns, uint64_t *seen,
                                                struct errbuf *why);
+/* Whether it has caught up since the opening. If not, it begins to while there is a leader, so that
+ * its first read needs none. Does not wait. */
+bool shard_follow(struct shard *s);
 /* The entry up to which reads see all, without waiting. */
 uint64_t shard_applied(struct shard *s);
 /* Brings the group towards these members, as rlog_set_members. */

@@ -49,6 +49,28 @@ static enum shoal_err ask_leader(struct shard *s, bool latest, uint64_t deadline
     return SHOAL_OK;
 }
 
+static void on_followed(void *arg, enum shoal_err rc, uint64_t index,
+                        const struct rlog_result *result)
+{
+    struct shard *s = arg;
+    (void)index;
+    (void)result;
+    if (rc == SHOAL_OK) {
+        atomic_store(&s->has_caught_up, true);
+    }
+    atomic_store(&s->is_following, false);
+}
+
+bool shard_follow(struct shard *s)
+{
+    const bool asks = !atomic_load(&s->has_caught_up) && s->rlog != NULL && shard_is_led(s) &&
+                      !atomic_exchange(&s->is_following, true);
+    if (asks && rlog_read(s->rlog, on_followed, s) != SHOAL_OK) {
+        atomic_store(&s->is_following, false); /* the next call asks again */
+    }
+    return atomic_load(&s->has_caught_up);
+}
+
 /* Whether only the leader can tell what is to be seen. */
 static bool needs_leader(const struct shard *s, const struct shard_fresh *fresh)
 {

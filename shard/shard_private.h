@@ -116,6 +116,7 @@ struct shard {
     struct pacer pacer; /* of writes */
     struct admission admission;
     atomic_bool has_caught_up; /* with the other replicas, once since the opening */
+    atomic_bool is_following;  /* shard_follow has asked the leader, which has not answered yet */
     struct copy_queue copying;
     atomic_uint closing_writes; /* entries that close the shard are on their way, perhaps */
 };

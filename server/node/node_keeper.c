@@ -57,7 +57,6 @@ static enum shoal_err place_shard(struct node *n, struct catalog_collection *of,
     h->restored = shard->restored && !catalog_shard_on(shard, n->id)->joined;
     h->leaving = false;
     h->split_ns = 0;
-    h->begins = h->begins || (h->is_part && shard->fills == 0);
     h->is_part = shard->fills != 0;
     h->awaited = catalog_shard_moves(shard);
     n->has_work = n->has_work || h->awaited || (h->shard != NULL && h->changed);
@@ -66,6 +65,7 @@ static enum shoal_err place_shard(struct node *n, struct catalog_collection *of,
     h->of = of;
     h->member = shard_replicas_member(shard, n->id);
     n->has_work = n->has_work || node_shard__is_outdated(h);
+    n->some_begin = n->some_begin || (h->member != 0 && !h->has_begun);
     return SHOAL_OK;
 }
 
@@ -193,19 +193,15 @@ static void tell_change(struct node *n, struct node_shard *h)
     assert(mutex_is_held(&n->mutex));
     struct catalog_collection *of = h->of;
     catalog_collection_ref(of);
-    const bool begins = h->begins;
     h->changed = false;
     mutex_unlock(&n->mutex);
     shard_set_options(h->shard, &of->options);
-    const bool has_begun = !begins || shard_split_has_begun(n->split, h->shard, h->id);
     const bool has_schema = node_shard__bring_schema(h, of, h->shard) == SHOAL_OK;
-    const bool is_behind = !shard_split_is_settled(n->split, h->shard, h->id) || !has_schema ||
-                           !has_begun;
+    const bool is_behind = !shard_split_is_settled(n->split, h->shard, h->id) || !has_schema;
     const enum arrival arrival = h->replicas == NULL ? IN_PLACE : bring_replicas(n, h, of);
     const bool is_moving = arrival != IN_PLACE;
     mutex_lock(&n->mutex);
     h->is_left = arrival == LEFT;
-    h->begins = h->begins && !has_begun;
     if (h->moving && !is_moving) {
         log_info("the replicas of a shard are in place", LOG_U64("shard", h->id));
     }
@@ -233,7 +229,7 @@ static void remove_shard(struct node *n, struct node_shard *h)
     enum shoal_err rc = node__shard_dir(n, h->id, dir, &why);
     if (rc == SHOAL_OK) {
         const struct shard_config config = node__shard_config(n, h, of, dir);
-        rc = shard_remove(&config, &why);
+        rc = h->damaged_as != 0 ? node__put_aside(n, &config, &why) : shard_remove(&config, &why);
     }
     if (rc == SHOAL_OK) {
         rc = replica_copy_remove(n->config.disk, n->config.dir, h->id, &why);
@@ -466,6 +462,7 @@ void node__run(void *arg)
     while (id != 0 && !n->stopping && rc != SHOAL_ECANCELED) {
         node__follow_map(n);
         look_after_all(n);
+        const bool some_begin = node__look_at_replicas(n);
         const bool looked = look_at_next(n);
         if (!looked) {
             begin_round(n);
@@ -473,7 +470,7 @@ void node__run(void *arg)
         close_surplus(n);
         const uint64_t pause_ms = n->shards.open_len >= NODE_OPEN_MAX ? LOOK_MS
                                   : looked                            ? 0
-                                  : n->is_moving                      ? STEP_MS
+                                  : n->is_moving || some_begin        ? STEP_MS
                                                                       : NODE_REOPEN_MS;
         struct catalog_map *m = n->map;
         const uint64_t epoch = m->epoch;

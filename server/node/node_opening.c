@@ -120,6 +120,19 @@ fail:
     return rc;
 }
 
+/* The member whose files were damaged has left the group: the next one begins without them. */
+static enum shoal_err clear_place(const struct node *n, const struct node_shard *h,
+                                  const struct catalog_collection *of, struct errbuf *why)
+{
+    char dir[DISK_PATH_MAX];
+    const enum shoal_err rc = node__shard_dir(n, h->id, dir, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct shard_config config = node__shard_config(n, h, of, dir);
+    return node__put_aside(n, &config, why);
+}
+
 void node_shard__close(struct node_shard *h)
 {
     if (h->replicas != NULL) {
@@ -158,12 +171,15 @@ enum shoal_err node__open_shard(struct node *n, struct node_shard *h, struct err
     struct shard_replicas *replicas = NULL;
     struct catalog_collection *of = h->of;
     const uint64_t member = h->member;
+    const bool is_replaced = h->damaged_as != 0 && member > h->damaged_as;
     catalog_collection_ref(of);
     err_clear(why);
     h->busy = true;
     h->changed = false;
     mutex_unlock(&n->mutex);
-    const enum shoal_err rc = open_files(n, h, of, &shard, &replicas, why);
+    const enum shoal_err cleared = is_replaced ? clear_place(n, h, of, why) : SHOAL_OK;
+    const enum shoal_err rc = cleared != SHOAL_OK ? cleared
+                                                  : open_files(n, h, of, &shard, &replicas, why);
     const bool is_behind = rc == SHOAL_OK && (node_shard__bring_schema(h, of, shard) != SHOAL_OK ||
                                               shard_is_closed(shard));
     mutex_lock(&n->mutex);
@@ -172,6 +188,9 @@ enum shoal_err node__open_shard(struct node *n, struct node_shard *h, struct err
     h->shard = shard;
     h->replicas = replicas;
     h->opened_as = member;
+    h->damaged_as = rc == SHOAL_OK || (is_replaced && cleared == SHOAL_OK) ? 0 : h->damaged_as;
+    h->has_begun = false;
+    n->some_begin = n->some_begin || replicas != NULL;
     h->changed = h->changed || is_behind || replicas != NULL;
     if (rc == SHOAL_OK) {
         mem_free(h->failure);

@@ -2,6 +2,7 @@
  *     node.c            opening and closing the node, and what others ask of it
  *     node_keeper.c     its thread, which follows the map
  *     node_opening.c    how a shard is opened
+ *     node_health.c     replicas that are behind, or damaged
  *     node_join.c       what it tells the catalog of itself
  *     node_leftovers.c  what is left of shards that were deleted while the node was away */
 #ifndef SHOAL_SERVER_NODE_PRIVATE_H
@@ -46,6 +47,8 @@ struct node {
     bool has_work;        /* some shard is to leave, to be told of a change, or out of service */
     uint64_t looked_upto; /* the id up to which all were open since the last round began */
     uint64_t next_round_ns;
+    bool some_begin;    /* replicas that have not caught up since they were opened */
+    uint64_t looked_ns; /* at all replicas */
     bool stopping;
 };
 
@@ -65,6 +68,12 @@ const struct catalog_shard *node__shard_of(const struct catalog_collection *c, u
 /* New vectors are there when this returns, or are tried again with the next look at the map. */
 enum shoal_err node_shard__bring_schema(const struct node_shard *h,
                                         const struct catalog_collection *of, struct shard *shard);
+/* By the node's thread. Mutex held, and given away meanwhile. True: to be called again soon. */
+bool node__look_at_replicas(struct node *n);
+/* As shard_remove, but the directory goes to <data>/damaged. */
+SHOAL_MUST_CHECK enum shoal_err node__put_aside(const struct node *n,
+                                                const struct shard_config *shard,
+                                                struct errbuf *why);
 /* Closes it, if it is open. Nobody uses it. */
 void node_shard__close(struct node_shard *h);
 /* By the node's thread, without the mutex. While the catalog has no leader, a node that was there

@@ -28,8 +28,9 @@ struct node_shard {
     struct node_failure *failure;    /* of the last opening; NULL: none */
     char *info;                      /* JSON of what it was like when it closed; NULL: not known */
     unsigned refs;
-    uint64_t member;    /* it is to be this one in the group of its replicas; 0: there is none */
-    uint64_t opened_as; /* while it is open: the one that it is */
+    uint64_t member;     /* it is to be this one in the group of its replicas; 0: there is none */
+    uint64_t opened_as;  /* the one that it was opened as last, or tried to be */
+    uint64_t damaged_as; /* the one whose files were found damaged; 0: none */
     uint64_t unled_ns; /* since when nobody leads two replicas that are to part; 0: somebody does */
     bool is_left;      /* the other one of two replicas is given up: it is to go on alone */
     bool restored;     /* see node_restore_adopt */
@@ -39,7 +40,7 @@ struct node_shard {
     bool awaited;      /* its replicas come and go: it is to be open */
     bool moving;       /* its replicas are not those of the map yet */
     bool is_part;      /* of a shard that is being split: nobody reads it yet */
-    bool begins;       /* to serve, now that it has all that the shard had */
+    bool has_begun;    /* to serve: it has caught up since it was opened */
     uint64_t split_ns; /* others have taken over: it is to leave then (real monotonic clock) */
     struct node_shard *older, *newer; /* among the open ones */
 };

@@ -15,8 +15,6 @@
 #define STEP_NS (UINT64_C(5000) * NS_PER_MS)
 /* For the shard to be opened, here. */
 #define OPEN_NS (UINT64_C(100) * NS_PER_MS)
-/* For the leader to say what a replica has to have. */
-#define CATCH_UP_NS (UINT64_C(500) * NS_PER_MS)
 /* Between two pages. */
 #define REST_NS_MAX (UINT64_C(200) * NS_PER_MS)
 /* Before it is tried again, and after each failure twice as long, up to some minutes. */
@@ -376,17 +374,6 @@ bool shard_split_is_settled(const struct shard_split *s, struct shard *shard, ui
         log_warn("a shard does not take writes again yet", LOG_U64("shard", id), LOG_ERR(rc, &why));
     }
     return rc == SHOAL_OK;
-}
-
-bool shard_split_has_begun(const struct shard_split *s, struct shard *part, uint64_t id)
-{
-    const struct shard_fresh any = { .latest = false };
-    uint64_t seen = 0;
-    if (shard_catch_up(part, &any, after_ns(s, CATCH_UP_NS), &seen, NULL) != SHOAL_OK) {
-        return false;
-    }
-    log_info("a part of a shard serves", LOG_U64("shard", id));
-    return true;
 }
 
 /* --- life ------------------------------------------------------------------------------------- */

@@ -58,9 +58,6 @@ void shard_split_look(struct shard_split *s);
 /* Whether the shard, which is open here, takes writes, or is to be split. One that was closed to be
  * split, and is not to be split any more, is opened. False: that did not succeed yet. */
 bool shard_split_is_settled(const struct shard_split *s, struct shard *shard, uint64_t id);
-/* Whether a replica of a part, which serves from now on, has all that the shard had. The first read
- * would ask the leader for that; so it is asked while there is one. */
-bool shard_split_has_begun(const struct shard_split *s, struct shard *part, uint64_t id);
 /* Ends the work soon; does not wait. */
 void shard_split_stop(struct shard_split *s);
 void shard_split_free(struct shard_split *s); /* waits for the work; NULL is fine */

@@ -288,18 +288,25 @@ enum shoal_err rlog_propose_wait(struct rlog *log, struct slice data, enum rlog_
 
 /* --- reads, members, messages ----------------------------------------------------------------- */
 
-enum shoal_err rlog_read_wait(struct rlog *log, uint64_t deadline_ns, struct errbuf *why)
+enum shoal_err rlog_read(struct rlog *log, rlog_done *done, void *arg)
 {
     struct rlog_item *item = item_new(slice_make(NULL, 0));
-    struct waiting *w = item == NULL ? NULL : waiting_new();
-    if (w == NULL) {
-        mem_free(item);
+    if (item == NULL) {
         return SHOAL_ENOMEM;
     }
     item->p.until = RLOG_COMMITTED;
-    item->done = waiting_answer;
-    item->arg = w;
-    enum shoal_err rc = hand_over(log, item, rlog_core_read);
+    item->done = done;
+    item->arg = arg;
+    return hand_over(log, item, rlog_core_read);
+}
+
+enum shoal_err rlog_read_wait(struct rlog *log, uint64_t deadline_ns, struct errbuf *why)
+{
+    struct waiting *w = waiting_new();
+    if (w == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    enum shoal_err rc = rlog_read(log, waiting_answer, w);
     if (rc != SHOAL_OK) {
         waiting_leave(w); /* there is no callback to do so */
     } else {

@@ -147,6 +147,9 @@ SHOAL_MUST_CHECK enum shoal_err rlog_propose_wait(struct rlog *log, struct slice
  */
 SHOAL_MUST_CHECK enum shoal_err rlog_read_wait(struct rlog *log, uint64_t deadline_ns,
                                                struct errbuf *why);
+/* The same without waiting: `done` runs then, as for a proposal, and with SHOAL_EUNAVAILABLE when
+ * no leader answered. On failure it never runs. */
+SHOAL_MUST_CHECK enum shoal_err rlog_read(struct rlog *log, rlog_done *done, void *arg);
 /* Brings the group towards these voters and learners (each ascending) by a step; to be called again
  * until it answers SHOAL_OK: they are. SHOAL_EBUSY: on the way. SHOAL_ENOTLEADER. A new voter
  * follows until it has caught up, and only then others leave. */
@@ -172,6 +175,7 @@ struct rlog_status {
     uint64_t log_bytes;
     uint64_t lead_index;    /* a leader that has applied this has applied all of earlier terms;
                                UINT64_MAX: this member does not lead */
+    bool has_forgotten;     /* entries that it has acknowledged: its log is an older copy */
     enum shoal_err stopped; /* SHOAL_OK while it works */
 };
 void rlog_status(struct rlog *log, struct rlog_status *out);

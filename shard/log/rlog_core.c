@@ -1,3 +1,4 @@
+#include "shard/log/raft_heartbeat.h"
 #include "shard/log/rlog_core_parts.h"
 
 #include <assert.h>
@@ -228,7 +229,10 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message)
     if (c->apply_retry.due_ns != 0 || c->unapplied_bytes > RLOG_QUEUE_BYTES_MAX) {
         return SHOAL_EBUSY;
     }
-    (void)raft_node_step(c->node, message); /* what is malformed is refused there */
+    if (!raft_node_step(c->node, message)) { /* what is malformed is refused there */
+        const uint64_t commit = raft_heartbeat_commit(message, c->config.node);
+        c->once_had = commit > c->once_had ? commit : c->once_had;
+    }
     return SHOAL_OK;
 }
 
@@ -396,6 +400,7 @@ void rlog_core_status(const struct rlog_core *c, struct rlog_status *out)
         .first_index = c->first_index,
         .log_bytes = c->log_bytes,
         .lead_index = s.is_leader && c->leads ? c->lead_index : UINT64_MAX,
+        .has_forgotten = s.last_index < c->once_had,
         .stopped = c->stopped,
     };
 }

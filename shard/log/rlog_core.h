@@ -221,6 +221,7 @@ struct rlog_core {
     uint64_t cut_bytes;   /* the log is cut when it holds more */
     uint64_t cut_through; /* with others in the group: up to where the last cut could have gone */
     bool must_cut;        /* once, for a member that is to come */
+    uint64_t once_had;    /* a leader says that this member has acknowledged so many entries */
     uint64_t tick_due_ns;
     uint64_t ticks;       /* since it started */
     uint64_t grows_until; /* so many ticks new members wait for each other; 0: none is to come */

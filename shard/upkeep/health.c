@@ -9,6 +9,7 @@ void health_init(struct health *h, uint64_t shard)
 {
     *h = (struct health){ .shard = shard };
     atomic_init(&h->damaged, false);
+    atomic_init(&h->corrupt, false);
     mutex_init(&h->lock);
 }
 
@@ -25,6 +26,9 @@ void health_report(struct health *h, enum shoal_err rc, const struct errbuf *why
         (void)snprintf(h->trouble, sizeof(h->trouble), "%s", err_why(why, rc));
     }
     mutex_unlock(&h->lock);
+    if (rc == SHOAL_ECORRUPT) {
+        atomic_store(&h->corrupt, true);
+    }
 }
 
 void health_report_damage(struct health *h, enum shoal_err rc, const struct errbuf *why)

@@ -26,6 +26,7 @@ struct health {
     uint64_t lost_points;   /* have their vectors there */
 
     atomic_bool damaged; /* a segment was found damaged since the shard was opened */
+    atomic_bool corrupt; /* anything was, also what leaves the rest in service */
     struct mutex lock;
     char trouble[HEALTH_TEXT_MAX]; /* the first report; empty: none. Guarded by `lock` */
 };

@@ -160,14 +160,15 @@ def test_a_shard_is_split_though_its_node_dies(tmp_path: pathlib.Path) -> None:
             "points": [point(i, i) for i in range(POINTS)]})
         assert_all(first, {})
         # Parts that nobody has read yet are read where two of three processes are gone.
-        begun = [n.times_logged("a part of a shard serves") for n in nodes]
         first.ok("PUT", "/collections/d", {"vectors": {"size": 2, "distance": "Dot"},
                                            "shard_number": 1, "replication_factor": 3})
         first.ok("PUT", "/collections/d/points?wait=true", {
             "points": [point(i, i) for i in range(10)]})
         shoal(first, "split", "d/0")
-        while any(n.times_logged("a part of a shard serves") < b + 2
-                  for n, b in zip(nodes, begun)):
+        while len(first.ok("GET", "/collections/d/cluster")["local_shards"]) < 2:
+            time.sleep(0.01)  # polls the progress of other processes
+        parts = sorted(int(folder.name) for folder in (first.data / "shards").iterdir())[-2:]
+        while not all(first.times_logged(f'"a replica serves" shard={part}') for part in parts):
             time.sleep(0.01)  # polls the progress of other processes
         for node in nodes[1:]:
             node.kill()

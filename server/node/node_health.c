@@ -1,0 +1,123 @@
+/* What the node's thread does for replicas that nobody asks.
+ *
+ * A replica answers reads only when it has caught up with its leader, once since it was opened. It
+ * does so as soon as there is a leader, and not with its first read: by then there may be none.
+ *
+ * A replica whose files are damaged, or older than what it has acknowledged, is given up like one
+ * that is lost (lost_replica.h). Its files stay as they are until the others have gone on without
+ * it, which shows that they have all that was acknowledged. Then they are put aside, and the next
+ * member on this node begins without any. */
+#include "base/log.h"
+#include "server/node/lost_replica.h"
+#include "server/node/node_private.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+/* Between two looks; and while a replica has not caught up. */
+#define LOOK_NS UINT64_C(1000000000)
+#define SOON_NS UINT64_C(40000000)
+
+enum shoal_err node__put_aside(const struct node *n, const struct shard_config *shard,
+                               struct errbuf *why)
+{
+    const struct disk *disk = n->config.disk;
+    char folder[DISK_PATH_MAX];
+    char place[DISK_PATH_MAX + 24];
+    enum shoal_err rc = disk_join(folder, sizeof(folder), n->config.dir, "damaged");
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    (void)snprintf(place, sizeof(place), "%s/%" PRIu64, folder, shard->id);
+    rc = disk->make_dir(disk->arg, folder, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (access(shard->dir, F_OK) != 0) {
+        return shard_remove(shard, why);
+    }
+    rc = disk->remove_tree(disk->arg, place, why); /* of an earlier time */
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = disk->rename(disk->arg, shard->dir, place, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    log_warn("the files of a damaged replica are put aside; delete them when they are of no use",
+             LOG_U64("shard", shard->id), LOG_STR("dir", place));
+    return shard_remove(shard, why);
+}
+
+static void give_up(const struct node *n, const struct catalog_collection *of, uint64_t id,
+                    const struct errbuf *why)
+{
+    const struct catalog_shard *shard = node__shard_of(of, id);
+    if (shard->replicas_len > 1 && !catalog_shard_on(shard, n->id)->is_gone &&
+        lost_replica_give_up(n, of, shard) == SHOAL_OK) { /* else with the next look again */
+        log_warn("a replica is damaged; it is copied from another node", LOG_U64("shard", id),
+                 LOG_ERR(SHOAL_ECORRUPT, why));
+    }
+}
+
+/* Mutex held, and given away meanwhile. The thread alone closes: an open shard stays. */
+static void look_at(struct node *n, struct node_shard *h)
+{
+    assert(mutex_is_held(&n->mutex));
+    struct catalog_collection *of = h->of;
+    struct shard *shard = h->shard;
+    struct errbuf why = { 0 };
+    const bool begins = shard != NULL && !h->is_part && !h->has_begun;
+    bool is_damaged = h->failure != NULL && h->failure->rc == SHOAL_ECORRUPT;
+    if (is_damaged) {
+        why = h->failure->why;
+    }
+    catalog_collection_ref(of);
+    mutex_unlock(&n->mutex);
+    const bool has_begun = begins && shard_follow(shard);
+    if (has_begun) {
+        log_info("a replica serves", LOG_U64("shard", h->id));
+    }
+    if (shard != NULL && shard_is_damaged(shard, &why)) {
+        shard_resign(shard);
+        is_damaged = true;
+    }
+    if (is_damaged) {
+        give_up(n, of, h->id, &why);
+    }
+    mutex_lock(&n->mutex);
+    catalog_collection_unref(of);
+    h->has_begun = h->has_begun || has_begun;
+    if (is_damaged || shard != NULL) {
+        h->damaged_as = is_damaged ? h->opened_as : 0;
+    }
+}
+
+static bool is_to_begin(const struct node_shard *h)
+{
+    return !h->is_part && !h->has_begun && h->failure == NULL && h->damaged_as == 0;
+}
+
+bool node__look_at_replicas(struct node *n)
+{
+    assert(mutex_is_held(&n->mutex));
+    const uint64_t wait_ns = n->some_begin ? SOON_NS : LOOK_NS;
+    if (clock_mono_ns(n->config.clock) < n->looked_ns + wait_ns || n->map->nodes_len < 2) {
+        return n->some_begin && n->map->nodes_len > 1;
+    }
+    n->some_begin = false;
+    struct node_shard *h = node_shards__after(&n->shards, 0);
+    for (; h != NULL && !n->stopping; h = node_shards__after(&n->shards, h->id)) {
+        if (h->member == 0 || h->leaving || h->split_ns != 0) {
+            continue;
+        }
+        if (!h->busy && h->opened_as == h->member) {
+            look_at(n, h);
+        }
+        n->some_begin = n->some_begin || is_to_begin(h);
+    }
+    n->looked_ns = clock_mono_ns(n->config.clock);
+    return n->some_begin;
+}
