@@ -180,6 +180,8 @@ const struct catalog_collection *catalog_map_resolve(const struct catalog_map *m
 /* NULL: the node has none. */
 const struct catalog_replica *catalog_shard_on(const struct catalog_shard *shard, uint64_t node);
 const struct catalog_node *catalog_map_node(const struct catalog_map *m, uint64_t id);
+/* The node with this data directory; NULL: none. */
+const struct catalog_node *catalog_map_identity(const struct catalog_map *m, const char *identity);
 /* How many shards a node holds. */
 size_t catalog_map_held(const struct catalog_map *m, uint64_t node);
 /* An empty map; a copy to be changed and published. SHOAL_ENOMEM. */

@@ -470,7 +470,8 @@ static enum shoal_err apply_join(struct catalog_map *m, struct json_value v, uin
         }
         if (slice_is(name, m->nodes[i].name)) {
             return err_set(why, SHOAL_ECONFLICT,
-                           "another node is called \"%.*s\"; give this one a --name of its own",
+                           "another node is called \"%.*s\"; give this one a --name of its own, or "
+                           "take that one out by `shoal cluster remove`",
                            (int)name.len, name.data);
         }
     }

@@ -148,6 +148,16 @@ const struct catalog_replica *catalog_shard_on(const struct catalog_shard *shard
     return NULL;
 }
 
+const struct catalog_node *catalog_map_identity(const struct catalog_map *m, const char *identity)
+{
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        if (strcmp(m->nodes[i].identity, identity) == 0) {
+            return &m->nodes[i];
+        }
+    }
+    return NULL;
+}
+
 size_t catalog_map_held(const struct catalog_map *m, uint64_t node)
 {
     size_t held = 0;

@@ -252,7 +252,7 @@ uint64_t node_id(struct node *n)
 bool node_ready(struct node *n)
 {
     mutex_lock(&n->mutex);
-    bool ready = n->id != 0 && n->map->epoch != 0 && !n->stopping;
+    bool ready = n->id != 0 && n->map->epoch != 0 && !n->stopping && n->refusal.code == SHOAL_OK;
     for (size_t i = 0; i < n->shards.len && ready; i++) {
         ready = n->shards.list[i]->leaving || n->shards.list[i]->failure == NULL;
     }
@@ -265,11 +265,13 @@ enum shoal_err node_wait_ready(struct node *n, uint64_t deadline_ns, struct errb
     enum shoal_err rc = SHOAL_OK;
     bool in_time = true;
     mutex_lock(&n->mutex);
-    while (n->map->epoch == 0 && !n->stopping && in_time) {
+    while (n->map->epoch == 0 && !n->stopping && n->refusal.code == SHOAL_OK && in_time) {
         in_time = clock_wait_until(n->config.clock, &n->changed, &n->mutex, deadline_ns);
     }
     if (n->stopping) {
         rc = SHOAL_ECANCELED;
+    } else if (n->refusal.code != SHOAL_OK) {
+        rc = err_set(why, SHOAL_ECONFLICT, "%s", n->refusal.text);
     } else if (n->map->epoch == 0) {
         rc = err_set(why, SHOAL_ETIMEOUT, "this node has not joined its cluster yet");
     }
@@ -293,6 +295,10 @@ static bool try_acquire(struct node *n, uint64_t shard, struct node_shard **out,
     }
     if (n->stopping) {
         *rc = err_set(why, SHOAL_ECANCELED, "the node is stopping");
+        return true;
+    }
+    if (n->refusal.code != SHOAL_OK) {
+        *rc = err_set(why, SHOAL_EUNAVAILABLE, "%s", n->refusal.text);
         return true;
     }
     if (h == NULL || (h->busy && !h->leaving)) {

@@ -66,7 +66,8 @@ const struct clock *node_clock(const struct node *n);
 uint64_t node_id(struct node *n);
 /* True when it has joined and no shard of the present map is out of service. */
 bool node_ready(struct node *n);
-/* Waits until it has joined and knows its shards. SHOAL_ETIMEOUT, SHOAL_ECANCELED. */
+/* Waits until it has joined and knows its shards. SHOAL_ETIMEOUT, SHOAL_ECANCELED.
+ * SHOAL_ECONFLICT: its data directory is of another cluster, or a copy of one that is in use. */
 SHOAL_MUST_CHECK enum shoal_err node_wait_ready(struct node *n, uint64_t deadline_ns,
                                                 struct errbuf *why);
 

@@ -123,6 +123,9 @@ static enum shoal_err run_call(struct node_request *r, const struct wire_call *c
 {
     struct shard_request q;
     struct shard_answer a;
+    if (slice_is(call->op, NODE_CALL_CLAIM)) {
+        return node_answer_claim(r->node, json);
+    }
     if (node_is_snapshot_call(call->op)) {
         return node_answer_snapshots(r->node, call, r->deadline_ns, json, &r->why);
     }

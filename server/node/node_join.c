@@ -6,14 +6,18 @@
 #include "server/node/node_private.h"
 #include "shard/upkeep/build_budget.h"
 
-#include <string.h>
-
 /* Bytes that a node has to spare, or it gets no other shard. */
 #define ROOM_MIN (INT64_C(256) << 20)
+/* For the first map. A catalog that nobody has joined yet sends none. */
+#define MAP_WAIT_NS UINT64_C(500000000)
 
 static enum shoal_err join(struct node *n, uint64_t *id, struct errbuf *why)
 {
     struct buf command;
+    const enum shoal_err rc = node__check_claim(n, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_join(&command, n->config.name, n->config.identity, n->config.url);
     return directory_propose_printed(n->config.directory, &command,
@@ -36,6 +40,12 @@ static void bound_loss(struct node *n)
     if (rc != SHOAL_OK) { /* with the next start again */
         log_warn("which shards have lost their log could not be kept", LOG_ERR(rc, &why));
     }
+}
+
+/* Only the node's thread refuses it. */
+static bool is_refused(const struct node *n)
+{
+    return n->refusal.code != SHOAL_OK;
 }
 
 static void note_joined(struct node *n, uint64_t id)
@@ -90,10 +100,8 @@ static void tell_room(struct node *n)
 static uint64_t recall_id(const struct node *n)
 {
     struct catalog_map *m = directory_map(n->config.directory);
-    uint64_t id = 0;
-    for (size_t i = 0; i < m->nodes_len; i++) {
-        id = strcmp(m->nodes[i].identity, n->config.identity) == 0 ? m->nodes[i].id : id;
-    }
+    const struct catalog_node *self = catalog_map_identity(m, n->config.identity);
+    const uint64_t id = self == NULL ? 0 : self->id;
     catalog_map_unref(m);
     return id;
 }
@@ -103,11 +111,19 @@ uint64_t node__join(struct node *n)
     struct errbuf why = { 0 };
     uint64_t id = 0;
     bool told = false;
+    const uint64_t until_ns = clock_mono_ns(n->config.clock) + MAP_WAIT_NS;
+    if (directory_knows_others(n->config.directory) && /* the claim is checked by their map */
+        directory_wait(n->config.directory, 0, until_ns) == SHOAL_ECANCELED) {
+        return 0;
+    }
     do {
         const enum shoal_err rc = join(n, &id, &why);
         if (rc == SHOAL_OK) {
             note_joined(n, id);
             return id;
+        }
+        if (is_refused(n)) {
+            return 0;
         }
         if (!told) {
             log_warn("this node has not joined its cluster yet", LOG_STR("name", n->config.name),
@@ -121,17 +137,20 @@ uint64_t node__join(struct node *n)
 
 static void join_late(struct node *n)
 {
+    struct errbuf why = { 0 };
     uint64_t id = 0;
-    if (join(n, &id, NULL) == SHOAL_OK) {
+    if (join(n, &id, &why) == SHOAL_OK) {
         note_joined(n, id);
     }
 }
 
-void node__tell_catalog(struct node *n)
+bool node__tell_catalog(struct node *n)
 {
-    if (n->has_joined) {
-        tell_room(n);
-    } else {
+    struct errbuf why = { 0 };
+    if (!n->has_joined) {
         join_late(n);
+    } else if (node__check_claim(n, &why) == SHOAL_OK) {
+        tell_room(n);
     }
+    return !is_refused(n);
 }

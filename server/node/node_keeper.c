@@ -480,7 +480,10 @@ void node__run(void *arg)
         catalog_map_unref(m);
         node_pictures_sweep(n->pictures);
         node_restores_sweep(n->restores);
-        node__tell_catalog(n);
+        if (!node__tell_catalog(n)) {
+            shard_split_stop(n->split);
+            return;
+        }
         shard_split_look(n->split);
         rc = directory_wait(n->config.directory, epoch,
                             clock_mono_ns(n->config.clock) + pause_ms * 1000000u);

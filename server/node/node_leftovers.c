@@ -80,23 +80,40 @@ static void remove_all(struct node *n, const struct catalog_map *m)
     }
 }
 
-bool node__remove_leftovers(struct node *n, const struct catalog_map *m)
+static struct slice print_cluster(const struct catalog_map *m, char id[ID_MAX])
+{
+    return slice_make(id, (size_t)snprintf(id, ID_MAX, "%016" PRIx64, m->group.cluster));
+}
+
+bool node__was_of_cluster(const struct node *n, const struct catalog_map *m)
 {
     const struct disk *disk = n->config.disk;
-    const uint64_t cluster = m->group.cluster;
     char path[DISK_PATH_MAX];
     char id[ID_MAX];
     struct buf seen;
     buf_init(&seen, ID_MAX);
-    const int len = snprintf(id, sizeof(id), "%016" PRIx64, cluster);
-    if (cluster != 0 && disk_join(path, sizeof(path), n->config.dir, ID_FILE) == SHOAL_OK) {
-        const bool is_known = disk->read_whole(disk->arg, path, &seen, NULL) == SHOAL_OK;
-        if (is_known && slice_is(buf_slice(&seen), id)) {
-            remove_all(n, m);
-        } else { /* else the next start removes nothing either */
-            (void)disk->write_whole(disk->arg, path, id, (size_t)len, NULL);
-        }
-    }
+    const bool was = m->group.cluster != 0 &&
+                     disk_join(path, sizeof(path), n->config.dir, ID_FILE) == SHOAL_OK &&
+                     disk->read_whole(disk->arg, path, &seen, NULL) == SHOAL_OK &&
+                     slice_is(buf_slice(&seen), print_cluster(m, id).data);
     buf_release(&seen);
-    return cluster != 0;
+    return was;
+}
+
+bool node__remove_leftovers(struct node *n, const struct catalog_map *m)
+{
+    const struct disk *disk = n->config.disk;
+    char path[DISK_PATH_MAX];
+    char id[ID_MAX];
+    if (m->group.cluster == 0) {
+        return false;
+    }
+    if (node__was_of_cluster(n, m)) {
+        remove_all(n, m);
+    } else if (disk_join(path, sizeof(path), n->config.dir, ID_FILE) == SHOAL_OK) {
+        const struct slice text = print_cluster(m, id);
+        /* If this fails, the next start removes nothing either. */
+        (void)disk->write_whole(disk->arg, path, text.data, text.len, NULL);
+    }
+    return true;
 }

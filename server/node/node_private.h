@@ -3,6 +3,7 @@
  *     node_keeper.c     its thread, which follows the map
  *     node_opening.c    how a shard is opened
  *     node_health.c     replicas that are behind, or damaged
+ *     node_claim.c      whether its data directory is its own, and of this cluster
  *     node_join.c       what it tells the catalog of itself
  *     node_leftovers.c  what is left of shards that were deleted while the node was away */
 #ifndef SHOAL_SERVER_NODE_PRIVATE_H
@@ -47,8 +48,9 @@ struct node {
     bool has_work;        /* some shard is to leave, to be told of a change, or out of service */
     uint64_t looked_upto; /* the id up to which all were open since the last round began */
     uint64_t next_round_ns;
-    bool some_begin;    /* replicas that have not caught up since they were opened */
-    uint64_t looked_ns; /* at all replicas */
+    bool some_begin;       /* replicas that have not caught up since they were opened */
+    uint64_t looked_ns;    /* at all replicas */
+    struct errbuf refusal; /* why it serves nothing, for good; SHOAL_OK: it does */
     bool stopping;
 };
 
@@ -77,13 +79,19 @@ SHOAL_MUST_CHECK enum shoal_err node__put_aside(const struct node *n,
 /* Closes it, if it is open. Nobody uses it. */
 void node_shard__close(struct node_shard *h);
 /* By the node's thread, without the mutex. While the catalog has no leader, a node that was there
- * before serves what it held, and joins later. Returns its id; 0: the node stops. */
+ * before serves what it held, and joins later. Returns its id; 0: the node stops, or is refused. */
 uint64_t node__join(struct node *n);
-/* Joins, if it has not; tells when there is no room for another shard here, and when there is. */
-void node__tell_catalog(struct node *n);
+/* Joins, if it has not; tells when there is no room for another shard here, and when there is.
+ * False: another process has taken this node's place. */
+bool node__tell_catalog(struct node *n);
 /* Removes what is left of shards that were deleted while the node was away. Once it has joined, so
  * that the map is a late one. False: the map cannot tell yet. */
 bool node__remove_leftovers(struct node *n, const struct catalog_map *m);
+/* Whether the data directory was used with the cluster of this map before. */
+bool node__was_of_cluster(const struct node *n, const struct catalog_map *m);
+/* By the node's thread, without the mutex; may ask another process. SHOAL_ECONFLICT: the node is
+ * refused from now on. SHOAL_EUNAVAILABLE: it takes a map to tell. */
+SHOAL_MUST_CHECK enum shoal_err node__check_claim(struct node *n, struct errbuf *why);
 /* The node's thread; arg: the node. */
 void node__run(void *arg);
 

@@ -1,11 +1,12 @@
-/* Snapshots over the wire: what a node answers and how a gateway asks. Private to node_answer.c and
- * shard_files.c.
+/* Calls to a node that are no requests to a shard: what it answers and how others ask. Private to
+ * the node.
  *
  *     "shard.snapshot"      {"shard": id}      -> {"picture", "applied", "points", "members"}
  *     SHARD_PIECE_GET       picture, member, offset, len -> bytes
  *     "shard.snapshot_end"  {"picture": id}    -> {}
  *     SHARD_PIECE_PUT       shard, member, offset, bytes -> nothing
  *     "shard.restore"       {"shard": id, "members"} -> {"applied", "points"}
+ *     "shard.claim"         {} -> {"identity", "url"} of the node (node_claim.c)
  *
  * Members are [[segment, bytes], ...], the state (segment 0) first. */
 #ifndef SHOAL_SERVER_NODE_WIRE_H
@@ -19,6 +20,9 @@
 #define NODE_CALL_SNAPSHOT "shard.snapshot"
 #define NODE_CALL_SNAPSHOT_END "shard.snapshot_end"
 #define NODE_CALL_RESTORE "shard.restore"
+#define NODE_CALL_CLAIM "shard.claim"
+
+enum shoal_err node_answer_claim(const struct node *n, struct buf *json);
 
 /* Whether node_answer_snapshots takes the call. */
 bool node_is_snapshot_call(struct slice op);

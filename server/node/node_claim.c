@@ -1,0 +1,133 @@
+/* Whether this process may be the node that its data directory says it is.
+ *
+ * Every cluster numbers its shards from the same id on, so the files of another one would be taken
+ * for replicas. And two processes with copies of one directory would be one member of each group,
+ * which could vote twice. Both are refused before the node joins. */
+#include "base/log.h"
+#include "server/node/node_private.h"
+#include "server/node/node_wire.h"
+
+#include <string.h>
+
+/* For the process at this node's former address. */
+#define ASK_MS 1000u
+#define ANSWER_MAX (64u << 10)
+
+/* --- another process with the same identity --------------------------------------------------- */
+
+enum shoal_err node_answer_claim(const struct node *n, struct buf *json)
+{
+    struct json_writer w;
+    json_writer_init(&w, json);
+    json_begin_object(&w);
+    json_member_str(&w, "identity", n->config.identity);
+    json_member_str(&w, "url", n->config.url);
+    json_end_object(&w);
+    return json->failed;
+}
+
+static bool has_text(struct json_value v, const char *key, const char *text)
+{
+    struct json_value member;
+    struct slice found;
+    return json_get(v, key, &member) && json_string(member, &found) && slice_is(found, text);
+}
+
+/* Two addresses may lead to this very process. */
+static bool is_twin(const struct node *n, struct slice reply)
+{
+    struct arena arena;
+    struct slice json;
+    struct json_doc *doc = NULL;
+    arena_init(&arena, ANSWER_MAX);
+    const bool is_twin = wire_read_json(reply, &arena, &json, NULL) == SHOAL_OK &&
+                         json_parse(json, &doc, NULL) == SHOAL_OK &&
+                         has_text(json_root(doc), "identity", n->config.identity) &&
+                         !has_text(json_root(doc), "url", n->config.url);
+    json_free(doc);
+    arena_release(&arena);
+    return is_twin;
+}
+
+static bool has_twin_at(const struct node *n, const char *url)
+{
+    const struct wire_meta meta = { .timeout_ms = ASK_MS };
+    const struct wire_call call = { .op = SLICE_LIT(NODE_CALL_CLAIM), .json = SLICE_LIT("{}") };
+    struct transport_peer *peer = NULL;
+    struct transport_reply *reply = NULL;
+    struct buf message;
+    buf_init(&message, ANSWER_MAX);
+    const bool has_twin = wire_encode_call(&message, WIRE_CALL, &meta, &call) == SHOAL_OK &&
+                          transport_dial(n->config.transport, url, &peer, NULL) == SHOAL_OK &&
+                          transport_call_wait(peer, buf_slice(&message), ASK_MS, &reply, NULL) ==
+                              SHOAL_OK &&
+                          is_twin(n, transport_reply_bytes(reply));
+    transport_reply_free(reply);
+    transport_peer_free(peer);
+    buf_release(&message);
+    return has_twin;
+}
+
+/* --- shards of another cluster ---------------------------------------------------------------- */
+
+static bool note_any(void *arg, const char *name)
+{
+    (void)name;
+    *(bool *)arg = true;
+    return false;
+}
+
+static bool has_shards(const struct node *n)
+{
+    const struct disk *disk = n->config.disk;
+    char path[DISK_PATH_MAX];
+    bool found = false;
+    return disk_join(path, sizeof(path), n->config.dir, "shards") == SHOAL_OK &&
+           disk->list_dir(disk->arg, path, note_any, &found, NULL) == SHOAL_OK && found;
+}
+
+/* ---------------------------------------------------------------------------------------------- */
+
+static enum shoal_err check_by(const struct node *n, const struct catalog_map *m,
+                               struct errbuf *why)
+{
+    const bool has_others = directory_knows_others(n->config.directory);
+    const struct catalog_node *self = catalog_map_identity(m, n->config.identity);
+    if (n->config.transport == NULL || (!has_others && m->nodes_len < 2)) {
+        return SHOAL_OK; /* the copy of a single server is a server of its own */
+    }
+    if (self != NULL && strcmp(self->url, n->config.url) != 0 && has_twin_at(n, self->url)) {
+        return err_set(why, SHOAL_ECONFLICT,
+                       "%s is a copy of the data directory of node \"%s\", which runs at %s; start "
+                       "another node with an empty --data",
+                       n->config.dir, self->name, self->url);
+    }
+    if (self != NULL || n->has_joined || !has_shards(n)) {
+        return SHOAL_OK;
+    }
+    if (m->epoch == 0) {
+        return err_set(why, SHOAL_EUNAVAILABLE, "the catalog has not answered yet");
+    }
+    return node__was_of_cluster(n, m)
+               ? SHOAL_OK /* it was removed, and comes as a new one */
+               : err_set(why, SHOAL_ECONFLICT,
+                         "%s has shards of another cluster, or of a single server; join with an "
+                         "empty --data, and bring collections over as snapshots",
+                         n->config.dir);
+}
+
+enum shoal_err node__check_claim(struct node *n, struct errbuf *why)
+{
+    struct catalog_map *m = directory_map(n->config.directory);
+    const enum shoal_err rc = check_by(n, m, why);
+    catalog_map_unref(m);
+    if (rc != SHOAL_ECONFLICT) {
+        return rc;
+    }
+    log_error("this node is out of service", LOG_ERR(rc, why));
+    mutex_lock(&n->mutex);
+    n->refusal = *why;
+    cond_broadcast(&n->changed);
+    mutex_unlock(&n->mutex);
+    return rc;
+}
