@@ -186,6 +186,7 @@ static enum shoal_err open_node(struct engine *e, const struct engine_config *co
         .budget = e->budget,
         .scrub = config->scrub,
         .log_bytes_keep = config->log_bytes_keep,
+        .copy_bytes_per_s = config->copy_bytes_per_s,
         .disk = disk_real(),
         .clock = config->clock,
         .rand = config->rand,

@@ -45,6 +45,7 @@ struct engine_config {
     struct build_budget_config budget; /* but for merges_max */
     struct shard_scrub scrub;          /* of each shard */
     uint64_t log_bytes_keep;           /* of each shard; 0: 64 MiB */
+    uint64_t copy_bytes_per_s;         /* as in struct node_config */
     uint64_t replace_after_ms;         /* of nodes that stay away; 0: ENGINE_REPLACE_AFTER_MS */
 };
 

@@ -41,8 +41,9 @@ struct node_config {
     struct pool *builders;
     struct pool *awaited_builders;
     struct build_budget *budget;
-    struct shard_scrub scrub; /* of each shard, as is the next */
-    uint64_t log_bytes_keep;  /* as in struct shard_config */
+    struct shard_scrub scrub;  /* of each shard, as is the next */
+    uint64_t log_bytes_keep;   /* as in struct shard_config */
+    uint64_t copy_bytes_per_s; /* of each shard that is fetched, at most; 0: no bound */
     const struct disk *disk;
     const struct clock *clock;
     const struct rand_source *rand;

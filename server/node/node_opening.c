@@ -96,7 +96,8 @@ static enum shoal_err open_files(struct node *n, const struct node_shard *h,
                                                .transport = n->config.transport,
                                                .directory = n->config.directory,
                                                .shard = config,
-                                               .node = n->id };
+                                               .node = n->id,
+                                               .bytes_per_s = n->config.copy_bytes_per_s };
     rc = shard_replicas_new(n->post, &state, node__shard_of(of, h->id), replicas, why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -11,15 +11,15 @@
 #define WAIT_MS 30000u
 /* Of messages without their pieces. */
 #define ARENA_MAX (64u << 10)
+/* Before a node is asked again; and of a longer pause, which may be cancelled. */
+#define PAUSE_NS UINT64_C(100000000)
+#define NS_PER_S 1e9
 
 _Static_assert(PIECE_READER_BYTES <= WIRE_PIECE_MAX, "a piece fits a message");
 
-void piece_reader_init(struct piece_reader *r, struct transport_peer *peer, uint64_t picture,
-                       const struct snapshot_member *members, size_t members_len)
+void piece_reader_init(struct piece_reader *r, const struct piece_reader_config *config)
 {
-    *r = (struct piece_reader){
-        .peer = peer, .picture = picture, .members = members, .members_len = members_len
-    };
+    *r = (struct piece_reader){ .config = *config };
 }
 
 static struct piece_asked *asked_at(struct piece_reader *r, size_t i)
@@ -49,15 +49,15 @@ static void drop_all(struct piece_reader *r)
 
 void piece_reader_release(struct piece_reader *r)
 {
-    transport_peer_close(r->peer); /* ends what is under way */
+    transport_peer_close(r->config.peer); /* ends what is under way */
     drop_all(r);
-    transport_peer_free(r->peer);
+    transport_peer_free(r->config.peer);
 }
 
 static enum shoal_err ask(struct piece_reader *r, struct piece_asked *a, struct errbuf *why)
 {
     const struct wire_meta meta = { .timeout_ms = WAIT_MS };
-    const struct wire_piece piece = { .of = r->picture,
+    const struct wire_piece piece = { .of = r->config.picture,
                                       .member = (uint32_t)a->member,
                                       .offset = a->offset,
                                       .len = (uint32_t)a->len };
@@ -65,7 +65,7 @@ static enum shoal_err ask(struct piece_reader *r, struct piece_asked *a, struct 
     buf_init(&message, WIRE_MESSAGE_MAX);
     enum shoal_err rc = wire_encode_piece(&message, WIRE_SHARD_PIECE_GET, &meta, &piece);
     if (rc == SHOAL_OK) {
-        rc = transport_call_begin(r->peer, buf_slice(&message), WAIT_MS, &a->call, why);
+        rc = transport_call_begin(r->config.peer, buf_slice(&message), WAIT_MS, &a->call, why);
     }
     buf_release(&message);
     return rc;
@@ -74,8 +74,8 @@ static enum shoal_err ask(struct piece_reader *r, struct piece_asked *a, struct 
 /* Asks for the pieces that come next, as many as there is room for. */
 static enum shoal_err ask_ahead(struct piece_reader *r, struct errbuf *why)
 {
-    while (r->len < PIECE_READER_AHEAD && r->member < r->members_len) {
-        const uint64_t left = r->members[r->member].bytes - r->offset;
+    while (r->len < PIECE_READER_AHEAD && r->member < r->config.members_len) {
+        const uint64_t left = r->config.members[r->member].bytes - r->offset;
         if (left == 0) {
             r->member++;
             r->offset = 0;
@@ -121,36 +121,93 @@ static bool has_byte(const struct piece_asked *a, size_t member, uint64_t offset
     return a->member == member && offset >= a->offset && offset - a->offset < a->len;
 }
 
+/* Makes the piece with this byte the first one, and waits for it. */
+static enum shoal_err ask_once(struct piece_reader *r, size_t member, uint64_t offset,
+                               struct errbuf *why)
+{
+    while (r->len > 0 && !has_byte(asked_at(r, 0), member, offset)) {
+        drop_first(r);
+    }
+    if (r->len == 0) {
+        r->member = member;
+        r->offset = offset;
+    }
+    enum shoal_err rc = ask_ahead(r, why);
+    if (rc == SHOAL_OK) {
+        rc = wait_for(asked_at(r, 0), why);
+    }
+    if (rc != SHOAL_OK) {
+        drop_all(r); /* they may have failed too; who reads on asks anew */
+    }
+    return rc;
+}
+
+/* False: it is cancelled. */
+static bool pause_until(const struct piece_reader *r, uint64_t until_ns)
+{
+    uint64_t now_ns = clock_mono_ns(r->config.clock);
+    while (now_ns < until_ns && !atomic_load(r->config.cancel)) {
+        clock_pause_until(r->config.clock,
+                          until_ns - now_ns < PAUSE_NS ? until_ns : now_ns + PAUSE_NS);
+        now_ns = clock_mono_ns(r->config.clock);
+    }
+    return !atomic_load(r->config.cancel);
+}
+
+static enum shoal_err ask_patiently(struct piece_reader *r, size_t member, uint64_t offset,
+                                    struct errbuf *why)
+{
+    uint64_t until_ns = 0;
+    for (;;) {
+        const enum shoal_err rc = ask_once(r, member, offset, why);
+        if (rc == SHOAL_OK) {
+            return rc;
+        }
+        const uint64_t now_ns = clock_mono_ns(r->config.clock);
+        until_ns = until_ns != 0 ? until_ns : now_ns + PIECE_READER_PATIENCE_MS * UINT64_C(1000000);
+        const bool may_pass = rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ETIMEOUT || rc == SHOAL_EBUSY;
+        if (!may_pass || now_ns >= until_ns) {
+            return err_prefix(why, rc, "the node at %s", r->config.peer->url);
+        }
+        err_clear(why);
+        if (!pause_until(r, now_ns + PAUSE_NS)) {
+            return SHOAL_ECANCELED;
+        }
+    }
+}
+
+/* Time in which nothing was read is made up for only as far as one pause goes. */
+static bool keep_rate(struct piece_reader *r, size_t len)
+{
+    if (r->config.bytes_per_s != 0) {
+        const uint64_t now_ns = clock_mono_ns(r->config.clock);
+        r->due_ns = r->due_ns + PAUSE_NS < now_ns ? now_ns - PAUSE_NS : r->due_ns;
+        r->due_ns += (uint64_t)((double)len * NS_PER_S / (double)r->config.bytes_per_s);
+    }
+    return pause_until(r, r->due_ns);
+}
+
 enum shoal_err piece_reader_read(struct piece_reader *r, size_t member, uint64_t offset, void *buf,
                                  size_t len, struct errbuf *why)
 {
     char *to = buf;
-    assert(member < r->members_len && offset <= r->members[member].bytes &&
-           len <= r->members[member].bytes - offset);
+    assert(member < r->config.members_len && offset <= r->config.members[member].bytes &&
+           len <= r->config.members[member].bytes - offset);
     while (len > 0) {
-        while (r->len > 0 && !has_byte(asked_at(r, 0), member, offset)) {
-            drop_first(r);
-        }
-        if (r->len == 0) {
-            r->member = member;
-            r->offset = offset;
-        }
-        enum shoal_err rc = ask_ahead(r, why);
+        const enum shoal_err rc = ask_patiently(r, member, offset, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
-        struct piece_asked *a = asked_at(r, 0);
-        rc = wait_for(a, why);
-        if (rc != SHOAL_OK) {
-            drop_all(r); /* they may have failed too; who reads on asks anew */
-            return err_prefix(why, rc, "the node at %s", r->peer->url);
-        }
+        const struct piece_asked *a = asked_at(r, 0);
         const size_t begin = (size_t)(offset - a->offset);
         const size_t n = len < a->len - begin ? len : a->len - begin;
         memcpy(to, a->bytes.data + begin, n);
         to += n;
         offset += n;
         len -= n;
+        if (!keep_rate(r, n)) {
+            return SHOAL_ECANCELED;
+        }
     }
     return SHOAL_OK;
 }

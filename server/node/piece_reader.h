@@ -1,5 +1,6 @@
 /* Piece reader: reads the members of a picture that lies on another node. While the caller works on
- * one piece, the next ones are on their way.
+ * one piece, the next ones are on their way. When the node does not answer for a moment, it goes on
+ * where it was.
  *
  * Threads: one at a time. */
 #ifndef SHOAL_SERVER_PIECE_READER_H
@@ -13,6 +14,18 @@
  * the heap instead of from the kernel. */
 #define PIECE_READER_BYTES (124u << 10)
 #define PIECE_READER_AHEAD 16u
+/* So long a node is asked again that does not answer. Its picture stays for longer. */
+#define PIECE_READER_PATIENCE_MS 10000u
+
+struct piece_reader_config {
+    struct transport_peer *peer; /* becomes the reader's */
+    uint64_t picture;
+    const struct snapshot_member *members; /* outlive it, as do the next two */
+    size_t members_len;
+    const struct clock *clock;
+    const atomic_bool *cancel;
+    uint64_t bytes_per_s; /* at most; 0: as fast as they come */
+};
 
 /* Bytes of a member that were asked for. */
 struct piece_asked {
@@ -27,10 +40,8 @@ struct piece_asked {
 
 /* Embedded; stays where it is. */
 struct piece_reader {
-    struct transport_peer *peer;
-    uint64_t picture;
-    const struct snapshot_member *members;
-    size_t members_len;
+    struct piece_reader_config config;
+    uint64_t due_ns; /* by the rate, what was read so far lasts until then */
     /* What is asked for next: */
     size_t member;
     uint64_t offset;
@@ -39,14 +50,12 @@ struct piece_reader {
     size_t first, len;
 };
 
-/* The peer becomes the reader's. The members outlive it. */
-void piece_reader_init(struct piece_reader *r, struct transport_peer *peer, uint64_t picture,
-                       const struct snapshot_member *members, size_t members_len);
+void piece_reader_init(struct piece_reader *r, const struct piece_reader_config *config);
 /* Does not wait for the other node. */
 void piece_reader_release(struct piece_reader *r);
 /* Reads bytes that the member has. They may come from anywhere; whoever reads all members from
- * their first to their last byte does not wait for each piece. Fails with what the node says, and
- * as transport_call_wait. */
+ * their first to their last byte does not wait for each piece. Fails with what the node says,
+ * as transport_call_wait, and with SHOAL_ECANCELED. */
 SHOAL_MUST_CHECK enum shoal_err piece_reader_read(struct piece_reader *r, size_t member,
                                                   uint64_t offset, void *buf, size_t len,
                                                   struct errbuf *why);

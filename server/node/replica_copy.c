@@ -165,18 +165,10 @@ void replica_copy_describe(void *arg, struct shard *shard, uint64_t first, rlog_
 
 /* --- fetching --------------------------------------------------------------------------------- */
 
-struct state_reading {
-    const struct replica_copy *r;
-    struct piece_reader pieces;
-};
-
 static enum shoal_err read_member(void *arg, size_t member, uint64_t offset, void *buf, size_t len,
                                   struct errbuf *why)
 {
-    struct state_reading *g = arg;
-    return atomic_load(&g->r->cancel)
-               ? SHOAL_ECANCELED
-               : piece_reader_read(&g->pieces, member, offset, buf, len, why);
+    return piece_reader_read(arg, member, offset, buf, len, why);
 }
 
 /* The collection's vectors as they are now. */
@@ -210,16 +202,17 @@ static enum shoal_err find_peer(const struct replica_copy *r, uint64_t node,
     return rc;
 }
 
-static enum shoal_err install(struct replica_copy *r, struct state_reading *g, struct errbuf *why)
+static enum shoal_err install(struct replica_copy *r, struct piece_reader *pieces,
+                              struct errbuf *why)
 {
     const struct disk *disk = disk_of(r);
     struct shard_config config = r->config.shard;
     struct snapshot_info info;
     char dir[DISK_PATH_MAX];
     const struct snapshot_source source = { .read = read_member,
-                                            .arg = g,
-                                            .members = g->pieces.members,
-                                            .members_len = g->pieces.members_len };
+                                            .arg = pieces,
+                                            .members = pieces->config.members,
+                                            .members_len = pieces->config.members_len };
     const int len = snprintf(dir, sizeof(dir), "%s/%" PRIu64, r->incoming, r->fetching.index);
     if (len < 0 || (size_t)len >= sizeof(dir)) {
         return SHOAL_ETOOBIG;
@@ -251,7 +244,7 @@ static enum shoal_err install(struct replica_copy *r, struct state_reading *g, s
 /* Finds the node that the description names, and installs what it says. */
 static enum shoal_err fetch_described(struct replica_copy *r, struct errbuf *why)
 {
-    struct state_reading g = { .r = r };
+    struct piece_reader pieces;
     struct transport_peer *peer = NULL;
     struct snapshot_member *members = NULL;
     size_t members_len = 0;
@@ -279,9 +272,16 @@ static enum shoal_err fetch_described(struct replica_copy *r, struct errbuf *why
     if (rc != SHOAL_OK) {
         goto done;
     }
-    piece_reader_init(&g.pieces, peer, picture, members, members_len);
-    rc = install(r, &g, why);
-    piece_reader_release(&g.pieces);
+    const struct piece_reader_config reading = { .peer = peer,
+                                                 .picture = picture,
+                                                 .members = members,
+                                                 .members_len = members_len,
+                                                 .clock = r->config.shard.clock,
+                                                 .cancel = &r->cancel,
+                                                 .bytes_per_s = r->config.bytes_per_s };
+    piece_reader_init(&pieces, &reading);
+    rc = install(r, &pieces, why);
+    piece_reader_release(&pieces);
 done:
     arena_release(&arena);
     json_free(doc);

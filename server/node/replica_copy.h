@@ -4,7 +4,7 @@
  *                its members. The description goes through the log.
  *     follower   reads the members from that node, piece by piece, and makes a shard of them in
  *                <data>/incoming/<id>/<index>. When the log says so, the shard is closed, and
- * opened again with these files.
+ *                opened again with these files.
  *
  * Both take long and have a thread of their own. After a crash the log knows whether the files that
  * lie there are to be taken: it begins behind their index, or does not.
@@ -27,6 +27,7 @@ struct replica_copy_config {
     struct directory *directory;
     struct shard_config shard; /* as the shard is opened; its directory and group are not used */
     uint64_t node;             /* this one */
+    uint64_t bytes_per_s;      /* that are fetched at most; 0: no bound */
 };
 
 SHOAL_MUST_CHECK enum shoal_err replica_copy_new(const struct replica_copy_config *config,

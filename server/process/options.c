@@ -260,6 +260,14 @@ static const struct config_option table[] = {
       .min = 4096,
       .help = "Of the log of each shard so much is kept, and sixteen times as much while a replica "
               "is away; one that misses more gets the whole shard when it comes back." },
+    { .key = "copy-rate",
+      .kind = CONFIG_BYTES,
+      .fallback = "0",
+      .value = "BYTES",
+      .section = "Resources",
+      .max = UINT64_MAX,
+      .help = "Bytes a second at most, for each shard that this process fetches from another one. "
+              "0: no bound." },
     { .key = "replace-after",
       .kind = CONFIG_DURATION_MS,
       .fallback = "10m",
@@ -486,6 +494,7 @@ static void take(struct options *o)
     o->disk_bytes_max = config_u64(c, "disk-max");
     o->disk_free_bytes_min = config_u64(c, "disk-free");
     o->log_bytes_keep = config_u64(c, "log-keep");
+    o->copy_bytes_per_s = config_u64(c, "copy-rate");
     o->replace_after_ms = config_u64(c, "replace-after");
     o->scrub_bytes_per_s = config_u64(c, "scrub");
     o->scrub_every_ms = config_u64(c, "scrub-every");

@@ -30,6 +30,8 @@ struct fixture {
     size_t asked; /* pieces */
     uint64_t bytes;
     enum shoal_err fails;
+    uint64_t busy_until_ns;
+    atomic_bool cancel;
     size_t lacks; /* bytes that answers are too short */
 };
 
@@ -57,7 +59,9 @@ static void answer_piece(void *arg, struct transport_exchange *x, struct slice m
         room[i] = byte_at(piece.member, piece.offset + i);
     }
     const struct slice bytes = slice_make(room, piece.len - f->lacks);
-    if (f->fails == SHOAL_OK) {
+    if (clock_mono_ns(&f->clock.clock) < f->busy_until_ns) {
+        (void)frame_encode_error(&reply, frame.kind, frame.trace_id, SHOAL_EBUSY, "later");
+    } else if (f->fails == SHOAL_OK) {
         (void)wire_reply_piece_reply(&reply, frame.kind, frame.trace_id, &bytes);
     } else {
         (void)frame_encode_error(&reply, frame.kind, frame.trace_id, f->fails, "it has ended");
@@ -83,7 +87,13 @@ static int setup(void **state)
         transport_listen(f->transport, "mem://node", answer_piece, f, &f->listener, NULL),
         SHOAL_OK);
     assert_int_equal(transport_dial(f->transport, "mem://node", &peer, NULL), SHOAL_OK);
-    piece_reader_init(&f->reader, peer, PICTURE, members, MEMBERS);
+    const struct piece_reader_config reading = { .peer = peer,
+                                                 .picture = PICTURE,
+                                                 .members = members,
+                                                 .members_len = MEMBERS,
+                                                 .clock = &f->clock.clock,
+                                                 .cancel = &f->cancel };
+    piece_reader_init(&f->reader, &reading);
     *state = f;
     return 0;
 }
@@ -156,6 +166,35 @@ static void test_what_the_node_says_reaches_the_reader(void **state)
     assert_reads(f, 0, 7, 100);
 }
 
+static uint64_t now_ms(const struct fixture *f)
+{
+    return clock_mono_ms(&f->clock.clock);
+}
+
+static void test_reading_goes_on_when_the_node_answers_again(void **state)
+{
+    struct fixture *f = *state;
+    char byte;
+    f->busy_until_ns = (now_ms(f) + PIECE_READER_PATIENCE_MS / 2) * 1000000u;
+    assert_reads(f, 2, 0, 4 * PIECE_READER_BYTES);
+    f->busy_until_ns = UINT64_MAX;
+    const uint64_t begun_ms = now_ms(f);
+    assert_int_equal(piece_reader_read(&f->reader, 0, 0, &byte, 1, NULL), SHOAL_EBUSY);
+    assert_in_range(now_ms(f) - begun_ms, PIECE_READER_PATIENCE_MS, PIECE_READER_PATIENCE_MS + 500);
+    atomic_store(&f->cancel, true);
+    assert_int_equal(piece_reader_read(&f->reader, 0, 0, &byte, 1, NULL), SHOAL_ECANCELED);
+}
+
+static void test_bytes_come_no_faster_than_the_rate(void **state)
+{
+    struct fixture *f = *state;
+    f->reader.config.bytes_per_s = 2 * PIECE_READER_BYTES;
+    clock_pause_until(&f->clock.clock, UINT64_C(60000000000)); /* which saves up nothing */
+    const uint64_t begun_ms = now_ms(f);
+    assert_reads(f, 2, 0, 20 * PIECE_READER_BYTES);
+    assert_in_range(now_ms(f) - begun_ms, 9900, 10100);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -163,6 +202,8 @@ int main(void)
         CASE(test_each_byte_is_asked_for_once_and_ahead),
         CASE(test_bytes_may_be_read_from_anywhere),
         CASE(test_what_the_node_says_reaches_the_reader),
+        CASE(test_reading_goes_on_when_the_node_answers_again),
+        CASE(test_bytes_come_no_faster_than_the_rate),
     };
     return cmocka_run_group_tests_name("piece reader", tests, NULL, NULL);
 }
