@@ -262,6 +262,8 @@ struct shard_info {
     uint64_t pending_ops;      /* log entries that reads do not see yet */
     uint64_t paced_ms;         /* for how long writes were delayed since the shard was opened */
     uint64_t revision;         /* of the options in use */
+    uint64_t
+        reads_per_hour; /* on average since it was opened; of all its replicas that were asked */
 };
 
 /* What a builder does with a segment. */

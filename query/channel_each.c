@@ -38,6 +38,7 @@ static void add_info(struct shard_info *sum, const struct shard_info *one)
         sum->status = one->status;
         memcpy(sum->trouble, one->trouble, sizeof(sum->trouble));
     }
+    sum->reads_per_hour += one->reads_per_hour;
     sum->indexed = one->indexed < sum->indexed ? one->indexed : sum->indexed;
     sum->revision = one->revision < sum->revision ? one->revision : sum->revision;
     if (one->pending_rows > sum->pending_rows) {
@@ -62,6 +63,7 @@ static void sum_up(const struct each *e, struct shard_answer *out)
             *out = *one;
         }
     }
+    out->info.reads_per_hour = 0;
     for (size_t i = 0; i < e->len && out->rc == SHOAL_OK; i++) {
         if (e->calls[i].result.rc == SHOAL_OK) {
             add_info(&out->info, &e->calls[i].result.info);

@@ -60,6 +60,7 @@ enum shoal_err shard_info_print(const struct shard_info *info, const struct shar
         memcpy(&v, (const char *)info + numbers[i].offset, sizeof(v));
         json_member_u64(&w, numbers[i].key, v);
     }
+    json_member_u64(&w, "reads_per_hour", info->reads_per_hour);
     json_key(&w, "fields");
     print_fields(&w, fields, fields_len);
     json_end_object(&w);
@@ -138,6 +139,7 @@ static bool parse(struct json_value root, struct shard_info *out)
         }
         memcpy((char *)out + numbers[i].offset, &number, sizeof(number));
     }
+    (void)json_get_u64(root, "reads_per_hour", &out->reads_per_hour); /* earlier versions lack it */
     return true;
 }
 

@@ -304,6 +304,7 @@ static enum shoal_err open_either(const struct shard_config *config, bool offlin
     if (s == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a shard");
     }
+    s->opened_ns = clock_mono_ns(config->clock);
     mutex_init(&s->writer);
     mutex_init(&s->lock);
     range_cache_init(&s->ranges);

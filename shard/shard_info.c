@@ -172,6 +172,13 @@ void shard__tell_metrics(struct shard *s)
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
+/* Over ten minutes at least: a few reads just after the opening are no load. */
+static uint64_t reads_per_hour(const struct shard *s)
+{
+    const uint64_t open_s = (clock_mono_ns(s->config.clock) - s->opened_ns) / 1000000000u;
+    return atomic_load(&s->reads) * 3600 / (open_s < 600 ? 600 : open_s);
+}
+
 void shard_info(struct shard *s, struct shard_info *out)
 {
     *out = (struct shard_info){ .status = SHARD_GREEN };
@@ -188,6 +195,7 @@ void shard_info(struct shard *s, struct shard_info *out)
     out->disk_bytes += stats.used_bytes;
     out->vector_bytes = generation_vector_bytes(g);
     out->payload_bytes = payload_bytes(s);
+    out->reads_per_hour = reads_per_hour(s);
     tell_work(s, g, out);
     tell_trouble(s, out);
     shard__leave(s, g);

@@ -117,6 +117,8 @@ struct shard {
     struct admission admission;
     atomic_bool has_caught_up; /* with the other replicas, once since the opening */
     atomic_bool is_following;  /* shard_follow has asked the leader, which has not answered yet */
+    _Atomic uint64_t reads;    /* since the opening, which was at the next */
+    uint64_t opened_ns;
     struct copy_queue copying;
     atomic_uint closing_writes; /* entries that close the shard are on their way, perhaps */
 };

@@ -3,10 +3,10 @@
 #include "base/mem.h"
 #include "server/catalog/catalog_replicas.h"
 
-#include <math.h>
-
 /* What the fullest node may have more than the emptiest one, as a share of the average. */
 #define TOLERANCE 0.1
+/* A cluster that answers fewer reads than ten a second is idle: they do not count. */
+#define READS_PER_HOUR_MIN 36000.0
 
 /* A smaller shard is none too large for any node, and a larger one for every: state.mdb can have
  * 256 GiB. */
@@ -15,18 +15,28 @@
 /* So many parts at a time. */
 #define PARTS_MAX 16u
 
-/* All replicas weigh 2 together: half of it by their bytes, half by their number. */
+/* Each is balanced by itself: a sum of them would let many reads make up for few bytes. By each,
+ * all replicas together weigh 1, or nothing. */
+enum balance_measure { BY_NUMBER, BY_BYTES, BY_READS, MEASURES };
+
 struct load {
     const struct catalog_shard *shard;
-    double weight;
-    bool is_fixed; /* it moves already, or is to */
+    double weights[MEASURES]; /* of one replica */
+    bool is_fixed;            /* it moves already, or is to */
 };
 
 struct balance {
     const struct catalog_map *map;
     struct load *loads;
     size_t loads_len;
-    double nodes[CATALOG_NODES_MAX];
+    double nodes[CATALOG_NODES_MAX][MEASURES];
+};
+
+/* Of one replica, between nodes by their places in the map. */
+struct balance_move {
+    struct load *load; /* NULL: none is worth it */
+    size_t from, to;
+    double gain; /* by how much the squares of the nodes' weights fall, halved */
 };
 
 static size_t count_shards(const struct catalog_map *m)
@@ -40,48 +50,62 @@ static size_t count_shards(const struct catalog_map *m)
 
 static void weigh(struct balance *b, catalog_size_fn *size, void *arg)
 {
-    double bytes = 0;
-    double replicas = 0;
+    double sums[MEASURES] = { 0 };
     for (size_t i = 0; i < b->map->collections_len; i++) {
         const struct catalog_collection *c = b->map->collections[i];
         for (size_t s = 0; s < c->shards_len && !catalog_is_pending(c); s++) {
+            const struct catalog_size found = size(arg, i, s);
+            const double copies = (double)c->shards[s].replicas_len;
             struct load *load = &b->loads[b->loads_len++];
             load->shard = &c->shards[s];
-            load->weight = (double)size(arg, i, s);
             load->is_fixed = catalog_shard_moves(load->shard);
-            bytes += load->weight * (double)load->shard->replicas_len;
-            replicas += (double)load->shard->replicas_len;
+            load->weights[BY_NUMBER] = 1;
+            load->weights[BY_BYTES] = (double)found.bytes;
+            load->weights[BY_READS] = (double)found.reads_per_hour / copies;
+            for (size_t k = 0; k < MEASURES; k++) {
+                sums[k] += load->weights[k] * copies;
+            }
         }
     }
+    sums[BY_READS] = sums[BY_READS] < READS_PER_HOUR_MIN ? 0 : sums[BY_READS];
     for (size_t i = 0; i < b->loads_len; i++) {
         struct load *load = &b->loads[i];
-        load->weight = (bytes > 0 ? load->weight / bytes : 0) + 1 / replicas;
+        for (size_t k = 0; k < MEASURES; k++) {
+            load->weights[k] = sums[k] > 0 ? load->weights[k] / sums[k] : 0;
+        }
         for (size_t n = 0; n < b->map->nodes_len; n++) {
-            b->nodes[n] += catalog_shard_on(load->shard, b->map->nodes[n].id) != NULL ? load->weight
-                                                                                      : 0;
+            const bool holds = catalog_shard_on(load->shard, b->map->nodes[n].id) != NULL;
+            for (size_t k = 0; k < MEASURES && holds; k++) {
+                b->nodes[n][k] += load->weights[k];
+            }
         }
     }
 }
 
-/* The replica whose move from one node to the other makes them most alike; NULL: none does. */
-static struct load *choose(const struct balance *b, size_t from, size_t to)
+/* Takes the replica whose move from one node to the other makes them most alike, if that is better
+ * than the best so far. */
+static void choose(const struct balance *b, size_t from, size_t to, struct balance_move *best)
 {
-    const double more = b->nodes[from] - b->nodes[to];
-    struct load *chosen = NULL;
     for (size_t i = 0; i < b->loads_len; i++) {
         struct load *load = &b->loads[i];
-        if (!load->is_fixed && load->weight < more * (1 - TOLERANCE) &&
+        double evened = 0;
+        double moved = 0;
+        for (size_t k = 0; k < MEASURES; k++) {
+            evened += load->weights[k] * (b->nodes[from][k] - b->nodes[to][k]);
+            moved += load->weights[k] * load->weights[k];
+        }
+        if (!load->is_fixed && moved < evened * (1 - TOLERANCE) && evened - moved > best->gain &&
             catalog_shard_on(load->shard, b->map->nodes[from].id) != NULL &&
-            catalog_shard_on(load->shard, b->map->nodes[to].id) == NULL &&
-            (chosen == NULL || fabs(load->weight - more / 2) < fabs(chosen->weight - more / 2))) {
-            chosen = load;
+            catalog_shard_on(load->shard, b->map->nodes[to].id) == NULL) {
+            *best = (struct balance_move){
+                .load = load, .from = from, .to = to, .gain = evened - moved
+            };
         }
     }
-    return chosen;
 }
 
-/* False: the nodes are alike, or nothing makes them more so. */
-static bool find_step(struct balance *b, struct catalog_step *out)
+/* From the fullest node to the emptiest one by this measure, unless they are alike. */
+static void even_out(const struct balance *b, size_t k, struct balance_move *best)
 {
     const struct catalog_map *m = b->map;
     size_t from = SIZE_MAX;
@@ -93,22 +117,32 @@ static bool find_step(struct balance *b, struct catalog_step *out)
             continue; /* what is there is moved anyway */
         }
         nodes++;
-        from = from == SIZE_MAX || b->nodes[i] > b->nodes[from] ? i : from;
-        to = !n->is_full && (to == SIZE_MAX || b->nodes[i] < b->nodes[to]) ? i : to;
+        from = from == SIZE_MAX || b->nodes[i][k] > b->nodes[from][k] ? i : from;
+        to = !n->is_full && (to == SIZE_MAX || b->nodes[i][k] < b->nodes[to][k]) ? i : to;
     }
-    if (to == SIZE_MAX || b->nodes[from] - b->nodes[to] <= TOLERANCE * 2 / (double)nodes) {
+    if (to != SIZE_MAX && b->nodes[from][k] - b->nodes[to][k] > TOLERANCE / (double)nodes) {
+        choose(b, from, to, best);
+    }
+}
+
+/* False: the nodes are alike, or nothing makes them more so. */
+static bool find_step(struct balance *b, struct catalog_step *out)
+{
+    struct balance_move best = { .load = NULL };
+    for (size_t k = 0; k < MEASURES; k++) {
+        even_out(b, k, &best);
+    }
+    if (best.load == NULL) {
         return false;
     }
-    struct load *load = choose(b, from, to);
-    if (load == NULL) {
-        return false;
+    best.load->is_fixed = true;
+    for (size_t k = 0; k < MEASURES; k++) {
+        b->nodes[best.from][k] -= best.load->weights[k];
+        b->nodes[best.to][k] += best.load->weights[k];
     }
-    load->is_fixed = true;
-    b->nodes[from] -= load->weight;
-    b->nodes[to] += load->weight;
-    *out = (struct catalog_step){ .shard = load->shard->id,
-                                  .from = m->nodes[from].id,
-                                  .to = m->nodes[to].id };
+    *out = (struct catalog_step){ .shard = best.load->shard->id,
+                                  .from = b->map->nodes[best.from].id,
+                                  .to = b->map->nodes[best.to].id };
     return true;
 }
 
@@ -140,7 +174,7 @@ static uint64_t fair_share(const struct catalog_map *m, catalog_size_fn *size, v
     for (size_t i = 0; i < m->collections_len; i++) {
         const struct catalog_collection *c = m->collections[i];
         for (size_t s = 0; s < c->shards_len; s++) {
-            bytes += size(arg, i, s) * c->shards[s].replicas_len;
+            bytes += size(arg, i, s).bytes * c->shards[s].replicas_len;
         }
     }
     return nodes < 2 ? UINT64_MAX : bytes / nodes;
@@ -157,7 +191,7 @@ size_t catalog_balance_large(const struct catalog_map *m, catalog_size_fn *size,
     for (size_t i = 0; i < m->collections_len; i++) {
         const struct catalog_collection *c = m->collections[i];
         for (size_t s = 0; s < c->shards_len && !catalog_is_pending(c) && len < max; s++) {
-            const uint64_t bytes = size(arg, i, s);
+            const uint64_t bytes = size(arg, i, s).bytes;
             const uint64_t parts = (bytes + most - 1) / most;
             if (parts > 1 && c->shards[s].parts == 0 && c->shards[s].fills == 0) {
                 out[len++] = (struct catalog_large){

@@ -1,5 +1,5 @@
-/* Balance: which replicas are to move so that all nodes hold about as much: of bytes, and of
- * shards.
+/* Balance: which replicas are to move so that all nodes hold about as much: of bytes, of
+ * shards, and of the reads that these answer.
  *
  * Threads: pure functions. */
 #ifndef SHOAL_SERVER_CATALOG_BALANCE_H
@@ -7,8 +7,12 @@
 
 #include "server/catalog/catalog.h"
 
-/* Size of a shard; 0 where it is not known. */
-typedef uint64_t catalog_size_fn(void *arg, size_t collection, size_t shard);
+/* Of a shard; 0 where it is not known. */
+struct catalog_size {
+    uint64_t bytes;          /* of one replica */
+    uint64_t reads_per_hour; /* of all replicas together */
+};
+typedef struct catalog_size catalog_size_fn(void *arg, size_t collection, size_t shard);
 
 /* Fills at most `max` steps, each of which makes the fullest node and the emptiest one more alike.
  * None of a shard that moves already, and at most one of each. SHOAL_ENOMEM. */

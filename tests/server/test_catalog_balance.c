@@ -7,19 +7,19 @@
 
 #define STEPS_MAX 100
 
-static uint64_t same_size(void *arg, size_t collection, size_t shard)
+static struct catalog_size same_size(void *arg, size_t collection, size_t shard)
 {
     (void)arg;
     (void)collection;
     (void)shard;
-    return 1000;
+    return (struct catalog_size){ .bytes = 1000 };
 }
 
-static uint64_t first_is_large(void *arg, size_t collection, size_t shard)
+static struct catalog_size first_is_large(void *arg, size_t collection, size_t shard)
 {
     (void)arg;
     (void)shard;
-    return collection == 0 ? 8000 : 1000;
+    return (struct catalog_size){ .bytes = collection == 0 ? 8000 : 1000 };
 }
 
 static void create_many(struct fixture *f)
@@ -82,6 +82,36 @@ static void test_size_counts_as_much_as_number(void **state)
     carry_out(f, steps, len);
 }
 
+static struct catalog_size last_is_read(void *arg, size_t collection, size_t shard)
+{
+    const uint64_t *reads = arg;
+    (void)shard;
+    return (struct catalog_size){ .bytes = 1000, .reads_per_hour = collection == 8 ? *reads : 0 };
+}
+
+static size_t count_moved(struct fixture *f, const char *name, uint64_t reads_per_hour)
+{
+    struct catalog_step steps[STEPS_MAX];
+    const struct catalog_shard *shards = get(f, name)->shards;
+    size_t len = 0;
+    size_t moved = 0;
+    assert_int_equal(catalog_balance(f->map, last_is_read, &reads_per_hour, steps, STEPS_MAX, &len),
+                     SHOAL_OK);
+    for (size_t i = 0; i < len; i++) {
+        moved += steps[i].shard == shards[0].id || steps[i].shard == shards[1].id;
+    }
+    return moved;
+}
+
+static void test_shards_that_are_read_much_are_parted(void **state)
+{
+    struct fixture *f = *state;
+    create_many(f);
+    assert_int_equal(join(f, "n2"), SHOAL_OK);
+    assert_int_equal(count_moved(f, "j", 100), 0); /* no load */
+    assert_int_equal(count_moved(f, "j", 1000000), 1);
+}
+
 static void test_a_preview_tells_and_changes_nothing(void **state)
 {
     struct fixture *f = *state;
@@ -108,10 +138,10 @@ static void test_a_preview_tells_and_changes_nothing(void **state)
     buf_release(&command);
 }
 
-static uint64_t one_is_huge(void *arg, size_t collection, size_t shard)
+static struct catalog_size one_is_huge(void *arg, size_t collection, size_t shard)
 {
     const uint64_t *bytes = arg;
-    return collection == 0 && shard == 1 ? *bytes : 1000;
+    return (struct catalog_size){ .bytes = collection == 0 && shard == 1 ? *bytes : 1000 };
 }
 
 /* No move makes up for a shard that has more than a node's share. */
@@ -139,6 +169,7 @@ int main(void)
         CASE(test_new_nodes_get_their_share),
         CASE(test_a_large_shard_is_to_be_split),
         CASE(test_size_counts_as_much_as_number),
+        CASE(test_shards_that_are_read_much_are_parted),
         CASE(test_a_preview_tells_and_changes_nothing),
     };
 #undef CASE

@@ -186,7 +186,7 @@ static enum shoal_err print_remove(struct cluster_change *c)
                           : rc;
 }
 
-static uint64_t size_of(void *arg, size_t collection, size_t shard)
+static struct catalog_size size_of(void *arg, size_t collection, size_t shard)
 {
     const struct cluster_change *c = arg;
     return cluster_size(&c->sizes, collection, shard);

@@ -13,7 +13,7 @@ static uint64_t held_bytes(const struct catalog_map *m, const struct cluster_siz
     for (size_t i = 0; i < m->collections_len; i++) {
         for (size_t s = 0; s < m->collections[i]->shards_len; s++) {
             bytes += catalog_shard_on(&m->collections[i]->shards[s], node) != NULL
-                         ? cluster_size(sizes, i, s)
+                         ? cluster_size(sizes, i, s).bytes
                          : 0;
         }
     }

@@ -9,13 +9,13 @@
 #define SIZE_WAIT_NS UINT64_C(1000000000)
 
 static enum shoal_err take_sizes(struct rest_call *call, const struct catalog_collection *c,
-                                 const uint64_t **out)
+                                 const struct catalog_size **out)
 {
     struct query_info info;
     struct errbuf why = { 0 };
     const uint64_t until_ns = clock_mono_ns(call->ctx.clock) + SIZE_WAIT_NS;
-    uint64_t *bytes = arena_array(call->arena, c->shards_len, sizeof(*bytes));
-    if (bytes == NULL) {
+    struct catalog_size *sizes = arena_array(call->arena, c->shards_len, sizeof(*sizes));
+    if (sizes == NULL) {
         return SHOAL_ENOMEM;
     }
     const enum shoal_err rc = gateway_collection_info(
@@ -23,9 +23,13 @@ static enum shoal_err take_sizes(struct rest_call *call, const struct catalog_co
         until_ns < call->ctx.deadline_ns ? until_ns : call->ctx.deadline_ns, call->arena, &info,
         &why);
     for (size_t i = 0; rc == SHOAL_OK && i < c->shards_len && i < info.coverage.asked; i++) {
-        bytes[i] = info.shards[i].answered ? info.shards[i].info.disk_bytes : 0;
+        if (info.shards[i].answered) {
+            sizes[i] =
+                (struct catalog_size){ .bytes = info.shards[i].info.disk_bytes,
+                                       .reads_per_hour = info.shards[i].info.reads_per_hour };
+        }
     }
-    *out = bytes;
+    *out = sizes;
     return SHOAL_OK;
 }
 
@@ -49,10 +53,10 @@ enum shoal_err cluster_sizes_take(struct cluster_sizes *sizes, struct rest_call 
     return SHOAL_OK;
 }
 
-uint64_t cluster_size(const struct cluster_sizes *sizes, size_t collection, size_t shard)
+struct catalog_size cluster_size(const struct cluster_sizes *sizes, size_t collection, size_t shard)
 {
-    const uint64_t *bytes = sizes->collections[collection];
-    return bytes == NULL ? 0 : bytes[shard];
+    const struct catalog_size *shards = sizes->collections[collection];
+    return shards == NULL ? (struct catalog_size){ .bytes = 0 } : shards[shard];
 }
 
 static void put_node(struct json_writer *w, const char *key, const struct catalog_map *m,
@@ -87,7 +91,7 @@ void cluster_put_steps(struct json_writer *w, const struct catalog_map *m,
             json_member_u64(w, "shard", s);
             put_node(w, "from", m, steps[i].from);
             put_node(w, "to", m, steps[i].to);
-            json_member_u64(w, "bytes", cluster_size(sizes, c, s));
+            json_member_u64(w, "bytes", cluster_size(sizes, c, s).bytes);
             json_end_object(w);
         }
     }
@@ -107,7 +111,7 @@ void cluster_put_split(struct json_writer *w, const struct catalog_map *m,
     json_member_str(w, "collection", of->name);
     json_member_u64(w, "shard", split->shard);
     json_member_u64(w, "parts", split->parts);
-    json_member_u64(w, "bytes", cluster_size(sizes, at, split->shard));
+    json_member_u64(w, "bytes", cluster_size(sizes, at, split->shard).bytes);
     json_member_str(w, "state",
                     split->is_advised                                            ? "advised"
                     : catalog_split_parts(of, &of->shards[split->shard]) == NULL ? "planned"

@@ -5,11 +5,11 @@
 #define SHOAL_SERVER_REST_CLUSTER_STEPS_H
 
 #include "base/json.h"
-#include "server/catalog/catalog.h"
+#include "server/catalog/catalog_balance.h"
 
-/* Sizes of the shards in bytes, collection by collection; from the request's arena. */
+/* Sizes of the shards, collection by collection; from the request's arena. */
 struct cluster_sizes {
-    const uint64_t **collections; /* NULL where it is not known */
+    const struct catalog_size **collections; /* NULL where it is not known */
 };
 
 struct rest_call;
@@ -17,7 +17,8 @@ struct rest_call;
 SHOAL_MUST_CHECK enum shoal_err cluster_sizes_take(struct cluster_sizes *sizes,
                                                    struct rest_call *call,
                                                    const struct catalog_map *m);
-uint64_t cluster_size(const struct cluster_sizes *sizes, size_t collection, size_t shard);
+struct catalog_size cluster_size(const struct cluster_sizes *sizes, size_t collection,
+                                 size_t shard);
 
 /* A shard that is to be split, by its number in the collection. */
 struct cluster_split {
