@@ -16,7 +16,7 @@ export SHOAL_MARCH JOBS
 configure = cmake --preset release -DSHOAL_MARCH=$(SHOAL_MARCH) --log-level=WARNING
 build = cmake --build --preset release -j $(JOBS) --target $(1)
 
-.PHONY: all deps test-deps release portable deb demo run test test-clients test-packages wheel asan tsan ubsan fuzz chaos bench lint format check install uninstall pins clean help
+.PHONY: all deps test-deps release portable deb demo run test test-clients test-packages wheel asan tsan ubsan fuzz chaos kills bench lint format check install uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -72,6 +72,9 @@ chaos: test-deps release ## new random input, for longer: kills, power cuts, fai
 	@$(configure) -DSHOAL_TESTS=ON
 	@$(call build,all)
 	@scripts/chaos.sh
+
+kills: test-deps release ## 1,000 kills in a cluster of three under its writers, after which nothing may be lost
+	@scripts/chaos.sh kills
 
 bench: test-deps release ## recall, speed, memory and life beside peers; BENCH="--only glove,build" for some parts
 	@$(configure) -DSHOAL_TESTS=ON

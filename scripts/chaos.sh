@@ -8,11 +8,14 @@
 # requests are limited by each algorithm and by a slow oracle, and 300 clusters of gateways that die
 # keep limits together. Then bugs are planted in the code, which tests have to notice. Failures
 # print their seed, which SHOAL_TEST_SEED repeats.
+#
+#   chaos.sh kills    only the kills in a cluster, and 1,000 of them unless KILLS says otherwise
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export SHOAL_BIN_DIR="$PWD/build/bin"
 export SHOAL_TEST_DIR="$PWD/build/release/tests"
 export SHOAL_TEST_KILLS=${KILLS:-200}
+export SHOAL_TEST_CLUSTER_KILLS=${KILLS:-200}
 export SHOAL_TEST_IMAGES=$((${IMAGES:-10000} / 2))
 export SHOAL_TEST_FAULTS=all
 export SHOAL_TEST_SECONDS=$((${CLUSTER:-600} / 4)) # two tests, with three processes and with five
@@ -26,6 +29,11 @@ run() {
         failed=1
 }
 
+if [[ ${1:-} == kills ]]; then
+    SHOAL_TEST_CLUSTER_KILLS=${KILLS:-1000} \
+        run tests/requirements.txt tests/e2e/test_crash.py -k in_a_cluster
+    exit $failed
+fi
 run tests/requirements.txt tests/e2e/test_{crash,power_cut,system_calls,histories,limits_cluster}.py
 SHOAL_TEST_PROCESSES=5 run tests/requirements.txt tests/e2e/test_histories.py
 SHOAL_SIM_SEEDS=${SEEDS:-10000} "$SHOAL_TEST_DIR/test_sim_cluster" || failed=1

@@ -1,7 +1,8 @@
 """A loaded server, or any of three that make a cluster, is killed with SIGKILL at random moments.
 After each restart every acknowledged write is there as it was last acknowledged, nothing that was
 acknowledged as deleted has come back, and everything that is there was once sent. SHOAL_TEST_SEED
-repeats a run; SHOAL_TEST_KILLS sets how many kills."""
+repeats a run; SHOAL_TEST_KILLS sets how many kills, SHOAL_TEST_CLUSTER_KILLS how many in the
+cluster."""
 
 import http.client
 import os
@@ -15,10 +16,11 @@ from shoald import Shoald, scaled
 
 KILLS = int(os.environ.get("SHOAL_TEST_KILLS", "25"))
 SEED = int(os.environ["SHOAL_TEST_SEED"])
-CLUSTER_KILLS = max(1, KILLS // 3)
+CLUSTER_KILLS = int(os.environ.get("SHOAL_TEST_CLUSTER_KILLS", "14"))
 DIM = 8
 IDS_PER_WRITER = 200
 WRITERS = 3
+LATEST = "?consistency=majority"
 GONE = (OSError, http.client.HTTPException)
 
 
@@ -79,7 +81,7 @@ class Writer(threading.Thread):
 def read_all(server):
     found, offset = {}, None
     while True:
-        page = server.ok("POST", "/collections/c/points/scroll",
+        page = server.ok("POST", f"/collections/c/points/scroll{LATEST}",
                          {"limit": 250, "offset": offset, "with_payload": True,
                           "with_vector": True})
         for p in page["points"]:
@@ -91,10 +93,11 @@ def read_all(server):
 
 
 def wait_for_all_shards(node):
-    """A process that was known to be away is tried again now and then, not with each request."""
+    """Until each has a leader, which decides what became of the writes that were open. A process
+    that was known to be away is tried again now and then, not with each request."""
     begin = time.monotonic()
     while True:
-        status, answer = node.call("POST", "/collections/c/points/count", {"exact": True})
+        status, answer = node.call("POST", f"/collections/c/points/count{LATEST}", {"exact": True})
         if status == 200:
             return
         assert status == 503 and time.monotonic() - begin < scaled(10), answer
@@ -113,11 +116,11 @@ def verify(server, writers, round_number):
     assert set(found) <= set(allowed), "a point that was never sent"
     sample = random.Random(round_number).sample(sorted(found), min(20, len(found)))
     for i in sample:
-        hits = server.ok("POST", "/collections/c/points/query",
+        hits = server.ok("POST", f"/collections/c/points/query{LATEST}",
                          {"query": found[i]["vector"], "limit": 1,
                           "params": {"exact": True}})["points"]
         assert hits and abs(hits[0]["score"] - 1) < 1e-4, f"id {i} is not its own nearest neighbour"
-    count = server.ok("POST", "/collections/c/points/count", {"exact": True})["count"]
+    count = server.ok("POST", f"/collections/c/points/count{LATEST}", {"exact": True})["count"]
     assert count == len(found)
     # What was open is now known.
     for w in writers:
@@ -163,8 +166,9 @@ def test_no_acknowledged_write_is_lost(tmp_path):
 
 
 def test_no_acknowledged_write_is_lost_in_a_cluster(tmp_path):
-    """Three processes with two shards each; each writer has a gateway of its own."""
-    print(f"SHOAL_TEST_SEED={SEED} SHOAL_TEST_KILLS={KILLS}")
+    """Six shards on each of three processes, of which one, two or all are killed at a time. Each
+    writer has a gateway of its own."""
+    print(f"SHOAL_TEST_SEED={SEED} SHOAL_TEST_CLUSTER_KILLS={CLUSTER_KILLS}")
     chance = random.Random(SEED)
     first = Shoald(tmp_path / "a", name="a").start()
     nodes = [first]
@@ -177,7 +181,8 @@ def test_no_acknowledged_write_is_lost_in_a_cluster(tmp_path):
         states = [{} for _ in range(WRITERS)]
         sequences = [0] * WRITERS
         acknowledged = 0
-        for kill in range(CLUSTER_KILLS):
+        kills = 0
+        while kills < CLUSTER_KILLS:
             writers = []
             for n in range(WRITERS):
                 w = Writer(nodes[n], n * 10000, chance.random(), others=nodes)
@@ -188,6 +193,7 @@ def test_no_acknowledged_write_is_lost_in_a_cluster(tmp_path):
             victims = chance.sample(nodes, chance.choice([1, 1, 2, 3]))
             for v in victims:
                 v.kill()
+            kills += len(victims)
             for w in writers:
                 w.stopping = True
             for v in sorted(victims, key=nodes.index):
@@ -197,11 +203,11 @@ def test_no_acknowledged_write_is_lost_in_a_cluster(tmp_path):
                 assert not w.is_alive()
             node = chance.choice(nodes)
             wait_for_all_shards(node)
-            verify(node, writers, kill)
+            verify(node, writers, kills)
             for n, w in enumerate(writers):
                 states[n], sequences[n] = w.allowed, w.sequence
                 acknowledged += w.acknowledged
-        print(f"{CLUSTER_KILLS} kills in a cluster, {acknowledged} acknowledged writes, 0 lost")
+        print(f"{kills} kills in a cluster, {acknowledged} acknowledged writes, 0 lost")
         assert acknowledged > CLUSTER_KILLS
         for n in reversed(nodes):
             assert n.stop()[0] == 0
