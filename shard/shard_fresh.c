@@ -85,6 +85,7 @@ enum shoal_err shard_catch_up(struct shard *s, const struct shard_fresh *fresh,
                               uint64_t deadline_ns, uint64_t *seen, struct errbuf *why)
 {
     atomic_fetch_add_explicit(&s->reads, 1, memory_order_relaxed);
+    metric_add(s->metrics.reads, 1);
     bool asks = needs_leader(s, fresh);
     if (!asks && shard_applied(s) < fresh->since) {
         const uint64_t wait_ns = least(left_ns(s, deadline_ns), FOLLOW_MS * NS_PER_MS);

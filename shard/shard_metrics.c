@@ -18,6 +18,7 @@ struct shard_series {
 
 static const struct shard_series counters[] = {
     SERIES(applied_ops, "shoal_shard_applied_ops_total", "Operations applied to a shard."),
+    SERIES(reads, "shoal_shard_reads_total", "Reads that a replica was asked for."),
     SERIES(refused_ops, "shoal_shard_refused_ops_total",
            "Operations refused when they were applied."),
     SERIES(recall_sampled, "shoal_recall_neighbours_sampled_total",

@@ -62,8 +62,9 @@ struct shard_metrics {
     struct metric_gauge *disk_bytes;
     struct metric_histogram *pace_seconds;  /* one write that was held back */
     struct metric_histogram *apply_seconds; /* one transaction */
-    struct metric_counter *recall_sampled;  /* true neighbours looked for */
-    struct metric_counter *recall_found;    /* and found by the search */
+    struct metric_counter *reads;
+    struct metric_counter *recall_sampled; /* true neighbours looked for */
+    struct metric_counter *recall_found;   /* and found by the search */
     struct metric_counter *scrub_bytes;
     struct metric_counter *scrub_damaged; /* segments in which scrubbing found damage */
     struct metric_gauge *scrub_complete;  /* Unix time */
