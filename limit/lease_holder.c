@@ -7,13 +7,19 @@
 
 /* --- waiting ---------------------------------------------------------------------------------- */
 
-void local__tell(struct local_store *l, bool wants)
+void local__tell_answer(struct local_store *l)
 {
     mutex_lock(&l->wait_mutex);
-    l->wants_owners |= wants;
-    l->wants_ledger |= wants;
-    l->answers += !wants;
-    cond_broadcast(&l->changed);
+    l->answers++;
+    cond_broadcast(&l->answered);
+    mutex_unlock(&l->wait_mutex);
+}
+
+void local__wish(struct local_store *l, struct local_wish *wish)
+{
+    mutex_lock(&l->wait_mutex);
+    wish->is_made = true;
+    cond_broadcast(&wish->made);
     mutex_unlock(&l->wait_mutex);
 }
 
@@ -27,25 +33,25 @@ void local__await(struct limiter *limiter, const struct clock *clock, uint64_t s
 {
     struct local_store *l = local__of(limiter);
     mutex_lock(&l->wait_mutex);
-    while (l->answers == seen && clock_wait_until(clock, &l->changed, &l->wait_mutex, until_ns)) {
+    while (l->answers == seen && clock_wait_until(clock, &l->answered, &l->wait_mutex, until_ns)) {
     }
     mutex_unlock(&l->wait_mutex);
 }
 
-void local__await_wish(struct local_store *l, const struct clock *clock, bool *wanted,
+void local__await_wish(struct local_store *l, const struct clock *clock, struct local_wish *wish,
                        uint64_t until_ns)
 {
     mutex_lock(&l->wait_mutex);
-    while (!*wanted && clock_wait_until(clock, &l->changed, &l->wait_mutex, until_ns)) {
+    while (!wish->is_made && clock_wait_until(clock, &wish->made, &l->wait_mutex, until_ns)) {
     }
-    *wanted = false;
+    wish->is_made = false;
     mutex_unlock(&l->wait_mutex);
 }
 
 void limiter_lease_await(struct limiter *limiter, const struct clock *clock, uint64_t until_ns)
 {
     struct local_store *l = local__of(limiter);
-    local__await_wish(l, clock, &l->wants_owners, until_ns);
+    local__await_wish(l, clock, &l->owners, until_ns);
 }
 
 void limiter_set_gateways(struct limiter *limiter, size_t gateways)
@@ -53,7 +59,7 @@ void limiter_set_gateways(struct limiter *limiter, size_t gateways)
     struct local_store *l = local__of(limiter);
     assert(gateways > 0);
     atomic_store_explicit(&l->gateways, gateways, memory_order_relaxed);
-    local__tell(l, true);
+    local__wish(l, &l->owners);
 }
 
 /* --- asks and answers ------------------------------------------------------------------------- */
@@ -159,5 +165,5 @@ void limiter_lease_answer(struct limiter *limiter, const struct lease_place *pla
         stripe__changed(s, p);
         mutex_unlock(&s->mutex);
     }
-    local__tell(l, false);
+    local__tell_answer(l);
 }

@@ -118,16 +118,17 @@ void limiter_ledger_answer(struct limiter *limiter, const struct ledger_place *p
     stripe__changed(s, p);
     stripe__set_due(s, p, DUE_LEDGER, next_due_ns(p, now_ns));
     mutex_unlock(&s->mutex);
-    local__tell(l, false);
+    local__tell_answer(l);
 }
 
 void limiter_ledger_await(struct limiter *limiter, const struct clock *clock, uint64_t until_ns)
 {
     struct local_store *l = local__of(limiter);
-    local__await_wish(l, clock, &l->wants_ledger, until_ns);
+    local__await_wish(l, clock, &l->ledger, until_ns);
 }
 
 void limiter_ledger_wake(struct limiter *limiter)
 {
-    local__tell(local__of(limiter), true);
+    struct local_store *l = local__of(limiter);
+    local__wish(l, &l->ledger);
 }

@@ -165,6 +165,7 @@ struct store_visit {
     struct local_bucket *places[LIMIT_LEVELS_MAX]; /* NULL: the level has no rules */
     bool is_shared[LIMIT_LEVELS_MAX];
     bool is_pending;    /* others have to be asked, or told, at once */
+    bool has_calendar;  /* the ledger is among them */
     size_t stripes_len; /* 1..: locked, in the order of the array */
     struct local_stripe *stripes[LIMIT_LEVELS_MAX + 1];
 };
@@ -330,6 +331,17 @@ static void tell_soon(const struct store_visit *v, struct local_stripe *s, struc
     }
 }
 
+/* After the visit has ended. */
+static void wake_askers(const struct store_visit *v)
+{
+    if (v->is_pending) {
+        local__wish(v->store, &v->store->owners);
+    }
+    if (v->is_pending && v->has_calendar) {
+        local__wish(v->store, &v->store->ledger);
+    }
+}
+
 /* Puts the accounts in order by what happened to them, and lets go of the locks. */
 static void visit_end(struct store_visit *v)
 {
@@ -342,6 +354,7 @@ static void visit_end(struct store_visit *v)
                                                  : stripe_of(v->store, &v->ids[i]);
         stripe__changed(s, p);
         tell_soon(v, s, p);
+        v->has_calendar |= p->account.has_calendar;
     }
     for (size_t i = 0; i < v->stripes_len; i++) {
         stripe__forget_due(v->stripes[i]);
@@ -384,9 +397,7 @@ static enum shoal_err local_check(struct limiter *limiter, const struct limit_wh
     }
     v.is_pending = out->is_pending;
     visit_end(&v);
-    if (out->is_pending) {
-        local__tell(l, true);
-    }
+    wake_askers(&v);
     return SHOAL_OK;
 }
 
@@ -428,9 +439,7 @@ static void local_settle(struct limiter *limiter, const struct limit_who *who,
         let_go(&v, i, reservation);
     }
     visit_end(&v);
-    if (v.is_pending) {
-        local__tell(v.store, true);
-    }
+    wake_askers(&v);
 }
 
 static void local_uses(struct limiter *limiter, uint64_t now_ns, struct limit_uses *uses)
@@ -469,7 +478,9 @@ static void local_free(struct limiter *limiter)
     mem_free(l->stripes);
     mem_free(l->shared);
     refusals__free(l->limiter.refusals);
-    cond_release(&l->changed);
+    cond_release(&l->answered);
+    cond_release(&l->owners.made);
+    cond_release(&l->ledger.made);
     mutex_release(&l->wait_mutex);
     mem_free(l);
 }
@@ -525,7 +536,9 @@ static enum shoal_err local_fill(struct local_store *l, const struct limiter_con
     atomic_init(&l->serials, 0);
     atomic_init(&l->answers, 0);
     mutex_init(&l->wait_mutex);
-    cond_init(&l->changed);
+    cond_init(&l->answered);
+    cond_init(&l->owners.made);
+    cond_init(&l->ledger.made);
     if (config->metrics != NULL &&
         refusals__new(config->metrics, &l->limiter.rules, &l->limiter.refusals) != SHOAL_OK) {
         return SHOAL_ENOMEM;

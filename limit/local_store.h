@@ -6,6 +6,13 @@
 #include "limit/store.h"
 #include "limit/stripe.h"
 
+/* That a request waits for owners, or for the ledger. One thread waits for each, and is woken for
+ * nothing else. */
+struct local_wish {
+    struct cond made;
+    bool is_made;
+};
+
 struct local_store {
     struct limiter limiter; /* first: they are one pointer */
     /* immutable */
@@ -17,9 +24,8 @@ struct local_store {
     struct local_bucket *shared; /* of the limiter's own rules; guarded by the lock of `spill` */
     /* guarded by wait_mutex */
     struct mutex wait_mutex;
-    struct cond changed; /* any of these */
-    bool wants_owners;   /* a request waits for them */
-    bool wants_ledger;   /* likewise */
+    struct cond answered;
+    struct local_wish owners, ledger;
     /* atomic */
     atomic_size_t tenants; /* accounts in `stripes` */
     atomic_size_t spilled; /* accounts in `spill` */
@@ -39,10 +45,11 @@ static inline struct local_store *local__of(struct limiter *l)
 
 /* --- lease_holder.c --- */
 
-/* An answer came; or, `wants`, one is needed. */
-void local__tell(struct local_store *l, bool wants);
-/* Waits until *wanted is set, and clears it. */
-void local__await_wish(struct local_store *l, const struct clock *clock, bool *wanted,
+/* Wakes the requests that wait for an answer. */
+void local__tell_answer(struct local_store *l);
+void local__wish(struct local_store *l, struct local_wish *wish);
+/* Waits until the wish is made, and clears it. */
+void local__await_wish(struct local_store *l, const struct clock *clock, struct local_wish *wish,
                        uint64_t until_ns);
 /* The account of an answer, with its stripe locked; NULL: it was forgotten. */
 struct local_bucket *local__find_place(struct local_store *l, uint64_t hash, uint64_t serial,
