@@ -1,6 +1,7 @@
 """Keys of tenants on real processes: over HTTP and over NNG, at whichever gateway of a cluster."""
 
 import base64
+import contextlib
 import hashlib
 import hmac
 import json
@@ -262,6 +263,21 @@ def test_limits_go_on_without_their_owner(cluster: list[Shoald]) -> None:
         while not cluster[0].ok("POST", "/v1/limits/check", asked, headers=OPERATOR)["allowed"]:
             assert time.monotonic() < deadline
     cluster[1].start()
+
+
+def test_a_gateway_that_knows_no_tenants_yet_calls_no_key_invalid(cluster: list[Shoald]) -> None:
+    key = new_key(cluster[0])["key"]
+    cluster[1].kill()
+    with cluster[0].standing_still():
+        cluster[1].start(wait=False)
+        deadline = time.monotonic() + scaled(30)
+        status = None
+        while status is None:
+            assert time.monotonic() < deadline
+            with contextlib.suppress(ConnectionRefusedError):
+                status = ask(cluster[1], key, "GET", "/collections")[0]
+    cluster[1].wait_ready()
+    assert status == 503
 
 
 def test_no_key_is_logged_or_told_twice(cluster: list[Shoald]) -> None:

@@ -186,7 +186,7 @@ def test_nor_has_any_while_links_are_cut(tmp_path: Path) -> None:
         stop.set()
         for client in clients:
             client.join()
-    # 401 and 503: a gateway that has just started knows no tenant yet.
+    # 401: a gateway has not heard of the key yet. 503: it has just started.
     assert set().union(*(client.statuses for client in clients)) <= {200, 401, 429, 503}
     assert all(client.passed for client in clients)
     passed = [p for client in clients for p in client.passed]

@@ -183,6 +183,12 @@ enum shoal_err rest_identify(struct rest *r, struct slice credential, struct are
                              struct caller *out, struct errbuf *why)
 {
     struct catalog_map *m = caller_wants_map(credential) ? gateway_map(r->config.gateway) : NULL;
+    if (m != NULL && m->epoch == 0) { /* a client that is told 401 gives its key up */
+        catalog_map_unref(m);
+        *out = (struct caller){ .name = "" };
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "this process is starting and knows no tenants yet; repeat later");
+    }
     (void)pthread_rwlock_rdlock(&r->keys_lock);
     const enum shoal_err rc = caller_identify(&r->config.keys, m, credential, wall_s(r), arena, out,
                                               why);
