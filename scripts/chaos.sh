@@ -40,7 +40,7 @@ SHOAL_SIM_SEEDS=${SEEDS:-10000} "$SHOAL_TEST_DIR/test_sim_cluster" || failed=1
 SHOAL_TEST_ROUNDS=${ROUNDS:-20} run tests/requirements.txt tests/e2e/test_{isolation,split}.py
 SHOAL_TEST_ROUNDS=${ROUNDS:-20} \
     run tests/e2e/clients/client_1_20.txt tests/e2e/clients/test_like_local_mode.py
-SHOAL_TEST_ROUNDS=1000 "$SHOAL_TEST_DIR/test_limit_algorithms" || failed=1
+SHOAL_TEST_ROUNDS=6000 "$SHOAL_TEST_DIR/test_limit_algorithms" || failed=1
 SHOAL_TEST_ROUNDS=100 "$SHOAL_TEST_DIR/test_limit_leases" || failed=1
 scripts/planted.py || failed=1
 exit $failed

@@ -1,6 +1,6 @@
 /* Every algorithm against a slow oracle that has nothing but the list of all that was used, and
- * works everything out from its beginning each time. SHOAL_TEST_ROUNDS=1000 sends a million
- * requests. */
+ * works everything out from its beginning each time. SHOAL_TEST_ROUNDS=6000 sends a million
+ * requests to each. */
 #include "tests/limit/limiter_support.h"
 
 #include "base/mem.h"
