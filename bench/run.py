@@ -14,6 +14,7 @@
                 Weaviate
     cold        from exec to the first answer, a million rows on disk
     cluster     three processes: what copies cost, and what a dead or stopped one does
+    limits      a check of a rate limit beside Go's x/time/rate and scripts in Redis
     shops       10,000 tenants with limits, while 20 of them ask for all they can
     collections many of them: to make one, what they hold, and the next start
     overwrite   recall and disk after every point was written five times more
@@ -55,6 +56,7 @@ PARTS = {
     "neighbours": ("part_neighbours", "run"),
     "cold": ("part_cold", "run"),
     "cluster": ("part_cluster", "run"),
+    "limits": ("part_limits", "run"),
     "shops": ("part_shops", "run"),
     "collections": ("part_collections", "run"),
     "overwrite": ("part_overwrite", "run"),
