@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#define AWAITED_THREADS_MAX 16u
 #define RETRY_FIRST_NS 1000000000ull
 #define RETRY_MAX_NS 60000000000ull
 /* Between two seals of few rows (build_rules.few_rows) while more come: without it every write
@@ -216,6 +217,17 @@ static void give_budget(struct build_lane *lane, const struct build_cost *cost)
     mutex_unlock(&b->lock);
 }
 
+/* In the background a build leaves the other cores to searches. */
+static uint32_t threads_for(struct build_lane *lane)
+{
+    struct builder *b = lane->builder;
+    mutex_lock(&b->lock);
+    const bool awaited = lane->pool == b->config.awaited;
+    mutex_unlock(&b->lock);
+    const unsigned cores = thread_cores();
+    return !awaited ? 1 : cores < AWAITED_THREADS_MAX ? cores : AWAITED_THREADS_MAX;
+}
+
 static enum shoal_err work_once(struct build_lane *lane, enum step *step, struct errbuf *why)
 {
     struct builder *b = lane->builder;
@@ -242,6 +254,9 @@ static enum shoal_err work_once(struct build_lane *lane, enum step *step, struct
     lane->frees = plan.frees;
     lane->rows = build_plan_rows(g, &plan);
     lane->few = plan.kind == BUILD_SEAL && lane->rows < options.seal_rows;
+    if (options.build_threads == 0) {
+        options.build_threads = threads_for(lane);
+    }
     if (plan.kind != BUILD_NOTHING) {
         rc = host->build(host->arg, g, &plan, &options, why);
     }

@@ -33,6 +33,5 @@ struct shard_options shard_options_fill(struct shard_options o, const struct sch
         o.pace_rows = o.seal_rows > few ? o.seal_rows : few;
     }
     o.tenant_rows = o.tenant_rows == 0 ? TENANT_ROWS_MIN : o.tenant_rows;
-    o.build_threads = o.build_threads == 0 ? 1 : o.build_threads;
     return o;
 }

@@ -30,7 +30,7 @@ struct shard_options {
                            its default if that is more */
     uint32_t tenant_rows;   /* rows in a segment from which on a tenant has a graph of their own
                                there; 0: TENANT_ROWS_MIN (tenants.h) */
-    uint32_t build_threads; /* 0: 1 */
+    uint32_t build_threads; /* 0: 1, but all cores for a build that somebody waits for */
     uint64_t revision;      /* set by the owner, and returned by shard_info */
 };
 /* A search compares every growing row, in 31 ns for 100 components. During an import there are up
