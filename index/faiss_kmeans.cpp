@@ -23,6 +23,9 @@ namespace
 constexpr int TRAIN_ROWS_PER_LIST_MAX = 64;
 /* Rows between two looks at the cancel flag. */
 constexpr faiss::idx_t BLOCK_ROWS = 4096;
+/* Centroids of so few floats in all, as those of PQ, are compared before FAISS has made room to
+ * multiply matrices. */
+constexpr faiss::idx_t FEW_FLOATS = 32;
 
 /* Sets the thread counts for one call and puts the old ones back. OpenMP's is the calling
  * thread's own; OpenBLAS's is the process's, where two builds at once only contend for speed. */
@@ -68,12 +71,32 @@ struct Assigner : faiss::IndexFlat {
     void search(faiss::idx_t n, const float *x, faiss::idx_t k, float *distances,
                 faiss::idx_t *labels, const faiss::SearchParameters *params) const override
     {
+        if (k == 1 && !config.inner_product && ntotal * d <= FEW_FLOATS) {
+            return search_few(n, x, distances, labels);
+        }
         for (faiss::idx_t at = 0; at < n; at += BLOCK_ROWS) {
             if (config.canceled != nullptr && config.canceled(config.arg)) {
                 throw shoal::Canceled();
             }
             faiss::IndexFlat::search(std::min(BLOCK_ROWS, n - at), x + at * d, k,
                                      distances + at * k, labels + at * k, params);
+        }
+    }
+
+    void search_few(faiss::idx_t n, const float *x, float *distances, faiss::idx_t *labels) const
+    {
+        for (faiss::idx_t i = 0; i < n; i++, x += d) {
+            const float *centroid = get_xb();
+            for (faiss::idx_t c = 0; c < ntotal; c++, centroid += d) {
+                float sum = 0;
+                for (int j = 0; j < d; j++) {
+                    sum += (x[j] - centroid[j]) * (x[j] - centroid[j]);
+                }
+                if (c == 0 || sum < distances[i]) {
+                    distances[i] = sum;
+                    labels[i] = c;
+                }
+            }
         }
     }
 };
