@@ -7,6 +7,7 @@
 #define SHOAL_INDEX_NEAR_LIST_H
 
 #include "index/index.h"
+#include "index/kernel/kernel.h"
 #include "index/near_heap.h"
 
 #include <string.h>
@@ -31,6 +32,23 @@ static inline uint32_t near_row(struct near item)
 static inline bool near_list_wants(const struct near_list *s, float key)
 {
     return s->len < s->max || key < s->items[s->len - 1].key;
+}
+
+/* Leaves of `len` rows and their keys those that the list wants now, with keys that are numbers,
+ * and returns how many. Without a branch: which they are, no CPU could foresee. */
+static inline size_t near_list_sift(const struct near_list *s, uint32_t *rows, float *keys,
+                                    size_t len)
+{
+    const bool full = s->len == s->max;
+    const float bound = full ? s->items[s->len - 1].key : 0;
+    size_t kept = 0;
+    for (size_t i = 0; i < len; i++) {
+        const float key = kernel_key_sane(keys[i]);
+        rows[kept] = rows[i];
+        keys[kept] = key;
+        kept += !full | (key < bound);
+    }
+    return kept;
 }
 
 /* How many items are as near or nearer. Which half to go on in is no branch: no CPU could foresee

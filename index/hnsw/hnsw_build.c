@@ -293,6 +293,11 @@ static enum shoal_err enter_all(struct graph_build *b)
         if (build_failed(b) != SHOAL_OK) {
             return build_failed(b);
         }
+        for (size_t i = 0; i < b->batch_len; i++) {
+            if (b->first_of[b->batch[i]] == b->batch[i]) {
+                hnsw_ground_add(&b->ground, b->batch[i]);
+            }
+        }
     }
     return SHOAL_OK;
 }

@@ -5,6 +5,12 @@
 #include "index/near_list.h"
 
 #include <assert.h>
+#include <string.h>
+
+/* A graph is small up to so many nodes for each that a walk keeps, if their codes fit the cache. */
+#define SMALL_NODES_PER_EF 160
+#define SMALL_BYTES_MAX (3u << 20)
+#define SCAN_ROWS 256
 
 struct hnsw_seeker {
     const struct hnsw_ground *ground;
@@ -12,6 +18,7 @@ struct hnsw_seeker {
     void *code_query; /* prepared for the row aimed at; NULL: by floats */
     struct index_space space;
     struct near *found; /* ef; what is given out */
+    void *room;         /* of a shortlist of ef */
 };
 
 /* --- what is sought in ------------------------------------------------------------------------ */
@@ -28,6 +35,31 @@ static enum shoal_err make_codes(struct hnsw_ground *g, const struct index_confi
         return rc;
     }
     return codes_open(&g->codes, &own, rows, (struct slice){ g->code_bytes, len }, why);
+}
+
+static enum shoal_err begin_nodes(struct hnsw_ground *g, struct errbuf *why)
+{
+    const size_t by_bytes = SMALL_BYTES_MAX / g->codes.row_len;
+    const size_t small = g->ef * SMALL_NODES_PER_EF < by_bytes ? g->ef * SMALL_NODES_PER_EF
+                                                               : by_bytes;
+    g->nodes_max = small < g->rows.rows ? small : g->rows.rows;
+    g->nodes = mem_array(g->nodes_max, sizeof(*g->nodes));
+    g->node_codes = mem_calloc(g->nodes_max * g->codes.row_len + CODES_PAD, 1);
+    if (g->nodes == NULL || g->node_codes == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for a builder");
+    }
+    hnsw_ground_add(g, g->entry);
+    return SHOAL_OK;
+}
+
+void hnsw_ground_add(struct hnsw_ground *g, uint32_t row)
+{
+    const size_t len = g->codes.row_len;
+    if (g->nodes_len < g->nodes_max) {
+        g->nodes[g->nodes_len] = row;
+        memcpy(g->node_codes + g->nodes_len * len, g->codes.rows + row * len, len);
+    }
+    g->nodes_len++;
 }
 
 enum shoal_err hnsw_ground_init(struct hnsw_ground *g, const struct index_config *config,
@@ -49,6 +81,9 @@ enum shoal_err hnsw_ground_init(struct hnsw_ground *g, const struct index_config
     if (rc == SHOAL_OK && config->codec != INDEX_CODEC_NONE) {
         rc = make_codes(g, config, vectors, rows, cancel, why);
     }
+    if (rc == SHOAL_OK && g->code_bytes != NULL) {
+        rc = begin_nodes(g, why);
+    }
     if (rc != SHOAL_OK) {
         hnsw_ground_release(g);
     }
@@ -58,6 +93,8 @@ enum shoal_err hnsw_ground_init(struct hnsw_ground *g, const struct index_config
 void hnsw_ground_release(struct hnsw_ground *g)
 {
     mem_free(g->code_bytes);
+    mem_free(g->nodes);
+    mem_free(g->node_codes);
     walker_pool_free(g->pool);
     *g = (struct hnsw_ground){ 0 };
 }
@@ -83,12 +120,14 @@ enum shoal_err hnsw_seeker_new(const struct hnsw_ground *ground, struct hnsw_see
         goto fail;
     }
     s->found = mem_array(ground->ef, sizeof(*s->found));
+    s->room = mem_aligned(SHORTLIST_BYTES(ground->ef));
     if (ground->code_bytes != NULL) {
         s->code_query = mem_aligned(ground->codes.ops->query_len(ground->codes.dim));
         s->space.codes = &ground->codes;
         s->space.code_query = s->code_query;
     }
-    if (s->found == NULL || (s->code_query == NULL && ground->code_bytes != NULL)) {
+    if (s->found == NULL || s->room == NULL ||
+        (s->code_query == NULL && ground->code_bytes != NULL)) {
         rc = err_set(why, SHOAL_ENOMEM, "out of memory for a builder");
         goto fail;
     }
@@ -109,21 +148,23 @@ void hnsw_seeker_free(struct hnsw_seeker *s)
     }
     mem_free(s->code_query);
     mem_free(s->found);
+    mem_free(s->room);
     mem_free(s);
 }
 
-/* Compares the neighbours of `row` on a layer: all of them, or those not seen before. */
-static size_t compare(struct hnsw_seeker *s, unsigned layer, uint32_t row, bool all)
+/* Adds to the first `n` of the walker's rows the neighbours of `row` on a layer, all of them or
+ * those not seen before, and returns how many there are then. */
+static size_t add_neighbours(struct hnsw_seeker *s, unsigned layer, uint32_t row, bool all,
+                             size_t n)
 {
     struct walker *w = s->walker;
     size_t cap = 0;
     const int32_t *list = faiss_lists_at(&s->ground->lists, row, layer, &cap);
-    size_t n = 0;
     for (size_t i = 0; i < cap && list[i] >= 0; i++) {
-        w->rows[n] = (uint32_t)list[i];
-        n += all || walker__see(w, (uint32_t)list[i]);
+        const uint32_t link = (uint32_t)list[i];
+        w->rows[n] = link;
+        n += all || walker__see(w, link);
     }
-    space_gather(&s->space, w->rows, n, w->keys);
     return n;
 }
 
@@ -146,7 +187,8 @@ uint32_t hnsw_seeker_aim(struct hnsw_seeker *s, uint32_t row, unsigned layer)
     for (unsigned l = faiss_graph_layers(g->graph, g->entry); l-- > layer + 1;) {
         for (bool moved = true; moved;) {
             moved = false;
-            const size_t n = compare(s, l, best.row, true);
+            const size_t n = add_neighbours(s, l, best.row, true, 0);
+            space_gather(&s->space, s->walker->rows, n, s->walker->keys);
             for (size_t i = 0; i < n; i++) {
                 if (s->walker->keys[i] < best.key) {
                     best = (struct near){ .key = s->walker->keys[i], .row = s->walker->rows[i] };
@@ -158,26 +200,51 @@ uint32_t hnsw_seeker_aim(struct hnsw_seeker *s, uint32_t row, unsigned layer)
     return best.row;
 }
 
-static void walk(struct hnsw_seeker *s, unsigned layer, struct near_list *list)
+/* As sorted_walk of hnsw_walk.c. */
+static void walk(struct hnsw_seeker *s, unsigned layer, uint32_t start, struct near_list *list)
 {
-    const struct walker *w = s->walker;
+    struct walker *w = s->walker;
+    list->items[list->len++] = compare_one(s, start);
+    (void)walker__see(w, start);
     while (list->next < list->len) {
-        const uint32_t row = near_list_expand(list);
-        if (list->next < list->len) {
-            faiss_lists_prefetch(&s->ground->lists, list->items[list->next].row);
+        size_t n = 0;
+        for (size_t i = 0; i < WALKER_NODES && list->next < list->len; i++) {
+            n = add_neighbours(s, layer, near_list_expand(list), false, n);
         }
-        const size_t n = compare(s, layer, row, false);
+        for (size_t i = list->next; i < list->len && i <= list->next + WALKER_NODES; i++) {
+            faiss_lists_prefetch(&s->ground->lists, near_row(list->items[i]));
+        }
+        space_gather(&s->space, w->rows, n, w->keys);
+        n = near_list_sift(list, w->rows, w->keys, n);
         for (size_t i = 0; i < n; i++) {
-            const float key = kernel_key_sane(w->keys[i]);
-            if (near_list_wants(list, key)) {
-                near_list_insert(list, key, w->rows[i]);
+            if (near_list_wants(list, w->keys[i])) {
+                near_list_insert(list, w->keys[i], w->rows[i]);
             }
         }
     }
+    walker__forget(w);
 }
 
-/* Sorts what a walk found by the floats. The order of the codes is nearly theirs, so that most go
- * to the end. */
+/* Fills the list with the nearest of all nodes, in any order. */
+static void scan(struct hnsw_seeker *s, struct near_list *list)
+{
+    const struct hnsw_ground *g = s->ground;
+    struct shortlist best;
+    float keys[SCAN_ROWS];
+    shortlist_init(&best, g->ef, s->room);
+    for (size_t at = 0; at < g->nodes_len; at += SCAN_ROWS) {
+        const size_t n = g->nodes_len - at < SCAN_ROWS ? g->nodes_len - at : SCAN_ROWS;
+        g->codes.kernel->span(s->code_query, g->node_codes, g->codes.row_len, g->codes.dim, at, n,
+                              keys);
+        shortlist_push_listed(&best, g->nodes + at, keys, n);
+    }
+    shortlist_trim(&best);
+    for (; list->len < best.len; list->len++) {
+        list->items[list->len].row = best.rows[list->len];
+    }
+}
+
+/* Sorts what was found by the floats. */
 static size_t compare_again(struct hnsw_seeker *s, const struct near_list *list)
 {
     const struct hnsw_ground *g = s->ground;
@@ -202,11 +269,13 @@ const struct near *hnsw_seeker_find(struct hnsw_seeker *s, unsigned layer, uint3
 {
     struct walker *w = s->walker;
     assert(s->space.query != NULL && w->touched_len == 0);
-    struct near_list list = { .items = w->nearest.items, .len = 1, .max = s->ground->ef };
-    list.items[0] = compare_one(s, start);
-    (void)walker__see(w, start);
-    walk(s, layer, &list);
-    walker__forget(w);
+    const struct hnsw_ground *g = s->ground;
+    struct near_list list = { .items = w->nearest.items, .max = g->ef };
+    if (layer == 0 && g->nodes != NULL && g->nodes_len <= g->nodes_max) {
+        scan(s, &list);
+    } else {
+        walk(s, layer, start, &list);
+    }
     *len_out = compare_again(s, &list);
     return s->found;
 }

@@ -5,6 +5,10 @@
  * it found are then compared by their floats, so that links are chosen by true distances. FAISS's
  * own search compares floats all the way, and spends as much time again on its queues.
  *
+ * While the graph is small, the codes of all its nodes are compared instead: in order, and from the
+ * cache, a row takes a tenth of the time that it takes a walk. Most graphs are small, since rows
+ * are sealed often and merged later.
+ *
  * Threads: all workers search the graph at once, while nobody writes links. A seeker belongs to one
  * thread. Private to index/. */
 #ifndef SHOAL_INDEX_HNSW_SEEK_H
@@ -24,6 +28,11 @@ struct hnsw_ground {
     char *code_bytes; /* owned; NULL: the walk goes by floats */
     struct codes codes;
     struct walker_pool *pool; /* owned */
+    /* The nodes of a small graph and their codes, side by side; owned. */
+    uint32_t *nodes;
+    char *node_codes;
+    size_t nodes_len; /* counts on beyond nodes_max: then the graph is walked */
+    size_t nodes_max;
 };
 
 /* Makes the codes, unless config->codec is none. The entry stands on as many layers as any row.
@@ -33,6 +42,8 @@ SHOAL_MUST_CHECK enum shoal_err hnsw_ground_init(struct hnsw_ground *g,
                                                  const float *vectors, size_t rows,
                                                  const struct faiss_graph *graph, uint32_t entry,
                                                  const atomic_bool *cancel, struct errbuf *why);
+/* Tells of a row that has become a node, while nobody seeks. The entry is one from the start. */
+void hnsw_ground_add(struct hnsw_ground *g, uint32_t row);
 /* After all of its seekers. What is all zero is fine. */
 void hnsw_ground_release(struct hnsw_ground *g);
 
@@ -46,7 +57,7 @@ void hnsw_seeker_free(struct hnsw_seeker *s); /* NULL is fine */
  * from the entry find on the layers above `layer`. */
 uint32_t hnsw_seeker_aim(struct hnsw_seeker *s, uint32_t row, unsigned layer);
 /* The rows near it that a walk over one layer finds from `start` on, nearest first, at most
- * `ef`; the row itself is among them only if it is linked to. Borrowed until the next call. */
+ * `ef`; the row itself may be among them once it is a node. Borrowed until the next call. */
 const struct near *hnsw_seeker_find(struct hnsw_seeker *s, unsigned layer, uint32_t start,
                                     size_t *len_out);
 

@@ -9,6 +9,9 @@
 #include "index/hnsw/hnsw_graph.h"
 #include "index/near_heap.h"
 
+/* Nodes whose neighbours are compared together. */
+#define WALKER_NODES 2
+
 /* An array that grows by doubling. */
 struct near_array {
     struct near *items;
@@ -20,10 +23,10 @@ struct walker {
     uint64_t *seen;      /* one bit a row, all clear between searches */
     uint32_t *touched;   /* the words of `seen` that are not clear */
     size_t touched_len;
-    struct near_array nearest;    /* the ef nearest so far */
-    struct near_array candidates; /* still to be expanded */
-    uint32_t rows[HNSW_LIST_MAX]; /* the neighbours to compare, and their keys */
-    float keys[HNSW_LIST_MAX];
+    struct near_array nearest;                   /* the ef nearest so far */
+    struct near_array candidates;                /* still to be expanded */
+    uint32_t rows[WALKER_NODES * HNSW_LIST_MAX]; /* the neighbours to compare, and their keys */
+    float keys[WALKER_NODES * HNSW_LIST_MAX];
 };
 
 struct walker_pool;
