@@ -24,6 +24,7 @@
 #include "base/thread.h"
 #include "bench/files.h"
 #include "bench/times.h"
+#include "index/format.h"
 #include "index/index.h"
 
 #include <assert.h>
@@ -107,6 +108,7 @@ static void store(const struct bench *b, const struct index_built *built)
     file_finish(f);
     (void)snprintf(path, sizeof(path), "%s.index", b->opt.stored);
     f = file_create(path);
+    file_write(f, (char[FORMAT_PAGE_OFFSET]){ 0 }, FORMAT_PAGE_OFFSET); /* as in a segment */
     file_write(f, built->bytes, built->bytes_len);
     file_finish(f);
 }
@@ -147,8 +149,10 @@ static void prepare_index(struct bench *b)
     (void)snprintf(path, sizeof(path), "%s.rows", b->opt.stored);
     b->vectors = map_file(path);
     uint64_t start_ns = clock_mono_ns(clock_real());
-    enum shoal_err rc = index_open(&b->opt.config, (const void *)b->vectors.data, b->rows,
-                                   (struct slice){ b->bytes.data, b->bytes.len }, &b->index, &why);
+    enum shoal_err rc = index_open(
+        &b->opt.config, (const void *)b->vectors.data, b->rows,
+        slice_make(b->bytes.data + FORMAT_PAGE_OFFSET, b->bytes.len - FORMAT_PAGE_OFFSET),
+        &b->index, &why);
     if (rc != SHOAL_OK) {
         die("open", rc, &why);
     }
@@ -200,8 +204,12 @@ static void prepare_codes(struct bench *b)
     if (rc != SHOAL_OK) {
         die("codes", rc, &why);
     }
+    struct index_stats stats;
+    index_stats(b->index, &stats);
+    const size_t read = b->codes.len +
+                        (config->codec == INDEX_CODEC_RABITQ4 ? stats.sketches_bytes : 0);
     (void)printf("codes codec=%s mb=%.1f of_floats=%.4f\n", index_codec_name(b->opt.config.codec),
-                 (double)b->codes.len / 1e6, (double)b->codes.len / (double)b->vectors.len);
+                 (double)read / 1e6, (double)read / (double)b->vectors.len);
 }
 
 static void draw_filter(struct bench *b)

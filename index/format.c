@@ -1,6 +1,8 @@
 #include "index/format.h"
 
 #include "base/hash.h"
+#include "base/mem.h"
+#include "index/kernel/row_prefetch.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -10,6 +12,7 @@
 struct format_part {
     char magic[8];
     uint32_t version;
+    uint32_t version_max;
     const char *name;
     const char *kind;
 };
@@ -17,6 +20,7 @@ struct format_part {
 static const struct format_part index_part = {
     .magic = { 'S', 'H', 'O', 'A', 'L', 'I', 'D', 'X' },
     .version = FORMAT_VERSION,
+    .version_max = FORMAT_SKETCHES_VERSION,
     .name = "index bytes",
     .kind = "kind",
 };
@@ -24,6 +28,7 @@ static const struct format_part index_part = {
 static const struct format_part codes_part = {
     .magic = { 'S', 'H', 'O', 'A', 'L', 'C', 'O', 'D' },
     .version = FORMAT_CODES_VERSION,
+    .version_max = FORMAT_CODES_VERSION,
     .name = "codes",
     .kind = "codec",
 };
@@ -82,14 +87,17 @@ static enum shoal_err check_identity(const struct format_part *part, const struc
     if (memcmp(h->magic, part->magic, sizeof(h->magic)) != 0) {
         return err_set(why, SHOAL_ECORRUPT, "%s do not begin with their mark", part->name);
     }
-    if (h->version != part->version) {
+    if (h->version < part->version || h->version > part->version_max) {
         return err_set(why, SHOAL_ECORRUPT,
                        "%s have format version %" PRIu32 ", this program reads %" PRIu32
                        ": build the index again",
-                       part->name, h->version, part->version);
+                       part->name, h->version, part->version_max);
     }
     if (h->checksum != header_checksum(h)) {
         return err_set(why, SHOAL_ECORRUPT, "%s: the checksum of the header differs", part->name);
+    }
+    if (h->sketches_len >= h->bytes_len) {
+        return err_set(why, SHOAL_ECORRUPT, "%s are shorter than their sketches", part->name);
     }
     return SHOAL_OK;
 }
@@ -156,4 +164,48 @@ enum shoal_err format_codes_open(struct slice bytes, const struct index_config *
 {
     return header_open(&codes_part, (uint32_t)config->codec, bytes, config, rows, params_len, out,
                        why);
+}
+
+static size_t sketches_begin(size_t own_len)
+{
+    const size_t lines = (own_len + FORMAT_PAGE_OFFSET + CACHE_LINE - 1) / CACHE_LINE;
+    return lines * CACHE_LINE - FORMAT_PAGE_OFFSET;
+}
+
+enum shoal_err format_add_sketches(struct index_built *built, size_t len, char **out,
+                                   struct errbuf *why)
+{
+    const size_t own_len = built->bytes_len;
+    const size_t begin = sketches_begin(own_len);
+    char *bytes = mem_realloc(built->bytes, begin + len);
+    if (bytes == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for %zu bytes of sketches", len);
+    }
+    built->bytes = bytes;
+    built->bytes_len = begin + len;
+    memset(bytes + own_len, 0, built->bytes_len - own_len);
+    struct format_header *h = (void *)bytes;
+    h->version = FORMAT_SKETCHES_VERSION;
+    h->bytes_len = built->bytes_len;
+    h->sketches_len = built->bytes_len - own_len;
+    format_header_seal(h);
+    *out = bytes + begin;
+    return SHOAL_OK;
+}
+
+enum shoal_err format_find_sketches(struct slice bytes, size_t len, const char **out,
+                                    struct errbuf *why)
+{
+    const struct format_header *h = (const void *)bytes.data;
+    const size_t begin = sketches_begin(format_own_len(h));
+    *out = NULL;
+    if (h->sketches_len == 0) {
+        return SHOAL_OK;
+    }
+    if (begin + len != bytes.len) {
+        return err_set(why, SHOAL_ECORRUPT, "%" PRIu64 " bytes of sketches where the rows need %zu",
+                       h->sketches_len, len);
+    }
+    *out = bytes.data + begin;
+    return SHOAL_OK;
 }

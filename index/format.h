@@ -4,7 +4,8 @@
  * and no more, so nothing in them needs a greater alignment than 8, relative to their start.
  *
  *     0    char[8]   "SHOALIDX", of codes "SHOALCOD"
- *     8    u32       version, FORMAT_VERSION, of codes FORMAT_CODES_VERSION
+ *     8    u32       version: FORMAT_VERSION or, with sketches, FORMAT_SKETCHES_VERSION; of codes
+ *                    FORMAT_CODES_VERSION
  *     12   u32       index kind, of codes the codec
  *     16   u32       distance
  *     20   u32       dim
@@ -12,10 +13,13 @@
  *     28   u32       number of parameters the kind uses
  *     32   u64       length of all the bytes, this header included
  *     40   u32[50]   the kind's own parameters, unused ones zero
- *     240  u64       reserved, zero
+ *     240  u64       length of the sketches, with the zeros before them; zero if there are none
  *     248  u64       XXH3 of the 248 bytes before
  *
- * The sections of the kind follow at 256. The header's own checksum means that every flipped bit
+ * The sections of the kind follow at 256, and its sketches (sketch/sketch.h) are the last. They
+ * begin with a cache line if the bytes begin FORMAT_PAGE_OFFSET behind one, as in a segment.
+ *
+ * The header's own checksum means that every flipped bit
  * of the header is found by open; the sections are covered by the segment's checksum and by
  * index_validate.
  *
@@ -28,9 +32,12 @@
 /* Raised when a reader of the older version would misread the bytes; other versions are refused,
  * and the shard builds the index again: the bytes are derived. */
 #define FORMAT_VERSION 1u
+#define FORMAT_SKETCHES_VERSION 2u
 #define FORMAT_CODES_VERSION 1u
 #define FORMAT_PARAMS_MAX 50
 #define FORMAT_HEADER_LEN 256u
+/* Where in its first page LMDB begins a long value. */
+#define FORMAT_PAGE_OFFSET 16u
 
 struct format_header {
     char magic[8];
@@ -42,7 +49,7 @@ struct format_header {
     uint32_t params_len;
     uint64_t bytes_len;
     uint32_t params[FORMAT_PARAMS_MAX];
-    uint64_t reserved;
+    uint64_t sketches_len;
     uint64_t checksum;
 };
 
@@ -64,5 +71,19 @@ enum shoal_err format_header_open(struct slice bytes, const struct index_config 
 enum shoal_err format_codes_open(struct slice bytes, const struct index_config *config, size_t rows,
                                  size_t params_len, const struct format_header **out,
                                  struct errbuf *why);
+
+/* Adds `len` bytes for sketches, all zero, to a built index with a sealed header, and lends them.
+ * SHOAL_ENOMEM. */
+enum shoal_err format_add_sketches(struct index_built *built, size_t len, char **out,
+                                   struct errbuf *why);
+/* Of bytes whose header was opened: how many are not sketches. */
+static inline size_t format_own_len(const struct format_header *h)
+{
+    return h->bytes_len - h->sketches_len;
+}
+/* Lends their sketches, aligned to 8, which must be `len` bytes; NULL if there are none.
+ * SHOAL_ECORRUPT. */
+enum shoal_err format_find_sketches(struct slice bytes, size_t len, const char **out,
+                                    struct errbuf *why);
 
 #endif

@@ -6,6 +6,7 @@
 #include "index/index_ops.h"
 #include "index/quantize/codec.h"
 #include "index/scan.h"
+#include "index/sketch/sketch.h"
 #include "index/team.h"
 
 #include <assert.h>
@@ -18,10 +19,12 @@
 /* So many rows beyond those compared again, and it takes longer to prepare a query for the codes
  * than the floats take altogether: 10.5 us for 19 with 340 rows of GloVe. */
 #define ROWS_BY_CODES_MIN 400
-/* Of the rows that a codec asks for, one in so many, beside the hits, is compared again before its
- * errors are known; and of how many such errors a row may still come up. */
+/* The hits are compared again before the errors of the codes are known, at least AGAIN_MIN rows;
+ * of those that a coarse codec asks for, one in AGAIN_SHARE besides. Then the rows that are no more
+ * than ERRORS_AWAY such errors away. */
+#define AGAIN_MIN 10
 #define AGAIN_SHARE 8
-#define ERRORS_AWAY 2
+#define ERRORS_AWAY 2.5
 #define AGAIN_ROWS 64
 /* Queries of at most so many hits need no allocation for their heap. */
 #define K_ON_STACK 128
@@ -35,6 +38,7 @@ struct index {
     struct codes codes; /* ops is NULL: there are none */
     size_t bytes_len;
     size_t codes_len;
+    size_t sketches_len;
 };
 
 static const struct index_ops *const kinds[] = { &index__flat, &index__hnsw, &index__ivf };
@@ -256,6 +260,7 @@ enum shoal_err index_open(const struct index_config *config, const void *vectors
         mem_free(ix);
         return rc;
     }
+    ix->sketches_len = ((const struct format_header *)(const void *)bytes.data)->sketches_len;
     *out = ix;
     return SHOAL_OK;
 }
@@ -280,6 +285,11 @@ enum shoal_err index_add_codes(struct index *ix, const struct index_config *conf
     ix->codes = opened;
     ix->codes_len = codes.len;
     return SHOAL_OK;
+}
+
+bool index_lacks_sketches(const struct index *ix, enum index_codec codec)
+{
+    return ix->sketches_len == 0 && sketch_suits(ix->ops->kind, codec, ix->rows.vectors.dim);
 }
 
 void index_close(struct index *ix)
@@ -417,7 +427,8 @@ static double compare_again(const struct index *ix, const float *query,
 static void rescore(const struct index *ix, const struct index_query *q, struct shortlist *best,
                     struct topk *top)
 {
-    size_t first = shortlist_front(best, q->k + best->k / AGAIN_SHARE);
+    const size_t spare = ix->codes.ops->is_coarse ? best->k / AGAIN_SHARE : 0;
+    size_t first = shortlist_front(best, q->k + spare > AGAIN_MIN ? q->k + spare : AGAIN_MIN);
     double squares = compare_again(ix, q->vector, best, 0, first, top);
     if (first == best->len) {
         return;
@@ -562,6 +573,7 @@ void index_stats(const struct index *ix, struct index_stats *out)
     *out = (struct index_stats){
         .rows = ix->rows.rows,
         .derived_bytes = ix->bytes_len,
+        .sketches_bytes = ix->sketches_len,
         .codes_bytes = ix->codes_len,
         .private_bytes = sizeof(*ix) + ix->ops->private_bytes(ix->state),
     };

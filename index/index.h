@@ -4,7 +4,8 @@
  *
  *     order   in which the vectors are to be stored, so that those which are searched together (the
  *             lists of an IVF, the neighbourhoods of a graph) lie together
- *     bytes   the graph, or the centroids and lists; not the vectors
+ *     bytes   the graph, or the centroids and lists, perhaps with a bit for each component of the
+ *             vectors (sketch/sketch.h)
  *     codes   with a codec: the vectors compressed, in the stored order
  *
  * The segment's file stores all of them. Opening borrows the mapped file and copies nothing:
@@ -146,7 +147,8 @@ struct index;
 
 struct index_stats {
     uint64_t rows;
-    uint64_t derived_bytes; /* without the codes */
+    uint64_t derived_bytes;  /* without the codes */
+    uint64_t sketches_bytes; /* of these */
     uint64_t codes_bytes;
     uint64_t private_bytes; /* memory that is not the mapped file */
 };
@@ -178,6 +180,9 @@ SHOAL_MUST_CHECK enum shoal_err index_open(const struct index_config *config, co
  * the index is as before. SHOAL_ECORRUPT, SHOAL_EINVAL. */
 SHOAL_MUST_CHECK enum shoal_err index_add_codes(struct index *ix, const struct index_config *config,
                                                 struct slice codes, struct errbuf *why);
+/* Whether building it again for this codec, which is not INDEX_CODEC_AUTO, would give it sketches
+ * that it does not have. */
+bool index_lacks_sketches(const struct index *ix, enum index_codec codec);
 void index_close(struct index *ix); /* NULL is fine */
 
 /* Writes up to k hits, best first, equal scores by row; *n_out says how many. `hits` has room for
@@ -206,8 +211,8 @@ const char *index_codec_name(enum index_codec codec);
 enum shoal_err index_codec_parse(struct slice name, enum index_codec *out);
 /* Whether the codec supports the distance. */
 bool index_codec_fits(enum index_codec codec, enum distance distance);
-/* For INDEX_CODEC_AUTO the codec with which searches are fastest at the same recall: PQ for lists,
- * RABITQ4 for graphs, SQ8 where vectors are too short for these or the distance does not fit, none
+/* For INDEX_CODEC_AUTO the codec with which searches are fastest at the same recall: RABITQ4, SQ8
+ * where vectors are too short for that or the distance does not fit, none
  * for flat indexes and the shortest vectors. Any other codec is returned as it is. */
 enum index_codec index_codec_resolve(enum index_codec codec, enum index_kind kind,
                                      enum distance distance, uint32_t dim);

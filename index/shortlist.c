@@ -140,6 +140,12 @@ static void cut(struct shortlist *s, size_t most)
     assert(s->len >= s->k && s->len <= most);
 }
 
+float shortlist_key_for(const struct shortlist *s, size_t least)
+{
+    size_t found = 0;
+    return s->len < least ? s->bound : key_for(s, least, least + least / 8, &found);
+}
+
 size_t shortlist_front(struct shortlist *s, size_t least)
 {
     size_t found = 0;

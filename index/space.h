@@ -17,13 +17,22 @@ struct index_rows {
     enum distance distance;
 };
 
+struct sketch_rows_query;
+
 struct index_space {
     const struct index_rows *rows;
     const struct kernel *kernel;
     const float *query;
-    const struct codes *codes;           /* NULL: the vectors are compared */
-    const struct code_query *code_query; /* prepared by the codec */
+    const struct codes *codes;              /* NULL: the vectors are compared */
+    const struct code_query *code_query;    /* prepared by the codec */
+    const struct sketch_rows_query *sketch; /* what a walk sifts rows by; may be NULL */
 };
+
+/* Whether it compares the codes that sketches go with (sketch/sketch.h). */
+static inline bool space_takes_sketches(const struct index_space *s)
+{
+    return s->codes != NULL && s->codes->ops->codec == INDEX_CODEC_RABITQ4;
+}
 
 /* keys[i] = key of row ids[i]; lower is better (kernel.h), and it may be NaN. */
 static inline void space_gather(const struct index_space *s, const uint32_t *ids, size_t ids_len,

@@ -39,6 +39,22 @@ static void hnsw_close(void *state)
     mem_free(h);
 }
 
+static enum shoal_err build_with_sketches(const struct index_config *config, const float *vectors,
+                                          size_t rows, const atomic_bool *cancel,
+                                          struct index_built *out, struct errbuf *why)
+{
+    enum shoal_err rc = hnsw_build(config, vectors, rows, cancel, out, why);
+    if (rc != SHOAL_OK || !sketch_suits(INDEX_HNSW, config->codec, config->dim)) {
+        return rc;
+    }
+    char *sketches = NULL;
+    rc = format_add_sketches(out, sketch_rows_len(config->dim, rows), &sketches, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return sketch_rows_write(config, vectors, rows, out->order, cancel, sketches, why);
+}
+
 static enum shoal_err hnsw_open(const struct index_config *config, const struct index_rows *rows,
                                 struct slice bytes, void **state, struct errbuf *why)
 {
@@ -50,6 +66,14 @@ static enum shoal_err hnsw_open(const struct index_config *config, const struct 
     enum shoal_err rc = hnsw_graph_open(&h->graph, config, rows->rows, bytes, why);
     if (rc != SHOAL_OK) {
         goto fail;
+    }
+    const char *sketches = NULL;
+    rc = format_find_sketches(bytes, sketch_rows_len(config->dim, rows->rows), &sketches, why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    if (sketches != NULL) {
+        h->sketches = sketch_rows_at(sketches, config);
     }
     rc = walker_pool_new(rows->rows, &h->pool, why);
     if (rc != SHOAL_OK) {
@@ -109,11 +133,10 @@ static enum shoal_err search_filtered(const struct hnsw *h, const struct index_s
     return SHOAL_OK;
 }
 
-static enum shoal_err hnsw_search(const void *state, const struct index_space *space,
-                                  const struct index_query *q, struct shortlist *best,
-                                  struct errbuf *why)
+static enum shoal_err search_space(const struct hnsw *h, const struct index_space *space,
+                                   const struct index_query *q, struct shortlist *best,
+                                   struct errbuf *why)
 {
-    const struct hnsw *h = state;
     size_t ef = q->ef == 0 ? INDEX_EF_DEFAULT : q->ef;
     ef = ef < q->k ? q->k : ef;
     if (q->filter != NULL) {
@@ -124,6 +147,25 @@ static enum shoal_err hnsw_search(const void *state, const struct index_space *s
         return SHOAL_OK;
     }
     return hnsw_walk(h, space, ef, q->has_left_out ? q->left_out : UINT32_MAX, best, why);
+}
+
+static enum shoal_err hnsw_search(const void *state, const struct index_space *space,
+                                  const struct index_query *q, struct shortlist *best,
+                                  struct errbuf *why)
+{
+    const struct hnsw *h = state;
+    if (h->sketches.rows == NULL || !space_takes_sketches(space)) {
+        return search_space(h, space, q, best, why);
+    }
+    void *room = mem_aligned(sketch_rows_query_len(h->sketches.frame.dim));
+    if (room == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
+    }
+    struct index_space sketched = *space;
+    sketched.sketch = sketch_rows_prepare(&h->sketches, space->query, room);
+    enum shoal_err rc = search_space(h, &sketched, q, best, why);
+    mem_free(room);
+    return rc;
 }
 
 static enum shoal_err hnsw_validate(const void *state, const struct index_rows *rows,
@@ -143,7 +185,7 @@ static uint64_t hnsw_private_bytes(const void *state)
 const struct index_ops index__hnsw = {
     .name = "hnsw",
     .kind = INDEX_HNSW,
-    .build = hnsw_build,
+    .build = build_with_sketches,
     .open = hnsw_open,
     .close = hnsw_close,
     .search = hnsw_search,

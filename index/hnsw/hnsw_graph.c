@@ -118,7 +118,7 @@ enum shoal_err hnsw_graph_open(struct hnsw_graph *g, const struct index_config *
         g->layers[l].nodes = h->params[HNSW_PARAM_NODES + 2 * l];
         g->layers[l].links = h->params[HNSW_PARAM_NODES + 2 * l + 1];
     }
-    rc = check_shape(g, rows, bytes.len, why);
+    rc = check_shape(g, rows, format_own_len(h), why);
     if (rc != SHOAL_OK) {
         return rc;
     }

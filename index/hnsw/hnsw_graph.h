@@ -22,7 +22,7 @@
  *     u32[crowds]      the nodes that have copies, ascending
  *     u32[crowds + 1]  the first copy of each; the last is the number of rows
  *
- * Lists are not padded: on GloVe a list fills 33 of 64 places.
+ * Sketches may follow (sketch_rows.h). Lists are not padded: on GloVe a list fills 33 of 64 places.
  *
  * Threads: immutable once opened. Private to index/. */
 #ifndef SHOAL_INDEX_HNSW_GRAPH_H

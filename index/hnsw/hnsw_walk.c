@@ -22,75 +22,6 @@
 #define LIST_LINES 3
 #define CACHE_LINE 64
 
-/* Compares all neighbours of `row` on a layer; w->rows and w->keys are filled. */
-static size_t compare_list(const struct hnsw *h, const struct index_space *space, struct walker *w,
-                           const struct hnsw_layer *layer, uint32_t row)
-{
-    size_t len = 0;
-    const uint32_t *list = hnsw_graph_list(&h->graph, layer, row, &len);
-    size_t n = 0;
-    for (size_t i = 0; i < len; i++) {
-        if (list[i] < layer->nodes) {
-            w->rows[n++] = list[i];
-        }
-    }
-    space_gather(space, w->rows, n, w->keys);
-    return n;
-}
-
-/* Goes from the entry to the nearest row that greedy steps find on the layers above 0. */
-static struct near descend(const struct hnsw *h, const struct index_space *space, uint32_t left_out,
-                           struct walker *w)
-{
-    struct near best = { .row = 0 };
-    space_gather(space, &best.row, 1, &best.key);
-    best.key = kernel_key_sane(best.key);
-    for (uint32_t l = h->graph.layers_len; l-- > 1;) {
-        const struct hnsw_layer *layer = &h->graph.layers[l];
-        for (bool moved = true; moved;) {
-            moved = false;
-            size_t n = compare_list(h, space, w, layer, best.row);
-            for (size_t i = 0; i < n; i++) {
-                if (w->keys[i] < best.key && w->rows[i] != left_out) {
-                    best = (struct near){ .key = w->keys[i], .row = w->rows[i] };
-                    moved = true;
-                }
-            }
-        }
-    }
-    return best;
-}
-
-/* Where the walk of layer 0 begins. What is left out counts as seen. */
-static struct near begin(const struct hnsw *h, const struct index_space *space, uint32_t left_out,
-                         struct walker *w)
-{
-    const struct near start = descend(h, space, left_out, w);
-    (void)walker__see(w, start.row);
-    if (left_out < h->graph.rows) {
-        (void)walker__see(w, left_out);
-    }
-    return start;
-}
-
-/* Compares those neighbours of `row` on layer 0 that were not seen before. */
-static size_t compare_unseen(const struct hnsw *h, const struct index_space *space,
-                             struct walker *w, uint32_t row)
-{
-    const struct hnsw_layer *layer = &h->graph.layers[0];
-    size_t len = 0;
-    const uint32_t *list = hnsw_graph_list(&h->graph, layer, row, &len);
-    size_t n = 0;
-    for (size_t i = 0; i < len; i++) {
-        if (list[i] < layer->nodes) {
-            w->rows[n] = list[i];
-            n += walker__see(w, list[i]);
-        }
-    }
-    space_gather(space, w->rows, n, w->keys);
-    return n;
-}
-
 /* Fetches the list of the node that is likely to be expanded next, while the neighbours of another
  * are compared: one part in eight of a walk's time on GloVe was spent waiting for lists. Nothing
  * branches on where the list begins, since that may still be on its way itself. */
@@ -110,6 +41,104 @@ static void prefetch_begin(const struct hnsw *h, uint32_t node)
     __builtin_prefetch(&h->graph.layers[0].begins[node]);
 }
 
+/* As space_gather, but by sketches if there are any: the layers above 0 only lead to a start. */
+static void gather_roughly(const struct index_space *space, const uint32_t *rows, size_t len,
+                           float *keys)
+{
+    if (space->sketch != NULL) {
+        sketch_rows_gather(space->sketch, rows, len, keys);
+    } else {
+        space_gather(space, rows, len, keys);
+    }
+}
+
+/* Compares all neighbours of `row` on a layer; w->rows and w->keys are filled. */
+static size_t compare_list(const struct hnsw *h, const struct index_space *space, struct walker *w,
+                           const struct hnsw_layer *layer, uint32_t row)
+{
+    size_t len = 0;
+    const uint32_t *list = hnsw_graph_list(&h->graph, layer, row, &len);
+    size_t n = 0;
+    for (size_t i = 0; i < len; i++) {
+        if (list[i] < layer->nodes) {
+            w->rows[n++] = list[i];
+        }
+    }
+    gather_roughly(space, w->rows, n, w->keys);
+    return n;
+}
+
+/* Goes from the entry to the nearest row that greedy steps find on the layers above 0. */
+static uint32_t descend(const struct hnsw *h, const struct index_space *space, uint32_t left_out,
+                        struct walker *w)
+{
+    struct near best = { .row = 0 };
+    gather_roughly(space, &best.row, 1, &best.key);
+    best.key = kernel_key_sane(best.key);
+    for (uint32_t l = h->graph.layers_len; l-- > 1;) {
+        const struct hnsw_layer *layer = &h->graph.layers[l];
+        for (bool moved = true; moved;) {
+            moved = false;
+            size_t n = compare_list(h, space, w, layer, best.row);
+            for (size_t i = 0; i < n; i++) {
+                if (w->keys[i] < best.key && w->rows[i] != left_out) {
+                    best = (struct near){ .key = w->keys[i], .row = w->rows[i] };
+                    moved = true;
+                }
+            }
+        }
+    }
+    return best.row;
+}
+
+/* Where the walk of layer 0 begins. What is left out counts as seen. */
+static struct near begin(const struct hnsw *h, const struct index_space *space, uint32_t left_out,
+                         struct walker *w)
+{
+    struct near start = { .row = descend(h, space, left_out, w) };
+    prefetch_list(h, start.row);
+    space_gather(space, &start.row, 1, &start.key);
+    start.key = kernel_key_sane(start.key);
+    (void)walker__see(w, start.row);
+    if (left_out < h->graph.rows) {
+        (void)walker__see(w, left_out);
+    }
+    return start;
+}
+
+/* Adds to the first `n` of w->rows those neighbours of `row` on layer 0 that were not seen before,
+ * and returns how many there are then. */
+static size_t add_unseen(const struct hnsw *h, struct walker *w, uint32_t row, size_t n)
+{
+    const struct hnsw_layer *layer = &h->graph.layers[0];
+    const uint32_t nodes = layer->nodes;
+    size_t len = 0;
+    const uint32_t *list = hnsw_graph_list(&h->graph, layer, row, &len);
+    for (size_t i = 0; i < len; i++) {
+        const uint32_t link = list[i];
+        if (link < nodes) {
+            w->rows[n] = link;
+            n += walker__see(w, link);
+        }
+    }
+    return n;
+}
+
+/* Compares those of the first `n` of w->rows that may be below the bound; leaves them with their
+ * keys, and returns how many they are. */
+static size_t compare_below(const struct hnsw *h, const struct index_space *space, struct walker *w,
+                            size_t n, float bound)
+{
+    if (space->sketch != NULL && bound < INFINITY) {
+        n = sketch_rows_sift(space->sketch, bound, w->rows, n, w->keys);
+        for (size_t i = 0; i < n; i++) {
+            prefetch_begin(h, w->rows[i]); /* one of three will be expanded */
+        }
+    }
+    space_gather(space, w->rows, n, w->keys);
+    return n;
+}
+
 /* Fetches what expanding a node needs first, before it enters the list: the links of one that would
  * be expanded next, and of the others where these begin. */
 static void prefetch_for(const struct hnsw *h, const struct near_list *s, float key, uint32_t node)
@@ -121,17 +150,33 @@ static void prefetch_for(const struct hnsw *h, const struct near_list *s, float 
     }
 }
 
+/* Fetches the lists of the nodes that are expanded next unless better ones are found. */
+static void prefetch_next(const struct hnsw *h, const struct near_list *s)
+{
+    for (size_t i = s->next, left = WALKER_NODES; i < s->len && left > 0; i++) {
+        if ((s->items[i].row & NEAR_EXPANDED) == 0) {
+            prefetch_list(h, s->items[i].row);
+            left--;
+        }
+    }
+}
+
+/* A step waits for memory several times, one after the other: for the list, for sketches, for
+ * codes. So once the walk has found its way, it takes two nodes in a step. */
 static void sorted_walk(const struct hnsw *h, const struct index_space *space, struct walker *w,
                         struct near_list *s)
 {
     while (s->next < s->len) {
-        const uint32_t row = near_list_expand(s);
-        if (s->next < s->len) {
-            prefetch_list(h, s->items[s->next].row);
+        const bool full = s->len == s->max;
+        size_t n = 0;
+        for (size_t i = 0; i < (full ? WALKER_NODES : 1) && s->next < s->len; i++) {
+            n = add_unseen(h, w, near_list_expand(s), n);
         }
-        size_t n = compare_unseen(h, space, w, row);
+        prefetch_next(h, s);
+        n = compare_below(h, space, w, n, full ? s->items[s->len - 1].key : INFINITY);
+        n = near_list_sift(s, w->rows, w->keys, n);
         for (size_t i = 0; i < n; i++) {
-            float key = kernel_key_sane(w->keys[i]);
+            const float key = w->keys[i];
             if (near_list_wants(s, key)) {
                 prefetch_for(h, s, key, w->rows[i]);
                 near_list_insert(s, key, w->rows[i]);
@@ -238,7 +283,9 @@ static enum shoal_err heaps_expand(const struct hnsw *h, const struct index_spac
     if (s->candidates_len > 0) {
         prefetch_list(h, w->candidates.items[0].row);
     }
-    size_t n = compare_unseen(h, space, w, node);
+    const size_t unseen = add_unseen(h, w, node, 0);
+    const bool full = s->nearest_len == s->effort.ef;
+    const size_t n = compare_below(h, space, w, unseen, full ? w->nearest.items[0].key : INFINITY);
     enum shoal_err rc = near_array__reserve(&w->candidates, s->candidates_len + n, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -246,7 +293,7 @@ static enum shoal_err heaps_expand(const struct hnsw *h, const struct index_spac
     for (size_t i = 0; i < n; i++) {
         heaps_insert(s, (struct near){ .key = kernel_key_sane(w->keys[i]), .row = w->rows[i] });
     }
-    *visits += n;
+    *visits += unseen;
     return SHOAL_OK;
 }
 

@@ -7,10 +7,12 @@
 
 #include "index/hnsw/hnsw_graph.h"
 #include "index/index_ops.h"
+#include "index/sketch/sketch_rows.h"
 
 /* An opened graph and the memory of its walks. */
 struct hnsw {
     struct hnsw_graph graph;
+    struct sketch_rows sketches;
     struct walker_pool *pool; /* owned */
 };
 

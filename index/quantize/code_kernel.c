@@ -1,10 +1,12 @@
 #include "index/quantize/code_kernel.h"
 
 #include "index/kernel/clones.h"
+#include "index/kernel/kernel.h"
 
 #include <assert.h>
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Rows that a centre is the median of: odd, so that it is one of them. */
 #define SAMPLE_ROWS_MAX 255
@@ -79,25 +81,32 @@ bool code__head_valid(enum code_metric metric, const char *row)
     return good && (metric != CODE_SQUARE || numbers[1] >= 0);
 }
 
-CLONED float code__recentre(enum code_metric metric, const float *query, const float *centre,
-                            size_t dim, float *own)
+float code__recentre(enum code_metric metric, const float *query, const float *centre, size_t dim,
+                     float *own)
 {
-    double base = 0;
-    for (size_t j = 0; j < dim; j++) {
-        own[j] = metric == CODE_DOT ? query[j] : query[j] - centre[j];
-        base += metric == CODE_DOT ? -(double)own[j] * (double)centre[j]
-                                   : (double)own[j] * (double)own[j];
+    if (metric == CODE_DOT) {
+        memcpy(own, query, dim * sizeof(*own));
+        return kernel_for(DISTANCE_DOT, ELEMENT_F32)->one(query, centre, dim);
     }
-    return (float)base;
+    for (size_t j = 0; j < dim; j++) {
+        own[j] = query[j] - centre[j];
+    }
+    return kernel_for(DISTANCE_EUCLID, ELEMENT_F32)->one(query, centre, dim);
 }
 
 CLONED float code__scale(const float *own, size_t dim)
 {
-    float largest = 0;
+    /* Without their signs floats are in the order of their bits, of which the compiler compares
+     * many at once. */
+    uint32_t most = 0;
     for (size_t j = 0; j < dim; j++) {
-        float size = fabsf(own[j]);
-        largest = size > largest ? size : largest;
+        uint32_t bits;
+        memcpy(&bits, &own[j], sizeof(bits));
+        bits &= INT32_MAX;
+        most = bits > most ? bits : most;
     }
+    float largest;
+    memcpy(&largest, &most, sizeof(largest));
     float scale = largest / INT_MAX_ABS;
     return scale > 0 && isfinite(1 / scale) ? scale : 0;
 }

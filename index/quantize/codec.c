@@ -72,7 +72,7 @@ enum index_codec index_codec_resolve(enum index_codec codec, enum index_kind kin
     if (kind == INDEX_FLAT || dim < SQ8_DIM_MIN) {
         return INDEX_CODEC_NONE;
     }
-    enum index_codec few = kind == INDEX_IVF_FLAT ? INDEX_CODEC_PQ : INDEX_CODEC_RABITQ4;
+    const enum index_codec few = INDEX_CODEC_RABITQ4;
     return dim >= FEW_BITS_DIM_MIN && index_codec_fits(few, distance) ? few : INDEX_CODEC_SQ8;
 }
 

@@ -36,8 +36,13 @@
 
 /* Two bytes' products, and those of a row. */
 #define PQ_PRODUCTS_STEP (8 * PQ_CENTROIDS)
-#define PQ_PRODUCTS_LEN(dim) ((PQ_BYTES(dim) + 1) / 2 * PQ_PRODUCTS_STEP)
+#define PQ_PRODUCTS_LEN(dim) pq_products_len(PQ_BYTES(dim))
 #define PQ_PRODUCT_MAX 127
+
+static inline size_t pq_products_len(size_t bytes)
+{
+    return (bytes + 1) / 2 * PQ_PRODUCTS_STEP;
+}
 
 /* Where the sixteen of a pair lie, for the first time: those of byte b's low half or high half. */
 static inline size_t pq_products_at(size_t b, size_t high)
@@ -66,14 +71,14 @@ static inline float pq_key(enum code_metric metric, const struct code_query *q, 
 }
 
 /* The sum of row `at` of a block. */
-static inline uint32_t pq_sum(const struct code_query *q, const uint8_t *codes, size_t bytes,
+static inline uint32_t pq_sum(const uint8_t *products, const uint8_t *codes, size_t bytes,
                               size_t at)
 {
     uint32_t sum = 0;
     for (size_t b = 0; b < bytes; b++) {
         uint8_t code = codes[b * PQ_BLOCK + at];
-        sum += (uint32_t)q->products[pq_products_at(b, 0) + (code & 15)] +
-               q->products[pq_products_at(b, 1) + (code >> 4)];
+        sum += (uint32_t)products[pq_products_at(b, 0) + (code & 15)] +
+               products[pq_products_at(b, 1) + (code >> 4)];
     }
     return sum;
 }

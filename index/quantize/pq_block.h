@@ -22,7 +22,7 @@ static inline __attribute__((always_inline)) void gather_of(enum code_metric met
         const char *block = base + rows[i] / PQ_BLOCK * block_len;
         const uint8_t *codes = (const uint8_t *)block + PQ_HEAD(metric);
         size_t at = rows[i] % PQ_BLOCK;
-        keys[i] = pq_key(metric, q, block, at, pq_sum(q, codes, PQ_BYTES(dim), at));
+        keys[i] = pq_key(metric, q, block, at, pq_sum(q->products, codes, PQ_BYTES(dim), at));
     }
 }
 

@@ -8,7 +8,7 @@ static inline uint32_t block_keys(enum code_metric metric, const struct code_que
     uint32_t near = 0;
     const uint8_t *codes = (const uint8_t *)block + PQ_HEAD(metric);
     for (size_t at = 0; at < PQ_BLOCK; at++) {
-        keys[at] = pq_key(metric, q, block, at, pq_sum(q, codes, bytes, at));
+        keys[at] = pq_key(metric, q, block, at, pq_sum(q->products, codes, bytes, at));
         near |= (uint32_t) !(keys[at] > bound) << at;
     }
     return near;

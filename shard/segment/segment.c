@@ -342,6 +342,13 @@ void segment_set_checked(struct segment *s, uint64_t ms)
     atomic_store(&s->checked_ms, ms);
 }
 
+bool segment_lacks_sketches(const struct segment *s, uint32_t space, enum index_codec codec)
+{
+    uint32_t i = 0;
+    return segment__find_space(s, space, &i) && s->spaces[i].index != NULL &&
+           index_lacks_sketches(s->spaces[i].index, codec);
+}
+
 bool segment_needs_rebuild(const struct segment *s)
 {
     if (segment_is_spoilt(s)) {

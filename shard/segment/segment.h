@@ -193,6 +193,8 @@ void segment_retire(struct segment *s);
 const struct segment_manifest *segment_info(const struct segment *s);
 uint64_t segment_bytes(const struct segment *s);
 bool segment_needs_rebuild(const struct segment *s);
+/* Whether the index of a dense space would be faster with this codec if it were built again. */
+bool segment_lacks_sketches(const struct segment *s, uint32_t space, enum index_codec codec);
 /* The measured recall of a space's index (recall.h); zeros until it is set. */
 const struct recall_curve *segment_recall(const struct segment *s, uint32_t space);
 /* Called before other threads see the segment. */

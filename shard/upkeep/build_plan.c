@@ -95,8 +95,8 @@ static bool fits_schema(const struct segment_space *space, const struct space *w
            (!derived || distance_equal(is->distance, wanted->distance));
 }
 
-static enum build_fit fit_of_space(const struct segment_space *space, const struct space *schema,
-                                   const struct space_options *o)
+static enum build_fit fit_of_space(const struct segment *s, const struct segment_space *space,
+                                   const struct space *schema, const struct space_options *o)
 {
     const struct index_config *is = &space->index;
     enum index_codec codec = build_codec(o, is->distance);
@@ -118,6 +118,9 @@ static enum build_fit fit_of_space(const struct segment_space *space, const stru
         codec = codec == INDEX_CODEC_NONE && o->index != INDEX_FLAT ? INDEX_CODEC_SQ8 : codec;
         return is->codec == codec || o->index == INDEX_FLAT ? BUILD_FITS : BUILD_MISFIT;
     }
+    if (segment_lacks_sketches(s, space->number, codec)) {
+        return BUILD_MISFIT;
+    }
     return is->codec == codec ? BUILD_FITS : BUILD_FITS_BUT_PARTS;
 }
 
@@ -130,7 +133,7 @@ enum build_fit build_fit_of(const struct generation *g, size_t segment,
     for (uint32_t i = 0; i < m->spaces_len; i++) {
         const struct segment_space *space = &m->spaces[i];
         const enum build_fit fit = generation_segment_counts(g, segment, space->number)
-                                       ? fit_of_space(space, &g->schema.spaces[space->number],
+                                       ? fit_of_space(s, space, &g->schema.spaces[space->number],
                                                       &options->spaces[space->number])
                                        : BUILD_FITS_BUT_PARTS;
         worst = fit > worst ? fit : worst;

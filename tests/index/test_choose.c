@@ -93,7 +93,7 @@ static void test_a_wish_is_no_index(void **state)
                      SHOAL_OK);
     assert_int_equal(codec, INDEX_CODEC_AUTO);
     assert_int_equal(index_codec_resolve(codec, INDEX_IVF_FLAT, DISTANCE_COSINE, 100),
-                     INDEX_CODEC_PQ);
+                     INDEX_CODEC_RABITQ4);
     assert_int_equal(index_codec_resolve(codec, INDEX_IVF_FLAT, DISTANCE_MANHATTAN, 100),
                      INDEX_CODEC_SQ8);
     assert_int_equal(index_codec_resolve(codec, INDEX_HNSW, DISTANCE_COSINE, 100),

@@ -15,7 +15,9 @@
 #include <sched.h>
 
 #define WORLD_POINTS 8192u
+#ifndef WORLD_DIM
 #define WORLD_DIM 16u
+#endif
 #define WORLD_CENTERS 20u
 #define WORLD_BATCH 200u
 

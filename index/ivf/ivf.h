@@ -1,0 +1,56 @@
+/* IVF: rows grouped by their nearest centroid, so that a search reads a few groups only.
+ *
+ * FAISS's k-means trains the centroids. The order puts the rows of one list side by side: the
+ * mapped vectors themselves are the lists, and so are their codes.
+ *
+ * The centroids are kept as bytes alone (sq8.c): a search compares all of them, and they are read
+ * in a quarter of the time that floats take, in the order that those would give but for neighbours.
+ *
+ * Parameters (format.h): lists, the length of the first section. Sections:
+ *
+ *     codes             of the centroids, a part as in codec.h
+ *     u32[lists + 1]    the first row of each list; the last is the number of rows
+ *
+ * Sketches may follow (sketch_lists.h).
+ *
+ * Threads: immutable once opened. Private to index/. */
+#ifndef SHOAL_INDEX_IVF_H
+#define SHOAL_INDEX_IVF_H
+
+#include "index/index_ops.h"
+#include "index/sketch/sketch_lists.h"
+
+enum ivf_param { IVF_PARAM_LISTS, IVF_PARAM_CODES_LEN, IVF_PARAMS_LEN };
+
+struct ivf {
+    uint32_t lists;
+    struct codes centroids; /* borrowed from the bytes, as are all below */
+    const uint32_t *begins; /* lists + 1 */
+    struct sketch_lists sketches;
+};
+
+/* The rows begin..end-1. */
+struct ivf_list {
+    uint32_t begin;
+    uint32_t end;
+};
+
+/* Bytes that were never validated may name any rows: a list that cannot be right is empty. */
+static inline struct ivf_list ivf_list_of(const struct ivf *ivf, size_t rows, uint32_t number)
+{
+    const struct ivf_list list = { .begin = ivf->begins[number], .end = ivf->begins[number + 1] };
+    return list.begin <= list.end && list.end <= rows ? list : (struct ivf_list){ 0 };
+}
+
+/* Without sketches; false when they do not fit a size_t. */
+bool ivf__bytes_len(size_t lists, size_t codes_len, size_t *out);
+/* How the centroids are kept. */
+struct index_config ivf__centroids_config(const struct index_config *config);
+
+/* As in index_ops. */
+enum shoal_err ivf__build(const struct index_config *config, const float *vectors, size_t rows,
+                          const atomic_bool *cancel, struct index_built *out, struct errbuf *why);
+enum shoal_err ivf__search(const void *state, const struct index_space *space,
+                           const struct index_query *q, struct shortlist *best, struct errbuf *why);
+
+#endif

@@ -1,0 +1,36 @@
+/* Sift: reads lists by their sketches, and compares the codes of those rows alone that may be among
+ * the k best so far. Of GloVe that is one row in twenty.
+ *
+ * Threads: belongs to one search. Private to index/. */
+#ifndef SHOAL_INDEX_IVF_SIFT_H
+#define SHOAL_INDEX_IVF_SIFT_H
+
+#include "index/ivf/ivf.h"
+#include "index/near_heap.h"
+
+/* When so many rows have passed they are compared, and the bound is drawn anew. */
+#define SIFT_ROWS 64
+
+struct ivf_sift {
+    const struct ivf *ivf;
+    const struct index_space *space;
+    struct shortlist *best;
+    size_t k;
+    void *room; /* of the query, owned */
+    struct sketch_lists_query query;
+    float bound; /* about the k-th best key */
+    /* Rows that have passed, and whose codes are on their way from memory. */
+    uint32_t rows[SIFT_ROWS + PQ_BLOCK];
+    size_t len;
+};
+
+/* The IVF has sketches, and the space fine codes. SHOAL_ENOMEM. */
+enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
+                             const struct index_space *space, size_t k, struct shortlist *best,
+                             struct errbuf *why);
+/* Reads a list, and fetches the next meanwhile, which may be NULL. */
+void ivf_sift_list(struct ivf_sift *s, const struct near *list, const struct near *next);
+/* Feeds `best` what is left, and releases the sift. */
+void ivf_sift_finish(struct ivf_sift *s);
+
+#endif

@@ -1,0 +1,210 @@
+#include "index/sketch/sketch_lists.h"
+
+#include "base/mem.h"
+#include "index/index_ops.h"
+#include "index/kernel/clones.h"
+
+#include <assert.h>
+#include <math.h>
+#include <string.h>
+
+/* By how many errors a row may be nearer than its sketch says. On GloVe recall@10 is .9529,
+ * .9547 and .9554 at 1.2, 1.5 and 1.8. */
+#define ERRORS_AWAY 1.6f
+/* Twice the error of codes of four bits, for a query and a row of length 1, times the root of dim.
+ * It covers the errors of centroids and of numbers in 16 bits, too. */
+#define CODES_ERRORS 0.2f
+/* Of the query's length, what rounding its table makes of an error. */
+#define TABLE_SHARE 0.02f
+/* Components of a half of a byte. */
+#define FOUR 4
+
+static size_t bytes_for(size_t dim)
+{
+    return (dim + 7) / 8;
+}
+
+static size_t block_len_for(size_t dim)
+{
+    return SKETCH_BLOCK_HEAD + PQ_BLOCK * bytes_for(dim);
+}
+
+size_t sketch_lists_len(size_t dim, size_t rows, size_t lists)
+{
+    return sketch_frame_len(dim) + (rows / PQ_BLOCK + lists) * block_len_for(dim);
+}
+
+static uint32_t upper_half(float number)
+{
+    uint32_t bits;
+    memcpy(&bits, &number, sizeof(bits));
+    return (bits + 0x8000u) >> 16;
+}
+
+static float float_of(uint32_t bits)
+{
+    float number;
+    memcpy(&number, &bits, sizeof(number));
+    return number;
+}
+
+/* --- writing ---------------------------------------------------------------------------------- */
+
+/* `rest` comes as the row and `centroid` as its list's, both turned. */
+static void write_row(bool euclid, const float *centroid, float *rest, size_t dim, char *block,
+                      size_t at)
+{
+    const float along = euclid ? 1 : sketch_dot(rest, centroid, dim);
+    float signs_along = 0;
+    for (size_t j = 0; j < dim; j++) {
+        rest[j] -= along * centroid[j];
+        signs_along += rest[j] >= 0 ? centroid[j] : -centroid[j];
+    }
+    const float scale = sketch_signs(rest, dim, (uint8_t *)block + SKETCH_BLOCK_HEAD + at,
+                                     PQ_BLOCK);
+    const float own = euclid ? sketch_dot(rest, rest, dim) + 2 * scale * signs_along
+                             : along - scale * signs_along;
+    ((uint32_t *)(void *)block)[at] = upper_half(scale) << 16 | upper_half(own);
+}
+
+enum shoal_err sketch_lists_write(const struct index_config *config,
+                                  const struct sketch_lists_source *from, const atomic_bool *cancel,
+                                  char *bytes, struct errbuf *why)
+{
+    const size_t dim = config->dim;
+    const bool euclid = config->distance == DISTANCE_EUCLID;
+    float *centroid = mem_array(2 * dim, sizeof(*centroid));
+    if (centroid == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
+    }
+    float *rest = centroid + dim;
+    const struct sketch_frame frame = sketch_frame_write(
+        bytes, config->dim, euclid ? from->vectors : NULL, from->begins[from->lists]);
+    char *blocks = bytes + sketch_frame_len(dim);
+    size_t list = 0;
+    for (; list < from->lists && !index__canceled(cancel); list++) {
+        const size_t begin = from->begins[list];
+        (void)sketch_turn(&frame, from->centroids + list * dim, centroid);
+        for (size_t i = 0; begin + i < from->begins[list + 1]; i++) {
+            char *block = blocks + (begin / PQ_BLOCK + list + i / PQ_BLOCK) * block_len_for(dim);
+            (void)sketch_turn(&frame, from->vectors + from->order[begin + i] * dim, rest);
+            write_row(euclid, centroid, rest, dim, block, i % PQ_BLOCK);
+        }
+    }
+    mem_free(centroid);
+    return list == from->lists ? SHOAL_OK
+                               : err_set(why, SHOAL_ECANCELED, "the build was cancelled");
+}
+
+/* --- searching -------------------------------------------------------------------------------- */
+
+static uint32_t sift_plainly(const struct sketch_lists_terms *t, const char *block, float bound)
+{
+    const uint32_t *heads = (const void *)block;
+    const uint8_t *signs = (const uint8_t *)block + SKETCH_BLOCK_HEAD;
+    uint32_t near = 0;
+    for (size_t at = 0; at < PQ_BLOCK; at++) {
+        const float product = t->factor * (float)pq_sum(t->products, signs, t->bytes, at) +
+                              t->offset;
+        const float key = t->plus + t->times * float_of(heads[at] << 16) -
+                          float_of(heads[at] & 0xffff0000u) * product;
+        near |= (uint32_t) !(key > bound) << at;
+    }
+    return near;
+}
+
+sketch_lists_fn *sketch_lists_kernel_at(size_t level)
+{
+    static sketch_lists_fn *const kernels[CODE_LEVELS_MAX] = {
+        sift_plainly,
+#if defined(__x86_64__)
+        sketch_lists__avx2,
+        sketch_lists__avx512,
+#endif
+    };
+    assert(level < code__levels());
+    return kernels[level];
+}
+
+struct sketch_lists sketch_lists_at(const char *bytes, const struct index_config *config)
+{
+    return (struct sketch_lists){ .frame = sketch_frame_at(bytes, config->dim),
+                                  .euclid = config->distance == DISTANCE_EUCLID,
+                                  .blocks = bytes + sketch_frame_len(config->dim),
+                                  .block_len = block_len_for(config->dim),
+                                  .kernel = sketch_lists_kernel_at(code__levels() - 1) };
+}
+
+/* The products, then the query with eight components for each byte. */
+size_t sketch_lists_room_len(size_t dim)
+{
+    return pq_products_len(bytes_for(dim)) + 8 * bytes_for(dim) * sizeof(float);
+}
+
+/* The greatest sum of the sizes of four components that share a half of a byte, and that of all. */
+static float widest_four(const float *own, size_t fours, float *sum_out)
+{
+    float widest = 0;
+    *sum_out = 0;
+    for (const float *v = own; v < own + FOUR * fours; v += FOUR) {
+        const float width = (fabsf(v[0]) + fabsf(v[1])) + (fabsf(v[2]) + fabsf(v[3]));
+        widest = width > widest ? width : widest;
+        *sum_out += width;
+    }
+    return widest;
+}
+
+/* The product of some signs is the sum of the sizes of those components that they agree with. */
+CLONED static void write_products(const float *own, size_t fours, float per_unit, uint8_t *products)
+{
+    for (size_t f = 0; f < fours; f++) {
+        float sums[PQ_CENTROIDS] = { 0 };
+        for (int j = 0; j < FOUR; j++) {
+            const float v = own[FOUR * f + (size_t)j] * per_unit;
+            const float set = v > 0 ? v : 0;
+            for (int signs = 0; signs < PQ_CENTROIDS; signs++) {
+                sums[signs] += (signs >> j & 1) != 0 ? set : set - v;
+            }
+        }
+        uint8_t *sixteen = products + pq_products_at(f / 2, f % 2);
+        for (size_t signs = 0; signs < PQ_CENTROIDS; signs++) {
+            sixteen[signs] = (uint8_t)code__clamp(sums[signs] + 0.5f, 0, PQ_PRODUCT_MAX);
+        }
+        memcpy(sixteen + PQ_CENTROIDS, sixteen, PQ_CENTROIDS);
+    }
+}
+
+struct sketch_lists_query sketch_lists_prepare(const struct sketch_lists *s, const float *query,
+                                               void *room)
+{
+    const size_t dim = s->frame.dim;
+    const size_t bytes = bytes_for(dim);
+    float *own = (void *)((char *)room + pq_products_len(bytes));
+    memset(room, 0, sketch_lists_room_len(dim));
+    const float squares = sketch_turn(&s->frame, query, own);
+    float sum = 0;
+    const float unit = widest_four(own, 2 * bytes, &sum) / PQ_PRODUCT_MAX;
+    write_products(own, 2 * bytes, unit > 0 ? 1 / unit : 0, room);
+    const float both = s->euclid ? 2 : 1;
+    return (struct sketch_lists_query){
+        .terms = { .products = room,
+                   .bytes = bytes,
+                   .factor = 2 * both * unit, /* a sign that disagrees counts less than nothing */
+                   .offset = -both * sum },
+        .euclid = s->euclid,
+        .squares = squares,
+        .slack = CODES_ERRORS / sqrtf((float)dim) * (s->euclid ? 2 * squares : sqrtf(squares)),
+    };
+}
+
+struct sketch_lists_terms sketch_lists_terms(const struct sketch_lists_query *q, float key)
+{
+    struct sketch_lists_terms t = q->terms;
+    /* What is left of the query beside the centroid, squared. */
+    const float rest = q->euclid ? key : q->squares - key * key;
+    const float length = sqrtf(rest > 0 ? rest : 0) + TABLE_SHARE * sqrtf(q->squares);
+    t.plus = q->euclid ? key - q->slack : 0;
+    t.times = q->euclid ? 1 : key - q->slack;
+    t.offset += ERRORS_AWAY * (q->euclid ? 2 : 1) * SKETCH_ERROR * length;
+    return t;
+}

@@ -1,0 +1,98 @@
+/* Sketches in blocks, for the lists of an IVF (sketch.h).
+ *
+ * The anchor of a row is the centroid c of its list, whose key a search has computed anyway. What
+ * is left of the row is shorter than what is left beside the centre of all, and so are the errors.
+ *
+ *     euclid   row = c + rest      key = key of c + own - 2 x scale x (b . q)
+ *     others   row = a c + rest    key = key of c x own - scale x (b . q)
+ *
+ * `own` makes up for what b . q has in the direction of the centroid. So one table of the query
+ * serves all lists: for each four components, what their signs add to b . q. It is looked up as the
+ * products of PQ are (pq.h), and a block has the same shape:
+ *
+ *     u32[PQ_BLOCK]        of each row the upper 16 bits of two floats: its scale above, own below
+ *     u8[bytes][PQ_BLOCK]  its signs
+ *
+ * Each list begins a block. If list l begins with row r, that is block r / PQ_BLOCK + l.
+ *
+ * Threads: opened sketches are immutable; a query belongs to one search. Private to index/. */
+#ifndef SHOAL_INDEX_SKETCH_LISTS_H
+#define SHOAL_INDEX_SKETCH_LISTS_H
+
+#include "index/quantize/pq.h"
+#include "index/sketch/sketch.h"
+
+#define SKETCH_BLOCK_HEAD (PQ_BLOCK * sizeof(uint32_t))
+
+/* What a query is to one list. The key of a row is taken to be at least
+ *
+ *     plus + times x own - scale x (factor x sum + offset)
+ *
+ * where sum is that of the row's products. */
+struct sketch_lists_terms {
+    const uint8_t *products;
+    size_t bytes; /* of signs in a row */
+    float plus;
+    float times;
+    float factor;
+    float offset;
+};
+
+/* A bit for each row of the block whose key may be up to the bound. All kernels give the same. */
+typedef uint32_t sketch_lists_fn(const struct sketch_lists_terms *t, const char *block,
+                                 float bound);
+
+struct sketch_lists {
+    struct sketch_frame frame;
+    bool euclid;
+    const char *blocks; /* borrowed from the bytes; NULL: there are no sketches */
+    size_t block_len;
+    sketch_lists_fn *kernel;
+};
+
+struct sketch_lists_query {
+    struct sketch_lists_terms terms; /* without what depends on the list */
+    bool euclid;
+    float squares; /* of the query less the centre */
+    float slack;   /* what the keys of centroids and of codes may be wrong by */
+};
+
+/* Lists as they are built. All is borrowed. */
+struct sketch_lists_source {
+    const float *vectors;   /* row i is vectors[order[i]] */
+    const uint32_t *order;  /* begins[lists] */
+    const float *centroids; /* lists x dim; but for euclid of length 1 or 0 */
+    const uint32_t *begins; /* lists + 1 */
+    size_t lists;
+};
+
+size_t sketch_lists_len(size_t dim, size_t rows, size_t lists);
+/* Fills sketch_lists_len bytes that are zero. SHOAL_ENOMEM, SHOAL_ECANCELED. */
+enum shoal_err sketch_lists_write(const struct index_config *config,
+                                  const struct sketch_lists_source *from, const atomic_bool *cancel,
+                                  char *bytes, struct errbuf *why);
+/* `bytes` are aligned to 4. */
+struct sketch_lists sketch_lists_at(const char *bytes, const struct index_config *config);
+/* The kernel of a level of instructions (code_kernel.h). */
+sketch_lists_fn *sketch_lists_kernel_at(size_t level);
+
+/* The first block of a list that begins with this row. */
+static inline const char *sketch_lists_block(const struct sketch_lists *s, size_t list, size_t row)
+{
+    return s->blocks + (row / PQ_BLOCK + list) * s->block_len;
+}
+
+/* `room` has so many bytes, is aligned to 64, and outlives the query. */
+size_t sketch_lists_room_len(size_t dim);
+struct sketch_lists_query sketch_lists_prepare(const struct sketch_lists *s, const float *query,
+                                               void *room);
+/* For the list whose centroid has this key. */
+struct sketch_lists_terms sketch_lists_terms(const struct sketch_lists_query *q, float key);
+
+/* For sketch_lists.c alone. */
+#if defined(__x86_64__)
+sketch_lists_fn sketch_lists__avx2;
+sketch_lists_fn sketch_lists__avx512;
+#endif
+
+#endif
