@@ -60,3 +60,10 @@ def between(target: float, low: tuple, high: tuple) -> float:
         return low[1]
     share = (target - low[0]) / (high[0] - low[0])
     return math.exp(math.log(low[1]) + share * (math.log(high[1]) - math.log(low[1])))
+
+
+def unpack_debian(package: str, scratch: Path) -> Path:
+    """Where its files lie then. Nothing is installed."""
+    subprocess.run(["apt-get", "download", package], cwd=scratch, check=True, capture_output=True)
+    subprocess.run(["dpkg-deb", "-x", next(scratch.glob("*.deb")), scratch / "files"], check=True)
+    return scratch / "files"

@@ -1,5 +1,5 @@
-"""The data sets: GloVe's words (glove.py) and sentence embeddings (glosses.py), made once and kept
-in the cache, and what the bench cuts out of them for a run."""
+"""The data sets: GloVe's words (glove.py), sentence embeddings (glosses.py) and pictures
+(fashion.py), made once and kept in the cache, and what the bench cuts out of them for a run."""
 
 import hashlib
 from dataclasses import dataclass
@@ -7,6 +7,7 @@ from pathlib import Path
 
 import numpy as np
 
+import fashion
 import glosses
 import glove
 
@@ -51,7 +52,12 @@ def make(name: str, cache: Path, embed: Path, model: Path) -> tuple[Path, int]:
         if not (folder / "base.f32").exists():
             glosses.make(folder, embed, model)
         return folder, dim
-    raise SystemExit(f"there is no data set {name!r}: glove, sentences")
+    if name == "pictures":
+        folder = cache / "fashion-mnist"
+        if not (folder / "base.f32").exists():
+            fashion.make(folder)
+        return folder, fashion.DIM
+    raise SystemExit(f"there is no data set {name!r}: glove, sentences, pictures")
 
 
 def opened(name: str, folder: Path, dim: int, work: Path, rows: int, queries: int) -> Data:

@@ -16,6 +16,8 @@ from pathlib import Path
 
 import numpy as np
 
+from common import unpack_debian
+
 PACKAGE = "wordnet-base"
 PARTS = ("noun", "verb", "adj", "adv")
 # Of the text below, one gloss a line: another edition of WordNet would be another data set.
@@ -32,9 +34,7 @@ def say(text: str) -> None:
 
 def unpack(scratch: Path) -> Path:
     say(f"download Debian's {PACKAGE} (6 MB)")
-    subprocess.run(["apt-get", "download", PACKAGE], cwd=scratch, check=True, capture_output=True)
-    subprocess.run(["dpkg-deb", "-x", next(scratch.glob("*.deb")), scratch / "files"], check=True)
-    return scratch / "files/usr/share/wordnet"
+    return unpack_debian(PACKAGE, scratch) / "usr/share/wordnet"
 
 
 def read_glosses(folder: Path) -> str:

@@ -24,13 +24,18 @@ OPTIONAL_PEERS = {
     "scann": [f"{n}:{k}" for n in (16, 24, 32, 48, 64, 96, 128) for k in (30, 60, 120, 200, 400)],
     "svs": EFS,
     "symqg": EFS,
+    "glass": EFS,
 }
 # What is drawn: recalls from here, until a contender has passed the other.
 DRAWN_FROM, DRAWN_TO = 0.8, 0.995
 # Shoal's other indexes would only crowd the plot.
-DRAWN_OF_SHOAL = ("shoal", "shoal-ivfpq")
-# The best of these is what Shoal is held against.
-HELD_AGAINST = ("faiss-hnsw", "faiss-ivfpqfs", "hnswlib", "usearch")
+DRAWN_OF_SHOAL = ("shoal", "shoal-defaults")
+
+
+def fastest(series: dict, ours: bool) -> str | None:
+    """Of Shoal's indexes, or of the peers, by the median."""
+    return max((name for name in series if name.startswith("shoal") == ours),
+               key=lambda name: spread(series[name]["cpu_qps"])["median"], default=None)
 
 
 class Search:
@@ -49,13 +54,15 @@ class Search:
     def shoals(self) -> list[Contender]:
         a = self.args
         graph = ["--m", a.m, "--ef-construction", a.ef_construction]
-        lists = [str(n) for n in (8, 12, 16, 24, 32, 40, 48, 64, 80, 96, 128, 192, 256, 384, 512)]
+        lists = ["2", "3", "4", "6", "8", *EFS[:EFS.index("640")]]
         defaults = self.stored.with_name(self.stored.name + "-defaults")
         inverted = self.stored.with_name(self.stored.name + "-ivf")
         return [
             self.index("shoal", *graph, "--codec", "auto"),
             self.index("shoal-defaults", "--kind", "auto", "--m", 16, "--ef-construction", 100,
                        "--codec", "auto", stored=defaults),
+            self.index("shoal-lists", "--kind", "ivf_flat", "--codec", "auto", settings=lists,
+                       stored=inverted),
             self.index("shoal-ivfpq", "--kind", "ivf_flat", "--codec", "pq", settings=lists,
                        stored=inverted),
             self.index("shoal-sq8", *graph, "--codec", "sq8"),
@@ -134,7 +141,7 @@ class Search:
                 continue
             series[name] = {by: [c.at(target, settings, passes, by) for passes in rounds[name]]
                             for by in ("qps", "cpu_qps")}
-        ours = series.get("shoal", {}).get("cpu_qps")
+        best = fastest(series, ours=True)
         for name, s in sorted(series.items(), key=lambda item: -max(item[1]["cpu_qps"])):
             wall, cpu = spread(s["qps"]), spread(s["cpu_qps"])
             settings = found[name][target]
@@ -143,25 +150,20 @@ class Search:
                       "cpu_qps": round(cpu["median"], 1)}
             text = (f"{name:15} {wall['median']:9.0f} by the clock {cpu['median']:9.0f} by CPU "
                     f"({cpu['min']:.0f}..{cpu['max']:.0f})  at {' to '.join(settings)}")
-            if ours and name != "shoal":
-                ratio = ratios(ours, s["cpu_qps"])
+            if best and name != best:
+                ratio = ratios(series[best]["cpu_qps"], s["cpu_qps"])
                 result["shoal_to_it"] = ratio
-                text += f"  shoal is {ratio_text(ratio)} of it"
+                text += f"  {best} is {ratio_text(ratio)} of it"
             self.bench.keep("search", **result)
             say(text)
         self.report_best(target, series)
 
     def report_best(self, target, series) -> None:
-        """The two indexes that a collection may have, by the better, to the best of the peers."""
-        held = {n: s["cpu_qps"] for n, s in series.items() if n in HELD_AGAINST}
-        mine = {n: s["cpu_qps"] for n, s in series.items() if n.startswith("shoal")}
-        if not held or not mine:
+        best, peer = fastest(series, ours=True), fastest(series, ours=False)
+        if not best or not peer:
             return
-        peer = max(held, key=lambda n: spread(held[n])["median"])
-        best = max(mine, key=lambda n: spread(mine[n])["median"])
-        ratio = ratios(mine[best], held[peer])
-        say(f"{best} is {ratio_text(ratio)} of {peer}, the best of "
-            "faiss-cpu, hnswlib and usearch")
+        ratio = ratios(series[best]["cpu_qps"], series[peer]["cpu_qps"])
+        say(f"{best} is {ratio_text(ratio)} of {peer}, the best of the peers")
         self.bench.keep("search best", set=self.data.name, target=target, engine=best, peer=peer,
                         ratio=ratio)
 

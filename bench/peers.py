@@ -190,8 +190,32 @@ class SymphonyQG:
         return self.index.search_batch(queries, K, self.ef)[0]
 
 
+class Glass:
+    """HNSW over bytes, refined by half floats; the setting is ef. It is in no registry: who has
+    built zilliztech/pyglass names its directory in PYTHONPATH."""
+
+    batch = True
+
+    def build(self, base, a):
+        import glass
+
+        rows = np.array(base)
+        glass.set_num_threads(a.threads)
+        index = glass.Index(index_type="HNSW", metric="IP", quant="SQ8U", R=2 * a.m,
+                            L=a.ef_construction)
+        self.index = glass.Searcher(graph=index.build(rows), data=rows, metric="IP",
+                                    quantizer="SQ8U", refine_quant="FP16")
+        self.index.optimize(num_threads=1)
+
+    def set(self, setting):
+        self.index.set_ef(int(setting))
+
+    def ask(self, queries):
+        return self.index.batch_search(queries, K, 1)[0].reshape(-1, K)
+
+
 PEERS = {"faiss-hnsw": Faiss, "faiss-ivfpqfs": FaissIvf, "hnswlib": Hnswlib,
-         "usearch": Usearch, "scann": Scann, "svs": Svs, "symqg": SymphonyQG}
+         "usearch": Usearch, "scann": Scann, "svs": Svs, "symqg": SymphonyQG, "glass": Glass}
 
 
 def recall(base, queries, truth, ids) -> float:

@@ -2,6 +2,7 @@
 
     glove       QPS at a recall, GloVe: Shoal's indexes, faiss-cpu, hnswlib, usearch, in turns
     sentences   the same for sentence embeddings
+    pictures    and for pictures, which nothing was tuned with
     threads     two threads beside one
     build       building a graph beside hnswlib, in turns
     filters     filtered search beside Qdrant Edge, random filters and correlated ones
@@ -45,6 +46,7 @@ from server import Server
 PARTS = {
     "glove": ("part_search", "run", "glove"),
     "sentences": ("part_search", "run", "sentences"),
+    "pictures": ("part_search", "run", "pictures"),
     "threads": ("part_search", "run_threads"),
     "build": ("part_build", "run"),
     "filters": ("part_filters", "run"),
@@ -126,7 +128,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--bin", type=Path, default=ROOT / "build/bin")
     parser.add_argument("--work", help="where indexes and data directories go for the run")
     parser.add_argument("--optional-python", default="",
-                        help="a Python with more peers: scann, svs, symqg")
+                        help="a Python with more peers: scann, svs, symqg, glass")
     parser.add_argument("--skip", default="", help="contenders left out, comma separated")
     parser.add_argument("--sets", default="glove,sentences", help="of threads, build and load")
     parser.add_argument("--rows", type=int, default=0, help="use the first rows only")
