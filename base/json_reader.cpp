@@ -11,16 +11,21 @@ extern "C" {
 #pragma GCC diagnostic pop
 
 #include <algorithm>
+#include <atomic>
 #include <cstring>
 #include <new>
 #include <simdjson.h>
 #include <type_traits>
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/asan_interface.h>
+#endif
 
 using simdjson::dom::element;
 using simdjson::dom::element_type;
+using simdjson::dom::parser;
 
 struct json_doc {
-    simdjson::dom::parser parser;
+    parser *owner; // of all that the values refer to
     element root;
 };
 
@@ -29,6 +34,63 @@ namespace
 
 static_assert(sizeof(element) <= sizeof(json_value::handle), "an element fits a handle");
 static_assert(std::is_trivially_copyable<element>::value, "an element is plain data");
+
+// A new parser allocates eight times, which takes longer than to parse a filter or a search. So
+// those that parsed short texts are kept, each with 15 bytes for a byte of its longest text. A
+// thread has one of the places, and shares it with others when there are more threads.
+constexpr size_t SPARES = 16;
+constexpr size_t SPARE_TEXT_MAX = 32u << 10;
+
+struct alignas(64) spare {
+    std::atomic<parser *> kept;
+};
+spare spares[SPARES];
+
+std::atomic<parser *> &own_spare()
+{
+    static std::atomic<unsigned> threads;
+    static thread_local unsigned place; // from 1 on
+    if (place == 0) {
+        place = threads.fetch_add(1, std::memory_order_relaxed) % SPARES + 1;
+    }
+    return spares[place - 1].kept;
+}
+
+// So that ASan still tells of a string that is used after its document was freed.
+void set_readable([[maybe_unused]] const parser *p, [[maybe_unused]] bool readable)
+{
+#ifdef __SANITIZE_ADDRESS__
+    const auto set = readable ? __asan_unpoison_memory_region : __asan_poison_memory_region;
+    set(p->doc.string_buf.get(), p->doc.capacity());
+#endif
+}
+
+// NULL when out of memory.
+parser *parser_take(size_t text_len)
+{
+    parser *p = text_len <= SPARE_TEXT_MAX ? own_spare().exchange(nullptr) : nullptr;
+    if (p != nullptr) {
+        set_readable(p, true);
+        return p;
+    }
+    p = new (std::nothrow) parser;
+    // simdjson counts the document itself as one level.
+    if (p != nullptr &&
+        p->allocate(std::max<size_t>(text_len, 32), JSON_DEPTH_MAX) != simdjson::SUCCESS) {
+        delete p;
+        return nullptr;
+    }
+    return p;
+}
+
+void parser_give(parser *p)
+{
+    if (p->capacity() <= SPARE_TEXT_MAX) {
+        set_readable(p, false);
+        p = own_spare().exchange(p);
+    }
+    delete p;
+}
 
 enum class walk : uint64_t { none, array, object };
 
@@ -137,7 +199,7 @@ simdjson::error_code parse_again(json_doc *doc, slice text)
     simdjson::error_code code = simdjson::NUMBER_ERROR;
     if (mark_long_integers(view(text), &marked)) {
         code = marked.failed == SHOAL_OK
-                   ? doc->parser.parse(marked.data, marked.len, true).get(doc->root)
+                   ? doc->owner->parse(marked.data, marked.len, true).get(doc->root)
                    : simdjson::MEMALLOC;
     }
     buf_release(&marked);
@@ -166,20 +228,19 @@ enum shoal_err json_parse(struct slice text, struct json_doc **out, struct errbu
 {
     *out = nullptr;
     void *room = mem_alloc(sizeof(json_doc));
-    if (room == nullptr) {
+    parser *owner = room == nullptr ? nullptr : parser_take(text.len);
+    if (owner == nullptr) {
+        mem_free(room);
         return SHOAL_ENOMEM;
     }
-    json_doc *doc = new (room) json_doc;
-    // simdjson counts the document itself as one level.
-    simdjson::error_code code = doc->parser.allocate(text.len < 32 ? 32 : text.len, JSON_DEPTH_MAX);
-    if (code == simdjson::SUCCESS) {
-        code = doc->parser.parse(view(text).data(), text.len, true).get(doc->root);
-    }
+    json_doc *doc = new (room) json_doc{ owner, {} };
+    simdjson::error_code code = owner->parse(view(text).data(), text.len, true).get(doc->root);
     if (code == simdjson::NUMBER_ERROR) {
         code = parse_again(doc, text);
     }
     if (code != simdjson::SUCCESS) {
-        json_free(doc);
+        delete owner; // one that ran out of memory may lack some of its buffers
+        mem_free(doc);
         return refuse(why, code);
     }
     *out = doc;
@@ -189,7 +250,7 @@ enum shoal_err json_parse(struct slice text, struct json_doc **out, struct errbu
 void json_free(struct json_doc *doc)
 {
     if (doc != nullptr) {
-        doc->~json_doc();
+        parser_give(doc->owner);
         mem_free(doc);
     }
 }

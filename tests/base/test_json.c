@@ -305,6 +305,23 @@ static void test_writer_puts_commas_and_escapes(void **state)
     buf_release(&out);
 }
 
+/* Parsers are used again. */
+static void test_a_document_stays_while_others_come_and_go(void **state)
+{
+    (void)state;
+    struct slice text;
+    struct json_doc *doc = NULL;
+    check_prints("[\"an earlier and longer text\"]", "[\"an earlier and longer text\"]");
+    struct json_doc *kept = parse("\"kept\"");
+    check_prints("\"other\"", "\"other\"");
+    assert_int_equal(json_parse(SLICE_LIT("\"othe"), &doc, NULL), SHOAL_EPARSE);
+    check_prints("[12345]", "[12345]");
+    check_prints("1", "1");
+    assert_true(json_string(json_root(kept), &text));
+    assert_true(slice_is(text, "kept"));
+    json_free(kept);
+}
+
 static void test_parse_survives_each_failed_allocation(void **state)
 {
     (void)state;
@@ -335,6 +352,7 @@ int main(void)
         cmocka_unit_test(test_float_arrays),
         cmocka_unit_test(test_floats_print_shortest_and_read_back),
         cmocka_unit_test(test_writer_puts_commas_and_escapes),
+        cmocka_unit_test(test_a_document_stays_while_others_come_and_go),
         cmocka_unit_test(test_parse_survives_each_failed_allocation),
     };
     return cmocka_run_group_tests_name("json", tests, NULL, NULL);
