@@ -86,11 +86,6 @@ enum shoal_err buf_append_str(struct buf *b, const char *s)
     return buf_append(b, s, strlen(s));
 }
 
-enum shoal_err buf_append_char(struct buf *b, char c)
-{
-    return buf_append(b, &c, 1);
-}
-
 enum shoal_err buf_printf(struct buf *b, const char *fmt, ...)
 {
     va_list args;

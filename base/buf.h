@@ -32,7 +32,6 @@ enum shoal_err buf_reserve(struct buf *b, size_t more);
 enum shoal_err buf_append(struct buf *b, const void *data, size_t len);
 enum shoal_err buf_append_slice(struct buf *b, struct slice s);
 enum shoal_err buf_append_str(struct buf *b, const char *s);
-enum shoal_err buf_append_char(struct buf *b, char c);
 enum shoal_err buf_printf(struct buf *b, const char *fmt, ...) SHOAL_PRINTF(2, 3);
 /* Terminates the content with a NUL that len does not count, and returns it; NULL if `failed` or
  * out of memory. Borrowed until the next change. */
@@ -43,6 +42,15 @@ char *buf_detach(struct buf *b, size_t *len_out);
 /* Copies the content into the arena, terminated with a NUL, and releases `b`. Returns b->failed, or
  * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err buf_keep(struct buf *b, struct arena *arena, struct slice *out);
+
+static inline enum shoal_err buf_append_char(struct buf *b, char c)
+{
+    if (b->failed != SHOAL_OK || b->len >= b->cap || b->len >= b->max) {
+        return buf_append(b, &c, 1);
+    }
+    b->data[b->len++] = c;
+    return SHOAL_OK;
+}
 
 /* A part of the content. Borrowed until the next change. */
 static inline struct slice buf_part(const struct buf *b, size_t begin, size_t len)

@@ -191,8 +191,8 @@ void json_put_bool(struct json_writer *w, bool v)
 
 void json_put_u64(struct json_writer *w, uint64_t v)
 {
-    separate(w);
-    (void)buf_printf(w->out, "%" PRIu64, v);
+    char room[SLICE_DECIMAL_MAX];
+    json_put_raw(w, slice_decimal(v, room));
 }
 
 void json_put_i64(struct json_writer *w, int64_t v)

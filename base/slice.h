@@ -44,4 +44,29 @@ static inline bool slice_is(struct slice a, const char *s)
     return slice_equal(a, slice_from_str(s));
 }
 
+#define SLICE_DECIMAL_MAX 20
+
+/* The decimal digits of a number, somewhere in `room`. */
+static inline struct slice slice_decimal(uint64_t n, char room[SLICE_DECIMAL_MAX])
+{
+    size_t at = SLICE_DECIMAL_MAX;
+    do {
+        room[--at] = (char)('0' + n % 10);
+        n /= 10;
+    } while (n > 0);
+    return slice_make(room + at, SLICE_DECIMAL_MAX - at);
+}
+
+/* Adds as much of `s` as fits to the `len` bytes of a text that has `room` for them and its NUL.
+ * Returns the new length. For what every request writes, where snprintf is too slow. */
+static inline size_t slice_put(char *text, size_t room, size_t len, struct slice s)
+{
+    const size_t n = s.len < room - 1 - len ? s.len : room - 1 - len;
+    if (n > 0) {
+        memcpy(text + len, s.data, n);
+    }
+    text[len + n] = '\0';
+    return len + n;
+}
+
 #endif

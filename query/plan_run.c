@@ -16,7 +16,6 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdio.h>
 
 /* --- layout ----------------------------------------------------------------------------------- */
 
@@ -267,7 +266,8 @@ static enum shoal_err fill_trace(const struct plan_run *run, struct query_answer
             const struct shard_answer *r = &f->calls[i].result;
             shards[i].rc = r->rc;
             shards[i].took_ns = r->took_ns;
-            snprintf(shards[i].plan, sizeof(shards[i].plan), "%s", r->plan.text);
+            (void)slice_put(shards[i].plan, sizeof(shards[i].plan), 0,
+                            slice_from_str(r->plan.text));
         }
     }
     out->shards = shards;

@@ -4,8 +4,6 @@
 #include "shard/filter/filter_lookup.h"
 #include "shard/shard_view.h"
 
-#include <stdio.h>
-
 /* Points between two looks at the clock. */
 #define DEADLINE_POINTS 512
 /* One point by its id costs as much as so many in a walk. */
@@ -263,8 +261,7 @@ static enum shoal_err ask_state(struct evaluation *e, struct generation **g, str
     e->trace->tenants = found.tenants;
     e->trace->tenant = found.tenant;
     e->trace->unindexed = found.unindexed;
-    (void)snprintf(e->trace->key, sizeof(e->trace->key), "%.*s", (int)found.first_key.len,
-                   found.first_key.len > 0 ? found.first_key.data : "");
+    (void)slice_put(e->trace->key, sizeof(e->trace->key), 0, found.first_key);
 done:
     arena_release(&arena);
     shard__view_end(&v);

@@ -1,68 +1,69 @@
 /* What a search did, in words for its trace. */
 #include "shard/shard_search.h"
 
-#include <assert.h>
-#include <inttypes.h>
 #include <stdio.h>
+
+/* Each adds to the plan's text as much as fits. */
+static void put_words(struct shard_plan *p, const char *words)
+{
+    (void)slice_put(p->text, sizeof(p->text), strlen(p->text), slice_from_str(words));
+}
+
+static void put_number(struct shard_plan *p, const char *before, uint64_t n, const char *after)
+{
+    char room[SLICE_DECIMAL_MAX];
+    size_t len = slice_put(p->text, sizeof(p->text), strlen(p->text), slice_from_str(before));
+    len = slice_put(p->text, sizeof(p->text), len, slice_decimal(n, room));
+    (void)slice_put(p->text, sizeof(p->text), len, slice_from_str(after));
+}
 
 /* Payloads that were read because no index says what they hold. */
 static void write_asked(const struct search *s)
 {
-    struct shard_plan *p = s->plan;
-    const size_t at = strlen(p->text);
     if (!s->filtered || s->trace.asked == 0) {
         return;
     }
-    int n = snprintf(p->text + at, sizeof(p->text) - at, "; %" PRIu64 " payloads read",
-                     s->trace.asked);
-    if (s->trace.unindexed > 0 && n > 0) {
-        const size_t end = at + (size_t)n < sizeof(p->text) ? at + (size_t)n : sizeof(p->text);
-        (void)snprintf(p->text + end, sizeof(p->text) - end, ", no index answers %s", s->trace.key);
+    put_number(s->plan, "; ", s->trace.asked, " payloads read");
+    if (s->trace.unindexed > 0) {
+        put_words(s->plan, ", no index answers ");
+        put_words(s->plan, s->trace.key);
     }
 }
 
-static void write_indexes(const struct shard_plan *p, char *rest, size_t room)
+static void write_indexes(struct shard_plan *p)
 {
-    char scan[48] = "";
-    if (p->scanned > 0) {
-        (void)snprintf(scan, sizeof(scan), ", scan of %" PRIu64 " rows", p->scanned);
-    }
     if (p->lists == 0 || p->lists == p->segments) {
-        (void)snprintf(rest, room, "%s of %" PRIu32 " segments%s",
-                       p->lists == 0 ? "graph" : "lists", p->segments, scan);
+        put_number(p, p->lists == 0 ? "graph of " : "lists of ", p->segments, " segments");
     } else {
-        (void)snprintf(rest, room, "graph of %" PRIu32 " segments, lists of %" PRIu32 "%s",
-                       p->segments - p->lists, p->lists, scan);
+        put_number(p, "graph of ", p->segments - p->lists, " segments");
+        put_number(p, ", lists of ", p->lists, "");
+    }
+    if (p->scanned > 0) {
+        put_number(p, ", scan of ", p->scanned, " rows");
     }
 }
 
 void search__write_plan(const struct search *s)
 {
     struct shard_plan *p = s->plan;
-    const char *how = p->segments == 0 ? "exact scan" : "index";
-    int at = 0;
+    p->text[0] = '\0';
     if (s->filtered) {
-        at = snprintf(p->text, sizeof(p->text), "filter %" PRIu64 " of %" PRIu64 " -> ", p->matched,
-                      s->g->points);
-        how = p->matched == 0 ? "nothing" : how;
+        put_number(p, "filter ", p->matched, " of ");
+        put_number(p, "", s->g->points, " -> ");
     }
-    assert(at >= 0 && (size_t)at < sizeof(p->text));
-    char *rest = p->text + at;
-    const size_t room = sizeof(p->text) - (size_t)at;
     if (p->segments > 0) {
-        write_indexes(p, rest, room);
+        write_indexes(p);
     } else {
-        (void)snprintf(rest, room, "%s", how);
+        put_words(p, s->filtered && p->matched == 0 ? "nothing" : "exact scan");
     }
     if (s->tenant_graphs > 0) {
-        const size_t len = strlen(p->text);
-        (void)snprintf(p->text + len, sizeof(p->text) - len,
-                       ", %" PRIu32 " of them the tenant's own", s->tenant_graphs);
+        put_number(p, ", ", s->tenant_graphs, " of them the tenant's own");
     }
     if (p->effort > 0) {
-        const size_t len = strlen(p->text);
-        (void)snprintf(p->text + len, sizeof(p->text) - len, " at effort %" PRIu32 ", recall %.3f",
-                       p->effort, (double)p->recall);
+        char recall[32];
+        (void)snprintf(recall, sizeof(recall), "%.3f", (double)p->recall);
+        put_number(p, " at effort ", p->effort, ", recall ");
+        put_words(p, recall);
     }
     write_asked(s);
 }

@@ -8,7 +8,6 @@
 #include "wire/message.h"
 
 #include <assert.h>
-#include <stdio.h>
 
 /* Scratch and results of one request. */
 #define POINTS_ARENA_MAX (512u << 20)
@@ -295,8 +294,9 @@ static void note(const struct points_request *r, enum shoal_err rc, uint64_t sta
     if (r->routes == NULL || r->routes->note == NULL) {
         return;
     }
-    (void)snprintf(path, sizeof(path), "/collections/%.*s/points%s", (int)r->named.len,
-                   r->named.len == 0 ? "" : r->named.data, writes ? "" : "/search");
+    size_t len = slice_put(path, sizeof(path), 0, SLICE_LIT("/collections/"));
+    len = slice_put(path, sizeof(path), len, r->named);
+    (void)slice_put(path, sizeof(path), len, slice_from_str(writes ? "/points" : "/points/search"));
     const struct front_note told = { .who = r->caller.name,
                                      .method = writes ? "PUT" : "POST",
                                      .path = slice_from_str(path),

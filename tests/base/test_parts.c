@@ -68,6 +68,18 @@ static void test_a_buf_never_grows_beyond_its_maximum(void **state)
     buf_release(&b);
 }
 
+static void test_a_text_takes_what_fits(void **state)
+{
+    (void)state;
+    char text[24];
+    char room[SLICE_DECIMAL_MAX];
+    size_t len = slice_put(text, sizeof(text), 0, slice_decimal(0, room));
+    len = slice_put(text, sizeof(text), len, slice_decimal(UINT64_MAX, room));
+    len = slice_put(text, sizeof(text), len, SLICE_LIT("abc"));
+    assert_int_equal(slice_put(text, sizeof(text), len, SLICE_LIT("d")), sizeof(text) - 1);
+    assert_string_equal(text, "018446744073709551615ab");
+}
+
 static void test_a_buf_survives_failed_allocations(void **state)
 {
     (void)state;
@@ -233,6 +245,7 @@ int main(void)
         cmocka_unit_test(test_a_long_error_is_cut_with_dots),
         cmocka_unit_test(test_a_buf_never_grows_beyond_its_maximum),
         cmocka_unit_test(test_a_buf_survives_failed_allocations),
+        cmocka_unit_test(test_a_text_takes_what_fits),
         cmocka_unit_test(test_arena_is_aligned_bounded_and_reusable),
         cmocka_unit_test(test_ids_in_all_forms),
         cmocka_unit_test(test_keys_sort_as_ids_do),
