@@ -214,7 +214,6 @@ static enum shoal_err range_rows(const struct test_lookup *l, struct code_ranges
                                    .changed = l->field->changed,
                                    .low = codes.low,
                                    .high = codes.high };
-    struct rows_union all = { .arena = p->arena };
     *out = rows_none();
     if (codes.none) {
         return SHOAL_OK;
@@ -222,12 +221,9 @@ static enum shoal_err range_rows(const struct test_lookup *l, struct code_ranges
     if (p->ranges != NULL && range_cache_get(p->ranges, &key, p->arena, out)) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = postings_range(p, l->field->number, codes.low, codes.high, &all, why);
+    enum shoal_err rc = postings_between(p, l->field->number, codes.low, codes.high, out, why);
     if (rc != SHOAL_OK) {
         return rc;
-    }
-    if (rows_union_finish(&all, out) != SHOAL_OK) {
-        return verdict__no_memory(why);
     }
     if (p->ranges != NULL) {
         range_cache_put(p->ranges, &key, out);

@@ -80,6 +80,9 @@ enum shoal_err postings_values(struct postings *p, uint32_t field, struct slice 
 /* Adds the rows with a code in low..high. */
 enum shoal_err postings_range(struct postings *p, uint32_t field, uint64_t low, uint64_t high,
                               struct rows_union *out, struct errbuf *why);
+/* The same rows as a set, which is faster where they are few. */
+enum shoal_err postings_between(struct postings *p, uint32_t field, uint64_t low, uint64_t high,
+                                struct rows *out, struct errbuf *why);
 
 /* Calls `each` with every pair whose code is in low..high. Stops at the first failure. */
 typedef enum shoal_err posting_pair_fn(void *arg, uint64_t code, uint64_t row);

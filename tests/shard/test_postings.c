@@ -196,6 +196,8 @@ static void expect_model(struct fixture *f)
         must(postings_range(&p, FIELD, low, high, &u, &why), &why);
         must(rows_union_finish(&u, &rows), &why);
         expect_rows(f, &rows, low, high);
+        must(postings_between(&p, FIELD, low, high, &rows, &why), &why);
+        expect_rows(f, &rows, low, high);
         must(postings_pairs(&p, FIELD, low, high, count_pair, f, &why), &why);
         expect_ordered(&p, f, low, high);
     }
@@ -272,6 +274,50 @@ static void test_codes_that_only_grow_fill_their_runs(void **state)
     }
     assert_in_range(entries(f), 8000 / 400, 8000 / 200);
     expect_model(f);
+}
+
+/* The row of a code, from the last row of the first block on; two codes have the same. */
+static uint64_t row_of(uint64_t code)
+{
+    return ROWS_BLOCK - 1 + code / 2 * 7919 % (2 * ROWS_BLOCK);
+}
+
+static enum shoal_err write_twice(void *arg, struct store_txn *txn, struct errbuf *why)
+{
+    struct fixture *f = arg;
+    struct posting_changes c;
+    posting_changes_init(&c);
+    for (uint64_t code = 0; code < 300; code++) {
+        const struct posting_change change = {
+            .field = FIELD, .kind = POSTING_CODE, .add = true, .code = code, .row = row_of(code)
+        };
+        must(posting_changes_add(&c, &change), why);
+    }
+    enum shoal_err rc = posting_changes_flush(&c, f->state, txn, why);
+    posting_changes_release(&c);
+    return rc;
+}
+
+static void test_a_range_of_any_length_has_each_row_once(void **state)
+{
+    struct fixture *f = *state;
+    struct errbuf why = { 0 };
+    struct arena arena;
+    struct postings p = { .state = f->state, .arena = &arena };
+    struct rows rows;
+    arena_init(&arena, 256u << 20);
+    must(store_write(state_store(f->state), write_twice, f, &why), &why);
+    must(store_read_begin(state_store(f->state), &p.txn, &why), &why);
+    for (uint64_t high = 0; high < 300; high++) {
+        must(postings_between(&p, FIELD, 0, high, &rows, &why), &why);
+        assert_int_equal(rows_count(&rows), high / 2 + 1);
+        for (uint64_t code = 0; code <= high; code++) {
+            assert_true(rows_has(&rows, row_of(code)));
+        }
+    }
+    postings_end(&p);
+    store_read_end(p.txn);
+    arena_release(&arena);
 }
 
 /* --- fields that come and go ------------------------------------------------------------------ */
@@ -413,6 +459,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_random_batches_leave_what_the_model_says, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_codes_that_only_grow_fill_their_runs, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_range_of_any_length_has_each_row_once, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_each_failed_allocation_rolls_back, setup, teardown),
         cmocka_unit_test_setup_teardown(test_postings_of_fields_that_are_gone_are_trimmed, setup,
                                         teardown),
