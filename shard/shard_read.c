@@ -125,32 +125,38 @@ enum shoal_err shard__fetch_one(const struct shard_reading *r, const struct poin
     return fill(r, &seen, out, why);
 }
 
-/* A point that changed since it was found may not match any more. */
-static enum shoal_err recheck(const struct shard_reading *r, struct shard_test *test,
-                              struct shard_record *record, struct errbuf *why)
-{
-    struct state_point p;
-    bool met = true;
-    enum shoal_err rc = state_point_get(r->view.state, r->view.txn, &record->id, &p, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = shard__is_met(test, &record->id, &p, &met, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (!met) {
-        *record = (struct shard_record){ .id = record->id };
-    }
-    return SHOAL_OK;
-}
-
 /* What is to be fetched: either points by their ids, or hits. */
 struct fetch_list {
     const struct point_id *ids; /* NULL: hits */
     struct shard_hit *hits;
     size_t len;
 };
+
+/* The points from `first` on, as many as a batch takes. */
+static enum shoal_err fetch_batch(const struct shard_reading *r, const struct fetch_list *w,
+                                  size_t first, struct shard_test *test,
+                                  struct shard_record *records, struct errbuf *why)
+{
+    struct state_batch b;
+    for (b.len = 0; first + b.len < w->len && b.len < STATE_BATCH_MAX; b.len++) {
+        b.seen[b.len].id = w->ids != NULL ? w->ids[first + b.len] : w->hits[first + b.len].id;
+    }
+    enum shoal_err rc = state_batch_get(r->view.state, r->view.txn, &b, r->what.with_payload, why);
+    for (size_t i = 0; i < b.len && rc == SHOAL_OK; i++) {
+        const struct state_seen *seen = &b.seen[i];
+        bool met = b.found[i];
+        records[i] = (struct shard_record){ .id = seen->id };
+        /* A hit that did not change matches: so it was found. Another may not match any more. */
+        if (met && test->filter != NULL &&
+            (w->ids != NULL || w->hits[first + i].version != seen->point.version)) {
+            rc = shard__is_met(test, &seen->id, &seen->point, &met, why);
+        }
+        if (rc == SHOAL_OK && met) {
+            rc = fill(r, seen, &records[i], why);
+        }
+    }
+    return rc;
+}
 
 static enum shoal_err fetch(struct shard *s, const struct fetch_list *w,
                             const struct shard_fetch *what, struct arena *arena,
@@ -175,21 +181,8 @@ static enum shoal_err fetch(struct shard *s, const struct fetch_list *w,
     test.state = r.view.state;
     test.schema = &r.view.g->schema;
     test.txn = r.view.txn;
-    for (size_t i = 0; i < w->len; i++) {
-        const struct point_id *id = w->ids != NULL ? &w->ids[i] : &w->hits[i].id;
-        rc = shard__fetch_one(&r, id, &records[i], why);
-        if (rc != SHOAL_OK) {
-            goto done;
-        }
-        /* A hit that did not change matches: so it was found. */
-        const bool known = w->ids == NULL && w->hits[i].version == records[i].version;
-        if (!records[i].found || test.filter == NULL || known) {
-            continue;
-        }
-        rc = recheck(&r, &test, &records[i], why);
-        if (rc != SHOAL_OK) {
-            goto done;
-        }
+    for (size_t first = 0; first < w->len && rc == SHOAL_OK; first += STATE_BATCH_MAX) {
+        rc = fetch_batch(&r, w, first, &test, records + first, why);
     }
 done:
     shard__test_end(&test);

@@ -61,6 +61,17 @@ static enum shoal_err check_gone(const struct search *s, struct store_txn *txn,
     return err_set(why, SHOAL_ECORRUPT, "state.mdb: point %s has a row and is not there", text);
 }
 
+/* Those of the first hits, as many as a batch takes. */
+static enum shoal_err get_points(const struct state *state, struct store_txn *txn,
+                                 const struct shard_hit *hits, size_t len, struct state_batch *b,
+                                 struct errbuf *why)
+{
+    for (b->len = 0; b->len < len && b->len < STATE_BATCH_MAX; b->len++) {
+        b->seen[b->len].id = hits[b->len].id;
+    }
+    return state_batch_get(state, txn, b, false, why);
+}
+
 /* The points as they are by now: some may be gone, or changed so that they do not match any more.
  */
 static enum shoal_err add_versions(const struct search *s, struct shard_hit *hits, size_t *len,
@@ -80,22 +91,26 @@ static enum shoal_err add_versions(const struct search *s, struct shard_hit *hit
                                .txn = txn,
                                .filter = s->filtered ? s->q->filter : NULL };
     size_t kept = 0;
+    struct state_batch batch;
     for (size_t i = 0; i < *len; i++) {
-        struct state_point p;
-        bool met = true;
-        rc = state_point_get(state, txn, &hits[i].id, &p, why);
-        if (rc == SHOAL_ENOTFOUND) {
-            met = false;
+        const size_t at = i % STATE_BATCH_MAX;
+        rc = at == 0 ? get_points(state, txn, hits + i, *len - i, &batch, why) : SHOAL_OK;
+        if (rc != SHOAL_OK) {
+            goto done;
+        }
+        const struct state_point *p = &batch.seen[at].point;
+        bool met = batch.found[at];
+        if (!met) {
             rc = check_gone(s, txn, &hits[i].id, why);
-        } else if (rc == SHOAL_OK && p.version > s->g->applied) {
-            rc = shard__is_met(&test, &hits[i].id, &p, &met, why);
+        } else if (p->version > s->g->applied) {
+            rc = shard__is_met(&test, &hits[i].id, p, &met, why);
         }
         if (rc != SHOAL_OK) {
             goto done;
         }
         if (met) {
-            hits[i].version = p.version;
-            hits[kept++] = hits[i];
+            hits[kept] = hits[i];
+            hits[kept++].version = p->version;
         }
     }
     *len = kept;

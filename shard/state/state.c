@@ -522,6 +522,46 @@ enum shoal_err state_payload_get(const struct state *s, struct store_txn *txn,
     return rc;
 }
 
+/* The opened values of the keys; NULL for the data of those that are absent. */
+static enum shoal_err get_many(const struct state *s, struct store_txn *txn, enum state_table t,
+                               const struct slice *keys, size_t len, struct slice *values,
+                               struct errbuf *why)
+{
+    enum shoal_err rc = store_get_many(txn, s->tables[t], keys, len, values);
+    if (rc != SHOAL_OK) {
+        return err_set(why, rc, "state.mdb: %s cannot be read: %s", names[t], err_text(rc));
+    }
+    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+        if (values[i].data != NULL) {
+            rc = state__open(t, keys[i], values[i], &values[i], why);
+        }
+    }
+    return rc;
+}
+
+enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, struct state_batch *b,
+                               bool payloads, struct errbuf *why)
+{
+    uint8_t bytes[STATE_BATCH_MAX][POINT_ID_KEY_MAX];
+    struct slice keys[STATE_BATCH_MAX] = { 0 };
+    struct slice points[STATE_BATCH_MAX];
+    struct slice texts[STATE_BATCH_MAX];
+    assert(b->len <= STATE_BATCH_MAX);
+    for (size_t i = 0; i < b->len; i++) {
+        keys[i] = slice_make(bytes[i], point_id_key(&b->seen[i].id, bytes[i]));
+    }
+    enum shoal_err rc = get_many(s, txn, STATE_POINTS, keys, b->len, points, why);
+    if (rc == SHOAL_OK && payloads) {
+        rc = get_many(s, txn, STATE_PAYLOADS, keys, b->len, texts, why);
+    }
+    for (size_t i = 0; i < b->len && rc == SHOAL_OK; i++) {
+        b->found[i] = points[i].data != NULL;
+        b->seen[i].payload = payloads ? texts[i] : slice_make(NULL, 0);
+        rc = b->found[i] ? point_from(points[i], &b->seen[i].point, why) : SHOAL_OK;
+    }
+    return rc;
+}
+
 enum shoal_err state_payload_bytes(const struct state *s, struct store_txn *txn, uint64_t *out)
 {
     return store_table_bytes(txn, s->tables[STATE_PAYLOADS], out);

@@ -139,6 +139,18 @@ struct state_seen {
     struct slice payload; /* empty: none, or not asked for */
 };
 
+/* Points that are looked up together, which takes a fraction of the time. */
+#define STATE_BATCH_MAX STORE_MANY_MAX
+struct state_batch {
+    size_t len;
+    struct state_seen seen[STATE_BATCH_MAX]; /* the ids are the caller's */
+    bool found[STATE_BATCH_MAX];
+};
+
+/* SHOAL_ECORRUPT, SHOAL_EIO. */
+enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, struct state_batch *b,
+                               bool payloads, struct errbuf *why);
+
 enum shoal_err state_walk_begin(struct state_walk *w, const struct state *s, struct store_txn *txn,
                                 const struct point_id *from, bool payloads, struct errbuf *why);
 /* SHOAL_ENOTFOUND at the end (without touching `why`). */

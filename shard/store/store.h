@@ -30,6 +30,7 @@
 #define STORE_KEY_MAX 511
 #define STORE_TABLES_MAX 32
 #define STORE_READERS_MAX 1024
+#define STORE_MANY_MAX 16
 /* Kept back for store_write_freeing, in the map and (store_reserve.h) on the disk: deleting copies
  * pages before it frees any. */
 #define STORE_RESERVE_BYTES (4u << 20)
@@ -109,6 +110,10 @@ void store_read_end(struct store_txn *txn); /* NULL is fine; of either kind */
 /* SHOAL_ENOTFOUND when absent. */
 enum shoal_err store_get(struct store_txn *txn, store_table t, struct slice key,
                          struct slice *value);
+/* The same for up to STORE_MANY_MAX keys, in a fraction of the time. The value of a key that is
+ * absent has NULL for its data. */
+enum shoal_err store_get_many(struct store_txn *txn, store_table t, const struct slice *keys,
+                              size_t len, struct slice *values);
 enum shoal_err store_put(struct store_txn *txn, store_table t, struct slice key, struct slice value,
                          struct errbuf *why);
 /* Gives room for a value to be written in place before the next store call on this txn. */

@@ -18,15 +18,20 @@
 /* LMDB's own table of all others. */
 #define TABLE_OF_TABLES 1u
 
-/* Where the table begins; its depth is 0 when this transaction makes it. */
-static enum shoal_err find_tree(struct store_txn *txn, store_table t, struct store_tree *out,
-                                struct errbuf *why)
+int store__table_entry(struct store_txn *txn, store_table t, MDB_val *out)
 {
     assert(t >= STORE_TABLE_FIRST && t - STORE_TABLE_FIRST < STORE_TABLES_MAX);
     char *name = txn->store->tables[t - STORE_TABLE_FIRST];
     MDB_val k = { .mv_size = strlen(name), .mv_data = name };
+    return mdb_get(txn->mdb, TABLE_OF_TABLES, &k, out);
+}
+
+/* Where the table begins; its depth is 0 when this transaction makes it. */
+static enum shoal_err find_tree(struct store_txn *txn, store_table t, struct store_tree *out,
+                                struct errbuf *why)
+{
     MDB_val v = { 0, NULL };
-    const int mrc = mdb_get(txn->mdb, TABLE_OF_TABLES, &k, &v);
+    const int mrc = store__table_entry(txn, t, &v);
     *out = (struct store_tree){ .root = TREE_NO_ROOT };
     if (mrc == MDB_NOTFOUND) {
         return SHOAL_OK;

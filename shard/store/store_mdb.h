@@ -1,6 +1,6 @@
 /* What the store's files share: store.c (environments, tables), store_txn.c (transactions, growth),
- * store_data.c (values, cursors), store_look.c (pages before LMDB has them), store_long.c (long
- * readers); the only ones that see LMDB. */
+ * store_data.c (values, cursors), store_many.c (several values at once), store_look.c (pages before
+ * LMDB has them), store_long.c (long readers); the only ones that see LMDB. */
 #ifndef SHOAL_SHARD_STORE_MDB_H
 #define SHOAL_SHARD_STORE_MDB_H
 
@@ -43,6 +43,7 @@ struct store {
 struct store_txn {
     struct store *store;
     MDB_txn *mdb;
+    bool reads;            /* and does not write */
     bool map_full;         /* some call met a full map: the whole transaction is run again */
     enum shoal_err failed; /* first failure that spoilt the transaction */
     /* Of a long reader (store_long.c); else NULL: */
@@ -57,13 +58,17 @@ void store__doubt(const struct store *s);
 void store__condemn(struct store *s, enum shoal_err rc);
 enum shoal_err store__check_fit(const struct store *s, struct errbuf *why);
 
+/* What LMDB's table of all others has about this one (store_page.h). Returns LMDB's code. */
+int store__table_entry(struct store_txn *txn, store_table t, MDB_val *out);
+
 /* Before LMDB goes to a key of a table, or changes it. The key's leaf spans *span, which may be
  * NULL. A failure is the transaction's. SHOAL_ECORRUPT and SHOAL_EIO condemn the store;
  * SHOAL_ENOMEM. */
 enum shoal_err store__look_ahead(struct store_txn *txn, store_table t, enum store_reach reach,
                                  struct slice key, struct store_span *span, struct errbuf *why);
 
-/* One that has not begun; a store that is fit has them. SHOAL_ENOMEM, or as store__check_fit. */
+/* A reader that has not begun; a store that is fit has them. SHOAL_ENOMEM, or as store__check_fit.
+ */
 enum shoal_err store__txn_new(struct store *s, struct store_txn **out, struct errbuf *why);
 void store__gate_enter(struct store *s);
 void store__gate_leave(struct store *s);

@@ -294,6 +294,7 @@ enum shoal_err store__txn_new(struct store *s, struct store_txn **out, struct er
         return rc == SHOAL_OK ? SHOAL_ENOMEM : rc;
     }
     (*out)->store = s;
+    (*out)->reads = true;
     return SHOAL_OK;
 }
 
