@@ -1,4 +1,5 @@
-/* Transport over NNG's request/reply protocol. Only the files transport_nng*.c know NNG. */
+/* Transport over NNG's request/reply protocol. Only the files transport_nng*.c and tcp_port.c
+ * know NNG. */
 #include "wire/transport_nng.h"
 
 #include "base/digest.h"

@@ -20,8 +20,10 @@
 struct listener {
     struct transport_listener base;
     char url[TRANSPORT_NNG_URL_MAX];
+    const char *scheme; /* all of the URL that pipes want; its port may still change */
     transport_on_request *on_request;
     void *arg;
+    struct tcp_port *port; /* for tcp://; the next four are for ipc:// and TLS */
     nng_stream_listener *stream;
     nng_aio *accept;
     bool resting; /* `accept` only waits: memory or descriptors ran out */
@@ -97,7 +99,7 @@ static struct parcel *oversized_answer(const struct listener *l, const struct me
     (void)frame_decode(transport_nng__frame_of(m), &f, NULL); /* on failure: kind 0, trace 0 */
     if (frame_encode_error(&out, f.kind, f.trace_id, SHOAL_ETOOBIG,
                            "the answer is over the size limit; ask for less") == SHOAL_OK) {
-        parcel = transport_nng__parcel_new(l->url, ids.data, ids.len, buf_slice(&out));
+        parcel = transport_nng__parcel_new(l->scheme, ids.data, ids.len, buf_slice(&out));
     }
     buf_release(&out);
     return parcel;
@@ -110,7 +112,7 @@ void transport_nng__answer(struct transport_exchange *exchange, struct slice mes
     struct listener *l = transport_nng__pipe_owner(p);
     const struct slice ids = transport_nng__ids_of(m);
     struct parcel *parcel = message.len <= WIRE_MESSAGE_MAX
-                                ? transport_nng__parcel_new(l->url, ids.data, ids.len, message)
+                                ? transport_nng__parcel_new(l->scheme, ids.data, ids.len, message)
                                 : oversized_answer(l, m);
     mem_free(m); /* only now: the answer may have been made of its bytes */
     mutex_lock(&l->mutex);
@@ -185,15 +187,20 @@ static bool enter(struct listener *l, struct pipe *p)
 }
 
 /* Of what fails here the caller sees its connection lost. */
-static void connect(struct listener *l, nng_stream *stream)
+static void connect(struct listener *l, struct pipe_link link)
 {
     struct pipe *p = NULL;
-    if (transport_nng__pipe_new(&ops, l, l->base.transport, stream, l->url, &p) == SHOAL_OK) {
+    if (transport_nng__pipe_new(&ops, l, l->base.transport, link, l->scheme, &p) == SHOAL_OK) {
         if (enter(l, p)) {
             transport_nng__pipe_start(p);
         }
         transport_nng__pipe_release(p);
     }
+}
+
+static void on_conn(void *arg, struct tcp_conn *conn)
+{
+    connect(arg, (struct pipe_link){ .conn = conn });
 }
 
 /* New files that don't serve were refused before: the last ones stay. */
@@ -209,7 +216,7 @@ static void on_accept(void *arg)
     struct listener *l = arg;
     const int rv = nng_aio_result(l->accept);
     if (rv == 0 && !l->resting) {
-        connect(l, nng_aio_get_output(l->accept, 0));
+        connect(l, (struct pipe_link){ .stream = nng_aio_get_output(l->accept, 0) });
     }
     l->resting = rv == NNG_ENOMEM || rv == NNG_ENOFILES;
     if (l->resting) {
@@ -232,6 +239,9 @@ void transport_nng__listener_free(struct transport_listener *listener)
     if (l->stream != NULL) {
         nng_stream_listener_close(l->stream);
     }
+    if (l->port != NULL) {
+        tcp_port_stop(l->port);
+    }
     nng_aio_stop(l->accept); /* NULL is fine */
     mutex_lock(&l->mutex);
     l->closing = true;
@@ -245,6 +255,7 @@ void transport_nng__listener_free(struct transport_listener *listener)
         cond_wait(&l->gone, &l->mutex); /* the callee answers each request by its deadline */
     }
     mutex_unlock(&l->mutex);
+    tcp_port_free(l->port);
     nng_aio_free(l->accept);
     if (l->stream != NULL) {
         nng_stream_listener_free(l->stream);
@@ -255,20 +266,26 @@ void transport_nng__listener_free(struct transport_listener *listener)
 }
 
 /* Puts the port that was taken in the place of port 0. */
-static int name_port(struct listener *l)
+static int name_port(struct listener *l, unsigned port)
 {
-    int port = 0;
-    const int rv = nng_stream_listener_get_int(l->stream, NNG_OPT_TCP_BOUND_PORT, &port);
-    if (rv != 0) {
-        return rv;
-    }
     char *at = strrchr(l->url, ':') + 1;
     const size_t room = sizeof(l->url) - (size_t)(at - l->url);
-    return snprintf(at, room, "%d", port) < (int)room ? 0 : NNG_EADDRINVAL;
+    return snprintf(at, room, "%u", port) < (int)room ? 0 : NNG_EADDRINVAL;
 }
 
 static int start_tcp(struct listener *l)
 {
+    const struct nng_transport *t = (const struct nng_transport *)l->base.transport;
+    const struct tcp_port_config config = {
+        .url = l->url, .readers = t->base.lent + 1, .clock = t->clock, .accepted = on_conn, .arg = l
+    };
+    const int rv = tcp_port_open(&config, &l->port);
+    return rv == 0 ? name_port(l, tcp_port_number(l->port)) : rv;
+}
+
+static int start_tls(struct listener *l)
+{
+    int port = 0;
     int rv = nng_stream_listener_set_bool(l->stream, NNG_OPT_TCP_NODELAY, true);
     if (rv != 0) {
         return rv;
@@ -278,7 +295,11 @@ static int start_tcp(struct listener *l)
         return rv;
     }
     rv = nng_stream_listener_listen(l->stream);
-    return rv == 0 ? name_port(l) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    rv = nng_stream_listener_get_int(l->stream, NNG_OPT_TCP_BOUND_PORT, &port);
+    return rv == 0 ? name_port(l, (unsigned)port) : rv;
 }
 
 static int start_ipc(struct listener *l)
@@ -289,11 +310,17 @@ static int start_ipc(struct listener *l)
 
 static int start(struct listener *l)
 {
+    if (transport_nng__has_scheme(l->url, "tcp://")) {
+        l->scheme = "tcp://";
+        return start_tcp(l);
+    }
+    const bool ipc = transport_nng__has_scheme(l->url, "ipc://");
+    l->scheme = ipc ? "ipc://" : "tls+tcp://";
     int rv = nng_stream_listener_alloc(&l->stream, l->url);
     if (rv != 0) {
         return rv;
     }
-    rv = transport_nng__has_scheme(l->url, "ipc://") ? start_ipc(l) : start_tcp(l);
+    rv = ipc ? start_ipc(l) : start_tls(l);
     if (rv != 0) {
         return rv;
     }

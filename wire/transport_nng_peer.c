@@ -305,8 +305,8 @@ static const struct pipe_ops ops = {
 static enum shoal_err connect(struct nng_peer *peer, nng_stream *stream)
 {
     struct pipe *p = NULL;
-    enum shoal_err rc = transport_nng__pipe_new(&ops, peer, peer->base.transport, stream, peer->url,
-                                                &p);
+    enum shoal_err rc = transport_nng__pipe_new(
+        &ops, peer, peer->base.transport, (struct pipe_link){ .stream = stream }, peer->url, &p);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -12,7 +12,10 @@
  * everything before that, closes the connection.
  *
  * NNG never ends an operation that begins on a closed stream. So whoever closes it says so first
- * (`cut`), and whoever begins an operation looks afterwards, and cancels it. */
+ * (`cut`), and whoever begins an operation looks afterwards, and cancels it.
+ *
+ * A connection that came to a port (tcp_port.h) has no stream. The pipe reads and sends by itself,
+ * and the port calls back where an aio would. */
 #include "wire/transport_nng_pipe.h"
 
 #include "base/bytes.h"
@@ -41,7 +44,7 @@
 #define IDS_AT (16u - PIPE_ID_LEN)
 
 /* Who does not go on with a message, or does not take one, loses the connection after so long. */
-#define STALLED_MS 30000
+#define STALLED_MS ((nng_duration)TCP_STALLED_MS)
 
 struct parcel {
     struct parcel *next;
@@ -57,7 +60,7 @@ struct pipe {
     struct transport *transport;
     size_t prefix_len; /* of a message: up to its ids */
     bool tls;
-    nng_stream *stream;
+    struct pipe_link link;
     nng_aio *receive;     /* calls back */
     nng_aio *send;        /* does not; over TLS it waits for the other side to close, and does */
     nng_aio *send_slowly; /* calls back */
@@ -87,11 +90,20 @@ static size_t prefix_len_of(const char *url)
 
 /* --- life ----------------------------------------------------------------------------------- */
 
+static void link_free(struct pipe_link link)
+{
+    if (link.conn != NULL) {
+        tcp_conn_free(link.conn);
+        return;
+    }
+    nng_stream_close(link.stream);
+    nng_stream_free(link.stream);
+}
+
 /* Runs in callbacks of these aios too, so they and the stream are freed by NNG's reaper. */
 static void pipe_free(struct pipe *p)
 {
-    nng_stream_close(p->stream);
-    nng_stream_free(p->stream);
+    link_free(p->link);
     nng_aio_reap(p->receive); /* NULL is fine for all */
     nng_aio_reap(p->send);
     nng_aio_reap(p->send_slowly);
@@ -173,7 +185,9 @@ void transport_nng__pipe_stop(struct pipe *p)
 {
     transport_nng__pipe_hold(p);
     atomic_store(&p->stopped, true);
-    if (!p->tls) {
+    if (p->link.conn != NULL) {
+        tcp_conn_stop(p->link.conn);
+    } else if (!p->tls) {
         nng_aio_cancel(p->receive);
     }
     transport_nng__pipe_release(p);
@@ -182,7 +196,11 @@ void transport_nng__pipe_stop(struct pipe *p)
 void transport_nng__pipe_cut(struct pipe *p)
 {
     atomic_store(&p->cut, true);
-    nng_stream_close(p->stream);
+    if (p->link.conn != NULL) {
+        tcp_conn_cut(p->link.conn);
+    } else {
+        nng_stream_close(p->link.stream);
+    }
 }
 
 /* --- messages ------------------------------------------------------------------------------- */
@@ -268,28 +286,49 @@ static struct message *rest_of(struct pipe *p, size_t len)
 
 /* --- reading -------------------------------------------------------------------------------- */
 
-/* The role of who reads goes to the aio's callback. */
-static void receive(struct pipe *p)
+/* Goes on with `rv` on one of NNG's threads. */
+static void resume_with(struct pipe *p, int rv)
 {
-    const struct message *m = p->in;
-    assert(m->len < m->room);
-    const bool idle = p->greeted && m->len == 0;
-    nng_iov iov = { .iov_buf = received(p) + m->len, .iov_len = m->room - m->len };
-    transport_nng__pipe_hold(p); /* the callback may release the reader's */
-    nng_aio_set_timeout(p->receive, idle ? NNG_DURATION_INFINITE : STALLED_MS);
-    (void)nng_aio_set_iov(p->receive, 1, &iov); /* fails for many only */
-    nng_stream_recv(p->stream, p->receive);
-    if (atomic_load(&p->cut) || (atomic_load(&p->stopped) && !p->tls)) {
-        nng_aio_cancel(p->receive);
+    if (nng_aio_begin(p->receive)) { /* always: the aio is stopped when the pipe is freed */
+        nng_aio_finish(p->receive, rv);
     }
-    transport_nng__pipe_release(p);
 }
 
 void transport_nng__pipe_resume(struct pipe *p)
 {
-    if (nng_aio_begin(p->receive)) { /* always: the aio is stopped when the pipe is freed */
-        nng_aio_finish(p->receive, 0);
+    resume_with(p, 0);
+}
+
+static void on_readable(void *arg);
+
+static void receive_stream(struct pipe *p, bool idle)
+{
+    const struct message *m = p->in;
+    nng_iov iov = { .iov_buf = received(p) + m->len, .iov_len = m->room - m->len };
+    nng_aio_set_timeout(p->receive, idle ? NNG_DURATION_INFINITE : STALLED_MS);
+    (void)nng_aio_set_iov(p->receive, 1, &iov); /* fails for many only */
+    nng_stream_recv(p->link.stream, p->receive);
+    if (atomic_load(&p->cut) || (atomic_load(&p->stopped) && !p->tls)) {
+        nng_aio_cancel(p->receive);
     }
+}
+
+/* The role of who reads goes to a callback. */
+static void receive(struct pipe *p)
+{
+    assert(p->in->len < p->in->room);
+    const bool idle = p->greeted && p->in->len == 0;
+    transport_nng__pipe_hold(p); /* the callback may release the reader's */
+    if (p->link.conn == NULL) {
+        receive_stream(p, idle);
+    } else {
+        const int rv = tcp_conn_wait(p->link.conn, idle ? TCP_WAIT_IDLE : TCP_WAIT_REST,
+                                     on_readable, p);
+        if (rv != 0) {
+            resume_with(p, rv);
+        }
+    }
+    transport_nng__pipe_release(p);
 }
 
 static bool take_hello(struct pipe *p)
@@ -349,14 +388,13 @@ static bool read_on(struct pipe *p)
     return true;
 }
 
-static void on_received(void *arg)
+static void take_bytes(struct pipe *p, int rv, size_t len)
 {
-    struct pipe *p = arg;
-    p->failure = nng_aio_result(p->receive);
+    p->failure = rv;
     const bool came = p->failure == 0;
     const bool stopped = atomic_load(&p->stopped);
     if (came && !stopped) {
-        p->in->len += nng_aio_count(p->receive);
+        p->in->len += len;
     }
     if (!came || stopped || !read_on(p)) {
         if (!stopped) {
@@ -369,6 +407,21 @@ static void on_received(void *arg)
         p->ops->over(p);
         transport_nng__pipe_release(p);
     }
+}
+
+static void on_received(void *arg)
+{
+    struct pipe *p = arg;
+    take_bytes(p, nng_aio_result(p->receive), nng_aio_count(p->receive));
+}
+
+static void on_readable(void *arg)
+{
+    struct pipe *p = arg;
+    const struct message *m = p->in;
+    size_t len;
+    const int rv = tcp_conn_read(p->link.conn, received(p) + m->len, m->room - m->len, &len);
+    take_bytes(p, rv == NNG_EAGAIN ? 0 : rv, len);
 }
 
 /* --- sending -------------------------------------------------------------------------------- */
@@ -432,7 +485,7 @@ static void send_first(struct pipe *p, nng_aio *aio)
     nng_iov iov = { .iov_buf = parcel->bytes + parcel->sent,
                     .iov_len = parcel->len - parcel->sent };
     (void)nng_aio_set_iov(aio, 1, &iov);
-    nng_stream_send(p->stream, aio);
+    nng_stream_send(p->link.stream, aio);
 }
 
 /* The role of who sends goes to the aio's callback. */
@@ -447,10 +500,36 @@ static void send_first_slowly(struct pipe *p)
     transport_nng__pipe_release(p);
 }
 
+/* While the socket takes no more, the role of who sends is this function's as a callback. */
+static void send_to_conn(void *arg)
+{
+    struct pipe *p = arg;
+    int rv;
+    size_t len;
+    do {
+        const struct parcel *parcel = p->parcels;
+        rv = tcp_conn_send(p->link.conn, parcel->bytes + parcel->sent, parcel->len - parcel->sent,
+                           &len);
+        if (rv == NNG_EAGAIN) {
+            transport_nng__pipe_hold(p); /* the callback may release the sender's */
+            rv = tcp_conn_wait(p->link.conn, TCP_WAIT_ROOM, send_to_conn, p);
+            transport_nng__pipe_release(p);
+            if (rv == 0) {
+                return;
+            }
+        }
+    } while (sent(p, rv, len));
+    transport_nng__pipe_release(p);
+}
+
 static void send_on(struct pipe *p)
 {
     int rv;
     size_t len;
+    if (p->link.conn != NULL) {
+        send_to_conn(p);
+        return;
+    }
     if (p->tls) {
         send_first_slowly(p);
         return;
@@ -498,12 +577,12 @@ void transport_nng__pipe_send(struct pipe *p, struct parcel *parcel)
 /* --- beginning ------------------------------------------------------------------------------ */
 
 enum shoal_err transport_nng__pipe_new(const struct pipe_ops *ops, void *owner, struct transport *t,
-                                       nng_stream *stream, const char *url, struct pipe **out)
+                                       struct pipe_link link, const char *url, struct pipe **out)
 {
     struct pipe *p = mem_calloc(1, sizeof(*p));
     struct parcel *hello = hello_new(ops->hello);
     if (p == NULL || hello == NULL) {
-        nng_stream_free(stream);
+        link_free(link);
         mem_free(hello);
         mem_free(p);
         return SHOAL_ENOMEM;
@@ -513,7 +592,7 @@ enum shoal_err transport_nng__pipe_new(const struct pipe_ops *ops, void *owner, 
     p->ops = ops;
     p->owner = owner;
     p->transport = t;
-    p->stream = stream;
+    p->link = link;
     p->prefix_len = prefix_len_of(url);
     p->tls = transport_nng__has_scheme(url, "tls+tcp://");
     p->parcels = hello;

@@ -12,6 +12,7 @@
 #ifndef SHOAL_WIRE_TRANSPORT_NNG_PIPE_H
 #define SHOAL_WIRE_TRANSPORT_NNG_PIPE_H
 
+#include "wire/tcp_port.h"
 #include "wire/transport_nng.h"
 
 struct pipe;
@@ -34,8 +35,8 @@ struct message {
     _Alignas(16) char bytes[];
 };
 
-/* Called on NNG's threads with no lock held, `admit`, `take` and `over` never at the same time but
- * for a `take` that has not returned. */
+/* Called on NNG's threads or a port's with no lock held, `admit`, `take` and `over` never at the
+ * same time but for a `take` that has not returned. */
 struct pipe_ops {
     const char *hello;       /* ours */
     const char *hello_there; /* the other side's */
@@ -52,9 +53,15 @@ struct pipe_ops {
     void (*gone)(void *owner);
 };
 
-/* Takes the stream over, also on failure. One hold is the caller's. */
+/* What carries the bytes: one of the two. */
+struct pipe_link {
+    nng_stream *stream;
+    struct tcp_conn *conn;
+};
+
+/* Takes the link over, also on failure. One hold is the caller's. */
 SHOAL_MUST_CHECK enum shoal_err transport_nng__pipe_new(const struct pipe_ops *ops, void *owner,
-                                                        struct transport *t, nng_stream *stream,
+                                                        struct transport *t, struct pipe_link link,
                                                         const char *url, struct pipe **out);
 /* Says hello and begins to read. */
 void transport_nng__pipe_start(struct pipe *p);

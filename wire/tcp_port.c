@@ -1,0 +1,374 @@
+/* Readers wait on one epoll. A wait is armed for one event (EPOLLONESHOT), so only one thread gets
+ * it; Linux wakes the one that went to sleep last, whose caches are warm.
+ *
+ * One more thread, the keeper, does what is rare: it accepts, calls back who waits for room, from
+ * an epoll of their own, and cuts connections that are over their time. It looks for these once a
+ * second while there are connections.
+ *
+ * No wait is ever taken back. Whoever wants one to end shuts the socket down, which is an event. */
+#include "wire/tcp_port.h"
+
+#include "base/mem.h"
+#include "base/thread.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <nng/nng.h>
+#include <poll.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#define BACKLOG 128
+#define SWEEP_MS 1000
+/* Until the next try when there is no memory or no descriptor for a connection. */
+#define REST_MS 100
+#define NS_PER_MS UINT64_C(1000000)
+#define NOT_WAITING 0u
+#define NEVER UINT64_MAX
+
+struct tcp_watch {
+    bool added; /* to its epoll */
+    void (*ready)(void *arg);
+    void *arg;
+    _Atomic uint64_t until_ns; /* storing it hands the others to the thread that gets the event */
+};
+
+struct tcp_conn {
+    struct tcp_port *port;
+    int fd;
+    struct tcp_watch bytes, room;
+    struct tcp_conn *prev, *next; /* guarded by the port's mutex */
+};
+
+struct tcp_port {
+    struct tcp_port_config config; /* without the URL */
+    unsigned number;
+    int fd;
+    int bytes_fd, room_fd; /* the epolls */
+    int end_fd;            /* an eventfd in both, readable when the threads are to end */
+    atomic_bool stopped;
+    struct mutex mutex;
+    struct tcp_conn *conns; /* guarded by mutex */
+    struct thread keeper;
+    struct thread readers[];
+};
+
+static int from_errno(int error)
+{
+    switch (error) {
+    case EAGAIN: return NNG_EAGAIN;
+    case EADDRINUSE: return NNG_EADDRINUSE;
+    case EADDRNOTAVAIL: return NNG_EADDRINVAL;
+    case EAFNOSUPPORT: return NNG_ENOTSUP;
+    case EINVAL: return NNG_EINVAL;
+    case EACCES:
+    case EPERM: return NNG_EPERM;
+    case ENOBUFS:
+    case ENOMEM: return NNG_ENOMEM;
+    case EMFILE:
+    case ENFILE: return NNG_ENOFILES;
+    default: return NNG_ESYSERR + error;
+    }
+}
+
+/* --- connections ------------------------------------------------------------------------------ */
+
+int tcp_conn_read(struct tcp_conn *c, void *room, size_t room_len, size_t *len)
+{
+    assert(room_len > 0);
+    const ssize_t n = recv(c->fd, room, room_len, 0);
+    *len = n > 0 ? (size_t)n : 0;
+    return n > 0 ? 0 : n == 0 ? NNG_ECONNSHUT : from_errno(errno == EINTR ? EAGAIN : errno);
+}
+
+int tcp_conn_send(struct tcp_conn *c, const void *bytes, size_t bytes_len, size_t *len)
+{
+    const ssize_t n = send(c->fd, bytes, bytes_len, MSG_NOSIGNAL);
+    *len = n > 0 ? (size_t)n : 0;
+    return n >= 0 ? 0 : from_errno(errno == EINTR ? EAGAIN : errno);
+}
+
+int tcp_conn_wait(struct tcp_conn *c, enum tcp_wait what, void (*ready)(void *arg), void *arg)
+{
+    const struct tcp_port *port = c->port;
+    const bool sends = what == TCP_WAIT_ROOM;
+    struct tcp_watch *w = sends ? &c->room : &c->bytes;
+    const int op = w->added ? EPOLL_CTL_MOD : EPOLL_CTL_ADD;
+    struct epoll_event event = { .events = (sends ? EPOLLOUT : EPOLLIN) | EPOLLONESHOT,
+                                 .data.ptr = w };
+    assert(atomic_load(&w->until_ns) == NOT_WAITING);
+    w->added = true;
+    w->ready = ready;
+    w->arg = arg;
+    atomic_store(&w->until_ns, what == TCP_WAIT_IDLE ? NEVER
+                                                     : clock_mono_ns(port->config.clock) +
+                                                           TCP_STALLED_MS * NS_PER_MS);
+    if (epoll_ctl(sends ? port->room_fd : port->bytes_fd, op, c->fd, &event) == 0) {
+        return 0;
+    }
+    w->added = op == EPOLL_CTL_MOD;
+    atomic_store(&w->until_ns, NOT_WAITING);
+    return from_errno(errno);
+}
+
+/* Shutting down fails when the connection has ended before. */
+void tcp_conn_stop(struct tcp_conn *c)
+{
+    (void)shutdown(c->fd, SHUT_RD);
+}
+
+void tcp_conn_cut(struct tcp_conn *c)
+{
+    (void)shutdown(c->fd, SHUT_RDWR);
+}
+
+void tcp_conn_free(struct tcp_conn *c)
+{
+    struct tcp_port *port = c->port;
+    assert(c->bytes.until_ns == NOT_WAITING && c->room.until_ns == NOT_WAITING);
+    mutex_lock(&port->mutex);
+    *(c->prev != NULL ? &c->prev->next : &port->conns) = c->next;
+    if (c->next != NULL) {
+        c->next->prev = c->prev;
+    }
+    mutex_unlock(&port->mutex);
+    tcp_conn_cut(c); /* a child that is just being started has the descriptor, too */
+    (void)close(c->fd);
+    mem_free(c);
+}
+
+/* --- threads ---------------------------------------------------------------------------------- */
+
+/* Calls back for one event, if there is one. False when the threads are to end. */
+static bool take_event(int epoll_fd, int timeout_ms)
+{
+    struct epoll_event event;
+    const int n = epoll_wait(epoll_fd, &event, 1, timeout_ms);
+    assert(n >= 0 || errno == EINTR);
+    if (n <= 0) {
+        return true;
+    }
+    struct tcp_watch *w = event.data.ptr;
+    if (w == NULL) {
+        return false;
+    }
+    (void)atomic_exchange(&w->until_ns, NOT_WAITING);
+    w->ready(w->arg);
+    return true;
+}
+
+static void read_all(void *arg)
+{
+    const struct tcp_port *port = arg;
+    while (take_event(port->bytes_fd, -1)) {
+    }
+}
+
+/* False when memory or descriptors ran out. Of other failures the caller sees its connection
+ * lost. */
+static bool accept_one(struct tcp_port *port)
+{
+    const int on = 1;
+    const int fd = accept4(port->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (fd < 0) {
+        const int rv = from_errno(errno);
+        return rv != NNG_ENOMEM && rv != NNG_ENOFILES;
+    }
+    struct tcp_conn *c = mem_calloc(1, sizeof(*c));
+    if (c == NULL) {
+        (void)close(fd);
+        return false;
+    }
+    /* It works without either. */
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+    c->port = port;
+    c->fd = fd;
+    mutex_lock(&port->mutex);
+    c->next = port->conns;
+    if (c->next != NULL) {
+        c->next->prev = c;
+    }
+    port->conns = c;
+    mutex_unlock(&port->mutex);
+    port->config.accepted(port->config.arg, c);
+    return true;
+}
+
+static bool is_over(const struct tcp_watch *w, uint64_t now_ns)
+{
+    const uint64_t until_ns = atomic_load_explicit(&w->until_ns, memory_order_relaxed);
+    return until_ns != NOT_WAITING && until_ns <= now_ns;
+}
+
+/* Cuts those that are over their time. False when there is no connection. */
+static bool sweep(struct tcp_port *port)
+{
+    const uint64_t now_ns = clock_mono_ns(port->config.clock);
+    mutex_lock(&port->mutex);
+    for (struct tcp_conn *c = port->conns; c != NULL; c = c->next) {
+        if (is_over(&c->bytes, now_ns) || is_over(&c->room, now_ns)) {
+            tcp_conn_cut(c);
+        }
+    }
+    const bool some = port->conns != NULL;
+    mutex_unlock(&port->mutex);
+    return some;
+}
+
+static void keep(void *arg)
+{
+    struct tcp_port *port = arg;
+    bool rests = false;
+    do {
+        const bool accepts = !rests && !atomic_load(&port->stopped);
+        struct pollfd fds[] = { { .fd = port->room_fd, .events = POLLIN },
+                                { .fd = accepts ? port->fd : -1, .events = POLLIN } };
+        const bool some = sweep(port);
+        const int n = poll(fds, 2, rests ? REST_MS : some ? SWEEP_MS : -1);
+        rests = n > 0 && fds[1].revents != 0 && !accept_one(port);
+    } while (take_event(port->room_fd, 0));
+}
+
+/* --- the port --------------------------------------------------------------------------------- */
+
+static int resolve(const char *url, struct addrinfo **out)
+{
+    nng_url *parts = NULL;
+    const int rv = nng_url_parse(&parts, url);
+    if (rv != 0) {
+        return rv;
+    }
+    const char *host = parts->u_hostname;
+    const bool all = host[0] == '\0' || strcmp(host, "*") == 0;
+    const struct addrinfo hints = { .ai_socktype = SOCK_STREAM,
+                                    .ai_flags = AI_PASSIVE | AI_ADDRCONFIG };
+    /* getaddrinfo() cuts off what is over the greatest port. */
+    const int failed = strtoul(parts->u_port, NULL, 10) > UINT16_MAX
+                           ? EAI_SERVICE
+                           : getaddrinfo(all ? NULL : host, parts->u_port, &hints, out);
+    const int error = errno;
+    nng_url_free(parts);
+    switch (failed) {
+    case 0: return 0;
+    case EAI_MEMORY: return NNG_ENOMEM;
+    case EAI_AGAIN: return NNG_EAGAIN;
+    case EAI_SYSTEM: return from_errno(error);
+    default: return NNG_EADDRINVAL;
+    }
+}
+
+static int listen_at(struct tcp_port *port, const struct addrinfo *at)
+{
+    const int on = 1;
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    } name = { .v6 = { 0 } };
+    socklen_t len = sizeof(name);
+    port->fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (port->fd < 0 || setsockopt(port->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
+        bind(port->fd, at->ai_addr, at->ai_addrlen) != 0 || listen(port->fd, BACKLOG) != 0 ||
+        getsockname(port->fd, &name.any, &len) != 0) {
+        return from_errno(errno);
+    }
+    port->number = ntohs(at->ai_family == AF_INET6 ? name.v6.sin6_port : name.v4.sin_port);
+    return 0;
+}
+
+/* False with errno. */
+static bool open_epoll(const struct tcp_port *port, int *fd)
+{
+    struct epoll_event end = { .events = EPOLLIN, .data.ptr = NULL };
+    *fd = epoll_create1(EPOLL_CLOEXEC);
+    return *fd >= 0 && epoll_ctl(*fd, EPOLL_CTL_ADD, port->end_fd, &end) == 0;
+}
+
+/* The keeper is the last, so that nothing is accepted by a port that then fails. */
+static int start(struct tcp_port *port, const char *url)
+{
+    struct addrinfo *addresses = NULL;
+    int rv = resolve(url, &addresses);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = listen_at(port, addresses);
+    freeaddrinfo(addresses);
+    if (rv != 0) {
+        return rv;
+    }
+    port->end_fd = eventfd(0, EFD_CLOEXEC);
+    if (port->end_fd < 0 || !open_epoll(port, &port->bytes_fd) ||
+        !open_epoll(port, &port->room_fd)) {
+        return from_errno(errno);
+    }
+    for (unsigned i = 0; i < port->config.readers; i++) {
+        if (thread_start(&port->readers[i], "nng-read", read_all, port, NULL) != SHOAL_OK) {
+            return NNG_ENOMEM;
+        }
+    }
+    return thread_start(&port->keeper, "nng-port", keep, port, NULL) == SHOAL_OK ? 0 : NNG_ENOMEM;
+}
+
+int tcp_port_open(const struct tcp_port_config *config, struct tcp_port **out)
+{
+    *out = NULL;
+    assert(config->readers > 0);
+    struct tcp_port *port = mem_calloc(1, sizeof(*port) + config->readers * sizeof(struct thread));
+    if (port == NULL) {
+        return NNG_ENOMEM;
+    }
+    port->config = *config;
+    port->config.url = NULL;
+    port->fd = port->bytes_fd = port->room_fd = port->end_fd = -1;
+    mutex_init(&port->mutex);
+    const int rv = start(port, config->url);
+    if (rv != 0) {
+        tcp_port_free(port);
+        return rv;
+    }
+    *out = port;
+    return 0;
+}
+
+unsigned tcp_port_number(const struct tcp_port *port)
+{
+    return port->number;
+}
+
+void tcp_port_stop(struct tcp_port *port)
+{
+    atomic_store(&port->stopped, true);
+    (void)shutdown(port->fd, SHUT_RDWR); /* fails only when it does not listen */
+}
+
+void tcp_port_free(struct tcp_port *port)
+{
+    if (port == NULL) {
+        return;
+    }
+    if (port->end_fd >= 0) {
+        (void)eventfd_write(port->end_fd, 1); /* fails only when its count is full */
+    }
+    thread_join(&port->keeper);
+    for (unsigned i = 0; i < port->config.readers; i++) {
+        thread_join(&port->readers[i]);
+    }
+    assert(port->conns == NULL);
+    const int fds[] = { port->fd, port->bytes_fd, port->room_fd, port->end_fd };
+    for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++) {
+        if (fds[i] >= 0) {
+            (void)close(fds[i]);
+        }
+    }
+    mutex_release(&port->mutex);
+    mem_free(port);
+}
