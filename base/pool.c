@@ -39,7 +39,8 @@ struct pool {
     struct mutex mutex;
     /* guarded by mutex */
     unsigned threads_len; /* begun; stays as it is once the pool is closed */
-    unsigned running;     /* jobs */
+    unsigned running;     /* jobs and guests */
+    struct pool_guest *guests;
     struct pool_worker *idle;
     struct flows queue;
     size_t reserved;
@@ -108,11 +109,25 @@ static void find_thread(struct pool *p)
     }
 }
 
-/* False: only threads that are kept are free, and the flow has a job running. */
+/* Guests may have the places of threads that are idle. */
+static bool is_full(const struct pool *p)
+{
+    return p->running >= p->threads_max && !p->closed;
+}
+
+/* False: no thread is free, or only those that are kept, and the flow has a job running. */
 static bool may_begin(const struct pool *p, uint64_t flow)
 {
+    if (is_full(p)) {
+        return false;
+    }
     if (flow == 0 || p->closed || p->running < p->threads_max - p->threads_max / KEPT_ONE_OF) {
         return true;
+    }
+    for (const struct pool_guest *g = p->guests; g != NULL; g = g->next) {
+        if (g->flow == flow) {
+            return false;
+        }
     }
     for (unsigned i = 0; i < p->threads_len; i++) {
         if (p->workers[i].flow == flow) {
@@ -125,7 +140,7 @@ static bool may_begin(const struct pool *p, uint64_t flow)
 /* The first in the line that may begin; NULL: none. Looks at no more flows than have threads. */
 static struct flow_item *next_job(const struct pool *p)
 {
-    struct flow_item *item = p->queue.first;
+    struct flow_item *item = is_full(p) ? NULL : p->queue.first;
     while (item != NULL && !may_begin(p, item->flow)) {
         item = item->next_flow;
     }
@@ -254,6 +269,36 @@ void pool_submit_reserved(struct pool *p, struct pool_job *job)
     enqueue(p, job);
     if (p->closed) {
         wake_all(p); /* threads that stayed for the reservation may end now */
+    }
+    mutex_unlock(&p->mutex);
+}
+
+/* --- guests ----------------------------------------------------------------------------------- */
+
+bool pool_enter(struct pool *p, struct pool_guest *guest)
+{
+    mutex_lock(&p->mutex);
+    const bool may = !p->closed && p->queue.len == 0 && may_begin(p, guest->flow);
+    if (may) {
+        guest->next = p->guests;
+        p->guests = guest;
+        p->running++;
+    }
+    mutex_unlock(&p->mutex);
+    return may;
+}
+
+void pool_leave(struct pool *p, struct pool_guest *guest)
+{
+    mutex_lock(&p->mutex);
+    struct pool_guest **at = &p->guests;
+    while (*at != guest) {
+        at = &(*at)->next;
+    }
+    *at = guest->next;
+    p->running--;
+    if (next_job(p) != NULL) {
+        find_thread(p);
     }
     mutex_unlock(&p->mutex);
 }
@@ -389,7 +434,7 @@ void pool_free(struct pool *p)
         return;
     }
     pool_stop(p);
-    assert(p->queue.len == 0 && p->later == NULL && p->reserved == 0);
+    assert(p->queue.len == 0 && p->later == NULL && p->reserved == 0 && p->guests == NULL);
     for (unsigned i = 0; i < p->threads_len; i++) {
         cond_release(&p->workers[i].wake);
     }

@@ -66,6 +66,17 @@ bool pool_withdraw(struct pool *pool, struct pool_job *job);
 /* When a job that was refused should come again, in seconds, at least 1: after as long as the next
  * job of its flow has waited, or the next of all if the flow has none. */
 uint64_t pool_retry_after_s(struct pool *pool, uint64_t flow);
+
+/* A thread of the caller's that works in the place of one of the pool's. */
+struct pool_guest {
+    uint64_t flow;           /* as a job's */
+    struct pool_guest *next; /* private */
+};
+/* True when nothing waits and a job of the flow could begin now. The caller then does that work
+ * itself, and counts as a running job until pool_leave. Never blocks. */
+bool pool_enter(struct pool *pool, struct pool_guest *guest);
+void pool_leave(struct pool *pool, struct pool_guest *guest);
+
 size_t pool_queue_len(struct pool *pool);
 void pool_close(struct pool *pool); /* idempotent */
 void pool_stop(struct pool *pool);  /* closes too; not from a job */

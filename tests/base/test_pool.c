@@ -424,6 +424,55 @@ static void test_low_priority_still_makes_progress(void **state)
     assert_true(r.cpu_ns >= busy_ns / SHARE_LEAST);
 }
 
+static void test_a_guest_has_the_place_of_a_thread(void **state)
+{
+    (void)state;
+    struct gate g = { .open = false };
+    struct pool_guest guests[3] = { { .flow = 0 } };
+    struct pool_job job = { .run = gate_wait, .arg = &g };
+    mutex_init(&g.mutex);
+    cond_init(&g.cond);
+    struct pool *p = make(2, 1);
+    assert_true(pool_enter(p, &guests[0]));
+    assert_true(pool_enter(p, &guests[1]));
+    assert_false(pool_enter(p, &guests[2]));
+    assert_int_equal(pool_submit(p, &job), SHOAL_OK);
+    assert_int_equal(pool_reserve(p, 0), SHOAL_EBUSY); /* the job waits */
+    pool_leave(p, &guests[0]);
+    assert_false(
+        pool_enter(p, &guests[2])); /* the place is the job's, whether it has begun or not */
+    mutex_lock(&g.mutex);
+    while (g.waiting == 0) {
+        cond_wait(&g.cond, &g.mutex);
+    }
+    mutex_unlock(&g.mutex);
+    pool_leave(p, &guests[1]);
+    gate_open(&g);
+    pool_stop(p);
+    assert_false(pool_enter(p, &guests[2]));
+    pool_free(p);
+    cond_release(&g.cond);
+    mutex_release(&g.mutex);
+}
+
+static void test_guests_of_one_flow_leave_places_to_others(void **state)
+{
+    enum { THREADS = 8 };
+    (void)state;
+    struct pool_guest guests[THREADS];
+    struct pool *p = make(THREADS, 1);
+    for (size_t i = 0; i < THREADS; i++) {
+        guests[i].flow = 1;
+        assert_int_equal(pool_enter(p, &guests[i]), i < THREADS - 1);
+    }
+    guests[THREADS - 1].flow = 3;
+    assert_true(pool_enter(p, &guests[THREADS - 1]));
+    for (size_t i = 0; i < THREADS; i++) {
+        pool_leave(p, &guests[i]);
+    }
+    pool_free(p);
+}
+
 static void test_bad_configurations_are_refused(void **state)
 {
     (void)state;
@@ -452,6 +501,8 @@ int main(void)
         cmocka_unit_test(test_jobs_for_later_run_by_their_time_and_not_before),
         cmocka_unit_test(test_a_job_that_is_withdrawn_does_not_run),
         cmocka_unit_test(test_low_priority_still_makes_progress),
+        cmocka_unit_test(test_a_guest_has_the_place_of_a_thread),
+        cmocka_unit_test(test_guests_of_one_flow_leave_places_to_others),
         cmocka_unit_test(test_bad_configurations_are_refused),
     };
     return cmocka_run_group_tests_name("pool", tests, NULL, NULL);
