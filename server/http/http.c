@@ -1,4 +1,4 @@
-/* The server: its daemon, pools and sweeper, and their beginning and end. */
+/* The server: its socket threads, pools and sweeper, and their beginning and end. */
 #include "server/http/http.h"
 
 #include "base/clock.h"
@@ -10,11 +10,11 @@
 #include "server/http/http_tls.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <microhttpd.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 /* libmicrohttpd's memory of one connection, in which the header must fit. It clears all of it after
  * each request, so a resting connection has it resident: 10,000 of them take 160 MB. */
@@ -28,14 +28,17 @@ static void on_connection(void *arg, struct MHD_Connection *mhd, void **context,
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
         const union MHD_ConnectionInfo *info = MHD_get_connection_info(
             mhd, MHD_CONNECTION_INFO_CONNECTION_FD);
-        *context = http__conn_new(arg, mhd, info->connect_fd); /* NULL: the first request fails */
+        struct http_conn *c = http__conn_take_up(arg, info->connect_fd);
+        assert(c != NULL);
+        c->mhd = mhd;
+        http__conn_expire_in(c, c->server->config.head_ms);
+        *context = c;
     } else if (*context != NULL) {
         struct http_conn *c = *context;
         if (c->unread) {
             http_linger_add(c->server->linger, c->fd);
         }
         http__conn_leave(c);
-        http__conn_unref(*context);
         *context = NULL;
     }
 }
@@ -129,6 +132,8 @@ static void fill_defaults(struct http_config *c)
     DEFAULT(arena_bytes_max, (size_t)512 << 20);
     DEFAULT(connections_max, 16384);
     DEFAULT(connections_per_address_max, 8192);
+    /* Each has two descriptors of its own, which a process with few of them cannot spare. */
+    DEFAULT(lone_threads, c->connections_max < 512 ? c->connections_max / 16 : 32);
     DEFAULT(idle_ms, 75000);
     DEFAULT(head_ms, 10000);
     DEFAULT(body_ms, 30000);
@@ -137,39 +142,40 @@ static void fill_defaults(struct http_config *c)
 #undef DEFAULT
 }
 
-static enum shoal_err start_daemon(struct http_server *s, int fd, struct errbuf *why)
+struct MHD_Daemon *http__daemon_start(struct http_server *s)
 {
     const struct http_config *c = &s->config;
     uint32_t quiet_ms = c->idle_ms > c->send_ms ? c->idle_ms : c->send_ms;
-    unsigned flags = MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ERROR_LOG;
-    struct MHD_OptionItem more[3] = { { MHD_OPTION_END, 0, NULL } };
-    size_t more_len = 0;
-    if (c->io_threads > 1) {
-        more[more_len++] = (struct MHD_OptionItem){ MHD_OPTION_THREAD_POOL_SIZE,
-                                                    (intptr_t)c->io_threads, NULL };
-    }
+    unsigned flags = MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ERROR_LOG |
+                     MHD_USE_NO_LISTEN_SOCKET;
+    struct MHD_OptionItem more[2] = { { MHD_OPTION_END, 0, NULL }, { MHD_OPTION_END, 0, NULL } };
     if (c->tls) {
         flags |= MHD_USE_TLS;
-        more[more_len++] = (struct MHD_OptionItem){ MHD_OPTION_HTTPS_CERT_CALLBACK, 0,
-                                                    http_tls_retriever() };
+        more[0] = (struct MHD_OptionItem){ MHD_OPTION_HTTPS_CERT_CALLBACK, 0,
+                                           http_tls_retriever() };
     }
-    more[more_len] = (struct MHD_OptionItem){ MHD_OPTION_END, 0, NULL };
-    /* The logger comes first, so that it hears of the other options. */
-    s->daemon = MHD_start_daemon(
-        flags, 0, NULL, NULL, on_request, s, MHD_OPTION_EXTERNAL_LOGGER, on_message, NULL,
-        MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_STRICT_FOR_CLIENT, 1, MHD_OPTION_URI_LOG_CALLBACK,
-        on_target, s, MHD_OPTION_UNESCAPE_CALLBACK, keep_escaped, NULL,
-        MHD_OPTION_NOTIFY_CONNECTION, on_connection, s, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
-        s, MHD_OPTION_CONNECTION_LIMIT, c->connections_max, MHD_OPTION_PER_IP_CONNECTION_LIMIT,
-        c->connections_per_address_max, MHD_OPTION_CONNECTION_TIMEOUT, quiet_ms / 1000u + 1u,
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_BYTES, MHD_OPTION_ARRAY, more,
-        MHD_OPTION_END);
-    if (s->daemon == NULL) {
-        (void)close(fd);
-        return err_set(why, SHOAL_EBUSY, "%s: no thread or descriptor for the HTTP server",
-                       s->address);
+    /* The logger comes first, so that it hears of the other options. Connections are bounded where
+     * they are accepted. */
+    return MHD_start_daemon(flags, 0, NULL, NULL, on_request, s, MHD_OPTION_EXTERNAL_LOGGER,
+                            on_message, NULL, MHD_OPTION_STRICT_FOR_CLIENT, 1,
+                            MHD_OPTION_URI_LOG_CALLBACK, on_target, s, MHD_OPTION_UNESCAPE_CALLBACK,
+                            keep_escaped, NULL, MHD_OPTION_NOTIFY_CONNECTION, on_connection, s,
+                            MHD_OPTION_NOTIFY_COMPLETED, on_completed, s,
+                            MHD_OPTION_CONNECTION_LIMIT, UINT_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
+                            quiet_ms / 1000u + 1u, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+                            (size_t)CONNECTION_BYTES, MHD_OPTION_ARRAY, more, MHD_OPTION_END);
+}
+
+static enum shoal_err start_accepting(struct http_server *s, struct errbuf *why)
+{
+    for (unsigned i = 0; i < s->config.io_threads; i++) {
+        s->threads[i].daemon = http__daemon_start(s);
+        if (s->threads[i].daemon == NULL) {
+            return err_set(why, SHOAL_EBUSY, "%s: no thread or descriptor for the HTTP server",
+                           s->address);
+        }
     }
-    return SHOAL_OK;
+    return thread_start(&s->acceptor, "http-accept", http__accept, s, why);
 }
 
 static enum shoal_err start_pools(struct http_server *s, struct errbuf *why)
@@ -216,19 +222,22 @@ enum shoal_err http_server_new(const struct http_config *config, struct http_ser
     *out = NULL;
     assert(config->app.admit != NULL && config->app.handle != NULL && config->app.refuse != NULL);
     assert(config->clock != NULL && config->rand != NULL);
-    struct http_server *s = mem_calloc(1, sizeof(*s));
+    struct http_config filled = *config;
+    fill_defaults(&filled);
+    const size_t threads = (size_t)filled.io_threads + filled.lone_threads;
+    struct http_server *s = mem_calloc(1, sizeof(*s) + threads * sizeof(s->threads[0]));
     if (s == NULL) {
         return SHOAL_ENOMEM;
     }
-    s->config = *config;
+    s->config = filled;
     s->config.address = NULL; /* not kept: the caller's */
-    fill_defaults(&s->config);
+    s->listen_fd = -1;
     s->trace_seed = rand_u64(config->rand);
     mutex_init(&s->conns_mutex);
     cond_init(&s->conns_changed);
     cond_init(&s->all_answered);
+    cond_init(&s->conn_left);
     make_metrics(s);
-    int fd = -1;
     enum shoal_err rc = start_pools(s, why);
     if (rc != SHOAL_OK) {
         goto fail;
@@ -241,11 +250,11 @@ enum shoal_err http_server_new(const struct http_config *config, struct http_ser
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = http__listen(config->address, &fd, s->address, sizeof(s->address), why);
+    rc = http__listen(config->address, &s->listen_fd, s->address, sizeof(s->address), why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = start_daemon(s, fd, why);
+    rc = start_accepting(s, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -305,15 +314,14 @@ void http_server_stop(struct http_server *s, uint64_t deadline_ns)
         in_time = clock_wait_until(s->config.clock, &s->all_answered, &s->conns_mutex, deadline_ns);
     }
     mutex_unlock(&s->conns_mutex);
-    if (s->daemon == NULL) {
+    if (s->listen_fd < 0) {
         return;
     }
     abandon_streams(s);
     /* After this nothing is suspended, which libmicrohttpd insists on. */
     pool_stop(s->fast);
     pool_stop(s->slow);
-    MHD_stop_daemon(s->daemon);
-    s->daemon = NULL;
+    http__accept_stop(s);
 }
 
 void http_server_free(struct http_server *s)
@@ -331,6 +339,7 @@ void http_server_free(struct http_server *s)
     http_linger_free(s->linger);
     pool_free(s->slow);
     pool_free(s->fast);
+    cond_release(&s->conn_left);
     cond_release(&s->all_answered);
     cond_release(&s->conns_changed);
     mutex_release(&s->conns_mutex);

@@ -3,10 +3,10 @@
  *
  * libmicrohttpd's threads read and write sockets and do nothing that would hold up a connection: a
  * request that has come in whole is put into the bounded queue of a pool, its connection rests
- * meanwhile, and the answer goes out when the application has given it. A thread that serves no
- * other connection may answer a request of the fast lane by itself. There are two pools, so that
- * answers that may take seconds (a model's, a write that is held back) cannot hold up those that
- * take microseconds (a search).
+ * meanwhile, and the answer goes out when the application has given it. Up to lone_threads
+ * connections have a thread each, which answers a request of the fast lane by itself when the pool
+ * would have begun it at once. There are two pools, so that answers that may take seconds (a
+ * model's, a write that is held back) cannot hold up those that take microseconds (a search).
  *
  * What a client may not do, whatever it sends: hold a connection with half a request beyond the
  * absolute deadlines below, or send a body slower than HTTP_BYTES_PER_MS; make the server keep more
@@ -116,7 +116,9 @@ struct http_config {
     struct metrics *metrics; /* may be NULL; outlives the server */
     const struct clock *clock;
     const struct rand_source *rand;       /* of the requests' trace ids */
-    unsigned io_threads;                  /* 2 */
+    unsigned lone_threads;                /* 32: socket threads with one connection each; fewer
+                                             where connections_max is below 512 */
+    unsigned io_threads;                  /* 2: those that all further connections share */
     unsigned fast_threads;                /* 8 */
     unsigned slow_threads;                /* 16 */
     size_t fast_queue_len_max;            /* 2048: some tenths of a second's searches */

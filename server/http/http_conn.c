@@ -13,7 +13,6 @@
 #include "base/mem.h"
 
 #include <assert.h>
-#include <netdb.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -21,34 +20,14 @@
 #define SWEEP_MS_MAX 250u
 #define TARGET_BYTES_MAX (64u << 10)
 
-static _Thread_local unsigned conns_here; /* of this socket thread */
-
-bool http__conn_is_alone(void)
-{
-    return conns_here == 1;
-}
-
-static void print_peer(int fd, char out[INET6_ADDRSTRLEN])
-{
-    struct sockaddr_storage name = { 0 };
-    socklen_t len = sizeof(name);
-    if (getpeername(fd, (struct sockaddr *)&name, &len) != 0 ||
-        getnameinfo((struct sockaddr *)&name, len, out, INET6_ADDRSTRLEN, NULL, 0,
-                    NI_NUMERICHOST) != 0) {
-        out[0] = '\0';
-    }
-}
-
-struct http_conn *http__conn_new(struct http_server *s, struct MHD_Connection *mhd, int fd)
+struct http_conn *http__conn_new(struct http_server *s, int fd)
 {
     struct http_conn *c = mem_calloc(1, sizeof(*c));
     if (c == NULL) {
         return NULL;
     }
     c->server = s;
-    c->mhd = mhd;
     c->fd = fd;
-    print_peer(fd, c->peer);
     atomic_init(&c->refs, 1);
     arena_init(&c->arena, s->config.arena_bytes_max);
     buf_init(&c->target, TARGET_BYTES_MAX);
@@ -57,19 +36,6 @@ struct http_conn *http__conn_new(struct http_server *s, struct MHD_Connection *m
     buf_init(&c->stream.pending, HTTP_STREAM_BYTES_MAX);
     mutex_init(&c->stream.mutex);
     cond_init(&c->stream.room);
-    http__conn_expire_in(c, s->config.head_ms);
-    mutex_lock(&s->conns_mutex);
-    c->next = s->conns;
-    if (s->conns != NULL) {
-        s->conns->prev = c;
-    }
-    s->conns = c;
-    s->conns_len++;
-    if (s->conns_len == 1) {
-        cond_broadcast(&s->conns_changed); /* the sweeper sleeps while there is nobody */
-    }
-    mutex_unlock(&s->conns_mutex);
-    conns_here++;
     return c;
 }
 
@@ -87,23 +53,6 @@ void http__conn_unref(struct http_conn *c)
     buf_release(&c->target);
     arena_release(&c->arena);
     mem_free(c);
-}
-
-void http__conn_leave(struct http_conn *c)
-{
-    struct http_server *s = c->server;
-    mutex_lock(&s->conns_mutex);
-    if (c->prev != NULL) {
-        c->prev->next = c->next;
-    } else {
-        s->conns = c->next;
-    }
-    if (c->next != NULL) {
-        c->next->prev = c->prev;
-    }
-    s->conns_len--;
-    mutex_unlock(&s->conns_mutex);
-    conns_here--;
 }
 
 void http__conn_expire_at(struct http_conn *c, uint64_t at_ns)

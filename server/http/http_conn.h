@@ -27,6 +27,8 @@ struct MHD_Response;
  * microsecond. */
 #define HTTP_KEEP_BYTES (1u << 10)
 
+#define HTTP_PEER_CHAINS 512
+
 enum http_phase {
     HTTP_PHASE_IDLE,     /* between requests */
     HTTP_PHASE_HEAD,     /* the request line is known */
@@ -49,15 +51,23 @@ struct http_stream {
     size_t sent; /* of pending */
 };
 
+struct http_socket_thread {
+    struct MHD_Daemon *daemon; /* NULL until it is needed; the accepting thread's */
+    unsigned conns;            /* server->conns_mutex */
+};
+
 struct http_conn {
     struct http_server *server;
+    struct http_socket_thread *thread;
+    bool is_alone; /* on that thread, now and later */
     struct MHD_Connection *mhd;
     int fd;
     char peer[INET6_ADDRSTRLEN]; /* without its port; empty: not known */
     atomic_uint refs;
     _Atomic uint64_t expires_ns; /* the sweeper shuts the socket down then; 0: never */
-    struct http_conn *prev;      /* server->conns_mutex, as is next */
+    struct http_conn *prev;      /* server->conns_mutex, as are the next two */
     struct http_conn *next;
+    struct http_conn *next_coming;
     /* exchange */
     enum http_phase phase;
     enum http_lane lane;
@@ -86,11 +96,11 @@ struct http_server {
     struct http_linger *linger;
     char address[80];
     uint64_t trace_seed;
-    struct MHD_Daemon *daemon;
+    int listen_fd; /* -1 before it listens, and when it has stopped */
     struct pool *fast;
     struct pool *slow;
     struct thread sweeper;
-    atomic_uint staying; /* socket threads that handle a request just now */
+    struct thread acceptor;
     atomic_bool draining;
     atomic_bool stopping;
     atomic_size_t body_bytes;
@@ -99,25 +109,38 @@ struct http_server {
     struct mutex conns_mutex;
     struct cond conns_changed; /* for the sweeper: a first connection, or the end */
     struct cond all_answered;  /* for whoever stops the server: no exchanges are left */
+    struct cond conn_left;     /* for the accepting thread: a connection has ended, or it is to */
     /* guarded by conns_mutex */
     struct http_conn *conns;
     size_t conns_len;
+    struct http_conn *coming;                  /* those that libmicrohttpd has not taken up yet */
+    struct http_peer *peers[HTTP_PEER_CHAINS]; /* addresses that have connections, by hash */
     size_t exchanges; /* requests between their first line and the end of their answer */
-    bool sweeper_ends;
+    bool sweeper_ends, acceptor_ends;
     struct metric_gauge *connections_gauge, *exchanges_gauge, *fast_gauge, *slow_gauge;
+    struct http_socket_thread threads[]; /* io_threads, then lone_threads */
 };
 
 /* http_listen.c: a bound, listening socket and its printed address. */
 enum shoal_err http__listen(const char *address, int *fd_out, char *printed, size_t printed_len,
                             struct errbuf *why);
 
-/* http_conn.c */
-struct http_conn *http__conn_new(struct http_server *s, struct MHD_Connection *mhd, int fd);
-void http__conn_unref(struct http_conn *c);
-/* Takes it off the server's list: the sweeper does not see it any more. */
+/* http.c: a socket thread; NULL without memory, a thread or descriptors. */
+struct MHD_Daemon *http__daemon_start(struct http_server *s);
+
+/* http_accept.c: accepts connections, until http__accept_stop. */
+void http__accept(void *server);
+/* Ends that, the listening, and the socket threads with their connections. None is suspended. */
+void http__accept_stop(struct http_server *s);
+/* The connection that was accepted with this descriptor, once; else NULL. */
+struct http_conn *http__conn_take_up(struct http_server *s, int fd);
+/* Takes it off the server's list, so that the sweeper does not see it any more, and gives up the
+ * socket's reference. */
 void http__conn_leave(struct http_conn *c);
-/* Whether the calling socket thread serves a single connection. */
-bool http__conn_is_alone(void);
+
+/* http_conn.c */
+struct http_conn *http__conn_new(struct http_server *s, int fd);
+void http__conn_unref(struct http_conn *c);
 /* The deadline of the phase that begins now; 0 ms: none. */
 void http__conn_expire_in(struct http_conn *c, uint64_t ms);
 /* The same on the real monotonic clock. */

@@ -412,33 +412,24 @@ static bool submit_later(struct http_conn *c)
     return true;
 }
 
-/* A socket's thread with one connection may answer its request by itself, which saves two
- * hand-overs between threads. One thread always stays free to accept others. */
-static bool may_stay(struct http_conn *c)
+/* A socket's thread that has no other connection answers by itself, which saves two hand-overs
+ * between threads. It does so in the place of one of the pool's, and not before those that wait. */
+static bool stay_or_submit(struct http_conn *c)
 {
-    struct http_server *s = c->server;
-    if (!http__conn_is_alone()) {
-        return false;
+    struct pool *pool = c->server->fast;
+    struct pool_guest guest = { .flow = c->req.flow };
+    if (!c->is_alone || !pool_enter(pool, &guest)) {
+        return submit(c);
     }
-    const bool may = atomic_fetch_add(&s->staying, 1) + 1 < s->config.io_threads;
-    if (!may) {
-        (void)atomic_fetch_sub(&s->staying, 1);
-    }
-    return may;
-}
-
-static bool stay(struct http_conn *c)
-{
     c->phase = HTTP_PHASE_HANDLING;
     http__conn_expire_in(c, 0); /* the application has a deadline of its own */
     const bool answered = handle_here(c);
-    (void)atomic_fetch_sub(&c->server->staying, 1);
-    if (!answered) {
-        return submit(c);
+    if (answered) {
+        assert(!c->stream.begun); /* who begins a stream may wait for this thread */
+        http__answer_encode(c);
     }
-    assert(!c->stream.begun); /* who begins a stream may wait for this thread */
-    http__answer_encode(c);
-    return answer_now(c);
+    pool_leave(pool, &guest);
+    return answered ? answer_now(c) : submit(c);
 }
 
 static bool handle(struct http_conn *c)
@@ -457,7 +448,7 @@ static bool handle(struct http_conn *c)
     switch (c->lane) {
     case HTTP_LANE_REFUSED: return answer_now(c);
     case HTTP_LANE_INLINE: app->handle(app->arg, &c->req, &c->res); return answer_now(c);
-    case HTTP_LANE_FAST: return may_stay(c) ? stay(c) : submit(c);
+    case HTTP_LANE_FAST: return stay_or_submit(c);
     case HTTP_LANE_SLOW: return submit(c);
     }
     return false;

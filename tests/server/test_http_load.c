@@ -208,9 +208,8 @@ static void test_three_hundred_requests_may_wait(void **state)
         http_client_open(&clients[i], http_server_address(f->server));
         assert_true(http_client_send(&clients[i], "GET /gate HTTP/1.1\r\n" HOST "\r\n"));
     }
-    /* A socket's thread may have taken the first, when it had no other connection. */
-    while (!waits_for_a_thread(f, m, CLIENTS - THREADS) &&
-           !waits_for_a_thread(f, m, CLIENTS - THREADS - 1)) {
+    await_gate(f, THREADS);
+    while (!waits_for_a_thread(f, m, CLIENTS - THREADS)) {
     }
     open_gate(f);
     for (int i = 0; i < CLIENTS; i++) {
@@ -221,6 +220,43 @@ static void test_three_hundred_requests_may_wait(void **state)
     http_server_free(f->server);
     f->server = NULL;
     metrics_free(m);
+}
+
+/* The first connection has a thread of its own, and the others share one. */
+static void test_a_request_holds_up_no_other_connection(void **state)
+{
+    struct fixture *f = *state;
+    struct http_client others[2];
+    http_client_close(&f->client);
+    http_server_free(f->server);
+    start(f, (struct http_config){ .lone_threads = 1, .io_threads = 1 });
+    assert_true(http_client_send(&f->client, "GET /gate HTTP/1.1\r\n" HOST "\r\n"));
+    await_gate(f, 1);
+    http_client_open(&others[0], http_server_address(f->server));
+    assert_true(http_client_send(&others[0], "GET /gate HTTP/1.1\r\n" HOST "\r\n"));
+    await_gate(f, 2);
+    http_client_open(&others[1], http_server_address(f->server));
+    assert_reply(http_client_ask(&others[1], "GET /echo HTTP/1.1\r\n" HOST "\r\n"), 200, NULL);
+    open_gate(f);
+    assert_reply(http_client_read(&f->client, false), 200, "GET gate|");
+    assert_reply(http_client_read(&others[0], false), 200, "GET gate|");
+    http_client_close(&others[0]);
+    http_client_close(&others[1]);
+}
+
+/* With one connection at a time the next is accepted when the last has left. */
+static void test_a_connection_that_has_gone_does_not_count_for_its_address(void **state)
+{
+    struct fixture *f = *state;
+    http_client_close(&f->client);
+    http_server_free(f->server);
+    start(f, (struct http_config){
+                 .connections_max = 1, .connections_per_address_max = 1, .lone_threads = 1 });
+    for (int i = 0; i < 5; i++) {
+        assert_reply(http_client_ask(&f->client, "GET /echo HTTP/1.1\r\n" HOST "\r\n"), 200, NULL);
+        http_client_close(&f->client);
+        http_client_open(&f->client, http_server_address(f->server));
+    }
 }
 
 static void test_connections_from_one_address_are_capped(void **state)
@@ -458,6 +494,8 @@ int main(void)
         NARROW(test_a_request_may_move_to_the_slow_lane),
         TEST(test_many_clients_at_once),
         TEST(test_three_hundred_requests_may_wait),
+        TEST(test_a_request_holds_up_no_other_connection),
+        TEST(test_a_connection_that_has_gone_does_not_count_for_its_address),
         TEST(test_connections_from_one_address_are_capped),
         TEST(test_a_client_beyond_all_connections_waits_for_one),
         TEST(test_all_bodies_together_are_bounded),
