@@ -24,8 +24,12 @@ enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
 static void compare_passed(struct ivf_sift *s)
 {
     space_scan_listed(s->space, s->rows, s->len, s->best);
+    s->compared += s->len;
     s->len = 0;
-    s->bound = shortlist_key_for(s->best, s->k);
+    if (s->compared >= s->k) { /* drawing it takes time in proportion to k */
+        s->bound = shortlist_key_for(s->best, s->k);
+        s->compared = 0;
+    }
 }
 
 /* The bytes of a list's blocks that are still to be fetched. */

@@ -8,7 +8,7 @@
 #include "index/ivf/ivf.h"
 #include "index/near_heap.h"
 
-/* When so many rows have passed they are compared, and the bound is drawn anew. */
+/* When so many rows have passed they are compared. */
 #define SIFT_ROWS 64
 
 struct ivf_sift {
@@ -18,7 +18,8 @@ struct ivf_sift {
     size_t k;
     void *room; /* of the query, owned */
     struct sketch_lists_query query;
-    float bound; /* about the k-th best key */
+    float bound;     /* about the k-th best key */
+    size_t compared; /* rows since the bound was drawn */
     /* Rows that have passed, and whose codes are on their way from memory. */
     uint32_t rows[SIFT_ROWS + PQ_BLOCK];
     size_t len;
