@@ -204,10 +204,8 @@ static void prepare_codes(struct bench *b)
     if (rc != SHOAL_OK) {
         die("codes", rc, &why);
     }
-    struct index_stats stats;
-    index_stats(b->index, &stats);
     const size_t read = b->codes.len +
-                        (config->codec == INDEX_CODEC_RABITQ4 ? stats.sketches_bytes : 0);
+                        (config->codec == INDEX_CODEC_RABITQ4 ? index_sketches_len(b->index) : 0);
     (void)printf("codes codec=%s mb=%.1f of_floats=%.4f\n", index_codec_name(b->opt.config.codec),
                  (double)read / 1e6, (double)read / (double)b->vectors.len);
 }

@@ -287,6 +287,11 @@ enum shoal_err index_add_codes(struct index *ix, const struct index_config *conf
     return SHOAL_OK;
 }
 
+size_t index_sketches_len(const struct index *ix)
+{
+    return ix->sketches_len;
+}
+
 bool index_lacks_sketches(const struct index *ix, enum index_codec codec)
 {
     return ix->sketches_len == 0 && sketch_suits(ix->ops->kind, codec, ix->rows.vectors.dim);
@@ -573,7 +578,6 @@ void index_stats(const struct index *ix, struct index_stats *out)
     *out = (struct index_stats){
         .rows = ix->rows.rows,
         .derived_bytes = ix->bytes_len,
-        .sketches_bytes = ix->sketches_len,
         .codes_bytes = ix->codes_len,
         .private_bytes = sizeof(*ix) + ix->ops->private_bytes(ix->state),
     };

@@ -147,8 +147,7 @@ struct index;
 
 struct index_stats {
     uint64_t rows;
-    uint64_t derived_bytes;  /* without the codes */
-    uint64_t sketches_bytes; /* of these */
+    uint64_t derived_bytes; /* without the codes */
     uint64_t codes_bytes;
     uint64_t private_bytes; /* memory that is not the mapped file */
 };
@@ -180,6 +179,8 @@ SHOAL_MUST_CHECK enum shoal_err index_open(const struct index_config *config, co
  * the index is as before. SHOAL_ECORRUPT, SHOAL_EINVAL. */
 SHOAL_MUST_CHECK enum shoal_err index_add_codes(struct index *ix, const struct index_config *config,
                                                 struct slice codes, struct errbuf *why);
+/* How many of its bytes are sketches: the last ones. */
+size_t index_sketches_len(const struct index *ix);
 /* Whether building it again for this codec, which is not INDEX_CODEC_AUTO, would give it sketches
  * that it does not have. */
 bool index_lacks_sketches(const struct index *ix, enum index_codec codec);

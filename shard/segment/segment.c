@@ -529,12 +529,21 @@ static void read_ahead_once(atomic_bool *done, struct slice part)
     }
 }
 
+/* They are the end of an index's bytes. */
+static struct slice sketches_of(const struct open_space *space)
+{
+    const struct slice bytes = space->parts[SPACE_INDEX];
+    const size_t len = space->index == NULL ? 0 : index_sketches_len(space->index);
+    return len == 0 ? (struct slice){ 0 } : slice_make(bytes.data + bytes.len - len, len);
+}
+
 /* Of pages that a search needs one after another each costs the disk's whole latency: 100 ms for a
- * walk among 100,000 rows. So the first walk has the codes read together, a seventh of the vectors:
- * 20 ms; and the first scan of many rows has the vectors. */
+ * walk among 100,000 rows. So the first walk has sketches and codes read together, a sixth of the
+ * vectors: 20 ms; and the first scan of many rows has the vectors. */
 static void read_ahead(struct open_space *space, uint32_t rows, const struct index_query *q)
 {
     if (!q->exact) {
+        read_ahead_once(&space->sifted, sketches_of(space));
         read_ahead_once(&space->walked, space->parts[SPACE_CODES]);
     } else if (q->filter == NULL || q->filter->allowed_len > rows / 8) {
         read_ahead_once(&space->scanned, space->parts[SPACE_VECTORS]);

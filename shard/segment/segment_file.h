@@ -49,6 +49,7 @@ struct open_space {
     bool lacks_tenants;
     struct recall_curve recall;
     atomic_bool walked; /* a search has used the index since it was opened */
+    atomic_bool sifted; /* and its sketches */
     atomic_bool scanned;
 };
 
