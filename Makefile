@@ -16,7 +16,7 @@ export SHOAL_MARCH JOBS
 configure = cmake --preset release -DSHOAL_MARCH=$(SHOAL_MARCH) --log-level=WARNING
 build = cmake --build --preset release -j $(JOBS) --target $(1)
 
-.PHONY: all deps test-deps release portable deb demo run test test-clients test-packages wheel asan tsan ubsan fuzz chaos kills bench lint format check install uninstall pins clean help
+.PHONY: all deps test-deps release portable deb demo run test test-clients test-packages test-arm wheel asan tsan ubsan fuzz chaos kills bench lint format check install uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -55,6 +55,9 @@ wheel: ## the Python package, in build/dist
 
 test-packages: test-deps ## each kind of package, installed into an empty home directory where it answers a question
 	@scripts/test_packages.sh
+
+test-arm: ## the kernels for NEON against those in plain C, in an emulator
+	@scripts/test_arm.sh
 
 asan: test-deps ## every test under AddressSanitizer and UndefinedBehaviorSanitizer
 	@scripts/test.sh asan

@@ -32,6 +32,8 @@ static size_t sets_of_cpu(kernel_set *sets[3])
     if (__builtin_cpu_supports("avx512f")) {
         sets[len++] = &kernel__avx512;
     }
+#elif defined(__aarch64__)
+    sets[len++] = &kernel__neon;
 #endif
     return len;
 }

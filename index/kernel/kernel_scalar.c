@@ -44,43 +44,22 @@ INLINE float sum_of(enum element e, enum kernel_metric metric, const float *q, c
     return (even + odd) + tail;
 }
 
-INLINE float length_of(enum element e, const void *row, size_t dim)
+INLINE float square_of(enum element e, const void *row, size_t dim)
 {
     float sum = 0;
     for (size_t i = 0; i < dim; i++) {
         sum += component(e, row, i) * component(e, row, i);
     }
-    return sqrtf(sum);
+    return sum;
 }
 
 INLINE float one_of(enum element e, enum kernel_metric metric, const float *q, const void *row,
                     size_t dim)
 {
-    const float sum = sum_of(e, metric, q, row, dim);
-    if (metric == KERNEL_COSINE) {
-        const float length = length_of(e, row, dim);
-        const float cosine = length > 0 ? sum / length : 0;
-        return -cosine;
-    }
-    return metric == KERNEL_DOT ? -sum : sum;
+    return kernel__key(metric, sum_of(e, metric, q, row, dim),
+                       metric == KERNEL_COSINE ? square_of(e, row, dim) : 0);
 }
 
-INLINE void gather_of(enum element e, enum kernel_metric metric, const float *q, const char *base,
-                      size_t dim, const uint32_t *rows, size_t rows_len, float *keys)
-{
-    for (size_t i = 0; i < rows_len; i++) {
-        keys[i] = one_of(e, metric, q, base + rows[i] * dim * element_size(e), dim);
-    }
-}
-
-INLINE void span_of(enum element e, enum kernel_metric metric, const float *q, const char *base,
-                    size_t dim, size_t rows_len, float *keys)
-{
-    for (size_t i = 0; i < rows_len; i++) {
-        keys[i] = one_of(e, metric, q, base + i * dim * element_size(e), dim);
-    }
-}
-
-KERNEL_DEFINE_ALL
+#include "index/kernel/kernel_by_row.h"
 
 kernel_set kernel__scalar = KERNEL_TABLE("scalar");

@@ -15,7 +15,18 @@ extern kernel_set kernel__scalar;
 #if defined(__x86_64__)
 extern kernel_set kernel__avx2;
 extern kernel_set kernel__avx512;
+#elif defined(__aarch64__)
+extern kernel_set kernel__neon;
 #endif
+
+/* The key of a sum; `square` is that of the row's length. A row of none has the cosine 0. */
+static inline float kernel__key(enum kernel_metric metric, float sum, float square)
+{
+    if (metric == KERNEL_COSINE) {
+        return -(square > 0 ? sum / sqrtf(square) : 0);
+    }
+    return metric == KERNEL_DOT ? -sum : sum;
+}
 
 /* What each level makes of its own one_of, gather_of and span_of, always inlined: functions of one
  * element and metric each, and the table of them. TARGET is the level's function attribute. */

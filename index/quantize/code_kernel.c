@@ -36,6 +36,8 @@ size_t code__levels(void)
         __builtin_cpu_supports("avx512vl") && __builtin_cpu_supports("avx512vnni")) {
         levels = 3;
     }
+#elif defined(__aarch64__)
+    levels = 2;
 #endif
     return levels;
 }

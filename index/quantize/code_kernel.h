@@ -71,7 +71,7 @@ struct code_kernel {
         span_of(metric, q, base, row_len, dim, first, rows_len, keys);                             \
     }
 
-/* Instruction levels: plain C, AVX2, AVX-512 with VNNI. A codec has kernels for each. */
+/* Instruction levels: plain C, AVX2 or NEON, AVX-512 with VNNI. A codec has kernels for each. */
 #define CODE_LEVELS_MAX 3
 
 /* How many of them this CPU runs. */

@@ -58,7 +58,7 @@ struct codec_ops {
      * 64; `codes` is where row 0 begins. */
     void (*encode)(enum distance d, const char *table, const float *vector, size_t dim, void *room,
                    char *codes, size_t row);
-    /* The kernels for an instruction set (scalar, AVX2, AVX-512), below CODE_LEVELS_MAX. */
+    /* The kernels for an instruction set (code_kernel.h), below CODE_LEVELS_MAX. */
     const struct code_kernel *(*kernel_at)(size_t level, enum distance d);
     /* Prepares a query for the kernels. `room` has query_len bytes, aligned to 64, and then begins
      * with a struct code_query. */

@@ -55,6 +55,8 @@ extern const struct code_kernel pq__scalar[CODE_ABS];
 #if defined(__x86_64__)
 extern const struct code_kernel pq__avx2[CODE_ABS];
 extern const struct code_kernel pq__avx512[CODE_ABS];
+#elif defined(__aarch64__)
+extern const struct code_kernel pq__neon[CODE_ABS];
 #endif
 
 /* The key of row `at` of a block. */

@@ -237,6 +237,8 @@ static const struct code_kernel *rabitq_kernel_at(size_t level, enum distance d)
 #if defined(__x86_64__)
         rabitq__avx2,
         rabitq__avx512,
+#elif defined(__aarch64__)
+        rabitq__neon,
 #endif
     };
     assert(level < CODE_LEVELS_MAX && rabitq_fits(d));
@@ -250,6 +252,8 @@ static const struct code_kernel *rabitq4_kernel_at(size_t level, enum distance d
 #if defined(__x86_64__)
         rabitq4__avx2,
         rabitq4__avx512,
+#elif defined(__aarch64__)
+        rabitq4__neon,
 #endif
     };
     assert(level < CODE_LEVELS_MAX && rabitq_fits(d));

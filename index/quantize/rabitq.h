@@ -28,6 +28,9 @@ extern const struct code_kernel rabitq__avx2[CODE_ABS];
 extern const struct code_kernel rabitq4__avx2[CODE_ABS];
 extern const struct code_kernel rabitq__avx512[CODE_ABS];
 extern const struct code_kernel rabitq4__avx512[CODE_ABS];
+#elif defined(__aarch64__)
+extern const struct code_kernel rabitq__neon[CODE_ABS];
+extern const struct code_kernel rabitq4__neon[CODE_ABS];
 #endif
 
 #endif

@@ -13,7 +13,7 @@ static inline __attribute__((always_inline)) float key_of(enum code_metric metri
     return code_key(metric, q, row, 2 * sum);
 }
 
-#include "index/quantize/code_scalar.h"
+#include "index/quantize/code_by_row.h"
 
 const struct code_kernel rabitq4__scalar[CODE_ABS] = {
     [CODE_DOT] = { "rabitq4/scalar/dot", gather_dot, span_dot, NULL },

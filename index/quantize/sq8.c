@@ -100,8 +100,13 @@ static const struct code_kernel *sq8_kernel_at(size_t level, enum distance d)
 #if defined(__x86_64__)
         sq8__avx2,
         sq8__avx512,
+#elif defined(__aarch64__)
+        sq8__neon,
 #endif
     };
+#if defined(__aarch64__)
+    level = d == DISTANCE_MANHATTAN ? 0 : level;
+#endif
     return &sets[level][code__metric(d)];
 }
 

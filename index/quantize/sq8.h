@@ -16,6 +16,8 @@ extern const struct code_kernel sq8__scalar[CODE_METRICS_LEN];
 #if defined(__x86_64__)
 extern const struct code_kernel sq8__avx2[CODE_METRICS_LEN];
 extern const struct code_kernel sq8__avx512[CODE_METRICS_LEN];
+#elif defined(__aarch64__)
+extern const struct code_kernel sq8__neon[CODE_ABS];
 #endif
 
 #endif

@@ -24,7 +24,7 @@ static inline __attribute__((always_inline)) float key_of(enum code_metric metri
 }
 
 #define CODE_HAS_ABS
-#include "index/quantize/code_scalar.h"
+#include "index/quantize/code_by_row.h"
 
 const struct code_kernel sq8__scalar[CODE_METRICS_LEN] = {
     [CODE_DOT] = { "sq8/scalar/dot", gather_dot, span_dot, NULL },

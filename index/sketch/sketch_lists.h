@@ -93,6 +93,8 @@ struct sketch_lists_terms sketch_lists_terms(const struct sketch_lists_query *q,
 #if defined(__x86_64__)
 sketch_lists_fn sketch_lists__avx2;
 sketch_lists_fn sketch_lists__avx512;
+#elif defined(__aarch64__)
+sketch_lists_fn sketch_lists__neon;
 #endif
 
 #endif
