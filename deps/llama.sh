@@ -33,7 +33,8 @@ compile() {
     "$venv/bin/python" -m pip download --disable-pip-version-check --no-input --no-deps \
         --no-build-isolation --no-binary :all: --require-hashes -r "$DEPS_DIR/llama.txt" \
         -d "$work/sdist"
-    tar -xf "$work"/sdist/*.tar.gz -C "$work/source" --strip-components=1
+    tar -xf "$work"/sdist/*.tar.gz -C "$work/source" --strip-components=1 \
+        --exclude='*/llama.cpp/'{models,docs,tests,examples,tools}
     cmake_build "$DEPS_DIR/llama" "$work/build" "$FINAL.partial" "$(arch)" \
         "-DLLAMA_SOURCE=$work/source/vendor/llama.cpp" "-DCPU_LEVELS=$(levels)"
 }

@@ -34,10 +34,10 @@ list(FILTER models INCLUDE REGEX "/models/")
 list(FILTER core EXCLUDE REGEX "/models/")
 list(TRANSFORM core PREPEND "${source_dir}/")
 
-# llama_part(<name> <optimisation> <files in a piece, 0 for all> <file>...)
-function(llama_part name optimisation batch)
+# llama_part(<name> <optimisation> <file>...): the files in one piece
+function(llama_part name optimisation)
     add_library(llama_${name} OBJECT ${ARGN})
-    set_target_properties(llama_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE ${batch})
+    set_target_properties(llama_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
     set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION OFF)
     target_compile_features(llama_${name} PRIVATE cxx_std_17)
     target_compile_options(llama_${name} PRIVATE ${optimisation} -w)
@@ -50,11 +50,16 @@ endfunction()
 
 set_target_properties(llama PROPERTIES SOURCES "")
 set(tokens ${core})
-list(FILTER tokens INCLUDE REGEX "/(llama-(batch|context|graph|kv-cache|sampler|vocab)|unicode)\\.cpp$")
+list(FILTER tokens INCLUDE REGEX "/llama-(batch|context|graph|kv-cache|sampler|vocab)\\.cpp$")
 list(REMOVE_ITEM core ${tokens})
-llama_part(tokens -O1 0 ${tokens})
-llama_part(core -O0 0 ${core})
-llama_part(models -O0 24 ${models})
+llama_part(tokens -O1 ${tokens})
+llama_part(core -O0 ${core})
+# In two pieces, since deepseek4 and glm5-next have static functions of the same names.
+set(first_models ${models})
+list(FILTER first_models INCLUDE REGEX "/models/[a-f][^/]*$")
+list(REMOVE_ITEM models ${first_models})
+llama_part(first_models -O0 ${first_models})
+llama_part(models -O0 ${models})
 
 # --- ggml -------------------------------------------------------------------------------------
 # The CPU backend keeps its -O3: with -O2 an embedding takes twice as long. Files, devices and
@@ -64,6 +69,9 @@ set(cold gguf ggml-backend-meta ggml-backend-reg ggml-backend-dl ggml-opt)
 list(TRANSFORM cold REPLACE "(.+)" "${LLAMA_SOURCE}/ggml/src/\\1.cpp")
 set_source_files_properties(${cold} TARGET_DIRECTORY ggml-base ggml
     PROPERTIES COMPILE_OPTIONS -O0)
+# Most of it quantizes to formats that Shoal does not write.
+set_source_files_properties("${LLAMA_SOURCE}/ggml/src/ggml-quants.c" TARGET_DIRECTORY ggml-base
+    PROPERTIES COMPILE_OPTIONS -O2)
 
 # --- the CPU backend --------------------------------------------------------------------------
 # For every host it is compiled once a level. Each copy becomes one object whose only name is that

@@ -15,11 +15,10 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 # an index spends its time in is optimised; the rest is there to be linked, and most of it compiled in
 # one piece, since reading the headers takes longest.
 
-set(hot Clustering.cpp IndexFlat.cpp impl/HNSW.cpp utils/distances.cpp utils/distances_simd.cpp
-    utils/partitioning.cpp)
+set(hot Clustering.cpp IndexFlat.cpp impl/HNSW.cpp utils/distances.cpp utils/distances_simd.cpp)
 set(cold Index.cpp VectorTransform.cpp impl/AuxIndexStructures.cpp impl/CodePacker.cpp
     impl/FaissException.cpp impl/IDSelector.cpp impl/ProductQuantizer.cpp impl/kmeans1d.cpp
-    utils/random.cpp utils/sorting.cpp utils/utils.cpp)
+    utils/partitioning.cpp utils/random.cpp utils/sorting.cpp utils/utils.cpp)
 set(metrics IndexFlatCodes.cpp utils/extra_distances.cpp) # templates for those that nobody asks for
 foreach(part hot cold metrics)
     list(TRANSFORM ${part} PREPEND "${FAISS_SOURCE}/faiss/")
@@ -46,7 +45,10 @@ target_include_directories(faiss_c PRIVATE "${FAISS_SOURCE}")
 
 file(GLOB mbedtls "${MBEDTLS_SOURCE}/library/*.c")
 add_library(mbedtls STATIC ${mbedtls})
-target_compile_options(mbedtls PRIVATE -w)
+target_compile_options(mbedtls PRIVATE -O1 -w)
+set(ciphers ${mbedtls}) # and what a handshake computes
+list(FILTER ciphers INCLUDE REGEX "/(aes|aesni|aesce|gcm|chacha20|poly1305|sha[0-9]+|bignum.*|ecp.*)\\.c$")
+set_source_files_properties(${ciphers} PROPERTIES COMPILE_OPTIONS -O2)
 target_include_directories(mbedtls
     PUBLIC $<BUILD_INTERFACE:${MBEDTLS_SOURCE}/include>
     PRIVATE "${MBEDTLS_SOURCE}/library" "${MBEDTLS_SOURCE}/3rdparty/everest/include"
