@@ -11,6 +11,7 @@ set(SHOAL_MARCH "native" CACHE STRING
 option(SHOAL_TESTS "Have targets for the tests and benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(SHOAL_INSTALL_MODELS "Install the default models where they have been fetched" ON)
 option(SHOAL_PARQUET "Have shoal read and write .parquet, whose crate takes a minute to build" ON)
+option(SHOAL_QUICK "Optimise only what models and vectors pass through, to build sooner" OFF)
 option(SHOAL_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(SHOAL_WERROR "Warnings are errors" ON)
 
@@ -29,6 +30,10 @@ set(CMAKE_LIBRARY_OUTPUT_DIRECTORY "${SHOAL_OUTPUT_DIR}/lib")
 # Debug information is that of stack traces; with all variables the build takes a quarter longer.
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O3 -g1")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O3 -g1")
+if(SHOAL_QUICK)
+    set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O0 -pipe")
+    set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O0 -pipe")
+endif()
 set(CMAKE_C_FLAGS_DEBUG "-Og -g3")
 set(CMAKE_CXX_FLAGS_DEBUG "-Og -g3")
 
@@ -58,7 +63,7 @@ if(SHOAL_SANITIZE)
     target_compile_options(shoal_flags INTERFACE "-fsanitize=${SHOAL_SANITIZE}"
         -fno-sanitize-recover=all)
     target_link_options(shoal_flags INTERFACE "-fsanitize=${SHOAL_SANITIZE}")
-elseif(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
+elseif(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT SHOAL_QUICK)
     target_compile_options(shoal_flags INTERFACE -fstack-protector-strong
         -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
     target_link_options(shoal_flags INTERFACE -Wl,-z,relro,-z,now,-z,noexecstack)

@@ -5,8 +5,8 @@
 # own process, share a plan by SHOAL_PLAN. A step costs what it last cost this machine, or else what
 # stands here.
 
-declare -rA STEP_COSTS=([apt-install]=20 [native]=70 [llama]=180 [raft]=32 [parquet]=66
-    [encoding]=7 [pdfium]=4 [shoal]=100 [models]=8 [answer]=8)
+declare -rA STEP_COSTS=([apt-install]=20 [native]=45 [llama]=145 [raft]=32 [parquet]=66
+    [encoding]=7 [pdfium]=4 [shoal]=150 [shoal-quick]=80 [models]=8 [answer]=8)
 
 # How often a plan is told when it is written to a file or a pipe.
 PLAN_INTERVAL_S=15

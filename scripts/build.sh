@@ -4,19 +4,25 @@
 #   build.sh            makes what is missing
 #   build.sh missing    prints the steps that this would take, for deps/plan.sh
 #
-# SHOAL_PARQUET=OFF makes the programs alone, and those without .parquet files: all that a first
-# answer needs, a minute earlier. The models are fetched while the compilers work.
+# SHOAL_QUICK=ON makes all that a first answer needs, in half the time: the programs alone, hardly
+# optimised, and without .parquet files. The models are fetched while the compilers work.
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . deps/lib.sh
 
 missing() {
     deps/install.sh missing
-    [ -x build/bin/shoald ] || echo shoal
+    [ -x build/bin/shoald ] || echo "$STEP"
     [ -d "$(deps/models.sh path)" ] || echo models
 }
 
 export SHOAL_PARQUET=${SHOAL_PARQUET:-ON}
+SHOAL_QUICK=${SHOAL_QUICK:-OFF}
 TARGETS=(product)
+STEP=shoal
+if [ "$SHOAL_QUICK" = ON ]; then
+    SHOAL_PARQUET=OFF
+    STEP=shoal-quick
+fi
 [ "$SHOAL_PARQUET" = ON ] || TARGETS=(shoald shoal shoal-extract)
 
 compile() {
@@ -36,11 +42,11 @@ build_all() {
     fi
     deps/install.sh
     cmake --preset release -DSHOAL_MARCH="$SHOAL_MARCH" -DSHOAL_PARQUET="$SHOAL_PARQUET" \
-        --log-level=WARNING >/dev/null
+        -DSHOAL_QUICK="$SHOAL_QUICK" --log-level=WARNING >/dev/null
     if [ -x build/bin/shoald ]; then
         compile # what has changed: ninja tells it best
     else
-        run_logged Shoal "$PWD/build/shoal.log" compile
+        run_logged Shoal "$PWD/build/$STEP.log" compile
     fi
     [ -z "$fetching" ] || wait "$fetching" || true
     deps/models.sh build build/bin/shoal

@@ -50,14 +50,22 @@ trap stop_all EXIT
 
 # Builds what is missing, by a plan that ends with the first answer.
 prepare() {
-    local steps
+    local steps corpus
     # What a whole build has, it keeps.
-    [ -e build/lib/libshoal.so ] || export SHOAL_PARQUET=OFF
+    [ -e build/lib/libshoal.so ] || export SHOAL_QUICK=ON
     mapfile -t steps < <(scripts/build.sh missing)
     plan "${steps[@]}" answer
+    deps/apt.sh # one apt at a time: the corpus comes while the compilers work
+    deps/apt.sh apt_demo.txt &
+    corpus=$!
     scripts/build.sh
-    deps/apt.sh apt_demo.txt
+    wait "$corpus"
     [ -d "$CORPUS" ] || die "the corpus is missing: install the Debian package debian-reference-en"
+}
+
+tell_if_quick() {
+    [ "${SHOAL_QUICK:-}" != ON ] ||
+        echo "These programs were built to be ready soon. \`make\` builds fast ones." >&2
 }
 
 # start <name> <shoald option>...: starts one process and waits for the line that says it is ready;
@@ -149,6 +157,7 @@ demo)
     ask "$LAST_QUESTION"
     [ "$FAILED" -eq 0 ] || exit 1
     headline "All answers came with citations. \`make run\` keeps this cluster running (port 6333)."
+    tell_if_quick
     ;;
 run)
     prepare
@@ -159,6 +168,7 @@ run)
     headline "Running: HTTP on $HTTP, NNG on $NNG. Try, from another terminal:"
     printf '  %s\n' "build/bin/shoal ask $COLLECTION \"How do I change my password?\"" \
         "curl -s http://$HTTP/collections" "Ctrl-C ends it." >&2
+    tell_if_quick
     wait
     ;;
 *)

@@ -2,3 +2,8 @@ shoal_room(slm
     DEPENDS base
     LINKS Shoal::llama Shoal::utf8proc Shoal::stemmer Shoal::gumbo
         Shoal::cmark_extensions Shoal::cmark Shoal::curl)
+
+if(SHOAL_QUICK) # converting a model goes through all its weights
+    file(GLOB hub hub/*.c)
+    set_source_files_properties(${hub} PROPERTIES COMPILE_OPTIONS -O2)
+endif()
