@@ -340,6 +340,7 @@ static enum shoal_err repack_chunk(const struct generation *g, const struct sche
             continue;
         }
         chunk_vectors(v->chunk, &g->schema, at, &vectors);
+        schema_drop_gone(next, c->first_row, &vectors);
         rc = schema_repack(next, is, &vectors, &arena);
         if (rc == SHOAL_OK && !chunk_put(c, next, at, &v->chunk->ids[at], &vectors)) {
             rc = SHOAL_ENOMEM;

@@ -265,6 +265,31 @@ static void test_skipped_rows_are_dead(void **state)
     }
 }
 
+/* A shard that was away hears of both changes at once. */
+static void test_a_space_goes_while_another_is_packed_anew(void **state)
+{
+    (void)state;
+    struct schema two = { .spaces_len = 2, .spaces = { schema.spaces[0], schema.spaces[0] } };
+    two.spaces[1].name[0] = 'b';
+    const float v[DIM] = { 1, 2, 3, 4 };
+    const struct point_id id = point_id_num(1);
+    struct vectors vectors = { .of = { v, v } };
+    struct generation *g = NULL;
+    uint64_t row = 0;
+    assert_int_equal(generation_new(&two, 0, &g), SHOAL_OK);
+    assert_int_equal(generation_append(g, &id, &vectors, &row), SHOAL_OK);
+    two.version = 2;
+    two.spaces[0].element = ELEMENT_F16;
+    two.spaces[1].first_row = SPACE_GONE;
+    assert_int_equal(generation_set_schema(g, &two), SHOAL_OK);
+    chunk_vectors(g->chunks[0].chunk, &g->schema, 0, &vectors);
+    float kept[DIM];
+    element_unpack(ELEMENT_F16, vectors.of[0], DIM, kept);
+    assert_memory_equal(kept, v, sizeof(v));
+    assert_null(vectors.of[1]);
+    generation_unref(g);
+}
+
 static void test_dropped_rows_no_longer_grow(void **state)
 {
     (void)state;
@@ -497,6 +522,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_full_chunk_without_living_rows_is_given_up, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_skipped_rows_are_dead, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_space_goes_while_another_is_packed_anew, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_dropped_rows_no_longer_grow, setup, teardown),
         cmocka_unit_test_setup_teardown(test_segments_are_found_killed_and_replaced, setup,
                                         teardown),
