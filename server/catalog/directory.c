@@ -33,8 +33,11 @@ static enum news compare(const struct catalog_map *was, const struct catalog_map
     if (was->group.cluster == 0) {
         return was->epoch == is->epoch ? IS_KNOWN : IS_NEWER;
     }
+    if (is->group.cluster != was->group.cluster) { /* 0: it may be of the time before the copies */
+        return is->group.cluster != 0 || is->epoch > was->epoch ? IS_FOREIGN : IS_OLDER;
+    }
     if (is->epoch > was->epoch) {
-        return is->group.cluster == was->group.cluster ? IS_NEWER : IS_FOREIGN;
+        return IS_NEWER;
     }
     return is->epoch == was->epoch ? IS_KNOWN : IS_OLDER;
 }
@@ -204,8 +207,16 @@ void directory_seat(struct directory *d, struct catalog *catalog)
     catalog_listen(catalog, on_catalog_changed, d);
     mutex_lock(&d->mutex);
     d->catalog = catalog;
-    (void)offer(d,
-                catalog_map_get(catalog)); /* after it listens, or a change between is never seen */
+    struct catalog_map *m = catalog_map_get(catalog); /* after it listens, or a change is missed */
+    if (m->group.cluster != 0 && compare(d->map, m) == IS_FOREIGN) {
+        /* At a start, --join has led to another cluster. By that map this copy would be removed. */
+        struct catalog_map *foreign = d->map;
+        d->map = m;
+        catalog_map_unref(foreign);
+        log_warn("--join names a process of another cluster; this one stays with its own");
+    } else {
+        (void)offer(d, m);
+    }
     cond_broadcast(&d->changed);
     mutex_unlock(&d->mutex);
 }

@@ -180,6 +180,13 @@ def test_directories_that_do_not_belong_are_refused(cluster: list[Shoald], tmp_p
         create(single, "other")
         write(single, "other", range(100, 110))
     assert "has shards of another cluster" in refusal(joining("single", "e"))
+    with processes(tmp_path / "other", 3) as others:
+        wait_for_copies(others)
+        create(others[1], "theirs")
+    with joining("other/b", "b") as stranger:
+        stranger.session = others[1].session
+        assert stranger.ok("GET", "/collections")["collections"] == [{"name": "theirs"}]
+    assert (stranger.data / "catalog/catalog.mdb").exists()
     with contextlib.ExitStack() as running:
         namesake = joining("namesake", "b").start(wait=False)
         running.callback(namesake.kill)
