@@ -13,6 +13,7 @@ struct attempt {
 
 struct replica_read {
     uint64_t late_ns; /* from then on another one is asked as well; UINT64_MAX: no more */
+    bool is_overdue;  /* it was late before, and no second call was left */
     replica_set tried;
     size_t len;
     struct attempt *list[REPLICA_PICK_MAX];
@@ -144,9 +145,13 @@ static void ask_as_well(struct channel_readers *r, struct channel_call *call)
     mutex_lock(&r->mutex);
     replica_pick_late(&r->pick, q->list[0]->at, now_ns - call->begun_ns, now_ns);
     const size_t at = replica_pick_next(&r->pick, call->request.kind, q->tried | out, now_ns);
-    const bool may = at < r->len && replica_pick_may_repeat(&r->pick);
+    const bool may = at < r->len && (q->is_overdue ? replica_pick_may_borrow(&r->pick)
+                                                   : replica_pick_may_repeat(&r->pick));
     mutex_unlock(&r->mutex);
-    q->late_ns = UINT64_MAX;
+    q->is_overdue = !may && !q->is_overdue;
+    q->late_ns = q->is_overdue
+                     ? call->begun_ns + REPLICA_PICK_OVERDUE * (q->late_ns - call->begun_ns)
+                     : UINT64_MAX;
     if (may) {
         (void)ask(r, call, at); /* without memory the first one is all there is */
     }

@@ -74,7 +74,16 @@ size_t replica_pick_first(struct replica_pick *p, enum shard_request_kind kind,
         return draw(p, 0);
     }
     const size_t b = draw(p, left_out | 1u << a);
-    return b < p->len && expected_ns(p, b, kind, now_ns) < expected_ns(p, a, kind, now_ns) ? b : a;
+    const uint64_t a_ns = expected_ns(p, a, kind, now_ns);
+    const uint64_t b_ns = b < p->len ? expected_ns(p, b, kind, now_ns) : UINT64_MAX;
+    const uint64_t least_ns = b_ns < a_ns ? b_ns : a_ns;
+    if (least_ns > replica_pick_patience(p, kind)) {
+        const size_t best = replica_pick_next(p, kind, left_out, now_ns);
+        if (expected_ns(p, best, kind, now_ns) < least_ns / 2) {
+            return best;
+        }
+    }
+    return b_ns < a_ns ? b : a;
 }
 
 size_t replica_pick_next(const struct replica_pick *p, enum shard_request_kind kind,
@@ -103,6 +112,16 @@ bool replica_pick_may_repeat(struct replica_pick *p)
 {
     const bool may = p->saved >= REPLICA_PICK_CALLS;
     p->saved -= may ? REPLICA_PICK_CALLS : 0;
+    return may;
+}
+
+bool replica_pick_may_borrow(struct replica_pick *p)
+{
+    if (replica_pick_may_repeat(p)) {
+        return true;
+    }
+    const bool may = p->owed + REPLICA_PICK_CALLS <= REPLICA_PICK_CALLS * REPLICA_PICK_OWED_MAX;
+    p->owed += may ? REPLICA_PICK_CALLS : 0;
     return may;
 }
 
@@ -172,5 +191,9 @@ void replica_pick_learn(struct replica_pick *p, enum shard_request_kind kind, ui
     } else {
         *late_ns -= step_ns < *late_ns ? step_ns : 0;
     }
-    p->saved += p->saved < REPLICA_PICK_CALLS * REPLICA_PICK_SAVED_MAX;
+    if (p->owed > 0) {
+        p->owed--;
+    } else {
+        p->saved += p->saved < REPLICA_PICK_CALLS * REPLICA_PICK_SAVED_MAX;
+    }
 }

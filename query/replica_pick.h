@@ -2,10 +2,12 @@
  *
  *     Two are drawn, and the one with the least expected latency is asked (Mitzenmacher, The Power
  *     of Two Choices, 2001). The one of this process is always among them: it costs no message.
+ *     If both are expected to be late, and another one is far better, that one is asked.
  *
  *     When the answer takes longer than 95 of 100 did, the next best is asked as well, and the
  *     first answer counts (Dean and Barroso, The Tail at Scale, 2013). That may be one more call
- *     for every twenty, and never more.
+ *     for every twenty, and never more. A read that finds none left waits ten times as long, and
+ * then takes one in advance: chance must not spend what a replica that has fallen sick would need.
  *
  *     Who fails or is late is left out, and tried again after some seconds: what is known of a
  *     replica counts for half with every two seconds in which nothing new is heard.
@@ -25,6 +27,9 @@
 /* Second calls: one for so many first ones, and so many at once that were saved up. */
 #define REPLICA_PICK_CALLS 20u
 #define REPLICA_PICK_SAVED_MAX 10u
+/* So many are taken in advance, by reads that have waited so many times their patience. */
+#define REPLICA_PICK_OWED_MAX 10u
+#define REPLICA_PICK_OVERDUE 10u
 
 struct replica_record {
     uint64_t took_ns[SHARD_REQUEST_KINDS]; /* smoothed; 0: nothing was asked yet */
@@ -39,6 +44,7 @@ struct replica_pick {
     unsigned cores;
     struct rand_seeded draws;
     uint32_t saved;                        /* first calls that no second one was made for */
+    uint32_t owed;                         /* first calls that are still to come for second ones */
     uint64_t late_ns[SHARD_REQUEST_KINDS]; /* 95 of 100 answers come earlier; 0: not known */
     struct replica_record list[REPLICA_PICK_MAX];
 };
@@ -60,6 +66,8 @@ size_t replica_pick_next(const struct replica_pick *p, enum shard_request_kind k
 uint64_t replica_pick_patience(const struct replica_pick *p, enum shard_request_kind kind);
 /* Whether a second call may be made now, which counts from here on. */
 bool replica_pick_may_repeat(struct replica_pick *p);
+/* The same for a read that is overdue. */
+bool replica_pick_may_borrow(struct replica_pick *p);
 
 /* A call to a replica begins, and ends in one of three ways. */
 void replica_pick_begin(struct replica_pick *p, size_t i);

@@ -156,7 +156,11 @@ static void test_the_first_answer_counts(void **state)
     assert_int_equal(w->asked, 2);
     assert_int_equal(w->dropped, 1);
     assert_in_range(took_ns, 2 * NS_PER_MS, 10 * NS_PER_MS);
-    /* There is no credit for another one. */
+    /* There is no credit for another one. Some are taken in advance, after a longer wait. */
+    for (size_t i = 0; i < REPLICA_PICK_OWED_MAX; i++) {
+        assert_int_equal(read_once(w, SHOAL_OK, &took_ns), 1);
+        assert_in_range(took_ns, REPLICA_PICK_OVERDUE * NS_PER_MS, 100 * NS_PER_MS);
+    }
     assert_int_equal(read_once(w, SHOAL_OK, &took_ns), 0);
     assert_int_equal(w->asked, 1);
     assert_int_equal(took_ns, 500 * NS_PER_MS);

@@ -176,6 +176,34 @@ static void test_the_own_replica_is_asked_unless_it_is_slower(void **state)
     assert_int_equal(replica_pick_first(&p, SHARD_COUNT, 1u | 1u << 2, 1), 1);
 }
 
+static void test_one_well_replica_is_found_beside_two_sick_ones(void **state)
+{
+    struct replica_pick p;
+    (void)state;
+    replica_pick_init(&p, 3, 3, 2, 5);
+    replica_pick_learn(&p, SHARD_COUNT, NS_PER_MS);
+    replica_pick_begin(&p, 0);
+    replica_pick_failed(&p, 0, 1);
+    replica_pick_late(&p, 1, 100 * NS_PER_MS, 1);
+    for (unsigned i = 0; i < 100; i++) {
+        assert_int_equal(replica_pick_first(&p, SHARD_COUNT, 0, 1), 2);
+    }
+}
+
+static void test_second_calls_in_advance_are_paid_back(void **state)
+{
+    struct world *w = *state;
+    for (unsigned i = 0; i < REPLICA_PICK_OWED_MAX; i++) {
+        assert_true(replica_pick_may_borrow(&w->pick));
+    }
+    assert_false(replica_pick_may_borrow(&w->pick));
+    for (unsigned i = 0; i < (REPLICA_PICK_OWED_MAX + 1) * REPLICA_PICK_CALLS; i++) {
+        assert_false(replica_pick_may_repeat(&w->pick));
+        replica_pick_learn(&w->pick, SHARD_SEARCH, NS_PER_MS);
+    }
+    assert_true(replica_pick_may_repeat(&w->pick));
+}
+
 static void test_who_fails_is_left_out_for_a_while(void **state)
 {
     struct replica_pick p;
@@ -196,6 +224,8 @@ int main(void)
         TEST(test_a_slow_replica_costs_the_slowest_reads_little),
         TEST(test_without_credit_nothing_is_asked_twice),
         TEST(test_patience_ends_with_95_of_100),
+        TEST(test_one_well_replica_is_found_beside_two_sick_ones),
+        TEST(test_second_calls_in_advance_are_paid_back),
         TEST(test_the_own_replica_is_asked_unless_it_is_slower),
         TEST(test_who_fails_is_left_out_for_a_while),
     };
