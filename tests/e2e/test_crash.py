@@ -7,11 +7,9 @@ cluster."""
 import http.client
 import os
 import random
-import socket
 import threading
 import time
 
-import pytest
 from shoald import Shoald, scaled
 
 KILLS = int(os.environ.get("SHOAL_TEST_KILLS", "25"))
