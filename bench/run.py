@@ -14,7 +14,9 @@
     neighbours  other servers over their own protocols: Redis, PostgreSQL with pgvector, Chroma,
                 Weaviate
     cold        from exec to the first answer, a million rows on disk
-    cluster     three processes: what copies cost, and what a dead or stopped one does
+    cluster     three processes: what copies cost, and what a dead, stopped or slow one does
+    move        a shard of 1 GB goes to another node, beside searches
+    scale       searches a second of one to eight nodes, by a model and measured up to three
     limits      a check of a rate limit beside Go's x/time/rate and scripts in Redis
     shops       10,000 tenants with limits, while 20 of them ask for all they can
     collections many of them: to make one, what they hold, and the next start
@@ -58,6 +60,8 @@ PARTS = {
     "neighbours": ("part_neighbours", "run"),
     "cold": ("part_cold", "run"),
     "cluster": ("part_cluster", "run"),
+    "move": ("part_move", "run"),
+    "scale": ("part_scale", "run"),
     "limits": ("part_limits", "run"),
     "shops": ("part_shops", "run"),
     "collections": ("part_collections", "run"),
