@@ -300,6 +300,7 @@ static inline void points_end_build(struct points *p)
     struct shard_options options;
     shard__options(p->shard, &options);
     build_options_fit(&options, p->from);
+    options.build_threads = 1; /* so that a seed repeats itself */
     MUST(shard__build_run(p->shard, p->from, &p->plan, &options, why));
     points_drop_build(p);
     p->is_synced = true; /* before anything is removed that the state was made of */
