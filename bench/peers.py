@@ -13,6 +13,7 @@ call, since a batch takes another path there, which no single question can take.
 """
 
 import argparse
+import os
 import sys
 import time
 
@@ -260,6 +261,9 @@ def main() -> None:
     for name in ("dim", "m", "ef-construction", "threads"):
         parser.add_argument(f"--{name}", type=int, required=True)
     args = parser.parse_args()
+    # What a library prints by itself is no answer.
+    sys.stdout = os.fdopen(os.dup(1), "w")
+    os.dup2(2, 1)
     base = np.memmap(args.base, np.float32, mode="r").reshape(-1, args.dim)
     queries = np.fromfile(args.query, np.float32).reshape(-1, args.dim)
     truth = np.fromfile(args.truth, np.float32)
