@@ -2,6 +2,7 @@
  */
 #include "base/mem.h"
 #include "base/rand.h"
+#include "limit/algorithm.h"
 #include "server/gateway/lease_text.h"
 
 #include <stdint.h>
@@ -51,13 +52,16 @@ static void check_answers(const struct lease_ask *ask)
     struct lease_owner *owner = NULL;
     struct lease_ask more = *ask;
     uint64_t lent = 0;
+    /* A lease of what is held also covers what the asker has already, which is not granted anew. */
+    const bool holds = ask->rule.algorithm->is_held && ask->returns_len > 0;
+    const uint64_t held = holds ? ask->returns[0].used : 0;
     require(lease_owner_new(10, rand_system(), &owner) == SHOAL_OK);
     for (uint64_t i = 0; i < 4; i++) {
         struct lease_reply reply;
         if (lease_owner_answer(owner, &more, 1, NOW_NS, &reply) != SHOAL_OK) {
             break;
         }
-        lent += reply.amount;
+        lent += reply.amount > held ? reply.amount - held : 0;
         more.back = 0; /* what it says of others' use is its own affair */
         require(i == 0 || ask->back > 0 || lent <= ask->rule.burst);
     }
