@@ -3,6 +3,7 @@
 # has no fit package for and tells here where it is.
 
 set(ENV{SHOAL_MARCH} "${SHOAL_MARCH}")
+set(ENV{SHOAL_QUICK} "${SHOAL_QUICK}")
 if(NOT PROJECT_IS_TOP_LEVEL)
     # Who takes Shoal into a build of their own has no moment to run this by hand.
     execute_process(COMMAND "${PROJECT_SOURCE_DIR}/deps/install.sh" COMMAND_ERROR_IS_FATAL ANY)
@@ -71,7 +72,7 @@ function(shoal_face crate)
         "${PROJECT_SOURCE_DIR}/deps/${crate}/Cargo.*")
     add_custom_command(
         OUTPUT "${archive}"
-        COMMAND "${script}" ${crate} "${archive}"
+        COMMAND ${CMAKE_COMMAND} -E env SHOAL_QUICK=${SHOAL_QUICK} "${script}" ${crate} "${archive}"
         DEPENDS ${sources} "${script}"
         COMMENT "Face: ${crate}"
         VERBATIM)

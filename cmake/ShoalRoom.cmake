@@ -23,6 +23,11 @@ function(shoal_room name)
     elseif(ARG_HOT AND SHOAL_QUICK)
         target_compile_options(shoal_${name} PRIVATE -O1)
     endif()
+    if(SHOAL_QUICK) # a quarter of the time goes into reading these
+        set(headers inttypes.h math.h pthread.h stdio.h stdlib.h string.h)
+        list(TRANSFORM headers REPLACE ".+" "$<$<COMPILE_LANGUAGE:C>:<\\0$<ANGLE-R>>")
+        target_precompile_headers(shoal_${name} PRIVATE ${headers})
+    endif()
     foreach(room IN LISTS ARG_DEPENDS)
         if(TARGET shoal_${room})
             target_link_libraries(shoal_${name} PUBLIC shoal_${room})
@@ -38,7 +43,7 @@ endfunction()
 function(shoal_install target directory)
     install(TARGETS ${target} ${ARGN}
         RUNTIME DESTINATION "${directory}" LIBRARY DESTINATION "${directory}")
-    if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND NOT SHOAL_SANITIZE)
+    if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND NOT SHOAL_SANITIZE AND NOT SHOAL_QUICK)
         set(file "$<TARGET_FILE:${target}>")
         add_custom_command(TARGET ${target} POST_BUILD
             COMMAND ${CMAKE_OBJCOPY} --only-keep-debug "${file}" "${file}.debug"

@@ -11,6 +11,7 @@ set -euo pipefail
 DEPS_DIR=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 SHOAL_CACHE=${SHOAL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/shoal}
 SHOAL_MARCH=${SHOAL_MARCH:-native}
+SHOAL_QUICK=${SHOAL_QUICK:-OFF}
 SHOAL_PYTHON=${SHOAL_PYTHON:-python3}
 SHOAL_CC=${SHOAL_CC:-cc}
 SHOAL_CXX=${SHOAL_CXX:-c++}
@@ -30,6 +31,19 @@ die() {
 # key_of <text>...: the hash that names a cache entry.
 key_of() {
     printf '%s\n' "$@" | sha256sum | cut -c1-16
+}
+
+# choose_entry <name> <text>...: sets KEY and FINAL, the directory, of a library that is compiled.
+# With SHOAL_QUICK=ON one that is hardly optimised will do where the other is not there; QUICK says
+# whether it is that.
+choose_entry() {
+    QUICK=OFF
+    KEY=$(key_of "${@:2}")
+    if [ "$SHOAL_QUICK" = ON ] && [ ! -d "$SHOAL_CACHE/$1-$KEY" ]; then
+        QUICK=ON
+        KEY=$(key_of quick "$KEY")
+    fi
+    FINAL="$SHOAL_CACHE/$1-$KEY"
 }
 
 # The compiler's own words on what SHOAL_MARCH means here. "native" differs from one host to the
@@ -116,9 +130,12 @@ check_cargo() {
 # cmake_build <source> <build> <prefix> <flags of the compiler> <cmake option>...: by make, which
 # shares the job server of steps.mk.
 cmake_build() {
-    local source=$1 build=$2 prefix=$3 flags=$4
+    local source=$1 build=$2 prefix=$3 flags="$4 -pipe"
     shift 4
-    cmake -S "$source" -B "$build" -G "Unix Makefiles" -DCMAKE_BUILD_TYPE=Release \
+    # GCC spends a tenth of its time on what only its warnings need, and on saving memory.
+    [[ $("$SHOAL_CXX" --version) == *clang* ]] ||
+        flags+=" -ftrack-macro-expansion=0 --param=ggc-min-heapsize=500000"
+    cmake -S "$source" -B "$build" -G "Unix Makefiles" -DCMAKE_BUILD_TYPE=Release -DQUICK="$QUICK" \
         -DCMAKE_C_COMPILER="$SHOAL_CC" -DCMAKE_CXX_COMPILER="$SHOAL_CXX" \
         -DCMAKE_C_FLAGS="$flags" -DCMAKE_CXX_FLAGS="$flags" -DCMAKE_INSTALL_PREFIX="$prefix" "$@"
     cmake --build "$build"

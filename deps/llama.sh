@@ -47,9 +47,8 @@ build_llama() {
     publish "$FINAL.partial" "$FINAL"
 }
 
-KEY=$(key_of 2 "$(cat "$DEPS_DIR"/{llama.txt,llama/*})" "$(arch)" "$(levels)" \
-    "$(march_expanded)" "$(compiler_version)")
-FINAL="$SHOAL_CACHE/llama-$KEY"
+choose_entry llama 2 "$(cat "$DEPS_DIR"/{llama.txt,llama/*})" "$(arch)" "$(levels)" \
+    "$(march_expanded)" "$(compiler_version)"
 case ${1:-} in
 path) echo "$FINAL" ;;
 build) [ -d "$FINAL" ] || with_lock "llama-$KEY" build_llama ;;

@@ -34,9 +34,8 @@ build_native() {
     publish "$FINAL.partial" "$FINAL"
 }
 
-KEY=$(key_of 2 "$(march_expanded)" "$(compiler_version)" \
-    "$(cat "$DEPS_DIR"/native/{Cargo.lock,CMakeLists.txt,*.cpp})")
-FINAL="$SHOAL_CACHE/native-$KEY"
+choose_entry native 2 "$(march_expanded)" "$(compiler_version)" \
+    "$(cat "$DEPS_DIR"/native/{Cargo.lock,CMakeLists.txt,*.cpp})"
 case ${1:-} in
 path) echo "$FINAL" ;;
 build) [ -d "$FINAL" ] || with_lock "native-$KEY" build_native ;;

@@ -5,14 +5,26 @@
 # own process, share a plan by SHOAL_PLAN. A step costs what it last cost this machine, or else what
 # stands here.
 
-declare -rA STEP_COSTS=([apt-install]=20 [native]=45 [llama]=145 [raft]=32 [parquet]=66
-    [encoding]=7 [pdfium]=4 [shoal]=150 [shoal-quick]=80 [models]=8 [answer]=8)
+declare -rA STEP_COSTS=([apt-install]=20 [native]=55 [llama]=170 [raft]=30 [parquet]=66
+    [encoding]=10 [pdfium]=2 [shoal]=170 [models]=10 [answer]=8
+    [native-quick]=30 [llama-quick]=105 [raft-quick]=22 [encoding-quick]=4 [shoal-quick]=65)
 
 # How often a plan is told when it is written to a file or a pipe.
 PLAN_INTERVAL_S=15
 
+# cost_name <step>: a quick build has costs of its own.
+cost_name() {
+    if [ "$SHOAL_QUICK" = ON ] && [ -n "${STEP_COSTS[$1-quick]:-}" ]; then
+        echo "$1-quick"
+    else
+        echo "$1"
+    fi
+}
+
 step_cost() {
-    cat "$SHOAL_CACHE/steps/$1" 2>/dev/null || echo "${STEP_COSTS[$1]:-5}"
+    local name
+    name=$(cost_name "$1")
+    cat "$SHOAL_CACHE/steps/$name" 2>/dev/null || echo "${STEP_COSTS[$name]:-5}"
 }
 
 # plan <step>...: what is to be done from now on.
@@ -43,7 +55,7 @@ plan_go_on() {
 # plan_done <step> <seconds of one core that it took>
 plan_done() {
     mkdir -p "$SHOAL_CACHE/steps"
-    echo "$2" >"$SHOAL_CACHE/steps/$1"
+    echo "$2" >"$SHOAL_CACHE/steps/$(cost_name "$1")"
     rm -f "$SHOAL_PLAN/$1"
 }
 

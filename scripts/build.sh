@@ -4,25 +4,21 @@
 #   build.sh            makes what is missing
 #   build.sh missing    prints the steps that this would take, for deps/plan.sh
 #
-# SHOAL_QUICK=ON makes all that a first answer needs, in half the time: the programs alone, hardly
-# optimised, and without .parquet files. The models are fetched while the compilers work.
+# SHOAL_QUICK=ON makes all that a first answer needs, in half the time: the programs alone,
+# without .parquet files, and like the libraries that are missing hardly optimised. The models are
+# fetched while the compilers work.
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . deps/lib.sh
 
 missing() {
     deps/install.sh missing
-    [ -x build/bin/shoald ] || echo "$STEP"
+    [ -x build/bin/shoald ] || echo shoal
     [ -d "$(deps/models.sh path)" ] || echo models
 }
 
 export SHOAL_PARQUET=${SHOAL_PARQUET:-ON}
-SHOAL_QUICK=${SHOAL_QUICK:-OFF}
 TARGETS=(product)
-STEP=shoal
-if [ "$SHOAL_QUICK" = ON ]; then
-    SHOAL_PARQUET=OFF
-    STEP=shoal-quick
-fi
+[ "$SHOAL_QUICK" = OFF ] || SHOAL_PARQUET=OFF
 [ "$SHOAL_PARQUET" = ON ] || TARGETS=(shoald shoal shoal-extract)
 
 compile() {
@@ -46,7 +42,7 @@ build_all() {
     if [ -x build/bin/shoald ]; then
         compile # what has changed: ninja tells it best
     else
-        run_logged Shoal "$PWD/build/$STEP.log" compile
+        run_logged Shoal "$PWD/build/shoal.log" compile
     fi
     [ -z "$fetching" ] || wait "$fetching" || true
     deps/models.sh build build/bin/shoal

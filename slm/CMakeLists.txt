@@ -5,5 +5,5 @@ shoal_room(slm
 
 if(SHOAL_QUICK) # converting a model goes through all its weights
     file(GLOB hub hub/*.c)
-    set_source_files_properties(${hub} PROPERTIES COMPILE_OPTIONS -O2)
+    set_source_files_properties(${hub} PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
 endif()

@@ -5,6 +5,7 @@ project(shoal_llama LANGUAGES C CXX)
 set(LLAMA_SOURCE "" CACHE PATH "The root of llama.cpp's source tree")
 set(CPU_LEVELS "" CACHE STRING
     "Levels to build the CPU backend for, one of which is chosen at start; empty: that of the flags")
+option(QUICK "Optimise only what the default models spend their time in, to be ready soon" OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
 set(BUILD_SHARED_LIBS OFF)
@@ -49,17 +50,31 @@ function(llama_part name optimisation)
 endfunction()
 
 set_target_properties(llama PROPERTIES SOURCES "")
-set(tokens ${core})
-list(FILTER tokens INCLUDE REGEX "/llama-(batch|context|graph|kv-cache|sampler|vocab)\\.cpp$")
-list(REMOVE_ITEM core ${tokens})
-llama_part(tokens -O1 ${tokens})
-llama_part(core -O0 ${core})
-# In two pieces, since deepseek4 and glm5-next have static functions of the same names.
-set(first_models ${models})
-list(FILTER first_models INCLUDE REGEX "/models/[a-f][^/]*$")
-list(REMOVE_ITEM models ${first_models})
-llama_part(first_models -O0 ${first_models})
-llama_part(models -O0 ${models})
+if(QUICK)
+    # Only the two families that slm/hub/ writes; the others are refused with the reason.
+    file(READ "${source_dir}/llama-model.cpp" text)
+    string(REGEX REPLACE "return new llama_model_(llama|bert)\\(" "return new ::llama_model_\\1("
+        text "${text}")
+    string(REGEX REPLACE "return new llama_model_[a-z0-9_]+\\(params\\)"
+        "throw std::runtime_error(\"this quick build lacks its family; run `make`\")" text "${text}")
+    file(CONFIGURE OUTPUT few-models.cpp CONTENT "@text@" @ONLY)
+    list(FILTER models INCLUDE REGEX "/models/(llama|bert)\\.cpp$")
+    list(FILTER core EXCLUDE REGEX "/llama-(model|kv-cache-dsv4)\\.cpp$")
+    llama_part(core -O0 ${core} ${models} "${CMAKE_CURRENT_BINARY_DIR}/few-models.cpp")
+    llama_part(dsv4 -O0 "${source_dir}/llama-kv-cache-dsv4.cpp") # it shares a static name with the graph
+else()
+    set(tokens ${core})
+    list(FILTER tokens INCLUDE REGEX "/llama-(batch|context|graph|kv-cache|sampler|vocab)\\.cpp$")
+    list(REMOVE_ITEM core ${tokens})
+    llama_part(tokens -O1 ${tokens})
+    llama_part(core -O0 ${core})
+    # In two pieces, since deepseek4 and glm5-next have static functions of the same names.
+    set(first_models ${models})
+    list(FILTER first_models INCLUDE REGEX "/models/[a-f][^/]*$")
+    list(REMOVE_ITEM models ${first_models})
+    llama_part(first_models -O0 ${first_models})
+    llama_part(models -O0 ${models})
+endif()
 
 # --- ggml -------------------------------------------------------------------------------------
 # The CPU backend keeps its -O3: with -O2 an embedding takes twice as long. Files, devices and
@@ -72,6 +87,20 @@ set_source_files_properties(${cold} TARGET_DIRECTORY ggml-base ggml
 # Most of it quantizes to formats that Shoal does not write.
 set_source_files_properties("${LLAMA_SOURCE}/ggml/src/ggml-quants.c" TARGET_DIRECTORY ggml-base
     PROPERTIES COMPILE_OPTIONS -O2)
+
+# quickly(<optimisation> <file below ggml/src>...)
+function(quickly optimisation)
+    list(TRANSFORM ARGN PREPEND "${LLAMA_SOURCE}/ggml/src/" OUTPUT_VARIABLE files)
+    set_source_files_properties(${files} TARGET_DIRECTORY ggml-base ggml-cpu
+        PROPERTIES COMPILE_OPTIONS ${optimisation})
+endfunction()
+
+if(QUICK)
+    quickly(-O0 ggml-backend.cpp ggml-cpu/ggml-cpu.cpp ggml-cpu/quants.c ggml-cpu/repack.cpp
+        ggml-cpu/arch/x86/repack.cpp ggml-cpu/tiled/tiled.cpp ggml-cpu/tiled/tiled-kernel.cpp)
+    quickly(-O1 ggml.c ggml-quants.c ggml-cpu/ops.cpp ggml-cpu/unary-ops.cpp
+        ggml-cpu/binary-ops.cpp)
+endif()
 
 # --- the CPU backend --------------------------------------------------------------------------
 # For every host it is compiled once a level. Each copy becomes one object whose only name is that
@@ -119,7 +148,7 @@ endif()
 
 # --- what others see --------------------------------------------------------------------------
 
-add_custom_target(all_parts ALL DEPENDS llama_tokens llama_core llama ggml ggml-base cpu)
+add_custom_target(all_parts ALL DEPENDS llama ggml ggml-base cpu)
 install(FILES $<TARGET_FILE:llama> $<TARGET_FILE:ggml> $<TARGET_FILE:ggml-base> $<TARGET_FILE:cpu>
     DESTINATION lib)
 install(DIRECTORY "${LLAMA_SOURCE}/include/" "${LLAMA_SOURCE}/ggml/include/" DESTINATION include
