@@ -23,6 +23,9 @@
 /* How often a process that is starting looks for signals, and tells what it waits for. */
 #define LOOK_MS 100
 #define TELL_MS 10000
+/* How often the time of day is looked at, and by how much it has to be off. */
+#define WATCH_MS 2000
+#define JUMP_MS 10000
 
 static int fail(int code, enum shoal_err rc, const struct errbuf *why)
 {
@@ -144,12 +147,38 @@ refused:
     options_release(&o);
 }
 
+/* Stays the same while nobody sets the clock. */
+static int64_t boot_time_ms(const struct clock *clock)
+{
+    return (int64_t)(clock_wall_ns(clock) / 1000000) - (int64_t)clock_mono_ms(clock);
+}
+
+static void tell_jump(const struct clock *clock, int64_t *boot_ms)
+{
+    const int64_t before_ms = *boot_ms;
+    *boot_ms = boot_time_ms(clock);
+    if (llabs(*boot_ms - before_ms) >= JUMP_MS) {
+        log_warn("the clock has jumped; keys, quotas of days and months, and backups go by it",
+                 LOG_I64("by_s", (*boot_ms - before_ms) / 1000));
+    }
+}
+
+static enum signals_wish await_wish(const struct clock *clock, int64_t *boot_ms)
+{
+    enum signals_wish wish;
+    while ((wish = signals_await(WATCH_MS)) == SIGNALS_NONE) {
+        tell_jump(clock, boot_ms);
+    }
+    return wish;
+}
+
 /* Until the process is told to end. `reloaded` are the caller's, since `p` uses them. */
 static void serve(const struct program *program, const struct clock *clock, struct process *p,
                   struct options *reloaded)
 {
+    int64_t boot_ms = boot_time_ms(clock);
     supervisor_tell("READY=1");
-    while (signals_await() == SIGNALS_RELOAD) {
+    while (await_wish(clock, &boot_ms) == SIGNALS_RELOAD) {
         char state[64];
         (void)snprintf(state, sizeof(state), "RELOADING=1\nMONOTONIC_USEC=%" PRIu64,
                        clock_mono_ns(clock) / 1000);

@@ -71,12 +71,13 @@ static bool has_lost_terminal(void)
     return false;
 }
 
-enum signals_wish signals_await(void)
+enum signals_wish signals_await(int ms)
 {
     char byte;
     struct pollfd fd = { .fd = wishes[0], .events = POLLIN };
     /* In poll(), since ThreadSanitizer keeps a signal back from a thread that is in read(). */
-    while (poll(&fd, 1, -1) != 1 || read(wishes[0], &byte, 1) != 1) {
+    if (poll(&fd, 1, ms) != 1 || read(wishes[0], &byte, 1) != 1) {
+        return SIGNALS_NONE;
     }
     if (byte == (char)SIGNALS_RELOAD) {
         atomic_store(&wants_reload, false); /* a later one is another wish */

@@ -15,13 +15,13 @@
 
 #include <stdbool.h>
 
-enum signals_wish { SIGNALS_END, SIGNALS_RELOAD };
+enum signals_wish { SIGNALS_END, SIGNALS_RELOAD, SIGNALS_NONE };
 
 /* From now on they are heard. */
 SHOAL_MUST_CHECK enum shoal_err signals_take(struct errbuf *why);
 /* Without waiting. */
 bool signals_want_end(void);
-/* Waits for the next wish. */
-enum signals_wish signals_await(void);
+/* Waits for the next wish, for so long at most. */
+enum signals_wish signals_await(int ms);
 
 #endif
