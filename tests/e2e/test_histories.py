@@ -12,7 +12,7 @@ import threading
 import time
 
 import pytest
-from histories import NEVER, Event, explain
+from histories import HAS_GO, NEVER, Event, explain, porcupine_accepts
 from links import Linked, linked_processes, may_link
 from shoald import Beside, processes, scaled
 
@@ -45,9 +45,8 @@ def slowly(events, first=None):
                for order in itertools.permutations(sure + list(some)))
 
 
-def test_the_checker_agrees_with_trying_every_order():
+def small_histories():
     r = random.Random(SEED)
-    answers = []
     for _ in range(1500):
         writes = r.randrange(1, 4)
         times = r.sample(range(100), 12)
@@ -58,9 +57,21 @@ def test_the_checker_agrees_with_trying_every_order():
                 events.append(Event("write", i, begin, r.choice([end, end, NEVER])))
             else:
                 events.append(Event("read", r.choice([None, *range(writes)]), begin, end))
+        yield events
+
+
+def test_the_checker_agrees_with_trying_every_order():
+    answers = []
+    for events in small_histories():
         answers.append(explain(events) is None)
         assert answers[-1] == slowly(events), events
     assert 200 < sum(answers) < 1300
+
+
+@pytest.mark.skipif(not HAS_GO, reason="Go is not installed, so Porcupine judges no history")
+def test_porcupine_agrees_with_the_checker():
+    histories = list(small_histories())
+    assert porcupine_accepts(histories) == [explain(events) is None for events in histories]
 
 
 # --- a cluster under way ----------------------------------------------------------------------
@@ -189,13 +200,14 @@ def check(nodes, collection, trouble, more=0):
         finally:
             over.set()
     points = f"/collections/{collection}/points"
-    for key in range(KEYS):
-        events = [e for c in clients for e in c.events[key]]
+    histories = [[e for c in clients for e in c.events[key]] for key in range(KEYS)]
+    for key, events in enumerate(histories):
         for node in nodes:
             begin = time.monotonic()
             point = node.ok("GET", f"{points}/{key}?consistency=majority")
             events.append(Event("read", point["payload"]["value"], begin, time.monotonic()))
         assert explain(events) is None, f"point {key}: {explain(events)}"
+    assert not HAS_GO or all(porcupine_accepts(histories))
     assert nodes[0].ok("POST", f"{points}/count", {"exact": True})["count"] == KEYS + more
     assert not any(c.strange for c in clients), [c.strange for c in clients]
     seen = sum(len(e) for c in clients for e in c.events)
