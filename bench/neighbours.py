@@ -15,7 +15,7 @@ from pathlib import Path
 
 import wire
 from common import K, ROOT
-from server import CLOCK_TICK_S, STOP_WAIT_S, Server
+from server import STOP_WAIT_S, Server
 
 M, EF_CONSTRUCTION = 16, 100
 BATCH = 1000
@@ -114,7 +114,7 @@ class Neighbour:
         for pid in family(self.pid):
             stat = proc(f"{pid}/stat").rpartition(")")[2].split()
             ticks += sum(map(int, stat[11:15]))  # with those of children that have ended
-        return ticks * CLOCK_TICK_S
+        return ticks / os.sysconf("SC_CLK_TCK")
 
     def private_mb(self) -> float:
         total = 0

@@ -9,7 +9,8 @@ copies / N of the shards, so
 
 The model knows no network and no limit but the cores. This machine has no core for each node, so
 the nodes share one and their clients take another. What is measured is the searches of all nodes in
-a second of the core's time of the busiest one."""
+a second of the core's time of the busiest one. Each layout is a cluster of its own, and all of them
+and the model's terms take short turns, so that a machine that drifts moves them alike."""
 
 import contextlib
 import math
@@ -19,6 +20,7 @@ import statistics
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -34,8 +36,8 @@ NODES_MAX = 8
 MEASURED_MAX = 3
 COPIES_MAX = 5
 CONNECTIONS = 4
-SECONDS = 0.7
-TURNS = 4
+SECONDS = 0.3
+TURNS = 15
 
 
 @dataclass(frozen=True)
@@ -74,56 +76,53 @@ def on_core(number: int) -> Iterator[None]:
         os.sched_setaffinity(0, cores)
 
 
+@dataclass(frozen=True)
+class Case:
+    """Searches of the collection with so many shards; all asked processes have their fill."""
+
+    shards: int
+    asked: tuple[Server, ...]
+    working: tuple[Server, ...]
+
+
 class Scale:
-    def __init__(self, bench: Any) -> None:
+    def __init__(self, bench: Any, running: contextlib.ExitStack) -> None:
         self.bench = bench
+        self.running = running
         self.data = bench.data("glove", ROWS, 1000)
-        self.reference = Server(bench.args.bin / "shoald", bench.work / "reference")
-        self.reference_s = 0.0  # what a search took there at first
+        self.loaded = bench.work / "loaded"
         for shards in SHARDS:
             wire.write_requests(bench.work / f"requests{shards}", (
                 wire.http("POST", f"/collections/of{shards}/points/query",
                           {"query": q.round(5).tolist(), "limit": K})
                 for q in self.data.asked().astype(float)))
 
-    def turn_s(self, shards: int, asked: list[Server], working: list[Server]) -> list[float]:
-        """What a search takes of each working process, while all asked ones have their fill."""
-        def ask(server: Server) -> int:
-            with on_core(1):
-                return run_lines([
-                    self.bench.program("bench_load"), "--address",
-                    server.http.removeprefix("http://"), "--protocol", "http", "--requests",
-                    self.bench.work / f"requests{shards}", "--connections", CONNECTIONS,
-                    "--seconds", SECONDS])[0]["asked"]
+    def first_node(self, folder: Path) -> Server:
+        return Server(self.bench.args.bin / "shoald", folder, options=("--name", "node1"))
 
-        before = [server.cpu_s() for server in working]
-        with ThreadPoolExecutor() as beside:
-            searches = sum(beside.map(ask, asked))
-        return [(server.cpu_s() - was) / searches for server, was in zip(working, before)]
+    def load(self) -> None:
+        data = self.data
+        with self.first_node(self.loaded) as first:
+            for shards in SHARDS:
+                first.call("PUT", f"/collections/of{shards}", {
+                    "vectors": {"size": data.dim, "distance": "Cosine"}, "shard_number": shards,
+                    "replication_factor": 1, "hnsw_config": {"m": 16, "ef_construct": 100},
+                    "shoal": {"index": "hnsw", "ef": 100,
+                              "seal_rows": int(data.rows / shards * 0.98)}})
+                self.bench.load(first, f"of{shards}", data.base, data.dim, "--create", 0)
 
-    def costs_s(self, shards: int, asked: list[Server], working: list[Server]) -> list[float]:
-        """The same in turns with a single server, by which the machine's drift is taken out."""
-        turns = []
-        for _ in range(TURNS):
-            now_s = self.turn_s(1, [self.reference], [self.reference])[0]
-            self.reference_s = self.reference_s or now_s
-            turns.append([cost * self.reference_s / now_s
-                          for cost in self.turn_s(shards, asked, working)])
-        return [statistics.median(costs) for costs in zip(*turns)]
+    def cluster(self, name: str, count: int, roles: str = "gateway,node") -> tuple[Server, ...]:
+        """The first process has all that was loaded."""
+        folder = self.bench.work / name
+        shutil.copytree(self.loaded, folder / "node1")
+        with on_core(0):
+            first = self.running.enter_context(self.first_node(folder / "node1"))
+            return (first, *(self.running.enter_context(joining(first, folder / f"node{n}", roles))
+                             for n in range(2, count + 1)))
 
-    def terms(self, first: Server) -> Model:
-        alone_s = {shards: self.costs_s(shards, [first], [first])[0] for shards in SHARDS}
-        with on_core(0), joining(first, self.bench.work / "front", "gateway") as front:
-            apart_s = sum(self.costs_s(2, [front], [front, first]))
-        model = Model(alone_s, (apart_s - alone_s[2]) / 2)
-        self.bench.keep("scale terms", alone_s=alone_s, message_s=model.message_s)
-        say("a search in one process: " +
-            ", ".join(f"{s * 1e6:.0f} us with {n}" for n, s in alone_s.items()) +
-            f" shards; a message: {model.message_s * 1e6:.0f} us")
-        return model
-
-    def measure(self, layout: Layout, nodes: list[Server]) -> float:
+    def laid_out(self, layout: Layout) -> Case:
         """Shard i of several with one copy goes to node i."""
+        nodes = self.cluster(f"{layout.nodes}-{layout.shards}-{layout.copies}", layout.nodes)
         first, name = nodes[0], f"of{layout.shards}"
         for shard in range(1, layout.shards if layout.copies == 1 else 0):
             first.call("POST", "/v1/cluster", {"move": {
@@ -134,34 +133,47 @@ class Scale:
                    {"params": {"replication_factor": layout.copies}})
         wait_still(first)
         first.wait_green(name)
-        return 1 / max(self.costs_s(layout.shards, nodes, nodes))
+        return Case(layout.shards, nodes, nodes)
+
+    def turn_s(self, case: Case) -> list[float]:
+        """What a search takes of each working process."""
+        def ask(server: Server) -> int:
+            with on_core(1):
+                return run_lines([
+                    self.bench.program("bench_load"), "--address",
+                    server.http.removeprefix("http://"), "--protocol", "http", "--requests",
+                    self.bench.work / f"requests{case.shards}", "--connections", CONNECTIONS,
+                    "--seconds", SECONDS])[0]["asked"]
+
+        before = [server.cpu_s() for server in case.working]
+        with ThreadPoolExecutor() as beside:
+            searches = sum(beside.map(ask, case.asked))
+        return [(server.cpu_s() - was) / searches for server, was in zip(case.working, before)]
+
+    def costs_s(self, cases: list[Case]) -> dict[Case, list[float]]:
+        """Medians of all rounds, each of which is scaled to the pace of the median one."""
+        rounds = [[self.turn_s(case) for case in cases] for _ in range(TURNS)]
+        paces = [statistics.geometric_mean(map(sum, turns)) for turns in rounds]
+        usual = statistics.median(paces)
+        return {case: np.median([np.array(turns[i]) * usual / pace
+                                 for turns, pace in zip(rounds, paces)], axis=0).tolist()
+                for i, case in enumerate(cases)}
 
     def run(self) -> None:
-        bench, data = self.bench, self.data
-        first = Server(bench.args.bin / "shoald", bench.work / "node1", options=("--name", "node1"))
-        with first:
-            for shards in SHARDS:
-                first.call("PUT", f"/collections/of{shards}", {
-                    "vectors": {"size": data.dim, "distance": "Cosine"}, "shard_number": shards,
-                    "replication_factor": 1, "hnsw_config": {"m": 16, "ef_construct": 100},
-                    "shoal": {"index": "hnsw", "ef": 100,
-                              "seal_rows": int(data.rows / shards * 0.98)}})
-                bench.load(first, f"of{shards}", data.base, data.dim, "--create", 0)
-        shutil.copytree(first.data, self.reference.data)
-        measured: dict[Layout, float] = {}
-        with contextlib.ExitStack() as running:
-            with on_core(0):
-                running.enter_context(self.reference)
-                nodes = [running.enter_context(first)]
-            model = self.terms(first)
-            for count in range(1, MEASURED_MAX + 1):
-                if count > 1:
-                    with on_core(0):
-                        nodes.append(running.enter_context(
-                            joining(first, bench.work / f"node{count}")))
-                for layout in dict.fromkeys(layouts(count)):
-                    measured[layout] = self.measure(layout, nodes)
-        self.tell(model, measured)
+        self.load()
+        first, front = self.cluster("terms", 2, "gateway")
+        alone = [Case(shards, (first,), (first,)) for shards in SHARDS]
+        apart = Case(2, (front,), (front, first))
+        measured = {layout: self.laid_out(layout) for count in range(1, MEASURED_MAX + 1)
+                    for layout in dict.fromkeys(layouts(count))}
+        costs_s = self.costs_s([*alone, apart, *measured.values()])
+        alone_s = {case.shards: costs_s[case][0] for case in alone}
+        model = Model(alone_s, (sum(costs_s[apart]) - alone_s[2]) / 2)
+        self.bench.keep("scale terms", alone_s=alone_s, message_s=model.message_s)
+        say("a search in one process: " +
+            ", ".join(f"{s * 1e6:.0f} us with {n}" for n, s in alone_s.items()) +
+            f" shards; a message: {model.message_s * 1e6:.0f} us")
+        self.tell(model, {layout: 1 / max(costs_s[case]) for layout, case in measured.items()})
 
     def tell(self, model: Model, measured: dict[Layout, float]) -> None:
         for count in range(1, NODES_MAX + 1):
@@ -176,6 +188,7 @@ class Scale:
 
 
 def run(bench: Any) -> None:
-    scale = Scale(bench)
-    say(f"\n== scale: searches a second of {scale.data.rows} x {scale.data.dim}, a core a node")
-    scale.run()
+    with contextlib.ExitStack() as running:
+        scale = Scale(bench, running)
+        say(f"\n== scale: searches a second of {scale.data.rows} x {scale.data.dim}, a core a node")
+        scale.run()

@@ -1,14 +1,13 @@
 """A shoald in a process of its own: started, asked over HTTP, counted, stopped."""
 
+import ctypes
 import json
-import os
 import signal
 import subprocess
 import time
 import urllib.request
 from pathlib import Path
 
-CLOCK_TICK_S = 1 / os.sysconf("SC_CLK_TCK")
 STOP_WAIT_S = 60
 
 
@@ -67,8 +66,10 @@ class Server:
         raise SystemExit(f"no models after {wait_s:.0f} s; see {self.log.name}")
 
     def cpu_s(self) -> float:
-        stat = Path(f"/proc/{self.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-        return (int(stat[11]) + int(stat[12])) * CLOCK_TICK_S
+        clock = ctypes.c_int()
+        if ctypes.CDLL(None).clock_getcpuclockid(self.process.pid, ctypes.byref(clock)) != 0:
+            raise SystemExit(f"the server has ended; see {self.log.name}")
+        return time.clock_gettime(clock.value)
 
     def memory_mb(self) -> dict:
         found = {}
