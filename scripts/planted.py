@@ -19,8 +19,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 TREE = ROOT / "build/planted"
-# A test that a bug keeps from ending has noticed it.
-TEST_SECONDS = 120
+# A test that a bug keeps from ending has noticed it, since each ends in time without one.
+TEST_SECONDS = 90
 
 
 @dataclasses.dataclass(frozen=True)
@@ -104,6 +104,9 @@ BUGS = [
         "if (!c->describing && raft_node_wants_snapshot(c->node)) {", "if (true) {", SIM),
     Bug("a node that came back stays given up", "server/catalog/catalog_watch.c",
         "!is_there && (n->is_lost ||", "n->is_lost || (!is_there &&", SIM),
+    Bug("one full disk refuses the writes of all", "query/channel_replicas.c",
+        "(rc == SHOAL_EFULL && (w->full >> w->at & 1) == 0);", "false;",
+        ("query_channel_replicas",)),
     Bug("a bucket refills while some of it is lent", "limit/lease_owner.c",
         "limit__bucket_hold(&b->rule, b->state, b->out, now_ns);", "(void)now_ns;",
         ("limit_leases",)),
@@ -141,14 +144,17 @@ def build(tests: tuple[str, ...]) -> int:
                "--target", *(f"test_{test}" for test in tests))
 
 
-def notices(test: str) -> bool:
-    environment = {**os.environ, "SHOAL_TEST_FILES": str(TREE / "tests")}
+def notices(test: str) -> str | None:
+    """How the test is named when it fails or does not end."""
+    environment = {"SHOAL_TEST_SEED": "1", "SHOAL_SIM_SEEDS": "200", **os.environ,
+                   "SHOAL_TEST_FILES": str(TREE / "tests")}
     try:
-        return subprocess.run([TREE / f"build/debug/tests/test_{test}"], cwd=TREE, check=False,
+        done = subprocess.run([TREE / f"build/debug/tests/test_{test}"], cwd=TREE, check=False,
                               env=environment, timeout=TEST_SECONDS, stdout=subprocess.DEVNULL,
-                              stderr=subprocess.DEVNULL).returncode != 0
+                              stderr=subprocess.DEVNULL)
     except subprocess.TimeoutExpired:
-        return True
+        return f"{test} (does not end)"
+    return test if done.returncode != 0 else None
 
 
 def plant(bug: Bug) -> str | None:
@@ -161,7 +167,7 @@ def plant(bug: Bug) -> str | None:
     try:
         if build(bug.tests) != 0:
             raise SystemExit(f"planted: it does not build with \"{bug.name}\"")
-        return next((test for test in bug.tests if notices(test)), None)
+        return next(filter(None, map(notices, bug.tests)), None)
     finally:
         path.write_text(text)
 
@@ -169,13 +175,16 @@ def plant(bug: Bug) -> str | None:
 def main() -> int:
     chosen = [bug for bug in BUGS if all(word in bug.name for word in sys.argv[1:])]
     copy_tree()
-    if build(tuple({test for bug in chosen for test in bug.tests})) != 0:
+    tests = tuple({test for bug in chosen for test in bug.tests})
+    if build(tests) != 0:
         return 1
+    if failing := list(filter(None, map(notices, tests))):
+        raise SystemExit(f"planted: these fail without a bug: {', '.join(failing)}")
     missed = 0
     for bug in chosen:
         test = plant(bug)
         missed += test is None
-        print(f"{'NOT NOTICED' if test is None else test:28} {bug.name}", flush=True)
+        print(f"{'NOT NOTICED' if test is None else test:36} {bug.name}", flush=True)
     print(f"{len(chosen) - missed} of {len(chosen)} planted bugs were noticed")
     return missed > 0
 
