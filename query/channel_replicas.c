@@ -3,7 +3,10 @@
  *
  * A write goes to the replica that took the last one. When that does not answer, or says that it
  * does not lead, the next one is asked, on the waiter's thread, until the deadline: one of them
- * will lead. A write may be repeated like this since it carries its operation's id. */
+ * will lead. A write may be repeated like this since it carries its operation's id.
+ *
+ * One whose disk is full may not know that another one leads by now. So all others are asked once,
+ * and it once more, before its refusal is the answer. */
 #include "base/mem.h"
 #include "query/channel_each.h"
 #include "query/channel_read.h"
@@ -26,6 +29,7 @@ struct replica_write {
     struct channel_call call;
     size_t at;
     size_t asked;
+    replica_set full; /* those that had no room */
 };
 
 /* Passes over replicas that would not answer anyway, while there are others. */
@@ -59,7 +63,9 @@ static bool ask_next(const struct replicas *r, struct channel_call *call)
     struct replica_write *w = call->own;
     const enum shoal_err rc = w->call.result.rc;
     const bool may_differ = rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ENOTLEADER ||
-                            rc == SHOAL_ECANCELED;
+                            rc == SHOAL_ECANCELED ||
+                            (rc == SHOAL_EFULL && (w->full >> w->at & 1) == 0);
+    w->full |= (replica_set)(rc == SHOAL_EFULL) << w->at;
     if (!may_differ || channel__timeout_ms(call) == 0 || atomic_load(r->readers.stopping)) {
         return false;
     }

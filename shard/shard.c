@@ -385,13 +385,17 @@ enum shoal_err shard_set_members(struct shard *s, const uint64_t *voters, size_t
 
 enum shoal_err shard_receive(struct shard *s, struct slice message)
 {
-    return s->rlog == NULL ? SHOAL_EUNAVAILABLE : rlog_receive(s->rlog, message);
+    const enum shoal_err rc = s->rlog == NULL ? SHOAL_EUNAVAILABLE : rlog_receive(s->rlog, message);
+    if (rc == SHOAL_EFULL) { /* the others go on without it, and are read in its place */
+        atomic_store(&s->has_caught_up, false);
+    }
+    return rc;
 }
 
-void shard_resign(struct shard *s)
+void shard_resign(struct shard *s, const uint64_t *heirs, size_t len)
 {
     if (s->rlog != NULL) {
-        rlog_resign(s->rlog);
+        rlog_resign(s->rlog, heirs, len);
     }
 }
 

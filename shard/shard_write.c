@@ -239,6 +239,14 @@ static enum shoal_err wait_for_turn(const struct shard_write *w, struct errbuf *
     return rc;
 }
 
+/* Whether a write is refused for want of room is the leader's to say. */
+static bool only_follows(struct shard *s)
+{
+    struct rlog_status status;
+    rlog_status(s->rlog, &status);
+    return s->config.group != NULL && status.lead_index == UINT64_MAX;
+}
+
 static enum shoal_err propose_growth(struct shard_write *w, struct shard_written *out,
                                      struct errbuf *why)
 {
@@ -253,6 +261,10 @@ static enum shoal_err propose_growth(struct shard_write *w, struct shard_written
         return rc;
     }
     rc = admit_op(w, &cost, why);
+    if (rc == SHOAL_EFULL && only_follows(s)) {
+        err_clear(why);
+        return err_set(why, SHOAL_ENOTLEADER, "this replica has no room, and does not lead");
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }

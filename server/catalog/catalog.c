@@ -396,7 +396,7 @@ enum shoal_err catalog_set_members(struct catalog *c, const uint64_t *members, s
 
 void catalog_resign(struct catalog *c)
 {
-    rlog_resign(c->log);
+    rlog_resign(c->log, NULL, 0);
 }
 
 enum shoal_err catalog_remove(const char *dir, struct log_store *log, uint64_t log_group,

@@ -324,15 +324,19 @@ static enum shoal_err change_group(struct directory *d, struct slice command, ui
     const uint64_t until_ns = patience_ns < deadline_ns ? patience_ns : deadline_ns;
     uint64_t leader = guess_leader(d);
     enum shoal_err rc = SHOAL_ENOTLEADER;
+    size_t full_from =
+        SIZE_MAX; /* the first try that found no room: others may lead, and have some */
     for (size_t tries = 0; ms_left(d, until_ns) > 0; tries++) {
         struct catalog_map *m = directory_map(d);
         const struct catalog_replica *seat = choose_seat(m, leader, tries);
         const uint64_t member = seat->member;
-        const bool ends_round = (tries + 1) % m->group.seats.replicas_len == 0;
+        const size_t seats = m->group.seats.replicas_len;
+        const bool ends_round = (tries + 1) % seats == 0;
         err_clear(why);
         rc = try_seat(d, m, seat, command, deadline_ns, out, why);
         catalog_map_unref(m);
-        if (!is_no_answer(rc)) {
+        full_from = rc == SHOAL_EFULL && tries < full_from ? tries : full_from;
+        if (rc == SHOAL_EFULL ? tries >= full_from + seats : !is_no_answer(rc)) {
             mutex_lock(&d->mutex);
             d->leader = member;
             mutex_unlock(&d->mutex);

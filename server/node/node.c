@@ -199,7 +199,7 @@ void node_resign(struct node *n)
         if (h->shard != NULL && !h->busy) {
             h->refs++;
             mutex_unlock(&n->mutex);
-            shard_resign(h->shard);
+            shard_resign(h->shard, NULL, 0);
             mutex_lock(&n->mutex);
             h->refs--;
         }

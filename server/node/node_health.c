@@ -1,12 +1,17 @@
 /* What the node's thread does for replicas that nobody asks.
  *
- * A replica answers reads only when it has caught up with its leader, once since it was opened. It
- * does so as soon as there is a leader, and not with its first read: by then there may be none.
+ * A replica answers reads only when it has caught up with its leader, since it was opened and
+ * since it last lacked room. It does so as soon as there is a leader, and not with its first read:
+ * by then there may be none.
  *
  * A replica whose files are damaged, or older than what it has acknowledged, is given up like one
  * that is lost (lost_replica.h). Its files stay as they are until the others have gone on without
  * it, which shows that they have all that was acknowledged. Then they are put aside, and the next
- * member on this node begins without any. */
+ * member on this node begins without any.
+ *
+ * The leader admits writes by the room on its own disk, and a write needs a majority. So one with
+ * room leads while a majority has room. Else one without does, which refuses writes that could not
+ * be committed and lets deletes through. */
 #include "base/log.h"
 #include "server/node/lost_replica.h"
 #include "server/node/node_private.h"
@@ -62,6 +67,35 @@ static void give_up(const struct node *n, const struct catalog_collection *of, u
     }
 }
 
+/* The members that are to lead in the place of this node's, by the room that they have. */
+static size_t find_heirs(const struct node *n, const struct catalog_shard *shard,
+                         uint64_t heirs[CATALOG_REPLICAS_MAX])
+{
+    size_t voters = 0;
+    size_t with_room = 0;
+    size_t len = 0;
+    for (size_t i = 0; i < shard->replicas_len; i++) {
+        const struct catalog_node *on = catalog_map_node(n->map, shard->replicas[i].node);
+        if (on == NULL) { /* of a map that the node could not follow yet */
+            return 0;
+        }
+        voters += !shard->replicas[i].comes;
+        with_room += !shard->replicas[i].comes && !on->is_lost && !on->is_full;
+    }
+    const bool is_to_be_full = with_room * 2 <= voters;
+    for (size_t i = 0; i < shard->replicas_len; i++) {
+        const struct catalog_replica *r = &shard->replicas[i];
+        const struct catalog_node *on = catalog_map_node(n->map, r->node);
+        if (on->is_full == is_to_be_full && r->node == n->id) {
+            return 0;
+        }
+        if (on->is_full == is_to_be_full && !on->is_lost && !r->leaves) {
+            heirs[len++] = r->member;
+        }
+    }
+    return len;
+}
+
 /* Mutex held, and given away meanwhile. The thread alone closes: an open shard stays. */
 static void look_at(struct node *n, struct node_shard *h)
 {
@@ -69,20 +103,25 @@ static void look_at(struct node *n, struct node_shard *h)
     struct catalog_collection *of = h->of;
     struct shard *shard = h->shard;
     struct errbuf why = { 0 };
-    const bool begins = shard != NULL && !h->is_part && !h->has_begun;
+    const bool follows = shard != NULL && !h->is_part;
+    const bool begins = !h->has_begun;
     bool is_damaged = h->failure != NULL && h->failure->rc == SHOAL_ECORRUPT;
     if (is_damaged) {
         why = h->failure->why;
     }
+    uint64_t heirs[CATALOG_REPLICAS_MAX];
+    const size_t heirs_len = find_heirs(n, node__shard_of(of, h->id), heirs);
     catalog_collection_ref(of);
     mutex_unlock(&n->mutex);
-    const bool has_begun = begins && shard_follow(shard);
+    const bool has_begun = follows && shard_follow(shard) && begins;
     if (has_begun) {
         log_info("a replica serves", LOG_U64("shard", h->id));
     }
     if (shard != NULL && shard_is_damaged(shard, &why)) {
-        shard_resign(shard);
+        shard_resign(shard, NULL, 0);
         is_damaged = true;
+    } else if (shard != NULL && heirs_len > 0) {
+        shard_resign(shard, heirs, heirs_len);
     }
     if (is_damaged) {
         give_up(n, of, h->id, &why);

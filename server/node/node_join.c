@@ -91,7 +91,11 @@ static void tell_room(struct node *n)
     const enum shoal_err rc = directory_propose_printed(
         config->directory, &command, clock_mono_ns(config->clock) + NODE_PROPOSE_WAIT_NS, &value,
         &why);
-    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED) { /* with the next look again */
+    if (rc == SHOAL_OK && is_full) {
+        log_warn("this node is short of room; it gets no more shards, and others lead for it");
+    } else if (rc == SHOAL_OK) {
+        log_info("this node has room again");
+    } else if (rc != SHOAL_ECANCELED) { /* with the next look again */
         log_warn("the cluster does not know yet whether this node has room", LOG_ERR(rc, &why));
     }
 }

@@ -138,6 +138,8 @@ uint64_t raft_node_propose(struct raft_node *node, struct slice data);
 uint64_t raft_node_propose_members(struct raft_node *node, const struct raft_members *wanted);
 /* To a leader: whether this member misses little. */
 bool raft_node_keeps_up(const struct raft_node *node, uint64_t id);
+/* To a leader: the last entry that this member is known to have. */
+uint64_t raft_node_matched(const struct raft_node *node, uint64_t id);
 /* Hands the lead to a voter, once it has all entries. Until then, and for an election's time at
  * most, proposals are refused. */
 void raft_node_lead(struct raft_node *node, uint64_t id);

@@ -1,7 +1,5 @@
 #include "shard/log/raft_heartbeat.h"
 
-#include <stdbool.h>
-
 /* A message is a protocol buffer, with these fields among others (deps/raft/messages). */
 enum { FIELD_TYPE = 1, FIELD_TO = 2, FIELD_COMMIT = 8 };
 enum { WIRE_TYPE_NUMBER = 0, WIRE_TYPE_BYTES = 2 };
@@ -20,7 +18,7 @@ static bool read_number(struct slice message, size_t *at, uint64_t *out)
     return false;
 }
 
-uint64_t raft_heartbeat_commit(struct slice message, uint64_t to)
+bool raft_heartbeat_read(struct slice message, uint64_t to, uint64_t *commit)
 {
     uint64_t fields[FIELD_COMMIT + 1] = { 0 };
     size_t at = 0;
@@ -28,16 +26,16 @@ uint64_t raft_heartbeat_commit(struct slice message, uint64_t to)
         uint64_t key = 0;
         uint64_t number = 0;
         if (!read_number(message, &at, &key) || !read_number(message, &at, &number)) {
-            return 0;
+            return false;
         }
         if (key % 8 == WIRE_TYPE_BYTES && number <= message.len - at) {
             at += (size_t)number;
         } else if (key % 8 != WIRE_TYPE_NUMBER) {
-            return 0;
+            return false;
         } else if (key / 8 <= FIELD_COMMIT) {
             fields[key / 8] = number;
         }
     }
-    const bool is_heartbeat = fields[FIELD_TYPE] == TYPE_HEARTBEAT && fields[FIELD_TO] == to;
-    return is_heartbeat ? fields[FIELD_COMMIT] : 0;
+    *commit = fields[FIELD_COMMIT];
+    return fields[FIELD_TYPE] == TYPE_HEARTBEAT && fields[FIELD_TO] == to;
 }

@@ -1,4 +1,5 @@
-/* Heartbeats of raft, read as far as it takes to notice that a member has forgotten entries.
+/* Heartbeats of raft, read as far as it takes to notice that another member leads, and that this
+ * one has forgotten entries.
  *
  * A leader tells each member the commit index, but no more of it than that member has acknowledged.
  * So a heartbeat with an index beyond the member's log shows that the log is an older one than the
@@ -10,9 +11,10 @@
 
 #include "base/slice.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
-/* The commit index of a heartbeat to this member. 0: the message is something else. */
-uint64_t raft_heartbeat_commit(struct slice message, uint64_t to);
+/* Whether it is a heartbeat to this member, and its commit index then. */
+bool raft_heartbeat_read(struct slice message, uint64_t to, uint64_t *commit);
 
 #endif

@@ -339,11 +339,11 @@ enum shoal_err rlog_set_members(struct rlog *log, const uint64_t *voters, size_t
     return rc;
 }
 
-void rlog_resign(struct rlog *log)
+void rlog_resign(struct rlog *log, const uint64_t *heirs, size_t len)
 {
     mutex_lock(&log->mutex);
     if (!log->closing) {
-        rlog_core_resign(&log->core);
+        rlog_core_resign(&log->core, heirs, len);
         rlog__run(log);
         rlog__deliver(log);
     }

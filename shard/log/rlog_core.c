@@ -199,7 +199,7 @@ static enum shoal_err refusal(const struct rlog_core *c, const struct raft_node_
     if (c->stopped != SHOAL_OK) {
         return c->stopped;
     }
-    if (c->log_full || c->apply_rc == SHOAL_EFULL) {
+    if (lacks_room(c)) {
         return SHOAL_EFULL;
     }
     return s->is_leader ? SHOAL_OK : SHOAL_ENOTLEADER;
@@ -226,14 +226,17 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message)
     if (c->stopped != SHOAL_OK) {
         return c->stopped;
     }
-    if (c->apply_retry.due_ns != 0 || c->unapplied_bytes > RLOG_QUEUE_BYTES_MAX) {
-        return SHOAL_EBUSY;
-    }
-    if (!raft_node_step(c->node, message)) { /* what is malformed is refused there */
-        const uint64_t commit = raft_heartbeat_commit(message, c->config.node);
+    const bool is_busy = c->apply_retry.due_ns != 0 || c->unapplied_bytes > RLOG_QUEUE_BYTES_MAX;
+    uint64_t commit = 0;
+    /* What is malformed is refused there. */
+    if (!is_busy && !raft_node_step(c->node, message) &&
+        raft_heartbeat_read(message, c->config.node, &commit)) {
         c->once_had = commit > c->once_had ? commit : c->once_had;
     }
-    return SHOAL_OK;
+    if (lacks_room(c) && raft_heartbeat_read(message, c->config.node, &commit)) {
+        return SHOAL_EFULL;
+    }
+    return is_busy ? SHOAL_EBUSY : SHOAL_OK;
 }
 
 static bool same_ids(const struct raft_ids *a, const struct raft_ids *b)
@@ -323,16 +326,26 @@ enum shoal_err rlog_core_set_members(struct rlog_core *c, const struct raft_memb
     return SHOAL_EBUSY;
 }
 
-void rlog_core_resign(struct rlog_core *c)
+/* To the one that has most: who has died lately still keeps up. */
+void rlog_core_resign(struct rlog_core *c, const uint64_t *heirs, size_t len)
 {
     const struct raft_ids *voters = &c->members.voters;
     struct raft_node_status s;
+    uint64_t best = 0;
     raft_node_status(c->node, &s);
-    for (size_t i = 0; i < voters->len && s.is_leader && c->stopped == SHOAL_OK; i++) {
-        if (voters->ids[i] != c->config.node && raft_node_keeps_up(c->node, voters->ids[i])) {
-            raft_node_lead(c->node, voters->ids[i]);
-            return;
+    if (heirs == NULL) {
+        heirs = voters->ids;
+        len = voters->len;
+    }
+    for (size_t i = 0; i < len && s.is_leader && c->stopped == SHOAL_OK; i++) {
+        const uint64_t id = heirs[i];
+        if (id != c->config.node && raft_ids_have(voters, id) && raft_node_keeps_up(c->node, id) &&
+            (best == 0 || raft_node_matched(c->node, id) > raft_node_matched(c->node, best))) {
+            best = id;
         }
+    }
+    if (best != 0) {
+        raft_node_lead(c->node, best);
     }
 }
 

@@ -259,7 +259,7 @@ SHOAL_MUST_CHECK enum shoal_err rlog_core_set_members(struct rlog_core *c,
                                                       const struct raft_members *wanted);
 
 /* As rlog_resign. */
-void rlog_core_resign(struct rlog_core *c);
+void rlog_core_resign(struct rlog_core *c, const uint64_t *heirs, size_t len);
 
 void rlog_core_written(struct rlog_core *c, enum shoal_err rc, uint64_t now_ns);
 /* After RLOG_APPLY: the entries, with empty results. False: they cannot be applied, and the group

@@ -62,6 +62,12 @@ static inline bool decides_alone(const struct rlog_core *c)
     return m->voters.len == 1 && m->voters_before.len == 0 && m->voters.ids[0] == c->config.node;
 }
 
+/* On the disk, for the log or for the state machine. */
+static inline bool lacks_room(const struct rlog_core *c)
+{
+    return c->log_full || c->apply_rc == SHOAL_EFULL;
+}
+
 void rlog__answer(struct rlog_core *c, struct rlog_proposal *p, enum shoal_err rc);
 void rlog__answer_all(struct rlog_core *c, struct rlog_list *l, enum shoal_err rc);
 void rlog__tell(struct rlog_core *c, enum rlog_news news, enum shoal_err rc,

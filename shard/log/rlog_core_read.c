@@ -25,6 +25,9 @@ enum shoal_err rlog_core_read(struct rlog_core *c, struct rlog_proposal *p, uint
     if (c->stopped != SHOAL_OK) {
         return c->stopped;
     }
+    if (lacks_room(c) && !c->leads && !decides_alone(c)) {
+        return SHOAL_EFULL; /* it would wait for what cannot come */
+    }
     if (c->reads.len + c->reads_asked.len + c->reads_known.len >= RLOG_QUEUE_LEN_MAX) {
         return SHOAL_EBUSY;
     }

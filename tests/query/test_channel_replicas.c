@@ -203,6 +203,20 @@ static void test_a_write_waits_for_an_election(void **state)
     assert_asked(f, 2, 3, 2);
 }
 
+static void test_one_full_disk_refuses_no_write(void **state)
+{
+    struct fixture *f = *state;
+    for (size_t i = 0; i < LEN; i++) {
+        f->told[i].rc = i == 1 ? SHOAL_EFULL : SHOAL_ENOTLEADER;
+        f->told[i].fails = 9;
+    }
+    assert_int_equal(ask(f, SHARD_WRITE, 60000), SHOAL_EFULL);
+    assert_asked(f, 1, 2, 1);
+    f->told[0].fails = 0;
+    assert_int_equal(ask(f, SHARD_WRITE, 60000), SHOAL_OK);
+    assert_asked(f, 1, 1, 1);
+}
+
 static void test_a_read_asks_each_once_and_refusals_are_final(void **state)
 {
     struct fixture *f = *state;
@@ -283,6 +297,7 @@ int main(void)
         TEST(test_writes_find_the_leader_and_reads_follow_them),
         TEST(test_reads_want_what_was_written_here),
         TEST(test_a_write_waits_for_an_election),
+        TEST(test_one_full_disk_refuses_no_write),
         TEST(test_a_read_waits_for_an_election),
         TEST(test_a_shard_that_was_put_back_is_read_as_it_is),
         TEST(test_a_read_asks_each_once_and_refusals_are_final),

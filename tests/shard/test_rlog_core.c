@@ -223,10 +223,24 @@ static void test_a_leader_that_ends_is_not_missed(void **state)
     struct sim *s = sim_new(test_seed(), 3);
     run_beside(s, NULL, 1000);
     struct member *leader = leader_of(s);
-    rlog_core_resign(&leader->core);
+    rlog_core_resign(&leader->core, NULL, 0);
     run_beside(s, NULL, 100); /* less than an election takes */
     assert_non_null(leader_of(s));
     assert_ptr_not_equal(leader_of(s), leader);
+    sim_free(s);
+}
+
+static void test_the_lead_goes_to_an_heir(void **state)
+{
+    (void)state;
+    struct sim *s = sim_new(test_seed(), 3);
+    run_beside(s, NULL, 1000);
+    for (uint64_t turn = 0; turn < 6; turn++) {
+        const uint64_t heirs[] = { 9, 3 - turn % 3 }; /* there is no member 9 */
+        rlog_core_resign(&leader_of(s)->core, heirs, 2);
+        run_beside(s, NULL, 500);
+        assert_ptr_equal(leader_of(s), &s->members[heirs[1] - 1]);
+    }
     sim_free(s);
 }
 
@@ -301,6 +315,7 @@ int main(void)
         cmocka_unit_test(test_a_new_group_has_a_leader_soon),
         cmocka_unit_test(test_a_group_of_one_becomes_one_of_three_at_once),
         cmocka_unit_test(test_a_leader_that_ends_is_not_missed),
+        cmocka_unit_test(test_the_lead_goes_to_an_heir),
         cmocka_unit_test(test_only_the_leader_says_that_the_members_are_there),
         cmocka_unit_test(test_a_slow_state_machine_costs_no_leader_its_place),
         cmocka_unit_test(test_one_member_writes_nothing_before_the_first_proposal),

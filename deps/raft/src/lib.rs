@@ -510,6 +510,11 @@ pub unsafe extern "C" fn raft_node_keeps_up(node: *const Node, id: u64) -> bool 
 }
 
 #[no_mangle]
+pub unsafe extern "C" fn raft_node_matched(node: *const Node, id: u64) -> u64 {
+    (*node).raw.raft.prs().get(id).map_or(0, |pr| pr.matched)
+}
+
+#[no_mangle]
 pub unsafe extern "C" fn raft_node_lead(node: *mut Node, id: u64) {
     (*node).raw.transfer_leader(id);
 }
