@@ -380,7 +380,8 @@ uint64_t rlog_core_due_ns(const struct rlog_core *c)
     if (!c->describing && raft_node_wants_snapshot(c->node)) { /* else nothing would come of it */
         sooner(&due_ns, c->describe_retry.due_ns);
     }
-    if (c->write == WRITE_NONE || c->write == WRITE_HELD || c->write == WRITE_RESTORE) {
+    if (c->write == WRITE_NONE || c->write == WRITE_HELD ||
+        (c->write == WRITE_RESTORE && c->work == RLOG_NOTHING)) {
         sooner(&due_ns, c->write_retry.due_ns);
     }
     if (!is_alone(c) && c->apply_retry.due_ns == 0) {
