@@ -127,7 +127,10 @@ class Neighbour:
 
 
 class Shoal(Neighbour):
+    """With the index that it chooses by itself."""
+
     name = "shoal"
+    efforts = (16, 20, 24, 28, *Neighbour.efforts)
 
     def __init__(self, folder: Path, dim: int, program: Path):
         super().__init__(folder, dim)
@@ -137,9 +140,8 @@ class Shoal(Neighbour):
         self.server.__enter__()
         self.pid = self.server.process.pid
         self.address = self.server.http.removeprefix("http://")
-        self.server.call("PUT", "/collections/c", {
-            "vectors": {"size": self.dim, "distance": "Cosine"},
-            "hnsw_config": {"m": M, "ef_construct": EF_CONSTRUCTION}})
+        self.server.call("PUT", "/collections/c",
+                         {"vectors": {"size": self.dim, "distance": "Cosine"}})
         return self
 
     def __exit__(self, *_):

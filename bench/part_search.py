@@ -54,15 +54,13 @@ class Search:
     def shoals(self) -> list[Contender]:
         a = self.args
         graph = ["--m", a.m, "--ef-construction", a.ef_construction]
-        lists = ["2", "3", "4", "6", "8", *EFS[:EFS.index("640")]]
+        lists = ["1", "2", "3", "4", "6", "8", *EFS[:EFS.index("640")]]
         defaults = self.stored.with_name(self.stored.name + "-defaults")
         inverted = self.stored.with_name(self.stored.name + "-ivf")
         return [
             self.index("shoal", *graph, "--codec", "auto"),
             self.index("shoal-defaults", "--kind", "auto", "--m", 16, "--ef-construction", 100,
-                       "--codec", "auto", stored=defaults),
-            self.index("shoal-lists", "--kind", "ivf_flat", "--codec", "auto", settings=lists,
-                       stored=inverted),
+                       "--codec", "auto", settings=lists, stored=defaults),
             self.index("shoal-ivfpq", "--kind", "ivf_flat", "--codec", "pq", settings=lists,
                        stored=inverted),
             self.index("shoal-sq8", *graph, "--codec", "sq8"),

@@ -84,7 +84,7 @@ static inline void rig_open(struct rig *r, const char *work, uint32_t dim)
     r->config.id = 1;
     r->config.dir = r->dir;
     r->config.schema = schema_single(dim, DISTANCE_COSINE);
-    r->config.options.spaces[0].index = INDEX_HNSW;
+    r->config.options.spaces[0].index = INDEX_AUTO;
     r->config.options.spaces[0].codec = INDEX_CODEC_AUTO;
     r->config.log = r->log;
     r->config.builders = r->builders;

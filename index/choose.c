@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "index/index_ops.h"
+#include "index/sketch/sketch.h"
 
 #include <assert.h>
 #include <math.h>
@@ -265,6 +266,13 @@ enum shoal_err index__choose(struct index_config *config, const float *vectors, 
                              const atomic_bool *cancel, struct index_built *out, struct errbuf *why)
 {
     assert(config->kind == INDEX_AUTO);
+    const enum index_codec codec = index_codec_resolve(config->codec, INDEX_IVF_FLAT,
+                                                       config->distance, config->dim);
+    if (rows >= CHOOSE_LISTS_ROWS_MIN && config->group_of == NULL &&
+        sketch_suits(INDEX_IVF_FLAT, codec, config->dim)) {
+        config->kind = INDEX_IVF_FLAT;
+        return SHOAL_OK;
+    }
     if (rows < CHOOSE_ROWS_MIN || config->group_of != NULL) {
         config->kind = INDEX_HNSW;
         return SHOAL_OK;

@@ -20,7 +20,7 @@ struct format_part {
 static const struct format_part index_part = {
     .magic = { 'S', 'H', 'O', 'A', 'L', 'I', 'D', 'X' },
     .version = FORMAT_VERSION,
-    .version_max = FORMAT_SKETCHES_VERSION,
+    .version_max = FORMAT_GUESTS_VERSION,
     .name = "index bytes",
     .kind = "kind",
 };
@@ -185,7 +185,7 @@ enum shoal_err format_add_sketches(struct index_built *built, size_t len, char *
     built->bytes_len = begin + len;
     memset(bytes + own_len, 0, built->bytes_len - own_len);
     struct format_header *h = (void *)bytes;
-    h->version = FORMAT_SKETCHES_VERSION;
+    h->version = format_sketches_version(h->kind);
     h->bytes_len = built->bytes_len;
     h->sketches_len = built->bytes_len - own_len;
     format_header_seal(h);

@@ -4,6 +4,7 @@
 #include "index/choose.h"
 #include "index/hnsw/hnsw_graph.h"
 #include "index/index_ops.h"
+#include "index/kernel/row_prefetch.h"
 #include "index/quantize/codec.h"
 #include "index/scan.h"
 #include "index/sketch/sketch.h"
@@ -39,6 +40,7 @@ struct index {
     size_t bytes_len;
     size_t codes_len;
     size_t sketches_len;
+    uint32_t version; /* of the bytes; 0: there are none */
 };
 
 static const struct index_ops *const kinds[] = { &index__flat, &index__hnsw, &index__ivf };
@@ -260,7 +262,9 @@ enum shoal_err index_open(const struct index_config *config, const void *vectors
         mem_free(ix);
         return rc;
     }
-    ix->sketches_len = ((const struct format_header *)(const void *)bytes.data)->sketches_len;
+    const struct format_header *h = (const void *)bytes.data;
+    ix->sketches_len = h->sketches_len;
+    ix->version = h->version;
     *out = ix;
     return SHOAL_OK;
 }
@@ -294,7 +298,8 @@ size_t index_sketches_len(const struct index *ix)
 
 bool index_lacks_sketches(const struct index *ix, enum index_codec codec)
 {
-    return ix->sketches_len == 0 && sketch_suits(ix->ops->kind, codec, ix->rows.vectors.dim);
+    return ix->version < format_sketches_version(ix->ops->kind) &&
+           sketch_suits(ix->ops->kind, codec, ix->rows.vectors.dim);
 }
 
 void index_close(struct index *ix)
@@ -412,10 +417,14 @@ static double compare_again(const struct index *ix, const float *query,
                             const struct shortlist *best, size_t at, size_t len, struct topk *top)
 {
     const struct kernel *kernel = kernel_for(ix->rows.distance, ix->rows.vectors.element);
+    const size_t row_len = ix->rows.vectors.dim * element_size(ix->rows.vectors.element);
     double squares = 0;
     float keys[AGAIN_ROWS];
     for (size_t end = at + len; at < end; at += len) {
         len = end - at < AGAIN_ROWS ? end - at : AGAIN_ROWS;
+        for (size_t i = 0; i < len; i++) {
+            run_prefetch(packed_from(ix->rows.vectors, best->rows[at + i]).at, row_len);
+        }
         kernel->gather(query, ix->rows.vectors.at, ix->rows.vectors.dim, best->rows + at, len,
                        keys);
         for (size_t i = 0; i < len; i++) {

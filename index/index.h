@@ -131,6 +131,10 @@ struct index_query {
      * still be among the hits. */
     bool has_left_out;
     uint32_t left_out;
+    /* The caller has k hits with this score or better. The search may leave out what is worse, and
+     * find fewer than k. */
+    bool has_worst;
+    float worst;
     /* Without codes these have no effect. */
     bool ignore_codes;  /* compare vectors only */
     bool no_rescore;    /* compare codes only: hits and scores are estimates */

@@ -61,7 +61,7 @@ BUGS = [
         "(void)v;\n        return SHOAL_OK;",
         ("shard_shard_apply", "shard_shard_life", "shard_shard_model")),
     Bug("a whole state is offered from before the log's beginning", "shard/log/rlog_core_apply.c",
-        "out->described_first = c->first_index - 1;", "out->described_first = 0;", LOG),
+        "out->described_first = c->first_index - 1;", "out->described_first = 0;", SIM),
     Bug("an operation's id is forgotten", "shard/shard_apply.c",
         "return state_op_put(a->s->state, a->txn, &a->meta, op.id, &outcome, why);",
         "return SHOAL_OK;", ("shard_shard_apply",)),

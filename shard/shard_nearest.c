@@ -20,6 +20,13 @@
 /* By what a search goes where nobody asked for an effort or a recall, so that it finds .95: a
  * segment's curve is measured with few questions, and may say .02 too much. */
 #define RECALL_DEFAULT 0.97f
+/* Questions are farther from passages than these from each other, which the curve is measured with:
+ * where it says .97, lists of sentences find .95 for questions, and .97 where it says .98. A graph
+ * has its default effort at least. */
+#define RECALL_DEFAULT_LISTS 0.98f
+/* A graph misses about so many of its ef nearest rows; a curve is not measured beyond this. */
+#define EF_MISSES 1.3f
+#define EF_RECALL_MAX 0.998f
 /* Growing rows are few up to so many bytes of vectors: a search of indexed rows only has them, too.
  */
 #define FEW_GROWING_BYTES (10000u * 1024)
@@ -141,9 +148,10 @@ static bool has_few_dead(const struct segment_view *v, const struct index_query 
     return !iq->exact && dead <= v->live / FEW_DEAD && iq->k + SPARE_HITS(iq->k) <= SEARCH_K_MAX;
 }
 
-/* Among all rows, without the dead ones; *n_out is 0 when too many of the nearest were dead. */
+/* Among all rows, without the dead ones; *is_enough unless too many of the nearest were dead. */
 static enum shoal_err search_past_dead(struct search *s, const struct segment_view *v,
-                                       struct index_query iq, size_t *n_out, struct errbuf *why)
+                                       struct index_query iq, size_t *n_out, bool *is_enough,
+                                       struct errbuf *why)
 {
     const size_t wanted = iq.k < v->live ? iq.k : v->live;
     size_t n = 0;
@@ -156,7 +164,8 @@ static enum shoal_err search_past_dead(struct search *s, const struct segment_vi
             s->room[kept++] = s->room[i];
         }
     }
-    *n_out = kept >= wanted ? kept : 0;
+    *n_out = kept;
+    *is_enough = kept >= wanted || (iq.has_worst && n < iq.k);
     return rc;
 }
 
@@ -165,8 +174,9 @@ static enum shoal_err search_rows(struct search *s, const struct segment_view *v
 {
     *n_out = 0;
     if (!s->filtered && v->alive != NULL && has_few_dead(v, iq)) {
-        enum shoal_err rc = search_past_dead(s, v, *iq, n_out, why);
-        if (rc != SHOAL_OK || *n_out > 0) {
+        bool is_enough = false;
+        enum shoal_err rc = search_past_dead(s, v, *iq, n_out, &is_enough, why);
+        if (rc != SHOAL_OK || is_enough) {
             return rc;
         }
     }
@@ -208,6 +218,21 @@ static uint32_t measured_effort(const struct search *s, const struct segment *se
     float expected = 0;
     return recall_effort_for(kind_of(s, segment), segment_recall(segment, s->q->space), s->q->k,
                              RECALL_DEFAULT, &expected);
+}
+
+/* The effort in lists for a search that names none, or one for a graph: then the recall is about
+ * what a graph of sentences has with it. 0: nothing was measured. */
+static uint32_t lists_effort(const struct search *s, const struct segment *segment, uint32_t ef)
+{
+    const struct recall_curve *curve = segment_recall(segment, s->q->space);
+    const float wanted = ef == 0 ? RECALL_DEFAULT_LISTS
+                                 : fminf(1 - EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef),
+                                         EF_RECALL_MAX);
+    float expected = 0;
+    const uint32_t effort = recall_effort_for(INDEX_IVF_FLAT, curve, s->q->k, wanted, &expected);
+    return effort != 0 || !recall_is_measured(curve)
+               ? effort
+               : recall_effort(INDEX_IVF_FLAT, RECALL_STEPS - 1);
 }
 
 /* The effort where none was asked for, in a segment with `live` of all `rows`: the default, or what
@@ -300,7 +325,11 @@ static enum shoal_err search_index(struct search *s, const struct segment_view *
 {
     const enum index_kind kind = kind_of(s, v->segment);
     if (kind == INDEX_IVF_FLAT && iq.nprobe == 0) {
-        iq.nprobe = measured_effort(s, v->segment);
+        iq.nprobe = lists_effort(s, v->segment, iq.ef);
+    }
+    if (kind == INDEX_IVF_FLAT && s->space.kind == VECTOR_DENSE && s->top.len == s->top.k) {
+        iq.has_worst = true;
+        iq.worst = s->top.hits[0].score;
     }
     if (kind != INDEX_HNSW || iq.ef != 0 || iq.exact) {
         return search_rows(s, v, &iq, n_out, why);

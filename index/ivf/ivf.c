@@ -12,6 +12,12 @@ bool ivf__bytes_len(size_t lists, size_t codes_len, size_t *out)
            size_add(begins_len, codes_len, out);
 }
 
+size_t ivf__sketches_len(size_t dim, size_t rows, size_t lists, size_t *before_guests)
+{
+    *before_guests = sketch_lists_len(dim, 2 * rows, lists);
+    return *before_guests + (lists + 1 + rows) * sizeof(uint32_t);
+}
+
 struct index_config ivf__centroids_config(const struct index_config *config)
 {
     return (struct index_config){ .distance = config->distance,
@@ -38,8 +44,12 @@ static enum shoal_err ivf_open(const struct index_config *config, const struct i
                        bytes.len, lists);
     }
     const char *sketches = NULL;
-    rc = format_find_sketches(bytes, sketch_lists_len(config->dim, rows->rows, lists), &sketches,
-                              why);
+    size_t before_guests = 0;
+    const size_t sketches_len = h->version < FORMAT_GUESTS_VERSION
+                                    ? sketch_lists_len(config->dim, rows->rows, lists)
+                                    : ivf__sketches_len(config->dim, rows->rows, lists,
+                                                        &before_guests);
+    rc = format_find_sketches(bytes, sketches_len, &sketches, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -59,6 +69,11 @@ static enum shoal_err ivf_open(const struct index_config *config, const struct i
     if (sketches != NULL) {
         ivf->sketches = sketch_lists_at(sketches, config);
     }
+    if (sketches != NULL && before_guests > 0) {
+        ivf->sketches.has_twice = true;
+        ivf->guest_begins = (const void *)(sketches + before_guests);
+        ivf->guests = ivf->guest_begins + lists + 1;
+    }
     *state = ivf;
     return SHOAL_OK;
 }
@@ -68,20 +83,41 @@ static void ivf_close(void *state)
     mem_free(state);
 }
 
+static enum shoal_err validate_begins(const uint32_t *begins, uint32_t lists, size_t rows,
+                                      struct errbuf *why)
+{
+    if (begins[0] != 0 || begins[lists] != rows) {
+        return err_set(why, SHOAL_ECORRUPT, "lists cover %" PRIu32 "..%" PRIu32 " of %zu rows",
+                       begins[0], begins[lists], rows);
+    }
+    for (uint32_t l = 0; l < lists; l++) {
+        if (begins[l] > begins[l + 1]) {
+            return err_set(why, SHOAL_ECORRUPT, "list %" PRIu32 " ends before it begins", l);
+        }
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err validate_guests(const struct ivf *ivf, size_t rows, struct errbuf *why)
+{
+    for (size_t i = 0; i < rows; i++) {
+        if (ivf->guests[i] >= rows) {
+            return err_set(why, SHOAL_ECORRUPT, "a list has row %" PRIu32 " of %zu as a guest",
+                           ivf->guests[i], rows);
+        }
+    }
+    return validate_begins(ivf->guest_begins, ivf->lists, rows, why);
+}
+
 static enum shoal_err ivf_validate(const void *state, const struct index_rows *rows,
                                    struct errbuf *why)
 {
     const struct ivf *ivf = state;
-    if (ivf->begins[0] != 0 || ivf->begins[ivf->lists] != rows->rows) {
-        return err_set(why, SHOAL_ECORRUPT, "lists cover %" PRIu32 "..%" PRIu32 " of %zu rows",
-                       ivf->begins[0], ivf->begins[ivf->lists], rows->rows);
+    enum shoal_err rc = validate_begins(ivf->begins, ivf->lists, rows->rows, why);
+    if (rc == SHOAL_OK && ivf->guests != NULL) {
+        rc = validate_guests(ivf, rows->rows, why);
     }
-    for (uint32_t l = 0; l < ivf->lists; l++) {
-        if (ivf->begins[l] > ivf->begins[l + 1]) {
-            return err_set(why, SHOAL_ECORRUPT, "list %" PRIu32 " ends before it begins", l);
-        }
-    }
-    return codes_validate(&ivf->centroids, why);
+    return rc == SHOAL_OK ? codes_validate(&ivf->centroids, why) : rc;
 }
 
 static uint64_t ivf_private_bytes(const void *state)

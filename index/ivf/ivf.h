@@ -11,7 +11,12 @@
  *     codes             of the centroids, a part as in codec.h
  *     u32[lists + 1]    the first row of each list; the last is the number of rows
  *
- * Sketches may follow (sketch_lists.h).
+ * Sketches may follow (sketch_lists.h). From FORMAT_GUESTS_VERSION on each row has a second one
+ * there, as a guest of another list (ivf_assign.h) and behind the sketches of that list's own rows.
+ * Then the part ends with:
+ *
+ *     u32[lists + 1]    where the guests of each list begin in the next
+ *     u32[rows]         the guests
  *
  * Threads: immutable once opened. Private to index/. */
 #ifndef SHOAL_INDEX_IVF_H
@@ -27,23 +32,27 @@ struct ivf {
     struct codes centroids; /* borrowed from the bytes, as are all below */
     const uint32_t *begins; /* lists + 1 */
     struct sketch_lists sketches;
+    const uint32_t *guest_begins; /* lists + 1 */
+    const uint32_t *guests;       /* rows; NULL: there are none */
 };
 
-/* The rows begin..end-1. */
+/* The rows, or the guests, begin..end-1. */
 struct ivf_list {
     uint32_t begin;
     uint32_t end;
 };
 
 /* Bytes that were never validated may name any rows: a list that cannot be right is empty. */
-static inline struct ivf_list ivf_list_of(const struct ivf *ivf, size_t rows, uint32_t number)
+static inline struct ivf_list ivf_list_of(const uint32_t *begins, size_t rows, uint32_t number)
 {
-    const struct ivf_list list = { .begin = ivf->begins[number], .end = ivf->begins[number + 1] };
+    const struct ivf_list list = { .begin = begins[number], .end = begins[number + 1] };
     return list.begin <= list.end && list.end <= rows ? list : (struct ivf_list){ 0 };
 }
 
 /* Without sketches; false when they do not fit a size_t. */
 bool ivf__bytes_len(size_t lists, size_t codes_len, size_t *out);
+/* Of sketches with guests: the bytes before guest_begins, and all. */
+size_t ivf__sketches_len(size_t dim, size_t rows, size_t lists, size_t *before_guests);
 /* How the centroids are kept. */
 struct index_config ivf__centroids_config(const struct index_config *config);
 

@@ -1,27 +1,34 @@
-/* Building lists: k-means, each row to its nearest centroid, and the bytes. */
+/* Building lists: k-means, each row to its lists, and the bytes. */
 #include "base/mem.h"
 #include "index/faiss_shim.h"
 #include "index/ivf/ivf.h"
-#include "index/team.h"
+#include "index/ivf/ivf_assign.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <math.h>
-#include <stdatomic.h>
 #include <string.h>
 
 /* Lists for n rows: LISTS_PER_ROOT * sqrt(n), as the FAISS wiki advises up to a million rows, and
- * at least LIST_ROWS_MIN rows in each. */
+ * at least LIST_ROWS_MIN rows in each. With guests half as many are searched as fast, and built in
+ * a third of the time. */
 #define LISTS_PER_ROOT 4.0
+#define LISTS_PER_ROOT_WITH_GUESTS 2.0
 #define LIST_ROWS_MIN 8
 #define ITERATIONS 10
-#define CANCEL_ROWS 256
+
+/* Sketches are small enough for each row to have two. */
+static bool has_guests(const struct index_config *config)
+{
+    return sketch_suits(INDEX_IVF_FLAT, config->codec, config->dim);
+}
 
 static uint32_t lists_for(const struct index_config *config, size_t rows)
 {
     double lists = config->nlist;
     if (config->nlist == 0) {
-        lists = fmin(LISTS_PER_ROOT * sqrt((double)rows), (double)rows / LIST_ROWS_MIN);
+        const double per_root = has_guests(config) ? LISTS_PER_ROOT_WITH_GUESTS : LISTS_PER_ROOT;
+        lists = fmin(per_root * sqrt((double)rows), (double)rows / LIST_ROWS_MIN);
     }
     lists = fmin(fmax(lists, 1), fmin((double)rows, INDEX_NLIST_MAX));
     return (uint32_t)lists;
@@ -59,78 +66,29 @@ struct ivf_build {
     size_t rows;
     const atomic_bool *cancel;
     uint32_t lists;
-    float *centroids;      /* lists x dim */
-    uint32_t *list_of_row; /* rows */
-    char *codes;           /* of the centroids */
+    float *centroids; /* lists x dim */
+    uint32_t *homes;  /* rows */
+    uint32_t *hosts;  /* rows; NULL: there will be no sketches, and so no guests */
+    char *codes;      /* of the centroids */
     size_t codes_len;
 };
-
-/* The rows are given to lists by the same comparison that a search ranks the lists by. So a vector
- * that is asked for by itself lies in the first list that is read; by the centroids' floats it may
- * lie in the second or third. */
-struct assignment {
-    const struct ivf_build *b;
-    const struct codes *centroids;
-    unsigned workers;
-    atomic_bool no_memory;
-};
-
-static uint32_t least_key(const float *keys, uint32_t len)
-{
-    uint32_t least = 0;
-    for (uint32_t i = 1; i < len; i++) {
-        least = keys[i] < keys[least] ? i : least;
-    }
-    return least;
-}
-
-/* A worker's share of the rows. */
-static void assign_share(void *arg, unsigned worker)
-{
-    struct assignment *a = arg;
-    const struct ivf_build *b = a->b;
-    const struct codes *c = a->centroids;
-    const size_t end = b->rows * (worker + 1) / a->workers;
-    float *keys = mem_array(b->lists, sizeof(*keys));
-    char *prepared = mem_aligned(code__round_up(c->ops->query_len(c->dim), CODES_PAD));
-    if (keys == NULL || prepared == NULL) {
-        atomic_store(&a->no_memory, true);
-    } else {
-        for (size_t i = b->rows * worker / a->workers; i < end; i++) {
-            if (i % CANCEL_ROWS == 0 && index__canceled(b->cancel)) {
-                break;
-            }
-            c->ops->prepare(c, b->vectors + i * c->dim, prepared);
-            c->kernel->span((void *)prepared, c->rows, c->row_len, c->dim, 0, b->lists, keys);
-            b->list_of_row[i] = least_key(keys, b->lists);
-        }
-    }
-    mem_free(keys);
-    mem_free(prepared);
-}
 
 static enum shoal_err assign(struct ivf_build *b, struct errbuf *why)
 {
     const struct index_config own = ivf__centroids_config(b->config);
-    struct codes centroids;
-    struct team *team = NULL;
-    enum shoal_err rc = codes_open(&centroids, &own, b->lists, slice_make(b->codes, b->codes_len),
-                                   why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = team_new(b->config->threads, &team, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct assignment a = { .b = b, .centroids = &centroids, .workers = team_len(team) };
-    team_run(team, assign_share, &a);
-    team_free(team);
-    if (atomic_load(&a.no_memory)) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for %" PRIu32 " lists", b->lists);
-    }
-    return index__canceled(b->cancel) ? err_set(why, SHOAL_ECANCELED, "the build was cancelled")
-                                      : SHOAL_OK;
+    struct codes codes;
+    const enum shoal_err rc = codes_open(&codes, &own, b->lists, slice_make(b->codes, b->codes_len),
+                                         why);
+    const struct ivf_assignment a = { .config = b->config,
+                                      .vectors = b->vectors,
+                                      .rows = b->rows,
+                                      .centroids = b->centroids,
+                                      .codes = &codes,
+                                      .lists = b->lists,
+                                      .cancel = b->cancel,
+                                      .homes = b->homes,
+                                      .hosts = b->hosts };
+    return rc == SHOAL_OK ? ivf__assign(&a, why) : rc;
 }
 
 static enum shoal_err train(struct ivf_build *b, struct errbuf *why)
@@ -171,7 +129,7 @@ static enum shoal_err write_lists(const struct ivf_build *b, struct index_built 
     }
     char *codes = out->bytes + FORMAT_HEADER_LEN;
     memcpy(codes, b->codes, b->codes_len);
-    group_rows(b->list_of_row, b->rows, b->lists, (void *)(codes + b->codes_len), out->order);
+    group_rows(b->homes, b->rows, b->lists, (void *)(codes + b->codes_len), out->order);
     struct format_header *h = (void *)out->bytes;
     format_header_init(h, b->config, b->rows, IVF_PARAMS_LEN, out->bytes_len);
     h->params[IVF_PARAM_LISTS] = b->lists;
@@ -180,23 +138,55 @@ static enum shoal_err write_lists(const struct ivf_build *b, struct index_built 
     return SHOAL_OK;
 }
 
+/* Fills the guests behind the sketches, and with both kinds of rows `begins` (lists + 1) and
+ * `order` (2 x rows), as sketch_lists_source has them. */
+static void place_guests(const struct ivf_build *b, const struct index_built *built,
+                         uint32_t *guest_begins, uint32_t *begins, uint32_t *order)
+{
+    const uint32_t *own_begins = (const void *)(built->bytes + FORMAT_HEADER_LEN + b->codes_len);
+    uint32_t *guests = guest_begins + b->lists + 1;
+    for (size_t i = 0; i < b->rows; i++) {
+        order[i] = b->hosts[built->order[i]]; /* guests are numbered as they are stored */
+    }
+    group_rows(order, b->rows, b->lists, guest_begins, guests);
+    uint32_t len = 0;
+    for (uint32_t l = 0; l < b->lists; l++) {
+        begins[l] = len;
+        for (uint32_t i = own_begins[l]; i < own_begins[l + 1]; i++) {
+            order[len++] = built->order[i];
+        }
+        for (uint32_t i = guest_begins[l]; i < guest_begins[l + 1]; i++) {
+            order[len++] = built->order[guests[i]];
+        }
+    }
+    begins[b->lists] = len;
+}
+
 static enum shoal_err write_sketches(const struct ivf_build *b, struct index_built *out,
                                      struct errbuf *why)
 {
     char *sketches = NULL;
-    enum shoal_err rc = format_add_sketches(
-        out, sketch_lists_len(b->config->dim, b->rows, b->lists), &sketches, why);
+    size_t before_guests = 0;
+    const size_t len = ivf__sketches_len(b->config->dim, b->rows, b->lists, &before_guests);
+    enum shoal_err rc = format_add_sketches(out, len, &sketches, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct sketch_lists_source from = {
-        .vectors = b->vectors,
-        .order = out->order,
-        .centroids = b->centroids,
-        .begins = (const void *)(out->bytes + FORMAT_HEADER_LEN + b->codes_len),
-        .lists = b->lists,
-    };
-    return sketch_lists_write(b->config, &from, b->cancel, sketches, why);
+    uint32_t *order = mem_array(2 * b->rows + b->lists + 1, sizeof(*order));
+    if (order == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
+    }
+    uint32_t *begins = order + 2 * b->rows;
+    place_guests(b, out, (void *)(sketches + before_guests), begins, order);
+    const struct sketch_lists_source from = { .vectors = b->vectors,
+                                              .rows = b->rows,
+                                              .order = order,
+                                              .centroids = b->centroids,
+                                              .begins = begins,
+                                              .lists = b->lists };
+    rc = sketch_lists_write(b->config, &from, b->cancel, sketches, why);
+    mem_free(order);
+    return rc;
 }
 
 enum shoal_err ivf__build(const struct index_config *config, const float *vectors, size_t rows,
@@ -208,24 +198,25 @@ enum shoal_err ivf__build(const struct index_config *config, const float *vector
                            .cancel = cancel,
                            .lists = lists_for(config, rows) };
     b.centroids = mem_array(b.lists, config->dim * sizeof(*b.centroids));
-    b.list_of_row = mem_array(rows, sizeof(*b.list_of_row));
+    b.homes = mem_array(rows, 2 * sizeof(*b.homes));
     enum shoal_err rc = SHOAL_OK;
-    if (b.centroids == NULL || b.list_of_row == NULL) {
+    if (b.centroids == NULL || b.homes == NULL) {
         rc = err_set(why, SHOAL_ENOMEM, "out of memory for %" PRIu32 " lists of %zu rows", b.lists,
                      rows);
         goto done;
     }
+    b.hosts = has_guests(config) ? b.homes + rows : NULL;
     rc = train(&b, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
     rc = write_lists(&b, out, why);
-    if (rc == SHOAL_OK && sketch_suits(INDEX_IVF_FLAT, config->codec, config->dim)) {
+    if (rc == SHOAL_OK && b.hosts != NULL) {
         rc = write_sketches(&b, out, why);
     }
 done:
     mem_free(b.centroids);
-    mem_free(b.list_of_row);
+    mem_free(b.homes);
     mem_free(b.codes);
     return rc;
 }

@@ -1,40 +1,145 @@
 /* Searching lists, from the nearest centroid on.
  *
- * Without a filter a search reads nprobe lists. With a filter it goes on until it has compared as
- * many allowed rows as nprobe lists hold on average: the rows that answer a filtered query lie
- * farther out, by the same factor by which the filter thins the lists, so recall does not fall with
- * the share that is allowed. */
+ * Without a filter a search reads nprobe lists. With a filter it goes on until it has read as many
+ * allowed rows as these hold on average: the rows that answer a filtered query lie farther out, by
+ * the same factor by which the filter thins the lists, so recall does not fall with the share that
+ * is allowed.
+ *
+ * Queries differ in what they need. One whose k-th hit is much nearer than the next centroid will
+ * find little more, and one in empty space much. So by cosine lists with guests are read by rows
+ * alone, which weigh by that ratio. It saves a fifth to a third of them at the same recall. */
 #include "index/filter.h"
 #include "index/ivf/ivf_ranking.h"
 #include "index/ivf/ivf_sift.h"
 
 #include <math.h>
 
-/* One list in so many is probed: recall@10 of .966 on GloVe (340k x 100). */
+/* One list in so many is probed: recall@10 of .96 or more on GloVe (340k x 100). */
 #define NPROBE_SHARE 24
 /* Rows compared for each hit asked for, at least. */
 #define ROWS_PER_HIT 16
+/* Where guests cannot be read, so many times the rows find as much. */
+#define WITHOUT_GUESTS 3
+/* A row weighs 1 where the next centroid is so much farther than the k-th hit, in squares; and at
+ * most so many times more or less. */
+#define EVEN_RATIO 1.5f
+#define WEIGHT_MAX 4.0f
 
 #define KEYS_BLOCK 256
 
-/* Feeds the allowed rows of a list and returns how many there were. */
-static size_t scan_list(const struct index_space *space, const struct index_filter *filter,
-                        struct ivf_list list, struct shortlist *best)
+/* One search. */
+struct probing {
+    const struct ivf *ivf;
+    const struct index_space *space;
+    const struct index_query *q;
+    struct shortlist *best;
+    struct list_ranking ranking;
+    /* It has read enough with so many lists and rows: */
+    size_t lists;
+    size_t rows;
+    bool weighs;
+    size_t ranked; /* lists at first */
+};
+
+/* Ranks this list and the next, if there is one. */
+static enum shoal_err rank(struct probing *p, size_t at, struct errbuf *why)
 {
-    if (filter == NULL) {
-        space_scan_range(space, list.begin, list.end, best);
+    if (at + 1 < p->ranking.len || p->ranking.len == p->ivf->lists) {
+        return SHOAL_OK;
+    }
+    return list_ranking_extend(&p->ranking, at == 0 ? p->ranked + 2 : 2 * at + 2, why);
+}
+
+static const struct near *next_of(const struct probing *p, size_t at)
+{
+    return at + 1 < p->ranking.len ? &p->ranking.nearest[at + 1] : NULL;
+}
+
+/* --- every row -------------------------------------------------------------------------------- */
+
+/* Feeds the allowed rows of a list and returns how many there were. */
+static size_t scan_list(const struct probing *p, struct ivf_list list)
+{
+    if (p->q->filter == NULL) {
+        space_scan_range(p->space, list.begin, list.end, p->best);
         return list.end - list.begin;
     }
     struct filter_cursor cursor;
-    filter_cursor_init_range(&cursor, filter, space->rows->rows, list.begin, list.end);
+    filter_cursor_init_range(&cursor, p->q->filter, p->space->rows->rows, list.begin, list.end);
     uint32_t ids[KEYS_BLOCK];
     size_t total = 0;
     for (size_t n = 0; (n = filter_cursor_next(&cursor, ids, KEYS_BLOCK)) > 0;) {
-        space_scan_listed(space, ids, n, best);
+        space_scan_listed(p->space, ids, n, p->best);
         total += n;
     }
     return total;
 }
+
+static enum shoal_err probe(struct probing *p, struct errbuf *why)
+{
+    const uint32_t *begins = p->ivf->begins;
+    const size_t rows = p->space->rows->rows;
+    size_t read = 0;
+    for (size_t at = 0; at < p->ivf->lists && (at < p->lists || read < p->rows); at++) {
+        const enum shoal_err rc = rank(p, at, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        const struct near *next = next_of(p, at);
+        if (next != NULL) {
+            const struct ivf_list after = ivf_list_of(begins, rows, next->row);
+            space_prefetch(p->space, after.begin, after.end);
+        }
+        read += scan_list(p, ivf_list_of(begins, rows, p->ranking.nearest[at].row));
+    }
+    return SHOAL_OK;
+}
+
+/* --- by sketches ------------------------------------------------------------------------------ */
+
+/* Of the rows that were read, before the list whose centroid has this key. */
+static float weight_before(const struct probing *p, float key, float bound)
+{
+    if (!p->weighs || bound == INFINITY) {
+        return 1;
+    }
+    const float ratio = (1 + key) / (fmaxf(1 + bound, 1e-6f) * EVEN_RATIO);
+    const float squared = ratio * ratio;
+    return fminf(fmaxf(squared * squared * ratio, 1 / WEIGHT_MAX), WEIGHT_MAX);
+}
+
+/* Whether the list at this rank is wanted after so many rows. */
+static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t at, size_t read)
+{
+    return at < p->ranking.len &&
+           (at < p->lists || (sift->passed_len < p->q->k && !p->q->has_worst) ||
+            (float)read * weight_before(p, p->ranking.nearest[at].key, sift->bound) <
+                (float)p->rows);
+}
+
+static enum shoal_err probe_by_sketches(struct probing *p, struct errbuf *why)
+{
+    struct ivf_sift sift;
+    size_t read = 0;
+    enum shoal_err rc = rank(p, 0, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = ivf_sift_init(&sift, p->ivf, p->space, p->q, p->ranking.nearest, p->best, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t at = 0; rc == SHOAL_OK && wants(p, &sift, at, read); at++) {
+        const struct near *list = &p->ranking.nearest[at];
+        const bool goes_on = wants(p, &sift, at + 1, read + ivf_sift_len(&sift, list));
+        read += ivf_sift_list(&sift, list, goes_on ? next_of(p, at) : NULL);
+        rc = rank(p, at + 1, why);
+    }
+    ivf_sift_finish(&sift);
+    return rc;
+}
+
+/* --- the search ------------------------------------------------------------------------------- */
 
 static size_t nprobe_default(const struct ivf *ivf, size_t k, double average)
 {
@@ -43,65 +148,15 @@ static size_t nprobe_default(const struct ivf *ivf, size_t k, double average)
     return share > for_k ? share : for_k;
 }
 
-/* When a search has read enough: so many lists and rows, of which only the allowed ones count. */
-struct ivf_effort {
-    size_t lists;
-    size_t rows;
-};
-
-/* `sift` NULL: every allowed row of a list is compared. */
-static enum shoal_err probe(const struct ivf *ivf, const struct index_space *space,
-                            const struct index_filter *filter, const struct ivf_effort *effort,
-                            struct list_ranking *r, struct ivf_sift *sift, struct shortlist *best,
-                            struct errbuf *why)
-{
-    const size_t rows = space->rows->rows;
-    size_t compared = 0;
-    for (size_t at = 0; at < ivf->lists && (at < effort->lists || compared < effort->rows); at++) {
-        if (at == r->len) {
-            enum shoal_err rc = list_ranking_extend(r, at == 0 ? effort->lists : 2 * at, why);
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
-        }
-        const struct near *next = at + 1 < r->len ? &r->nearest[at + 1] : NULL;
-        const struct ivf_list list = ivf_list_of(ivf, rows, r->nearest[at].row);
-        if (sift != NULL) {
-            ivf_sift_list(sift, &r->nearest[at], next);
-            compared += list.end - list.begin;
-            continue;
-        }
-        if (next != NULL) {
-            const struct ivf_list after = ivf_list_of(ivf, rows, next->row);
-            space_prefetch(space, after.begin, after.end);
-        }
-        compared += scan_list(space, filter, list, best);
-    }
-    return SHOAL_OK;
-}
-
-static enum shoal_err probe_by_sketches(const struct ivf *ivf, const struct index_space *space,
-                                        size_t k, const struct ivf_effort *effort,
-                                        struct list_ranking *r, struct shortlist *best,
-                                        struct errbuf *why)
-{
-    struct ivf_sift sift;
-    enum shoal_err rc = ivf_sift_init(&sift, ivf, space, k, best, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = probe(ivf, space, NULL, effort, r, &sift, best, why);
-    ivf_sift_finish(&sift);
-    return rc;
-}
-
 enum shoal_err ivf__search(const void *state, const struct index_space *space,
                            const struct index_query *q, struct shortlist *best, struct errbuf *why)
 {
     const struct ivf *ivf = state;
     const struct index_rows *rows = space->rows;
-    double average = (double)rows->rows / (double)ivf->lists;
+    const bool sifts = ivf->sketches.blocks != NULL && space_takes_sketches(space);
+    const double average = (double)rows->rows / (double)ivf->lists;
     size_t nprobe = q->nprobe == 0 ? nprobe_default(ivf, q->k, average) : q->nprobe;
+    nprobe *= ivf->guests != NULL && !sifts ? WITHOUT_GUESTS : 1;
     nprobe = nprobe < ivf->lists ? nprobe : ivf->lists;
     size_t enough = (size_t)ceil((double)nprobe * average);
     enough = enough < q->k ? q->k : enough;
@@ -110,19 +165,20 @@ enum shoal_err ivf__search(const void *state, const struct index_space *space,
         space_scan(space, q->filter, best); /* all lists would be read */
         return SHOAL_OK;
     }
-    struct ivf_effort effort = { .lists = nprobe, .rows = q->k };
-    if (q->filter != NULL) {
-        effort = (struct ivf_effort){ .lists = 1, .rows = enough };
+    const bool has_guests = sifts && ivf->guests != NULL;
+    struct probing p = { .ivf = ivf,
+                         .space = space,
+                         .q = q,
+                         .best = best,
+                         .weighs = has_guests && distance_is_cosine(rows->distance),
+                         .ranked = nprobe * rows->rows / allowed };
+    const bool by_rows = q->filter != NULL || p.weighs;
+    p.lists = by_rows ? 1 : nprobe;
+    p.rows = !by_rows ? q->k : has_guests && !p.weighs ? 2 * enough : enough;
+    enum shoal_err rc = list_ranking_init(&p.ranking, ivf, q->vector, why);
+    if (rc == SHOAL_OK) {
+        rc = sifts ? probe_by_sketches(&p, why) : probe(&p, why);
     }
-    struct list_ranking ranking;
-    enum shoal_err rc = list_ranking_init(&ranking, ivf, q->vector, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = ivf->sketches.blocks != NULL && space_takes_sketches(space) && q->filter == NULL
-             ? probe_by_sketches(ivf, space, q->k, &effort, &ranking, best, why)
-             : probe(ivf, space, q->filter, &effort, &ranking, NULL, best, why);
-done:
-    list_ranking_release(&ranking);
+    list_ranking_release(&p.ranking);
     return rc;
 }

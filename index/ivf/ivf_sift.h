@@ -1,5 +1,6 @@
 /* Sift: reads lists by their sketches, and compares the codes of those rows alone that may be among
- * the k best so far. Of GloVe that is one row in twenty.
+ * the k best so far. Of GloVe that is one row in twenty. A row that is met twice, at home and as a
+ * guest, is compared once.
  *
  * Threads: belongs to one search. Private to index/. */
 #ifndef SHOAL_INDEX_IVF_SIFT_H
@@ -14,9 +15,13 @@
 struct ivf_sift {
     const struct ivf *ivf;
     const struct index_space *space;
+    const struct index_filter *filter; /* NULL: all rows */
+    bool by_sketches;                  /* else so few rows are allowed that all of them pass */
     struct shortlist *best;
     size_t k;
-    void *room; /* of the query, owned */
+    void *room;      /* owned: the query, then `passed` */
+    uint8_t *passed; /* a bit for each row */
+    size_t passed_len;
     struct sketch_lists_query query;
     float bound;     /* about the k-th best key */
     size_t compared; /* rows since the bound was drawn */
@@ -25,12 +30,15 @@ struct ivf_sift {
     size_t len;
 };
 
-/* The IVF has sketches, and the space fine codes. SHOAL_ENOMEM. */
+/* The IVF has sketches, and the space fine codes. `first` is fetched meanwhile. SHOAL_ENOMEM. */
 enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
-                             const struct index_space *space, size_t k, struct shortlist *best,
-                             struct errbuf *why);
-/* Reads a list, and fetches the next meanwhile, which may be NULL. */
-void ivf_sift_list(struct ivf_sift *s, const struct near *list, const struct near *next);
+                             const struct index_space *space, const struct index_query *q,
+                             const struct near *first, struct shortlist *best, struct errbuf *why);
+/* What ivf_sift_list is likely to return. */
+size_t ivf_sift_len(const struct ivf_sift *s, const struct near *list);
+/* Reads a list, and fetches the next meanwhile, which may be NULL. Returns how many of its rows and
+ * guests are allowed. */
+size_t ivf_sift_list(struct ivf_sift *s, const struct near *list, const struct near *next);
 /* Feeds `best` what is left, and releases the sift. */
 void ivf_sift_finish(struct ivf_sift *s);
 

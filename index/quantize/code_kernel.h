@@ -32,7 +32,8 @@ struct code_query {
     float factor;
     int32_t zero;
     const int8_t *ints;      /* as the codec lays them out, zero past the end; aligned to 64 */
-    const float *floats;     /* SQ8 for manhattan, which has no such form: query less centre, dim */
+    const float *floats;     /* dim, that the ints stand for: for manhattan, which has no such form,
+                                and for sketches */
     const uint8_t *products; /* PQ, which has another (pq.h), and its offset */
     float offset;
 };

@@ -277,7 +277,8 @@ static int32_t prepare(const struct codes *c, const float *query, size_t low, si
     sum += code__ints(own + low, c->dim - low, scale, ints + high);
     *q = (struct code_query){ .base = base,
                               .factor = metric == CODE_SQUARE ? 2 * scale : scale,
-                              .ints = ints };
+                              .ints = ints,
+                              .floats = own };
     return sum;
 }
 

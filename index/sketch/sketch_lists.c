@@ -11,6 +11,9 @@
 /* By how many errors a row may be nearer than its sketch says. On GloVe recall@10 is .9529,
  * .9547 and .9554 at 1.2, 1.5 and 1.8. */
 #define ERRORS_AWAY 1.6f
+/* A row that is a guest as well has two sketches with errors of their own, and either lets it pass.
+ */
+#define ERRORS_AWAY_TWICE 1.2f
 /* Twice the error of codes of four bits, for a query and a row of length 1, times the root of dim.
  * It covers the errors of centroids and of numbers in 16 bits, too. */
 #define CODES_ERRORS 0.2f
@@ -78,8 +81,8 @@ enum shoal_err sketch_lists_write(const struct index_config *config,
         return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
     }
     float *rest = centroid + dim;
-    const struct sketch_frame frame = sketch_frame_write(
-        bytes, config->dim, euclid ? from->vectors : NULL, from->begins[from->lists]);
+    const struct sketch_frame frame = sketch_frame_write(bytes, config->dim,
+                                                         euclid ? from->vectors : NULL, from->rows);
     char *blocks = bytes + sketch_frame_len(dim);
     size_t list = 0;
     for (; list < from->lists && !index__canceled(cancel); list++) {
@@ -143,50 +146,65 @@ size_t sketch_lists_room_len(size_t dim)
     return pq_products_len(bytes_for(dim)) + 8 * bytes_for(dim) * sizeof(float);
 }
 
+typedef float eight __attribute__((vector_size(32)));
+typedef int32_t eight_ints __attribute__((vector_size(32)));
+typedef uint8_t bytes32 __attribute__((vector_size(32)));
+
 /* The greatest sum of the sizes of four components that share a half of a byte, and that of all. */
 static float widest_four(const float *own, size_t fours, float *sum_out)
 {
     float widest = 0;
-    *sum_out = 0;
+    float sum = 0;
     for (const float *v = own; v < own + FOUR * fours; v += FOUR) {
         const float width = (fabsf(v[0]) + fabsf(v[1])) + (fabsf(v[2]) + fabsf(v[3]));
         widest = width > widest ? width : widest;
-        *sum_out += width;
+        sum += width;
     }
+    *sum_out = sum;
     return widest;
 }
 
-/* The product of some signs is the sum of the sizes of those components that they agree with. */
+/* The product of some signs is the sum of the sizes of those components that they agree with: of
+ * the negative ones, and for each sign that is set its component more. The components are numbers,
+ * and none of the sums is beyond PQ_PRODUCT_MAX. */
 CLONED static void write_products(const float *own, size_t fours, float per_unit, uint8_t *products)
 {
+    const eight first = { 0, 1, 0, 1, 0, 1, 0, 1 };
+    const eight second = { 0, 0, 1, 1, 0, 0, 1, 1 };
+    const eight third = { 0, 0, 0, 0, 1, 1, 1, 1 };
     for (size_t f = 0; f < fours; f++) {
-        float sums[PQ_CENTROIDS] = { 0 };
-        for (int j = 0; j < FOUR; j++) {
-            const float v = own[FOUR * f + (size_t)j] * per_unit;
-            const float set = v > 0 ? v : 0;
-            for (int signs = 0; signs < PQ_CENTROIDS; signs++) {
-                sums[signs] += (signs >> j & 1) != 0 ? set : set - v;
-            }
-        }
-        uint8_t *sixteen = products + pq_products_at(f / 2, f % 2);
-        for (size_t signs = 0; signs < PQ_CENTROIDS; signs++) {
-            sixteen[signs] = (uint8_t)code__clamp(sums[signs] + 0.5f, 0, PQ_PRODUCT_MAX);
-        }
-        memcpy(sixteen + PQ_CENTROIDS, sixteen, PQ_CENTROIDS);
+        const float *v = own + FOUR * f;
+        const float sizes = (fabsf(v[0]) + fabsf(v[1])) + (fabsf(v[2]) + fabsf(v[3]));
+        const float negative = (sizes - ((v[0] + v[1]) + (v[2] + v[3]))) / 2;
+        const eight sums = (negative + v[0] * first) + (v[1] * second + v[2] * third);
+        const bytes32 low = (bytes32) __builtin_convertvector(sums * per_unit + 0.5f, eight_ints);
+        const bytes32 high = (bytes32) __builtin_convertvector((sums + v[3]) * per_unit + 0.5f,
+                                                               eight_ints);
+        const bytes32 twice = __builtin_shufflevector(low, high, 0, 4, 8, 12, 16, 20, 24, 28, 32,
+                                                      36, 40, 44, 48, 52, 56, 60, 0, 4, 8, 12, 16,
+                                                      20, 24, 28, 32, 36, 40, 44, 48, 52, 56, 60);
+        memcpy(products + pq_products_at(f / 2, f % 2), &twice, sizeof(twice));
     }
 }
 
 struct sketch_lists_query sketch_lists_prepare(const struct sketch_lists *s, const float *query,
-                                               void *room)
+                                               const float *rotated, void *room)
 {
     const size_t dim = s->frame.dim;
     const size_t bytes = bytes_for(dim);
     float *own = (void *)((char *)room + pq_products_len(bytes));
     memset(room, 0, sketch_lists_room_len(dim));
-    const float squares = sketch_turn(&s->frame, query, own);
+    if (rotated != NULL && !s->euclid) { /* the centre is the origin */
+        memcpy(own, rotated, dim * sizeof(*own));
+    } else {
+        (void)sketch_turn(&s->frame, query, own);
+    }
+    const float squares = sketch_dot(own, own, dim);
     float sum = 0;
     const float unit = widest_four(own, 2 * bytes, &sum) / PQ_PRODUCT_MAX;
-    write_products(own, 2 * bytes, unit > 0 ? 1 / unit : 0, room);
+    if (isfinite(sum) && isnormal(unit)) {
+        write_products(own, 2 * bytes, 1 / unit, room);
+    }
     const float both = s->euclid ? 2 : 1;
     return (struct sketch_lists_query){
         .terms = { .products = room,
@@ -194,6 +212,7 @@ struct sketch_lists_query sketch_lists_prepare(const struct sketch_lists *s, con
                    .factor = 2 * both * unit, /* a sign that disagrees counts less than nothing */
                    .offset = -both * sum },
         .euclid = s->euclid,
+        .errors_away = s->has_twice ? ERRORS_AWAY_TWICE : ERRORS_AWAY,
         .squares = squares,
         .slack = CODES_ERRORS / sqrtf((float)dim) * (s->euclid ? 2 * squares : sqrtf(squares)),
     };
@@ -207,6 +226,6 @@ struct sketch_lists_terms sketch_lists_terms(const struct sketch_lists_query *q,
     const float length = sqrtf(rest > 0 ? rest : 0) + TABLE_SHARE * sqrtf(q->squares);
     t.plus = q->euclid ? key - q->slack : 0;
     t.times = q->euclid ? 1 : key - q->slack;
-    t.offset += ERRORS_AWAY * (q->euclid ? 2 : 1) * SKETCH_ERROR * length;
+    t.offset += q->errors_away * (q->euclid ? 2 : 1) * SKETCH_ERROR * length;
     return t;
 }

@@ -45,6 +45,7 @@ typedef uint32_t sketch_lists_fn(const struct sketch_lists_terms *t, const char 
 struct sketch_lists {
     struct sketch_frame frame;
     bool euclid;
+    bool has_twice;     /* each row; for the caller to set */
     const char *blocks; /* borrowed from the bytes; NULL: there are no sketches */
     size_t block_len;
     sketch_lists_fn *kernel;
@@ -53,14 +54,16 @@ struct sketch_lists {
 struct sketch_lists_query {
     struct sketch_lists_terms terms; /* without what depends on the list */
     bool euclid;
+    float errors_away;
     float squares; /* of the query less the centre */
     float slack;   /* what the keys of centroids and of codes may be wrong by */
 };
 
 /* Lists as they are built. All is borrowed. */
 struct sketch_lists_source {
-    const float *vectors;   /* row i is vectors[order[i]] */
-    const uint32_t *order;  /* begins[lists] */
+    const float *vectors; /* rows x dim */
+    size_t rows;
+    const uint32_t *order;  /* begins[lists]: whose sketches follow each other; some come twice */
     const float *centroids; /* lists x dim; but for euclid of length 1 or 0 */
     const uint32_t *begins; /* lists + 1 */
     size_t lists;
@@ -82,10 +85,11 @@ static inline const char *sketch_lists_block(const struct sketch_lists *s, size_
     return s->blocks + (row / PQ_BLOCK + list) * s->block_len;
 }
 
-/* `room` has so many bytes, is aligned to 64, and outlives the query. */
+/* `room` has so many bytes, is aligned to 64, and outlives the query. `rotated`: the query as
+ * RaBitQ has prepared it, which spares rotating it again; may be NULL. */
 size_t sketch_lists_room_len(size_t dim);
 struct sketch_lists_query sketch_lists_prepare(const struct sketch_lists *s, const float *query,
-                                               void *room);
+                                               const float *rotated, void *room);
 /* For the list whose centroid has this key. */
 struct sketch_lists_terms sketch_lists_terms(const struct sketch_lists_query *q, float key);
 

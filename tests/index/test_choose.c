@@ -62,6 +62,23 @@ static void test_few_rows_get_a_graph(void **state)
     free(v);
 }
 
+static void test_lists_with_sketches_need_no_trial(void **state)
+{
+    (void)state;
+    struct index_config config = config_for();
+    config.dim = 64;
+    float *v = test_vectors(CHOOSE_LISTS_ROWS_MIN, config.dim, 5, config.distance, test_seed());
+    for (size_t less = 0; less < 2; less++) {
+        struct index_built built;
+        assert_int_equal(index_build(&config, v, CHOOSE_LISTS_ROWS_MIN - less, NULL, &built, NULL),
+                         SHOAL_OK);
+        assert_int_equal(built.kind, less == 0 ? INDEX_IVF_FLAT : INDEX_HNSW);
+        assert_true(built.graph_us == 0 && built.lists_us == 0);
+        index_built_release(&built);
+    }
+    free(v);
+}
+
 static void test_a_trial_can_be_cancelled(void **state)
 {
     (void)state;
@@ -107,6 +124,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_many_rows_get_what_was_faster),
         cmocka_unit_test(test_few_rows_get_a_graph),
+        cmocka_unit_test(test_lists_with_sketches_need_no_trial),
         cmocka_unit_test(test_a_trial_can_be_cancelled),
         cmocka_unit_test(test_a_wish_is_no_index),
     };

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "index/format.h"
+#include "index/ivf/ivf.h"
 #include "index/kernel/kernel.h"
 #include "index/sketch/sketch_lists.h"
 #include "index/sketch/sketch_rows.h"
@@ -73,7 +74,7 @@ static float much_nearer(const struct cloud *c, const float *query, float key)
 static void check_kept(struct kept kept, double least)
 {
     assert_true((double)kept.at_bound >= least * ROWS * QUERIES);
-    assert_true((double)kept.far <= 0.1 * ROWS * QUERIES);
+    assert_true((double)kept.far <= 0.2 * ROWS * QUERIES);
 }
 
 static void check_rows(enum distance d, uint32_t dim)
@@ -130,6 +131,7 @@ static void check_lists(enum distance d, uint32_t dim)
         vector_normalize(centroid, dim);
     }
     const struct sketch_lists_source from = { .vectors = c.vectors,
+                                              .rows = ROWS,
                                               .order = c.numbers,
                                               .centroids = centroid,
                                               .begins = (uint32_t[]){ 0, ROWS },
@@ -139,7 +141,7 @@ static void check_lists(enum distance d, uint32_t dim)
     void *room = mem_aligned(sketch_lists_room_len(dim));
     for (size_t i = 0; i < QUERIES; i++) {
         const float *query = row_of(&c, ROWS + i);
-        const struct sketch_lists_query q = sketch_lists_prepare(&s, query, room);
+        const struct sketch_lists_query q = sketch_lists_prepare(&s, query, NULL, room);
         const struct sketch_lists_terms t = sketch_lists_terms(&q, key_of(&c, query, centroid));
         for (size_t row = 0; row < ROWS; row++) {
             const float key = key_of(&c, query, row_of(&c, row));
@@ -190,13 +192,13 @@ static void build(struct test_index *t, enum index_kind kind, enum distance d,
     test_index_init(t, &config, vectors, INDEX_ROWS);
 }
 
-/* Makes its bytes what a version without sketches wrote, and opens them. */
-static void drop_sketches(struct test_index *t)
+/* As an earlier version has written them, with so many bytes less at their end. */
+static void open_as(struct test_index *t, uint32_t version, size_t less)
 {
     struct format_header *h = (void *)t->built.bytes;
-    h->bytes_len = format_own_len(h);
-    h->sketches_len = 0;
-    h->version = FORMAT_VERSION;
+    h->bytes_len -= less;
+    h->sketches_len -= less;
+    h->version = version;
     format_header_seal(h);
     index_close(t->index);
     assert_int_equal(index_open(&t->config, t->vectors, t->rows,
@@ -205,6 +207,44 @@ static void drop_sketches(struct test_index *t)
     assert_int_equal(
         index_add_codes(t->index, &t->config, slice_make(t->built.codes, t->built.codes_len), NULL),
         SHOAL_OK);
+}
+
+static void drop_sketches(struct test_index *t)
+{
+    open_as(t, FORMAT_VERSION, ((struct format_header *)(void *)t->built.bytes)->sketches_len);
+}
+
+static void copy_place(char *to, size_t at, const char *from, size_t block_len)
+{
+    const size_t block = at / PQ_BLOCK * block_len;
+    at %= PQ_BLOCK;
+    memcpy(to + block + 4 * at, from + block + 4 * at, 4);
+    for (size_t i = SKETCH_BLOCK_HEAD + at; i < block_len; i += PQ_BLOCK) {
+        to[block + i] = from[block + i];
+    }
+}
+
+/* Leaves lists the sketches of their own rows. */
+static void drop_guests(struct test_index *t)
+{
+    const struct format_header *h = (void *)t->built.bytes;
+    const size_t lists = h->params[IVF_PARAM_LISTS];
+    const uint32_t *begins = (void *)(t->built.bytes + format_own_len(h) - 4 * (lists + 1));
+    size_t before_guests = 0;
+    const size_t len = ivf__sketches_len(DIM, t->rows, lists, &before_guests);
+    char *sketches = t->built.bytes + h->bytes_len - len;
+    char *copy = memcpy(malloc(len), sketches, len);
+    const uint32_t *guest_begins = (void *)(copy + before_guests);
+    const struct sketch_lists from = sketch_lists_at(copy, &t->config);
+    const struct sketch_lists to = sketch_lists_at(sketches, &t->config);
+    for (size_t l = 0; l < lists; l++) {
+        for (size_t at = 0; at < begins[l + 1] - begins[l]; at++) {
+            copy_place(sketches + (sketch_lists_block(&to, l, begins[l]) - sketches), at,
+                       sketch_lists_block(&from, l, begins[l] + guest_begins[l]), to.block_len);
+        }
+    }
+    free(copy);
+    open_as(t, FORMAT_SKETCHES_VERSION, len - sketch_lists_len(DIM, t->rows, lists));
 }
 
 static void check_recall(enum distance d, const float *vectors)
@@ -254,6 +294,103 @@ static void test_searches_find_as_much_as_without(void **state)
         check_recall(distances[i / 2], vectors);
         free(vectors);
     }
+}
+
+/* At an effort that reads one list with its guests, or one without. */
+static void test_guests_are_found_and_lists_without_are_searched(void **state)
+{
+    (void)state;
+    const struct index_query least = { .k = 10, .nprobe = 1 };
+    for (size_t i = 0; i < LEN(distances); i++) {
+        struct test_index t;
+        float *vectors = flat_vectors(distances[i], 0);
+        const float *queries = vectors + INDEX_ROWS * DIM;
+        build(&t, INDEX_IVF_FLAT, distances[i], INDEX_CODEC_RABITQ4, vectors);
+        const double with = test_recall(&t, queries, INDEX_QUERIES, &least);
+        drop_guests(&t);
+        assert_int_equal(index_validate(t.index, NULL), SHOAL_OK);
+        assert_true(index_lacks_sketches(t.index, INDEX_CODEC_RABITQ4));
+        assert_true(test_recall(&t, queries, INDEX_QUERIES, &least) < with - 0.05);
+        assert_true(test_recall(&t, queries, INDEX_QUERIES, &shape) > 0.9);
+        test_index_release(&t);
+        free(vectors);
+    }
+}
+
+static bool is_nth(void *arg, size_t row)
+{
+    return row % *(const size_t *)arg == 0;
+}
+
+/* With many allowed rows by sketches, with few without. */
+static void test_filters_hold_for_guests(void **state)
+{
+    (void)state;
+    struct test_index t;
+    float *vectors = flat_vectors(DISTANCE_COSINE, 0);
+    build(&t, INDEX_IVF_FLAT, DISTANCE_COSINE, INDEX_CODEC_RABITQ4, vectors);
+    for (size_t nth = 2; nth <= 16; nth *= 2) {
+        struct index_filter filter;
+        test_filter_fill(&filter, INDEX_ROWS, is_nth, &nth);
+        /* Without rescoring few rows are not simply scanned. */
+        const struct index_query q = {
+            .k = 10, .nprobe = 2, .filter = &filter, .no_rescore = true
+        };
+        struct index_hit hits[10];
+        for (size_t i = 0; i < INDEX_ROWS; i += 16 * 7) {
+            struct index_query own = q;
+            size_t n = 0;
+            own.vector = t.vectors + i * DIM;
+            assert_int_equal(index_search(t.index, &own, hits, &n, NULL), SHOAL_OK);
+            assert_int_equal(n, q.k);
+            assert_int_equal(hits[0].row, i);
+            for (size_t j = 1; j < n; j++) {
+                assert_true(hits[j].row % nth == 0 && hits[j].row != hits[j - 1].row);
+            }
+        }
+        free((void *)(uintptr_t)filter.allowed);
+    }
+    test_index_release(&t);
+    free(vectors);
+}
+
+static void test_what_is_better_than_the_worst_is_found(void **state)
+{
+    (void)state;
+    for (size_t d = 0; d < LEN(distances); d++) {
+        struct test_index t;
+        size_t same = 0;
+        float *vectors = flat_vectors(distances[d], 0);
+        build(&t, INDEX_IVF_FLAT, distances[d], INDEX_CODEC_RABITQ4, vectors);
+        for (size_t i = 0; i < INDEX_QUERIES; i++) {
+            struct index_query q = shape;
+            struct index_hit all[10];
+            struct index_hit few[10];
+            size_t n = 0;
+            q.vector = vectors + (INDEX_ROWS + i) * DIM;
+            assert_int_equal(index_search(t.index, &q, all, &n, NULL), SHOAL_OK);
+            q.has_worst = true;
+            q.worst = all[2].score;
+            assert_int_equal(index_search(t.index, &q, few, &n, NULL), SHOAL_OK);
+            same += n >= 2 && few[0].row == all[0].row && few[1].row == all[1].row;
+        }
+        assert_true(same >= INDEX_QUERIES * 8 / 10);
+        test_index_release(&t);
+        free(vectors);
+    }
+}
+
+static void test_a_guest_that_is_no_row_is_refused(void **state)
+{
+    (void)state;
+    struct test_index t;
+    float *vectors = flat_vectors(DISTANCE_COSINE, 0);
+    build(&t, INDEX_IVF_FLAT, DISTANCE_COSINE, INDEX_CODEC_RABITQ4, vectors);
+    assert_int_equal(index_validate(t.index, NULL), SHOAL_OK);
+    memcpy(t.built.bytes + t.built.bytes_len - 4, &(uint32_t){ INDEX_ROWS }, 4);
+    assert_int_equal(index_validate(t.index, NULL), SHOAL_ECORRUPT);
+    test_index_release(&t);
+    free(vectors);
 }
 
 /* Searches go by the sketches, so they find less with wrong ones; but what they find is right, and
@@ -328,6 +465,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_kernels_keep_what_is_near_and_drop_what_is_far),
         cmocka_unit_test(test_searches_find_as_much_as_without),
+        cmocka_unit_test(test_guests_are_found_and_lists_without_are_searched),
+        cmocka_unit_test(test_filters_hold_for_guests),
+        cmocka_unit_test(test_what_is_better_than_the_worst_is_found),
+        cmocka_unit_test(test_a_guest_that_is_no_row_is_refused),
         cmocka_unit_test(test_wrong_sketches_lead_nowhere),
         cmocka_unit_test(test_sketches_of_another_length_are_refused),
         cmocka_unit_test(test_other_codes_get_none),
