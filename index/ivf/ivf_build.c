@@ -16,6 +16,7 @@
 #define LISTS_PER_ROOT_WITH_GUESTS 2.0
 #define LIST_ROWS_MIN 8
 #define ITERATIONS 10
+#define ITERATIONS_WITH_GUESTS 6
 
 /* Sketches are small enough for each row to have two. */
 static bool has_guests(const struct index_config *config)
@@ -100,7 +101,7 @@ static enum shoal_err train(struct ivf_build *b, struct errbuf *why)
         .dim = config->dim,
         .lists = b->lists,
         .inner_product = distance_higher_is_better(config->distance),
-        .iterations = ITERATIONS,
+        .iterations = has_guests(config) ? ITERATIONS_WITH_GUESTS : ITERATIONS,
         .threads = config->threads,
         .seed = config->seed,
         .canceled = b->cancel == NULL ? NULL : canceled,

@@ -20,6 +20,10 @@
 #define ROWS_PER_HIT 16
 /* Where guests cannot be read, so many times the rows find as much. */
 #define WITHOUT_GUESTS 3
+/* Among a share of the rows that share to this power is read: as an index of them alone would. */
+#define FEWER_ROWS_POWER 0.4
+/* A scan compares an allowed row in the time in which so many rows of lists are passed. */
+#define PASSED_PER_SCANNED 1.5
 /* A row weighs 1 where the next centroid is so much farther than the k-th hit, in squares; and at
  * most so many times more or less. */
 #define EVEN_RATIO 1.5f
@@ -148,33 +152,43 @@ static size_t nprobe_default(const struct ivf *ivf, size_t k, double average)
     return share > for_k ? share : for_k;
 }
 
+/* Sets the effort; false when comparing all allowed rows takes no longer. */
+static bool plan(struct probing *p, bool sifts)
+{
+    const struct ivf *ivf = p->ivf;
+    const struct index_query *q = p->q;
+    const double rows = (double)p->space->rows->rows;
+    const double allowed = q->filter == NULL ? rows : (double)q->filter->allowed_len;
+    const double average = rows / (double)ivf->lists;
+    const bool has_guests = sifts && ivf->guests != NULL;
+    size_t nprobe = q->nprobe == 0 ? nprobe_default(ivf, q->k, average) : q->nprobe;
+    nprobe *= ivf->guests != NULL && !sifts ? WITHOUT_GUESTS : 1;
+    nprobe = nprobe < ivf->lists ? nprobe : ivf->lists;
+    p->weighs = has_guests && distance_is_cosine(p->space->rows->distance);
+    double enough = (double)nprobe * average;
+    if (has_guests && q->filter != NULL) {
+        enough *= pow(allowed / rows, FEWER_ROWS_POWER) * (p->weighs ? 1 : 2);
+    }
+    enough = fmax(ceil(enough), (double)q->k);
+    const double passed = enough * rows / allowed; /* allowed or not */
+    const bool by_rows = q->filter != NULL || p->weighs;
+    p->lists = by_rows ? 1 : nprobe;
+    p->rows = by_rows ? (size_t)enough : q->k;
+    p->ranked = (size_t)fmin(passed / average, ivf->lists);
+    return nprobe < ivf->lists && enough < allowed &&
+           (!has_guests || passed < PASSED_PER_SCANNED * allowed);
+}
+
 enum shoal_err ivf__search(const void *state, const struct index_space *space,
                            const struct index_query *q, struct shortlist *best, struct errbuf *why)
 {
     const struct ivf *ivf = state;
-    const struct index_rows *rows = space->rows;
     const bool sifts = ivf->sketches.blocks != NULL && space_takes_sketches(space);
-    const double average = (double)rows->rows / (double)ivf->lists;
-    size_t nprobe = q->nprobe == 0 ? nprobe_default(ivf, q->k, average) : q->nprobe;
-    nprobe *= ivf->guests != NULL && !sifts ? WITHOUT_GUESTS : 1;
-    nprobe = nprobe < ivf->lists ? nprobe : ivf->lists;
-    size_t enough = (size_t)ceil((double)nprobe * average);
-    enough = enough < q->k ? q->k : enough;
-    size_t allowed = q->filter == NULL ? rows->rows : q->filter->allowed_len;
-    if (enough >= allowed) {
-        space_scan(space, q->filter, best); /* all lists would be read */
+    struct probing p = { .ivf = ivf, .space = space, .q = q, .best = best };
+    if (!plan(&p, sifts)) {
+        space_scan(space, q->filter, best);
         return SHOAL_OK;
     }
-    const bool has_guests = sifts && ivf->guests != NULL;
-    struct probing p = { .ivf = ivf,
-                         .space = space,
-                         .q = q,
-                         .best = best,
-                         .weighs = has_guests && distance_is_cosine(rows->distance),
-                         .ranked = nprobe * rows->rows / allowed };
-    const bool by_rows = q->filter != NULL || p.weighs;
-    p.lists = by_rows ? 1 : nprobe;
-    p.rows = !by_rows ? q->k : has_guests && !p.weighs ? 2 * enough : enough;
     enum shoal_err rc = list_ranking_init(&p.ranking, ivf, q->vector, why);
     if (rc == SHOAL_OK) {
         rc = sifts ? probe_by_sketches(&p, why) : probe(&p, why);

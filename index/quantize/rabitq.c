@@ -12,6 +12,7 @@
  * Table: f32[dim], the centre, and the words of the rotation. Rows: rabitq.h. */
 #include "index/quantize/rabitq.h"
 
+#include "index/kernel/clones.h"
 #include "index/quantize/codec.h"
 #include "index/quantize/rotation.h"
 
@@ -22,6 +23,7 @@
 /* The largest code of four bits, as the odd number that it stands for. */
 #define CODE4_MAX 15
 #define CODE4_HALF 8
+#define CODE4_LIFT 32
 /* Units tried for a row: from that in which no component is cut off, down by so much each time. */
 #define UNITS_TRIED 12
 #define UNIT_STEP 0.93f
@@ -139,11 +141,12 @@ static void rabitq_encode(enum distance d, const char *table, const float *vecto
     write_head(d, squares, product, row);
 }
 
-/* The code of a component in units of 1 / per_unit, which takes none beyond the thousands. Integers
- * are bounded without branches. */
+/* The code of a component in units of 1 / per_unit, which takes none beyond 2 x CODE4_LIFT.
+ * Lifted above zero it is rounded down by a cast, and integers are bounded without branches: so the
+ * compiler does many at once. */
 static inline int code4_of(float component, float per_unit)
 {
-    int code = (int)floorf(component * per_unit / 2) + CODE4_HALF;
+    int code = (int)(component * per_unit / 2 + CODE4_LIFT) - CODE4_LIFT + CODE4_HALF;
     code = code > 0 ? code : 0;
     return code < 2 * CODE4_HALF - 1 ? code : 2 * CODE4_HALF - 1;
 }
@@ -156,7 +159,7 @@ static inline float number4_of(int code)
 
 /* The cosine of the angle between a row and its codes, but for the row's length. Sums are kept
  * apart by lanes, so that the compiler may add several at once. */
-static float cosine_with(const float *own, size_t dim, float per_unit)
+CLONED static float cosine_with(const float *own, size_t dim, float per_unit)
 {
     float products[LANES] = { 0 };
     float squares[LANES] = { 0 };

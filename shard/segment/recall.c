@@ -13,6 +13,8 @@
 /* Below, a scan costs as little as a walk. */
 #define ROWS_MIN 2048u
 static const uint32_t depths[RECALL_DEPTHS] = { 10, 100 };
+/* More hits tell as much with fewer questions. */
+static const uint32_t questions[RECALL_DEPTHS] = { QUESTIONS, QUESTIONS / 4 };
 
 static const uint32_t efs[RECALL_STEPS] = { 12,  16,  24,  32,  48,  64,   96,   128,
                                             192, 256, 384, 512, 768, 1024, 1536, 2048 };
@@ -103,11 +105,12 @@ static enum shoal_err find_truth(struct measuring *m, struct errbuf *why)
         if (is_canceled(m)) {
             return err_set(why, SHOAL_ECANCELED, "the build was canceled");
         }
-        enum shoal_err rc = ask(m, m->asked[i], DEPTH_MAX, 0, m->truth + i * DEPTH_MAX, &n, why);
+        const size_t k = i < questions[RECALL_DEPTHS - 1] ? DEPTH_MAX : depths[0];
+        enum shoal_err rc = ask(m, m->asked[i], k, 0, m->truth + i * DEPTH_MAX, &n, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
-        assert(n == DEPTH_MAX);
+        assert(n == k);
     }
     return SHOAL_OK;
 }
@@ -126,11 +129,12 @@ static size_t count_found(const struct measuring *m, const struct index_hit *tru
 }
 
 /* Share found at one step. */
-static enum shoal_err measure_step(struct measuring *m, size_t k, uint32_t effort, float *out,
+static enum shoal_err measure_step(struct measuring *m, size_t depth, uint32_t effort, float *out,
                                    struct errbuf *why)
 {
+    const size_t k = depths[depth];
     size_t found = 0;
-    for (size_t i = 0; i < QUESTIONS; i++) {
+    for (size_t i = 0; i < questions[depth]; i++) {
         size_t n = 0;
         enum shoal_err rc = ask(m, m->asked[i], k, effort, m->hits, &n, why);
         if (rc != SHOAL_OK) {
@@ -138,7 +142,7 @@ static enum shoal_err measure_step(struct measuring *m, size_t k, uint32_t effor
         }
         found += count_found(m, m->truth + i * DEPTH_MAX, k, m->hits, n);
     }
-    *out = (float)found / (float)(QUESTIONS * k);
+    *out = (float)found / (float)(questions[depth] * k);
     return SHOAL_OK;
 }
 
@@ -155,7 +159,7 @@ static enum shoal_err measure_depth(struct measuring *m, size_t depth, uint16_t 
         if (is_canceled(m)) {
             return err_set(why, SHOAL_ECANCELED, "the build was canceled");
         }
-        enum shoal_err rc = measure_step(m, k, effort, &share, why);
+        enum shoal_err rc = measure_step(m, depth, effort, &share, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
