@@ -373,13 +373,22 @@ static void test_closing_answers_every_proposal(void **state)
     }
 }
 
+/* Counted while the store is closed: an open one checks its pages when it likes. */
+static size_t live_without_store(struct rlog_fixture *f)
+{
+    log_store_close(f->store);
+    const size_t live = mem_live();
+    rlog_fixture_store(f);
+    return live;
+}
+
 static void test_open_survives_each_failed_allocation(void **state)
 {
     struct rlog_fixture *f = *state;
     for (int known = 0; known < 2; known++) { /* a group to begin, and one that is there */
         must_propose(f, "to be replayed");
         rlog_fixture_close(f);
-        const size_t live = mem_live();
+        const size_t live = live_without_store(f);
         bool failed = true;
         for (long nth = 0; failed && nth < ALLOCS_MAX; nth++) {
             test_machine_forget(&f->machine);
@@ -393,7 +402,7 @@ static void test_open_survives_each_failed_allocation(void **state)
             if (rc != SHOAL_OK) {
                 assert_int_equal(rc, SHOAL_ENOMEM);
                 assert_null(f->log);
-                assert_int_equal(mem_live(), live);
+                assert_int_equal(live_without_store(f), live);
             }
         }
         assert_non_null(f->log);
