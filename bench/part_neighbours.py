@@ -109,7 +109,8 @@ class Neighbours:
 
 def run(bench) -> None:
     n = Neighbours(bench)
-    say(f"\n== neighbours: {len(n.rows)} x {n.dim} with texts, m 16, ef_construction 100")
+    say(f"\n== neighbours: {len(n.rows)} x {n.dim} with texts; the others' graphs have m 16, "
+        "ef_construction 100")
     with ExitStack() as stack:
         servers = []
         for name, make in n.made():
