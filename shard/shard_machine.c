@@ -57,11 +57,12 @@ static void publish(struct applying *a)
     }
 }
 
-/* After a run that found no room. False: it changed too little to do less. */
+/* After a run that found no room. False: it changed too little to do less, or more than it was told
+ * to, as an upsert does, which is not divided. */
 static bool take_fewer(struct applying *a)
 {
     const uint64_t changed = a->results[0].value - a->changed_before;
-    if (a->len > 1 || changed < 2) {
+    if (a->len > 1 || changed < 2 || changed > a->part_max) {
         return false;
     }
     a->part_max = changed / PARTS > 0 ? changed / PARTS : 1;

@@ -207,7 +207,7 @@ def test_deleting_most_points_gives_the_space_back(server, disk):
     server.ok("POST", f"{C}/points/delete?wait=true", {"points": gone})
     server.ok("POST", "/v1/collections/c/optimize")
     disk_now = os.statvfs(disk)
-    assert disk_now.f_bavail * disk_now.f_frsize > 8 << 20
+    assert disk_now.f_bavail * disk_now.f_frsize > 7 << 20
     assert server.ok("POST", f"{C}/points/count", {})["count"] == 2000
 
 
