@@ -11,6 +11,7 @@ import json
 import os
 import queue
 import threading
+import time
 import weakref
 from collections.abc import Iterator
 from ctypes import (
@@ -260,6 +261,10 @@ def interruptible(call: Callable[[], T]) -> T:
 
 # --- a handle -----------------------------------------------------------------------------------
 
+# What a server says while it fetches a model. Nothing was done then; a fetch that fails says why.
+MODEL_COMES = " is not ready yet: "
+MODEL_LOOK_S = 0.25
+
 
 class _Open:
     """An open ``struct shoal``, and how many calls use it."""
@@ -334,7 +339,8 @@ class Connection:
         interruptible(run)
 
     def answer(self, function: str, *words: bytes | None) -> Any:
-        """The ``result`` of a function of libshoal that answers as the HTTP API does."""
+        """The ``result`` of a function of libshoal that answers as the HTTP API does. It waits for a
+        model that is being fetched."""
 
         def run() -> bytes:
             answer, why = c_void_p(), Why()
@@ -346,7 +352,13 @@ class Connection:
             finally:
                 lib.shoal_text_free(answer)
 
-        return json.loads(interruptible(run)).get("result")
+        while True:
+            try:
+                return json.loads(interruptible(run)).get("result")
+            except errors.Unavailable as error:
+                if MODEL_COMES not in str(error):
+                    raise
+            time.sleep(MODEL_LOOK_S)
 
 
 class Events(Iterator[T]):

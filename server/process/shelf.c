@@ -307,7 +307,7 @@ static bool on_progress(void *arg, const char *step, uint64_t done, uint64_t tot
 {
     const struct fetching *f = arg;
     mutex_lock(&f->shelf->lock);
-    (void)err_set(&f->model->why, SHOAL_EUNAVAILABLE,
+    (void)err_set(&f->model->why, SHOAL_EUNAVAILABLE, /* the Python package waits by these words */
                   "%s is not ready yet: %s, %" PRIu64 " of %" PRIu64 " MB", f->model->file.name,
                   step, done / 1000000, total / 1000000);
     const bool going = !f->shelf->stopped;

@@ -14,6 +14,7 @@ TEXTS = ["The lighthouse keeper of Skerry Point keeps three goats.", "Bake it at
 @pytest.fixture(scope="module")
 def portable() -> pathlib.Path:
     subprocess.run(["make", "portable"], cwd=ROOT, check=True)
+    subprocess.run(["deps/models.sh", "build", "build/portable/bin/shoal"], cwd=ROOT, check=True)
     return ROOT / "build/portable"
 
 
@@ -26,7 +27,9 @@ def embed(portable: pathlib.Path, data: pathlib.Path, level: str) -> list[list[f
     return [entry["embedding"] for entry in answer["data"]]
 
 
-def test_each_level_embeds_alike(portable: pathlib.Path, tmp_path: pathlib.Path) -> None:
+def test_each_level_embeds_alike(portable: pathlib.Path, tmp_path: pathlib.Path,
+                                 monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("shoald.MODELS", portable / "models")
     # A name that is no level, or one that this CPU lacks, gives the lowest.
     lowest = embed(portable, tmp_path / "v2", "v2")
     for level in ("v3", "v3_vnni", "v4"):
