@@ -68,7 +68,7 @@ class OneThread
     {
         omp_set_num_threads(omp_before);
         const std::lock_guard<std::mutex> lock(mutex);
-        if (--calls == 0 && blas_before > 1) {
+        if (--calls == 0 && blas_before > 1 && openblas_set_num_threads != nullptr) {
             openblas_set_num_threads(blas_before);
         }
     }

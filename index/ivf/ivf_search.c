@@ -12,6 +12,7 @@
 #include "index/ivf/ivf_ranking.h"
 #include "index/ivf/ivf_sift.h"
 
+#include <assert.h>
 #include <math.h>
 
 /* One list in so many is probed: recall@10 of .96 or more on GloVe (340k x 100). */
@@ -89,6 +90,7 @@ static enum shoal_err probe(struct probing *p, struct errbuf *why)
         if (rc != SHOAL_OK) {
             return rc;
         }
+        assert(at < p->ranking.len && p->ranking.nearest != NULL);
         const struct near *next = next_of(p, at);
         if (next != NULL) {
             const struct ivf_list after = ivf_list_of(begins, rows, next->row);

@@ -274,6 +274,7 @@ static const struct catalog_replica *choose_seat(const struct catalog_map *m, ui
 {
     const struct catalog_shard *seats = &m->group.seats;
     size_t first = 0;
+    assert(seats->replicas_len > 0);
     for (size_t i = 0; i < seats->replicas_len; i++) {
         first = seats->replicas[i].member == leader ? i : first;
     }

@@ -62,9 +62,8 @@ void rlog__ask_reads(struct rlog_core *c, uint64_t now_ns)
     if (c->rests) { /* nobody else is there, and all that is stored is committed */
         const struct raft_read read = { .ticket = c->read_ticket, .index = s.commit };
         rlog__hear_reads(c, &read, 1);
-    } else if (c->read_due_ns == 0 || (c->asked_early && s.commit >= c->lead_index)) {
-        ask(c, now_ns);
-    } else if (now_ns >= c->read_due_ns && ++c->reads_again < ASK_TIMES_MAX) {
+    } else if (c->read_due_ns == 0 || (c->asked_early && s.commit >= c->lead_index) ||
+               (now_ns >= c->read_due_ns && ++c->reads_again < ASK_TIMES_MAX)) {
         ask(c, now_ns);
     } else if (now_ns >= c->read_due_ns) {
         rlog__answer_all(c, &c->reads_asked, SHOAL_EUNAVAILABLE);

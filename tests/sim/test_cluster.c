@@ -196,7 +196,7 @@ static const char *what_is_missing(struct cluster *c)
     const uint64_t epoch = c->processes[0].map == NULL ? 0 : c->processes[0].map->epoch;
     for (size_t i = 0; i < PROCESSES; i++) {
         const struct process *p = &c->processes[i];
-        if (!p->is_up || !p->has_joined || p->map->epoch != epoch) {
+        if (!p->is_up || !p->has_joined || p->map == NULL || p->map->epoch != epoch) {
             return "a process";
         }
         if (!p->catalog.is_open || p->catalog.state.applied != p->catalog.group->applied_len ||
@@ -433,6 +433,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_cluster_loses_nothing_whatever_happens, tell_seed),
         cmocka_unit_test_teardown(test_a_seed_repeats_itself, tell_seed),
     };
-    (void)signal(SIGABRT, on_abort); /* an assertion of the cores */
+    /* An assertion of the cores raises it in this thread, so the handler may call anything. */
+    (void)sigaction(SIGABRT, &(struct sigaction){ .sa_handler = on_abort }, NULL);
     return cmocka_run_group_tests_name("cluster", tests, open_farm, close_farm);
 }
