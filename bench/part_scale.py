@@ -8,9 +8,11 @@ copies / N of the shards, so
     searches a second = N / (alone(S) + S * (1 - copies / N) * message)
 
 The model knows no network and no limit but the cores. This machine has no core for each node, so
-the nodes share one and their clients take another. What is measured is the searches of all nodes in
-a second of the core's time of the busiest one. Each layout is a cluster of its own, and all of them
-and the model's terms take short turns, so that a machine that drifts moves them alike."""
+the nodes share one and their clients take another. They are asked one after the other, so that they
+do not push each other out of its caches. What is measured is the time that a search takes of all
+nodes together, of which N nodes have N seconds in a second. Each layout is a cluster of its own.
+All of them and the model's terms take short turns, so that a machine that drifts moves them alike.
+"""
 
 import contextlib
 import math
@@ -18,7 +20,6 @@ import os
 import shutil
 import statistics
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -78,7 +79,7 @@ def on_core(number: int) -> Iterator[None]:
 
 @dataclass(frozen=True)
 class Case:
-    """Searches of the collection with so many shards; all asked processes have their fill."""
+    """Searches of the collection with so many shards; each asked process has its fill in turn."""
 
     shards: int
     asked: tuple[Server, ...]
@@ -135,28 +136,24 @@ class Scale:
         first.wait_green(name)
         return Case(layout.shards, nodes, nodes)
 
-    def turn_s(self, case: Case) -> list[float]:
-        """What a search takes of each working process."""
-        def ask(server: Server) -> int:
-            with on_core(1):
-                return run_lines([
-                    self.bench.program("bench_load"), "--address",
-                    server.http.removeprefix("http://"), "--protocol", "http", "--requests",
-                    self.bench.work / f"requests{case.shards}", "--connections", CONNECTIONS,
-                    "--seconds", SECONDS])[0]["asked"]
+    def turn_s(self, case: Case, turn: int) -> float:
+        """What a search takes of all working processes."""
+        server = case.asked[turn % len(case.asked)]
+        before_s = sum(s.cpu_s() for s in case.working)
+        with on_core(1):
+            searches = run_lines([
+                self.bench.program("bench_load"), "--address", server.http.removeprefix("http://"),
+                "--protocol", "http", "--requests", self.bench.work / f"requests{case.shards}",
+                "--connections", CONNECTIONS, "--seconds", SECONDS])[0]["asked"]
+        return (sum(s.cpu_s() for s in case.working) - before_s) / searches
 
-        before = [server.cpu_s() for server in case.working]
-        with ThreadPoolExecutor() as beside:
-            searches = sum(beside.map(ask, case.asked))
-        return [(server.cpu_s() - was) / searches for server, was in zip(case.working, before)]
-
-    def costs_s(self, cases: list[Case]) -> dict[Case, list[float]]:
+    def costs_s(self, cases: list[Case]) -> dict[Case, float]:
         """Medians of all rounds, each of which is scaled to the pace of the median one."""
-        rounds = [[self.turn_s(case) for case in cases] for _ in range(TURNS)]
-        paces = [statistics.geometric_mean(map(sum, turns)) for turns in rounds]
+        rounds = [[self.turn_s(case, turn) for case in cases] for turn in range(TURNS)]
+        paces = [statistics.geometric_mean(turns) for turns in rounds]
         usual = statistics.median(paces)
-        return {case: np.median([np.array(turns[i]) * usual / pace
-                                 for turns, pace in zip(rounds, paces)], axis=0).tolist()
+        return {case: statistics.median(turns[i] * usual / pace
+                                        for turns, pace in zip(rounds, paces))
                 for i, case in enumerate(cases)}
 
     def run(self) -> None:
@@ -167,13 +164,14 @@ class Scale:
         measured = {layout: self.laid_out(layout) for count in range(1, MEASURED_MAX + 1)
                     for layout in dict.fromkeys(layouts(count))}
         costs_s = self.costs_s([*alone, apart, *measured.values()])
-        alone_s = {case.shards: costs_s[case][0] for case in alone}
-        model = Model(alone_s, (sum(costs_s[apart]) - alone_s[2]) / 2)
+        alone_s = {case.shards: costs_s[case] for case in alone}
+        model = Model(alone_s, (costs_s[apart] - alone_s[2]) / 2)
         self.bench.keep("scale terms", alone_s=alone_s, message_s=model.message_s)
         say("a search in one process: " +
             ", ".join(f"{s * 1e6:.0f} us with {n}" for n, s in alone_s.items()) +
             f" shards; a message: {model.message_s * 1e6:.0f} us")
-        self.tell(model, {layout: 1 / max(costs_s[case]) for layout, case in measured.items()})
+        self.tell(model, {layout: layout.nodes / costs_s[case]
+                          for layout, case in measured.items()})
 
     def tell(self, model: Model, measured: dict[Layout, float]) -> None:
         for count in range(1, NODES_MAX + 1):

@@ -339,8 +339,8 @@ class Connection:
         interruptible(run)
 
     def answer(self, function: str, *words: bytes | None) -> Any:
-        """The ``result`` of a function of libshoal that answers as the HTTP API does. It waits for a
-        model that is being fetched."""
+        """The ``result`` of a function of libshoal that answers as the HTTP API does. It waits for
+        a model that is being fetched."""
 
         def run() -> bytes:
             answer, why = c_void_p(), Why()
