@@ -107,8 +107,8 @@ class Search:
                 text += f", {build['memory_mb']:.0f} MB"
         if chosen:
             result |= {"index": chosen["kind"]}
-            text += (f" chose {chosen['kind']}: graph {chosen['graph_us']} us, lists "
-                     f"{chosen['lists_us']} us on a sample;")
+            trial = f": graph {chosen['graph_us']} us, lists {chosen['lists_us']} us on a sample"
+            text += f" chose {chosen['kind']}{trial if chosen['lists_us'] else ''};"
         if codes:
             result |= {"codec": codes["codec"], "codes_of_floats": codes["of_floats"]}
             text += f" codes {codes['codec']}: {codes['of_floats']:.3f} of the floats' memory"
