@@ -1,8 +1,7 @@
 """The clocks of a cluster's machines are set forth and back by years, each to another time. That is
-told in the log, and costs no leader its place, no node its replicas and no client a write."""
+told in the log, and costs no node its replicas and no client a write."""
 
 import contextlib
-import time
 from pathlib import Path
 
 import pytest
@@ -44,7 +43,6 @@ def test_a_cluster_does_not_go_by_the_time_of_day(tmp_path):
             for node in nodes:
                 write(node, "c", range(written, written + 1))
                 written += 1
-            time.sleep(0.05)  # the processes look at their clocks every few seconds
             return all(node.times_logged(JUMPED) == times for node in nodes)
 
         for times, offsets in enumerate([(3650, -3650, 1), (-3650, 3650, -1)], 1):

@@ -193,8 +193,11 @@ def test_somebody_else_fills_the_disk_to_the_last_byte(server, disk):
     books.check()
 
 
-def test_deleting_most_points_gives_the_space_back(server, disk):
-    server.ok("PUT", "/collections/c", {"vectors": {"size": 64, "distance": "Euclid"}})
+# The two kinds of index differ in size.
+@pytest.mark.parametrize(("index", "free_mib"), [("hnsw", 8), ("auto", 7)])
+def test_deleting_most_points_gives_the_space_back(server, disk, index, free_mib):
+    server.ok("PUT", "/collections/c", {"vectors": {"size": 64, "distance": "Euclid"},
+                                        "shoal": {"index": index}})
     for begin in range(0, 20_000, 500):
         points = [{"id": i, "vector": [float(i % (k + 2)) for k in range(64)]}
                   for i in range(begin, begin + 500)]
@@ -207,7 +210,7 @@ def test_deleting_most_points_gives_the_space_back(server, disk):
     server.ok("POST", f"{C}/points/delete?wait=true", {"points": gone})
     server.ok("POST", "/v1/collections/c/optimize")
     disk_now = os.statvfs(disk)
-    assert disk_now.f_bavail * disk_now.f_frsize > 7 << 20
+    assert disk_now.f_bavail * disk_now.f_frsize > free_mib << 20
     assert server.ok("POST", f"{C}/points/count", {})["count"] == 2000
 
 

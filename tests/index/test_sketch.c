@@ -74,7 +74,7 @@ static float much_nearer(const struct cloud *c, const float *query, float key)
 static void check_kept(struct kept kept, double least)
 {
     assert_true((double)kept.at_bound >= least * ROWS * QUERIES);
-    assert_true((double)kept.far <= 0.2 * ROWS * QUERIES);
+    assert_true((double)kept.far <= 0.1 * ROWS * QUERIES);
 }
 
 static void check_rows(enum distance d, uint32_t dim)

@@ -13,7 +13,7 @@
 
 #include <signal.h>
 
-#define SEEDS 20u
+#define SEEDS 40u
 #define TROUBLE_NS (15000 * MS)
 /* All is well again after that. */
 #define HEAL_NS (200000 * MS)
