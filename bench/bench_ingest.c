@@ -258,7 +258,7 @@ int main(int argc, char **argv)
     if (o.pin) {
         pin_to(1); /* and with it every thread of the shard */
     }
-    rig_open(&in.rig, o.work, o.dim);
+    rig_open(&in.rig, o.work, o.dim, INDEX_AUTO);
     write_rows(&in, 0, in.first, false);
     rig_optimize(&in.rig);
     if (o.pin) {

@@ -168,7 +168,7 @@ int main(int argc, char **argv)
     parse(argc, argv, &o);
     const struct rig_rows base = rig_read(o.base, o.dim, o.totals[o.totals_len - 1]);
     const struct rig_rows queries = rig_read(o.query, o.dim, QUERIES_MAX);
-    rig_open(&r, o.work, o.dim);
+    rig_open(&r, o.work, o.dim, INDEX_HNSW);
     const struct slice index = slice_from_str(
         o.plain ? "{\"field_name\":\"who\",\"field_schema\":\"keyword\"}"
                 : "{\"field_name\":\"who\",\"field_schema\":{\"type\":\"keyword\",\"is_tenant\":"

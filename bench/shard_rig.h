@@ -61,7 +61,7 @@ static inline struct rig_rows rig_read(const char *path, size_t dim, size_t max)
 }
 
 /* In a fresh directory below `work`, with the defaults of a collection. */
-static inline void rig_open(struct rig *r, const char *work, uint32_t dim)
+static inline void rig_open(struct rig *r, const char *work, uint32_t dim, enum index_kind index)
 {
     struct errbuf why = { 0 };
     char path[128];
@@ -84,7 +84,7 @@ static inline void rig_open(struct rig *r, const char *work, uint32_t dim)
     r->config.id = 1;
     r->config.dir = r->dir;
     r->config.schema = schema_single(dim, DISTANCE_COSINE);
-    r->config.options.spaces[0].index = INDEX_AUTO;
+    r->config.options.spaces[0].index = index;
     r->config.options.spaces[0].codec = INDEX_CODEC_AUTO;
     r->config.log = r->log;
     r->config.builders = r->builders;
