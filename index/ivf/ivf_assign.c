@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "index/kernel/kernel.h"
+#include "index/near_heap.h"
 #include "index/shortlist.h"
 #include "index/sketch/sketch.h"
 #include "index/team.h"
@@ -27,14 +28,14 @@ struct assigner {
     char *prepared; /* a row, for the codes of the centroids */
 };
 
-static uint32_t least_key(const struct shortlist *s)
+static uint32_t nearest_of(const struct shortlist *s)
 {
-    size_t least = 0;
+    struct near least = { .key = s->keys[0], .row = s->rows[0] };
     for (size_t i = 1; i < s->len; i++) {
-        const bool is_first = s->keys[i] == s->keys[least] && s->rows[i] < s->rows[least];
-        least = s->keys[i] < s->keys[least] || is_first ? i : least;
+        const struct near other = { .key = s->keys[i], .row = s->rows[i] };
+        least = near_before(other, least) ? other : least;
     }
-    return s->rows[least];
+    return least.row;
 }
 
 /* With r the rest beside the home and s that beside another centroid, the one with the least
@@ -86,7 +87,7 @@ static void assign_row(const struct ivf_assignment *a, const struct assigner *ow
     shortlist_init(&nearest, a->hosts == NULL ? 1 : NEAREST, room);
     shortlist_push_range(&nearest, 0, own->keys, a->lists);
     shortlist_trim(&nearest);
-    a->homes[row] = least_key(&nearest);
+    a->homes[row] = nearest_of(&nearest);
     if (a->hosts != NULL) {
         a->hosts[row] = find_host(a, vector, a->homes[row], &nearest, own->rest);
     }

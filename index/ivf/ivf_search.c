@@ -3,7 +3,7 @@
  * Without a filter a search reads nprobe lists. With a filter it goes on until it has read as many
  * allowed rows as these hold on average: the rows that answer a filtered query lie farther out, by
  * the same factor by which the filter thins the lists, so recall does not fall with the share that
- * is allowed.
+ * is allowed. Lists with guests read fewer (FEWER_ROWS_POWER), and leave small shares to a scan.
  *
  * Queries differ in what they need. One whose k-th hit is much nearer than the next centroid will
  * find little more, and one in empty space much. So by cosine lists with guests are read by rows

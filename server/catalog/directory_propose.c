@@ -325,8 +325,8 @@ static enum shoal_err change_group(struct directory *d, struct slice command, ui
     const uint64_t until_ns = patience_ns < deadline_ns ? patience_ns : deadline_ns;
     uint64_t leader = guess_leader(d);
     enum shoal_err rc = SHOAL_ENOTLEADER;
-    size_t full_from =
-        SIZE_MAX; /* the first try that found no room: others may lead, and have some */
+    /* The first try that found no room: others may lead, and have some. */
+    size_t full_from = SIZE_MAX;
     for (size_t tries = 0; ms_left(d, until_ns) > 0; tries++) {
         struct catalog_map *m = directory_map(d);
         const struct catalog_replica *seat = choose_seat(m, leader, tries);
