@@ -352,7 +352,9 @@ static void go_on_or_idle(struct build_lane *lane, bool worked)
     struct builder *b = lane->builder;
     mutex_lock(&b->lock);
     assert(lane->active && !lane->building);
-    lane->due_ns = next_due_ns(lane);
+    if (lane->failures == 0) {
+        lane->due_ns = next_due_ns(lane);
+    }
     lane->active = false;
     if ((worked || lane->again) && !b->stopping) {
         submit(lane);
@@ -390,6 +392,9 @@ static void run_job(void *arg)
     note_end(lane, rc, &why);
     if (step == STEP_WORKED && lane->number == BUILDER_MERGES) {
         note_room(lane, rc);
+    }
+    if (lane->failures > 0) { /* before it is told: who hears of it may want the next try at once */
+        lane->due_ns = next_due_ns(lane);
     }
     mutex_unlock(&b->lock);
     host->ended(host->arg, lane->number, rc, &why);
