@@ -18,7 +18,7 @@ import pytest
 BIN = pathlib.Path(os.environ.get("SHOAL_BIN_DIR", "build/bin"))
 MODELS = pathlib.Path(os.environ.get("SHOAL_MODELS") or BIN.parent / "models")
 READY_SECONDS = 60
-PORT_TAKEN = "in use by another process; stop it, or choose another address"
+PORT_TAKEN = "in use by another process; stop it, or choose another "  # address, or port
 ALL_ROLES = "gateway,node,catalog,generator"
 # How much longer everything may take than without a sanitizer; tests/CMakeLists.txt sets it.
 SLOWDOWN = int(os.environ.get("SHOAL_TEST_SLOWDOWN", "1"))
@@ -99,7 +99,7 @@ class Shoald:
             line = lines.get(timeout=scaled(READY_SECONDS))
         except queue.Empty:
             line = None
-        if not line and self.http and self.tail().endswith(PORT_TAKEN):
+        if not line and self.http and PORT_TAKEN in self.tail().rpartition("\n")[2]:
             # It ran before, and the system has given its port to somebody else meanwhile.
             self.kill()
             self.tries += 1

@@ -87,9 +87,14 @@ def test_two_full_disks_refuse_what_grows_and_take_deletes(cluster):
     for filler in fillers:
         os.truncate(filler, filler.stat().st_size - (2 << 20))
     wait(cluster, lambda: states(a) == ["up", "full", "full"])
-    wait(cluster, lambda: writer.write(a)[0] == 507)
+
+    def is_refused(node):
+        """While the lead moves, and while a majority has room for it, a write is still taken."""
+        status, answer = writer.write(node)
+        return status == 507 and "make room" in is_full(status, answer)
+
     for node in cluster:
-        assert "make room" in is_full(*writer.write(node))
+        wait(cluster, lambda node=node: is_refused(node))
     before = count(a)
     a.ok("POST", f"{POINTS}/delete?wait=true", {"points": list(range(BATCH))})
     assert count(a) == before - BATCH
