@@ -88,8 +88,7 @@ void topk_finish(struct topk *t)
     t->len = len;
 }
 
-/* Keys above it belong to scores that would not be kept. */
-static float bound_of(const struct topk *t)
+float topk_bound(const struct topk *t)
 {
     return t->len < t->k ? INFINITY : kernel_key_bound(t->distance, t->hits[0].score);
 }
@@ -98,11 +97,11 @@ static float bound_of(const struct topk *t)
  */
 static void push_range(struct topk *t, uint64_t first_row, const float *keys, size_t len)
 {
-    float bound = bound_of(t);
+    float bound = topk_bound(t);
     for (size_t i = 0; i < len; i++) {
         if (!(keys[i] > bound)) { /* what is not a number is for topk_push to judge */
             topk_push(t, first_row + i, kernel_score(t->distance, keys[i]));
-            bound = bound_of(t);
+            bound = topk_bound(t);
         }
     }
 }
@@ -110,11 +109,11 @@ static void push_range(struct topk *t, uint64_t first_row, const float *keys, si
 static void push_listed(struct topk *t, uint64_t first_row, const uint32_t *ids, const float *keys,
                         size_t len)
 {
-    float bound = bound_of(t);
+    float bound = topk_bound(t);
     for (size_t i = 0; i < len; i++) {
         if (!(keys[i] > bound)) {
             topk_push(t, first_row + ids[i], kernel_score(t->distance, keys[i]));
-            bound = bound_of(t);
+            bound = topk_bound(t);
         }
     }
 }

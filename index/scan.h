@@ -30,6 +30,8 @@ struct topk {
 /* `room` has room for k hits and outlives the topk. Allocates nothing. k >= 1. */
 void topk_init(struct topk *t, enum distance d, struct scan_hit *room, size_t k);
 void topk_push(struct topk *t, uint64_t row, float score);
+/* Keys (kernel/kernel.h) above it belong to scores that would not be kept. */
+float topk_bound(const struct topk *t);
 /* Sorts the hits: best first, equal scores by row. Nothing may be pushed afterwards. */
 void topk_finish(struct topk *t);
 

@@ -400,6 +400,19 @@ static const uint8_t *with_vectors(const struct search *s, const struct chunk_vi
     return room;
 }
 
+static void scan_dense(struct search *s, const struct chunk_view *v, const uint8_t *allowed,
+                       uint64_t first)
+{
+    const struct packed from = space_packed(&s->space, v->chunk->vectors[s->q->space]);
+    const struct screen *screen = atomic_load_explicit(&v->chunk->screens[s->q->space],
+                                                       memory_order_acquire);
+    if (screen != NULL) {
+        screen_scan(screen, &s->top, s->vector, from, v->rows, first, allowed);
+    } else {
+        scan_rows(&s->top, s->vector, from, v->rows, first, allowed);
+    }
+}
+
 /* Vectors that differ in length, one by one. */
 static void scan_open(struct search *s, const struct chunk_view *v, const uint8_t *allowed,
                       uint64_t first)
@@ -438,8 +451,7 @@ static void scan_chunk(struct search *s, size_t i)
     }
     const uint8_t *allowed = with_vectors(s, v, filter.allowed, room);
     if (s->space.kind == VECTOR_DENSE) {
-        scan_rows(&s->top, s->vector, space_packed(&s->space, v->chunk->vectors[s->q->space]),
-                  v->rows, search_growing_code(i, 0), allowed);
+        scan_dense(s, v, allowed, search_growing_code(i, 0));
     } else {
         scan_open(s, v, allowed, search_growing_code(i, 0));
     }

@@ -4,10 +4,15 @@
 
 #include <assert.h>
 
+/* So many rows of a shard have no screen: many shards never have more, and need no memory for it.
+ */
+#define UNSCREENED_ROWS 64u
+
 static void chunk_free(struct chunk *c)
 {
     for (size_t i = 0; i < SPACES_MAX; i++) {
         mem_free(c->vectors[i]);
+        mem_free(atomic_load_explicit(&c->screens[i], memory_order_relaxed));
         mem_free(c->open[i]);
     }
     arena_release(&c->arena);
@@ -36,6 +41,9 @@ struct chunk *chunk_new(const struct schema *schema, uint64_t first_row)
     c->first_row = first_row;
     memset(c->vectors, 0, sizeof(c->vectors));
     memset(c->open, 0, sizeof(c->open));
+    for (size_t i = 0; i < SPACES_MAX; i++) {
+        atomic_init(&c->screens[i], NULL);
+    }
     arena_init(&c->arena, SIZE_MAX);
     for (uint32_t i = 0; i < schema->spaces_len; i++) {
         if (!space_is_gone(&schema->spaces[i]) && !chunk_add_space(c, &schema->spaces[i], i)) {
@@ -85,6 +93,27 @@ void chunk_vectors(const struct chunk *c, const struct schema *schema, uint32_t 
     }
 }
 
+/* False when out of memory. A screen that is there takes all later rows, also when the space has
+ * got another distance. */
+static bool put_screened(struct chunk *c, const struct space *space, uint32_t number, uint32_t at,
+                         const void *vector)
+{
+    struct screen *screen = atomic_load_explicit(&c->screens[number], memory_order_relaxed);
+    if (screen == NULL) {
+        if (c->first_row + at < UNSCREENED_ROWS ||
+            !screen_suits(space->distance, space->element, space->dim)) {
+            return true;
+        }
+        screen = screen_new(space->distance, space->dim, at, CHUNK_ROWS);
+        if (screen == NULL) {
+            return false;
+        }
+        atomic_store_explicit(&c->screens[number], screen, memory_order_release);
+    }
+    screen_put(screen, at, vector);
+    return true;
+}
+
 bool chunk_put(struct chunk *c, const struct schema *schema, uint32_t at, const struct point_id *id,
                const struct vectors *vectors)
 {
@@ -96,7 +125,10 @@ bool chunk_put(struct chunk *c, const struct schema *schema, uint32_t at, const 
         }
         assert(c->first_row >= schema->spaces[i].first_row); /* older chunks have no room for it */
         if (schema->spaces[i].kind == VECTOR_DENSE) {
-            memcpy((char *)c->vectors[i] + at * size, vectors->of[i], size);
+            const void *own = memcpy((char *)c->vectors[i] + at * size, vectors->of[i], size);
+            if (!put_screened(c, &schema->spaces[i], i, at, own)) {
+                return false;
+            }
             continue;
         }
         void *copy = arena_alloc(&c->arena, size);

@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "base/point_id.h"
+#include "index/screen.h"
 #include "shard/field/schema.h"
 
 #include <stdatomic.h>
@@ -30,8 +31,9 @@ struct chunk {
      * bit of a row that is new. */
     _Atomic uint16_t lacking;
     void *vectors[SPACES_MAX]; /* dense: CHUNK_ROWS packed vectors, 64-byte aligned; else NULL */
-    struct chunk_open *open[SPACES_MAX]; /* sparse and multi; else NULL */
-    struct arena arena;                  /* memory of their vectors; changed by the writer only */
+    _Atomic(struct screen *) screens[SPACES_MAX]; /* of these; may be NULL */
+    struct chunk_open *open[SPACES_MAX];          /* sparse and multi; else NULL */
+    struct arena arena; /* memory of their vectors; changed by the writer only */
 };
 
 _Static_assert(SPACES_MAX <= 16, "a bit for each space");

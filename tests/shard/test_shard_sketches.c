@@ -1,5 +1,5 @@
 /* Segments without sketches, as earlier versions wrote them: they are searched, and built again in
- * the background where that makes them faster. */
+ * the background where that makes them faster. And growing rows, which have screens instead. */
 #define WORLD_DIM 64u
 #include "tests/shard/test_shard_world.h"
 
@@ -47,11 +47,50 @@ static void test_lists_of_pq_are_built_again_unless_pq_was_asked_for(void **stat
     assert_true(world_free(w));
 }
 
+static void check_exact(struct world *w)
+{
+    enum { K = 10 };
+    const struct world_filter all = { 0 };
+    for (uint32_t n = 0; n < ROWS; n += 97) {
+        struct scan_hit truth[K];
+        struct shard_hit hits[K];
+        struct shard_plan plan;
+        size_t len = 0;
+        float query[WORLD_DIM];
+        test_vector(&w->rand.source, DISTANCE_COSINE, WORLD_DIM, query);
+        const struct shard_query q = { .vector = query, .k = K };
+        assert_int_equal(shard_search(w->shard, &q, hits, &len, &plan, NULL), SHOAL_OK);
+        assert_int_equal(len, world_truth(w, query, &all, K, truth));
+        for (size_t i = 0; i < len; i++) {
+            assert_int_equal(world_number(&hits[i].id), truth[i].row);
+        }
+    }
+}
+
+static void test_growing_rows_are_screened_and_found_exactly(void **state)
+{
+    (void)state;
+    struct world *w = world_open(test_seed(), ELEMENT_F32, DISTANCE_DOT, INDEX_IVF_FLAT,
+                                 INDEX_CODEC_AUTO);
+    world_upsert(w, 0, ROWS, 1);
+    world_delete(w, 0, ROWS, 3);
+    world_upsert(w, 0, ROWS, 5);
+    check_exact(w);
+    world_reopen(w);
+    check_exact(w);
+    struct generation *g = shard__pin(w->shard);
+    assert_int_equal(g->segments_len, 0);
+    assert_non_null(atomic_load(&g->chunks[0].chunk->screens[0]));
+    generation_unref(g);
+    assert_true(world_free(w));
+}
+
 int main(void)
 {
     test_heap_install();
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lists_of_pq_are_built_again_unless_pq_was_asked_for),
+        cmocka_unit_test(test_growing_rows_are_screened_and_found_exactly),
     };
     return cmocka_run_group_tests_name("shard_sketches", tests, NULL, NULL);
 }
