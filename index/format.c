@@ -20,7 +20,7 @@ struct format_part {
 static const struct format_part index_part = {
     .magic = { 'S', 'H', 'O', 'A', 'L', 'I', 'D', 'X' },
     .version = FORMAT_VERSION,
-    .version_max = FORMAT_GUESTS_VERSION,
+    .version_max = FORMAT_SHORT_CENTROIDS_VERSION,
     .name = "index bytes",
     .kind = "kind",
 };

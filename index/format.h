@@ -33,7 +33,8 @@
  * and the shard builds the index again: the bytes are derived. */
 #define FORMAT_VERSION 1u
 #define FORMAT_SKETCHES_VERSION 2u
-#define FORMAT_GUESTS_VERSION 3u /* of lists (ivf/ivf.h) */
+#define FORMAT_GUESTS_VERSION 3u /* of lists (ivf/ivf.h), as is the next */
+#define FORMAT_SHORT_CENTROIDS_VERSION 4u
 #define FORMAT_CODES_VERSION 1u
 #define FORMAT_PARAMS_MAX 50
 #define FORMAT_HEADER_LEN 256u
@@ -76,7 +77,7 @@ enum shoal_err format_codes_open(struct slice bytes, const struct index_config *
 /* That an index of this kind with sketches is written in. */
 static inline uint32_t format_sketches_version(uint32_t kind)
 {
-    return kind == INDEX_IVF_FLAT ? FORMAT_GUESTS_VERSION : FORMAT_SKETCHES_VERSION;
+    return kind == INDEX_IVF_FLAT ? FORMAT_SHORT_CENTROIDS_VERSION : FORMAT_SKETCHES_VERSION;
 }
 /* Adds `len` bytes for sketches, all zero, to a built index with a sealed header, and lends them.
  * SHOAL_ENOMEM. */

@@ -6,6 +6,7 @@
 #include "index/index_ops.h"
 #include "index/kernel/row_prefetch.h"
 #include "index/quantize/codec.h"
+#include "index/quantize/rabitq.h"
 #include "index/scan.h"
 #include "index/sketch/sketch.h"
 #include "index/team.h"
@@ -26,6 +27,7 @@
 #define AGAIN_MIN 10
 #define AGAIN_SHARE 8
 #define ERRORS_AWAY 2.5
+#define ERRORS_AWAY_WORSE 4.0f
 #define AGAIN_ROWS 64
 /* Queries of at most so many hits need no allocation for their heap. */
 #define K_ON_STACK 128
@@ -422,6 +424,11 @@ static double compare_again(const struct index *ix, const float *query,
     float keys[AGAIN_ROWS];
     for (size_t end = at + len; at < end; at += len) {
         len = end - at < AGAIN_ROWS ? end - at : AGAIN_ROWS;
+        for (size_t i = 0; i < len; i++) { /* the pages of all are looked up side by side */
+            const char *row = packed_from(ix->rows.vectors, best->rows[at + i]).at;
+            run_prefetch(row, 1);
+            run_prefetch(row + row_len - 1, 1);
+        }
         for (size_t i = 0; i < len; i++) {
             run_prefetch(packed_from(ix->rows.vectors, best->rows[at + i]).at, row_len);
         }
@@ -460,6 +467,24 @@ static void rescore(const struct index *ix, const struct index_query *q, struct 
     (void)compare_again(ix, q->vector, best, first, more - first, top);
 }
 
+/* Drops the rows that are worse than what the caller has already, even if their codes of four bits
+ * are far wrong. Of a small segment that is most often all, and none of its vectors is read. */
+static void drop_worse(const struct index_space *space, float worst, struct shortlist *best)
+{
+    const struct codes *c = space->codes;
+    const float bound = kernel_key_bound(space->rows->distance, worst);
+    const float away = ERRORS_AWAY_WORSE * rabitq4_error(c, space->code_query);
+    size_t kept = 0;
+    for (size_t i = 0; i < best->len; i++) {
+        const float key = best->keys[i];
+        const uint32_t row = best->rows[i];
+        best->keys[kept] = key;
+        best->rows[kept] = row;
+        kept += !(key - away * code_row_scale(c->rows + row * c->row_len) > bound);
+    }
+    best->len = kept;
+}
+
 /* Answers by the codes. One block holds the prepared query and what is to be compared again. */
 static enum shoal_err search_codes(const struct index *ix, const struct index_query *q,
                                    struct topk *top, struct errbuf *why)
@@ -485,10 +510,13 @@ static enum shoal_err search_codes(const struct index *ix, const struct index_qu
         .code_query = (void *)room,
     };
     enum shoal_err rc = search_kind(ix, &space, &by_codes, &best, why);
+    if (q->has_worst && space_takes_sketches(&space)) {
+        drop_worse(&space, q->worst, &best);
+    }
     shortlist_trim(&best);
     if (q->no_rescore) {
         take_keys(&best, top);
-    } else {
+    } else if (best.len > 0) {
         rescore(ix, q, &best, top);
     }
     mem_free(room);

@@ -1,6 +1,7 @@
 #include "index/shortlist.h"
 
 #include "index/kernel/clones.h"
+#include "index/key_rank.h"
 
 #include <assert.h>
 #include <math.h>
@@ -23,22 +24,6 @@ void shortlist_init(struct shortlist *s, size_t k, void *room)
 }
 
 /* --- cutting ---------------------------------------------------------------------------------- */
-
-/* Floats as numbers of the same order, and back. */
-static uint32_t rank_of(float key)
-{
-    uint32_t bits;
-    memcpy(&bits, &key, sizeof(bits));
-    return (bits & 0x80000000u) != 0 ? ~bits : bits | 0x80000000u;
-}
-
-static float key_of(uint32_t rank)
-{
-    uint32_t bits = (rank & 0x80000000u) != 0 ? rank & 0x7fffffffu : ~rank;
-    float key;
-    memcpy(&key, &bits, sizeof(key));
-    return key;
-}
 
 CLONED static size_t count_up_to(const struct shortlist *s, float key)
 {
@@ -138,12 +123,6 @@ static void cut(struct shortlist *s, size_t most)
         keep_up_to(s, s->bound);
     }
     assert(s->len >= s->k && s->len <= most);
-}
-
-float shortlist_key_for(const struct shortlist *s, size_t least)
-{
-    size_t found = 0;
-    return s->len < least ? s->bound : key_for(s, least, least + least / 8, &found);
 }
 
 size_t shortlist_front(struct shortlist *s, size_t least)

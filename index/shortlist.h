@@ -46,9 +46,6 @@ size_t shortlist_reserve(struct shortlist *s);
 /* Leaves the best k, or all when there are no more. */
 void shortlist_trim(struct shortlist *s);
 
-/* A key up to which there are `least` rows, and few more; the bound while there are not so many. */
-float shortlist_key_for(const struct shortlist *s, size_t least);
-
 /* Puts the best `least` rows before the others, and perhaps some more; returns how many. */
 size_t shortlist_front(struct shortlist *s, size_t least);
 

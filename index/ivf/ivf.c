@@ -3,6 +3,7 @@
 #include "base/mem.h"
 
 #include <inttypes.h>
+#include <math.h>
 
 bool ivf__bytes_len(size_t lists, size_t codes_len, size_t *out)
 {
@@ -12,17 +13,28 @@ bool ivf__bytes_len(size_t lists, size_t codes_len, size_t *out)
            size_add(begins_len, codes_len, out);
 }
 
-size_t ivf__sketches_len(size_t dim, size_t rows, size_t lists, size_t *before_guests)
+struct ivf_layout ivf__layout(uint32_t version, size_t dim, size_t rows, size_t lists)
 {
-    *before_guests = sketch_lists_len(dim, 2 * rows, lists);
-    return *before_guests + (lists + 1 + rows) * sizeof(uint32_t);
+    struct ivf_layout at = { .centroids = sketch_lists_len(dim, 2 * rows, lists) };
+    const bool sketched = version >= FORMAT_SHORT_CENTROIDS_VERSION &&
+                          dim >= IVF_SKETCHED_DIM_MIN && lists >= IVF_SKETCHED_LISTS_MIN;
+    at.guests = at.centroids + (sketched ? sketch_lists_centroids_len(dim, lists) : 0);
+    at.len = at.guests + (lists + 1 + rows) * sizeof(uint32_t);
+    return at;
 }
 
-struct index_config ivf__centroids_config(const struct index_config *config)
+float ivf__per_centre(const struct codes *centroids)
+{
+    const float *centre = (const void *)centroids->table;
+    const float squares = sketch_dot(centre, centre, centroids->dim);
+    return centroids->distance == DISTANCE_EUCLID ? 1 : isnormal(squares) ? 1 / sqrtf(squares) : 0;
+}
+
+struct index_config ivf__centroids_config(const struct index_config *config, bool is_short)
 {
     return (struct index_config){ .distance = config->distance,
                                   .dim = config->dim,
-                                  .codec = INDEX_CODEC_SQ8 };
+                                  .codec = is_short ? INDEX_CODEC_RABITQ4 : INDEX_CODEC_SQ8 };
 }
 
 static enum shoal_err ivf_open(const struct index_config *config, const struct index_rows *rows,
@@ -44,11 +56,10 @@ static enum shoal_err ivf_open(const struct index_config *config, const struct i
                        bytes.len, lists);
     }
     const char *sketches = NULL;
-    size_t before_guests = 0;
-    const size_t sketches_len = h->version < FORMAT_GUESTS_VERSION
-                                    ? sketch_lists_len(config->dim, rows->rows, lists)
-                                    : ivf__sketches_len(config->dim, rows->rows, lists,
-                                                        &before_guests);
+    const bool has_guests = h->version >= FORMAT_GUESTS_VERSION;
+    const struct ivf_layout at = ivf__layout(h->version, config->dim, rows->rows, lists);
+    const size_t sketches_len = has_guests ? at.len
+                                           : sketch_lists_len(config->dim, rows->rows, lists);
     rc = format_find_sketches(bytes, sketches_len, &sketches, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -58,7 +69,8 @@ static enum shoal_err ivf_open(const struct index_config *config, const struct i
         return err_set(why, SHOAL_ENOMEM, "out of memory for an index");
     }
     const char *codes = bytes.data + FORMAT_HEADER_LEN;
-    const struct index_config own = ivf__centroids_config(config);
+    const struct index_config own = ivf__centroids_config(
+        config, h->version >= FORMAT_SHORT_CENTROIDS_VERSION);
     rc = codes_open(&ivf->centroids, &own, lists, slice_make(codes, codes_len), why);
     if (rc != SHOAL_OK) {
         mem_free(ivf);
@@ -69,9 +81,11 @@ static enum shoal_err ivf_open(const struct index_config *config, const struct i
     if (sketches != NULL) {
         ivf->sketches = sketch_lists_at(sketches, config);
     }
-    if (sketches != NULL && before_guests > 0) {
+    if (sketches != NULL && has_guests) {
+        ivf->centroid_blocks = at.centroids < at.guests ? sketches + at.centroids : NULL;
+        ivf->per_centre = ivf__per_centre(&ivf->centroids);
         ivf->sketches.has_twice = true;
-        ivf->guest_begins = (const void *)(sketches + before_guests);
+        ivf->guest_begins = (const void *)(sketches + at.guests);
         ivf->guests = ivf->guest_begins + lists + 1;
     }
     *state = ivf;

@@ -3,8 +3,8 @@
  * FAISS's k-means trains the centroids. The order puts the rows of one list side by side: the
  * mapped vectors themselves are the lists, and so are their codes.
  *
- * The centroids are kept as bytes alone (sq8.c): a search compares all of them, and they are read
- * in a quarter of the time that floats take, in the order that those would give but for neighbours.
+ * The centroids are kept as codes alone, since a search compares all of them: as bytes (sq8.c), and
+ * from FORMAT_SHORT_CENTROIDS_VERSION on in the four bits that the rows beside sketches have.
  *
  * Parameters (format.h): lists, the length of the first section. Sections:
  *
@@ -13,7 +13,8 @@
  *
  * Sketches may follow (sketch_lists.h). From FORMAT_GUESTS_VERSION on each row has a second one
  * there, as a guest of another list (ivf_assign.h) and behind the sketches of that list's own rows.
- * Then the part ends with:
+ * From FORMAT_SHORT_CENTROIDS_VERSION on the sketches of the centroids follow, if there are enough
+ * of them. Then the part ends with:
  *
  *     u32[lists + 1]    where the guests of each list begin in the next
  *     u32[rows]         the guests
@@ -25,6 +26,11 @@
 #include "index/index_ops.h"
 #include "index/sketch/sketch_lists.h"
 
+/* With fewer components the sketches of centroids leave out too few of them, and with fewer lists
+ * there are few to leave out. Both are part of the format. */
+#define IVF_SKETCHED_DIM_MIN 256u
+#define IVF_SKETCHED_LISTS_MIN 256u
+
 enum ivf_param { IVF_PARAM_LISTS, IVF_PARAM_CODES_LEN, IVF_PARAMS_LEN };
 
 struct ivf {
@@ -32,6 +38,8 @@ struct ivf {
     struct codes centroids; /* borrowed from the bytes, as are all below */
     const uint32_t *begins; /* lists + 1 */
     struct sketch_lists sketches;
+    const char *centroid_blocks;  /* their sketches; NULL: there are none */
+    float per_centre;             /* times the centre of their codes, it is the anchor of these */
     const uint32_t *guest_begins; /* lists + 1 */
     const uint32_t *guests;       /* rows; NULL: there are none */
 };
@@ -51,10 +59,19 @@ static inline struct ivf_list ivf_list_of(const uint32_t *begins, size_t rows, u
 
 /* Without sketches; false when they do not fit a size_t. */
 bool ivf__bytes_len(size_t lists, size_t codes_len, size_t *out);
-/* Of sketches with guests: the bytes before guest_begins, and all. */
-size_t ivf__sketches_len(size_t dim, size_t rows, size_t lists, size_t *before_guests);
-/* How the centroids are kept. */
-struct index_config ivf__centroids_config(const struct index_config *config);
+/* Where the parts of sketches with guests begin, and where they end. Centroids have none where
+ * `centroids` is `guests`. */
+struct ivf_layout {
+    size_t centroids;
+    size_t guests;
+    size_t len;
+};
+
+struct ivf_layout ivf__layout(uint32_t version, size_t dim, size_t rows, size_t lists);
+/* As ivf.per_centre. */
+float ivf__per_centre(const struct codes *centroids);
+/* How the centroids are kept: short ones in four bits. */
+struct index_config ivf__centroids_config(const struct index_config *config, bool is_short);
 
 /* As in index_ops. */
 enum shoal_err ivf__build(const struct index_config *config, const float *vectors, size_t rows,

@@ -14,6 +14,8 @@
 #define CANCEL_ROWS 256
 /* The host is one of so many nearest centroids. */
 #define NEAREST 16
+/* With 2 or 3 a search of sentences reads a fortieth less than with 1. */
+#define ALONG_WEIGHT 2
 
 struct assigning {
     const struct ivf_assignment *a;
@@ -39,7 +41,7 @@ static uint32_t nearest_of(const struct shortlist *s)
 }
 
 /* With r the rest beside the home and s that beside another centroid, the one with the least
- * |s|^2 + (r . s)^2 / |r|^2. Rests are those of sketch_lists.h. */
+ * |s|^2 + ALONG_WEIGHT x (r . s)^2 / |r|^2. Rests are those of sketch_lists.h. */
 static uint32_t find_host(const struct ivf_assignment *a, const float *row, uint32_t home,
                           const struct shortlist *nearest, float *rest)
 {
@@ -64,7 +66,8 @@ static uint32_t find_host(const struct ivf_assignment *a, const float *row, uint
         const float times = euclid ? 1 : -row_keys[i]; /* of this centroid in the row */
         const float squares = euclid ? row_keys[i] : -times * times; /* but for what all share */
         const float product = rest_row + times * rest_keys[i];
-        const float loss = squares + (rest_squares > 0 ? product * product / rest_squares : 0);
+        const float loss = squares +
+                           (rest_squares > 0 ? ALONG_WEIGHT * product * product / rest_squares : 0);
         if (nearest->rows[i] != home && loss < least) {
             least = loss;
             host = nearest->rows[i];

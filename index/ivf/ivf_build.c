@@ -15,6 +15,10 @@
 #define LISTS_PER_ROOT 4.0
 #define LISTS_PER_ROOT_WITH_GUESTS 2.0
 #define LIST_ROWS_MIN 8
+/* Where centroids have sketches they cost a search little, and more of them make it a tenth faster.
+ */
+#define LISTS_PER_ROOT_SKETCHED 3.0
+#define LIST_ROWS_MIN_SKETCHED 100
 #define ITERATIONS 10
 #define ITERATIONS_WITH_GUESTS 6
 
@@ -30,6 +34,10 @@ static uint32_t lists_for(const struct index_config *config, size_t rows)
     if (config->nlist == 0) {
         const double per_root = has_guests(config) ? LISTS_PER_ROOT_WITH_GUESTS : LISTS_PER_ROOT;
         lists = fmin(per_root * sqrt((double)rows), (double)rows / LIST_ROWS_MIN);
+        if (has_guests(config) && config->dim >= IVF_SKETCHED_DIM_MIN) {
+            lists = fmax(lists, fmin(LISTS_PER_ROOT_SKETCHED * sqrt((double)rows),
+                                     (double)rows / LIST_ROWS_MIN_SKETCHED));
+        }
     }
     lists = fmin(fmax(lists, 1), fmin((double)rows, INDEX_NLIST_MAX));
     return (uint32_t)lists;
@@ -72,19 +80,19 @@ struct ivf_build {
     uint32_t *hosts;  /* rows; NULL: there will be no sketches, and so no guests */
     char *codes;      /* of the centroids */
     size_t codes_len;
+    struct codes opened; /* the same */
 };
 
 static enum shoal_err assign(struct ivf_build *b, struct errbuf *why)
 {
-    const struct index_config own = ivf__centroids_config(b->config);
-    struct codes codes;
-    const enum shoal_err rc = codes_open(&codes, &own, b->lists, slice_make(b->codes, b->codes_len),
-                                         why);
+    const struct index_config own = ivf__centroids_config(b->config, has_guests(b->config));
+    const enum shoal_err rc = codes_open(&b->opened, &own, b->lists,
+                                         slice_make(b->codes, b->codes_len), why);
     const struct ivf_assignment a = { .config = b->config,
                                       .vectors = b->vectors,
                                       .rows = b->rows,
                                       .centroids = b->centroids,
-                                      .codes = &codes,
+                                      .codes = &b->opened,
                                       .lists = b->lists,
                                       .cancel = b->cancel,
                                       .homes = b->homes,
@@ -111,7 +119,7 @@ static enum shoal_err train(struct ivf_build *b, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct index_config own = ivf__centroids_config(config);
+    const struct index_config own = ivf__centroids_config(config, has_guests(config));
     rc = codes_build(&own, b->centroids, b->lists, NULL, b->cancel, &b->codes, &b->codes_len, why);
     return rc == SHOAL_OK ? assign(b, why) : rc;
 }
@@ -167,24 +175,31 @@ static enum shoal_err write_sketches(const struct ivf_build *b, struct index_bui
                                      struct errbuf *why)
 {
     char *sketches = NULL;
-    size_t before_guests = 0;
-    const size_t len = ivf__sketches_len(b->config->dim, b->rows, b->lists, &before_guests);
-    enum shoal_err rc = format_add_sketches(out, len, &sketches, why);
+    const size_t dim = b->config->dim;
+    const struct ivf_layout at = ivf__layout(format_sketches_version(INDEX_IVF_FLAT), dim, b->rows,
+                                             b->lists);
+    enum shoal_err rc = format_add_sketches(out, at.len, &sketches, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    uint32_t *order = mem_array(2 * b->rows + b->lists + 1, sizeof(*order));
+    uint32_t *order = mem_array(2 * b->rows + b->lists + 1 + dim, sizeof(*order));
     if (order == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
     }
     uint32_t *begins = order + 2 * b->rows;
-    place_guests(b, out, (void *)(sketches + before_guests), begins, order);
+    place_guests(b, out, (void *)(sketches + at.guests), begins, order);
+    float *centre = (void *)(begins + b->lists + 1);
+    const float per_centre = ivf__per_centre(&b->opened);
+    for (size_t j = 0; j < dim; j++) {
+        centre[j] = ((const float *)(const void *)b->opened.table)[j] * per_centre;
+    }
     const struct sketch_lists_source from = { .vectors = b->vectors,
                                               .rows = b->rows,
                                               .order = order,
                                               .centroids = b->centroids,
                                               .begins = begins,
-                                              .lists = b->lists };
+                                              .lists = b->lists,
+                                              .centre = at.centroids < at.guests ? centre : NULL };
     rc = sketch_lists_write(b->config, &from, b->cancel, sketches, why);
     mem_free(order);
     return rc;

@@ -2,74 +2,185 @@
 
 #include "base/mem.h"
 #include "index/kernel/clones.h"
+#include "index/kernel/kernel.h"
+#include "index/key_rank.h"
+#include "index/quantize/rabitq.h"
 
-#include <assert.h>
+#include <math.h>
+#include <string.h>
 
-/* Up to so many lists, comparing each with each is faster than a heap. */
-#define COUNTED_MAX 384
+#define GROUP PQ_BLOCK
+/* By how many errors a centroid may be nearer than its sketch says. */
+#define ERRORS_AWAY 1.5f
+/* Groups are looked through so many at once. */
+#define GROUPS_STEP 16
+/* The rank of a list that was given, and of those beyond the last. */
+#define NONE UINT32_MAX
 
-enum shoal_err list_ranking_init(struct list_ranking *r, const struct ivf *ivf, const float *query,
-                                 struct errbuf *why)
+#define INLINE static inline __attribute__((always_inline))
+
+INLINE uint32_t least_of(const uint32_t *ranks, size_t len)
+{
+    uint32_t least = NONE;
+    for (size_t i = 0; i < len; i++) {
+        least = ranks[i] < least ? ranks[i] : least;
+    }
+    return least;
+}
+
+/* Its first place, found without a branch. */
+INLINE uint32_t place_of(uint32_t rank, const uint32_t *ranks, size_t len)
+{
+    uint32_t first = NONE;
+    for (uint32_t i = 0; i < (uint32_t)len; i++) {
+        const uint32_t place = i | (ranks[i] == rank ? 0 : NONE);
+        first = place < first ? place : first;
+    }
+    return first;
+}
+
+static size_t places_of(size_t lists)
+{
+    return code__round_up(lists, GROUP);
+}
+
+/* What is no number ranks as `instead`. */
+CLONED static void rank_keys(const float *keys, size_t lists, float instead, uint32_t *ranks)
+{
+    for (size_t i = 0; i < lists; i++) {
+        ranks[i] = rank_of(keys[i] == keys[i] ? keys[i] : instead);
+    }
+    for (size_t i = lists; i < places_of(lists); i++) {
+        ranks[i] = NONE;
+    }
+}
+
+CLONED static void compare_all(struct list_ranking *r, float *keys)
+{
+    const struct codes *c = r->centroids;
+    c->kernel->span(r->query, c->rows, c->row_len, c->dim, 0, c->rows_len, keys);
+    rank_keys(keys, c->rows_len, INFINITY, r->ranks);
+    for (size_t g = 0; g * GROUP < c->rows_len; g++) {
+        r->least[g] = least_of(r->ranks + g * GROUP, GROUP);
+    }
+}
+
+/* --- by sketches ------------------------------------------------------------------------------ */
+
+CLONED static void find_rough_best(struct list_ranking *r)
+{
+    uint32_t best[GROUP];
+    uint32_t groups[GROUP] = { 0 };
+    memset(best, UINT8_MAX, sizeof(best));
+    const uint32_t *rough = r->rough;
+    const size_t len = places_of(r->centroids->rows_len) / GROUP;
+    for (uint32_t g = 0; g < len; g++, rough += GROUP) {
+        for (size_t i = 0; i < GROUP; i++) {
+            groups[i] = rough[i] < best[i] ? g : groups[i];
+            best[i] = rough[i] < best[i] ? rough[i] : best[i];
+        }
+    }
+    memcpy(r->rough_best, best, sizeof(best));
+    memcpy(r->rough_groups, groups, sizeof(groups));
+    r->rough_least = least_of(best, GROUP);
+}
+
+static void sketch_all(struct list_ranking *r, const struct ivf *ivf,
+                       struct sketch_lists_query sketch, float *keys)
+{
+    sketch.errors_away = ERRORS_AWAY;
+    const struct sketch_lists_terms t = sketch_lists_terms(&sketch,
+                                                           r->query->base * ivf->per_centre);
+    const char *block = ivf->centroid_blocks;
+    for (size_t at = 0; at < ivf->lists; at += GROUP, block += ivf->sketches.block_len) {
+        (void)ivf->sketches.kernel(&t, block, 0, keys + at);
+    }
+    rank_keys(keys, ivf->lists, -INFINITY, r->rough);
+    find_rough_best(r);
+}
+
+static void compare_best(struct list_ranking *r)
+{
+    const struct codes *c = r->centroids;
+    uint32_t lists[GROUP];
+    float keys[GROUP];
+    size_t len = 0;
+    for (uint32_t i = 0; i < GROUP; i++) {
+        lists[len] = r->rough_groups[i] * GROUP + i;
+        r->rough[lists[len]] = NONE;
+        len += r->rough_best[i] != NONE;
+    }
+    c->kernel->gather(r->query, c->rows, c->row_len, c->dim, lists, len, keys);
+    for (size_t i = 0; i < len; i++) {
+        const uint32_t rank = rank_of(kernel_key_sane(keys[i]));
+        uint32_t *least = &r->least[lists[i] / GROUP];
+        r->ranks[lists[i]] = rank;
+        *least = rank < *least ? rank : *least;
+    }
+    find_rough_best(r);
+}
+
+/* --- the ranking ------------------------------------------------------------------------------ */
+
+enum shoal_err list_ranking_init(struct list_ranking *r, const struct ivf *ivf,
+                                 const struct index_space *space,
+                                 const struct sketch_lists_query *sketch, struct errbuf *why)
 {
     const struct codes *c = &ivf->centroids;
-    *r = (struct list_ranking){ .keys = mem_array(ivf->lists, sizeof(*r->keys)),
-                                .lists = ivf->lists };
-    char *prepared = mem_aligned(code__round_up(c->ops->query_len(c->dim), CODES_PAD));
-    if (r->keys == NULL || prepared == NULL) {
-        mem_free(prepared);
+    const size_t places = places_of(ivf->lists);
+    const size_t groups = code__round_up(places / GROUP, GROUPS_STEP);
+    uint32_t *ranks = mem_aligned((3 * places + groups) * sizeof(*ranks) +
+                                  c->ops->query_len(c->dim));
+    if (ranks == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
     }
-    c->ops->prepare(c, query, prepared);
-    c->kernel->span((void *)prepared, c->rows, c->row_len, c->dim, 0, ivf->lists, r->keys);
-    mem_free(prepared);
+    float *keys = (void *)(ranks + 2 * places + groups);
+    struct code_query *query = (void *)(keys + places);
+    if (space->codes == NULL ||
+        !rabitq_borrow(c, space->query, space->codes, space->code_query, query)) {
+        c->ops->prepare(c, space->query, query);
+    }
+    *r = (struct list_ranking){ .centroids = c,
+                                .query = query,
+                                .ranks = ranks,
+                                .least = ranks + places,
+                                .groups = groups,
+                                .rough = ranks + places + groups,
+                                .rough_least = NONE };
+    memset(ranks, UINT8_MAX, (places + groups) * sizeof(*ranks));
+    if (sketch != NULL && ivf->centroid_blocks != NULL) {
+        sketch_all(r, ivf, *sketch, keys);
+    } else {
+        compare_all(r, keys);
+    }
     return SHOAL_OK;
 }
 
 void list_ranking_release(struct list_ranking *r)
 {
-    mem_free(r->keys);
-    mem_free(r->room);
+    mem_free(r->ranks);
 }
 
-/* The place of each is the number of those before it. That takes no branch, and many at once. */
-CLONED static void sort_by_counting(const struct shortlist *s, struct near *sorted)
+CLONED bool list_ranking_next(struct list_ranking *r, struct near *out)
 {
-    const float *keys = s->keys;
-    const uint32_t *rows = s->rows;
-    const size_t len = s->len;
-    for (size_t i = 0; i < len; i++) {
-        uint32_t place = 0;
-        for (size_t j = 0; j < len; j++) {
-            place += (uint32_t)((keys[j] < keys[i]) | ((keys[j] == keys[i]) & (rows[j] < rows[i])));
-        }
-        sorted[place] = (struct near){ .key = keys[i], .row = rows[i] };
+    const size_t groups = r->groups / GROUPS_STEP * GROUPS_STEP; /* tells the compiler so */
+    uint32_t rank = least_of(r->least, groups);
+    while (r->rough_least < rank) {
+        compare_best(r);
+        rank = least_of(r->least, groups);
     }
-}
-
-static void sort_by_heap(const struct shortlist *s, struct near *sorted)
-{
-    for (size_t i = 0; i < s->len; i++) {
-        near_heap_push(NEAR_MAX, sorted, i, (struct near){ .key = s->keys[i], .row = s->rows[i] });
+    if (rank == NONE) {
+        return false;
     }
-    near_heap_sort(sorted, s->len);
-}
-
-enum shoal_err list_ranking_extend(struct list_ranking *r, size_t len, struct errbuf *why)
-{
-    len = len < r->lists ? len : r->lists;
-    assert(len > r->len);
-    mem_free(r->room);
-    r->room = mem_aligned(SHORTLIST_BYTES(len) + len * sizeof(*r->nearest));
-    if (r->room == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
+    const uint32_t g = place_of(rank, r->least, groups);
+    uint32_t *group = r->ranks + (size_t)g * GROUP;
+    const uint32_t at = place_of(rank, group, GROUP);
+    uint32_t least = NONE;
+    for (uint32_t i = 0; i < GROUP; i++) { /* to store one and then load all would stall */
+        group[i] |= i == at ? NONE : 0;
+        least = group[i] < least ? group[i] : least;
     }
-    struct shortlist best;
-    shortlist_init(&best, len, r->room);
-    shortlist_push_range(&best, 0, r->keys, r->lists);
-    shortlist_trim(&best);
-    assert(best.len == len);
-    r->nearest = (void *)(r->room + SHORTLIST_BYTES(len));
-    (len <= COUNTED_MAX ? sort_by_counting : sort_by_heap)(&best, r->nearest);
-    r->len = len;
-    return SHOAL_OK;
+    r->least[g] = least;
+    *out = (struct near){ .key = key_of(rank), .row = g * GROUP + at };
+    return true;
 }

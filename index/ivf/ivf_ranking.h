@@ -1,5 +1,11 @@
-/* Ranking: the lists of an IVF by the keys of their centroids. As many are put in order as a search
- * asks for, which is a small part of them.
+/* Ranking: the lists of an IVF by the keys of their centroids, one after the other.
+ *
+ * A search reads a small part of them and does not know how many, so nothing is sorted. The keys
+ * lie in groups, each with its least: the next list is the least of the least group. Equal keys
+ * rank by the number of the list.
+ *
+ * Where centroids have sketches, those alone are compared by their codes that may be the next: one
+ * in ten of them for sentences. That is done for the best of each place of a group at once.
  *
  * Threads: belongs to one search. Private to index/. */
 #ifndef SHOAL_INDEX_IVF_RANKING_H
@@ -9,19 +15,25 @@
 #include "index/near_heap.h"
 
 struct list_ranking {
-    float *keys; /* of all lists, owned */
-    size_t lists;
-    char *room;           /* owned */
-    struct near *nearest; /* a list's number is its row */
-    size_t len;
+    const struct codes *centroids;
+    const struct code_query *query;
+    uint32_t *ranks; /* owned: of the keys of all groups (key_rank.h) */
+    uint32_t *least; /* of each group */
+    size_t groups;
+    /* With sketches: the least that the rank of each centroid may be, until it is compared; the
+     * least of those at each place of a group, with the group; and the least of all. */
+    uint32_t *rough;
+    uint32_t rough_best[PQ_BLOCK];
+    uint32_t rough_groups[PQ_BLOCK];
+    uint32_t rough_least;
 };
 
-/* Compares all centroids; none is in order yet. Release it after a failure, too. SHOAL_ENOMEM. */
-enum shoal_err list_ranking_init(struct list_ranking *r, const struct ivf *ivf, const float *query,
-                                 struct errbuf *why);
+/* `sketch` is the query for the sketches of the IVF; may be NULL. SHOAL_ENOMEM. */
+enum shoal_err list_ranking_init(struct list_ranking *r, const struct ivf *ivf,
+                                 const struct index_space *space,
+                                 const struct sketch_lists_query *sketch, struct errbuf *why);
 void list_ranking_release(struct list_ranking *r);
-/* Puts the nearest `len` lists in order, or all; those that were there already keep their places.
- * SHOAL_ENOMEM. */
-enum shoal_err list_ranking_extend(struct list_ranking *r, size_t len, struct errbuf *why);
+/* The nearest list that has not been given yet, whose number is its row; false after the last. */
+bool list_ranking_next(struct list_ranking *r, struct near *out);
 
 #endif

@@ -5,9 +5,10 @@
  * the same factor by which the filter thins the lists, so recall does not fall with the share that
  * is allowed. Lists with guests read fewer (FEWER_ROWS_POWER), and leave small shares to a scan.
  *
- * Queries differ in what they need. One whose k-th hit is much nearer than the next centroid will
- * find little more, and one in empty space much. So by cosine lists with guests are read by rows
- * alone, which weigh by that ratio. It saves a fifth to a third of them at the same recall. */
+ * Queries differ in what they need. One whose k-th hit or first centroid is much nearer than the
+ * next centroid will find little more, and one in empty space much. So by cosine lists with guests
+ * are read by rows alone, which weigh by these two ratios, to the powers of 3 and 4 that fit words
+ * and sentences alike. It saves a third of them at the same recall. */
 #include "index/filter.h"
 #include "index/ivf/ivf_ranking.h"
 #include "index/ivf/ivf_sift.h"
@@ -25,10 +26,12 @@
 #define FEWER_ROWS_POWER 0.4
 /* A scan compares an allowed row in the time in which so many rows of lists are passed. */
 #define PASSED_PER_SCANNED 1.5
-/* A row weighs 1 where the next centroid is so much farther than the k-th hit, in squares; and at
- * most so many times more or less. */
-#define EVEN_RATIO 1.5f
+/* A row weighs 1 where the next centroid is so much farther than the k-th hit and than the first
+ * centroid, in squares; and at most so many times more or less. */
+#define EVEN_TO_HIT 1.5f
+#define EVEN_TO_FIRST 1.5f
 #define WEIGHT_MAX 4.0f
+#define NEAR_ZERO 1e-6f
 
 #define KEYS_BLOCK 256
 
@@ -43,22 +46,8 @@ struct probing {
     size_t lists;
     size_t rows;
     bool weighs;
-    size_t ranked; /* lists at first */
+    float first_key; /* of the nearest centroid */
 };
-
-/* Ranks this list and the next, if there is one. */
-static enum shoal_err rank(struct probing *p, size_t at, struct errbuf *why)
-{
-    if (at + 1 < p->ranking.len || p->ranking.len == p->ivf->lists) {
-        return SHOAL_OK;
-    }
-    return list_ranking_extend(&p->ranking, at == 0 ? p->ranked + 2 : 2 * at + 2, why);
-}
-
-static const struct near *next_of(const struct probing *p, size_t at)
-{
-    return at + 1 < p->ranking.len ? &p->ranking.nearest[at + 1] : NULL;
-}
 
 /* --- every row -------------------------------------------------------------------------------- */
 
@@ -82,22 +71,24 @@ static size_t scan_list(const struct probing *p, struct ivf_list list)
 
 static enum shoal_err probe(struct probing *p, struct errbuf *why)
 {
+    const enum shoal_err rc = list_ranking_init(&p->ranking, p->ivf, p->space, NULL, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     const uint32_t *begins = p->ivf->begins;
     const size_t rows = p->space->rows->rows;
-    size_t read = 0;
-    for (size_t at = 0; at < p->ivf->lists && (at < p->lists || read < p->rows); at++) {
-        const enum shoal_err rc = rank(p, at, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        assert(at < p->ranking.len && p->ranking.nearest != NULL);
-        const struct near *next = next_of(p, at);
-        if (next != NULL) {
-            const struct ivf_list after = ivf_list_of(begins, rows, next->row);
+    struct near next;
+    bool has_next = list_ranking_next(&p->ranking, &next);
+    for (size_t at = 0, read = 0; has_next && (at < p->lists || read < p->rows); at++) {
+        const struct ivf_list list = ivf_list_of(begins, rows, next.row);
+        has_next = list_ranking_next(&p->ranking, &next);
+        if (has_next) {
+            const struct ivf_list after = ivf_list_of(begins, rows, next.row);
             space_prefetch(p->space, after.begin, after.end);
         }
-        read += scan_list(p, ivf_list_of(begins, rows, p->ranking.nearest[at].row));
+        read += scan_list(p, list);
     }
+    list_ranking_release(&p->ranking);
     return SHOAL_OK;
 }
 
@@ -109,37 +100,47 @@ static float weight_before(const struct probing *p, float key, float bound)
     if (!p->weighs || bound == INFINITY) {
         return 1;
     }
-    const float ratio = (1 + key) / (fmaxf(1 + bound, 1e-6f) * EVEN_RATIO);
-    const float squared = ratio * ratio;
-    return fminf(fmaxf(squared * squared * ratio, 1 / WEIGHT_MAX), WEIGHT_MAX);
+    const float to_hit = (1 + key) / (fmaxf(1 + bound, NEAR_ZERO) * EVEN_TO_HIT);
+    const float to_first = (1 + key) / (fmaxf(1 + p->first_key, NEAR_ZERO) * EVEN_TO_FIRST);
+    const float both = to_hit * to_first;
+    return code__clamp(both * both * both * to_first, 1 / WEIGHT_MAX, WEIGHT_MAX);
 }
 
 /* Whether the list at this rank is wanted after so many rows. */
-static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t at, size_t read)
+static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t at,
+                  const struct near *list, size_t read)
 {
-    return at < p->ranking.len &&
-           (at < p->lists || (sift->passed_len < p->q->k && !p->q->has_worst) ||
-            (float)read * weight_before(p, p->ranking.nearest[at].key, sift->bound) <
-                (float)p->rows);
+    return at < p->lists || (sift->passed_len < p->q->k && !p->q->has_worst) ||
+           (float)read * weight_before(p, list->key, sift->bound) < (float)p->rows;
+}
+
+static void sift_lists(struct probing *p, struct ivf_sift *sift)
+{
+    struct near next;
+    bool has_next = list_ranking_next(&p->ranking, &next);
+    assert(has_next);
+    p->first_key = next.key;
+    ivf_sift_begin(sift, &next);
+    for (size_t at = 0, read = 0; has_next && wants(p, sift, at, &next, read); at++) {
+        const struct near list = next;
+        has_next = list_ranking_next(&p->ranking, &next);
+        const bool goes_on = has_next &&
+                             wants(p, sift, at + 1, &next, read + ivf_sift_len(sift, &list));
+        read += ivf_sift_list(sift, &list, goes_on ? &next : NULL);
+    }
 }
 
 static enum shoal_err probe_by_sketches(struct probing *p, struct errbuf *why)
 {
     struct ivf_sift sift;
-    size_t read = 0;
-    enum shoal_err rc = rank(p, 0, why);
+    enum shoal_err rc = ivf_sift_init(&sift, p->ivf, p->space, p->q, p->best, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = ivf_sift_init(&sift, p->ivf, p->space, p->q, p->ranking.nearest, p->best, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t at = 0; rc == SHOAL_OK && wants(p, &sift, at, read); at++) {
-        const struct near *list = &p->ranking.nearest[at];
-        const bool goes_on = wants(p, &sift, at + 1, read + ivf_sift_len(&sift, list));
-        read += ivf_sift_list(&sift, list, goes_on ? next_of(p, at) : NULL);
-        rc = rank(p, at + 1, why);
+    rc = list_ranking_init(&p->ranking, p->ivf, p->space, &sift.query, why);
+    if (rc == SHOAL_OK) {
+        sift_lists(p, &sift);
+        list_ranking_release(&p->ranking);
     }
     ivf_sift_finish(&sift);
     return rc;
@@ -176,7 +177,6 @@ static bool plan(struct probing *p, bool sifts)
     const bool by_rows = q->filter != NULL || p->weighs;
     p->lists = by_rows ? 1 : nprobe;
     p->rows = by_rows ? (size_t)enough : q->k;
-    p->ranked = (size_t)fmin(passed / average, ivf->lists);
     return nprobe < ivf->lists && enough < allowed &&
            (!has_guests || passed < PASSED_PER_SCANNED * allowed);
 }
@@ -191,10 +191,5 @@ enum shoal_err ivf__search(const void *state, const struct index_space *space,
         space_scan(space, q->filter, best);
         return SHOAL_OK;
     }
-    enum shoal_err rc = list_ranking_init(&p.ranking, ivf, q->vector, why);
-    if (rc == SHOAL_OK) {
-        rc = sifts ? probe_by_sketches(&p, why) : probe(&p, why);
-    }
-    list_ranking_release(&p.ranking);
-    return rc;
+    return sifts ? probe_by_sketches(&p, why) : probe(&p, why);
 }

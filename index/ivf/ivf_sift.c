@@ -2,13 +2,21 @@
 
 #include "base/mem.h"
 #include "index/filter.h"
+#include "index/kernel/clones.h"
 #include "index/kernel/row_prefetch.h"
+#include "index/key_rank.h"
 
 #include <math.h>
 #include <string.h>
 
 /* A code that lies anywhere takes as long as so many sketches in a row. */
 #define SKETCHES_PER_CODE 12
+/* Fewer rows wait for more. */
+#define COMPARED_MIN 8
+/* For so many the best of each two places of a block are enough to begin with. */
+#define FEW_HITS 12
+/* Of a stretch; a power of two. */
+#define STRETCH_BLOCKS 32u
 
 /* The places in the blocks of a list: first its own rows, then its guests. */
 struct places {
@@ -71,58 +79,57 @@ static struct ahead ahead_of(const struct ivf_sift *s, const struct near *list)
     return (struct ahead){ .at = p.blocks, .len = blocks * s->ivf->sketches.block_len };
 }
 
-/* --- sifting ---------------------------------------------------------------------------------- */
+/* --- comparing -------------------------------------------------------------------------------- */
 
-enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
-                             const struct index_space *space, const struct index_query *q,
-                             const struct near *first, struct shortlist *best, struct errbuf *why)
+static void note_near(struct ivf_sift *s, struct near item)
 {
-    const size_t rows = space->rows->rows;
-    const size_t query_len = sketch_lists_room_len(ivf->sketches.frame.dim);
-    char *room = mem_aligned(query_len + rows / 8 + 1);
-    if (room == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
+    if (s->nearest_len < s->k) {
+        near_heap_push(NEAR_MAX, s->nearest, s->nearest_len++, item);
+    } else {
+        near_heap_replace(NEAR_MAX, s->nearest, s->k, item);
     }
-    *s = (struct ivf_sift){
-        .ivf = ivf,
-        .space = space,
-        .filter = q->filter,
-        .by_sketches = q->filter == NULL || q->filter->allowed_len * SKETCHES_PER_CODE >= rows,
-        .best = best,
-        .k = q->k,
-        .room = room,
-        .passed = (uint8_t *)room + query_len,
-        .bound = q->has_worst ? kernel_key_bound(space->rows->distance, q->worst) : INFINITY,
-    };
-    struct ahead ahead = ahead_of(s, first);
-    fetch(&ahead, 2 * ivf->sketches.block_len);
-    s->query = sketch_lists_prepare(&ivf->sketches, space->query, space->code_query->floats, room);
-    fetch(&ahead, ahead.len);
-    memset(s->passed, 0, rows / 8 + 1);
-    return SHOAL_OK;
+    if (s->nearest_len == s->k) {
+        s->bound = s->nearest[0].key;
+    }
 }
 
 static void compare_passed(struct ivf_sift *s)
 {
-    space_scan_listed(s->space, s->rows, s->len, s->best);
-    s->compared += s->len;
-    s->len = 0;
-    if (s->compared >= s->k) { /* drawing it takes time in proportion to k */
-        s->bound = fminf(s->bound, shortlist_key_for(s->best, s->k));
-        s->compared = 0;
+    float keys[SIFT_ROWS];
+    space_gather(s->space, s->rows, s->len, keys);
+    shortlist_push_listed(s->best, s->rows, keys, s->len);
+    for (size_t i = 0; i < s->len; i++) {
+        if (keys[i] < s->bound) {
+            note_near(s, (struct near){ .key = keys[i], .row = s->rows[i] });
+        }
     }
+    s->len = 0;
 }
 
 static void pass(struct ivf_sift *s, uint32_t row)
 {
     const struct codes *codes = s->space->codes;
-    if (row < s->space->rows->rows && (s->passed[row / 8] >> (row % 8) & 1) == 0) {
-        s->passed[row / 8] |= (uint8_t)(1u << (row % 8));
-        run_prefetch(codes->rows + row * codes->row_len, codes->row_len);
-        s->rows[s->len++] = row;
-        s->passed_len++;
+    if (row >= s->space->rows->rows || (s->passed[row / 8] >> (row % 8) & 1) != 0) {
+        return;
+    }
+    s->passed[row / 8] |= (uint8_t)(1u << (row % 8));
+    run_prefetch(codes->rows + row * codes->row_len, codes->row_len);
+    s->rows[s->len++] = row;
+    s->passed_len++;
+    if (s->len == SIFT_ROWS) {
+        compare_passed(s);
     }
 }
+
+/* --- stretches -------------------------------------------------------------------------------- */
+
+/* Some blocks of a list, as their sketches say. */
+struct stretch {
+    uint32_t first; /* place */
+    uint32_t blocks;
+    uint32_t near[STRETCH_BLOCKS];         /* a bit for each place that may pass */
+    float least[STRETCH_BLOCKS][PQ_BLOCK]; /* the key that it has at least */
+};
 
 /* A bit for each place of the block that begins at `at`. */
 static uint32_t allowed_places(const struct ivf_sift *s, const struct places *p, uint32_t at)
@@ -140,6 +147,109 @@ static uint32_t allowed_places(const struct ivf_sift *s, const struct places *p,
     return allowed;
 }
 
+/* Fills the stretch that begins at t->first, and returns how many of its places are allowed. */
+static size_t read_stretch(const struct ivf_sift *s, const struct places *p,
+                           const struct sketch_lists_terms *terms, struct ahead *ahead,
+                           struct stretch *t)
+{
+    const struct sketch_lists *sketches = &s->ivf->sketches;
+    const char *block = p->blocks + t->first / PQ_BLOCK * sketches->block_len;
+    size_t allowed = 0;
+    uint32_t b = 0;
+    for (size_t at = t->first; at < p->len && b < STRETCH_BLOCKS; at += PQ_BLOCK, b++) {
+        fetch(ahead, sketches->block_len);
+        t->near[b] = allowed_places(s, p, (uint32_t)at);
+        allowed += (size_t)__builtin_popcount(t->near[b]);
+        if (t->near[b] != 0 && s->by_sketches) {
+            t->near[b] &= sketches->kernel(terms, block, s->bound, t->least[b]);
+        } else {
+            memset(t->least[b], UINT8_MAX, sizeof(t->least[b])); /* no numbers: they pass */
+        }
+        block += sketches->block_len;
+    }
+    t->blocks = b;
+    return allowed;
+}
+
+/* For each of the places that a block has, the rank of the best key that any block has there, with
+ * the number of that block in its lowest bits; UINT32_MAX where none may pass. */
+CLONED static void find_best(const struct stretch *t, uint32_t best[restrict PQ_BLOCK])
+{
+    memset(best, UINT8_MAX, PQ_BLOCK * sizeof(*best));
+    for (uint32_t b = 0; b < t->blocks; b++) {
+        for (uint32_t i = 0; i < PQ_BLOCK; i++) {
+            const uint32_t none = (t->near[b] >> i & 1) - 1;
+            const uint32_t own = (rank_of(t->least[b][i]) & ~(STRETCH_BLOCKS - 1)) | b | none;
+            best[i] = own < best[i] ? own : best[i];
+        }
+    }
+}
+
+/* A first bound that is drawn from good rows lets half as many others pass. */
+static void compare_best(struct ivf_sift *s, const struct places *p, const struct stretch *t)
+{
+    uint32_t best[PQ_BLOCK];
+    find_best(t, best);
+    const uint32_t len = s->k <= FEW_HITS ? PQ_BLOCK / 2 : PQ_BLOCK;
+    for (uint32_t first = 0; first < len; first++) {
+        const uint32_t second = (first + len) % PQ_BLOCK;
+        const uint32_t i = best[second] < best[first] ? second : first;
+        if (best[i] != UINT32_MAX) {
+            pass(s, row_at(p, t->first + best[i] % STRETCH_BLOCKS * PQ_BLOCK + i));
+        }
+    }
+    compare_passed(s);
+}
+
+static void pass_stretch(struct ivf_sift *s, const struct places *p, const struct stretch *t)
+{
+    for (uint32_t b = 0; b < t->blocks; b++) {
+        for (uint32_t near = t->near[b]; near != 0; near &= near - 1) {
+            const uint32_t i = (uint32_t)__builtin_ctz(near);
+            if (!(t->least[b][i] > s->bound)) {
+                pass(s, row_at(p, t->first + b * PQ_BLOCK + i));
+            }
+        }
+    }
+}
+
+/* --- the sift --------------------------------------------------------------------------------- */
+
+enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
+                             const struct index_space *space, const struct index_query *q,
+                             struct shortlist *best, struct errbuf *why)
+{
+    const size_t rows = space->rows->rows;
+    const size_t query_len = sketch_lists_room_len(ivf->sketches.frame.dim);
+    const size_t nearest_len = q->k * sizeof(struct near);
+    char *room = mem_aligned(query_len + nearest_len + rows / 8 + 1);
+    if (room == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
+    }
+    *s = (struct ivf_sift){
+        .ivf = ivf,
+        .space = space,
+        .filter = q->filter,
+        .by_sketches = q->filter == NULL || q->filter->allowed_len * SKETCHES_PER_CODE >= rows,
+        .best = best,
+        .k = q->k,
+        .room = room,
+        .nearest = (void *)(room + query_len),
+        .passed = (uint8_t *)room + query_len + nearest_len,
+        .bound = q->has_worst ? kernel_key_bound(space->rows->distance, q->worst) : INFINITY,
+    };
+    s->query = sketch_lists_prepare(&ivf->sketches, space->query, space->code_query->floats, room);
+    return SHOAL_OK;
+}
+
+void ivf_sift_begin(struct ivf_sift *s, const struct near *first)
+{
+    struct ahead ahead = ahead_of(s, first);
+    fetch(&ahead, 2 * s->ivf->sketches.block_len);
+    memset(s->passed, 0, s->space->rows->rows / 8 + 1);
+    fetch(&ahead, ahead.len);
+}
+
 size_t ivf_sift_len(const struct ivf_sift *s, const struct near *list)
 {
     const size_t len = places_of(s, list->row).len;
@@ -148,25 +258,21 @@ size_t ivf_sift_len(const struct ivf_sift *s, const struct near *list)
 
 size_t ivf_sift_list(struct ivf_sift *s, const struct near *list, const struct near *next)
 {
-    const struct sketch_lists *sketches = &s->ivf->sketches;
     const struct places p = places_of(s, list->row);
     const struct sketch_lists_terms terms = sketch_lists_terms(&s->query, list->key);
-    const char *block = p.blocks;
     struct ahead ahead = ahead_of(s, next);
+    struct stretch t;
     size_t allowed = 0;
-    for (size_t at = 0; at < p.len; at += PQ_BLOCK, block += sketches->block_len) {
-        fetch(&ahead, sketches->block_len);
-        uint32_t near = allowed_places(s, &p, (uint32_t)at);
-        allowed += (size_t)__builtin_popcount(near);
-        if (near != 0 && s->by_sketches && s->bound < INFINITY) {
-            near &= sketches->kernel(&terms, block, s->bound);
-        }
-        for (; near != 0; near &= near - 1) {
-            pass(s, row_at(&p, (uint32_t)at + (uint32_t)__builtin_ctz(near)));
-        }
-        if (s->len >= SIFT_ROWS) {
+    for (size_t first = 0; first < p.len; first += STRETCH_BLOCKS * PQ_BLOCK) {
+        t.first = (uint32_t)first;
+        allowed += read_stretch(s, &p, &terms, &ahead, &t);
+        if (s->len >= COMPARED_MIN) {
             compare_passed(s);
         }
+        if (s->bound == INFINITY && s->by_sketches) {
+            compare_best(s, &p, &t);
+        }
+        pass_stretch(s, &p, &t);
     }
     fetch(&ahead, ahead.len);
     return allowed;

@@ -19,21 +19,24 @@ struct ivf_sift {
     bool by_sketches;                  /* else so few rows are allowed that all of them pass */
     struct shortlist *best;
     size_t k;
-    void *room;      /* owned: the query, then `passed` */
+    void *room;      /* owned: the query, `nearest`, `passed` */
     uint8_t *passed; /* a bit for each row */
     size_t passed_len;
     struct sketch_lists_query query;
-    float bound;     /* about the k-th best key */
-    size_t compared; /* rows since the bound was drawn */
+    struct near *nearest; /* a max heap of the k best keys below the first bound */
+    size_t nearest_len;
+    float bound; /* the k-th best key */
     /* Rows that have passed, and whose codes are on their way from memory. */
-    uint32_t rows[SIFT_ROWS + PQ_BLOCK];
+    uint32_t rows[SIFT_ROWS];
     size_t len;
 };
 
-/* The IVF has sketches, and the space fine codes. `first` is fetched meanwhile. SHOAL_ENOMEM. */
+/* The IVF has sketches, and the space fine codes. SHOAL_ENOMEM. */
 enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
                              const struct index_space *space, const struct index_query *q,
-                             const struct near *first, struct shortlist *best, struct errbuf *why);
+                             struct shortlist *best, struct errbuf *why);
+/* Before the first list is read; fetches it. */
+void ivf_sift_begin(struct ivf_sift *s, const struct near *first);
 /* What ivf_sift_list is likely to return. */
 size_t ivf_sift_len(const struct ivf_sift *s, const struct near *list);
 /* Reads a list, and fetches the next meanwhile, which may be NULL. Returns how many of its rows and

@@ -13,6 +13,7 @@
 #include "index/quantize/rabitq.h"
 
 #include "index/kernel/clones.h"
+#include "index/kernel/kernel.h"
 #include "index/quantize/codec.h"
 #include "index/quantize/rotation.h"
 
@@ -24,6 +25,8 @@
 #define CODE4_MAX 15
 #define CODE4_HALF 8
 #define CODE4_LIFT 32
+/* What a component is wrong by, in units: 1 / sqrt(3) by rounding, and more where it is cut off. */
+#define CODE4_ERROR 0.7f
 /* Units tried for a row: from that in which no component is cut off, down by so much each time. */
 #define UNITS_TRIED 12
 #define UNIT_STEP 0.93f
@@ -295,6 +298,24 @@ static void rabitq4_prepare(const struct codes *c, const float *query, void *roo
 {
     struct code_query *q = room;
     q->zero = CODE4_MAX * prepare(c, query, RABITQ4_HALF(c->dim), RABITQ4_HIGH(c->dim), q);
+}
+
+bool rabitq_borrow(const struct codes *c, const float *query, const struct codes *other,
+                   const struct code_query *prepared, struct code_query *out)
+{
+    if (c->ops != &codec__rabitq4 || other->ops != c->ops ||
+        code__metric(c->distance) != CODE_DOT) {
+        return false;
+    }
+    *out = *prepared;
+    out->base = kernel_for(DISTANCE_DOT, ELEMENT_F32)->one(query, c->table, c->dim);
+    return true;
+}
+
+float rabitq4_error(const struct codes *c, const struct code_query *q)
+{
+    const float squares = -kernel_for(DISTANCE_DOT, ELEMENT_F32)->one(q->floats, q->floats, c->dim);
+    return (code__metric(c->distance) == CODE_SQUARE ? 2 : 1) * CODE4_ERROR * sqrtf(squares);
 }
 
 static bool rabitq_valid_table(const struct codes *c)

@@ -33,4 +33,15 @@ extern const struct code_kernel rabitq__neon[CODE_ABS];
 extern const struct code_kernel rabitq4__neon[CODE_ABS];
 #endif
 
+struct codes;
+
+/* Makes a query for `c` of one that was prepared for other codes of the same dim and distance, and
+ * that outlives it. False unless both have four bits and go by dot products: then their centres
+ * alone tell them apart. */
+bool rabitq_borrow(const struct codes *c, const float *query, const struct codes *other,
+                   const struct code_query *prepared, struct code_query *out);
+
+/* The standard error of a key by four bits is this times the scale of the row. */
+float rabitq4_error(const struct codes *c, const struct code_query *q);
+
 #endif

@@ -83,6 +83,23 @@ INLINE void two_steps(float *v, size_t len, size_t half)
     }
 }
 
+/* The first five steps, of 32 components, and the factor. */
+INLINE void five_steps(float *v, float factor)
+{
+    eight a = *eight_at(v, 0) * factor;
+    eight b = *eight_at(v, 8) * factor;
+    eight c = *eight_at(v, 16) * factor;
+    eight d = *eight_at(v, 24) * factor;
+    three_steps(&a);
+    three_steps(&b);
+    three_steps(&c);
+    three_steps(&d);
+    *eight_at(v, 0) = (a + b) + (c + d);
+    *eight_at(v, 8) = (a - b) + (c - d);
+    *eight_at(v, 16) = (a + b) - (c + d);
+    *eight_at(v, 24) = (a - b) - (c - d);
+}
+
 INLINE void one_step(float *v, size_t len, size_t half)
 {
     for (size_t block = 0; block < len; block += 2 * half) {
@@ -95,23 +112,39 @@ INLINE void one_step(float *v, size_t len, size_t half)
     }
 }
 
+/* The last step, of eight components at once. */
+INLINE void last_step(float *v, size_t half)
+{
+    for (size_t i = 0; i < half; i += 8) {
+        const eight a = *eight_at(v, i);
+        const eight b = *eight_at(v, i + half);
+        *eight_at(v, i) = a + b;
+        *eight_at(v, i + half) = a - b;
+    }
+}
+
 /* Lengths are kept by the factor that the caller gives. */
 INLINE void hadamard(float *v, size_t len, float factor)
 {
     assert((len & (len - 1)) == 0);
-    size_t half = 1;
-    for (size_t i = 0; len >= 8 && i < len; i += 8) {
-        three_steps(eight_at(v, i));
-        half = 8;
+    if (len < 32) {
+        for (size_t half = 1; half < len; half *= 2) {
+            one_step(v, len, half);
+        }
+        for (size_t i = 0; i < len; i++) {
+            v[i] *= factor;
+        }
+        return;
     }
-    for (; half >= 8 && 4 * half <= len; half *= 4) {
+    for (size_t i = 0; i < len; i += 32) {
+        five_steps(v + i, factor);
+    }
+    size_t half = 32;
+    for (; 4 * half <= len; half *= 4) {
         two_steps(v, len, half);
     }
-    for (; half < len; half *= 2) {
-        one_step(v, len, half);
-    }
-    for (size_t i = 0; i < len; i++) {
-        v[i] *= factor;
+    if (half < len) {
+        last_step(v, half);
     }
 }
 

@@ -37,6 +37,11 @@ size_t sketch_lists_len(size_t dim, size_t rows, size_t lists)
     return sketch_frame_len(dim) + (rows / PQ_BLOCK + lists) * block_len_for(dim);
 }
 
+size_t sketch_lists_centroids_len(size_t dim, size_t lists)
+{
+    return (lists + PQ_BLOCK - 1) / PQ_BLOCK * block_len_for(dim);
+}
+
 static uint32_t upper_half(float number)
 {
     uint32_t bits;
@@ -70,38 +75,53 @@ static void write_row(bool euclid, const float *centroid, float *rest, size_t di
     ((uint32_t *)(void *)block)[at] = upper_half(scale) << 16 | upper_half(own);
 }
 
+/* The rows order[0..len), or the first. `room` has 2 x dim floats. */
+static void write_list(const struct sketch_frame *frame, bool euclid, const float *centroid,
+                       const float *vectors, const uint32_t *order, size_t len, float *room,
+                       char *blocks)
+{
+    const size_t dim = frame->dim;
+    (void)sketch_turn(frame, centroid, room);
+    for (size_t i = 0; i < len; i++) {
+        (void)sketch_turn(frame, vectors + (order == NULL ? i : order[i]) * dim, room + dim);
+        write_row(euclid, room, room + dim, dim, blocks + i / PQ_BLOCK * block_len_for(dim),
+                  i % PQ_BLOCK);
+    }
+}
+
 enum shoal_err sketch_lists_write(const struct index_config *config,
                                   const struct sketch_lists_source *from, const atomic_bool *cancel,
                                   char *bytes, struct errbuf *why)
 {
     const size_t dim = config->dim;
     const bool euclid = config->distance == DISTANCE_EUCLID;
-    float *centroid = mem_array(2 * dim, sizeof(*centroid));
-    if (centroid == NULL) {
+    float *room = mem_array(2 * dim, sizeof(*room));
+    if (room == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
     }
-    float *rest = centroid + dim;
     const struct sketch_frame frame = sketch_frame_write(bytes, config->dim,
                                                          euclid ? from->vectors : NULL, from->rows);
     char *blocks = bytes + sketch_frame_len(dim);
     size_t list = 0;
     for (; list < from->lists && !index__canceled(cancel); list++) {
         const size_t begin = from->begins[list];
-        (void)sketch_turn(&frame, from->centroids + list * dim, centroid);
-        for (size_t i = 0; begin + i < from->begins[list + 1]; i++) {
-            char *block = blocks + (begin / PQ_BLOCK + list + i / PQ_BLOCK) * block_len_for(dim);
-            (void)sketch_turn(&frame, from->vectors + from->order[begin + i] * dim, rest);
-            write_row(euclid, centroid, rest, dim, block, i % PQ_BLOCK);
-        }
+        write_list(&frame, euclid, from->centroids + list * dim, from->vectors, from->order + begin,
+                   from->begins[list + 1] - begin, room,
+                   blocks + (begin / PQ_BLOCK + list) * block_len_for(dim));
     }
-    mem_free(centroid);
+    if (from->centre != NULL) {
+        write_list(&frame, euclid, from->centre, from->centroids, NULL, from->lists, room,
+                   bytes + sketch_lists_len(dim, from->begins[from->lists], from->lists));
+    }
+    mem_free(room);
     return list == from->lists ? SHOAL_OK
                                : err_set(why, SHOAL_ECANCELED, "the build was cancelled");
 }
 
 /* --- searching -------------------------------------------------------------------------------- */
 
-static uint32_t sift_plainly(const struct sketch_lists_terms *t, const char *block, float bound)
+static uint32_t sift_plainly(const struct sketch_lists_terms *t, const char *block, float bound,
+                             float least[PQ_BLOCK])
 {
     const uint32_t *heads = (const void *)block;
     const uint8_t *signs = (const uint8_t *)block + SKETCH_BLOCK_HEAD;
@@ -111,6 +131,7 @@ static uint32_t sift_plainly(const struct sketch_lists_terms *t, const char *blo
                               t->offset;
         const float key = t->plus + t->times * float_of(heads[at] << 16) -
                           float_of(heads[at] & 0xffff0000u) * product;
+        least[at] = key;
         near |= (uint32_t) !(key > bound) << at;
     }
     return near;
@@ -151,17 +172,22 @@ typedef int32_t eight_ints __attribute__((vector_size(32)));
 typedef uint8_t bytes32 __attribute__((vector_size(32)));
 
 /* The greatest sum of the sizes of four components that share a half of a byte, and that of all. */
-static float widest_four(const float *own, size_t fours, float *sum_out)
+CLONED static float widest_four(const float *own, size_t bytes, float *sum_out)
 {
-    float widest = 0;
-    float sum = 0;
-    for (const float *v = own; v < own + FOUR * fours; v += FOUR) {
-        const float width = (fabsf(v[0]) + fabsf(v[1])) + (fabsf(v[2]) + fabsf(v[3]));
-        widest = width > widest ? width : widest;
+    eight_ints widest = { 0 }; /* floats that are not negative are in the order of their bits */
+    eight sum = { 0 };
+    for (size_t b = 0; b < bytes; b++) {
+        eight_ints bits;
+        memcpy(&bits, own + 2 * FOUR * b, sizeof(bits));
+        eight width = (eight)(bits & INT32_MAX);
+        width += __builtin_shufflevector(width, width, 1, 0, 3, 2, 5, 4, 7, 6);
+        width += __builtin_shufflevector(width, width, 2, 3, 0, 1, 6, 7, 4, 5);
+        const eight_ints wider = (eight_ints)width > widest;
+        widest = (wider & (eight_ints)width) | (~wider & widest);
         sum += width;
     }
-    *sum_out = sum;
-    return widest;
+    *sum_out = sum[0] + sum[FOUR];
+    return ((eight)widest)[widest[0] > widest[FOUR] ? 0 : FOUR];
 }
 
 /* The product of some signs is the sum of the sizes of those components that they agree with: of
@@ -201,7 +227,7 @@ struct sketch_lists_query sketch_lists_prepare(const struct sketch_lists *s, con
     }
     const float squares = sketch_dot(own, own, dim);
     float sum = 0;
-    const float unit = widest_four(own, 2 * bytes, &sum) / PQ_PRODUCT_MAX;
+    const float unit = widest_four(own, bytes, &sum) / PQ_PRODUCT_MAX;
     if (isfinite(sum) && isnormal(unit)) {
         write_products(own, 2 * bytes, 1 / unit, room);
     }

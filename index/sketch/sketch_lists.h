@@ -38,9 +38,10 @@ struct sketch_lists_terms {
     float offset;
 };
 
-/* A bit for each row of the block whose key may be up to the bound. All kernels give the same. */
-typedef uint32_t sketch_lists_fn(const struct sketch_lists_terms *t, const char *block,
-                                 float bound);
+/* Fills `least` with what the key of each row of the block is at least, and returns a bit for each
+ * that is not above the bound. All kernels give the same. */
+typedef uint32_t sketch_lists_fn(const struct sketch_lists_terms *t, const char *block, float bound,
+                                 float least[PQ_BLOCK]);
 
 struct sketch_lists {
     struct sketch_frame frame;
@@ -67,10 +68,14 @@ struct sketch_lists_source {
     const float *centroids; /* lists x dim; but for euclid of length 1 or 0 */
     const uint32_t *begins; /* lists + 1 */
     size_t lists;
+    const float
+        *centre; /* the anchor of the centroids, as one of them; NULL: they get no sketches */
 };
 
 size_t sketch_lists_len(size_t dim, size_t rows, size_t lists);
-/* Fills sketch_lists_len bytes that are zero. SHOAL_ENOMEM, SHOAL_ECANCELED. */
+/* Of the sketches of the centroids, which may follow as one more list. */
+size_t sketch_lists_centroids_len(size_t dim, size_t lists);
+/* Fills these bytes, which are zero. SHOAL_ENOMEM, SHOAL_ECANCELED. */
 enum shoal_err sketch_lists_write(const struct index_config *config,
                                   const struct sketch_lists_source *from, const atomic_bool *cancel,
                                   char *bytes, struct errbuf *why);

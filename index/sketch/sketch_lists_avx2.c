@@ -6,7 +6,7 @@
 #include "index/quantize/pq_sums_avx2.h"
 
 TARGET uint32_t sketch_lists__avx2(const struct sketch_lists_terms *t, const char *block,
-                                   float bound)
+                                   float bound, float least[PQ_BLOCK])
 {
     __m256i sums[4];
     uint32_t near = 0;
@@ -19,6 +19,7 @@ TARGET uint32_t sketch_lists__avx2(const struct sketch_lists_terms *t, const cha
         const __m256 product = t->factor * _mm256_cvtepi32_ps(sums[i]) + t->offset;
         const __m256 keys = t->plus + t->times * own - scales * product;
         const __m256 up_to = _mm256_cmp_ps(keys, _mm256_set1_ps(bound), _CMP_NGT_UQ);
+        _mm256_storeu_ps(least + 8 * i, keys);
         near |= (uint32_t)_mm256_movemask_ps(up_to) << (8 * i);
     }
     return near;

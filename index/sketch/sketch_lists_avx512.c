@@ -6,7 +6,7 @@
 #include "index/quantize/pq_sums_avx512.h"
 
 TARGET uint32_t sketch_lists__avx512(const struct sketch_lists_terms *t, const char *block,
-                                     float bound)
+                                     float bound, float least[PQ_BLOCK])
 {
     __m512 sums[2];
     uint32_t near = 0;
@@ -17,6 +17,7 @@ TARGET uint32_t sketch_lists__avx512(const struct sketch_lists_terms *t, const c
         const __m512 scales = _mm512_castsi512_ps(
             _mm512_and_si512(heads, _mm512_set1_epi32(-0x10000)));
         const __m512 keys = t->plus + t->times * own - scales * (t->factor * sums[i] + t->offset);
+        _mm512_storeu_ps(least + 16 * i, keys);
         near |= (uint32_t)_mm512_cmp_ps_mask(keys, _mm512_set1_ps(bound), _CMP_NGT_UQ) << (16 * i);
     }
     return near;

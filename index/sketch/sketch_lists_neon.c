@@ -5,7 +5,8 @@
 
 #include "index/quantize/pq_sums_neon.h"
 
-uint32_t sketch_lists__neon(const struct sketch_lists_terms *t, const char *block, float bound)
+uint32_t sketch_lists__neon(const struct sketch_lists_terms *t, const char *block, float bound,
+                            float least[PQ_BLOCK])
 {
     uint32x4_t sums[PQ_BLOCK / 4];
     uint32_t near = 0;
@@ -15,7 +16,9 @@ uint32_t sketch_lists__neon(const struct sketch_lists_terms *t, const char *bloc
         const float32x4_t own = vreinterpretq_f32_u32(heads << 16);
         const float32x4_t scales = vreinterpretq_f32_u32(heads & 0xffff0000u);
         const float32x4_t product = t->factor * vcvtq_f32_u32(sums[at / 4]) + t->offset;
-        near |= bits_up_to(t->plus + t->times * own - scales * product, bound) << at;
+        const float32x4_t keys = t->plus + t->times * own - scales * product;
+        vst1q_f32(least + at, keys);
+        near |= bits_up_to(keys, bound) << at;
     }
     return near;
 }

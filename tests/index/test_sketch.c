@@ -7,7 +7,6 @@
 #include <cmocka.h>
 
 #include "index/format.h"
-#include "index/ivf/ivf.h"
 #include "index/kernel/kernel.h"
 #include "index/sketch/sketch_lists.h"
 #include "index/sketch/sketch_rows.h"
@@ -111,9 +110,12 @@ static bool list_keeps(const struct sketch_lists *s, const struct sketch_lists_t
                        float bound)
 {
     const char *block = sketch_lists_block(s, 0, row);
-    const uint32_t near = sketch_lists_kernel_at(0)(t, block, bound);
+    float least[PQ_BLOCK];
+    const uint32_t near = sketch_lists_kernel_at(0)(t, block, bound, least);
     for (size_t level = 1; level < code__levels(); level++) {
-        assert_int_equal(sketch_lists_kernel_at(level)(t, block, bound), near);
+        float own[PQ_BLOCK];
+        assert_int_equal(sketch_lists_kernel_at(level)(t, block, bound, own), near);
+        assert_memory_equal(own, least, sizeof(own));
     }
     return (near >> (row % PQ_BLOCK) & 1) != 0;
 }
@@ -192,13 +194,13 @@ static void build(struct test_index *t, enum index_kind kind, enum distance d,
     test_index_init(t, &config, vectors, INDEX_ROWS);
 }
 
-/* As an earlier version has written them, with so many bytes less at their end. */
-static void open_as(struct test_index *t, uint32_t version, size_t less)
+/* A graph is then as an earlier version has written it. Of lists test_earlier.c has such. */
+static void drop_sketches(struct test_index *t)
 {
     struct format_header *h = (void *)t->built.bytes;
-    h->bytes_len -= less;
-    h->sketches_len -= less;
-    h->version = version;
+    h->bytes_len -= h->sketches_len;
+    h->sketches_len = 0;
+    h->version = h->kind == INDEX_HNSW ? FORMAT_VERSION : h->version;
     format_header_seal(h);
     index_close(t->index);
     assert_int_equal(index_open(&t->config, t->vectors, t->rows,
@@ -207,44 +209,6 @@ static void open_as(struct test_index *t, uint32_t version, size_t less)
     assert_int_equal(
         index_add_codes(t->index, &t->config, slice_make(t->built.codes, t->built.codes_len), NULL),
         SHOAL_OK);
-}
-
-static void drop_sketches(struct test_index *t)
-{
-    open_as(t, FORMAT_VERSION, ((struct format_header *)(void *)t->built.bytes)->sketches_len);
-}
-
-static void copy_place(char *to, size_t at, const char *from, size_t block_len)
-{
-    const size_t block = at / PQ_BLOCK * block_len;
-    at %= PQ_BLOCK;
-    memcpy(to + block + 4 * at, from + block + 4 * at, 4);
-    for (size_t i = SKETCH_BLOCK_HEAD + at; i < block_len; i += PQ_BLOCK) {
-        to[block + i] = from[block + i];
-    }
-}
-
-/* Leaves lists the sketches of their own rows. */
-static void drop_guests(struct test_index *t)
-{
-    const struct format_header *h = (void *)t->built.bytes;
-    const size_t lists = h->params[IVF_PARAM_LISTS];
-    const uint32_t *begins = (void *)(t->built.bytes + format_own_len(h) - 4 * (lists + 1));
-    size_t before_guests = 0;
-    const size_t len = ivf__sketches_len(DIM, t->rows, lists, &before_guests);
-    char *sketches = t->built.bytes + h->bytes_len - len;
-    char *copy = memcpy(malloc(len), sketches, len);
-    const uint32_t *guest_begins = (void *)(copy + before_guests);
-    const struct sketch_lists from = sketch_lists_at(copy, &t->config);
-    const struct sketch_lists to = sketch_lists_at(sketches, &t->config);
-    for (size_t l = 0; l < lists; l++) {
-        for (size_t at = 0; at < begins[l + 1] - begins[l]; at++) {
-            copy_place(sketches + (sketch_lists_block(&to, l, begins[l]) - sketches), at,
-                       sketch_lists_block(&from, l, begins[l] + guest_begins[l]), to.block_len);
-        }
-    }
-    free(copy);
-    open_as(t, FORMAT_SKETCHES_VERSION, len - sketch_lists_len(DIM, t->rows, lists));
 }
 
 static void check_recall(enum distance d, const float *vectors)
@@ -256,7 +220,8 @@ static void check_recall(enum distance d, const float *vectors)
         assert_false(index_lacks_sketches(t.index, INDEX_CODEC_RABITQ4));
         const double with = test_recall(&t, queries, INDEX_QUERIES, &shape);
         drop_sketches(&t);
-        assert_true(index_lacks_sketches(t.index, INDEX_CODEC_RABITQ4));
+        assert_int_equal(index_lacks_sketches(t.index, INDEX_CODEC_RABITQ4),
+                         kinds[i] == INDEX_HNSW);
         assert_false(index_lacks_sketches(t.index, INDEX_CODEC_SQ8));
         const double without = test_recall(&t, queries, INDEX_QUERIES, &shape);
         if (with < without - 0.06) {
@@ -307,9 +272,8 @@ static void test_guests_are_found_and_lists_without_are_searched(void **state)
         const float *queries = vectors + INDEX_ROWS * DIM;
         build(&t, INDEX_IVF_FLAT, distances[i], INDEX_CODEC_RABITQ4, vectors);
         const double with = test_recall(&t, queries, INDEX_QUERIES, &least);
-        drop_guests(&t);
+        drop_sketches(&t);
         assert_int_equal(index_validate(t.index, NULL), SHOAL_OK);
-        assert_true(index_lacks_sketches(t.index, INDEX_CODEC_RABITQ4));
         assert_true(test_recall(&t, queries, INDEX_QUERIES, &least) < with - 0.05);
         assert_true(test_recall(&t, queries, INDEX_QUERIES, &shape) > 0.9);
         test_index_release(&t);
@@ -373,6 +337,10 @@ static void test_what_is_better_than_the_worst_is_found(void **state)
             q.worst = all[2].score;
             assert_int_equal(index_search(t.index, &q, few, &n, NULL), SHOAL_OK);
             same += n >= 2 && few[0].row == all[0].row && few[1].row == all[1].row;
+            /* What cannot be as good is not compared again. */
+            q.worst = distances[d] == DISTANCE_EUCLID ? 0 : 2 * all[0].score;
+            assert_int_equal(index_search(t.index, &q, few, &n, NULL), SHOAL_OK);
+            assert_int_equal(n, 0);
         }
         assert_true(same >= INDEX_QUERIES * 8 / 10);
         test_index_release(&t);
