@@ -99,12 +99,18 @@ static void store(const struct bench *b, const struct index_built *built)
 {
     char path[4096];
     (void)snprintf(path, sizeof(path), "%s.rows", b->opt.stored);
-    FILE *f = file_create(path);
-    size_t row_bytes = b->opt.config.dim * sizeof(float);
-    for (size_t i = 0; i < b->rows; i++) {
-        size_t row = built->order == NULL ? i : built->order[i];
-        file_write(f, b->base.data + row * row_bytes, row_bytes);
+    const size_t row_bytes = b->opt.config.dim * sizeof(float);
+    char *rows = mem_array(b->rows, row_bytes);
+    if (rows == NULL) {
+        die("rows", SHOAL_ENOMEM, NULL);
     }
+    for (size_t i = 0; i < b->rows; i++) {
+        const size_t row = built->order == NULL ? i : built->order[i];
+        memcpy(rows + i * row_bytes, b->base.data + row * row_bytes, row_bytes);
+    }
+    FILE *f = file_create(path);
+    file_write(f, rows, b->rows * row_bytes); /* at once, as a segment's: Linux takes large pages */
+    mem_free(rows);
     file_finish(f);
     (void)snprintf(path, sizeof(path), "%s.index", b->opt.stored);
     f = file_create(path);

@@ -5,10 +5,11 @@
  * Half of the rows are loaded and optimized, and the queries asked one after another: that is the
  * idle shard. Then the other half is written as fast as the shard takes it, while the same queries
  * are asked over and over. Of each batch one point is asked for at once: what was acknowledged must
- * be its own nearest neighbour. With --pin all that writes and builds shares one core, and the
- * queries have another. Times are told twice: as the clock has them, and as CPU time of the asking
- * thread, which other programs on the machine change little. FILEs hold rows of little-endian
- * 32-bit floats, of length 1. Every line printed is `name key=value ...`. */
+ * be its own nearest neighbour. At last all rows are optimized and asked again, since twice the
+ * rows take longer in an idle shard, too. With --pin all that writes and builds shares one core,
+ * and the queries have another. Times are told twice: as the clock has them, and as CPU time of the
+ * asking thread, which other programs on the machine change little. FILEs hold rows of
+ * little-endian 32-bit floats, of length 1. Every line printed is `name key=value ...`. */
 #include "bench/shard_rig.h"
 #include "bench/times.h"
 
@@ -20,6 +21,7 @@
 #include <time.h>
 
 #define K 10
+#define IDLE_PASSES 20
 #define TIMES_MAX (8u << 20)
 
 struct options {
@@ -182,13 +184,34 @@ static void ingest_run(void *arg)
 
 /* --- the run ---------------------------------------------------------------------------------- */
 
+/* Both are sorted. */
+static double p99_ratio(const uint64_t *ns, size_t len, const uint64_t *idle_ns, size_t idle_len)
+{
+    return times_percentile_us(ns, len, 99) / times_percentile_us(idle_ns, idle_len, 99);
+}
+
+/* Of the idle shard with all its rows. */
+static void measure_settled(struct ingest *in, const struct times *busy)
+{
+    struct times settled = times_new();
+    rig_optimize(&in->rig);
+    atomic_store(&in->done, false);
+    ask_all(in, IDLE_PASSES, &settled);
+    report("settled", &settled);
+    (void)printf("recall phase=settled recall=%.4f\n", recall_now(in));
+    (void)printf("all_rows p99_ratio=%.2f cpu_p99_ratio=%.2f\n",
+                 p99_ratio(busy->ns, busy->len, settled.ns, settled.len),
+                 p99_ratio(busy->cpu_ns, busy->len, settled.cpu_ns, settled.len));
+    times_free(&settled);
+}
+
 static void measure(struct ingest *in)
 {
     setvbuf(stdout, NULL, _IOLBF, 0);
     struct times idle = times_new();
     struct times busy = times_new();
     struct thread writer;
-    ask_all(in, 5, &idle);
+    ask_all(in, IDLE_PASSES, &idle);
     report("idle", &idle);
     (void)printf("recall phase=idle recall=%.4f segments=%" PRIu64 "\n", recall_now(in),
                  rig_info(&in->rig).segments);
@@ -208,14 +231,14 @@ static void measure(struct ingest *in)
                  rig_info(&in->rig).segments);
     const double seconds = (double)(in->ended_ns - in->began_ns) / 1e9;
     const size_t rows = in->base.len - in->first;
-    (void)printf(
-        "ingest rows=%zu seconds=%.2f rows_per_s=%.0f paced_s=%.2f growing_most=%" PRIu64
-        " segments_most=%" PRIu64 " missed=%" PRIu64 " p99_ratio=%.2f cpu_p99_ratio=%.2f\n",
-        rows, seconds, (double)rows / seconds, (double)rig_info(&in->rig).paced_ms / 1e3,
-        in->growing_most, in->segments_most, in->missed,
-        times_percentile_us(busy.ns, busy.len, 99) / times_percentile_us(idle.ns, idle.len, 99),
-        times_percentile_us(busy.cpu_ns, busy.len, 99) /
-            times_percentile_us(idle.cpu_ns, idle.len, 99));
+    (void)printf("ingest rows=%zu seconds=%.2f rows_per_s=%.0f paced_s=%.2f growing_most=%" PRIu64
+                 " segments_most=%" PRIu64 " missed=%" PRIu64
+                 " p99_ratio=%.2f cpu_p99_ratio=%.2f\n",
+                 rows, seconds, (double)rows / seconds, (double)rig_info(&in->rig).paced_ms / 1e3,
+                 in->growing_most, in->segments_most, in->missed,
+                 p99_ratio(busy.ns, busy.len, idle.ns, idle.len),
+                 p99_ratio(busy.cpu_ns, busy.len, idle.cpu_ns, idle.len));
+    measure_settled(in, &busy);
     times_free(&idle);
     times_free(&busy);
 }
