@@ -2,13 +2,13 @@
  * caller's (peer_qdrant.py).
  *
  *     bench_filter --dir DIR --base FILE --payloads FILE --query FILE --cases FILE --dim N
- *                  --index FIELD,FIELD [--m N --ef-construction N --k N]
+ *                  --index FIELD,FIELD [--k N]
  *
  * DIR is made and filled: a point for each row of BASE with the JSON object of the same line of
- * PAYLOADS, integer indexes on the fields, everything in one segment. CASES has one line for each
- * question: `CASE QUERY WORST COUNT FILTER`: the number of the query, how good the worst of the
- * COUNT best that match the filter is, and the filter. Then it does what lines of standard input
- * say, as bench_index --commands does:
+ * PAYLOADS, integer indexes on the fields, everything in one segment with the index of its own
+ * choice. CASES has one line for each question: `CASE QUERY WORST COUNT FILTER`: the number of the
+ * query, how good the worst of the COUNT best that match the filter is, and the filter. Then it
+ * does what lines of standard input say, as bench_index --commands does:
  *
  *     search CASE EF     one pass over the questions of the case, one after another; ef 0: default
  *
@@ -37,7 +37,7 @@
 
 struct options {
     const char *dir, *base, *payloads, *query, *cases, *index;
-    uint32_t dim, m, ef_construction, k;
+    uint32_t dim, k;
 };
 
 struct question {
@@ -114,9 +114,8 @@ static void create(const struct bench *b, size_t rows)
     char body[512];
     (void)snprintf(body, sizeof(body),
                    "{\"vectors\":{\"size\":%" PRIu32 ",\"distance\":\"Cosine\"},"
-                   "\"hnsw_config\":{\"m\":%" PRIu32 ",\"ef_construct\":%" PRIu32
-                   "},\"shoal\":{\"seal_rows\":%zu}}",
-                   b->o.dim, b->o.m, b->o.ef_construction, rows);
+                   "\"shoal\":{\"seal_rows\":%zu}}",
+                   b->o.dim, rows);
     call(b->db, "PUT", "/collections/" COLLECTION, body);
     char *fields = strdup(b->o.index);
     char *rest = NULL;
@@ -281,7 +280,7 @@ static void run_commands(const struct bench *b)
 static _Noreturn void usage(void)
 {
     (void)fputs("bench_filter --dir DIR --base FILE --payloads FILE --query FILE --cases FILE\n"
-                "    --dim N --index FIELD,FIELD [--m N --ef-construction N --k N]\n",
+                "    --dim N --index FIELD,FIELD [--k N]\n",
                 stderr);
     exit(2);
 }
@@ -291,10 +290,9 @@ static struct options parse(int argc, char **argv)
     static const struct option longs[] = {
         { "dir", 1, NULL, 'd' },   { "base", 1, NULL, 'b' },  { "payloads", 1, NULL, 'p' },
         { "query", 1, NULL, 'q' }, { "cases", 1, NULL, 'c' }, { "dim", 1, NULL, 'D' },
-        { "index", 1, NULL, 'i' }, { "m", 1, NULL, 'm' },     { "ef-construction", 1, NULL, 'e' },
-        { "k", 1, NULL, 'k' },     { NULL, 0, NULL, 0 },
+        { "index", 1, NULL, 'i' }, { "k", 1, NULL, 'k' },     { NULL, 0, NULL, 0 },
     };
-    struct options o = { .m = 32, .ef_construction = 200, .k = 10 };
+    struct options o = { .k = 10 };
     for (int c; (c = getopt_long(argc, argv, "", longs, NULL)) != -1;) {
         const uint32_t number = (uint32_t)strtoul(optarg == NULL ? "" : optarg, NULL, 10);
         switch (c) {
@@ -305,8 +303,6 @@ static struct options parse(int argc, char **argv)
         case 'c': o.cases = optarg; break;
         case 'i': o.index = optarg; break;
         case 'D': o.dim = number; break;
-        case 'm': o.m = number; break;
-        case 'e': o.ef_construction = number; break;
         case 'k': o.k = number; break;
         default: usage();
         }

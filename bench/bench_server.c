@@ -7,10 +7,10 @@
  *         [--query FILE --truth FILE --ef N,N,.. --threads N,N,..]
  *
  * --load makes the collection, unless --create 0 says that it is there, writes the rows of the file
- * as points 0, 1, .. and waits until all are indexed. With --query each setting is asked twice: one
- * pass checks the answers against the truth, the others only measure. The loop is closed: each
- * thread sends its next query when it has its answer.
- * Every line printed is `name key=value ...`. */
+ * as points 0, 1, .. and waits until all are indexed, with --m by a graph. With --query each
+ * setting is asked twice: one pass checks the answers against the truth, the others only measure.
+ * The loop is closed: each thread sends its next query when it has its answer. Every line printed
+ * is `name key=value ...`. */
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/json.h"
@@ -97,11 +97,16 @@ static void create(struct shoal *db, const struct options *o)
     char *json = NULL;
     char why[SHOAL_WHY_MAX];
     (void)snprintf(path, sizeof(path), "/collections/%s", o->collection);
+    char graph[128] = "";
+    if (o->m != 0) {
+        (void)snprintf(graph, sizeof(graph),
+                       "\"hnsw_config\":{\"m\":%" PRIu32 ",\"ef_construct\":%" PRIu32 "},", o->m,
+                       o->ef_construction);
+    }
     (void)snprintf(body, sizeof(body),
                    "{\"vectors\":{\"size\":%" PRIu32 ",\"distance\":\"Cosine\"},"
-                   "\"shard_number\":%" PRIu32 ",\"hnsw_config\":{\"m\":%" PRIu32
-                   ",\"ef_construct\":%" PRIu32 "},\"shoal\":{\"seal_rows\":%" PRIu32 "}}",
-                   o->dim, o->shards, o->m, o->ef_construction, o->seal_rows);
+                   "\"shard_number\":%" PRIu32 ",%s\"shoal\":{\"seal_rows\":%" PRIu32 "}}",
+                   o->dim, o->shards, graph, o->seal_rows);
     if (shoal_call(db, "PUT", path, body, &json, why) != 0) {
         die("create", why);
     }
@@ -574,7 +579,6 @@ static void take_option(struct options *o, int id, const char *value)
 int main(int argc, char **argv)
 {
     struct options o = { .shards = 1,
-                         .m = 32,
                          .ef_construction = 200,
                          .seal_rows = 20000,
                          .create = true,

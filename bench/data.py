@@ -10,6 +10,7 @@ import numpy as np
 import fashion
 import glosses
 import glove
+from common import K
 
 
 @dataclass
@@ -27,6 +28,11 @@ class Data:
 
     def asked(self) -> np.ndarray:
         return np.fromfile(self.query, np.float32).reshape(-1, self.dim)
+
+    def worst_of_truth(self) -> np.ndarray:
+        """The k-th best score of each query."""
+        rows = np.array(self.vectors())
+        return np.stack([np.partition(rows @ query, -K)[-K] for query in self.asked()])
 
 
 def cut(source: Path, target: Path, dim: int, rows: int) -> Path:

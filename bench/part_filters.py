@@ -85,11 +85,12 @@ def contenders(bench, load: Workload) -> list[Contender]:
     def files(engine):
         return ["--dir", bench.work / f"filters-{d.name}-{engine}", "--base", d.base, "--payloads",
                 load.payloads, "--query", d.query, "--cases", load.cases, "--dim", d.dim, "--index",
-                ",".join(load.fields), "--m", a.m, "--ef-construction", a.ef_construction]
+                ",".join(load.fields)]
 
     shoal = Contender("shoal", [bench.program("bench_filter"), *files("shoal")], EFS)
     qdrant = Contender("qdrant-edge", [sys.executable, ROOT / "bench/peer_qdrant.py",
-                                       *files("qdrant"), "--threads", a.threads], EFS)
+                                       *files("qdrant"), "--m", a.m, "--ef-construction",
+                                       a.ef_construction, "--threads", a.threads], EFS)
     return [c for c in (shoal, qdrant) if c.name not in a.skip.split(",")]
 
 

@@ -17,16 +17,12 @@ SECONDS = 2
 TOLERANCE = 1e-5
 
 
-def worst_of_truth(rows: np.ndarray, queries: np.ndarray) -> np.ndarray:
-    return np.stack([np.partition(rows @ q, -K)[-K] for q in queries])
-
-
 class Neighbours:
     def __init__(self, bench):
         self.bench = bench
         data = bench.data("glove", bench.args.neighbour_rows)
         self.dim, self.rows, self.queries = data.dim, np.array(data.vectors()), data.asked()
-        self.worst = worst_of_truth(self.rows, self.queries)
+        self.worst = data.worst_of_truth()
         self.requests = bench.work / "requests"
         self.answers = bench.work / "answers"
 

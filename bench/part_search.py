@@ -205,22 +205,22 @@ def run(bench, name: str) -> None:
 
 
 def run_threads(bench) -> None:
-    """Two threads beside one, on the index that run() built or builds now."""
+    """Two threads beside one, on the index that Shoal chooses."""
     for name in bench.args.sets.split(","):
         data = bench.data(name)
         search = Search(bench, data)
-        c = search.shoals()[0].start()
+        c = next(c for c in search.shoals() if c.name == "shoal-defaults").start()
         try:
-            ef = bench.args.ef.split(",")[0]
+            effort = bench.args.effort
             one, two = [], []
             for _ in range(bench.args.rounds):
-                one.append(c.command_pass(f"threads 1 {ef}"))
-                two.append(c.command_pass(f"threads 2 {ef}"))
+                one.append(c.command_pass(f"threads 1 {effort}"))
+                two.append(c.command_pass(f"threads 2 {effort}"))
             wall = ratios([p["qps"] for p in two], [p["qps"] for p in one])
             # A thread's CPU time for a query may only grow when the other runs beside it.
             cpu = ratios([2 * p["cpu_qps"] for p in two], [p["cpu_qps"] for p in one])
             say(f"{name}: two threads {ratio_text(wall)} times one by the clock, "
-                f"{ratio_text(cpu)} by CPU (ef {ef})")
-            bench.keep("threads", set=name, ef=int(ef), two_to_one=wall, by_cpu=cpu)
+                f"{ratio_text(cpu)} by CPU (effort {effort})")
+            bench.keep("threads", set=name, effort=effort, two_to_one=wall, by_cpu=cpu)
         finally:
             c.stop()

@@ -1,104 +1,124 @@
-"""Over the wire: bench_server against a shoald with 1 and with 3 shards, over HTTP and over NNG, in
-turns with the same searches by libshoal-embedded, in process and of the same files.
+"""Over the wire: bench_server against a shoald with 1 and with 3 shards and the index of its own
+choice, over HTTP and over NNG, in turns with the same searches by libshoal-embedded, in process and
+of the same files.
 
 Queries go one after another on a connection; the server has its own process. Server CPU is what the
 kernel charged to shoald while the queries ran; "beyond" is that less what a search costs in process
-with as many threads as there are connections.
+in the same turn, with as many threads as there are connections.
+
+Much of that is the waking of another core, above all in a virtual machine. So one connection is
+also measured with client and server on one core, and against a bare server (bench_bare.c).
 """
 
+import contextlib
+import os
+import subprocess
 from statistics import median
 
-from common import K, run_lines, say
+from common import fields, run_lines, say, spread
 
-TURNS = 3
+from server import cpu_s
+
+EF = 32  # a recall@10 of .95 or more
+PASSES = 5
 
 
-def search_line(bench, where, ef, line, **more) -> None:
-    kept = {key: line[key] for key in ("recall", "qps", "p50_us", "p95_us", "p99_us")}
-    bench.keep("served", where=where, ef=ef, **kept, **more)
-    text = (f"{where:16} ef {ef:4}  recall@10 {line['recall']:.4f}  {line['qps']:9.1f} QPS  "
-            f"p50 {line['p50_us']:7.1f}  p95 {line['p95_us']:7.1f}  p99 {line['p99_us']:7.1f} us")
-    for key, value in more.items():
-        text += f"  {key} {value}"
-    say(text)
+@contextlib.contextmanager
+def on_one_core():
+    """Holds for the processes that are started meanwhile."""
+    cores = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {max(cores)})
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, cores)
 
 
 class Served:
-    def __init__(self, bench, data):
-        self.bench, self.args, self.data = bench, bench.args, data
+    def __init__(self, bench, data, shards: int):
+        self.bench, self.args, self.data, self.shards = bench, bench.args, data, shards
         self.common = ["--collection", "bench", "--dim", data.dim]
-        self.lines = {}  # (where, ef, connections) -> a line of each turn, with its CPU's time
+        self.folder = bench.work / f"served-{shards}"
+        self.truth = bench.work / "served-truth.f32"
+        data.worst_of_truth().tofile(self.truth)
+        self.lines: dict[tuple, list[dict]] = {}  # by cores, connections and where: of each turn
 
-    def index_alone(self) -> None:
-        """The index's own search, in a loop of its own."""
-        a, d = self.args, self.data
-        lines = run_lines([
-            self.bench.program("bench_index"), "--base", d.base, "--query", d.query, "--truth",
-            d.truth, "--dim", d.dim, "--m", a.m, "--ef-construction", a.ef_construction,
-            "--threads", a.threads, "--settings", a.ef, "--codec", "auto", "--k", K,
-            "--stored", self.bench.work / f"{d.name}-index"])
-        for line in lines:
-            if line["what"] == "search" and line["by"] != "floats":
-                search_line(self.bench, "index alone", line["setting"], line)
-
-    def load(self, folder, shards: int) -> None:
-        bench, args, d = self.bench, self.args, self.data
-        # One segment for each shard, as the in-process index is one: slots are dealt by hash, so a
-        # shard of several gets its share but for a few rows.
-        seal = d.rows if shards == 1 else int(d.rows / shards * 0.99)
-        with bench.server(folder) as server:
+    def load(self) -> None:
+        bench, d = self.bench, self.data
+        # One segment for each shard: slots are dealt by hash, so a shard of several gets its share
+        # but for a few rows.
+        seal = d.rows if self.shards == 1 else int(d.rows / self.shards * 0.99)
+        with bench.server(self.folder) as server:
             line = run_lines([bench.program("bench_server"), "--url", server.nng, *self.common,
-                              "--load", d.base, "--shards", shards, "--m", args.m,
-                              "--ef-construction", args.ef_construction, "--seal-rows", seal])[0]
+                              "--load", d.base, "--shards", self.shards, "--seal-rows", seal])[0]
+            server.call("POST", "/v1/collections/bench/optimize")
         bench.keep("load", **line)
         say(f"load     {line['rows_per_s']:.0f} rows/s written, all indexed after "
             f"{line['indexed_s']:.1f} s")
 
-    def ask(self, where, url, server=None) -> None:
-        args, d = self.args, self.data
-        for ef in map(int, args.ef.split(",")):
-            for connections in map(int, args.connections.split(",")):
-                before = server.cpu_s() if server else 0
-                line = run_lines([self.bench.program("bench_server"), "--url", url, *self.common,
-                                  "--query", d.query, "--truth", d.truth, "--ef", ef,
-                                  "--threads", connections, "--repeat", args.rounds])[0]
-                if server:
-                    # The pass that checks recall asks every query once more.
-                    asked = line["queries"] + line["queries"] // args.rounds
-                    line["cpu_us"] = (server.cpu_s() - before) / asked * 1e6
-                self.lines.setdefault((where, ef, connections), []).append(line)
+    def ask(self, url: str, connections: int, pid: int = 0) -> dict:
+        """With the CPU time of the server that has this process id, or else of the asker."""
+        d = self.data
+        before = cpu_s(pid) if pid else 0
+        line = run_lines([self.bench.program("bench_server"), "--url", url, *self.common, "--query",
+                          d.query, "--truth", self.truth, "--ef", EF, "--threads", connections,
+                          "--repeat", PASSES])[0]
+        if pid:
+            # The pass that checks recall asks every query once more.
+            asked = line["queries"] + line["queries"] // PASSES
+            line["cpu_us"] = (cpu_s(pid) - before) / asked * 1e6
+        return line
 
-    def tell(self, shards: int) -> None:
-        for (where, ef, connections), lines in self.lines.items():
-            alone = median(line["cpu_us"] for line in self.lines["in process", ef, connections])
-            cpu = median(line["cpu_us"] for line in lines)
-            more = {"connections": connections, "cpu_us": round(cpu, 1)}
-            if where != "in process":
-                more["beyond_us"] = round(cpu - alone, 1)
-            middle = {key: median(line[key] for line in lines)
-                      for key in ("recall", "qps", "p50_us", "p95_us", "p99_us")}
-            search_line(self.bench, f"{where}, {shards} shards", ef, middle, **more)
+    def ask_bare(self, busy_us: float) -> dict:
+        with subprocess.Popen([self.bench.program("bench_bare"), str(busy_us)],
+                              stdout=subprocess.PIPE, text=True) as bare:
+            try:
+                assert bare.stdout is not None
+                port = fields(bare.stdout.readline())["port"]
+                return self.ask(f"http://127.0.0.1:{port}", 1, bare.pid)
+            finally:
+                bare.terminate()
 
-    def run(self, shards: int) -> None:
-        bench, d = self.bench, self.data
-        say(f"\n== served: {d.rows} x {d.dim}, {shards} shard{'s' if shards > 1 else ''}, medians "
-            f"of {TURNS} turns")
-        folder = bench.work / f"served-{shards}"
-        self.load(folder, shards)
-        self.lines = {}
-        for _ in range(TURNS):
-            self.ask("in process", f"file://{folder}")
-            with bench.server(folder) as server:
-                self.ask("http", server.http, server)
-                self.ask("nng", server.nng, server)
-                memory = server.memory_mb()
-        self.tell(shards)
-        bench.keep("served memory", shards=shards, **memory)
-        say(f"memory   private {memory['private_mb']} MB, mapped {memory['mapped_mb']} MB")
+    def turn(self, cores: str, connections: int) -> None:
+        lines = {"in process": self.ask(f"file://{self.folder}", connections)}
+        alone_us = lines["in process"]["cpu_us"]
+        with self.bench.server(self.folder) as server:
+            self.ask(server.http, connections)  # the pages of its files are mapped
+            lines["http"] = self.ask(server.http, connections, server.process.pid)
+            lines["nng"] = self.ask(server.nng, connections, server.process.pid)
+            self.memory = server.memory_mb()
+        if connections == 1:
+            lines["bare"] = self.ask_bare(alone_us)
+        for where, line in lines.items():
+            line["beyond_us"] = line["cpu_us"] - alone_us
+            self.lines.setdefault((cores, connections, where), []).append(line)
+
+    def tell(self) -> None:
+        for (cores, connections, where), lines in self.lines.items():
+            m = {key: median(line[key] for line in lines)
+                 for key in ("recall", "qps", "p50_us", "p99_us", "cpu_us")}
+            beyond = spread([line["beyond_us"] for line in lines])
+            self.bench.keep("served", where=where, shards=self.shards, cores=cores,
+                            connections=connections, beyond_us=beyond, **m)
+            say(f"{cores:9} {connections} x {where:10} recall@10 {m['recall']:.4f} {m['qps']:7.0f} "
+                f"QPS  p50 {m['p50_us']:6.0f}  p99 {m['p99_us']:6.0f}  CPU {m['cpu_us']:4.0f} us, "
+                f"beyond {beyond['median']:.0f} ({beyond['min']:.0f}..{beyond['max']:.0f})")
+        self.bench.keep("served memory", shards=self.shards, **self.memory)
+        say(f"memory   private {self.memory['private_mb']} MB, mapped {self.memory['mapped_mb']} MB")
+
+    def run(self) -> None:
+        say(f"\n== served: {self.data.rows} x {self.data.dim}, {self.shards} "
+            f"shard{'s' if self.shards > 1 else ''}, medians of {self.args.rounds} turns")
+        self.load()
+        for _ in range(self.args.rounds):
+            with on_one_core():
+                self.turn("one core", 1)
+            for connections in map(int, self.args.connections.split(",")):
+                self.turn("all cores", connections)
+        self.tell()
 
 
 def run(bench) -> None:
-    served = Served(bench, bench.data("glove"))
-    served.index_alone()
+    data = bench.data("glove")
     for shards in map(int, bench.args.shards.split(",")):
-        served.run(shards)
+        Served(bench, data, shards).run()

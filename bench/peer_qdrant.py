@@ -1,5 +1,5 @@
 """Qdrant Edge, Qdrant's engine in this process, asked as bench_filter asks Shoal's: the same
-points, integer indexes, graph parameters and questions; its vectors as bytes, the originals
+points, integer indexes and questions; its vectors as bytes, the originals
 compared again.
 
     peer_qdrant.py --dir DIR --base FILE --payloads FILE --query FILE --cases FILE --dim N

@@ -16,6 +16,7 @@ import argparse
 import os
 import sys
 import time
+from pathlib import Path
 
 import numpy as np
 
@@ -143,15 +144,19 @@ class Scann:
 
 
 class Svs:
-    """Vamana over LVQ codes of 4 and 8 bits; the setting is its window."""
+    """Vamana over LVQ codes of 4 and 8 bits, which it has on Intel's processors alone, and else
+    over floats of 16 bits; the setting is its window."""
 
     batch = True
 
     def build(self, base, a):
         import svs
 
-        loader = svs.LVQLoader(svs.VectorDataLoader(self.stored(base, a), svs.DataType.float32,
-                                                    dims=a.dim), primary=4, residual=8)
+        if "GenuineIntel" in Path("/proc/cpuinfo").read_text():
+            floats = svs.VectorDataLoader(self.stored(base, a), svs.DataType.float32, dims=a.dim)
+            loader = svs.LVQLoader(floats, primary=4, residual=8)
+        else:
+            loader = np.asarray(base, np.float16)
         parameters = svs.VamanaBuildParameters(graph_max_degree=2 * a.m,
                                                window_size=a.ef_construction, alpha=0.95)
         self.index = svs.Vamana.build(parameters, loader, svs.DistanceType.MIP,

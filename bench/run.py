@@ -139,7 +139,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--queries", type=int, default=0, help="use the first queries only")
     parser.add_argument("--m", type=int, default=32)
     parser.add_argument("--ef-construction", type=int, default=200)
-    parser.add_argument("--ef", default="112", help="of served and threads, comma separated")
+    parser.add_argument("--effort", type=int, default=112, help="of threads")
     parser.add_argument("--threads", type=int, default=os.cpu_count(), help="of the builds")
     parser.add_argument("--connections", default="1,8")
     parser.add_argument("--rounds", type=int, default=5, help="turns of every measurement")

@@ -66,10 +66,9 @@ class Server:
         raise SystemExit(f"no models after {wait_s:.0f} s; see {self.log.name}")
 
     def cpu_s(self) -> float:
-        clock = ctypes.c_int()
-        if ctypes.CDLL(None).clock_getcpuclockid(self.process.pid, ctypes.byref(clock)) != 0:
+        if self.process.poll() is not None:
             raise SystemExit(f"the server has ended; see {self.log.name}")
-        return time.clock_gettime(clock.value)
+        return cpu_s(self.process.pid)
 
     def memory_mb(self) -> dict:
         found = {}
@@ -87,6 +86,14 @@ class Server:
                 return info
             time.sleep(0.2)  # polls the progress of another process
         raise SystemExit(f"{collection} is not green after {wait_s:.0f} s")
+
+
+def cpu_s(pid: int) -> float:
+    """Of all threads of a process."""
+    clock = ctypes.c_int()
+    if ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)) != 0:
+        raise SystemExit(f"process {pid} has ended")
+    return time.clock_gettime(clock.value)
 
 
 def disk_bytes(folder: Path) -> int:

@@ -31,7 +31,7 @@
  */
 #define FEW_GROWING_BYTES (10000u * 1024)
 /* A squared norm this near to one needs no normalising: vectors in float are no better. */
-#define UNIT_NORM_SLACK 1e-5
+#define UNIT_NORM_SLACK 1e-5f
 
 /* Vectors to be scaled for cosine, one of several in a multivector. */
 static bool wants_scaling(const struct search *s, size_t words)
@@ -42,11 +42,8 @@ static bool wants_scaling(const struct search *s, size_t words)
         return false;
     }
     for (size_t at = 0; at < words && unit; at += dim) {
-        double sum = 0;
-        for (uint32_t i = 0; i < dim; i++) {
-            sum += (double)s->q->vector[at + i] * (double)s->q->vector[at + i];
-        }
-        unit = fabs(sum - 1) <= UNIT_NORM_SLACK;
+        const struct packed own = { .at = s->q->vector + at, .dim = dim, .element = ELEMENT_F32 };
+        unit = fabsf(scan_score(DISTANCE_DOT, s->q->vector + at, own) - 1) <= UNIT_NORM_SLACK;
     }
     return !unit;
 }
