@@ -6,8 +6,9 @@ Queries go one after another on a connection; the server has its own process. Se
 kernel charged to shoald while the queries ran; "beyond" is that less what a search costs in process
 in the same turn, with as many threads as there are connections.
 
-Much of that is the waking of another core, above all in a virtual machine. So one connection is
-also measured with client and server on one core, and against a bare server (bench_bare.c).
+Much of that is the waking of another core, above all in a virtual machine, and where Linux puts a
+client is luck. So with one connection client and server are held on one core, and on two, and a
+bare server (bench_bare.c) is measured beside Shoal.
 """
 
 import contextlib
@@ -24,14 +25,14 @@ PASSES = 5
 
 
 @contextlib.contextmanager
-def on_one_core():
+def on_cores(cores: set[int]):
     """Holds for the processes that are started meanwhile."""
-    cores = os.sched_getaffinity(0)
-    os.sched_setaffinity(0, {max(cores)})
+    before = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, cores)
     try:
         yield
     finally:
-        os.sched_setaffinity(0, cores)
+        os.sched_setaffinity(0, before)
 
 
 class Served:
@@ -41,6 +42,8 @@ class Served:
         self.folder = bench.work / f"served-{shards}"
         self.truth = bench.work / "served-truth.f32"
         data.worst_of_truth().tofile(self.truth)
+        self.client_cores = os.sched_getaffinity(0)
+        self.memory: dict = {}
         self.lines: dict[tuple, list[dict]] = {}  # by cores, connections and where: of each turn
 
     def load(self) -> None:
@@ -60,9 +63,10 @@ class Served:
         """With the CPU time of the server that has this process id, or else of the asker."""
         d = self.data
         before = cpu_s(pid) if pid else 0
-        line = run_lines([self.bench.program("bench_server"), "--url", url, *self.common, "--query",
-                          d.query, "--truth", self.truth, "--ef", EF, "--threads", connections,
-                          "--repeat", PASSES])[0]
+        with on_cores(self.client_cores):
+            line = run_lines([self.bench.program("bench_server"), "--url", url, *self.common,
+                              "--query", d.query, "--truth", self.truth, "--ef", EF, "--threads",
+                              connections, "--repeat", PASSES])[0]
         if pid:
             # The pass that checks recall asks every query once more.
             asked = line["queries"] + line["queries"] // PASSES
@@ -110,11 +114,15 @@ class Served:
         say(f"\n== served: {self.data.rows} x {self.data.dim}, {self.shards} "
             f"shard{'s' if self.shards > 1 else ''}, medians of {self.args.rounds} turns")
         self.load()
+        every = os.sched_getaffinity(0)
+        first, last = {min(every)}, {max(every)}
+        # The cores of server and client, and connections.
+        ways = {"one core": (last, last, 1), "two cores": (last, first, 1),
+                "all cores": (every, every, self.args.connections)}
         for _ in range(self.args.rounds):
-            with on_one_core():
-                self.turn("one core", 1)
-            for connections in map(int, self.args.connections.split(",")):
-                self.turn("all cores", connections)
+            for name, (server_cores, self.client_cores, connections) in ways.items():
+                with on_cores(server_cores):
+                    self.turn(name, connections)
         self.tell()
 
 

@@ -141,7 +141,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--ef-construction", type=int, default=200)
     parser.add_argument("--effort", type=int, default=112, help="of threads")
     parser.add_argument("--threads", type=int, default=os.cpu_count(), help="of the builds")
-    parser.add_argument("--connections", default="1,8")
+    parser.add_argument("--connections", type=int, default=8, help="of served, on all cores")
     parser.add_argument("--rounds", type=int, default=5, help="turns of every measurement")
     parser.add_argument("--shards", default="1,3")
     parser.add_argument("--build-rows", type=int, default=50000, help="of build")
