@@ -4,9 +4,8 @@
 #include "index/choose.h"
 #include "index/hnsw/hnsw_graph.h"
 #include "index/index_ops.h"
-#include "index/kernel/row_prefetch.h"
 #include "index/quantize/codec.h"
-#include "index/quantize/rabitq.h"
+#include "index/rescore.h"
 #include "index/scan.h"
 #include "index/sketch/sketch.h"
 #include "index/team.h"
@@ -21,14 +20,6 @@
 /* So many rows beyond those compared again, and it takes longer to prepare a query for the codes
  * than the floats take altogether: 10.5 us for 19 with 340 rows of GloVe. */
 #define ROWS_BY_CODES_MIN 400
-/* The hits are compared again before the errors of the codes are known, at least AGAIN_MIN rows;
- * of those that a coarse codec asks for, one in AGAIN_SHARE besides. Then the rows that are no more
- * than ERRORS_AWAY such errors away. */
-#define AGAIN_MIN 10
-#define AGAIN_SHARE 8
-#define ERRORS_AWAY 2.5
-#define ERRORS_AWAY_WORSE 4.0f
-#define AGAIN_ROWS 64
 /* Queries of at most so many hits need no allocation for their heap. */
 #define K_ON_STACK 128
 /* What a search keeps on its way, and its hits. */
@@ -413,78 +404,6 @@ static bool has_few_rows(const struct index *ix, const struct index_query *q)
     return rows <= index_pool_len(ix, q) + ROWS_BY_CODES_MIN;
 }
 
-/* Compares `len` rows of the list from `at` on by their floats, and returns the sum of the squares
- * of what the codes were wrong by. */
-static double compare_again(const struct index *ix, const float *query,
-                            const struct shortlist *best, size_t at, size_t len, struct topk *top)
-{
-    const struct kernel *kernel = kernel_for(ix->rows.distance, ix->rows.vectors.element);
-    const size_t row_len = ix->rows.vectors.dim * element_size(ix->rows.vectors.element);
-    double squares = 0;
-    float keys[AGAIN_ROWS];
-    for (size_t end = at + len; at < end; at += len) {
-        len = end - at < AGAIN_ROWS ? end - at : AGAIN_ROWS;
-        for (size_t i = 0; i < len; i++) { /* the pages of all are looked up side by side */
-            const char *row = packed_from(ix->rows.vectors, best->rows[at + i]).at;
-            run_prefetch(row, 1);
-            run_prefetch(row + row_len - 1, 1);
-        }
-        for (size_t i = 0; i < len; i++) {
-            run_prefetch(packed_from(ix->rows.vectors, best->rows[at + i]).at, row_len);
-        }
-        kernel->gather(query, ix->rows.vectors.at, ix->rows.vectors.dim, best->rows + at, len,
-                       keys);
-        for (size_t i = 0; i < len; i++) {
-            double wrong = (double)keys[i] - (double)best->keys[at + i];
-            squares += wrong * wrong;
-            topk_push(top, best->rows[at + i], kernel_score(top->distance, keys[i]));
-        }
-    }
-    return squares;
-}
-
-/* Compares again what the codes say is best, and how wrong they were tells how much more of the
- * list may still be among the best k. */
-static void rescore(const struct index *ix, const struct index_query *q, struct shortlist *best,
-                    struct topk *top)
-{
-    const size_t spare = ix->codes.ops->is_coarse ? best->k / AGAIN_SHARE : 0;
-    size_t first = shortlist_front(best, q->k + spare > AGAIN_MIN ? q->k + spare : AGAIN_MIN);
-    double squares = compare_again(ix, q->vector, best, 0, first, top);
-    if (first == best->len) {
-        return;
-    }
-    assert(top->len == top->k); /* so that the first is the k-th best */
-    double worst = kernel_key_bound(top->distance, top->hits[0].score);
-    double most = worst + ERRORS_AWAY * sqrt(squares / (double)first);
-    size_t more = first;
-    for (size_t i = first; i < best->len; i++) {
-        float key = best->keys[i];
-        best->keys[more] = key;
-        best->rows[more] = best->rows[i];
-        more += !((double)key > most);
-    }
-    (void)compare_again(ix, q->vector, best, first, more - first, top);
-}
-
-/* Drops the rows that are worse than what the caller has already, even if their codes of four bits
- * are far wrong. Of a small segment that is most often all, and none of its vectors is read. */
-static void drop_worse(const struct index_space *space, float worst, struct shortlist *best)
-{
-    const struct codes *c = space->codes;
-    const float bound = kernel_key_bound(space->rows->distance, worst);
-    const float away = ERRORS_AWAY_WORSE * rabitq4_error(c, space->code_query);
-    size_t kept = 0;
-    for (size_t i = 0; i < best->len; i++) {
-        const float key = best->keys[i];
-        const uint32_t row = best->rows[i];
-        best->keys[kept] = key;
-        best->rows[kept] = row;
-        kept += !(key - away * code_row_scale(c->rows + row * c->row_len) > bound);
-    }
-    best->len = kept;
-}
-
 /* Answers by the codes. One block holds the prepared query and what is to be compared again. */
 static enum shoal_err search_codes(const struct index *ix, const struct index_query *q,
                                    struct topk *top, struct errbuf *why)
@@ -511,13 +430,13 @@ static enum shoal_err search_codes(const struct index *ix, const struct index_qu
     };
     enum shoal_err rc = search_kind(ix, &space, &by_codes, &best, why);
     if (q->has_worst && space_takes_sketches(&space)) {
-        drop_worse(&space, q->worst, &best);
+        rescore_drop_worse(&space, q->worst, &best);
     }
     shortlist_trim(&best);
     if (q->no_rescore) {
         take_keys(&best, top);
     } else if (best.len > 0) {
-        rescore(ix, q, &best, top);
+        rescore(&space, &best, top);
     }
     mem_free(room);
     return rc;

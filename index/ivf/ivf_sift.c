@@ -124,7 +124,7 @@ static void pass(struct ivf_sift *s, uint32_t row)
 /* --- stretches -------------------------------------------------------------------------------- */
 
 /* Some blocks of a list, as their sketches say. */
-struct stretch {
+struct sift_stretch {
     uint32_t first; /* place */
     uint32_t blocks;
     uint32_t near[STRETCH_BLOCKS];         /* a bit for each place that may pass */
@@ -150,7 +150,7 @@ static uint32_t allowed_places(const struct ivf_sift *s, const struct places *p,
 /* Fills the stretch that begins at t->first, and returns how many of its places are allowed. */
 static size_t read_stretch(const struct ivf_sift *s, const struct places *p,
                            const struct sketch_lists_terms *terms, struct ahead *ahead,
-                           struct stretch *t)
+                           struct sift_stretch *t)
 {
     const struct sketch_lists *sketches = &s->ivf->sketches;
     const char *block = p->blocks + t->first / PQ_BLOCK * sketches->block_len;
@@ -173,7 +173,7 @@ static size_t read_stretch(const struct ivf_sift *s, const struct places *p,
 
 /* For each of the places that a block has, the rank of the best key that any block has there, with
  * the number of that block in its lowest bits; UINT32_MAX where none may pass. */
-CLONED static void find_best(const struct stretch *t, uint32_t best[restrict PQ_BLOCK])
+CLONED static void find_best(const struct sift_stretch *t, uint32_t best[restrict PQ_BLOCK])
 {
     memset(best, UINT8_MAX, PQ_BLOCK * sizeof(*best));
     for (uint32_t b = 0; b < t->blocks; b++) {
@@ -186,7 +186,7 @@ CLONED static void find_best(const struct stretch *t, uint32_t best[restrict PQ_
 }
 
 /* A first bound that is drawn from good rows lets half as many others pass. */
-static void compare_best(struct ivf_sift *s, const struct places *p, const struct stretch *t)
+static void compare_best(struct ivf_sift *s, const struct places *p, const struct sift_stretch *t)
 {
     uint32_t best[PQ_BLOCK];
     find_best(t, best);
@@ -201,7 +201,7 @@ static void compare_best(struct ivf_sift *s, const struct places *p, const struc
     compare_passed(s);
 }
 
-static void pass_stretch(struct ivf_sift *s, const struct places *p, const struct stretch *t)
+static void pass_stretch(struct ivf_sift *s, const struct places *p, const struct sift_stretch *t)
 {
     for (uint32_t b = 0; b < t->blocks; b++) {
         for (uint32_t near = t->near[b]; near != 0; near &= near - 1) {
@@ -261,7 +261,7 @@ size_t ivf_sift_list(struct ivf_sift *s, const struct near *list, const struct n
     const struct places p = places_of(s, list->row);
     const struct sketch_lists_terms terms = sketch_lists_terms(&s->query, list->key);
     struct ahead ahead = ahead_of(s, next);
-    struct stretch t;
+    struct sift_stretch t;
     size_t allowed = 0;
     for (size_t first = 0; first < p.len; first += STRETCH_BLOCKS * PQ_BLOCK) {
         t.first = (uint32_t)first;
