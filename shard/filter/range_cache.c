@@ -9,7 +9,7 @@ void range_cache_init(struct range_cache *c)
 {
     memset(c->entries, 0, sizeof(c->entries));
     c->bytes = 0;
-    c->uses = 0;
+    c->uses = 1; /* what small sets begin with */
     mutex_init(&c->lock);
 }
 
@@ -124,14 +124,14 @@ void range_cache_put(struct range_cache *c, const struct range_key *key, const s
 {
     assert(key->low <= key->high);
     const size_t bytes = set_bytes(rows->blocks, rows->len);
-    if (rows->others || rows_count(rows) < RANGE_CACHE_ROWS_LEAST ||
-        bytes > RANGE_CACHE_BYTES_MAX / 4) {
+    if (rows->others || rows->len == 0 || bytes > RANGE_CACHE_BYTES_MAX / 4) {
         return;
     }
     struct rows_block *copy = mem_alloc(bytes);
     if (copy == NULL) {
         return;
     }
+    const bool is_small = rows_count(rows) < RANGE_CACHE_SMALL_ROWS;
     copy_set(rows->blocks, rows->len, copy);
     mutex_lock(&c->lock);
     while (c->bytes + bytes > RANGE_CACHE_BYTES_MAX) {
@@ -140,9 +140,11 @@ void range_cache_put(struct range_cache *c, const struct range_key *key, const s
     struct range_entry *e = find(c, key);
     e = e == NULL ? oldest(c) : e;
     drop(c, e);
-    *e = (struct range_entry){
-        .key = *key, .used = ++c->uses, .blocks = copy, .len = rows->len, .bytes = bytes
-    };
+    *e = (struct range_entry){ .key = *key,
+                               .used = is_small ? 1 : ++c->uses,
+                               .blocks = copy,
+                               .len = rows->len,
+                               .bytes = bytes };
     c->bytes += bytes;
     assert(c->bytes <= RANGE_CACHE_BYTES_MAX);
     mutex_unlock(&c->lock);

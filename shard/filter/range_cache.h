@@ -16,8 +16,8 @@
 
 #define RANGE_CACHE_ENTRIES 64u
 #define RANGE_CACHE_BYTES_MAX (16u << 20)
-/* Fewer rows are found again as fast. */
-#define RANGE_CACHE_ROWS_LEAST 64u
+/* A set of fewer rows is soon found again: until it is used, it is the first to go. */
+#define RANGE_CACHE_SMALL_ROWS 64u
 
 struct range_key {
     uint64_t field;   /* number */

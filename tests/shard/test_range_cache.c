@@ -102,6 +102,24 @@ static void test_it_keeps_what_was_used_within_its_bounds(void **state)
     assert_false(get(f, (struct range_key){ .field = 2001 }, &back));
 }
 
+static void test_small_sets_are_kept_and_crowd_out_one_other_at_most(void **state)
+{
+    struct fixture *f = *state;
+    struct rows small = make(f, 0, 1);
+    struct rows_block block = small.blocks[0];
+    struct rows back;
+    block.len = RANGE_CACHE_SMALL_ROWS - 1;
+    small.blocks = &block;
+    for (uint64_t i = 0; i < 3 * RANGE_CACHE_ENTRIES; i++) {
+        put(f, (struct range_key){ .field = i }, i < RANGE_CACHE_ENTRIES ? make(f, 0, 1) : small);
+    }
+    assert_true(get(f, (struct range_key){ .field = 3 * RANGE_CACHE_ENTRIES - 1 }, &back));
+    assert_int_equal(rows_count(&back), block.len);
+    for (uint64_t i = 1; i < RANGE_CACHE_ENTRIES; i++) {
+        assert_true(get(f, (struct range_key){ .field = i }, &back));
+    }
+}
+
 static void test_without_memory_it_finds_nothing(void **state)
 {
     struct fixture *f = *state;
@@ -127,6 +145,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_what_is_put_is_got_by_its_whole_key, setup, teardown),
         cmocka_unit_test_setup_teardown(test_it_keeps_what_was_used_within_its_bounds, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(test_small_sets_are_kept_and_crowd_out_one_other_at_most,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(test_without_memory_it_finds_nothing, setup, teardown),
     };
     return cmocka_run_group_tests_name("range cache", tests, NULL, NULL);
