@@ -108,7 +108,8 @@ class Served:
                 f"QPS  p50 {m['p50_us']:6.0f}  p99 {m['p99_us']:6.0f}  CPU {m['cpu_us']:4.0f} us, "
                 f"beyond {beyond['median']:.0f} ({beyond['min']:.0f}..{beyond['max']:.0f})")
         self.bench.keep("served memory", shards=self.shards, **self.memory)
-        say(f"memory   private {self.memory['private_mb']} MB, mapped {self.memory['mapped_mb']} MB")
+        say(f"memory   private {self.memory['private_mb']} MB, "
+            f"mapped {self.memory['mapped_mb']} MB")
 
     def run(self) -> None:
         say(f"\n== served: {self.data.rows} x {self.data.dim}, {self.shards} "
