@@ -7,7 +7,9 @@
 #include <string.h>
 
 #define ALIGN 16
-#define FIRST_BLOCK 4096
+/* Many arenas need no more, and malloc keeps blocks up to 1 KiB at hand for each thread. */
+#define FIRST_BLOCK ((size_t)992)
+#define SECOND_BLOCK ((size_t)12 << 10)
 #define BLOCK_GROWTH_MAX (1u << 20)
 
 struct arena_block {
@@ -47,10 +49,12 @@ void arena_reset(struct arena *a)
     assert(a->used <= a->max);
 }
 
-/* The next block is twice the last one, up to a bound, and never smaller than what is asked. */
+/* From the third on a block is twice the last one, up to a bound, and never smaller than what is
+ * asked. */
 static struct arena_block *add_block(struct arena *a, size_t size)
 {
     size_t cap = a->head == NULL ? FIRST_BLOCK : a->head->cap * 2;
+    cap = a->head != NULL && cap < SECOND_BLOCK ? SECOND_BLOCK : cap;
     cap = cap > BLOCK_GROWTH_MAX ? BLOCK_GROWTH_MAX : cap;
     cap = cap < size ? size : cap;
     assert(a->used <= a->max);

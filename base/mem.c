@@ -47,13 +47,19 @@ void *mem_alloc(size_t size)
     return block;
 }
 
+/* Such blocks malloc keeps at hand for each thread, where calloc does not look. */
+#define SMALL_BYTES 1024u
+
 void *mem_calloc(size_t n, size_t size)
 {
     size_t total;
     if (!size_mul(n, size, &total) || total == 0 || !may_alloc(total)) {
         return NULL;
     }
-    void *block = calloc(n, size);
+    void *block = total <= SMALL_BYTES ? malloc(total) : calloc(n, size);
+    if (block != NULL && total <= SMALL_BYTES) {
+        explicit_bzero(block, total); /* of a memset the compiler would make calloc again */
+    }
     if (block != NULL) {
         count(1);
     }

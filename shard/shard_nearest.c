@@ -55,7 +55,7 @@ enum shoal_err search__prepare(struct search *s, struct errbuf *why)
     const bool copied = wants_scaling(s, size / sizeof(float));
     const size_t room = k + SPARE_HITS(k);
     const size_t hits_len = k * sizeof(struct scan_hit) + room * sizeof(struct index_hit);
-    s->scratch = mem_aligned(hits_len + (copied ? size : 0));
+    s->scratch = mem_alloc(hits_len + (copied ? size : 0));
     if (s->scratch == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for %zu hits", k);
     }
@@ -370,7 +370,7 @@ static enum shoal_err search_segment(struct search *s, size_t i, struct errbuf *
         s->plan->segments++;
         s->plan->lists += kind_of(s, v->segment) == INDEX_IVF_FLAT;
     }
-    for (size_t j = 0; j < n; j++) {
+    for (size_t j = n; j-- > 0;) { /* the worst first: then the heap moves none */
         topk_push(&s->top, search_code(i, s->room[j].row), s->room[j].score);
     }
     return SHOAL_OK;
@@ -487,7 +487,7 @@ enum shoal_err search__nearest(struct search *s, struct errbuf *why)
             return rc;
         }
     }
-    const size_t chunks = search__wants_growing(s) ? s->g->chunks_len : 0;
+    const size_t chunks = s->g->growing_live > 0 && search__wants_growing(s) ? s->g->chunks_len : 0;
     for (size_t i = 0; i < chunks; i++) {
         if (i % (SEARCH_DEADLINE_ROWS / CHUNK_ROWS) == 0) {
             rc = shard__check_deadline(s->shard, s->q->deadline_ns, why);

@@ -327,10 +327,10 @@ static bool try_acquire(struct node *n, uint64_t shard, struct node_shard **out,
 
 /* Mutex held. Whoever asks for all shards in turn opens them no faster than others are closed. It
  * waits for a moment only: those that are open may all be at work. */
-static void wait_for_room(struct node *n, uint64_t shard)
+static void wait_for_room(struct node *n, uint64_t shard, uint64_t now_ns)
 {
     assert(mutex_is_held(&n->mutex));
-    const uint64_t until_ns = clock_mono_ns(n->config.clock) + ROOM_WAIT_MS * 1000000u;
+    const uint64_t until_ns = now_ns + ROOM_WAIT_MS * 1000000u;
     const struct node_shard *h = node_shards__find(&n->shards, shard);
     while (h != NULL && h->shard == NULL && n->shards.open_len >= 2 * NODE_OPEN_MAX &&
            !n->stopping && clock_wait_until(n->config.clock, &n->changed, &n->mutex, until_ns)) {
@@ -343,9 +343,10 @@ enum shoal_err node_shard_acquire(struct node *n, uint64_t shard, uint64_t deadl
 {
     *out = NULL;
     enum shoal_err rc = SHOAL_OK;
-    const uint64_t unknown_until_ns = clock_mono_ns(n->config.clock) + UNKNOWN_WAIT_MS * 1000000u;
+    const uint64_t now_ns = clock_mono_ns(n->config.clock);
+    const uint64_t unknown_until_ns = now_ns + UNKNOWN_WAIT_MS * 1000000u;
     mutex_lock(&n->mutex);
-    wait_for_room(n, shard);
+    wait_for_room(n, shard, now_ns);
     while (!try_acquire(n, shard, out, &rc, why)) {
         const bool is_known = node_shards__find(&n->shards, shard) != NULL;
         const bool is_unknown = !is_known && n->map->epoch > 0;

@@ -201,6 +201,11 @@ static enum shoal_err take_schema(struct slice schema, struct arena *arena, stru
         return err_set(why, SHOAL_ETOOBIG, "a definition of %zu bytes: at most %u", schema.len,
                        FIELD_SCHEMA_MAX);
     }
+    /* Most are the name of a type, and each filter reads those of its fields. */
+    if (schema.len > 2 && schema.data[0] == '"' && schema.data[schema.len - 1] == '"' &&
+        set_type(slice_make(schema.data + 1, schema.len - 2), out, NULL) == SHOAL_OK) {
+        return SHOAL_OK;
+    }
     enum shoal_err rc = json_parse(schema, &doc, why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -87,7 +87,7 @@ enum shoal_err state_field_find(struct field_finder *f, struct slice name, const
         }
     }
     if (f->found == NULL) {
-        f->found = arena_array(f->arena, FIELDS_MAX, sizeof(struct field *));
+        f->found = arena_alloc(f->arena, FIELDS_MAX * sizeof(struct field *));
     }
     struct field *field = arena_array(f->arena, 1, sizeof(*field));
     if (f->found == NULL || field == NULL) {

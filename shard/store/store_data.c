@@ -196,12 +196,14 @@ enum shoal_err store_cursor_open(struct store_txn *txn, store_table t, struct st
                                  struct errbuf *why)
 {
     *out = NULL;
-    struct store_cursor *c = mem_calloc(1, sizeof(*c));
+    struct store_cursor *c = mem_alloc(
+        sizeof(*c)); /* its keys are long, and empty by their lengths */
     if (c == NULL) {
         return SHOAL_ENOMEM;
     }
     c->txn = txn;
     c->table = t;
+    c->at_len = c->looked.first_len = c->looked.last_len = 0;
     const int mrc = mdb_cursor_open(txn->mdb, t, &c->mdb);
     if (mrc != MDB_SUCCESS) {
         mem_free(c);

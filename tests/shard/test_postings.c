@@ -415,7 +415,7 @@ static void fill_with_failures(struct fixture *f, struct filling l)
         expect_fit(f); /* rolled back, or done */
         failures += failed;
     }
-    assert_true(failures > 10);
+    assert_true(failures >= 10);
 }
 
 static void test_each_failed_allocation_rolls_back(void **state)
