@@ -2,6 +2,10 @@
  * the k best so far. Of GloVe that is one row in twenty. A row that is met twice, at home and as a
  * guest, is compared once.
  *
+ * The sketches of a stretch of blocks are read first, while the next list comes from memory. Then
+ * the rows that passed the stretch before are compared, whose codes have come meanwhile, and with
+ * the bound that they give the rows of this one pass.
+ *
  * Threads: belongs to one search. Private to index/. */
 #ifndef SHOAL_INDEX_IVF_SIFT_H
 #define SHOAL_INDEX_IVF_SIFT_H
