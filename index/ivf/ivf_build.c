@@ -15,10 +15,11 @@
 #define LISTS_PER_ROOT 4.0
 #define LISTS_PER_ROOT_WITH_GUESTS 2.0
 #define LIST_ROWS_MIN 8
-/* Where centroids have sketches they cost a search little, and more of them make it a tenth faster.
- */
-#define LISTS_PER_ROOT_SKETCHED 3.0
-#define LIST_ROWS_MIN_SKETCHED 100
+/* With guests, more of them make a search up to a tenth faster as long as each keeps so many rows:
+ * fewer where centroids have sketches, and cost little. */
+#define LISTS_PER_ROOT_IF_LONG 3.0
+#define LONG_ROWS 200
+#define LONG_ROWS_SKETCHED 100
 #define ITERATIONS 10
 #define ITERATIONS_WITH_GUESTS 6
 
@@ -34,9 +35,11 @@ static uint32_t lists_for(const struct index_config *config, size_t rows)
     if (config->nlist == 0) {
         const double per_root = has_guests(config) ? LISTS_PER_ROOT_WITH_GUESTS : LISTS_PER_ROOT;
         lists = fmin(per_root * sqrt((double)rows), (double)rows / LIST_ROWS_MIN);
-        if (has_guests(config) && config->dim >= IVF_SKETCHED_DIM_MIN) {
-            lists = fmax(lists, fmin(LISTS_PER_ROOT_SKETCHED * sqrt((double)rows),
-                                     (double)rows / LIST_ROWS_MIN_SKETCHED));
+        if (has_guests(config)) {
+            const double each = config->dim >= IVF_SKETCHED_DIM_MIN ? LONG_ROWS_SKETCHED
+                                                                    : LONG_ROWS;
+            lists = fmax(lists,
+                         fmin(LISTS_PER_ROOT_IF_LONG * sqrt((double)rows), (double)rows / each));
         }
     }
     lists = fmin(fmax(lists, 1), fmin((double)rows, INDEX_NLIST_MAX));
