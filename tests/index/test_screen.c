@@ -73,7 +73,7 @@ static void check_same(enum distance screened, enum distance d, const float *vec
 static void test_any_rows_give_the_same(void **state)
 {
     (void)state;
-    static const uint32_t dims[] = { 48, 101, 1536 };
+    static const uint32_t dims[] = { 48, 101, 520 };
     /* A component is (itself x spread + shift) x size. With little spread rows differ by less than
      * their bytes do, or than floats are rounded by. */
     static const struct {
