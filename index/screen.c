@@ -10,7 +10,7 @@
 #include <assert.h>
 #include <string.h>
 
-/* Fewer components are compared as fast by their floats. */
+/* The floats of a shorter row take three cache lines at most. A query's bytes lie on the stack. */
 #define DIM_MIN 48u
 #define DIM_MAX 4096u
 #define STEPS 127

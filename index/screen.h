@@ -1,4 +1,4 @@
-/* Screen: a byte for each component of rows that have no index, which makes their scan three times
+/* Screen: a byte for each component of rows that have no index, which makes their scan over twice
  * as fast and leaves it exact.
  *
  * The bytes tell what the key of a row is at least, for certain. Only rows that may be among the

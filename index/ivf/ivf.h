@@ -3,8 +3,8 @@
  * FAISS's k-means trains the centroids. The order puts the rows of one list side by side: the
  * mapped vectors themselves are the lists, and so are their codes.
  *
- * The centroids are kept as codes alone, since a search compares all of them: as bytes (sq8.c), and
- * from FORMAT_SHORT_CENTROIDS_VERSION on in the four bits that the rows beside sketches have.
+ * The centroids are kept as codes alone, since a search compares many of them: as bytes (sq8.c),
+ * and from FORMAT_SHORT_CENTROIDS_VERSION on in the four bits that the rows beside sketches have.
  *
  * Parameters (format.h): lists, the length of the first section. Sections:
  *

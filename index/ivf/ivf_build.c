@@ -35,12 +35,10 @@ static uint32_t lists_for(const struct index_config *config, size_t rows)
     if (config->nlist == 0) {
         const double per_root = has_guests(config) ? LISTS_PER_ROOT_WITH_GUESTS : LISTS_PER_ROOT;
         lists = fmin(per_root * sqrt((double)rows), (double)rows / LIST_ROWS_MIN);
-        if (has_guests(config)) {
-            const double each = config->dim >= IVF_SKETCHED_DIM_MIN ? LONG_ROWS_SKETCHED
-                                                                    : LONG_ROWS;
-            lists = fmax(lists,
-                         fmin(LISTS_PER_ROOT_IF_LONG * sqrt((double)rows), (double)rows / each));
-        }
+    }
+    if (config->nlist == 0 && has_guests(config)) {
+        const double each = config->dim >= IVF_SKETCHED_DIM_MIN ? LONG_ROWS_SKETCHED : LONG_ROWS;
+        lists = fmax(lists, fmin(LISTS_PER_ROOT_IF_LONG * sqrt((double)rows), (double)rows / each));
     }
     lists = fmin(fmax(lists, 1), fmin((double)rows, INDEX_NLIST_MAX));
     return (uint32_t)lists;
@@ -86,11 +84,8 @@ struct ivf_build {
     struct codes opened; /* the same */
 };
 
-static enum shoal_err assign(struct ivf_build *b, struct errbuf *why)
+static enum shoal_err assign(const struct ivf_build *b, struct errbuf *why)
 {
-    const struct index_config own = ivf__centroids_config(b->config, has_guests(b->config));
-    const enum shoal_err rc = codes_open(&b->opened, &own, b->lists,
-                                         slice_make(b->codes, b->codes_len), why);
     const struct ivf_assignment a = { .config = b->config,
                                       .vectors = b->vectors,
                                       .rows = b->rows,
@@ -100,7 +95,7 @@ static enum shoal_err assign(struct ivf_build *b, struct errbuf *why)
                                       .cancel = b->cancel,
                                       .homes = b->homes,
                                       .hosts = b->hosts };
-    return rc == SHOAL_OK ? ivf__assign(&a, why) : rc;
+    return ivf__assign(&a, why);
 }
 
 static enum shoal_err train(struct ivf_build *b, struct errbuf *why)
@@ -124,6 +119,10 @@ static enum shoal_err train(struct ivf_build *b, struct errbuf *why)
     }
     const struct index_config own = ivf__centroids_config(config, has_guests(config));
     rc = codes_build(&own, b->centroids, b->lists, NULL, b->cancel, &b->codes, &b->codes_len, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = codes_open(&b->opened, &own, b->lists, slice_make(b->codes, b->codes_len), why);
     return rc == SHOAL_OK ? assign(b, why) : rc;
 }
 

@@ -8,7 +8,7 @@
  * Queries differ in what they need. One whose k-th hit or first centroid is much nearer than the
  * next centroid will find little more, and one in empty space much. So by cosine lists with guests
  * are read by rows alone, which weigh by these two ratios, to the powers of 3 and 4 that fit words
- * and sentences alike. It saves a third of them at the same recall. */
+ * and sentences alike. It saves a fifth of them or more at the same recall. */
 #include "index/filter.h"
 #include "index/ivf/ivf_ranking.h"
 #include "index/ivf/ivf_sift.h"

@@ -81,8 +81,9 @@ static struct ahead ahead_of(const struct ivf_sift *s, const struct near *list)
 
 /* --- comparing -------------------------------------------------------------------------------- */
 
-static void note_near(struct ivf_sift *s, struct near item)
+static void note_key(struct ivf_sift *s, float key)
 {
+    const struct near item = { .key = key };
     if (s->nearest_len < s->k) {
         near_heap_push(NEAR_MAX, s->nearest, s->nearest_len++, item);
     } else {
@@ -100,7 +101,7 @@ static void compare_passed(struct ivf_sift *s)
     shortlist_push_listed(s->best, s->rows, keys, s->len);
     for (size_t i = 0; i < s->len; i++) {
         if (keys[i] < s->bound) {
-            note_near(s, (struct near){ .key = keys[i], .row = s->rows[i] });
+            note_key(s, keys[i]);
         }
     }
     s->len = 0;

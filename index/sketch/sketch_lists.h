@@ -68,8 +68,8 @@ struct sketch_lists_source {
     const float *centroids; /* lists x dim; but for euclid of length 1 or 0 */
     const uint32_t *begins; /* lists + 1 */
     size_t lists;
-    const float
-        *centre; /* the anchor of the centroids, as one of them; NULL: they get no sketches */
+    /* The anchor of the centroids, as one of them; NULL: they get no sketches. */
+    const float *centre;
 };
 
 size_t sketch_lists_len(size_t dim, size_t rows, size_t lists);

@@ -196,8 +196,8 @@ enum shoal_err store_cursor_open(struct store_txn *txn, store_table t, struct st
                                  struct errbuf *why)
 {
     *out = NULL;
-    struct store_cursor *c = mem_alloc(
-        sizeof(*c)); /* its keys are long, and empty by their lengths */
+    /* Not cleared: its keys are long, and empty by their lengths. */
+    struct store_cursor *c = mem_alloc(sizeof(*c));
     if (c == NULL) {
         return SHOAL_ENOMEM;
     }
