@@ -91,27 +91,37 @@ static void test_a_slow_handler_is_not_cut_off(void **state)
 
 /* --- load ----------------------------------------------------------------------------------- */
 
+/* Which of two clients is answered first. */
+static size_t first_answered(const struct http_client pair[2])
+{
+    struct pollfd fds[] = { { .fd = pair[0].fd, .events = POLLIN },
+                            { .fd = pair[1].fd, .events = POLLIN } };
+    assert_true(poll(fds, 2, 60000) > 0);
+    return fds[0].revents != 0 ? 0 : 1;
+}
+
 static void test_a_full_queue_refuses_and_health_still_answers(void **state)
 {
     struct fixture *f = *state;
-    struct http_client second;
-    struct http_client third;
-    http_client_open(&second, http_server_address(f->server));
-    http_client_open(&third, http_server_address(f->server));
+    struct http_client pair[2];
     assert_true(http_client_send(&f->client, "GET /gate/1 HTTP/1.1\r\n" HOST "\r\n"));
     await_gate(f, 1); /* the only thread stands at the gate */
-    assert_true(http_client_send(&second, "GET /gate/2 HTTP/1.1\r\n" HOST "\r\n"));
-    /* One place in the queue. Who takes it, second or third, is up to the server; the slow lane and
-     * inline answers do not care. */
-    assert_reply(http_client_ask(&third, "GET /inline HTTP/1.1\r\n" HOST "\r\n"), 200, NULL);
-    struct http_reply r = http_client_ask(&third, "GET /echo HTTP/1.1\r\n" HOST "\r\n");
+    for (int i = 0; i < 2; i++) {
+        http_client_open(&pair[i], http_server_address(f->server));
+        assert_true(http_client_send(&pair[i], "GET /gate/2 HTTP/1.1\r\n" HOST "\r\n"));
+    }
+    /* One place in the queue. Which of the two takes it is up to their threads. */
+    const size_t refused = first_answered(pair);
+    struct http_reply r = http_client_read(&pair[refused], false);
     assert_reply(r, 503, NULL);
     assert_string_equal(http_reply_field(&r, "Retry-After"), "1");
+    assert_reply(http_client_ask(&pair[refused], "GET /inline HTTP/1.1\r\n" HOST "\r\n"), 200,
+                 NULL);
     open_gate(f);
     assert_reply(http_client_read(&f->client, false), 200, "GET gate 1|");
-    assert_reply(http_client_read(&second, false), 200, "GET gate 2|");
-    http_client_close(&second);
-    http_client_close(&third);
+    assert_reply(http_client_read(&pair[1 - refused], false), 200, "GET gate 2|");
+    http_client_close(&pair[0]);
+    http_client_close(&pair[1]);
 }
 
 static void test_the_slow_lane_leaves_the_fast_one_free(void **state)
@@ -143,10 +153,7 @@ static void test_a_request_may_move_to_the_slow_lane(void **state)
     /* One more may wait there; the next is refused. Which of the two it is, is up to them. */
     assert_true(http_client_send(&others[1], moved));
     assert_true(http_client_send(&others[2], moved));
-    struct pollfd fds[] = { { .fd = others[1].fd, .events = POLLIN },
-                            { .fd = others[2].fd, .events = POLLIN } };
-    assert_true(poll(fds, 2, 60000) > 0);
-    struct http_client *refused = &others[fds[0].revents != 0 ? 1 : 2];
+    struct http_client *refused = &others[1 + first_answered(&others[1])];
     assert_reply(http_client_read(refused, false), 503, NULL);
     open_gate(f);
     assert_reply(http_client_read(&f->client, false), 200, "POST moved|body");
