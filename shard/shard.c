@@ -32,7 +32,8 @@ static void tell_load(struct shard *s)
 {
     mutex_lock(&s->lock);
     struct generation *g = current_pin(&s->current);
-    const struct pacer_load load = pacer_load_of(g, s->options.pace_rows);
+    const struct pacer_load load = pacer_load_of(g, s->options.pace_rows,
+                                                 builder_is_searched(&s->builder));
     pacer_set_load(&s->pacer, &load);
     metric_set(s->metrics.points, (double)g->points);
     mutex_unlock(&s->lock);

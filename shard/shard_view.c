@@ -31,6 +31,11 @@ struct generation *shard__pin(struct shard *s)
     return current_pin(&s->current);
 }
 
+void shard__note_search(struct shard *s)
+{
+    builder_note_search(&s->builder);
+}
+
 enum shoal_err shard__note_damage(struct shard *s, enum shoal_err rc, const struct errbuf *why)
 {
     if (rc == SHOAL_ECORRUPT && !health_is_red(&s->health, NULL)) {

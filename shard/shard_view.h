@@ -35,6 +35,8 @@ struct generation *shard__pin(struct shard *s);
 /* Gives `rc` back. Where it is SHOAL_ECORRUPT, stored data was damaged: the shard is red from then
  * on. */
 enum shoal_err shard__note_damage(struct shard *s, enum shoal_err rc, const struct errbuf *why);
+/* As builder_note_search. */
+void shard__note_search(struct shard *s);
 /* SHOAL_ECORRUPT when vectors of the shard are lost (upkeep/health.h). */
 enum shoal_err shard__check_health(struct shard *s, struct errbuf *why);
 /* SHOAL_ETIMEOUT when the deadline has passed (0: none), SHOAL_ECANCELED when the shard closes. */

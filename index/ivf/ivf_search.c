@@ -8,7 +8,11 @@
  * Queries differ in what they need. One whose k-th hit or first centroid is much nearer than the
  * next centroid will find little more, and one in empty space much. So by cosine lists with guests
  * are read by rows alone, which weigh by these two ratios, to the powers of 3 and 4 that fit words
- * and sentences alike. It saves a fifth of them or more at the same recall. */
+ * and sentences alike. It saves a fifth of them or more at the same recall.
+ *
+ * The effort is what finds the k best of this index. A caller that has k hits from others wants
+ * only those that are better, which are fewer and lie nearer. So the effort grows with the root of
+ * their share of k: several indexes then find about as much as one of all their rows. */
 #include "index/filter.h"
 #include "index/ivf/ivf_ranking.h"
 #include "index/ivf/ivf_sift.h"
@@ -106,12 +110,21 @@ static float weight_before(const struct probing *p, float key, float bound)
     return code__clamp(both * both * both * to_first, 1 / WEIGHT_MAX, WEIGHT_MAX);
 }
 
+/* How many rows are enough, by the hits that were found so far. */
+static float rows_wanted(const struct probing *p, const struct ivf_sift *sift)
+{
+    if (!p->q->has_worst) {
+        return (float)p->rows;
+    }
+    return (float)p->rows * sqrtf((float)(sift->nearest_len + 1) / (float)(p->q->k + 1));
+}
+
 /* Whether the list at this rank is wanted after so many rows. */
 static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t at,
                   const struct near *list, size_t read)
 {
     return at < p->lists || (sift->passed_len < p->q->k && !p->q->has_worst) ||
-           (float)read * weight_before(p, list->key, sift->bound) < (float)p->rows;
+           (float)read * weight_before(p, list->key, sift->bound) < rows_wanted(p, sift);
 }
 
 static void sift_lists(struct probing *p, struct ivf_sift *sift)

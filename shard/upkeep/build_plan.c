@@ -296,6 +296,43 @@ static bool choose_small(const struct generation *g, const struct build_rules *r
     return false;
 }
 
+bool build_has_lists(const struct segment *s)
+{
+    const struct segment_manifest *m = segment_info(s);
+    bool lists = false;
+    bool graphs = false;
+    for (uint32_t i = 0; i < m->spaces_len; i++) {
+        const struct segment_space *space = &m->spaces[i];
+        lists |= space->index.kind == INDEX_IVF_FLAT;
+        graphs |= space->index.kind == INDEX_HNSW || space->parts[SPACE_TENANTS].len > 0;
+    }
+    return lists && !graphs;
+}
+
+/* The longest run whose largest segment has lists, and not too many rows for the others. */
+static bool choose_tidying(const struct generation *g, const struct build_rules *rules,
+                           struct build_plan *out)
+{
+    size_t longest = 0;
+    for (size_t first = 0; first < g->segments_len; first++) {
+        const struct segment_view *largest = &g->segments[first];
+        uint64_t sum = largest->live;
+        for (size_t len = 2; first + len <= g->segments_len && sum <= rules->rows_max; len++) {
+            const struct segment_view *v = &g->segments[first + len - 1];
+            sum += v->live;
+            largest = v->live > largest->live ? v : largest;
+            if (len > longest && sum <= rules->rows_max &&
+                largest->live <= BUILD_TIDY_TIMES * (sum - largest->live) &&
+                build_has_lists(largest->segment)) {
+                longest = len;
+                *out = merge_of(g, first, len);
+                out->tidies = true;
+            }
+        }
+    }
+    return longest > 0;
+}
+
 /* The first run of two or more that fits one segment, as long as it goes. */
 static bool choose_all(const struct generation *g, const struct build_rules *rules,
                        struct build_plan *out)
@@ -335,8 +372,9 @@ struct build_plan build_plan_merge(const struct generation *g, const struct buil
     }
     const bool few = rules->few_rows < rules->seal_rows;
     if (!choose_rewrite(g, rules, &plan) && !choose_run(g, rules, &plan) &&
-        !(few && choose_small(g, rules, &plan))) {
-        (void)choose_recode(g, rules, &plan);
+        !(few && choose_small(g, rules, &plan)) && !choose_recode(g, rules, &plan) &&
+        !rules->short_of_room) {
+        (void)choose_tidying(g, rules, &plan);
     }
     return plan;
 }

@@ -8,6 +8,10 @@
  * is written again only when its segment at least doubles, log2(rows / seal_rows) times at most,
  * and a few segments of each size remain.
  *
+ * Lists are built ten times as fast as graphs, and each segment costs a search its own nearest
+ * ones. So they are merged further, until each has over BUILD_TIDY_TIMES the rows of those behind
+ * it. That writes a row about twice as often, and can wait while rows are loaded.
+ *
  * A single segment is built again when a derived part is damaged or no longer as the options and
  * the schema want it, when tenants have changed (tenants.h), or when over a third of its rows are
  * dead.
@@ -24,6 +28,7 @@
 #include "shard/upkeep/options.h"
 
 #define BUILD_MERGE_WIDTH 4u
+#define BUILD_TIDY_TIMES 4u
 /* How many of the last segments may have fewer than seal_rows. */
 #define BUILD_SMALL_MAX 8u
 /* Most bytes of a segment's vectors: a build takes about twice that in memory. */
@@ -52,6 +57,7 @@ struct build_plan {
     uint64_t row_begin, row_end; /* row range of the new segment */
     size_t first, len;           /* BUILD_MERGE, BUILD_RECODE: the segments that it replaces */
     bool frees;                  /* BUILD_MERGE of one segment to free the room of its dead rows */
+    bool tidies;                 /* BUILD_MERGE of lists, which only makes searches faster */
 };
 
 /* Whether a segment is as the options and the schema want it. */
@@ -70,6 +76,9 @@ void build_options_fit(struct shard_options *options, const struct generation *g
 /* The codec of the options, or another one if it does not support the distance, which may have
  * changed since. */
 enum index_codec build_codec(const struct space_options *o, enum distance distance);
+
+/* Whether a segment has lists, and no graph. */
+bool build_has_lists(const struct segment *s);
 
 /* build_rules.rows_max for this schema. */
 uint64_t build_rows_max(const struct schema *schema);

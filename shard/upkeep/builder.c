@@ -11,6 +11,10 @@
 /* Between two seals of few rows (build_rules.few_rows) while more come: without it every write
  * would have a segment of its own, and wait for the disk behind it. */
 #define FEW_PAUSE_NS 50000000ull
+/* Rows pour in when one in so many of a sealing's come within this time. */
+#define POURING_SHARE 4u
+#define POURING_NS 1000000000ull
+#define SEARCHED_NS 1000000000ull
 
 /* --- plans ------------------------------------------------------------------------------------ */
 
@@ -127,10 +131,14 @@ static void make_due(struct build_lane *lane, uint64_t due_ns)
     }
 }
 
-static void wake_lane(struct build_lane *lane)
+static void wake_lane(struct build_lane *lane, bool tidies)
 {
     struct builder *b = lane->builder;
     mutex_lock(&b->lock);
+    if (lane->puts_off && !tidies) {
+        lane->puts_off = false;
+        make_due(lane, 0);
+    }
     lane->again = lane->active;
     if (!lane->active && !b->stopping) {
         submit(lane);
@@ -156,15 +164,30 @@ void builder_wake(struct builder *b)
 {
     uint64_t rows = 0;
     if (look(b, BUILDER_SEALS, &rows).kind != BUILD_NOTHING || atomic_load(&b->trim)) {
-        wake_lane(&b->lanes[BUILDER_SEALS]);
+        wake_lane(&b->lanes[BUILDER_SEALS], false);
     }
     const struct build_plan merge = look(b, BUILDER_MERGES, &rows);
     if (merge.frees) {
         hurry(&b->lanes[BUILDER_MERGES], rows);
     }
     if (merge.kind != BUILD_NOTHING) {
-        wake_lane(&b->lanes[BUILDER_MERGES]);
+        wake_lane(&b->lanes[BUILDER_MERGES], merge.tidies);
     }
+}
+
+/* It seldom writes, so that searches do not take the line from each other's caches. */
+void builder_note_search(struct builder *b)
+{
+    const uint64_t until_ns = clock_mono_ns(b->config.clock) + SEARCHED_NS;
+    if (atomic_load_explicit(&b->searched_ns, memory_order_relaxed) < until_ns) {
+        atomic_store_explicit(&b->searched_ns, until_ns + SEARCHED_NS, memory_order_relaxed);
+    }
+}
+
+bool builder_is_searched(const struct builder *b)
+{
+    const uint64_t until_ns = atomic_load_explicit(&b->searched_ns, memory_order_relaxed);
+    return until_ns != 0 && clock_mono_ns(b->config.clock) < until_ns;
 }
 
 void builder_want_trim(struct builder *b)
@@ -183,7 +206,7 @@ uint64_t builder_segment_id(struct builder *b, uint64_t least)
 
 /* --- one piece of work ------------------------------------------------------------------------ */
 
-enum step { STEP_IDLE, STEP_WORKED, STEP_PARKED };
+enum step { STEP_IDLE, STEP_WORKED, STEP_PARKED, STEP_PUT_OFF };
 
 /* Takes the lane's share of the budget. SHOAL_EBUSY: the lane is parked, and its job may run again
  * at once. */
@@ -228,6 +251,15 @@ static uint32_t threads_for(struct build_lane *lane)
     return !awaited ? 1 : cores < AWAITED_THREADS_MAX ? cores : AWAITED_THREADS_MAX;
 }
 
+/* Whether a tidying is to wait. */
+static bool is_loading(struct build_lane *lane, const struct generation *g,
+                       const struct shard_options *options)
+{
+    const bool pours = g->next_row > lane->next_row + options->seal_rows / POURING_SHARE;
+    lane->next_row = g->next_row;
+    return pours && !builder_is_searched(lane->builder);
+}
+
 static enum shoal_err work_once(struct build_lane *lane, enum step *step, struct errbuf *why)
 {
     struct builder *b = lane->builder;
@@ -238,10 +270,10 @@ static enum shoal_err work_once(struct build_lane *lane, enum step *step, struct
     const struct build_cost cost = { .merge = plan.kind != BUILD_SEAL,
                                      .memory_bytes = build_plan_rows(g, &plan) *
                                                      build_row_bytes(g, &options) };
+    *step = plan.tidies && is_loading(lane, g, &options) ? STEP_PUT_OFF : STEP_IDLE;
     generation_unref(g);
     lane->frees = plan.frees;
-    *step = STEP_IDLE;
-    if (plan.kind == BUILD_NOTHING) {
+    if (plan.kind == BUILD_NOTHING || *step == STEP_PUT_OFF) {
         return SHOAL_OK;
     }
     enum shoal_err rc = take_budget(lane, &cost, why);
@@ -343,20 +375,24 @@ static uint64_t next_due_ns(const struct build_lane *lane)
     if (lane->yields) { /* to the other lane, or to a plan of its own that makes room */
         return lane->number == BUILDER_MERGES ? 0 : now_ns + RETRY_FIRST_NS;
     }
+    if (lane->puts_off) {
+        return now_ns + POURING_NS;
+    }
     return lane->few && lane->again && b->finishing == 0 ? now_ns + FEW_PAUSE_NS : 0;
 }
 
 /* Afterwards the shard may be gone. */
-static void go_on_or_idle(struct build_lane *lane, bool worked)
+static void go_on_or_idle(struct build_lane *lane, enum step step)
 {
     struct builder *b = lane->builder;
     mutex_lock(&b->lock);
     assert(lane->active && !lane->building);
+    lane->puts_off = step == STEP_PUT_OFF && b->finishing == 0;
     if (lane->failures == 0) {
         lane->due_ns = next_due_ns(lane);
     }
     lane->active = false;
-    if ((worked || lane->again) && !b->stopping) {
+    if ((step != STEP_IDLE || lane->again) && !b->stopping) {
         submit(lane);
     }
     lane->again = false;
@@ -402,7 +438,7 @@ static void run_job(void *arg)
     if (step == STEP_WORKED && rc == SHOAL_OK) {
         builder_wake(b); /* what one lane did may be work for the other */
     }
-    go_on_or_idle(lane, step == STEP_WORKED);
+    go_on_or_idle(lane, step);
 }
 
 /* --- finishing -------------------------------------------------------------------------------- */

@@ -12,6 +12,9 @@
  * that shards take turns. A lane has one job at most. So only the one sealing moves growing_begin,
  * and only the one merge replaces segments.
  *
+ * Tidying. A merge that only makes searches faster would slow a load down, and be outdated at once.
+ * So while rows pour into a shard that nobody searches it is put off, a second at a time.
+ *
  * Failures. A failed build is tried again after a second, then two, and so on up to a minute. After
  * a merge has met damaged bytes, sealing goes on but merging stops.
  *
@@ -75,15 +78,17 @@ struct build_lane {
     bool again;        /* woken while active: the job makes one more plan before it ends */
     bool building;     /* host.build is running */
     bool waits;        /* for memory, a turn, or room on the disk */
+    bool puts_off;     /* a tidying, until due_ns */
     uint32_t failures; /* in a row */
     uint64_t due_ns;   /* the job does not run before */
     enum shoal_err rc; /* result of the last job, or why it waits */
     struct errbuf why;
     /* Of the last build. Used by the job alone. */
     uint64_t rows;
-    bool few;    /* it sealed few rows */
-    bool frees;  /* its purpose was to free room on the disk */
-    bool yields; /* the disk was full, so builds that free room come first */
+    uint64_t next_row; /* of the generation, when a tidying was last looked at */
+    bool few;          /* it sealed few rows */
+    bool frees;        /* its purpose was to free room on the disk */
+    bool yields;       /* the disk was full, so builds that free room come first */
 };
 
 /* Embedded in its shard. Guarded by `lock`, but for the atomics and the config. */
@@ -102,9 +107,10 @@ struct builder {
     uint64_t rounds;       /* jobs of both lanes that have ended */
     enum shoal_err rc;     /* result of the last of them */
     struct errbuf why;
-    struct cond ended;  /* a job has ended */
-    atomic_bool cancel; /* running builds must end early */
-    atomic_bool trim;   /* host.trim has work */
+    struct cond ended;            /* a job has ended */
+    atomic_bool cancel;           /* running builds must end early */
+    atomic_bool trim;             /* host.trim has work */
+    _Atomic uint64_t searched_ns; /* until then the shard counts as being searched */
 };
 
 void builder_init(struct builder *b, const struct builder_config *config);
@@ -113,6 +119,9 @@ void builder_release(struct builder *b);
 /* Starts a job in each lane that has work and no active job. Called after each change of the
  * generation or of the options. */
 void builder_wake(struct builder *b);
+/* Lists were searched; whether that was so within the last second or two. Neither takes a lock. */
+void builder_note_search(struct builder *b);
+bool builder_is_searched(const struct builder *b);
 /* Makes the next job call host.trim. Call builder_wake afterwards. */
 void builder_want_trim(struct builder *b);
 /* An unused id for a new segment, `least` or more. */

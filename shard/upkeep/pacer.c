@@ -1,9 +1,10 @@
 #include "shard/upkeep/pacer.h"
 
-#include "shard/segment/generation.h"
+#include "shard/upkeep/build_plan.h"
 
 #include <assert.h>
 #include <inttypes.h>
+#include <math.h>
 
 /* The other lines, in units of the first. */
 #define HARD 2u
@@ -13,6 +14,9 @@
 #define SMALL_SEALINGS 4u
 #define SMALL_BEGIN 8u
 #define SMALL_MOST 16u
+/* The same for pacer_load.searched_lists. */
+#define SEARCHED_BEGIN 1u
+#define SEARCHED_MOST 3u
 #define SHARE_LEAST 0.05
 #define WAIT_MAX_NS 2000000000ull
 /* Until it is measured. */
@@ -35,12 +39,16 @@ void pacer_release(struct pacer *p)
 
 /* --- what the pacer is told ------------------------------------------------------------------- */
 
-struct pacer_load pacer_load_of(const struct generation *g, uint32_t begin_rows)
+struct pacer_load pacer_load_of(const struct generation *g, uint32_t begin_rows, bool is_searched)
 {
     struct pacer_load load = { .growing_rows = generation_growing_rows(g),
                                .begin_rows = begin_rows };
     for (size_t i = 0; i < g->segments_len; i++) {
-        load.small_segments += g->segments[i].live < (uint64_t)begin_rows * SMALL_SEALINGS;
+        const bool is_small = g->segments[i].live < (uint64_t)begin_rows * SMALL_SEALINGS;
+        load.small_segments += is_small;
+        load.searched_lists = is_small && is_searched
+                                  ? load.searched_lists + build_has_lists(g->segments[i].segment)
+                                  : 0;
     }
     return load;
 }
@@ -140,17 +148,16 @@ static enum shoal_err wait_for_room(struct pacer *p, struct paced_write *w)
     return SHOAL_OK;
 }
 
-/* The share of the rate that small segments leave, up to 1. */
+/* The share of the rate that so many segments leave, up to 1. */
+static double share_between(uint32_t segments, uint32_t begin, uint32_t most)
+{
+    return fmax(SHARE_LEAST, fmin(((double)most - segments) / (most - begin), 1));
+}
+
 static double share_of_segments(const struct pacer_load *load)
 {
-    if (load->small_segments <= SMALL_BEGIN) {
-        return 1;
-    }
-    if (load->small_segments >= SMALL_MOST) {
-        return SHARE_LEAST;
-    }
-    const double share = (double)(SMALL_MOST - load->small_segments) / (SMALL_MOST - SMALL_BEGIN);
-    return share > SHARE_LEAST ? share : SHARE_LEAST;
+    return fmin(share_between(load->small_segments, SMALL_BEGIN, SMALL_MOST),
+                share_between(load->searched_lists, SEARCHED_BEGIN, SEARCHED_MOST));
 }
 
 /* The share of twice the rate that may be written; 0: any number of rows may come. */

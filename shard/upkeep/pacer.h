@@ -10,7 +10,8 @@
  * r is the rate at which rows were sealed lately. Below the first line writes run at full speed.
  * When writers are faster than the builder, growing rows settle halfway between the first two
  * lines, where as many rows come as are sealed. Small segments that wait to be merged lower the
- * rate in the same way, but never to zero, since a merge may take long.
+ * rate in the same way, but never to zero, since a merge may take long. While lists are searched
+ * that begins with the second of them, so that writes keep step with merging.
  *
  * No batch waits longer than two seconds for its turn. Clients give up after some seconds, and a
  * failed import is worse than slower searches. So if the builder gets almost no CPU, rows keep
@@ -42,6 +43,7 @@ struct pacer_load {
     uint64_t growing_rows;
     uint64_t begin_rows;     /* the first line: growing rows from which on writes are slowed; 1.. */
     uint32_t small_segments; /* with few rows compared to begin_rows */
+    uint32_t searched_lists; /* the last of them that have lists, if the shard is being searched */
 };
 
 /* Embedded in its shard. Guarded by `lock`, but for the clock. */
@@ -64,7 +66,7 @@ void pacer_init(struct pacer *p, const struct clock *clock);
 void pacer_release(struct pacer *p);
 
 /* The load that a generation means. */
-struct pacer_load pacer_load_of(const struct generation *g, uint32_t begin_rows);
+struct pacer_load pacer_load_of(const struct generation *g, uint32_t begin_rows, bool is_searched);
 void pacer_set_load(struct pacer *p, const struct pacer_load *load);
 /* Reports how many rows were sealed, and how long that took. Call pacer_set_load first. */
 void pacer_sealed(struct pacer *p, uint64_t rows, uint64_t took_ns);

@@ -109,6 +109,20 @@ static void test_small_segments_slow_writes_but_never_stop_them(void **state)
     assert_int_equal(held_ms(f, 10), 200);
 }
 
+static void test_writes_keep_step_with_the_merging_of_lists_that_are_searched(void **state)
+{
+    static const uint64_t expected_ms[] = { 0, 0, 200, 2000, 2000 };
+    struct fixture *f = *state;
+    pacer_sealed(&f->pacer, 1000, SECOND);
+    for (uint32_t n = 0; n < sizeof(expected_ms) / sizeof(expected_ms[0]); n++) {
+        const struct pacer_load load = { .begin_rows = BEGIN,
+                                         .small_segments = n,
+                                         .searched_lists = n };
+        pacer_set_load(&f->pacer, &load);
+        assert_int_equal(held_ms(f, 100), expected_ms[n]);
+    }
+}
+
 /* The second writer comes while the first one waits. */
 static bool write_meanwhile(void *arg, uint64_t until_ns)
 {
@@ -227,6 +241,7 @@ int main(void)
         CASE(test_the_rate_falls_between_the_lines),
         CASE(test_the_rate_follows_the_builders),
         CASE(test_small_segments_slow_writes_but_never_stop_them),
+        CASE(test_writes_keep_step_with_the_merging_of_lists_that_are_searched),
         CASE(test_writers_take_turns),
         CASE(test_who_waits_for_a_turn_goes_on_when_rows_were_sealed),
         CASE(test_beyond_the_last_line_a_write_waits_for_slow_builders),
