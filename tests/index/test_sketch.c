@@ -318,6 +318,32 @@ static void test_filters_hold_for_guests(void **state)
     free(vectors);
 }
 
+/* The hits that the caller has may all be poor: it asked an index of another topic first. */
+static void test_lists_that_hold_all_hits_are_searched_with_all_effort(void **state)
+{
+    struct test_index t;
+    size_t same = 0;
+    /* Without clusters, so that each list more finds more. */
+    float *vectors = test_vectors(INDEX_ROWS + INDEX_QUERIES, DIM, 1, DISTANCE_COSINE, test_seed());
+    (void)state;
+    build(&t, INDEX_IVF_FLAT, DISTANCE_COSINE, INDEX_CODEC_RABITQ4, vectors);
+    for (size_t i = 0; i < INDEX_QUERIES; i++) {
+        struct index_query q = { .vector = vectors + (INDEX_ROWS + i) * DIM, .k = 10, .nprobe = 3 };
+        struct index_hit alone[10];
+        struct index_hit later[10];
+        size_t n = 0;
+        assert_int_equal(index_search(t.index, &q, alone, &n, NULL), SHOAL_OK);
+        q.has_worst = true;
+        q.worst = -1;
+        assert_int_equal(index_search(t.index, &q, later, &n, NULL), SHOAL_OK);
+        assert_int_equal(n, q.k);
+        same += later[n - 1].score >= alone[n - 1].score;
+    }
+    assert_true(same >= INDEX_QUERIES * 8 / 10);
+    test_index_release(&t);
+    free(vectors);
+}
+
 static void test_what_is_better_than_the_worst_is_found(void **state)
 {
     (void)state;
@@ -435,6 +461,7 @@ int main(void)
         cmocka_unit_test(test_searches_find_as_much_as_without),
         cmocka_unit_test(test_guests_are_found_and_lists_without_are_searched),
         cmocka_unit_test(test_filters_hold_for_guests),
+        cmocka_unit_test(test_lists_that_hold_all_hits_are_searched_with_all_effort),
         cmocka_unit_test(test_what_is_better_than_the_worst_is_found),
         cmocka_unit_test(test_a_guest_that_is_no_row_is_refused),
         cmocka_unit_test(test_wrong_sketches_lead_nowhere),

@@ -4,64 +4,43 @@
 
 #include <sched.h>
 
-#define GRAPH_DIM 24
-#define LISTS_DIM 64
-#define ROWS_MAX 9000u
+#define DIM 24
+#define ROWS_MAX 8000u
 #define SEAL_ROWS 300u
 #define QUESTIONS 200
 #define K 10
 
-static int setup_with(void **state, struct schema schema, struct space_options options)
+/* Hard enough that little effort finds little: no clusters, and few links. */
+static int setup(void **state)
 {
     struct rig *r = calloc(1, sizeof(*r));
     assert_non_null(r);
     rig_init(r);
-    r->config.schema = schema;
-    r->config.options = (struct shard_options){ .spaces = { options }, .seal_rows = SEAL_ROWS };
+    r->config.schema = schema_single(DIM, DISTANCE_EUCLID);
+    r->config.options = (struct shard_options){
+        .spaces = { { .index = INDEX_HNSW, .m = 6, .ef_construction = 40 } }, .seal_rows = SEAL_ROWS
+    };
     rig_open(r);
     *state = r;
     return 0;
 }
 
-/* Hard enough that little effort finds little: no clusters, and few links. */
-static int setup_graph(void **state)
-{
-    return setup_with(state, schema_single(GRAPH_DIM, DISTANCE_EUCLID),
-                      (struct space_options){ .index = INDEX_HNSW, .m = 6, .ef_construction = 40 });
-}
-
-static int setup_lists(void **state)
-{
-    return setup_with(state, schema_single(LISTS_DIM, DISTANCE_COSINE),
-                      (struct space_options){ .index = INDEX_AUTO, .codec = INDEX_CODEC_AUTO });
-}
-
-/* Vectors lie in GRAPH_DIM components from `topic` on. */
-static void draw(const struct rig *r, const struct rand_source *rand, uint32_t topic, float *vector)
-{
-    const struct space *space = &r->config.schema.spaces[0];
-    memset(vector, 0, space->dim * sizeof(*vector));
-    test_vector(rand, space->distance, GRAPH_DIM, vector + topic);
-}
-
 /* In one operation, and so in one segment. */
-static void upsert(struct rig *r, const struct rand_source *rand, uint32_t topic, uint32_t first,
-                   uint32_t n)
+static void upsert(struct rig *r, const struct rand_source *rand, uint32_t first, uint32_t n)
 {
-    const uint32_t dim = r->config.schema.spaces[0].dim;
-    static float rows[ROWS_MAX * LISTS_DIM];
+    static float rows[ROWS_MAX * DIM];
     static struct vectors vectors[ROWS_MAX];
     static const struct slice payloads[ROWS_MAX];
     static struct point_id ids[ROWS_MAX];
     for (uint32_t i = 0; i < n; i++) {
         ids[i] = point_id_num(first + i);
-        draw(r, rand, topic, rows + (size_t)i * dim);
+        test_vector(rand, DISTANCE_EUCLID, DIM, rows + (size_t)i * DIM);
     }
-    vectors_rows(vectors, 0, rows, n, dim);
+    vectors_rows(vectors, 0, rows, n, DIM);
     const struct op op = { .kind = OP_UPSERT,
                            .points_len = n,
                            .points = ids,
-                           .of = { { .dim = dim } },
+                           .of = { { .dim = DIM } },
                            .vectors = vectors,
                            .payloads = payloads };
     assert_int_equal(rig_do(r, &op), n);
@@ -82,21 +61,20 @@ static size_t ask(struct rig *r, const float *vector, bool exact, struct shard_h
     return n;
 }
 
-static double recall_now(struct rig *r, uint64_t seed, uint32_t topic)
+static double recall_now(struct rig *r, uint64_t seed)
 {
     struct rand_seeded rand;
     size_t found = 0;
     rand_seeded_init(&rand, seed);
     for (int i = 0; i < QUESTIONS; i++) {
-        float vector[LISTS_DIM];
+        float vector[DIM];
         struct shard_hit hits[K];
         struct shard_hit truth[K];
-        draw(r, &rand.source, topic, vector);
+        test_vector(&rand.source, DISTANCE_EUCLID, DIM, vector);
         const size_t n = ask(r, vector, false, hits);
         assert_int_equal(ask(r, vector, true, truth), K);
         for (size_t j = 0; j < n; j++) {
-            found += !distance_better(r->config.schema.spaces[0].distance, truth[K - 1].score,
-                                      hits[j].score);
+            found += hits[j].score <= truth[K - 1].score;
         }
     }
     return (double)found / (QUESTIONS * K);
@@ -106,18 +84,18 @@ static void test_enough_is_found_without_any_setting(void **state)
 {
     struct rig *r = *state;
     const uint64_t seed = test_seed();
-    static const uint32_t sizes[] = { 8000, 3600, 1600, 700, SEAL_ROWS }; /* not to be merged */
+    static const uint32_t sizes[] = { ROWS_MAX, 3600, 1600, 700, SEAL_ROWS }; /* not to be merged */
     struct rand_seeded rand;
     uint32_t first = 0;
     rand_seeded_init(&rand, seed);
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
-        upsert(r, &rand.source, 0, first, sizes[i]);
+        upsert(r, &rand.source, first, sizes[i]);
         first += sizes[i];
     }
     const uint64_t segments = rig_info(r).segments;
-    const double many = recall_now(r, seed + 1, 0);
+    const double many = recall_now(r, seed + 1);
     rig_optimize(r);
-    const double one = recall_now(r, seed + 1, 0);
+    const double one = recall_now(r, seed + 1);
     print_message("recall@%d %.3f in %" PRIu64 " segments, %.3f in one\n", K, many, segments, one);
     assert_int_equal(rig_info(r).segments, 1);
     assert_int_equal(segments, 5);
@@ -126,30 +104,10 @@ static void test_enough_is_found_without_any_setting(void **state)
     assert_true(one >= 0.94);
 }
 
-/* Later lists are searched with less effort, but not when they turn out to hold the hits. */
-static void test_enough_is_found_in_later_lists(void **state)
-{
-    struct rig *r = *state;
-    const uint64_t seed = test_seed();
-    const uint32_t other = LISTS_DIM - GRAPH_DIM;
-    struct rand_seeded rand;
-    rand_seeded_init(&rand, seed);
-    upsert(r, &rand.source, 0, 0, ROWS_MAX);
-    upsert(r, &rand.source, other, ROWS_MAX, 2200);
-    assert_int_equal(rig_info(r).segments, 2);
-    const double found = recall_now(r, seed + 1, other);
-    print_message("recall@%d %.3f where all hits are in the second segment\n", K, found);
-    assert_true(found >= 0.94);
-    upsert(r, &rand.source, other, ROWS_MAX + 2200, SEAL_ROWS);
-    assert_int_equal(rig_info(r).segments, 1); /* it is tidied by itself */
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_enough_is_found_without_any_setting, setup_graph,
-                                        rig_teardown),
-        cmocka_unit_test_setup_teardown(test_enough_is_found_in_later_lists, setup_lists,
+        cmocka_unit_test_setup_teardown(test_enough_is_found_without_any_setting, setup,
                                         rig_teardown),
     };
     return cmocka_run_group_tests_name("shard recall", tests, NULL, NULL);
