@@ -1,6 +1,6 @@
 # bench_<subject>.c: a program over the rooms, and over libshoal as its users link it. files.c and framing.c
 # are linked into each.
-set(embedded bench_filter bench_server) # over libshoal-embedded instead
+set(embedded bench_bare bench_filter bench_server) # over libshoal-embedded instead
 file(GLOB benches CONFIGURE_DEPENDS bench_*.c)
 add_custom_target(benches)
 foreach(source IN LISTS benches)

@@ -1,11 +1,13 @@
 /* The least that a server can do: what the machine itself adds to a served search.
  *
- *     bench_bare MICROSECONDS
+ *     bench_bare file:///DIR COLLECTION DIM QUERIES EF
  *
  * Listens on the loopback address and prints `ready port=`. One connection after the other: it
- * reads a request, keeps the core busy for as long as a search would, and sends an answer of that
- * length without points, which bench_server takes. It parses nothing. Ends with a signal. */
-#include "base/clock.h"
+ * reads a request, searches in process for the next row of the file QUERIES, and sends an answer of
+ * the usual length without points, which bench_server takes. It parses nothing, and writes nothing
+ * down. Ends with a signal. */
+#include "bench/files.h"
+#include "client/shoal.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -15,6 +17,15 @@
 #include <unistd.h>
 
 #define BODY_LEN 540
+#define K 10
+
+struct searches {
+    struct shoal *db;
+    const char *collection;
+    struct mapping queries;
+    size_t at; /* the byte of the next */
+    struct shoal_search search;
+};
 
 static _Noreturn void die(const char *what)
 {
@@ -38,7 +49,20 @@ static int listen_anywhere(void)
     return fd;
 }
 
-static void answer_all(int fd, uint64_t busy_ns)
+static void search_next(struct searches *s)
+{
+    struct shoal_hits *hits = NULL;
+    char why[SHOAL_WHY_MAX];
+    s->search.vector = (const void *)(s->queries.data + s->at);
+    s->at = (s->at + s->search.dim * sizeof(float)) % s->queries.len;
+    if (shoal_search(s->db, s->collection, &s->search, &hits, why) != 0) {
+        (void)fprintf(stderr, "search: %s\n", why);
+        exit(1);
+    }
+    shoal_hits_free(hits);
+}
+
+static void answer_all(int fd, struct searches *s)
 {
     static char request[1 << 16];
     char answer[2 * BODY_LEN];
@@ -49,9 +73,7 @@ static void answer_all(int fd, uint64_t busy_ns)
         if (request[n - 1] != '}') {
             continue; /* its body has not ended */
         }
-        const uint64_t until_ns = clock_mono_ns(clock_real()) + busy_ns;
-        while (clock_mono_ns(clock_real()) < until_ns) {
-        }
+        search_next(s);
         if (write(fd, answer, (size_t)len) != len) {
             die("write");
         }
@@ -60,18 +82,27 @@ static void answer_all(int fd, uint64_t busy_ns)
 
 int main(int argc, char **argv)
 {
-    if (argc != 2) {
-        (void)fputs("bench_bare MICROSECONDS\n", stderr);
+    if (argc != 6) {
+        (void)fputs("bench_bare file:///DIR COLLECTION DIM QUERIES EF\n", stderr);
         return 2;
     }
-    const uint64_t busy_ns = (uint64_t)(strtod(argv[1], NULL) * 1e3);
+    char why[SHOAL_WHY_MAX];
+    struct searches s = { .collection = argv[2],
+                          .queries = map_file(argv[4]),
+                          .search = { .dim = (uint32_t)strtoul(argv[3], NULL, 10),
+                                      .limit = K,
+                                      .ef = (uint32_t)strtoul(argv[5], NULL, 10) } };
+    if (shoal_open(argv[1], NULL, &s.db, why) != 0) {
+        (void)fprintf(stderr, "%s: %s\n", argv[1], why);
+        return 1;
+    }
     const int listening = listen_anywhere();
     for (;;) {
         const int fd = accept4(listening, NULL, NULL, SOCK_CLOEXEC);
         if (fd < 0) {
             die("accept");
         }
-        answer_all(fd, busy_ns);
+        answer_all(fd, &s);
         (void)close(fd);
     }
 }

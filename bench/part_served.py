@@ -73,13 +73,15 @@ class Served:
             line["cpu_us"] = (cpu_s(pid) - before) / asked * 1e6
         return line
 
-    def ask_bare(self, busy_us: float) -> dict:
-        with subprocess.Popen([self.bench.program("bench_bare"), str(busy_us)],
-                              stdout=subprocess.PIPE, text=True) as bare:
+    def ask_bare(self) -> dict:
+        command = [self.bench.program("bench_bare"), f"file://{self.folder}", "bench",
+                   self.data.dim, self.data.query, EF]
+        with subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE, text=True) as bare:
             try:
                 assert bare.stdout is not None
-                port = fields(bare.stdout.readline())["port"]
-                return self.ask(f"http://127.0.0.1:{port}", 1, bare.pid)
+                url = f"http://127.0.0.1:{fields(bare.stdout.readline())['port']}"
+                self.ask(url, 1)  # the pages of its files are mapped
+                return self.ask(url, 1, bare.pid)
             finally:
                 bare.terminate()
 
@@ -92,7 +94,7 @@ class Served:
             lines["nng"] = self.ask(server.nng, connections, server.process.pid)
             self.memory = server.memory_mb()
         if connections == 1:
-            lines["bare"] = self.ask_bare(alone_us)
+            lines["bare"] = self.ask_bare()
         for where, line in lines.items():
             line["beyond_us"] = line["cpu_us"] - alone_us
             self.lines.setdefault((cores, connections, where), []).append(line)

@@ -65,9 +65,13 @@ struct kept {
     size_t far;
 };
 
-static float much_nearer(const struct cloud *c, const float *query, float key)
+/* By the distance itself: a product with a long row may be as great as the query's with itself. */
+static float much_nearer(const struct cloud *c, const float *query, size_t row)
 {
-    return (key + key_of(c, query, query)) / 2;
+    const float squares =
+        kernel_for(DISTANCE_EUCLID, ELEMENT_F32)->one(query, row_of(c, row), c->config.dim);
+    return key_of(c, query, row_of(c, row)) -
+           squares / (c->config.distance == DISTANCE_EUCLID ? 2 : 4);
 }
 
 static void check_kept(struct kept kept, double least)
@@ -97,7 +101,7 @@ static void check_rows(enum distance d, uint32_t dim)
         for (uint32_t row = 0; row < ROWS; row++) {
             const float key = key_of(&c, query, row_of(&c, row));
             kept.at_bound += sketch_rows_sift(q, key, (uint32_t[]){ row }, 1, keys[0]);
-            kept.far += sketch_rows_sift(q, much_nearer(&c, query, key), (uint32_t[]){ row }, 1,
+            kept.far += sketch_rows_sift(q, much_nearer(&c, query, row), (uint32_t[]){ row }, 1,
                                          keys[0]);
         }
     }
@@ -148,7 +152,7 @@ static void check_lists(enum distance d, uint32_t dim)
         for (size_t row = 0; row < ROWS; row++) {
             const float key = key_of(&c, query, row_of(&c, row));
             kept.at_bound += list_keeps(&s, &t, row, key);
-            kept.far += list_keeps(&s, &t, row, much_nearer(&c, query, key));
+            kept.far += list_keeps(&s, &t, row, much_nearer(&c, query, row));
         }
     }
     check_kept(kept, 0.95);
