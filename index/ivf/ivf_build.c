@@ -15,6 +15,8 @@
 #define LISTS_PER_ROOT 4.0
 #define LISTS_PER_ROOT_WITH_GUESTS 2.0
 #define LIST_ROWS_MIN 8
+/* A shorter list takes longer to find and to begin than to read by its sketches. */
+#define LIST_ROWS_MIN_WITH_GUESTS 48
 /* With guests, more of them make a search up to a tenth faster as long as each keeps so many rows:
  * fewer where centroids have sketches, and cost little. */
 #define LISTS_PER_ROOT_IF_LONG 3.0
@@ -32,12 +34,12 @@ static bool has_guests(const struct index_config *config)
 static uint32_t lists_for(const struct index_config *config, size_t rows)
 {
     double lists = config->nlist;
-    if (config->nlist == 0) {
-        const double per_root = has_guests(config) ? LISTS_PER_ROOT_WITH_GUESTS : LISTS_PER_ROOT;
-        lists = fmin(per_root * sqrt((double)rows), (double)rows / LIST_ROWS_MIN);
-    }
-    if (config->nlist == 0 && has_guests(config)) {
+    if (config->nlist == 0 && !has_guests(config)) {
+        lists = fmin(LISTS_PER_ROOT * sqrt((double)rows), (double)rows / LIST_ROWS_MIN);
+    } else if (config->nlist == 0) {
         const double each = config->dim >= IVF_SKETCHED_DIM_MIN ? LONG_ROWS_SKETCHED : LONG_ROWS;
+        lists = fmin(LISTS_PER_ROOT_WITH_GUESTS * sqrt((double)rows),
+                     (double)rows / LIST_ROWS_MIN_WITH_GUESTS);
         lists = fmax(lists, fmin(LISTS_PER_ROOT_IF_LONG * sqrt((double)rows), (double)rows / each));
     }
     lists = fmin(fmax(lists, 1), fmin((double)rows, INDEX_NLIST_MAX));

@@ -14,9 +14,11 @@
 #define SMALL_SEALINGS 4u
 #define SMALL_BEGIN 8u
 #define SMALL_MOST 16u
-/* The same for pacer_load.searched_lists. */
+/* While lists are searched: the same for pacer_load.last_lists, and the second line lies one part
+ * in so many beyond the first. */
 #define SEARCHED_BEGIN 1u
-#define SEARCHED_MOST 3u
+#define SEARCHED_MOST 2u
+#define SEARCHED_BEYOND 10u
 #define SHARE_LEAST 0.05
 #define WAIT_MAX_NS 2000000000ull
 /* Until it is measured. */
@@ -28,13 +30,51 @@ void pacer_init(struct pacer *p, const struct clock *clock)
 {
     *p = (struct pacer){ .clock = clock, .load = { .begin_rows = UINT64_MAX / MOST } };
     mutex_init(&p->lock);
-    cond_init(&p->sealed);
+    cond_init(&p->relieved);
 }
 
 void pacer_release(struct pacer *p)
 {
-    cond_release(&p->sealed);
+    cond_release(&p->relieved);
     mutex_release(&p->lock);
+}
+
+/* --- shares of the rate ----------------------------------------------------------------------- */
+
+/* The share of the rate that so many segments leave, up to 1. */
+static double share_between(uint32_t segments, uint32_t begin, uint32_t most)
+{
+    return fmax(SHARE_LEAST, fmin(((double)most - segments) / (most - begin), 1));
+}
+
+static double share_of_segments(const struct pacer_load *load)
+{
+    return fmin(share_between(load->small_segments, SMALL_BEGIN, SMALL_MOST),
+                load->is_searched ? share_between(load->last_lists, SEARCHED_BEGIN, SEARCHED_MOST)
+                                  : 1);
+}
+
+/* The share of twice the rate that may be written; 0: any number of rows may come. */
+static double share_now(const struct pacer_load *load)
+{
+    const double of_segments = share_of_segments(load);
+    if (load->growing_rows < load->begin_rows) {
+        return of_segments < 1 ? of_segments / 2 : 0;
+    }
+    const uint64_t hard = load->is_searched
+                              ? load->begin_rows + load->begin_rows / SEARCHED_BEYOND + 1
+                              : load->begin_rows * HARD;
+    const double left = load->growing_rows < hard ? (double)(hard - load->growing_rows) : 1;
+    return left / (double)(hard - load->begin_rows) * of_segments;
+}
+
+/* A turn that was reckoned with one share comes sooner with a greater. */
+static uint64_t sooner(uint64_t turn_ns, uint64_t now_ns, double was, double is)
+{
+    if (turn_ns <= now_ns || (is > 0 && is <= was)) {
+        return turn_ns;
+    }
+    return now_ns + (is == 0 ? 0 : (uint64_t)((double)(turn_ns - now_ns) * was / is));
 }
 
 /* --- what the pacer is told ------------------------------------------------------------------- */
@@ -42,13 +82,12 @@ void pacer_release(struct pacer *p)
 struct pacer_load pacer_load_of(const struct generation *g, uint32_t begin_rows, bool is_searched)
 {
     struct pacer_load load = { .growing_rows = generation_growing_rows(g),
-                               .begin_rows = begin_rows };
+                               .begin_rows = begin_rows,
+                               .is_searched = is_searched };
     for (size_t i = 0; i < g->segments_len; i++) {
         const bool is_small = g->segments[i].live < (uint64_t)begin_rows * SMALL_SEALINGS;
         load.small_segments += is_small;
-        load.searched_lists = is_small && is_searched
-                                  ? load.searched_lists + build_has_lists(g->segments[i].segment)
-                                  : 0;
+        load.last_lists = is_small ? load.last_lists + build_has_lists(g->segments[i].segment) : 0;
     }
     return load;
 }
@@ -57,6 +96,12 @@ void pacer_set_load(struct pacer *p, const struct pacer_load *load)
 {
     assert(load->begin_rows > 0);
     mutex_lock(&p->lock);
+    const double was = share_now(&p->load);
+    const uint64_t next_ns = sooner(p->next_ns, clock_mono_ns(p->clock), was, share_now(load));
+    if (next_ns < p->next_ns) {
+        cond_broadcast(&p->relieved);
+    }
+    p->next_ns = next_ns;
     p->load = *load;
     mutex_unlock(&p->lock);
 }
@@ -67,7 +112,7 @@ void pacer_sealed(struct pacer *p, uint64_t rows, uint64_t took_ns)
     mutex_lock(&p->lock);
     p->rows_per_s = p->rows_per_s == 0 ? rate
                                        : p->rows_per_s + (rate - p->rows_per_s) * LAST_WEIGHT;
-    cond_broadcast(&p->sealed);
+    cond_broadcast(&p->relieved);
     mutex_unlock(&p->lock);
 }
 
@@ -91,7 +136,7 @@ void pacer_stop(struct pacer *p)
 {
     mutex_lock(&p->lock);
     p->stopping = true;
-    cond_broadcast(&p->sealed);
+    cond_broadcast(&p->relieved);
     mutex_unlock(&p->lock);
 }
 
@@ -103,13 +148,13 @@ struct paced_write {
     struct errbuf *why;
 };
 
-/* Until this moment, the deadline, a sealing or the end of the pacer. */
+/* Until this moment, the deadline, a relief or the end of the pacer. */
 static enum shoal_err wait_until(struct pacer *p, struct paced_write *w, uint64_t until_ns)
 {
     assert(mutex_is_held(&p->lock));
     const uint64_t begin_ns = clock_mono_ns(p->clock);
     const bool is_last = w->deadline_ns != 0 && w->deadline_ns < until_ns;
-    (void)clock_wait_until(p->clock, &p->sealed, &p->lock, is_last ? w->deadline_ns : until_ns);
+    (void)clock_wait_until(p->clock, &p->relieved, &p->lock, is_last ? w->deadline_ns : until_ns);
     const uint64_t now_ns = clock_mono_ns(p->clock);
     w->held_ns += now_ns - begin_ns;
     p->held_ns += now_ns - begin_ns;
@@ -148,36 +193,12 @@ static enum shoal_err wait_for_room(struct pacer *p, struct paced_write *w)
     return SHOAL_OK;
 }
 
-/* The share of the rate that so many segments leave, up to 1. */
-static double share_between(uint32_t segments, uint32_t begin, uint32_t most)
-{
-    return fmax(SHARE_LEAST, fmin(((double)most - segments) / (most - begin), 1));
-}
-
-static double share_of_segments(const struct pacer_load *load)
-{
-    return fmin(share_between(load->small_segments, SMALL_BEGIN, SMALL_MOST),
-                share_between(load->searched_lists, SEARCHED_BEGIN, SEARCHED_MOST));
-}
-
-/* The share of twice the rate that may be written; 0: any number of rows may come. */
-static double share_now(const struct pacer_load *load)
-{
-    const double of_segments = share_of_segments(load);
-    if (load->growing_rows < load->begin_rows) {
-        return of_segments < 1 ? of_segments / 2 : 0;
-    }
-    const uint64_t hard = load->begin_rows * HARD;
-    const double left = load->growing_rows < hard ? (double)(hard - load->growing_rows) : 1;
-    return left / (double)(hard - load->begin_rows) * of_segments;
-}
-
 /* Writers take turns: each moves the next turn back by the time that its rows take at the rate of
  * now, and waits until then. */
 static enum shoal_err wait_for_turn(struct pacer *p, struct paced_write *w, uint32_t rows)
 {
     assert(mutex_is_held(&p->lock));
-    const double share = share_now(&p->load);
+    double share = share_now(&p->load);
     if (share == 0) {
         p->next_ns = 0;
         return SHOAL_OK;
@@ -190,12 +211,14 @@ static enum shoal_err wait_for_turn(struct pacer *p, struct paced_write *w, uint
     p->next_ns = p->next_ns > now_ns ? p->next_ns : now_ns;
     p->next_ns += took_ns < (double)WAIT_MAX_NS ? (uint64_t)took_ns : WAIT_MAX_NS;
     p->next_ns = p->next_ns < latest_ns ? p->next_ns : latest_ns;
-    const uint64_t turn_ns = p->next_ns;
-    while (clock_mono_ns(p->clock) < turn_ns && share_now(&p->load) > 0) {
+    uint64_t turn_ns = p->next_ns;
+    while (clock_mono_ns(p->clock) < turn_ns) {
         const enum shoal_err rc = wait_until(p, w, turn_ns);
         if (rc != SHOAL_OK) {
             return rc;
         }
+        turn_ns = sooner(turn_ns, clock_mono_ns(p->clock), share, share_now(&p->load));
+        share = fmax(share, share_now(&p->load));
     }
     return SHOAL_OK;
 }

@@ -10,8 +10,11 @@
  * r is the rate at which rows were sealed lately. Below the first line writes run at full speed.
  * When writers are faster than the builder, growing rows settle halfway between the first two
  * lines, where as many rows come as are sealed. Small segments that wait to be merged lower the
- * rate in the same way, but never to zero, since a merge may take long. While lists are searched
- * that begins with the second of them, so that writes keep step with merging.
+ * rate in the same way, but never to zero, since a merge may take long. A writer that waits goes
+ * on sooner when the load falls.
+ *
+ * While lists are searched, searches come first: the second line lies just beyond the first, and
+ * already a second small segment lowers the rate. So writes keep step with merging.
  *
  * No batch waits longer than two seconds for its turn. Clients give up after some seconds, and a
  * failed import is worse than slower searches. So if the builder gets almost no CPU, rows keep
@@ -43,14 +46,15 @@ struct pacer_load {
     uint64_t growing_rows;
     uint64_t begin_rows;     /* the first line: growing rows from which on writes are slowed; 1.. */
     uint32_t small_segments; /* with few rows compared to begin_rows */
-    uint32_t searched_lists; /* the last of them that have lists, if the shard is being searched */
+    uint32_t last_lists;     /* those of them that have lists, and no large segment behind them */
+    bool is_searched;        /* lists of the shard, lately */
 };
 
 /* Embedded in its shard. Guarded by `lock`, but for the clock. */
 struct pacer {
     const struct clock *clock;
     struct mutex lock;
-    struct cond sealed; /* rows were sealed, or the pacer stops */
+    struct cond relieved; /* rows were sealed, turns come sooner, or the pacer stops */
     struct pacer_load load;
     double rows_per_s;    /* sealed lately; 0: not measured yet */
     uint64_t next_ns;     /* the next batch has to wait until then */

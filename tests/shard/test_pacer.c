@@ -111,16 +111,31 @@ static void test_small_segments_slow_writes_but_never_stop_them(void **state)
 
 static void test_writes_keep_step_with_the_merging_of_lists_that_are_searched(void **state)
 {
-    static const uint64_t expected_ms[] = { 0, 0, 200, 2000, 2000 };
+    static const uint64_t expected_ms[] = { 0, 0, 2000, 2000 };
     struct fixture *f = *state;
     pacer_sealed(&f->pacer, 1000, SECOND);
     for (uint32_t n = 0; n < sizeof(expected_ms) / sizeof(expected_ms[0]); n++) {
-        const struct pacer_load load = { .begin_rows = BEGIN,
-                                         .small_segments = n,
-                                         .searched_lists = n };
+        const struct pacer_load load = {
+            .begin_rows = BEGIN, .small_segments = n, .last_lists = n, .is_searched = true
+        };
         pacer_set_load(&f->pacer, &load);
         assert_int_equal(held_ms(f, 100), expected_ms[n]);
     }
+}
+
+static void test_fewer_rows_grow_while_lists_are_searched(void **state)
+{
+    struct fixture *f = *state;
+    struct pacer_load load = { .growing_rows = BEGIN * 5 / 4,
+                               .begin_rows = BEGIN,
+                               .last_lists = 2 };
+    pacer_sealed(&f->pacer, 1000, SECOND);
+    pacer_set_load(&f->pacer, &load);
+    assert_int_equal(held_ms(f, 150), 100);
+    load.is_searched = true;
+    load.last_lists = 0;
+    pacer_set_load(&f->pacer, &load);
+    assert_int_equal(held_ms(f, 150), 2000);
 }
 
 /* The second writer comes while the first one waits. */
@@ -166,6 +181,27 @@ static void test_who_waits_for_a_turn_goes_on_when_rows_were_sealed(void **state
     f->then_ns = f->clock.now_ns + SECOND / 4;
     f->then_load = (struct pacer_load){ .begin_rows = BEGIN };
     assert_int_equal(held_ms(f, 500), 250);
+}
+
+static bool merge_meanwhile(void *arg, uint64_t until_ns)
+{
+    struct fixture *f = arg;
+    (void)until_ns;
+    f->clock.meanwhile = NULL;
+    clock_manual_advance_ns(&f->clock, SECOND / 5);
+    set_load(f, 0, 12);
+    return true;
+}
+
+/* Of a second at a twentieth of the rate a fifth has passed; the rest goes ten times as fast. */
+static void test_a_turn_comes_sooner_when_segments_were_merged(void **state)
+{
+    struct fixture *f = *state;
+    pacer_sealed(&f->pacer, 1000, SECOND);
+    set_load(f, 0, 16);
+    f->clock.meanwhile = merge_meanwhile;
+    assert_int_equal(held_ms(f, 50), 200 + 80);
+    assert_int_equal(held_ms(f, 50), 100);
 }
 
 static void test_beyond_the_last_line_a_write_waits_for_slow_builders(void **state)
@@ -242,8 +278,10 @@ int main(void)
         CASE(test_the_rate_follows_the_builders),
         CASE(test_small_segments_slow_writes_but_never_stop_them),
         CASE(test_writes_keep_step_with_the_merging_of_lists_that_are_searched),
+        CASE(test_fewer_rows_grow_while_lists_are_searched),
         CASE(test_writers_take_turns),
         CASE(test_who_waits_for_a_turn_goes_on_when_rows_were_sealed),
+        CASE(test_a_turn_comes_sooner_when_segments_were_merged),
         CASE(test_beyond_the_last_line_a_write_waits_for_slow_builders),
         CASE(test_beyond_the_last_line_a_write_is_refused_when_sealing_fails),
         CASE(test_a_held_back_write_keeps_its_deadline),

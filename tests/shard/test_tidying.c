@@ -59,7 +59,7 @@ static void test_graphs_are_not_tidied(void **state)
     add_segment(f, &r, 1);
     add_segment(f, &r, 1);
     assert_int_equal(build_plan_merge(f->g, &r).kind, BUILD_NOTHING);
-    assert_int_equal(pacer_load_of(f->g, STEP, true).searched_lists, 0);
+    assert_int_equal(pacer_load_of(f->g, STEP, true).last_lists, 0);
 }
 
 static void test_nothing_is_tidied_without_room(void **state)
@@ -87,8 +87,7 @@ static void test_the_last_small_segments_hold_writes_back_while_searched(void **
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         add_segment(f, &r, steps[i]);
     }
-    assert_int_equal(pacer_load_of(f->g, STEP, true).searched_lists, 2);
-    assert_int_equal(pacer_load_of(f->g, STEP, false).searched_lists, 0);
+    assert_int_equal(pacer_load_of(f->g, STEP, true).last_lists, 2);
 }
 
 /* --- the builder ------------------------------------------------------------------------------ */
