@@ -211,6 +211,7 @@ static void measure(struct ingest *in)
     struct times idle = times_new();
     struct times busy = times_new();
     struct thread writer;
+    const uint64_t paced_ms = rig_info(&in->rig).paced_ms; /* of the first half */
     ask_all(in, IDLE_PASSES, &idle);
     report("idle", &idle);
     (void)printf("recall phase=idle recall=%.4f segments=%" PRIu64 "\n", recall_now(in),
@@ -234,9 +235,9 @@ static void measure(struct ingest *in)
     (void)printf("ingest rows=%zu seconds=%.2f rows_per_s=%.0f paced_s=%.2f growing_most=%" PRIu64
                  " segments_most=%" PRIu64 " missed=%" PRIu64
                  " p99_ratio=%.2f cpu_p99_ratio=%.2f\n",
-                 rows, seconds, (double)rows / seconds, (double)rig_info(&in->rig).paced_ms / 1e3,
-                 in->growing_most, in->segments_most, in->missed,
-                 p99_ratio(busy.ns, busy.len, idle.ns, idle.len),
+                 rows, seconds, (double)rows / seconds,
+                 (double)(rig_info(&in->rig).paced_ms - paced_ms) / 1e3, in->growing_most,
+                 in->segments_most, in->missed, p99_ratio(busy.ns, busy.len, idle.ns, idle.len),
                  p99_ratio(busy.cpu_ns, busy.len, idle.cpu_ns, idle.len));
     measure_settled(in, &busy);
     times_free(&idle);
