@@ -346,6 +346,20 @@ static enum shoal_err begin(struct state *s, const struct schema *schema, struct
     return rc == SHOAL_OK ? store_sync(s->store, why) : rc;
 }
 
+/* What is free on a full disk are the reserves that log and catalog have just given back, to delete
+ * (store_reserve.h). A new shard must not take them, and will need one of its own. */
+static enum shoal_err check_room(const char *path, struct errbuf *why)
+{
+    const struct disk *disk = disk_real();
+    const unsigned least = 3 * STORE_RESERVE_BYTES;
+    struct disk_space space;
+    const enum shoal_err rc = disk->space(disk->arg, path, &space, why);
+    if (rc != SHOAL_OK || space.free_bytes >= least) {
+        return rc;
+    }
+    return err_set(why, SHOAL_EFULL, "a new shard needs %u MiB free on the disk", least >> 20);
+}
+
 /* Made aside, with its tables and first records, a file takes one sync; made in its place it would
  * take one for each step. */
 static enum shoal_err make_file(const char *path, const struct schema *schema, struct errbuf *why)
@@ -365,7 +379,10 @@ static enum shoal_err make_file(const char *path, const struct schema *schema, s
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = begin(&s, schema, why);
+    rc = check_room(aside, why);
+    if (rc == SHOAL_OK) {
+        rc = begin(&s, schema, why);
+    }
     store_close(s.store);
     if (rc != SHOAL_OK) {
         goto fail;

@@ -227,6 +227,9 @@ def test_collections_on_a_full_disk(server, disk):
         assert "make room" in is_full(*create(server, "d", shard_number=2))
         assert server.call("GET", "/collections/d")[0] == 404
         assert names(server) == ["c"]
+    # As much as the log gives back of its reserve for a moment, to delete.
+    os.truncate(filler, filler.stat().st_size - (4 << 20))
+    assert "make room" in is_full(*create(server, "d"))
     books.check()
     filler.unlink()
     goes_on(lambda: create(server, "d"))
