@@ -34,12 +34,15 @@
 #include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define FILE_MODE 0640
 /* LMDB's head and a cache line for each reader. */
 #define LOCK_FILE_BYTES (4096 + STORE_READERS_MAX * 64)
 #define PROBE_BYTES (1 << 20)
+/* So much may be free on a disk that was full a moment ago: others give their reserves back. */
+#define GIVEN_BYTES_MAX (8 * (uint64_t)STORE_RESERVE_BYTES)
 
 static char *path_with(const char *path, const char *suffix)
 {
@@ -235,8 +238,13 @@ static bool lost_pages(const struct store_disk *d)
 bool store_disk__is_full(struct store_disk *d)
 {
     struct stat st;
+    struct statvfs fs;
     if (lost_pages(d) || fstat(d->fd, &st) != 0) {
         return false;
+    }
+    if (fstatvfs(d->fd, &fs) == 0 && fs.f_blocks > 0 &&
+        (uint64_t)fs.f_bavail * fs.f_frsize < GIVEN_BYTES_MAX) {
+        return true;
     }
     /* A file a little longer than its last page is in nobody's way, should this stop half-way. */
     const int failure = posix_fallocate(d->fd, st.st_size, PROBE_BYTES);

@@ -37,8 +37,8 @@ enum shoal_err store_disk__sync_name(const struct store_disk *d, struct errbuf *
 /* Puts the file made aside in the place of a new data file, durably, and opens that one instead. */
 enum shoal_err store_disk__take(struct store_disk *d, struct errbuf *why);
 
-/* After LMDB answered EIO: whether no page was lost and the disk is full. No transaction is live.
- */
+/* After LMDB answered EIO, as it does for a short write: whether no page was lost and the disk is
+ * full, or nearly. No transaction is live. */
 bool store_disk__is_full(struct store_disk *d);
 
 /* What the host lets any file of this process grow to (ulimit -f); UINT64_MAX: no limit. */
