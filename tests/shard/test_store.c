@@ -15,7 +15,6 @@
 #include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -34,16 +33,6 @@ int fdatasync(int fildes)
         return -1;
     }
     return (int)syscall(SYS_fdatasync, fildes);
-}
-
-/* What the store is told is free. */
-static _Atomic unsigned free_mib = 1000;
-
-int fstatvfs(int fildes, struct statvfs *buf)
-{
-    (void)fildes;
-    *buf = (struct statvfs){ .f_frsize = MIB, .f_blocks = 1000, .f_bavail = free_mib };
-    return 0;
 }
 
 struct fixture {
@@ -508,20 +497,6 @@ static void test_failed_sync_stops_writes_until_reopened(void **state)
     assert_int_equal(put_range(f, 10, 20), SHOAL_OK);
 }
 
-/* LMDB calls a short write EIO. Before the store looks why, another has given its reserve back. */
-static void test_a_disk_that_was_full_a_moment_ago_is_not_taken_for_broken(void **state)
-{
-    struct fixture *f = *state;
-    assert_int_equal(put_range(f, 0, 10), SHOAL_OK);
-    atomic_store(&sync_failures, 1);
-    free_mib = STORE_RESERVE_BYTES / MIB;
-    const enum shoal_err rc = put_range(f, 10, 20);
-    free_mib = 1000;
-    assert_int_equal(rc, SHOAL_EFULL);
-    assert_int_equal(put_range(f, 10, 20), SHOAL_OK);
-    assert_int_equal(check_content(f->store, f->table), 20);
-}
-
 /* --- opening ---------------------------------------------------------------------------------- */
 
 static void test_file_is_open_once(void **state)
@@ -713,7 +688,6 @@ int main(void)
         TEST(test_file_size_limit_loses_nothing_and_heals),
         TEST(test_full_disk_loses_nothing_and_deletes_work),
         TEST(test_failed_sync_stops_writes_until_reopened),
-        TEST(test_a_disk_that_was_full_a_moment_ago_is_not_taken_for_broken),
         TEST(test_file_is_open_once),
         TEST(test_read_only_opens_side_by_side),
         TEST(test_missing_is_not_found),

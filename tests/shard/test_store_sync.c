@@ -1,31 +1,49 @@
 /* A store that is synced now and then, as the state of a shard is: when that fails, what returned
- * before may be lost, and nothing may follow it. */
+ * before may be lost, and nothing may follow it. A lack of room is no such failure. */
 #include "tests/shard/test_store_support.h"
 
 #include "base/clock.h"
 #include "shard/store/store.h"
 #include "tests/shard/sync_gate.h"
 
+#include <sys/statvfs.h>
+
+/* What the store is told is free. */
+static uint64_t free_bytes = UINT32_MAX;
+
+int fstatvfs(int fildes, struct statvfs *buf)
+{
+    (void)fildes;
+    *buf = (struct statvfs){ .f_frsize = 1, .f_blocks = UINT32_MAX, .f_bavail = free_bytes };
+    return 0;
+}
+
 static enum shoal_err put_in_txn(void *arg, struct store_txn *txn, struct errbuf *why)
 {
     return store_put(txn, *(const store_table *)arg, SLICE_LIT("key"), SLICE_LIT("value"), why);
+}
+
+static struct store *open_new(struct test_dir *dir, enum store_sync sync, store_table *table)
+{
+    struct store *s = NULL;
+    test_dir_make(dir, test_dir_root(), "s.mdb");
+    const struct store_config config = { .path = dir->file,
+                                         .map_bytes = 1u << 20,
+                                         .map_bytes_max = 1u << 24,
+                                         .sync = sync,
+                                         .tables_max = 1,
+                                         .clock = clock_real() };
+    assert_int_equal(store_open(&config, &s, NULL), SHOAL_OK);
+    assert_int_equal(store_table_open(s, "t", table, NULL), SHOAL_OK);
+    return s;
 }
 
 static void test_after_a_failed_sync_nothing_is_written(void **state)
 {
     (void)state;
     struct test_dir dir;
-    struct store *s = NULL;
     store_table table;
-    test_dir_make(&dir, test_dir_root(), "s.mdb");
-    const struct store_config config = { .path = dir.file,
-                                         .map_bytes = 1u << 20,
-                                         .map_bytes_max = 1u << 24,
-                                         .sync = STORE_SYNC_BUILD,
-                                         .tables_max = 1,
-                                         .clock = clock_real() };
-    assert_int_equal(store_open(&config, &s, NULL), SHOAL_OK);
-    assert_int_equal(store_table_open(s, "t", &table, NULL), SHOAL_OK);
+    struct store *s = open_new(&dir, STORE_SYNC_BUILD, &table);
     assert_int_equal(store_write(s, put_in_txn, &table, NULL), SHOAL_OK);
     atomic_store(&sync_failures, 1);
     assert_int_equal(store_sync(s, NULL), SHOAL_EIO);
@@ -35,10 +53,29 @@ static void test_after_a_failed_sync_nothing_is_written(void **state)
     test_dir_remove(&dir);
 }
 
+/* LMDB calls a short write EIO. Before the store looks why, another has given its reserve back. */
+static void test_a_disk_that_was_just_full_is_not_taken_for_broken(void **state)
+{
+    (void)state;
+    struct test_dir dir;
+    store_table table;
+    struct store *s = open_new(&dir, STORE_SYNC_NO_META, &table);
+    atomic_store(&sync_failures, 1);
+    free_bytes = STORE_RESERVE_BYTES;
+    assert_int_equal(store_write(s, put_in_txn, &table, NULL), SHOAL_EFULL);
+    free_bytes = UINT32_MAX;
+    assert_int_equal(store_write(s, put_in_txn, &table, NULL), SHOAL_OK);
+    atomic_store(&sync_failures, 1);
+    assert_int_equal(store_write(s, put_in_txn, &table, NULL), SHOAL_EIO);
+    store_close(s);
+    test_dir_remove(&dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_after_a_failed_sync_nothing_is_written),
+        cmocka_unit_test(test_a_disk_that_was_just_full_is_not_taken_for_broken),
     };
     return cmocka_run_group_tests_name("store_sync", tests, NULL, NULL);
 }
