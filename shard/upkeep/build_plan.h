@@ -8,7 +8,7 @@
  * is written again only when its segment at least doubles, log2(rows / seal_rows) times at most,
  * and a few segments of each size remain.
  *
- * Lists are built ten times as fast as graphs, and each segment costs a search its own nearest
+ * Lists are built far sooner than graphs are, and each segment costs a search its own nearest
  * ones. So they are merged further, until each has over BUILD_TIDY_TIMES the rows of those behind
  * it. That writes a row about twice as often, and can wait while rows are loaded.
  *

@@ -14,9 +14,8 @@
 #define SMALL_SEALINGS 4u
 #define SMALL_BEGIN 8u
 #define SMALL_MOST 16u
-/* While lists are searched: the same for pacer_load.last_lists, and the second line lies one part
- * in so many beyond the first. */
-#define SEARCHED_BEGIN 1u
+/* While lists are searched, the share is the least from so many pacer_load.last_lists on, and the
+ * second line lies one part in so many beyond the first. */
 #define SEARCHED_MOST 2u
 #define SEARCHED_BEYOND 10u
 #define SHARE_LEAST 0.05
@@ -41,17 +40,14 @@ void pacer_release(struct pacer *p)
 
 /* --- shares of the rate ----------------------------------------------------------------------- */
 
-/* The share of the rate that so many segments leave, up to 1. */
-static double share_between(uint32_t segments, uint32_t begin, uint32_t most)
-{
-    return fmax(SHARE_LEAST, fmin(((double)most - segments) / (most - begin), 1));
-}
-
+/* The share of the rate that small segments leave, up to 1. */
 static double share_of_segments(const struct pacer_load *load)
 {
-    return fmin(share_between(load->small_segments, SMALL_BEGIN, SMALL_MOST),
-                load->is_searched ? share_between(load->last_lists, SEARCHED_BEGIN, SEARCHED_MOST)
-                                  : 1);
+    if (load->is_searched && load->last_lists >= SEARCHED_MOST) {
+        return SHARE_LEAST;
+    }
+    const double share = ((double)SMALL_MOST - load->small_segments) / (SMALL_MOST - SMALL_BEGIN);
+    return fmax(SHARE_LEAST, fmin(share, 1));
 }
 
 /* The share of twice the rate that may be written; 0: any number of rows may come. */
