@@ -55,6 +55,9 @@ target_compile_options(mbedtls PRIVATE ${O1} -w)
 set(ciphers ${mbedtls}) # and what a handshake computes
 list(FILTER ciphers INCLUDE REGEX "/(aes|aesni|aesce|gcm|chacha20|poly1305|sha[0-9]+|bignum.*|ecp.*)\\.c$")
 set_source_files_properties(${ciphers} PROPERTIES COMPILE_OPTIONS ${O2})
+# Handshakes on several threads share a listener's key, and signing with an RSA key changes it. The
+# locks alter the layout of structs, so NNG is compiled with the same definitions.
+target_compile_definitions(mbedtls PUBLIC MBEDTLS_THREADING_C MBEDTLS_THREADING_PTHREAD)
 target_include_directories(mbedtls
     PUBLIC $<BUILD_INTERFACE:${MBEDTLS_SOURCE}/include>
     PRIVATE "${MBEDTLS_SOURCE}/library" "${MBEDTLS_SOURCE}/3rdparty/everest/include"
