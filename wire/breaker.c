@@ -39,6 +39,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "wire/frame.h"
+#include "wire/handshake.h"
 
 #include <assert.h>
 #include <string.h>
@@ -58,7 +59,8 @@ struct breaker_line {
 struct breaker_peer {
     struct transport_peer base;
     struct breaker_peer *next;
-    char *url;
+    char *url;            /* with the id of who is to answer */
+    struct address place; /* without it */
     /* guarded by the breaker's mutex */
     struct breaker_line *lines;
     struct breaker_line *line;  /* where calls go; NULL: open */
@@ -193,9 +195,10 @@ static void on_pong(void *arg, enum shoal_err rc, struct transport_reply *reply)
     mutex_unlock(&b->mutex);
     if (is_news && is_open) {
         log_warn("a process does not answer; requests do not wait for it until it does",
-                 LOG_STR("url", p->url), LOG_STR("error", err_word(rc)));
+                 LOG_STR("url", p->base.url), LOG_STR("error", err_word(rc)));
     } else if (is_news) {
-        log_info("a process answers again", LOG_STR("url", p->url), LOG_U64("away_ms", away_ms));
+        log_info("a process answers again", LOG_STR("url", p->base.url),
+                 LOG_U64("away_ms", away_ms));
     }
 }
 
@@ -495,7 +498,8 @@ static enum shoal_err breaker_dial(struct transport *t, const char *url,
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    p->base = (struct transport_peer){ .transport = t, .url = p->url };
+    p->place = address_url(url);
+    p->base = (struct transport_peer){ .transport = t, .url = p->place.text };
     p->lines = p->line;
     mutex_lock(&b->mutex);
     p->next = b->peers;

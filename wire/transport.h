@@ -17,6 +17,7 @@
 #include "base/slice.h"
 #include "base/thread.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -45,7 +46,8 @@ struct transport_ops {
     const char *(*listener_url)(const struct transport_listener *l);
     /* Accepts nothing new, waits for exchanges under way to be answered, frees. */
     void (*listener_free)(struct transport_listener *l);
-    /* Returns at once; connects in the background and again after a loss. */
+    /* Returns at once; connects in the background and again after a loss. The URL may name who is
+     * to answer there (address_make). */
     enum shoal_err (*dial)(struct transport *t, const char *url, struct transport_peer **out,
                            struct errbuf *why);
     void (*peer_close)(struct transport_peer *p);
@@ -70,6 +72,11 @@ struct transport_ops {
 struct transport {
     const struct transport_ops *ops;
     unsigned lent; /* threads that callbacks of requests may keep for their work; 0: none */
+    /* A process of a cluster sets this before it dials or listens. Its connections over NNG then
+     * begin with a handshake (handshake.h), in which it shows the next two; 0 while unknown. */
+    bool shakes_hands;
+    _Atomic uint64_t cluster;
+    _Atomic uint64_t node;
 };
 
 struct transport_listener {
@@ -78,7 +85,7 @@ struct transport_listener {
 
 struct transport_peer {
     struct transport *transport;
-    const char *url; /* as dialled; lives as long as the peer */
+    const char *url; /* as dialled, without an id; lives as long as the peer */
 };
 
 struct transport_exchange {

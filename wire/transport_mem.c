@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "wire/frame.h"
+#include "wire/handshake.h"
 
 #include <assert.h>
 #include <string.h>
@@ -452,9 +453,11 @@ static void mem_listener_free(struct transport_listener *listener)
     mem_free(l);
 }
 
-static enum shoal_err mem_dial(struct transport *t, const char *url, struct transport_peer **out,
-                               struct errbuf *why)
+static enum shoal_err mem_dial(struct transport *t, const char *address,
+                               struct transport_peer **out, struct errbuf *why)
 {
+    const struct address place = address_url(address);
+    const char *url = place.text;
     const enum shoal_err rc = check_url(url, why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -5,6 +5,7 @@
 #include "base/secret.h"
 #include "base/thread.h"
 #include "wire/frame.h"
+#include "wire/handshake.h"
 #include "wire/transport_nng_pipe.h"
 
 #include <assert.h>
@@ -26,8 +27,9 @@ struct listener {
     struct tcp_port *port; /* for tcp://; the next four are for ipc:// and TLS */
     nng_stream_listener *stream;
     nng_aio *accept;
-    bool resting; /* `accept` only waits: memory or descriptors ran out */
-    uint64_t tls; /* whose files the stream has */
+    bool resting;           /* `accept` only waits: memory or descriptors ran out */
+    uint64_t tls;           /* whose files the stream has */
+    atomic_bool has_warned; /* of a dialer from another cluster */
 
     struct mutex mutex;
     struct cond gone;
@@ -79,12 +81,38 @@ static bool knows_secret(const struct nng_transport *t, struct slice ids)
     return t->secret_len == 0 || secret_matches(slice_make(t->secret, t->secret_len), ids);
 }
 
+/* The dialer judges the reply. This process only tells its operator what may have happened. */
+static void answer_handshake(struct listener *l, struct transport_exchange *x,
+                             const struct handshake *dialer)
+{
+    const struct transport *t = l->base.transport;
+    const struct handshake own = { .node = atomic_load(&t->node),
+                                   .cluster = atomic_load(&t->cluster) };
+    if (!x->is_stranger && dialer->wanted != 0 &&
+        handshake_judge(dialer, &own) == HANDSHAKE_OTHER_CLUSTER &&
+        !atomic_exchange(&l->has_warned, true)) {
+        log_warn("another cluster looks for one of its nodes at this address, and is turned away. "
+                 "If this process replaces that node, start it with --join and an empty --data");
+    }
+    struct buf reply;
+    buf_init(&reply, WIRE_MESSAGE_MAX);
+    (void)handshake_encode(&reply, &own, true); /* An empty reply ends the connection. */
+    transport_nng__answer(x, buf_slice(&reply));
+    buf_release(&reply);
+}
+
 static void take_request(struct pipe *p, struct message *m)
 {
     struct listener *l = transport_nng__pipe_owner(p);
+    struct handshake dialer;
     m->as.exchange.is_stranger = !knows_secret((const struct nng_transport *)l->base.transport,
                                                transport_nng__ids_of(m));
     transport_nng__pipe_hold(p); /* until it is answered */
+    if (l->base.transport->shakes_hands &&
+        handshake_decode(transport_nng__frame_of(m), false, &dialer)) {
+        answer_handshake(l, &m->as.exchange, &dialer);
+        return;
+    }
     l->on_request(l->arg, &m->as.exchange, transport_nng__frame_of(m));
 }
 
