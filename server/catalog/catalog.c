@@ -303,6 +303,9 @@ enum shoal_err catalog_open(const struct catalog_config *config, struct catalog 
     if (rc != SHOAL_OK) {
         goto fail;
     }
+    if (c->map->cluster == 0 && config->identity != NULL && !config->needs_others) {
+        c->map->cluster = catalog_cluster_id(config->identity);
+    }
     rc = open_log(c, config, why);
     if (rc != SHOAL_OK) {
         goto fail;

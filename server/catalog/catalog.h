@@ -17,6 +17,7 @@
 #include "base/slice.h"
 #include "index/index.h"
 #include "shard/shard.h"
+#include "wire/handshake.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -100,10 +101,15 @@ struct catalog_node {
     bool can_seat;  /* it can have a copy of the catalog; earlier versions cannot */
 };
 
+/* Returns what is dialled to reach this node and no other process. */
+static inline struct address catalog_node_address(const struct catalog_node *n)
+{
+    return address_make(n->url, n->identity);
+}
+
 /* Who has a copy of the catalog. */
 struct catalog_group {
-    uint64_t
-        cluster; /* drawn when others first got one; 0: there is one copy, and all below is 0 */
+    uint64_t cluster;           /* its id; 0: there is one copy, and all below is 0 */
     uint64_t revision;          /* the map's epoch when the group was last changed */
     struct catalog_shard seats; /* its members, as the replicas of a shard; without id and key */
     /* The process that began with the catalog, if it is no node. Its replica is on node 0. */
@@ -132,6 +138,7 @@ struct catalog_alias {
 
 /* One consistent picture. */
 struct catalog_map {
+    uint64_t cluster;    /* its id (catalog_cluster_id); 0: an earlier version has not told it */
     uint64_t epoch;      /* grows with every change */
     uint64_t next_shard; /* ids not yet given out */
     uint64_t next_node;
@@ -144,6 +151,9 @@ struct catalog_map {
     size_t aliases_len;
     struct catalog_alias *aliases; /* sorted by name; none is a collection's name */
     struct catalog_group group;
+    /* The data directories that the last recoveries went on without (catalog_recovery.h). */
+    size_t expelled_len;
+    uint64_t expelled[CATALOG_NODES_MAX];
     size_t steps_len; /* at most CATALOG_STEPS_MAX */
     struct catalog_step *steps;
     size_t

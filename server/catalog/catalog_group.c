@@ -1,5 +1,6 @@
 #include "server/catalog/catalog_group.h"
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "server/catalog/catalog_map.h"
 
@@ -7,6 +8,11 @@
 #include <string.h>
 
 /* --- who it is -------------------------------------------------------------------------------- */
+
+uint64_t catalog_cluster_id(const char *identity)
+{
+    return hash64(identity, strlen(identity)) | 1;
+}
 
 const char *catalog_group_identity(const struct catalog_map *m, const struct catalog_replica *seat)
 {
@@ -193,5 +199,6 @@ enum shoal_err catalog_group_apply(struct catalog_map *m, struct json_value comm
     next.revision = m->epoch + 1;
     catalog_group_release(&m->group);
     m->group = next;
+    m->cluster = next.cluster;
     return SHOAL_OK;
 }

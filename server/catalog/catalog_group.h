@@ -15,6 +15,10 @@
 /* Of the process that began with the catalog. */
 #define CATALOG_FIRST_MEMBER 1u
 
+/* Returns the id of the cluster that the data directory with this identity begins. The cluster
+ * keeps it for life, also when that process is gone. */
+uint64_t catalog_cluster_id(const char *identity);
+
 /* The copy of the process with this identity; NULL: it has none. */
 const struct catalog_replica *catalog_group_seat(const struct catalog_map *m, const char *identity);
 /* The process of a copy; NULL: it is no node any more. */

@@ -221,6 +221,8 @@ static enum shoal_err print_map(const struct catalog_map *m, bool earlier, bool 
     if (for_copy) {
         print_done(&w, m);
         catalog_ledger_print(&w, m);
+    } else if (m->group.cluster == 0 && m->cluster != 0) { /* The only copy keeps no id. */
+        json_member_u64(&w, "cluster", m->cluster);
     }
     print_tail(&w, m);
     return out->failed;
@@ -469,6 +471,8 @@ static enum shoal_err parse_group(struct json_value root, struct catalog_map *m)
     (void)get_bool(root, "can_grow", &m->can_grow);
     const enum shoal_err rc = json_get(root, "catalog", &v) ? catalog_group_parse(v, &m->group)
                                                             : SHOAL_OK;
+    (void)get_u64(root, "cluster", UINT64_MAX, &m->cluster);
+    m->cluster = m->group.cluster != 0 ? m->group.cluster : m->cluster;
     return rc == SHOAL_OK && json_get(root, "done", &v) ? catalog_done_parse(v, m) : rc;
 }
 

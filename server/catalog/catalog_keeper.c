@@ -1,6 +1,5 @@
 #include "server/catalog/catalog_keeper.h"
 
-#include "base/hash.h"
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_replicas.h"
 
@@ -83,7 +82,7 @@ static enum shoal_err begin_with(const struct catalog_keeper *k, const struct ca
         return catalog_group_copy(out, &m->group);
     }
     struct catalog_group first = {
-        .cluster = hash64(self->identity, strlen(self->identity)) | 1,
+        .cluster = catalog_cluster_id(self->identity),
         .seats = { .replicas_len = 1,
                    .members = CATALOG_FIRST_MEMBER,
                    .replicas = { { .member = CATALOG_FIRST_MEMBER } } },

@@ -375,7 +375,10 @@ enum shoal_err catalog_map_copy(const struct catalog_map *m, struct catalog_map 
     if (rc != SHOAL_OK) {
         return rc;
     }
+    copy->cluster = m->cluster;
     copy->epoch = m->epoch;
+    copy->expelled_len = m->expelled_len;
+    memcpy(copy->expelled, m->expelled, sizeof(copy->expelled));
     copy->next_shard = m->next_shard;
     copy->next_node = m->next_node;
     copy->text_len = m->text_len;

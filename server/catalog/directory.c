@@ -501,6 +501,19 @@ bool directory_knows_others(struct directory *d)
     return knows;
 }
 
+uint64_t directory_cluster(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    const uint64_t cluster = d->map->cluster;
+    mutex_unlock(&d->mutex);
+    return cluster;
+}
+
+bool directory_is_self(const struct directory *d, const struct catalog_node *n)
+{
+    return d->config.identity != NULL && strcmp(n->identity, d->config.identity) == 0;
+}
+
 struct catalog_map *directory_map(struct directory *d)
 {
     mutex_lock(&d->mutex);

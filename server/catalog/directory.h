@@ -57,6 +57,11 @@ void directory_give_back(struct directory *d); /* only what was borrowed */
 /* It was told of processes with a copy, now or before the last start. */
 bool directory_knows_others(struct directory *d);
 
+/* Returns the id of this process's cluster, or 0 while that is not known. */
+uint64_t directory_cluster(struct directory *d);
+/* Returns whether the node is this process. */
+bool directory_is_self(const struct directory *d, const struct catalog_node *n);
+
 /* The present map, with a reference for the caller. */
 struct catalog_map *directory_map(struct directory *d);
 /* Waits until the map's epoch is beyond `epoch`. SHOAL_ETIMEOUT, SHOAL_ECANCELED. */
