@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define OBJECT "index.json"
 #define FORMAT "shoal-backups"
 #define VERSION 1u
 
@@ -105,7 +104,7 @@ enum shoal_err backup_index_load(struct backup_store *store, struct arena *arena
     struct json_doc *doc = NULL;
     *out = (struct backup_index){ .len = 0 };
     buf_init(&text, BACKUP_OBJECT_MAX);
-    enum shoal_err rc = store->ops->get(store, OBJECT, &text, why);
+    enum shoal_err rc = store->ops->get(store, BACKUP_INDEX, &text, why);
     if (rc == SHOAL_ENOTFOUND) {
         err_clear(why);
         out->list = arena_array(arena, 1, sizeof(*out->list));
@@ -118,7 +117,8 @@ enum shoal_err backup_index_load(struct backup_store *store, struct arena *arena
     rc = json_parse(buf_slice(&text), &doc, why);
     rc = rc == SHOAL_OK ? read_index(json_root(doc), arena, out, why) : rc;
     if (rc == SHOAL_ECORRUPT || rc == SHOAL_EPARSE) {
-        rc = err_set(why, SHOAL_ECORRUPT, "%s in the store of the backups is damaged", OBJECT);
+        rc = err_set(why, SHOAL_ECORRUPT, "%s in the store of the backups is damaged",
+                     BACKUP_INDEX);
     }
 done:
     json_free(doc);
@@ -167,7 +167,7 @@ enum shoal_err backup_index_save(const struct backup_index *index, struct backup
     json_end_object(&w);
     const enum shoal_err rc = text.failed != SHOAL_OK
                                   ? text.failed
-                                  : store->ops->put(store, OBJECT, buf_slice(&text), why);
+                                  : store->ops->put(store, BACKUP_INDEX, buf_slice(&text), why);
     buf_release(&text);
     return rc;
 }

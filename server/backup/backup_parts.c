@@ -239,9 +239,14 @@ done:
 enum shoal_err backup_parts_fetch(const struct backup_parts *parts, struct backup_store *store,
                                   const char *path, const atomic_bool *cancel, struct errbuf *why)
 {
-    FILE *file = fopen(path, "wbxe");
+    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "wb");
     if (file == NULL) {
-        return err_errno(why, errno, "%s", path);
+        const enum shoal_err failure = err_errno(why, errno, "%s", path);
+        if (fd >= 0) {
+            (void)close(fd);
+        }
+        return failure;
     }
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < parts->len && rc == SHOAL_OK; i++) {

@@ -8,11 +8,17 @@
 #define SHOAL_SERVER_BACKUP_STORE_H
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/disk.h"
 #include "base/err.h"
+#include "base/rand.h"
+
+#include <stdatomic.h>
 
 /* The largest object. */
 #define BACKUP_OBJECT_MAX (64u << 20)
+/* The object that lists all backups (backup_index.h). */
+#define BACKUP_INDEX "index.json"
 
 struct backup_store;
 
@@ -34,15 +40,23 @@ struct backup_store {
     const struct backup_store_ops *ops;
 };
 
-/* /DIR, file:///DIR, or s3://BUCKET/PREFIX, whose keys, region and server come from the variables
- * that other programs for S3 read: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN,
- * AWS_REGION (us-east-1) and AWS_ENDPOINT_URL (Amazon's). SHOAL_EINVAL. */
-SHOAL_MUST_CHECK enum shoal_err backup_store_open(const char *url, const struct disk *disk,
+/* All members outlive the store. */
+struct backup_store_config {
+    const struct disk *disk;
+    const struct clock *clock;
+    const struct rand_source *rand;
+    const atomic_bool *cancel; /* once it is true, calls that wait end with SHOAL_ECANCELED */
+};
+
+/* Opens /DIR, file:///DIR, or s3://BUCKET/PREFIX (s3_config.h). SHOAL_EINVAL. */
+SHOAL_MUST_CHECK enum shoal_err backup_store_open(const char *url,
+                                                  const struct backup_store_config *config,
                                                   struct backup_store **out, struct errbuf *why);
 /* Private to it. `place` is what follows the scheme. */
 SHOAL_MUST_CHECK enum shoal_err backup_store_dir(const char *place, const struct disk *disk,
                                                  struct backup_store **out, struct errbuf *why);
-SHOAL_MUST_CHECK enum shoal_err backup_store_s3(const char *place, struct backup_store **out,
-                                                struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err backup_store_s3(const char *place,
+                                                const struct backup_store_config *config,
+                                                struct backup_store **out, struct errbuf *why);
 
 #endif

@@ -509,8 +509,12 @@ static enum shoal_err open_store(struct backups *b, const char *url, struct errb
                                              .directory = b->config.directory,
                                              .clock = b->config.clock,
                                              .rand = b->config.rand };
+    const struct backup_store_config config = { .disk = b->config.disk,
+                                                .clock = b->config.clock,
+                                                .rand = b->config.rand,
+                                                .cancel = &b->stopping };
     struct backup_store *store = NULL;
-    enum shoal_err rc = backup_store_open(url, b->config.disk, &store, why);
+    enum shoal_err rc = backup_store_open(url, &config, &store, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

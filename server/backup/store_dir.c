@@ -19,6 +19,19 @@ static enum shoal_err path_of(const struct dir_store *s, const char *name, char 
     return rc == SHOAL_OK ? rc : err_set(why, rc, "the path of the backups is too long");
 }
 
+/* Asks the nearest folder that exists, and cuts the path back to it. */
+static bool is_mounted_read_only(char *folder)
+{
+    while (access(folder, W_OK) != 0) {
+        char *slash = strrchr(folder, '/');
+        if (errno != ENOENT || strcmp(folder, "/") == 0) {
+            return errno == EROFS;
+        }
+        slash[slash == folder ? 1 : 0] = '\0';
+    }
+    return false;
+}
+
 static enum shoal_err dir_put(struct backup_store *base, const char *name, struct slice bytes,
                               struct errbuf *why)
 {
@@ -32,8 +45,14 @@ static enum shoal_err dir_put(struct backup_store *base, const char *name, struc
     memcpy(folder, path, sizeof(folder));
     *strrchr(folder, '/') = '\0';
     rc = s->disk->make_dir(s->disk->arg, folder, why);
-    return rc == SHOAL_OK ? s->disk->write_whole(s->disk->arg, path, bytes.data, bytes.len, why)
-                          : rc;
+    if (rc == SHOAL_OK) {
+        rc = s->disk->write_whole(s->disk->arg, path, bytes.data, bytes.len, why);
+    }
+    if (rc == SHOAL_EIO && is_mounted_read_only(folder)) {
+        return err_set(why, rc, "%s; under systemd the unit needs ReadWritePaths=%s",
+                       err_why(why, rc), s->dir);
+    }
+    return rc;
 }
 
 static enum shoal_err dir_look(struct backup_store *base, const char *name, struct errbuf *why)
@@ -113,15 +132,15 @@ enum shoal_err backup_store_dir(const char *place, const struct disk *disk,
     return SHOAL_OK;
 }
 
-enum shoal_err backup_store_open(const char *url, const struct disk *disk,
+enum shoal_err backup_store_open(const char *url, const struct backup_store_config *config,
                                  struct backup_store **out, struct errbuf *why)
 {
     *out = NULL;
     if (url[0] == '/' || strncmp(url, "file://", 7) == 0) {
-        return backup_store_dir(url[0] == '/' ? url : url + 7, disk, out, why);
+        return backup_store_dir(url[0] == '/' ? url : url + 7, config->disk, out, why);
     }
     return strncmp(url, "s3://", 5) == 0
-               ? backup_store_s3(url + 5, out, why)
+               ? backup_store_s3(url + 5, config, out, why)
                : err_set(why, SHOAL_EINVAL,
                          "\"%s\" is no place for backups; give /DIR or s3://BUCKET/PREFIX", url);
 }

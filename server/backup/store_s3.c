@@ -1,41 +1,71 @@
 /* A bucket of an S3-compatible server as a store of backups. libcurl signs the requests (AWS
- * Signature Version 4). The bucket is a part of the path, which every such server takes.
+ * Signature Version 4).
  *
- * What fails on the way is tried again a few times: a backup is thousands of requests. */
-#include "base/clock.h"
+ * A backup is thousands of requests, so one that fails for a passing reason is repeated, after
+ * pauses that double. Some stores take only one write a second to a key. The index is the only
+ * object that is written again so soon, and its writes are kept that far apart.
+ *
+ * Without the right s3:ListBucket, S3 answers 403 for an object that is not there. That answer is
+ * taken for "not there" only if a probe can be written and read back, and an index that was missed
+ * in this way is written on the condition that there is none. */
 #include "base/digest.h"
 #include "base/mem.h"
 #include "server/backup/backup_store.h"
+#include "server/backup/s3_config.h"
 
-#include <assert.h>
 #include <curl/curl.h>
+#include <inttypes.h>
 #include <pthread.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define URL_MAX 2048
-#define TRIES 5
+#define NS_PER_MS UINT64_C(1000000)
+/* The pauses between so many tries add up to between 6 and 13 seconds. */
+#define TRIES 7
 #define FIRST_PAUSE_MS 200u
-/* Of a connection that gives less than a byte a second. */
+/* A server's Retry-After is followed up to this. */
+#define RETRY_AFTER_S_MAX 60
+/* Between two writes of the index. */
+#define REWRITE_MS 1050u
+/* How often a pause looks whether the process is to end. */
+#define CANCEL_POLL_MS 50u
+/* A connection that is not made, or gives less than a byte a second, is given up after this. */
 #define SILENCE_S 60L
+#define OBJECT_NAME_MAX 256
+#define TOKEN_FIELD_MAX (1u << 20)
 
 struct s3_store {
     struct backup_store base;
-    char *url;       /* of the bucket, with the prefix, without a slash at its end */
-    char *signature; /* libcurl's "aws:amz:REGION:s3" */
-    char *login;     /* KEY:SECRET */
-    char *token;     /* "x-amz-security-token: TOKEN", or NULL */
+    const struct clock *clock;
+    const struct rand_source *rand;
+    const atomic_bool *cancel;
+    char url[S3_URL_MAX];
+    char signature[S3_REGION_MAX + 16]; /* libcurl's "aws:amz:REGION:s3" */
+    char *key;
+    char *secret;
+    char *ca_bundle;        /* NULL: none */
+    struct buf token_field; /* "x-amz-security-token: TOKEN"; empty: none */
+    /* The index is not written before this time, which changes with each write of it. */
+    _Atomic uint64_t index_ready_ns;
+    /* What index_ready_ns was when a 403 was taken for a missing index; UINT64_MAX: it was not. */
+    _Atomic uint64_t index_missed_ns;
 };
 
 struct s3_request {
     const char *method;
     const char *name;
     struct slice body;
+    bool only_if_absent;
     struct buf *answer; /* NULL: dropped */
-    char said[256];     /* the beginning of what was answered, for errors */
+    /* Of the last try: */
+    long status; /* 0: no answer came */
+    curl_off_t retry_after_s;
+    char said[512];                 /* the beginning of the answer's body */
+    char region[S3_REGION_MAX + 1]; /* where the server says that the bucket is; may be empty */
 };
+
+/* --- one try ---------------------------------------------------------------------------------- */
 
 static size_t on_bytes(const char *data, size_t size, size_t len, void *arg)
 {
@@ -51,57 +81,110 @@ static size_t on_bytes(const char *data, size_t size, size_t len, void *arg)
     return r->answer == NULL || buf_append(r->answer, data, bytes) == SHOAL_OK ? bytes : 0;
 }
 
-static enum shoal_err translate(const struct s3_request *r, long status, struct errbuf *why)
+static int on_progress(void *arg, curl_off_t to_get, curl_off_t got, curl_off_t to_send,
+                       curl_off_t sent)
 {
-    if (status >= 200 && status < 300) {
-        return SHOAL_OK;
-    }
-    if (status == 404) {
-        return SHOAL_ENOTFOUND;
-    }
-    const char *code = strstr(r->said, "<Code>"); /* the rest is long */
-    const int len = code == NULL ? 0 : (int)strcspn(code + 6, "<");
-    const enum shoal_err rc = status >= 500 ? SHOAL_EUNAVAILABLE : SHOAL_EIO;
-    return err_set(why, rc, "the store of the backups answered %ld %.*s to %s %s", status, len,
-                   code == NULL ? "" : code + 6, r->method, r->name);
+    const struct s3_store *s = arg;
+    (void)to_get;
+    (void)got;
+    (void)to_send;
+    (void)sent;
+    return atomic_load(s->cancel);
 }
 
-/* The payload's sum goes along, so that the store refuses what was changed on the way. */
+/* Returns the word by which the answer's body names the error; it is empty if there is none. */
+static struct slice error_code(const struct s3_request *r)
+{
+    const char *code = strstr(r->said, "<Code>");
+    return code == NULL ? SLICE_LIT("") : slice_make(code + 6, strcspn(code + 6, "<"));
+}
+
+static bool is_transient(const struct s3_request *r)
+{
+    static const char *const codes[] = {
+        "RequestTimeout",   "IncompleteBody",   "BadDigest",
+        "SlowDown",         "Throttling",       "ThrottlingException",
+        "RequestThrottled", "OperationAborted", "ConditionalRequestConflict",
+    };
+    for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++) {
+        if (slice_is(error_code(r), codes[i])) {
+            return true;
+        }
+    }
+    return r->status == 408 || r->status == 429 || (r->status >= 500 && r->status != 501);
+}
+
+/* SHOAL_EUNAVAILABLE: another try may succeed. */
+static enum shoal_err translate(const struct s3_request *r, struct errbuf *why)
+{
+    if (r->status >= 200 && r->status < 300) {
+        return SHOAL_OK;
+    }
+    const struct slice code = error_code(r);
+    if (r->status == 404) {
+        return strcmp(r->method, "PUT") == 0 || slice_is(code, "NoSuchBucket")
+                   ? err_set(why, SHOAL_EINVAL, "the store of the backups has no such bucket")
+                   : SHOAL_ENOTFOUND;
+    }
+    const bool is_elsewhere = r->region[0] != '\0' &&
+                              (r->status == 301 || slice_is(code, "AuthorizationHeaderMalformed"));
+    const char *advice = "";
+    if (is_elsewhere) {
+        advice = "; set AWS_REGION to ";
+    } else if (slice_is(code, "AccessDenied") || r->status == 412) {
+        advice = "; the key needs s3:GetObject, s3:PutObject and s3:DeleteObject below the "
+                 "prefix, and should have s3:ListBucket";
+    }
+    return err_set(why, is_transient(r) ? SHOAL_EUNAVAILABLE : SHOAL_EIO,
+                   "the store of the backups answered %ld %.*s to %s %s%s%s", r->status,
+                   (int)code.len, code.data, r->method, r->name, advice,
+                   is_elsewhere ? r->region : "");
+}
+
+/* The payload's sum goes along, so that the store refuses what was changed on the way. Returns
+ * NULL when memory is out. */
 static struct curl_slist *make_fields(const struct s3_store *s, const struct s3_request *r)
 {
     char sum[DIGEST_HEX_LEN + 1];
-    char field[DIGEST_HEX_LEN + 32];
+    char sum_field[DIGEST_HEX_LEN + 32];
     digest_of(r->body.data, r->body.len, sum);
-    (void)snprintf(field, sizeof(field), "x-amz-content-sha256: %s", sum);
-    struct curl_slist *fields = curl_slist_append(NULL, field);
-    fields = curl_slist_append(fields, "Content-Type: application/octet-stream");
-    return s->token == NULL ? fields : curl_slist_append(fields, s->token);
+    (void)snprintf(sum_field, sizeof(sum_field), "x-amz-content-sha256: %s", sum);
+    const char *const lines[] = { sum_field, "Content-Type: application/octet-stream",
+                                  s->token_field.data,
+                                  r->only_if_absent ? "If-None-Match: *" : NULL };
+    struct curl_slist *fields = NULL;
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        if (lines[i] == NULL) {
+            continue;
+        }
+        struct curl_slist *longer = curl_slist_append(fields, lines[i]);
+        if (longer == NULL) {
+            curl_slist_free_all(fields);
+            return NULL;
+        }
+        fields = longer;
+    }
+    return fields;
 }
 
-static enum shoal_err ask_once(const struct s3_store *s, struct s3_request *r, struct errbuf *why)
+static void set_options(CURL *c, struct s3_store *s, struct s3_request *r)
 {
-    char url[URL_MAX];
-    char failure[CURL_ERROR_SIZE] = "";
-    long status = 0;
-    const int len = snprintf(url, sizeof(url), "%s/%s", s->url, r->name);
-    CURL *c = curl_easy_init();
-    if (c == NULL || len < 0 || len >= URL_MAX) {
-        curl_easy_cleanup(c);
-        return SHOAL_ENOMEM;
-    }
-    struct curl_slist *fields = make_fields(s, r);
-    r->said[0] = '\0';
-    (void)curl_easy_setopt(c, CURLOPT_URL, url);
     (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
     (void)curl_easy_setopt(c, CURLOPT_AWS_SIGV4, s->signature);
-    (void)curl_easy_setopt(c, CURLOPT_USERPWD, s->login);
-    (void)curl_easy_setopt(c, CURLOPT_HTTPHEADER, fields);
+    (void)curl_easy_setopt(c, CURLOPT_USERNAME, s->key);
+    (void)curl_easy_setopt(c, CURLOPT_PASSWORD, s->secret);
+    (void)curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, SILENCE_S);
     (void)curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
     (void)curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, SILENCE_S);
     (void)curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_bytes);
     (void)curl_easy_setopt(c, CURLOPT_WRITEDATA, r);
-    (void)curl_easy_setopt(c, CURLOPT_ERRORBUFFER, failure);
+    (void)curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
+    (void)curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
+    (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, s);
+    if (s->ca_bundle != NULL) {
+        (void)curl_easy_setopt(c, CURLOPT_CAINFO, s->ca_bundle);
+    }
     if (strcmp(r->method, "HEAD") == 0) {
         (void)curl_easy_setopt(c, CURLOPT_NOBODY, 1L);
     } else if (strcmp(r->method, "GET") != 0) {
@@ -111,77 +194,168 @@ static enum shoal_err ask_once(const struct s3_store *s, struct s3_request *r, s
         (void)curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body.len);
         (void)curl_easy_setopt(c, CURLOPT_POSTFIELDS, r->body.len == 0 ? "" : r->body.data);
     }
-    const CURLcode code = curl_easy_perform(c);
-    (void)curl_easy_getinfo(c, CURLINFO_RESPONSE_CODE, &status);
-    curl_easy_cleanup(c);
-    curl_slist_free_all(fields);
-    if (code != CURLE_OK) {
-        return err_set(why, SHOAL_EUNAVAILABLE, "the store of the backups: %s",
-                       failure[0] == '\0' ? curl_easy_strerror(code) : failure);
-    }
-    return translate(r, status, why);
 }
 
-static enum shoal_err ask(struct backup_store *base, struct s3_request *r, struct errbuf *why)
+static void read_head(CURL *c, struct s3_request *r)
 {
-    const struct s3_store *s = (const struct s3_store *)base;
+    struct curl_header *region = NULL;
+    (void)curl_easy_getinfo(c, CURLINFO_RESPONSE_CODE, &r->status);
+    (void)curl_easy_getinfo(c, CURLINFO_RETRY_AFTER, &r->retry_after_s);
+    if (curl_easy_header(c, "x-amz-bucket-region", 0, CURLH_HEADER, -1, &region) == CURLHE_OK) {
+        (void)snprintf(r->region, sizeof(r->region), "%s", region->value);
+    }
+}
+
+static enum shoal_err ask_once(struct s3_store *s, struct s3_request *r, struct errbuf *why)
+{
+    char url[S3_URL_MAX + OBJECT_NAME_MAX];
+    char failure[CURL_ERROR_SIZE] = "";
+    CURL *c = curl_easy_init();
+    struct curl_slist *fields = make_fields(s, r);
+    if (c == NULL || fields == NULL) {
+        curl_easy_cleanup(c);
+        curl_slist_free_all(fields);
+        return SHOAL_ENOMEM;
+    }
+    (void)snprintf(url, sizeof(url), "%s/%s", s->url, r->name);
+    r->said[0] = '\0';
+    set_options(c, s, r);
+    (void)curl_easy_setopt(c, CURLOPT_URL, url);
+    (void)curl_easy_setopt(c, CURLOPT_HTTPHEADER, fields);
+    (void)curl_easy_setopt(c, CURLOPT_ERRORBUFFER, failure);
+    const CURLcode code = curl_easy_perform(c);
+    read_head(c, r);
+    curl_easy_cleanup(c);
+    curl_slist_free_all(fields);
+    if (code == CURLE_ABORTED_BY_CALLBACK) {
+        return SHOAL_ECANCELED;
+    }
+    if (code != CURLE_OK) {
+        const bool lasts = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_WRITE_ERROR ||
+                           code == CURLE_SSL_CACERT_BADFILE || code == CURLE_URL_MALFORMAT;
+        return err_set(why, lasts ? SHOAL_EIO : SHOAL_EUNAVAILABLE, "the store of the backups: %s",
+                       failure[0] == '\0' ? curl_easy_strerror(code) : failure);
+    }
+    return translate(r, why);
+}
+
+/* --- repeating -------------------------------------------------------------------------------- */
+
+/* Returns false if the process is to end. */
+static bool pause_until(const struct s3_store *s, uint64_t until_ns)
+{
+    uint64_t now_ns = clock_mono_ns(s->clock);
+    while (now_ns < until_ns && !atomic_load(s->cancel)) {
+        const uint64_t poll_ns = now_ns + CANCEL_POLL_MS * NS_PER_MS;
+        clock_pause_until(s->clock, poll_ns < until_ns ? poll_ns : until_ns);
+        now_ns = clock_mono_ns(s->clock);
+    }
+    return !atomic_load(s->cancel);
+}
+
+/* Half of a pause is drawn at random, so that clients that failed together do not return so. */
+static uint64_t backoff_ms(const struct s3_store *s, const struct s3_request *r, unsigned tries)
+{
+    const uint64_t half_ms = ((uint64_t)FIRST_PAUSE_MS << tries) / 2;
+    const uint64_t own_ms = half_ms + rand_u64(s->rand) % half_ms;
+    const curl_off_t told_s = r->retry_after_s < RETRY_AFTER_S_MAX ? r->retry_after_s
+                                                                   : RETRY_AFTER_S_MAX;
+    return told_s > 0 && (uint64_t)told_s * 1000 > own_ms ? (uint64_t)told_s * 1000 : own_ms;
+}
+
+static enum shoal_err ask(struct s3_store *s, struct s3_request *r, struct errbuf *why)
+{
     const size_t begun = r->answer == NULL ? 0 : r->answer->len;
-    const struct clock *clock = clock_real();
-    enum shoal_err rc = SHOAL_OK;
+    const bool writes_index = strcmp(r->method, "PUT") == 0 && strcmp(r->name, BACKUP_INDEX) == 0;
+    uint64_t ready_ns = 0;
     for (unsigned i = 0; i < TRIES; i++) {
-        if (i > 0) {
-            const uint64_t pause_ms = (uint64_t)FIRST_PAUSE_MS << i;
-            clock_pause_until(clock, clock_mono_ns(clock) + pause_ms * 1000000);
-        }
-        if (r->answer != NULL) {
-            r->answer->len = begun;
+        if (!pause_until(s, ready_ns) ||
+            (writes_index && !pause_until(s, atomic_load(&s->index_ready_ns)))) {
+            return err_set(why, SHOAL_ECANCELED, "the server is stopping");
         }
         err_clear(why);
-        rc = ask_once(s, r, why);
+        const enum shoal_err rc = ask_once(s, r, why);
+        const uint64_t now_ns = clock_mono_ns(s->clock);
+        if (writes_index) {
+            atomic_store(&s->index_ready_ns, now_ns + REWRITE_MS * NS_PER_MS);
+        }
+        if (rc != SHOAL_OK && r->answer != NULL) {
+            r->answer->len = begun;
+        }
         if (rc != SHOAL_EUNAVAILABLE) {
             return rc;
         }
+        ready_ns = now_ns + backoff_ms(s, r, i) * NS_PER_MS;
     }
     return err_prefix(why, SHOAL_EIO, "tried %d times", TRIES);
 }
 
-static enum shoal_err s3_put(struct backup_store *s, const char *name, struct slice bytes,
-                             struct errbuf *why)
-{
-    struct s3_request r = { .method = "PUT", .name = name, .body = bytes };
-    const enum shoal_err rc = ask(s, &r, why);
-    return rc != SHOAL_ENOTFOUND
-               ? rc
-               : err_set(why, SHOAL_EINVAL, "the store of the backups has no such bucket");
-}
+/* --- objects ---------------------------------------------------------------------------------- */
 
-static enum shoal_err s3_get(struct backup_store *s, const char *name, struct buf *out,
+static enum shoal_err s3_put(struct backup_store *base, const char *name, struct slice bytes,
                              struct errbuf *why)
 {
-    struct s3_request r = { .method = "GET", .name = name, .answer = out };
+    struct s3_store *s = (struct s3_store *)base;
+    const bool was_missed = strcmp(name, BACKUP_INDEX) == 0 &&
+                            atomic_load(&s->index_missed_ns) == atomic_load(&s->index_ready_ns);
+    struct s3_request r = {
+        .method = "PUT", .name = name, .body = bytes, .only_if_absent = was_missed
+    };
     return ask(s, &r, why);
 }
 
-static enum shoal_err s3_look(struct backup_store *s, const char *name, struct errbuf *why)
-{
-    struct s3_request r = { .method = "HEAD", .name = name };
-    return ask(s, &r, why);
-}
-
-static enum shoal_err s3_remove(struct backup_store *s, const char *name, struct errbuf *why)
+static enum shoal_err s3_remove(struct backup_store *base, const char *name, struct errbuf *why)
 {
     struct s3_request r = { .method = "DELETE", .name = name };
-    const enum shoal_err rc = ask(s, &r, why);
+    const enum shoal_err rc = ask((struct s3_store *)base, &r, why);
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
+
+/* Tells whether the key may read an object that is there. */
+static bool may_read(struct s3_store *s)
+{
+    char name[32];
+    (void)snprintf(name, sizeof(name), "probe-%016" PRIx64, rand_u64(s->rand));
+    struct s3_request get = { .method = "GET", .name = name };
+    if (s3_put(&s->base, name, SLICE_LIT("probe"), NULL) != SHOAL_OK) {
+        return false;
+    }
+    const bool was_read = ask(s, &get, NULL) == SHOAL_OK;
+    return s3_remove(&s->base, name, NULL) == SHOAL_OK && was_read;
+}
+
+static enum shoal_err s3_get(struct backup_store *base, const char *name, struct buf *out,
+                             struct errbuf *why)
+{
+    struct s3_store *s = (struct s3_store *)base;
+    struct s3_request r = { .method = "GET", .name = name, .answer = out };
+    const uint64_t ready_ns = atomic_load(&s->index_ready_ns);
+    const enum shoal_err rc = ask(s, &r, why);
+    const bool seems_absent = rc == SHOAL_EIO && r.status == 403 &&
+                              slice_is(error_code(&r), "AccessDenied") && may_read(s);
+    if (strcmp(name, BACKUP_INDEX) == 0) {
+        atomic_store(&s->index_missed_ns, seems_absent ? ready_ns : UINT64_MAX);
+    }
+    return seems_absent ? SHOAL_ENOTFOUND : rc;
+}
+
+/* A 403 needs no probe here: at worst an object is sent that the store has already. */
+static enum shoal_err s3_look(struct backup_store *base, const char *name, struct errbuf *why)
+{
+    struct s3_request r = { .method = "HEAD", .name = name };
+    const enum shoal_err rc = ask((struct s3_store *)base, &r, why);
+    return rc == SHOAL_EIO && r.status == 403 ? SHOAL_ENOTFOUND : rc;
+}
+
+/* --- life ------------------------------------------------------------------------------------- */
 
 static void s3_free(struct backup_store *base)
 {
     struct s3_store *s = (struct s3_store *)base;
-    mem_free(s->url);
-    mem_free(s->signature);
-    mem_free(s->login);
-    mem_free(s->token);
+    mem_free(s->key);
+    mem_free(s->secret);
+    mem_free(s->ca_bundle);
+    buf_release(&s->token_field);
     mem_free(s);
 }
 
@@ -198,57 +372,38 @@ static void init_curl(void)
     (void)curl_global_init(CURL_GLOBAL_DEFAULT);
 }
 
-static char *SHOAL_PRINTF(1, 2) text_of(const char *format, ...)
-{
-    char room[URL_MAX];
-    va_list args;
-    va_start(args, format);
-    const int len = vsnprintf(room, sizeof(room), format, args);
-    va_end(args);
-    return len < 0 || len >= URL_MAX ? NULL : mem_strdup(room);
-}
-
-enum shoal_err backup_store_s3(const char *place, struct backup_store **out, struct errbuf *why)
+enum shoal_err backup_store_s3(const char *place, const struct backup_store_config *config,
+                               struct backup_store **out, struct errbuf *why)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    const char *key = getenv("AWS_ACCESS_KEY_ID");
-    const char *secret = getenv("AWS_SECRET_ACCESS_KEY");
-    const char *token = getenv("AWS_SESSION_TOKEN");
-    const char *region = getenv("AWS_REGION");
-    const char *server = getenv("AWS_ENDPOINT_URL");
-    size_t len = strlen(place);
-    while (len > 0 && place[len - 1] == '/') {
-        len--;
-    }
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-";
-    if (len == 0 || strspn(place, plain) < len) {
-        return err_set(why, SHOAL_EINVAL,
-                       "s3://%s: give s3://BUCKET/PREFIX, of letters, digits, '.', '_' and '-'",
-                       place);
-    }
-    if (key == NULL || secret == NULL) {
-        return err_set(why, SHOAL_EINVAL,
-                       "s3://%s needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the "
-                       "environment",
-                       place);
+    struct s3_config bucket;
+    const enum shoal_err rc = s3_config_read(place, getenv, &bucket, why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     struct s3_store *s = mem_calloc(1, sizeof(*s));
     if (s == NULL) {
         return SHOAL_ENOMEM;
     }
     (void)pthread_once(&once, init_curl);
-    region = region == NULL ? "us-east-1" : region;
     s->base.ops = &ops;
-    s->url = server == NULL ? text_of("https://s3.%s.amazonaws.com/%.*s", region, (int)len, place)
-                            : text_of("%s/%.*s", server, (int)len, place);
-    s->signature = text_of("aws:amz:%s:s3", region);
-    s->login = text_of("%s:%s", key, secret);
-    s->token = token == NULL ? NULL : text_of("x-amz-security-token: %s", token);
-    if (s->url == NULL || s->signature == NULL || s->login == NULL ||
-        (token != NULL && s->token == NULL)) {
+    s->clock = config->clock;
+    s->rand = config->rand;
+    s->cancel = config->cancel;
+    atomic_init(&s->index_missed_ns, UINT64_MAX);
+    memcpy(s->url, bucket.url, sizeof(s->url));
+    (void)snprintf(s->signature, sizeof(s->signature), "aws:amz:%s:s3", bucket.region);
+    s->key = mem_strdup(bucket.key);
+    s->secret = mem_strdup(bucket.secret);
+    s->ca_bundle = bucket.ca_bundle == NULL ? NULL : mem_strdup(bucket.ca_bundle);
+    buf_init(&s->token_field, TOKEN_FIELD_MAX);
+    if (bucket.token != NULL) {
+        (void)buf_printf(&s->token_field, "x-amz-security-token: %s", bucket.token);
+    }
+    if (s->key == NULL || s->secret == NULL || (bucket.ca_bundle != NULL && s->ca_bundle == NULL) ||
+        (bucket.token != NULL && buf_cstr(&s->token_field) == NULL)) {
         s3_free(&s->base);
-        return err_set(why, SHOAL_EINVAL, "s3://%s: the address or its keys are too long", place);
+        return SHOAL_ENOMEM;
     }
     *out = &s->base;
     return SHOAL_OK;

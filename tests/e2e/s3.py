@@ -5,6 +5,7 @@ import hashlib
 import hmac
 import http.server
 import threading
+import time
 
 KEY, SECRET, REGION = "key", "secret/with+signs", "eu-test-1"
 
@@ -25,10 +26,14 @@ def signature(method, path, fields, names, scope, when, payload):
 
 
 class Bucket:
-    """`objects` by their path; `fail(method, path)` may name a status that is answered instead."""
+    """`objects` by their path; `fail(method, path)` may name a status, or a status and a code, that
+    is answered instead. Without `may_list` a missing object is a 403, as it is for a key without
+    s3:ListBucket. With a `token`, each request must have signed it. `writes` has the path and the
+    time of each PUT that was taken."""
 
-    def __init__(self):
+    def __init__(self, may_list=True, token=None):
         self.objects = {}
+        self.writes = []
         self.fail = lambda method, path: None
         bucket = self
 
@@ -41,9 +46,13 @@ class Bucket:
             def answer(self, status, body=b""):
                 self.send_response(status)
                 self.send_header("Content-Length", str(len(body)))
+                self.send_header("x-amz-bucket-region", REGION)
                 self.end_headers()
                 if self.command != "HEAD":
                     self.wfile.write(body)
+
+            def refuse(self, status, code="SlowDown"):
+                self.answer(status, f"<Error><Code>{code}</Code></Error>".encode())
 
             def is_signed(self, body):
                 kind, _, rest = self.headers["Authorization"].partition(" ")
@@ -56,16 +65,21 @@ class Bucket:
                 return (kind == "AWS4-HMAC-SHA256" and user == KEY
                         and scope.split("/")[1:] == [REGION, "s3", "aws4_request"]
                         and payload == hashlib.sha256(body).hexdigest()
+                        and fields.get("x-amz-security-token") == token
+                        and ("x-amz-security-token" in given["SignedHeaders"]) == bool(token)
                         and given["Signature"] == expected)
 
             def handle_all(self):
                 body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 failure = bucket.fail(self.command, self.path)
                 if failure:
-                    self.answer(failure, b"<Error><Code>SlowDown</Code></Error>")
+                    self.refuse(*failure if isinstance(failure, tuple) else (failure,))
                 elif not self.is_signed(body):
-                    self.answer(403, b"<Error><Code>SignatureDoesNotMatch</Code></Error>")
+                    self.refuse(403, "SignatureDoesNotMatch")
+                elif self.headers["If-None-Match"] == "*" and self.path in bucket.objects:
+                    self.refuse(412, "PreconditionFailed")
                 elif self.command == "PUT":
+                    bucket.writes.append((self.path, time.monotonic()))
                     bucket.objects[self.path] = body
                     self.answer(200)
                 elif self.command == "DELETE":
@@ -73,13 +87,15 @@ class Bucket:
                     self.answer(204)
                 elif self.path in bucket.objects:
                     self.answer(200, bucket.objects[self.path])
+                elif may_list:
+                    self.refuse(404, "NoSuchKey")
                 else:
-                    self.answer(404, b"<Error><Code>NoSuchKey</Code></Error>")
+                    self.refuse(403, "AccessDenied")
 
             do_GET = do_HEAD = do_PUT = do_DELETE = handle_all
 
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.thread = threading.Thread(target=self.server.serve_forever, daemon=True)
+        self.thread = threading.Thread(target=self.server.serve_forever, args=[0.02], daemon=True)
 
     def __enter__(self):
         self.thread.start()

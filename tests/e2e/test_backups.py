@@ -2,6 +2,7 @@
 
 import contextlib
 import pathlib
+import re
 import subprocess
 import threading
 import time
@@ -90,12 +91,14 @@ def test_a_backup_that_fails_half_way_is_removed_by_the_next(tmp_path):
         def refuse(method, path):
             if method == "PUT" and "/parts/" in path:
                 tries.append(path)
-                return 503 if len(tries) == 1 else 403 if len(tries) > 3 else None
+                if len(tries) > 3:
+                    return 403, "AccessDenied"
+                return 503 if len(tries) == 1 else None
             return None
 
         bucket.fail = refuse
         status, answer = server.call("POST", "/v1/snapshots")
-        assert status == 500 and "SlowDown" in answer["status"]["error"]
+        assert status == 500 and "s3:PutObject" in answer["status"]["error"]
         assert tries[0] == tries[1]  # a server that has no time is asked again
         left, = server.ok("GET", "/v1/snapshots")
         assert not left["whole"]
@@ -175,3 +178,14 @@ def test_a_place_that_is_none_is_refused_at_the_start(tmp_path, place, said):
                           "--nng", "tcp://127.0.0.1:0", "--backup-to", place],
                          capture_output=True, text=True, timeout=scaled(60), check=False)
     assert run.returncode == 2 and said in run.stderr
+
+
+def test_the_service_may_write_where_its_configuration_suggests_and_outlives_a_model():
+    packaging = pathlib.Path(__file__).parents[2] / "packaging"
+    unit = dict(re.findall(r"^(\w+)=(.*)$", (packaging / "systemd/shoald.service").read_text(),
+                           re.M))
+    place, = re.findall(r"^#backup-to = (.*)$", (packaging / "debian/shoald.conf").read_text(),
+                        re.M)
+    assert f"-{place}" in unit["ReadWritePaths"].split()  # with "-", it need not exist
+    assert unit["EnvironmentFile"] == "-/etc/shoal/shoald.env"
+    assert unit["OOMPolicy"] == "continue"
