@@ -148,6 +148,12 @@ static bool get_text(struct json_value v, const char *key, struct slice *out)
     return json_given(v, key, &member) && json_string(member, out) && out->len > 0;
 }
 
+static bool is_matchable(struct json_value v)
+{
+    const enum json_kind kind = json_kind(v);
+    return kind == JSON_STRING || kind == JSON_U64 || kind == JSON_I64 || kind == JSON_BOOL;
+}
+
 /* Members of the payload itself: a path into it would not say what a write has to put there. */
 static bool are_members(struct json_value payload)
 {
@@ -155,9 +161,7 @@ static bool are_members(struct json_value payload)
     struct json_value value;
     bool fits = json_kind(payload) == JSON_OBJECT && json_len(payload) > 0;
     for (struct json_iter it = json_iter(payload); fits && json_next(&it, &key, &value);) {
-        const enum json_kind kind = json_kind(value);
-        fits = key.len > 0 &&
-               (kind == JSON_STRING || kind == JSON_U64 || kind == JSON_I64 || kind == JSON_BOOL);
+        fits = key.len > 0 && is_matchable(value);
         for (size_t i = 0; i < key.len; i++) {
             fits = fits && json_path_is_plain(key.data[i]);
         }
@@ -172,8 +176,10 @@ static enum shoal_err read_grant(struct claim_reader *r, struct json_value v,
     struct slice access;
     struct json_value payload;
     bool ok = true;
-    if (!get_text(v, "collection", &name) || !get_text(v, "access", &access) ||
-        memchr(name.data, '\0', name.len) != NULL) {
+    /* A further member may be a restriction that is misspelt, or that is not known here. */
+    const bool is_confined = json_get(v, "payload", &payload);
+    if (json_len(v) != (is_confined ? 3 : 2) || !get_text(v, "collection", &name) ||
+        !get_text(v, "access", &access) || memchr(name.data, '\0', name.len) != NULL) {
         return refuse(r->why, "access");
     }
     const bool writes = slice_is(access, "rw") || slice_is(access, "prw");
@@ -183,7 +189,7 @@ static enum shoal_err read_grant(struct claim_reader *r, struct json_value v,
     *out = (struct caller_grant){ .pattern = keep_text(r->arena, name, &ok).data,
                                   .is_name = true,
                                   .right = writes ? ACCESS_WRITE : ACCESS_READ };
-    if (json_given(v, "payload", &payload)) {
+    if (is_confined) {
         if (!are_members(payload)) {
             return refuse(r->why, "access.payload");
         }
@@ -218,7 +224,7 @@ static enum shoal_err read_access(struct claim_reader *r, struct json_value clai
 {
     struct json_value access;
     struct slice word;
-    if (!json_given(claims, "access", &access)) {
+    if (!json_get(claims, "access", &access)) {
         return SHOAL_OK;
     }
     if (!json_string(access, &word)) {
@@ -240,11 +246,11 @@ static enum shoal_err read_condition(struct claim_reader *r, struct json_value c
     struct json_writer w;
     struct buf text;
     bool ok = true;
-    if (!json_given(claims, "value_exists", &exists)) {
+    if (!json_get(claims, "value_exists", &exists)) {
         return SHOAL_OK;
     }
     if (!get_text(exists, "collection", &name) || !json_given(exists, "matches", &list) ||
-        json_len(list) == 0) {
+        json_len(exists) != 2 || json_kind(list) != JSON_ARRAY || json_len(list) == 0) {
         return refuse(r->why, "value_exists");
     }
     buf_init(&text, CLAIM_BYTES_MAX);
@@ -253,7 +259,8 @@ static enum shoal_err read_condition(struct claim_reader *r, struct json_value c
     json_key(&w, "must");
     json_begin_array(&w);
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &pair);) {
-        const bool fits = get_text(pair, "key", &key) && json_given(pair, "value", &value);
+        const bool fits = json_len(pair) == 2 && get_text(pair, "key", &key) &&
+                          json_get(pair, "value", &value) && is_matchable(value);
         ok = ok && fits;
         json_begin_object(&w);
         if (fits) {

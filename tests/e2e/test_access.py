@@ -191,6 +191,37 @@ def test_a_jwt_that_nobody_signed_opens_nothing(cluster: list[Shoald]) -> None:
     assert statuses <= {401, 431}, statuses
 
 
+def test_a_jwt_with_a_null_or_odd_claim_opens_nothing(cluster: list[Shoald]) -> None:
+    grant = {"collection": "notes", "access": "r", "payload": {"a": "b"}}
+    match = {"key": "a", "value": "b"}
+    exists = {"collection": "notes", "matches": [match]}
+    good = {"sub": "eve", "exp": time.time() + 600, "nbf": 0, "iat": 1.5, "iss": "us", "jti": "1",
+            "aud": ["shoal"], "access": [grant], "value_exists": exists, "ours": {"x": None}}
+    odd = [{name: None} for name in good]
+    odd += [{name: value} for name in good if name != "ours" for value in (True, {}, [7])]
+    odd += [{name: 7} for name in ("sub", "iss", "jti", "aud", "access", "value_exists")]
+    odd += [{name: ""} for name in ("sub", "exp", "nbf", "iat", "access", "value_exists")]
+    odd += [{"sub": "ada\0"}, {"access": [None]}, {"access": [{**grant, "payload": {"a": None}}]},
+            {"access": [{"collection": "notes", "access": "r", "paylod": {"a": "b"}}]},
+            {"value_exists": {**exists, "matches": {"0": match}}}]
+    for value in (None, [], {}, 1.5):
+        odd += [{"access": [{**grant, name: value}]} for name in grant]
+        odd += [{"value_exists": {**exists, name: value}} for name in exists]
+        odd += [{"value_exists": {**exists, "matches": [{**match, name: value}]}} for name in match]
+    assert ask(cluster[0], token(good), "GET", "/collections")[0] == 200
+    for change in odd:
+        status, text = ask(cluster[0], token({**good, **change}), "GET", "/collections")
+        assert status == 401 and next(iter(change)) in text, change
+    assert ask(cluster[0], token({"access": "r", Twin("access"): "m"}), "GET", "/collections") == (
+        401, "the JWT has a name twice")
+
+
+class Twin(str):
+    """A second key of a dict with the same text."""
+
+    __hash__ = object.__hash__
+
+
 def test_a_tenant_has_its_own_limits(cluster: list[Shoald]) -> None:
     cluster[0].ok("PUT", "/v1/tenants/eve", {"limits": "req=requests:1/h"}, headers=OPERATOR)
     keys = [cluster[0].ok("POST", "/v1/tenants/eve/keys", {"all_points": True},
