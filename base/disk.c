@@ -1,5 +1,7 @@
 #include "base/disk.h"
 
+#include "base/log.h"
+
 #include <assert.h>
 #include <dirent.h>
 #include <errno.h>
@@ -10,6 +12,30 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
+
+/* The `arg` of disk_shared(); that of disk_real() is NULL. */
+static char shared_mark;
+
+static bool is_shared(const void *arg)
+{
+    return arg == &shared_mark;
+}
+
+void disk_restrict(const char *path)
+{
+    struct stat st;
+    if (stat(path, &st) != 0 || (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) ||
+        (st.st_mode & S_IRWXO) == 0 || (st.st_mode & S_ISVTX) != 0 || st.st_uid != geteuid()) {
+        return;
+    }
+    if (chmod(path, st.st_mode & (S_IRWXU | S_ISGID)) == 0) {
+        log_info("other users had access; now only the owner has", LOG_STR("path", path));
+        return;
+    }
+    struct errbuf why = { 0 };
+    const enum shoal_err rc = err_errno(&why, errno, "%s", path);
+    log_warn("other users have access, which cannot be taken from them", LOG_ERR(rc, &why));
+}
 
 enum shoal_err disk_join(char *out, size_t out_len, const char *dir, const char *name)
 {
@@ -55,7 +81,7 @@ static enum shoal_err sync_name(const char *path, bool made, struct errbuf *why)
 /* Makes what is missing, and then syncs the names: the lowest first, since on most file systems one
  * sync takes all along. The lowest that was there already may come from a process that was killed
  * before it could do that, so its name is synced, too. */
-static enum shoal_err make_parts(char *part, size_t len, struct errbuf *why)
+static enum shoal_err make_parts(char *part, size_t len, mode_t mode, struct errbuf *why)
 {
     assert(len > 0 && part[len] == '\0');
     unsigned new_len = 0; /* from the first that was made on */
@@ -65,7 +91,7 @@ static enum shoal_err make_parts(char *part, size_t len, struct errbuf *why)
         }
         const char held = part[i];
         part[i] = '\0';
-        const int failure = mkdir(part, 0755) == 0 ? 0 : errno;
+        const int failure = mkdir(part, mode) == 0 ? 0 : errno;
         if (failure != 0 && failure != EEXIST) {
             return err_errno(why, failure, "cannot make the directory %s", part);
         }
@@ -86,7 +112,6 @@ static enum shoal_err make_parts(char *part, size_t len, struct errbuf *why)
 
 static enum shoal_err real_make_dir(void *arg, const char *path, struct errbuf *why)
 {
-    (void)arg;
     char part[DISK_PATH_MAX];
     const size_t len = strlen(path);
     if (len == 0 || len >= sizeof(part)) {
@@ -94,13 +119,16 @@ static enum shoal_err real_make_dir(void *arg, const char *path, struct errbuf *
                        DISK_PATH_MAX - 1);
     }
     memcpy(part, path, len + 1);
-    enum shoal_err rc = make_parts(part, len, why);
+    enum shoal_err rc = make_parts(part, len, is_shared(arg) ? 0755 : 0700, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     struct stat st;
     if (stat(path, &st) != 0 || !S_ISDIR(st.st_mode)) {
         return err_set(why, SHOAL_EIO, "%s is not a directory", path);
+    }
+    if (!is_shared(arg)) {
+        disk_restrict(path);
     }
     return SHOAL_OK;
 }
@@ -181,7 +209,8 @@ static enum shoal_err real_write_whole(void *arg, const char *path, const void *
     if (n < 0 || (size_t)n >= sizeof(aside)) {
         return err_set(why, SHOAL_EINVAL, "the path is too long");
     }
-    int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC,
+                  is_shared(arg) ? 0644 : DISK_FILE_MODE);
     if (fd < 0) {
         return err_errno(why, errno, "cannot create %s", aside);
     }
@@ -302,20 +331,20 @@ static enum shoal_err real_space(void *arg, const char *path, struct disk_space 
     return SHOAL_OK;
 }
 
+#define REAL_CALLS                                                                           \
+    .make_dir = real_make_dir, .list_dir = real_list_dir, .write_whole = real_write_whole,   \
+    .read_whole = real_read_whole, .sync_file = real_sync_file, .sync_dir = real_sync_dir,   \
+    .rename = real_rename, .remove_file = real_remove_file, .remove_tree = real_remove_tree, \
+    .size = real_size, .space = real_space
+
 const struct disk *disk_real(void)
 {
-    static const struct disk real = {
-        .make_dir = real_make_dir,
-        .list_dir = real_list_dir,
-        .write_whole = real_write_whole,
-        .read_whole = real_read_whole,
-        .sync_file = real_sync_file,
-        .sync_dir = real_sync_dir,
-        .rename = real_rename,
-        .remove_file = real_remove_file,
-        .remove_tree = real_remove_tree,
-        .size = real_size,
-        .space = real_space,
-    };
+    static const struct disk real = { REAL_CALLS };
     return &real;
+}
+
+const struct disk *disk_shared(void)
+{
+    static const struct disk shared = { REAL_CALLS, .arg = &shared_mark };
+    return &shared;
 }

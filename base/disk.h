@@ -16,6 +16,8 @@
 
 /* Longest path we build, terminator included. */
 #define DISK_PATH_MAX 1024
+/* Files with data are their owner's alone. */
+#define DISK_FILE_MODE 0600
 
 struct disk_space {
     uint64_t free_bytes; /* what an ordinary user may still write */
@@ -49,8 +51,16 @@ struct disk {
     void *arg;
 };
 
-/* The real file system. Static, thread-safe. */
+/* The real file system. What it makes is its owner's alone, and make_dir calls disk_restrict for a
+ * directory that exists. Static, thread-safe. */
 const struct disk *disk_real(void);
+/* The real file system for what other users may read, such as models: the umask decides. */
+const struct disk *disk_shared(void);
+
+/* Leaves a directory or regular file that everybody has access to to its owner alone, and logs
+ * that. It does not touch what is missing, another user's, sticky like /tmp, or open to its group
+ * and to nobody else, which is how an operator shares it on purpose. */
+void disk_restrict(const char *path);
 
 /* Joins with one '/'. SHOAL_ETOOBIG when it does not fit. */
 enum shoal_err disk_join(char *out, size_t out_len, const char *dir, const char *name);

@@ -1,5 +1,6 @@
 #include "server/crash_mark.h"
 
+#include "base/disk.h"
 #include "base/log.h"
 #include "base/thread.h"
 #include "shard/store/store_doubt.h"
@@ -29,7 +30,7 @@ static void on_fault(int number, siginfo_t *info, void *context)
                                "before it uses them\n";
     const int saved = errno;
     (void)context;
-    const int fd = open(mark_path, O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+    const int fd = open(mark_path, O_WRONLY | O_CREAT | O_CLOEXEC, DISK_FILE_MODE);
     if (fd >= 0) {
         close(fd);
     }

@@ -1,5 +1,6 @@
 #include "server/node/node_restores.h"
 
+#include "base/disk.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
@@ -149,7 +150,7 @@ static enum shoal_err piece_path(const struct node_restores *r, uint64_t shard, 
 static enum shoal_err write_piece(const char *path, uint64_t offset, struct slice bytes,
                                   struct errbuf *why)
 {
-    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, DISK_FILE_MODE);
     if (fd < 0) {
         return err_errno(why, errno, "cannot open %s", path);
     }

@@ -3,6 +3,7 @@
 #include "shard/store/store_doubt.h"
 #include "shard/store/store_mdb.h"
 
+#include "base/disk.h"
 #include "base/mem.h"
 
 #include <assert.h>
@@ -85,7 +86,7 @@ static enum shoal_err file_make(struct store *s, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    int mrc = mdb_env_open(env, aside, MDB_NOSUBDIR | MDB_NOLOCK, 0640);
+    int mrc = mdb_env_open(env, aside, MDB_NOSUBDIR | MDB_NOLOCK, DISK_FILE_MODE);
     if (mrc == MDB_SUCCESS) {
         mrc = mdb_env_sync(env, 1);
     }
@@ -118,7 +119,7 @@ static enum shoal_err env_open(struct store *s, const struct store_config *confi
     if (mrc != MDB_SUCCESS) {
         return store__fail(s, mrc, why, "open");
     }
-    mrc = mdb_env_open(s->env, s->disk.path, env_flags(config), 0640);
+    mrc = mdb_env_open(s->env, s->disk.path, env_flags(config), DISK_FILE_MODE);
     return mrc == MDB_SUCCESS ? SHOAL_OK : store__fail(s, mrc, why, "open");
 }
 

@@ -32,7 +32,7 @@ enum shoal_err store_doubt(const char *path, struct errbuf *why)
         return rc;
     }
     /* One that has a finding keeps it. */
-    const int fd = open(doubt, O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+    const int fd = open(doubt, O_WRONLY | O_CREAT | O_CLOEXEC, DISK_FILE_MODE);
     if (fd < 0) {
         return err_errno(why, errno, "cannot make %s", doubt);
     }

@@ -1,5 +1,6 @@
 #include "server/rest/core/request_log.h"
 
+#include "base/disk.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -34,7 +35,8 @@ struct request_log {
 
 static int open_file(const char *path)
 {
-    return open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
+    disk_restrict(path);
+    return open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, DISK_FILE_MODE);
 }
 
 static enum shoal_err file_begin(struct request_file *f, const char *path, struct errbuf *why)

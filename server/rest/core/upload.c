@@ -1,5 +1,6 @@
 #include "server/rest/core/upload.h"
 
+#include "base/disk.h"
 #include "server/http/multipart.h"
 
 #include <assert.h>
@@ -118,7 +119,7 @@ enum shoal_err rest_upload_begin(struct snapshots *s, struct http_request *req, 
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    u->fd = open(u->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
+    u->fd = open(u->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, DISK_FILE_MODE);
     if (u->fd < 0) {
         rc = err_errno(why, errno, "cannot create a file for the snapshot");
         goto fail;
