@@ -259,7 +259,8 @@ static void tell_failure(struct nng_peer *peer, const struct pipe *p)
         return;
     }
     peer->told = true;
-    log_warn("no TLS with another process: is its certificate of the same CA, and for this host?",
+    log_warn("no TLS with another process: is its certificate of the same CA, and for this host? "
+             "Does it allow serverAuth, and ours clientAuth, if they have an extendedKeyUsage?",
              LOG_STR("url", peer->url),
              LOG_STR("why", nng_strerror(transport_nng__pipe_failure(p))));
 }

@@ -95,7 +95,7 @@ static enum shoal_err read_files(const struct transport_tls *files, struct nng_t
     if (make_config(out, NULL, &config) != 0) {
         return err_set(why, SHOAL_EINVAL,
                        "%s, %s and %s are not a certificate, its key without a password, and a CA, "
-                       "all in PEM",
+                       "all in PEM; keys are RSA or ECDSA, since the NNG port knows no Ed25519",
                        files->cert, files->key, files->ca);
     }
     nng_tls_config_free(config);

@@ -1,6 +1,7 @@
 """TLS on both ports: a cluster whose processes, clients and generator know each other by
 certificates."""
 
+import concurrent.futures
 import contextlib
 import http.client
 import os
@@ -138,3 +139,29 @@ def test_files_that_do_not_fit_are_refused_at_the_start(tmp_path, given, said):
                           "--nng", "tcp://127.0.0.1:0", *given],
                          capture_output=True, text=True, timeout=scaled(60), check=False)
     assert run.returncode == 2 and said in run.stderr
+
+
+def test_clients_shake_hands_at_once_with_an_rsa_key(tmp_path):
+    """Signing changes an RSA key, and all connections of a port share one."""
+    cert, key = FILES / "rsa.pem", FILES / "rsa.key"
+    context = ssl.create_default_context(cafile=cert)
+    context.load_cert_chain(cert, key)
+
+    def shake(address):
+        with socket.create_connection(("127.0.0.1", int(address.rsplit(":", 1)[1]))) as plain:
+            plain.settimeout(scaled(60))
+            context.wrap_socket(plain, server_hostname="127.0.0.1").close()
+
+    given = ["--tls-cert", cert, "--tls-key", key, "--tls-ca", cert]
+    with (Shoald(tmp_path / "a", args=given) as server,
+          concurrent.futures.ThreadPoolExecutor(8) as clients):
+        list(clients.map(shake, [server.nng] * 150 + [server.http] * 30))
+
+
+@pytest.mark.parametrize(("given", "times"), [
+    (["--api-key", "k"], 1), (["--read-only-api-key", "k"], 1), ([], 0),
+    (["--api-key", "k", "--cluster-secret", "sixteen characters"], 0),
+])
+def test_a_key_that_leaves_the_nng_port_open_is_told_at_the_start(tmp_path, given, times):
+    with Shoald(tmp_path / "a", args=given) as server:
+        assert server.times_logged("the API key does not guard the NNG port") == times

@@ -4,6 +4,7 @@
 #   ca.pem, node.pem, node.key            a CA, and a process of this machine that it signed
 #   stranger.pem, stranger.key            the same names, signed by another CA, which is thrown away
 #   elsewhere.pem, elsewhere.key          signed by the first CA, for another machine
+#   rsa.pem, rsa.key                      this machine, with an RSA key, signed by itself
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 work=$(mktemp -d)
@@ -30,3 +31,5 @@ cp "$work/ca.pem" .
 signed node ca "$HERE"
 signed stranger other "$HERE"
 signed elsewhere ca DNS:elsewhere.example
+openssl req -x509 -newkey rsa:2048 -nodes -days 36500 -subj /CN=rsa \
+    -addext "subjectAltName=$HERE" -keyout rsa.key -out rsa.pem
