@@ -368,7 +368,10 @@ static enum shoal_err load_flag(struct config *c, const char *word, const char *
         return assign(c, at, key + key_len + 1, true, why);
     }
     if (c->options[at].kind == CONFIG_BOOL) {
-        return assign(c, at, "true", true, why);
+        uint64_t ignored;
+        if (c->options[at].value == NULL || next == NULL || !parse_bool(next, &ignored)) {
+            return assign(c, at, "true", true, why);
+        }
     }
     if (next == NULL) {
         return err_set(why, SHOAL_EINVAL, "--%s wants a value", c->options[at].key);

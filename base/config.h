@@ -4,6 +4,7 @@
  * File: `key = value` lines, '#' starts a comment, keys as in the table ("log-level").
  * Environment: prefix and the key in capitals with underscores, for the prefix "SHOALD_":
  * SHOALD_LOG_LEVEL. Flags: `--log-level value` or `--log-level=value`; bool flags may stand alone.
+ * A bool flag takes the next word as its value only if the table names a `value` for it.
  *
  * Threads: none; used before threads start. */
 #ifndef SHOAL_BASE_CONFIG_H

@@ -370,7 +370,7 @@ static void encode_requests(struct workload *w)
         struct buf *r = &w->requests[i];
         buf_reset(r);
         if (buf_printf(r,
-                       "POST /collections/%s/points/query HTTP/1.1\r\nHost: bench\r\n"
+                       "POST /collections/%s/points/query HTTP/1.1\r\nHost: localhost\r\n"
                        "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
                        w->o->collection, body.len) != SHOAL_OK ||
             buf_append_slice(r, buf_slice(&body)) != SHOAL_OK) {

@@ -72,7 +72,7 @@ def token(shop: int) -> str:
 
 def search_of(shop: int, r: random.Random) -> bytes:
     body = json.dumps({"query": [round(r.gauss(0, 1), 3) for _ in range(DIM)], "limit": 5})
-    return (f"POST /collections/shops/points/query HTTP/1.1\r\nHost: shops\r\n"
+    return (f"POST /collections/shops/points/query HTTP/1.1\r\nHost: localhost\r\n"
             f"api-key: {token(shop)}\r\nContent-Length: {len(body)}\r\n\r\n{body}").encode()
 
 

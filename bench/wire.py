@@ -26,7 +26,7 @@ def read_answers(path: Path) -> list[bytes]:
 
 def http(method: str, path: str, body: dict) -> bytes:
     data = json.dumps(body, separators=(",", ":")).encode()
-    return (f"{method} {path} HTTP/1.1\r\nHost: bench\r\nContent-Type: application/json\r\n"
+    return (f"{method} {path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
             f"Content-Length: {len(data)}\r\n\r\n").encode() + data
 
 

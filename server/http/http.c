@@ -254,6 +254,7 @@ enum shoal_err http_server_new(const struct http_config *config, struct http_ser
     if (rc != SHOAL_OK) {
         goto fail;
     }
+    http_origin_init(&s->origins, config->address, s->address, config->allowed_hosts);
     rc = start_accepting(s, why);
     if (rc != SHOAL_OK) {
         goto fail;

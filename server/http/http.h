@@ -95,6 +95,9 @@ struct http_app {
     /* Fills the answer to a request that the server itself refuses. Must not block. */
     void (*refuse)(void *arg, const struct http_request *req, struct http_response *res,
                    unsigned status, enum shoal_err code, const char *text);
+    /* True while requests need no key. A loopback port then refuses the web pages of others
+     * (http_origin.h). Must not block. NULL: none is refused. */
+    bool (*is_open)(void *arg);
     void *arg;
 };
 
@@ -132,6 +135,7 @@ struct http_config {
     unsigned connections_max;             /* 16384; a client beyond it waits to be accepted */
     unsigned connections_per_address_max; /* 8192; one beyond it is hung up on */
     bool cors_off;                        /* pages of other origins may not read answers */
+    const char *allowed_hosts;            /* see http_origin.h; may be NULL; outlives the server */
     bool tls;                             /* HTTPS, with the certificate of http_tls.h */
     uint32_t idle_ms;                     /* 75 s: between two requests of one connection */
     uint32_t head_ms;    /* 10 s: from a connection's first byte or the request line to the

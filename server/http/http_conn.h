@@ -14,6 +14,7 @@
 #include "base/thread.h"
 #include "server/http/http.h"
 #include "server/http/http_coding.h"
+#include "server/http/http_origin.h"
 
 #include <netinet/in.h>
 #include <stdatomic.h>
@@ -82,6 +83,7 @@ struct http_conn {
     enum http_coding coding; /* of the body as it comes */
     bool unread;             /* answered before its body: the connection ends with that */
     uint64_t file_sent;      /* bytes of a file that is the answer */
+    bool is_foreign;         /* refused for its Origin or Host */
     bool too_big;            /* the body went over its limit while it was read */
     bool overloaded;         /* all bodies together went over theirs */
     struct http_request req;
@@ -95,6 +97,7 @@ struct http_server {
     struct http_config config; /* defaults filled in */
     struct http_linger *linger;
     char address[80];
+    struct http_origin_guard origins;
     uint64_t trace_seed;
     int listen_fd; /* -1 before it listens, and when it has stopped */
     struct pool *fast;

@@ -199,12 +199,19 @@ static void check_coding(struct http_conn *c)
 static void admit(struct http_conn *c)
 {
     struct http_server *s = c->server;
-    if (atomic_load_explicit(&s->stopping, memory_order_relaxed)) {
+    const struct http_app *app = &s->config.app;
+    struct errbuf why;
+    c->is_foreign = app->is_open != NULL &&
+                    http_origin_check(&s->origins, &c->req, &why) != SHOAL_OK &&
+                    app->is_open(app->arg);
+    if (c->is_foreign) {
+        refuse(c, 403, SHOAL_EDENIED, err_why(&why, SHOAL_EDENIED));
+    } else if (atomic_load_explicit(&s->stopping, memory_order_relaxed)) {
         refuse(c, 503, SHOAL_ECANCELED, "the server is stopping");
     } else if (c->req.method == HTTP_OPTIONS) {
         answer_options(c);
     } else {
-        c->lane = s->config.app.admit(s->config.app.arg, &c->req, &c->res);
+        c->lane = app->admit(app->arg, &c->req, &c->res);
     }
     if (c->lane != HTTP_LANE_REFUSED && c->req.sink == NULL && !c->plan.chunked &&
         c->plan.length > s->config.body_bytes_max) {
@@ -239,6 +246,7 @@ static bool begin(struct http_conn *c, const char *method)
     struct errbuf why = { 0 };
     enum shoal_err rc = take_header(c, method, &why);
     c->phase = HTTP_PHASE_BODY;
+    c->is_foreign = false;
     if (rc != SHOAL_OK) {
         /* Where the body ends is not certain: nothing more is read from this connection. */
         refuse(c, status_of(rc), rc == SHOAL_EPARSE ? SHOAL_EINVAL : rc, err_why(&why, rc));

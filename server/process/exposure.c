@@ -15,7 +15,21 @@ bool exposure_is_local(const char *address)
 static void tell_nng(const struct options *o, const char *nng)
 {
     const bool has_secret = o->cluster_secret != NULL;
-    if (exposure_is_local(nng) || o->tls_ca != NULL) {
+    const bool has_key = o->api_key != NULL || o->read_only_api_key != NULL;
+    if (o->tls_ca != NULL) {
+        return;
+    }
+    /* The file of an ipc:// address is its owner's alone. */
+    if (has_key && !has_secret && o->roles != ROLE_GENERATOR && strncmp(nng, "ipc://", 6) != 0) {
+        log_warn(exposure_is_local(nng)
+                     ? "the API key does not guard the NNG port: every user of this machine can "
+                       "read, change and delete all there without it; set --cluster-secret"
+                     : "OPEN PORT: the API key does not guard the NNG port: whoever reaches it can "
+                       "read, change and delete all without it; set --cluster-secret or --tls-ca",
+                 LOG_STR("nng", nng));
+        return;
+    }
+    if (exposure_is_local(nng)) {
         return;
     }
     if (o->roles == ROLE_GENERATOR && !has_secret) {
@@ -32,7 +46,16 @@ static void tell_nng(const struct options *o, const char *nng)
 void exposure_tell(const struct options *o, const char *http, const char *nng)
 {
     tell_nng(o, nng);
-    if (strcmp(http, "off") == 0 || exposure_is_local(http)) {
+    if (strcmp(http, "off") == 0) {
+        return;
+    }
+    if (exposure_is_local(http)) {
+        if (o->api_key == NULL && o->read_only_api_key == NULL &&
+            slice_is(slice_from_str(o->allow_hosts), "*")) {
+            log_warn("every web page that a browser on this machine shows can read, change and "
+                     "delete all; set --api-key, or name your pages by --allow-hosts alone",
+                     LOG_STR("http", http));
+        }
         return;
     }
     if (o->api_key == NULL) {

@@ -1,6 +1,7 @@
 #include "server/process/options.h"
 
 #include "base/mem.h"
+#include "server/http/http_origin.h"
 #include "wire/transport.h"
 
 #include <stdio.h>
@@ -96,9 +97,17 @@ static const struct config_option table[] = {
       .help = "HTTP connections at once from one address; one beyond it is hung up on." },
     { .key = "cors",
       .kind = CONFIG_BOOL,
-      .fallback = "true",
+      .value = "[true|false]",
       .section = "Network",
-      .help = "Lets pages of any origin read HTTP answers; what they may not see, keys guard." },
+      .help = "true lets web pages of any origin use the HTTP API; with false no page of another "
+              "origin can read its answers. Unset it is as true, but a loopback port without a key "
+              "refuses each Origin and Host that is not this machine." },
+    { .key = "allow-hosts",
+      .kind = CONFIG_STRING,
+      .value = "LIST",
+      .section = "Network",
+      .help = "Hosts that a loopback port without a key takes as Origin and Host beside this "
+              "machine, as in app.example.com,*.example.org: your pages, or a proxy's name." },
     { .key = "drain",
       .kind = CONFIG_DURATION_MS,
       .fallback = "0ms",
@@ -450,6 +459,11 @@ static enum shoal_err check(struct options *o, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
+    const char *hosts = config_string(o->config, "allow-hosts");
+    rc = hosts == NULL ? SHOAL_OK : http_origin_check_list(hosts, why);
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, rc, "--allow-hosts");
+    }
     if (o->name != NULL && o->name[0] == '\0') {
         return err_set(why, SHOAL_EINVAL, "--name: it is empty; leave it out for a made one");
     }
@@ -501,7 +515,8 @@ static void take(struct options *o)
     o->body_bytes_max = config_u64(c, "body-max");
     o->connections_max = config_u64(c, "connections");
     o->connections_per_address_max = config_u64(c, "connections-per-address");
-    o->cors = config_bool(c, "cors");
+    o->cors = config_bool(c, "cors") || !config_is_set(c, "cors");
+    o->allow_hosts = config_bool(c, "cors") ? "*" : config_string(c, "allow-hosts");
     o->drain_ms = config_u64(c, "drain");
     o->api_key = config_string(c, "api-key");
     o->read_only_api_key = config_string(c, "read-only-api-key");

@@ -42,6 +42,7 @@ struct options {
     uint64_t connections_max;
     uint64_t connections_per_address_max;
     bool cors;
+    const char *allow_hosts; /* NULL: none; "*" when --cors is given as true */
     uint64_t drain_ms;
     const char *api_key;           /* NULL: everything is open */
     const char *read_only_api_key; /* NULL: none */

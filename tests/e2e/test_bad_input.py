@@ -179,7 +179,8 @@ def test_a_body_of_unannounced_length_is_refused_when_it_is_over_the_limit(serve
     piece = b"%x\r\n%s\r\n" % (1 << 20, b" " * (1 << 20))
     with connect(server) as connection:
         connection.sendall(
-            f"PUT {C}/points HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n".encode()
+            f"PUT {C}/points HTTP/1.1\r\nHost: localhost\r\n"
+            "Transfer-Encoding: chunked\r\n\r\n".encode()
         )
         for _ in range((BODY_MAX >> 20) + 1):
             connection.sendall(piece)

@@ -66,7 +66,7 @@ def http_request(r):
     name = r.choice(sorted(ROUTES))
     method, path = ROUTES[name]
     body = mutate(r, BODIES[name])
-    head = (f"{method} /collections/victim/{path}?wait=true HTTP/1.1\r\nHost: x\r\n"
+    head = (f"{method} /collections/victim/{path}?wait=true HTTP/1.1\r\nHost: localhost\r\n"
             f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n")
     return head.encode() + body
 

@@ -58,7 +58,7 @@ def attack(server):
 @pytest.mark.skipif(SLOWDOWN > 1, reason="a sanitizer's memory says nothing of ours")
 def test_slow_clients_hold_up_nobody(server):
     body = b'{"query": [1, 0, 0, 1], "limit": 10}'
-    ask = (f"POST {C}/points/query HTTP/1.1\r\nHost: x\r\n"
+    ask = (f"POST {C}/points/query HTTP/1.1\r\nHost: localhost\r\n"
            f"Content-Length: {len(body)}\r\n\r\n").encode() + body
     good = connect(server)
     before = resident(server)

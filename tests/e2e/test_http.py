@@ -14,7 +14,7 @@ from shoald import Shoald, scaled
 
 IDLE = 10_000
 IDLE_BYTES_MAX = 200 << 20
-ASK = b"GET /collections HTTP/1.1\r\nHost: x\r\n\r\n"
+ASK = b"GET /collections HTTP/1.1\r\nHost: localhost\r\n\r\n"
 SANITIZED = scaled(1) > 1
 
 
@@ -64,7 +64,7 @@ def test_ten_thousand_idle_connections_cost_little(tmp_path, many_files):
     with Shoald(tmp_path / "d", args=args) as server:
         body = b'{"limit": 3, "filter": {"must": []}' + b" " * 20_000 + b"}"
         server.ok("PUT", "/collections/c", {"vectors": {"size": 4, "distance": "Dot"}})
-        long_ask = (b"POST /collections/c/points/scroll HTTP/1.1\r\nHost: x\r\n"
+        long_ask = (b"POST /collections/c/points/scroll HTTP/1.1\r\nHost: localhost\r\n"
                     b"Content-Length: %d\r\n\r\n" % len(body)) + body
         before = resident(server)
         idle = []

@@ -58,6 +58,15 @@ def test_keys_change_without_a_restart(started):
     assert s.status_with("") == 200
 
 
+def test_foreign_pages_are_refused_while_there_is_no_key(started):
+    one = started("")
+    page = {"Origin": "https://other.example", "Host": "proxy.example", "api-key": "key"}
+    for options, status in (("", 403), ("api-key = key", 200), ("", 403),
+                            ("read-only-api-key = key", 200)):
+        one.reload(options)
+        assert one.server.call("GET", "/collections", headers=page)[0] == status
+
+
 def test_the_level_of_the_log_changes(started):
     s = started("log-level = error\n")
     assert "level=info" not in s.server.tail()

@@ -327,8 +327,8 @@ static inline struct http_reply ask_with(struct rest_fixture *f, const char *lin
 {
     static char text[1u << 16];
     int n = snprintf(text, sizeof(text),
-                     "%s HTTP/1.1\r\nHost: t\r\n%sContent-Length: %zu\r\n\r\n%s", line, fields,
-                     strlen(body), body);
+                     "%s HTTP/1.1\r\nHost: localhost\r\n%sContent-Length: %zu\r\n\r\n%s", line,
+                     fields, strlen(body), body);
     assert_true(n > 0 && (size_t)n < sizeof(text));
     return http_client_ask(&f->client, text);
 }

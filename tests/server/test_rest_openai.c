@@ -278,8 +278,9 @@ static void test_a_client_that_leaves_stops_the_generation(void **state)
     f->script.endless = true;
     static const char body[] = "{\"stream\":true," QUESTION "}";
     char text[512];
-    snprintf(text, sizeof(text), CHAT " HTTP/1.1\r\nHost: t\r\nContent-Length: %zu\r\n\r\n%s",
-             strlen(body), body);
+    snprintf(text, sizeof(text),
+             CHAT " HTTP/1.1\r\nHost: localhost\r\nContent-Length: %zu\r\n\r\n%s", strlen(body),
+             body);
     assert_true(http_client_send(&f->client, text));
     assert_true(http_client_await(&f->client, 2000));
     http_client_close(&f->client);
@@ -295,7 +296,8 @@ static void test_so_does_one_that_leaves_before_the_first_token(void **state)
     char text[512];
     f->script.silent = true;
     for (size_t i = 0; i < 2; i++) {
-        snprintf(text, sizeof(text), CHAT " HTTP/1.1\r\nHost: t\r\nContent-Length: %zu\r\n\r\n%s",
+        snprintf(text, sizeof(text),
+                 CHAT " HTTP/1.1\r\nHost: localhost\r\nContent-Length: %zu\r\n\r\n%s",
                  strlen(bodies[i]), bodies[i]);
         f->script.opened = f->script.canceled = 0;
         assert_true(http_client_send(&f->client, text));

@@ -542,11 +542,22 @@ static void http_handle(void *arg, struct http_request *req, struct http_respons
     }
 }
 
+static bool http_is_open(void *arg)
+{
+    struct rest *r = arg;
+    (void)pthread_rwlock_rdlock(&r->keys_lock);
+    const bool is_open = r->config.keys.full == NULL && r->config.keys.read_only == NULL;
+    (void)pthread_rwlock_unlock(&r->keys_lock);
+    return is_open;
+}
+
 struct http_app rest_http_app(struct rest *r)
 {
-    return (struct http_app){
-        .admit = http_admit, .handle = http_handle, .refuse = http_refuse, .arg = r
-    };
+    return (struct http_app){ .admit = http_admit,
+                              .handle = http_handle,
+                              .refuse = http_refuse,
+                              .is_open = http_is_open,
+                              .arg = r };
 }
 
 /* --- life ----------------------------------------------------------------------------------- */

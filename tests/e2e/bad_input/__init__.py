@@ -51,7 +51,8 @@ def load(area):
 
 
 def load_raw():
-    short = {"HOST": r"Host: x\r\n", "POST": r"POST /collections/c/points/query HTTP/1.1\r\n",
+    short = {"HOST": r"Host: localhost\r\n",
+             "POST": r"POST /collections/c/points/query HTTP/1.1\r\n",
              "MANY": "".join(rf"X-{i}: y\r\n" for i in range(70)), "LONG": "x" * 70_000}
     found = []
     for name, status, sent in blocks("raw"):
