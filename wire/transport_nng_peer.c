@@ -2,7 +2,8 @@
  *
  * A call has a slot, whose place in the table is in its request's id, so that an answer finds it;
  * the rest of the id counts the slot's calls, so that a late answer finds nothing. The caller's
- * thread sends the request itself. While there is no connection it waits in its slot.
+ * thread sends the request itself. While there is no connection it waits in its slot. Between the
+ * processes of a cluster a connection counts only after its handshake.
  *
  * One timer serves all deadlines. It is set for the first of them, and set again only for a call
  * that ends earlier, which is rare: so a call costs no timer. What it finds over its time, without
@@ -12,6 +13,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "wire/frame.h"
+#include "wire/handshake.h"
 #include "wire/transport_nng_pipe.h"
 
 #include <assert.h>
@@ -19,6 +22,8 @@
 
 #define RECONNECT_MS_MIN 10u
 #define RECONNECT_MS_MAX 100u
+/* The pause after another process has answered than the one that is wanted. */
+#define MISTAKEN_MS 500u
 #define NS_PER_MS UINT64_C(1000000)
 #define NEVER UINT64_MAX
 
@@ -40,6 +45,7 @@ struct nng_call {
 struct nng_peer {
     struct transport_peer base;
     char url[TRANSPORT_NNG_URL_MAX];
+    uint64_t wanted; /* the data directory that is to answer; 0: any */
     nng_stream_dialer *dialer;
     nng_aio *dial; /* dials, and waits between two tries */
     bool resting;  /* it waits */
@@ -56,7 +62,9 @@ struct nng_peer {
     struct nng_call *free_calls;
     size_t under_way;  /* calls whose callback has not returned */
     struct pipe *pipe; /* held; NULL while there is none */
-    bool connected;    /* it is there, and the other side said hello */
+    bool connected;    /* it is there, and takes calls */
+    bool is_shaking;   /* its handshake is under way */
+    bool is_mistaken;  /* the last handshake showed another process than the one that is wanted */
     size_t pipes_len;  /* of which something is left */
     uint64_t timer_ns; /* when it fires; NEVER: it is not set */
     bool closed;
@@ -170,15 +178,87 @@ static void send_waiting(struct nng_peer *peer, struct pipe *p)
     }
 }
 
-static void greeted(struct pipe *p)
+static void take_calls(struct nng_peer *peer, struct pipe *p)
 {
-    struct nng_peer *peer = transport_nng__pipe_owner(p);
-    mutex_lock(&peer->mutex);
+    assert(mutex_is_held(&peer->mutex));
     peer->connected = true;
     peer->connected_ns = now_ns(peer);
     peer->rest_ms = 0;
     peer->told = false;
+    peer->is_shaking = false;
+    peer->is_mistaken = false;
     send_waiting(peer, p);
+}
+
+static struct handshake own_handshake(const struct nng_peer *peer)
+{
+    const struct transport *t = peer->base.transport;
+    return (struct handshake){ .cluster = atomic_load(&t->cluster),
+                               .node = atomic_load(&t->node),
+                               .wanted = peer->wanted };
+}
+
+/* The handshake is the only request on its connection, so its id need not tell it from others. */
+static void begin_handshake(struct nng_peer *peer, struct pipe *p)
+{
+    assert(mutex_is_held(&peer->mutex));
+    const struct nng_transport *t = transport_of(peer);
+    const struct handshake own = own_handshake(peer);
+    const uint32_t id = __builtin_bswap32(ID_FIRST_BIT);
+    char ids[TRANSPORT_NNG_SECRET_LEN + PIPE_ID_LEN];
+    memcpy(ids, t->secret, t->secret_len);
+    memcpy(ids + t->secret_len, &id, sizeof(id));
+    struct buf frame;
+    buf_init(&frame, WIRE_MESSAGE_MAX);
+    struct parcel *parcel = handshake_encode(&frame, &own, false) == SHOAL_OK
+                                ? transport_nng__parcel_new(peer->url, ids,
+                                                            t->secret_len + PIPE_ID_LEN,
+                                                            buf_slice(&frame))
+                                : NULL;
+    buf_release(&frame);
+    peer->is_shaking = true;
+    if (parcel == NULL) {
+        transport_nng__pipe_cut(p);
+        return;
+    }
+    transport_nng__pipe_send(p, parcel);
+}
+
+static void end_handshake(struct nng_peer *peer, struct pipe *p, struct slice reply)
+{
+    assert(mutex_is_held(&peer->mutex));
+    const struct handshake own = own_handshake(peer);
+    struct handshake listener;
+    enum handshake_verdict verdict = reply.len == 0 ? HANDSHAKE_STARTING : HANDSHAKE_ACCEPTED;
+    if (handshake_decode(reply, true, &listener)) {
+        verdict = handshake_judge(&own, &listener);
+    }
+    if (verdict == HANDSHAKE_ACCEPTED) {
+        take_calls(peer, p);
+        return;
+    }
+    if (verdict == HANDSHAKE_OTHER_CLUSTER && peer->wanted == 0 && !peer->is_mistaken) {
+        log_warn(
+            "a process of another cluster answers at this address; this one stays with its own",
+            LOG_STR("url", peer->url));
+    }
+    peer->is_mistaken = verdict != HANDSHAKE_STARTING;
+    if (peer->is_mistaken) {
+        peer->patient_until_ns = 0; /* The wanted process is not about to listen there. */
+        set_timer(peer, 0);
+    }
+    transport_nng__pipe_cut(p);
+}
+
+static void greeted(struct pipe *p)
+{
+    struct nng_peer *peer = transport_nng__pipe_owner(p);
+    mutex_lock(&peer->mutex);
+    if (peer->base.transport->shakes_hands) {
+        begin_handshake(peer, p);
+    } else {
+        take_calls(peer, p);
+    }
     mutex_unlock(&peer->mutex);
 }
 
@@ -219,6 +299,8 @@ static void take_reply(struct pipe *p, struct message *m)
     struct nng_call *call = call_of(peer, m);
     if (call != NULL) {
         end_call(peer, call, SHOAL_OK, &m->as.reply);
+    } else if (peer->is_shaking && peer->pipe == p) {
+        end_handshake(peer, p, transport_nng__frame_of(m));
     }
     mutex_unlock(&peer->mutex);
     if (call == NULL) {
@@ -247,14 +329,14 @@ static void redial(struct nng_peer *peer)
                     : ms > RECONNECT_MS_MAX ? RECONNECT_MS_MAX
                                             : ms;
     peer->resting = true;
-    nng_sleep_aio((nng_duration)peer->rest_ms, peer->dial);
+    nng_sleep_aio((nng_duration)(peer->is_mistaken ? MISTAKEN_MS : peer->rest_ms), peer->dial);
 }
 
 /* Callers see no connection only; what is wrong with a certificate is for the operator. */
 static void tell_failure(struct nng_peer *peer, const struct pipe *p)
 {
     assert(mutex_is_held(&peer->mutex));
-    if (peer->connected || peer->closed || peer->told ||
+    if (peer->connected || peer->is_shaking || peer->closed || peer->told ||
         !transport_nng__has_scheme(peer->url, "tls+tcp://")) {
         return;
     }
@@ -276,6 +358,7 @@ static void over(struct pipe *p)
         peer->patient_until_ns = now + TRANSPORT_PATIENCE_MS * NS_PER_MS;
     }
     peer->connected = false;
+    peer->is_shaking = false;
     peer->pipe = NULL;
     end_sent(peer);
     redial(peer);
@@ -509,15 +592,15 @@ static int start(struct nng_peer *peer)
     return 0;
 }
 
-enum shoal_err transport_nng__dial(struct transport *t, const char *url,
+enum shoal_err transport_nng__dial(struct transport *t, const char *address,
                                    struct transport_peer **out, struct errbuf *why)
 {
     struct nng_peer *peer = mem_calloc(1, sizeof(*peer));
     if (peer == NULL) {
         return SHOAL_ENOMEM;
     }
-    const enum shoal_err rc = transport_nng__take_url((const struct nng_transport *)t, url,
-                                                      peer->url, why);
+    const enum shoal_err rc = transport_nng__take_url((const struct nng_transport *)t,
+                                                      address_url(address).text, peer->url, why);
     if (rc != SHOAL_OK) {
         mem_free(peer);
         return rc;
@@ -526,6 +609,7 @@ enum shoal_err transport_nng__dial(struct transport *t, const char *url,
     cond_init(&peer->idle);
     peer->base = (struct transport_peer){ .transport = t, .url = peer->url };
     peer->patient_until_ns = now_ns(peer) + TRANSPORT_PATIENCE_MS * NS_PER_MS;
+    peer->wanted = address_node(address);
     peer->timer_ns = NEVER;
     int rv = start(peer);
     if (rv != 0) {
