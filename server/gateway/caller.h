@@ -27,6 +27,7 @@ enum caller_need {
     NEEDS_READ,     /* reads points, or things of everybody, as the list of models */
     NEEDS_WRITE,    /* changes points */
     NEEDS_WHOLE,    /* reads what is known of a collection as a whole */
+    NEEDS_INDEX,    /* makes or drops a payload index: as the next, or a JWT with "rw" */
     NEEDS_MANAGE,   /* changes the collection as a whole */
     NEEDS_OPERATOR, /* of the whole server, or of other tenants */
     CALLER_NEEDS_LEN
@@ -50,6 +51,7 @@ struct caller_grant {
     const char *pattern; /* of names, as access_fits takes it */
     bool is_name;        /* it is a name, and a '*' in it no more than that */
     enum access_right right;
+    bool may_index; /* whatever the right is */
     /* Members of the payloads of its points, as collection_confine takes them, where it shares the
      * collection with others. Empty: all points are its own. */
     struct slice own;

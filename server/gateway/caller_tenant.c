@@ -188,7 +188,8 @@ static enum shoal_err read_grant(struct claim_reader *r, struct json_value v,
     }
     *out = (struct caller_grant){ .pattern = keep_text(r->arena, name, &ok).data,
                                   .is_name = true,
-                                  .right = writes ? ACCESS_WRITE : ACCESS_READ };
+                                  .right = writes ? ACCESS_WRITE : ACCESS_READ,
+                                  .may_index = slice_is(access, "rw") };
     if (is_confined) {
         if (!are_members(payload)) {
             return refuse(r->why, "access.payload");

@@ -190,7 +190,7 @@ static const unsigned opens[ACCESS_RIGHTS_LEN] = {
     [ACCESS_READ] = 1u << NEEDS_NOTHING | 1u << NEEDS_READ | 1u << NEEDS_WHOLE,
     [ACCESS_WRITE] = 1u << NEEDS_NOTHING | 1u << NEEDS_READ | 1u << NEEDS_WHOLE | 1u << NEEDS_WRITE,
     [ACCESS_MANAGE] = 1u << NEEDS_NOTHING | 1u << NEEDS_READ | 1u << NEEDS_WHOLE |
-                      1u << NEEDS_WRITE | 1u << NEEDS_MANAGE,
+                      1u << NEEDS_WRITE | 1u << NEEDS_INDEX | 1u << NEEDS_MANAGE,
 };
 
 static void check_routes(const struct access_key *key, unsigned opened, enum shoal_err refused)

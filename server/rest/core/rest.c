@@ -70,8 +70,8 @@ static double seconds_since(const struct rest *r, uint64_t start_ns)
 static bool rules(const struct route *route)
 {
     return route != NULL && !route_reads(route) &&
-           (route->need == NEEDS_MANAGE || route->need == NEEDS_OPERATOR ||
-            route->need == NEEDS_UNSAID);
+           (route->need == NEEDS_INDEX || route->need == NEEDS_MANAGE ||
+            route->need == NEEDS_OPERATOR || route->need == NEEDS_UNSAID);
 }
 
 void rest_count(struct rest *r, const struct http_request *req, unsigned status)
