@@ -393,11 +393,9 @@ enum shoal_err shard_receive(struct shard *s, struct slice message)
     return rc;
 }
 
-void shard_resign(struct shard *s, const uint64_t *heirs, size_t len)
+bool shard_resign(struct shard *s, const uint64_t *heirs, size_t len)
 {
-    if (s->rlog != NULL) {
-        rlog_resign(s->rlog, heirs, len);
-    }
+    return s->rlog != NULL && rlog_resign(s->rlog, heirs, len);
 }
 
 bool shard_is_led(struct shard *s)

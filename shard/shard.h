@@ -101,8 +101,8 @@ SHOAL_MUST_CHECK enum shoal_err shard_open(const struct shard_config *config, st
 /* Ends builds early and begins no more, so that shard_close waits for none. Writes that wait for
  * them end with SHOAL_ECANCELED. Does not wait itself. */
 void shard_cancel_builds(struct shard *s);
-/* Another replica is to lead from now on, if this one does: one of these members; NULL: any. */
-void shard_resign(struct shard *s, const uint64_t *heirs, size_t len);
+/* As rlog_resign: another replica is to lead, one of these members; NULL: any. */
+bool shard_resign(struct shard *s, const uint64_t *heirs, size_t len);
 /* False: its log works, and no replica leads the group, as far as this one knows. */
 bool shard_is_led(struct shard *s);
 /* Whether a copy from another replica would serve better: stored data was found damaged, or is

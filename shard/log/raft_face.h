@@ -136,8 +136,11 @@ uint64_t raft_node_propose(struct raft_node *node, struct slice data);
  * while another change is under way. One that exchanges voters takes a second entry, which raft
  * proposes by itself. */
 uint64_t raft_node_propose_members(struct raft_node *node, const struct raft_members *wanted);
-/* To a leader: whether this member misses little. */
+/* To a leader: whether this member misses little, and has answered within an election's time. */
 bool raft_node_keeps_up(const struct raft_node *node, uint64_t id);
+/* A leader sends heartbeats now; raft_node_has_answered tells who has answered since. */
+void raft_node_roll_call(struct raft_node *node);
+bool raft_node_has_answered(const struct raft_node *node, uint64_t id);
 /* To a leader: the last entry that this member is known to have. */
 uint64_t raft_node_matched(const struct raft_node *node, uint64_t id);
 /* Hands the lead to a voter, once it has all entries. Until then, and for an election's time at
@@ -205,8 +208,9 @@ bool raft_node_offered(const struct raft_node *node, struct raft_snapshot *out);
 /* The leader offers another one in a while. */
 void raft_node_decline(struct raft_node *node);
 /* What is offered was fetched. Nothing is to be written, and nothing is being applied. The next
- * raft_node_write has it, unless entries that came meanwhile made it useless. False: no leader is
- * known; try again. */
+ * raft_node_write has it, unless entries that came meanwhile made it useless. False: no leader of
+ * its term or a later one is known; try again. Until it is written the member stands for no
+ * election. */
 bool raft_node_accept(struct raft_node *node);
 
 struct raft_node_status {
@@ -215,6 +219,7 @@ struct raft_node_status {
     uint64_t commit;
     uint64_t last_index;
     uint64_t missed_index; /* a leader's: from here on a member misses entries; UINT64_MAX: alone */
+    uint64_t transferee;   /* to whom the lead is being handed; 0: nobody */
     bool is_leader;
     bool members_change; /* a change of members is not applied yet, perhaps */
 };

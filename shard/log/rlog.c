@@ -339,15 +339,14 @@ enum shoal_err rlog_set_members(struct rlog *log, const uint64_t *voters, size_t
     return rc;
 }
 
-void rlog_resign(struct rlog *log, const uint64_t *heirs, size_t len)
+bool rlog_resign(struct rlog *log, const uint64_t *heirs, size_t len)
 {
     mutex_lock(&log->mutex);
-    if (!log->closing) {
-        rlog_core_resign(&log->core, heirs, len);
-        rlog__run(log);
-        rlog__deliver(log);
-    }
+    const bool is_under_way = !log->closing && rlog_core_resign(&log->core, heirs, len);
+    rlog__run(log);
+    rlog__deliver(log);
     mutex_unlock(&log->mutex);
+    return is_under_way;
 }
 
 enum shoal_err rlog_receive(struct rlog *log, struct slice message)

@@ -162,9 +162,11 @@ SHOAL_MUST_CHECK enum shoal_err rlog_set_members(struct rlog *log, const uint64_
  * to this one. SHOAL_ECONFLICT: they are not these two. */
 SHOAL_MUST_CHECK enum shoal_err rlog_go_alone(struct log_store *store, uint64_t group,
                                               uint64_t node, uint64_t other, struct errbuf *why);
-/* If this member leads, one of these takes over now (NULL: any voter), provided that it keeps up.
- * Nobody misses a leader then, as they would for a second or two. Does not wait for it. */
-void rlog_resign(struct rlog *log, const uint64_t *heirs, size_t len);
+/* If this member leads, it hands over to one of these (NULL: any voter) that answers and keeps up,
+ * and to another one if that fails. Nobody misses a leader then, as they would for a second or two.
+ * Does not wait. True: the handover is under way, and a caller that is about to close the log calls
+ * again. False: this member does not lead, or nobody takes over. */
+bool rlog_resign(struct rlog *log, const uint64_t *heirs, size_t len);
 /* A raft message from another member; raft refuses what is malformed. SHOAL_EBUSY while the state
  * machine is behind (the sender repeats what matters); SHOAL_EFULL when it shows that another one
  * leads while this member has no room to follow; SHOAL_ETOOBIG, SHOAL_ECANCELED, or what stopped

@@ -3,14 +3,11 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <string.h>
 
 /* Ticks are of config.tick_ms: at 100 ms a leader is heard of every 0.2 s, and missed after one to
  * two seconds. */
 #define ELECTION_TICKS 10
 #define HEARTBEAT_TICKS 2
-/* So long new members wait for each other before they vote. */
-#define GROW_TICKS 30u
 /* Between two members that stand for the first election of a group. */
 #define BEGIN_TICKS 2u
 /* Data of one batch, beyond the first proposal: what one sync writes, and how long the others
@@ -193,8 +190,7 @@ void rlog_core_release(struct rlog_core *c)
 
 /* --- proposals, messages, time ---------------------------------------------------------------- */
 
-/* What a proposal is refused with now. */
-static enum shoal_err refusal(const struct rlog_core *c, const struct raft_node_status *s)
+enum shoal_err rlog__refusal(const struct rlog_core *c, const struct raft_node_status *s)
 {
     if (c->stopped != SHOAL_OK) {
         return c->stopped;
@@ -209,7 +205,7 @@ enum shoal_err rlog_core_propose(struct rlog_core *c, struct rlog_proposal *p, u
 {
     struct raft_node_status s;
     raft_node_status(c->node, &s);
-    const enum shoal_err rc = refusal(c, &s);
+    const enum shoal_err rc = rlog__refusal(c, &s);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -237,116 +233,6 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message)
         return SHOAL_EFULL;
     }
     return is_busy ? SHOAL_EBUSY : SHOAL_OK;
-}
-
-static bool same_ids(const struct raft_ids *a, const struct raft_ids *b)
-{
-    return a->len == b->len && memcmp(a->ids, b->ids, a->len * sizeof(a->ids[0])) == 0;
-}
-
-static bool same_members(const struct raft_members *a, const struct raft_members *b)
-{
-    return same_ids(&a->voters, &b->voters) && same_ids(&a->learners, &b->learners);
-}
-
-/* The next members on the way: new voters only follow until they have caught up, and nobody leaves
- * before they vote. Several new ones vote at the same time, since two of three to be would need
- * each other; but not for ever, or one that is away would keep the rest from holding what is
- * acknowledged. */
-static void step_members(const struct rlog_core *c, const struct raft_members *wanted,
-                         struct raft_members *out)
-{
-    const bool is_patient = c->ticks < c->grows_until;
-    const struct raft_ids *now = &c->members.voters;
-    *out = (struct raft_members){ .index = 0 };
-    for (size_t i = 0; i < wanted->voters.len; i++) {
-        const uint64_t id = wanted->voters.ids[i];
-        if (raft_ids_have(now, id) || raft_node_keeps_up(c->node, id)) {
-            (void)raft_ids_add(&out->voters, id);
-        }
-    }
-    const bool is_last = out->voters.len == wanted->voters.len;
-    if (is_patient && !is_last) {
-        out->voters.len = 0;
-    }
-    for (size_t i = 0; i < now->len && !is_last; i++) {
-        (void)raft_ids_add(&out->voters, now->ids[i]);
-    }
-    const struct raft_ids *const all[] = { &wanted->voters, &wanted->learners };
-    for (size_t k = 0; k < 2; k++) {
-        for (size_t i = 0; i < all[k]->len; i++) {
-            if (!raft_ids_have(&out->voters, all[k]->ids[i])) {
-                (void)raft_ids_add(&out->learners, all[k]->ids[i]);
-            }
-        }
-    }
-}
-
-/* Another one is to lead a group that this member leaves. False: there is none to stay. */
-static bool hand_over(struct rlog_core *c, const struct raft_members *next)
-{
-    const struct raft_ids *now = &c->members.voters;
-    if (raft_ids_have(&next->voters, c->config.node)) {
-        return false;
-    }
-    for (size_t i = 0; i < now->len; i++) {
-        if (raft_ids_have(&next->voters, now->ids[i])) {
-            raft_node_lead(c->node, now->ids[i]);
-            return true;
-        }
-    }
-    return false;
-}
-
-enum shoal_err rlog_core_set_members(struct rlog_core *c, const struct raft_members *wanted)
-{
-    struct raft_node_status s;
-    struct raft_members next;
-    const bool is_joint = c->members.voters_before.len > 0;
-    raft_node_status(c->node, &s);
-    /* A follower may not have heard of the last change, and a new leader may have it in its log. */
-    if (s.is_leader && !is_joint && same_members(&c->members, wanted)) {
-        c->grows_until = 0;
-        return s.members_change ? SHOAL_EBUSY : SHOAL_OK;
-    }
-    c->grows_until = c->grows_until == 0 ? c->ticks + GROW_TICKS : c->grows_until;
-    const enum shoal_err rc = refusal(c, &s);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    c->rests = false;          /* a leader changes members once its own first entry is applied */
-    if (c->first_index == 1) { /* who comes shall begin with the whole state */
-        c->must_cut = true;
-        return SHOAL_EBUSY;
-    }
-    step_members(c, wanted, &next);
-    if (is_joint || (!same_members(&c->members, &next) && !hand_over(c, &next))) {
-        (void)raft_node_propose_members(c->node, &next);
-    }
-    return SHOAL_EBUSY;
-}
-
-/* To the one that has most: who has died lately still keeps up. */
-void rlog_core_resign(struct rlog_core *c, const uint64_t *heirs, size_t len)
-{
-    const struct raft_ids *voters = &c->members.voters;
-    struct raft_node_status s;
-    uint64_t best = 0;
-    raft_node_status(c->node, &s);
-    if (heirs == NULL) {
-        heirs = voters->ids;
-        len = voters->len;
-    }
-    for (size_t i = 0; i < len && s.is_leader && c->stopped == SHOAL_OK; i++) {
-        const uint64_t id = heirs[i];
-        if (id != c->config.node && raft_ids_have(voters, id) && raft_node_keeps_up(c->node, id) &&
-            (best == 0 || raft_node_matched(c->node, id) > raft_node_matched(c->node, best))) {
-            best = id;
-        }
-    }
-    if (best != 0) {
-        raft_node_lead(c->node, best);
-    }
 }
 
 /* One tick at most: a member that was held up must not find its leader missed at once. */
@@ -465,7 +351,7 @@ static bool parts_from_other(const struct rlog_core *c)
  * takes with it what raft has got since. */
 static bool may_propose(const struct rlog_core *c)
 {
-    return c->apply_retry.due_ns == 0 && !parts_from_other(c) &&
+    return c->apply_retry.due_ns == 0 && !parts_from_other(c) && c->handover.heir == 0 &&
            (c->write == WRITE_NONE || (c->write == WRITE_SENT && !is_alone(c)));
 }
 
@@ -527,7 +413,7 @@ static void follow_raft(struct rlog_core *c)
     }
     c->leads = s.is_leader;
     answer_committed(c, s.commit);
-    const enum shoal_err rc = refusal(c, &s);
+    const enum shoal_err rc = rlog__refusal(c, &s);
     if (rc != SHOAL_OK) {
         rlog__answer_all(c, &c->queue, rc);
     }
@@ -538,6 +424,7 @@ bool rlog_core_next(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out)
     *out = (struct rlog_todo){ .what = RLOG_NOTHING };
     if (c->stopped == SHOAL_OK) {
         follow_raft(c);
+        rlog__hand_over(c);
         rlog__ask_reads(c, now_ns);
         step_raft(c, now_ns);
         accept_fetched(c);

@@ -50,10 +50,11 @@
  * then. It begins with the whole state, always: entries alone do not tell who was there at the
  * beginning. What changes the members is stored before it counts.
  *
- *     rlog_core.c        life, proposals, messages, time, and what is next
- *     rlog_core_write.c  writing, and what a full disk means
- *     rlog_core_apply.c  all that a worker does
- *     rlog_core_read.c   reads that see all that was acknowledged before */
+ *     rlog_core.c          life, proposals, messages, time, and what is next
+ *     rlog_core_write.c    writing, and what a full disk means
+ *     rlog_core_apply.c    all that a worker does
+ *     rlog_core_members.c  changes of the members, and handing over the lead
+ *     rlog_core_read.c     reads that see all that was acknowledged before */
 #ifndef SHOAL_SHARD_RLOG_CORE_H
 #define SHOAL_SHARD_RLOG_CORE_H
 
@@ -172,6 +173,15 @@ enum rlog_write_state {
 /* Of what the leader offers. */
 enum rlog_fetch_state { FETCH_NONE, FETCH_SENT, FETCH_HERE };
 
+/* A leader that is to give up the lead. Times are in ticks. */
+struct rlog_handover {
+    struct raft_ids heirs;  /* who may take over; none: no handover was asked for */
+    struct raft_ids failed; /* of them, those whose transfer failed */
+    uint64_t heir;          /* of the transfer under way; 0: none */
+    uint64_t called_tick;   /* of the last roll call */
+    uint64_t until_tick;
+};
+
 struct rlog_core {
     struct rlog_core_config config;
     struct raft_node *node;
@@ -225,6 +235,7 @@ struct rlog_core {
     uint64_t tick_due_ns;
     uint64_t ticks;       /* since it started */
     uint64_t grows_until; /* so many ticks new members wait for each other; 0: none is to come */
+    struct rlog_handover handover;
 };
 
 /* Begins a member from what is stored of it. SHOAL_ENOMEM. Afterwards committed entries are to be
@@ -259,7 +270,7 @@ SHOAL_MUST_CHECK enum shoal_err rlog_core_set_members(struct rlog_core *c,
                                                       const struct raft_members *wanted);
 
 /* As rlog_resign. */
-void rlog_core_resign(struct rlog_core *c, const uint64_t *heirs, size_t len);
+bool rlog_core_resign(struct rlog_core *c, const uint64_t *heirs, size_t len);
 
 void rlog_core_written(struct rlog_core *c, enum shoal_err rc, uint64_t now_ns);
 /* After RLOG_APPLY: the entries, with empty results. False: they cannot be applied, and the group

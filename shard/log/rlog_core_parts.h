@@ -72,6 +72,8 @@ void rlog__answer(struct rlog_core *c, struct rlog_proposal *p, enum shoal_err r
 void rlog__answer_all(struct rlog_core *c, struct rlog_list *l, enum shoal_err rc);
 void rlog__tell(struct rlog_core *c, enum rlog_news news, enum shoal_err rc,
                 const struct errbuf *why);
+/* What a proposal is refused with now; SHOAL_OK: it is not. */
+enum shoal_err rlog__refusal(const struct rlog_core *c, const struct raft_node_status *s);
 /* The group does nothing more. */
 void rlog__fail(struct rlog_core *c, enum shoal_err rc, const struct errbuf *why);
 /* Replaces the node by one begun from what is stored. SHOAL_ENOMEM changes nothing. */
@@ -92,6 +94,11 @@ void rlog__write_after_cut(struct rlog_core *c, bool was_cut, uint64_t now_ns);
 
 /* What a worker does next, or a fetch. False: nothing. */
 bool rlog__next_work(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out);
+
+/* --- rlog_core_members.c ---------------------------------------------------------------------- */
+
+/* Takes the next step of a handover, if one was asked for. */
+void rlog__hand_over(struct rlog_core *c);
 
 /* --- rlog_core_read.c ------------------------------------------------------------------------- */
 

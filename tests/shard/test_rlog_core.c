@@ -1,7 +1,7 @@
 /* The core of a replicated log, in the world of test_rlog_world.h. Once all is well again after any
  * trouble, all members come to hold the same, and take new proposals. In some runs members come and
  * go meanwhile. */
-#include "tests/shard/test_rlog_world.h"
+#include "tests/shard/test_rlog_calm.h"
 
 /* --- the whole -------------------------------------------------------------------------------- */
 
@@ -122,49 +122,6 @@ static void test_a_seed_repeats_itself(void **state)
 
 /* --- one thing at a time ---------------------------------------------------------------------- */
 
-static struct member *leader_of(struct sim *s)
-{
-    for (size_t i = 0; i < s->members_len; i++) {
-        struct rlog_status status;
-        rlog_core_status(&s->members[i].core, &status);
-        if (status.leader == i + 1) {
-            return &s->members[i];
-        }
-    }
-    return NULL;
-}
-
-/* All that there is to do but by `lost` and by the state machine of `slow`, for so long. */
-static void run_without(struct sim *s, const struct member *lost, const struct member *slow,
-                        uint64_t ms)
-{
-    const uint64_t end_ns = s->now_ns + ms * MS;
-    s->healed = true;
-    while (s->now_ns < end_ns) {
-        for (size_t i = 0; i < s->members_len; i++) {
-            struct member *m = &s->members[i];
-            while (m != lost && do_next(m)) {
-            }
-            if (m->writing) {
-                end_write(m);
-            }
-            if (m != slow) {
-                end_work(m);
-                end_state(m);
-            }
-        }
-        while (s->letters_len > 0) {
-            deliver(s);
-        }
-        pass_time(s);
-    }
-}
-
-static void run_beside(struct sim *s, const struct member *slow, uint64_t ms)
-{
-    run_without(s, NULL, slow, ms);
-}
-
 /* Who makes a collection waits for it. */
 static void test_a_new_group_has_a_leader_soon(void **state)
 {
@@ -215,33 +172,6 @@ static void test_a_group_of_one_becomes_one_of_three_at_once(void **state)
         assert_int_equal(grow(s, is_whole ? NULL : &s->members[2], 5000, &least), is_whole ? 3 : 2);
         sim_free(s);
     }
-}
-
-static void test_a_leader_that_ends_is_not_missed(void **state)
-{
-    (void)state;
-    struct sim *s = sim_new(test_seed(), 3);
-    run_beside(s, NULL, 1000);
-    struct member *leader = leader_of(s);
-    rlog_core_resign(&leader->core, NULL, 0);
-    run_beside(s, NULL, 100); /* less than an election takes */
-    assert_non_null(leader_of(s));
-    assert_ptr_not_equal(leader_of(s), leader);
-    sim_free(s);
-}
-
-static void test_the_lead_goes_to_an_heir(void **state)
-{
-    (void)state;
-    struct sim *s = sim_new(test_seed(), 3);
-    run_beside(s, NULL, 1000);
-    for (uint64_t turn = 0; turn < 6; turn++) {
-        const uint64_t heirs[] = { 9, 3 - turn % 3 }; /* there is no member 9 */
-        rlog_core_resign(&leader_of(s)->core, heirs, 2);
-        run_beside(s, NULL, 500);
-        assert_ptr_equal(leader_of(s), &s->members[heirs[1] - 1]);
-    }
-    sim_free(s);
 }
 
 /* Whoever follows may know less of them than the leader. */
@@ -314,8 +244,6 @@ int main(void)
         cmocka_unit_test(test_a_seed_repeats_itself),
         cmocka_unit_test(test_a_new_group_has_a_leader_soon),
         cmocka_unit_test(test_a_group_of_one_becomes_one_of_three_at_once),
-        cmocka_unit_test(test_a_leader_that_ends_is_not_missed),
-        cmocka_unit_test(test_the_lead_goes_to_an_heir),
         cmocka_unit_test(test_only_the_leader_says_that_the_members_are_there),
         cmocka_unit_test(test_a_slow_state_machine_costs_no_leader_its_place),
         cmocka_unit_test(test_one_member_writes_nothing_before_the_first_proposal),

@@ -55,6 +55,7 @@ struct member {
     struct rlog_applying applying;
     bool fetching, describing;
     bool born;                   /* it was a member once */
+    bool is_cut_off;             /* no message comes or goes */
     struct raft_members members; /* as stored */
 };
 
@@ -343,7 +344,11 @@ static inline bool do_next(struct member *m)
     note(m->sim, (uint64_t)todo.what);
     switch (todo.what) {
     case RLOG_ANSWER: take_answers(m->sim, todo.answered); break;
-    case RLOG_SEND: take_letters(m->sim, &todo); break;
+    case RLOG_SEND:
+        if (!m->is_cut_off) {
+            take_letters(m->sim, &todo);
+        }
+        break;
     case RLOG_WRITE:
         assert_false(m->writing);
         m->writing = true;
@@ -554,7 +559,7 @@ static inline void deliver(struct sim *s)
     const size_t at = draw(s, 800) ? 0 : rand_below(&s->rand.source, s->letters_len);
     const struct letter l = s->letters[at];
     const bool again = !s->healed && draw(s, 50);
-    if (s->healed || !draw(s, 50)) {
+    if (!s->members[l.to - 1].is_cut_off && (s->healed || !draw(s, 50))) {
         (void)rlog_core_receive(&s->members[l.to - 1].core, slice_make(l.bytes, l.len));
     }
     if (!again) {

@@ -5,11 +5,13 @@
 //! is synced (outbox.rs), and refuses messages on which raft-rs would panic (screen.rs). A panic
 //! aborts the process.
 
+mod answers;
 mod members;
 mod mirror;
 mod outbox;
 mod screen;
 
+use answers::Answers;
 use members::CMembers;
 use mirror::{CEntry, CHardState, CSlice, CTermRun, Mirror, ReadFn, Sink};
 use outbox::{CMessage, Outbox};
@@ -102,6 +104,7 @@ pub struct CStatus {
     commit: u64,
     last_index: u64,
     missed_index: u64,
+    transferee: u64,
     is_leader: bool,
     members_change: bool,
 }
@@ -111,6 +114,7 @@ pub struct Node {
     seed: u64,
     ticks: u64,
     outbox: Outbox,
+    answers: Answers,
     reads: Vec<CRead>,
     /// What is to be written next: entries from `unwritten` on, and the last hard state.
     unwritten: Option<u64>,
@@ -153,6 +157,7 @@ impl Node {
             seed: c.seed,
             ticks: 0,
             outbox: Outbox::new(c.hard_state.term()),
+            answers: Answers::default(),
             reads: Vec::new(),
             unwritten: None,
             hard_state: None,
@@ -289,15 +294,24 @@ impl Node {
         }
     }
 
-    /// The only voter leads as soon as it stands for election, for which raft-rs wants all of its
-    /// log to be synced. Others have to ask first, and the question waits for the sync.
-    fn may_stand(&self) -> bool {
+    /// No entry waits for the disk, not even one that has been replaced since.
+    fn log_is_synced(&self) -> bool {
         let log = &self.raw.raft.raft_log;
-        !self.raw.raft.prs().is_singleton() || log.persisted == log.last_index()
+        log.persisted == log.last_index()
+            && self.unwritten.is_none()
+            && (self.writing.is_none() || self.entries.is_empty())
+    }
+
+    fn may_stand(&self) -> bool {
+        screen::may_stand(&self.raw, self.log_is_synced())
+    }
+
+    fn fits(&self, message: &Message) -> bool {
+        screen::fits(&self.raw, self.log_is_synced(), message)
     }
 
     fn step(&mut self, message: Message) -> bool {
-        if !screen::fits(&self.raw, &message) {
+        if !self.fits(&message) {
             return false;
         }
         let is_new = message.get_msg_type() == MessageType::MsgSnapshot
@@ -309,11 +323,16 @@ impl Node {
             }
             return true;
         }
-        let leader = message.from;
-        let is_heartbeat = message.get_msg_type() == MessageType::MsgHeartbeat;
+        let (kind, from, term) = (message.get_msg_type(), message.from, message.term);
         let taken = self.raw.step(message).is_ok();
-        if taken && is_heartbeat {
-            self.greet(leader);
+        match kind {
+            MessageType::MsgHeartbeat if taken => self.greet(from),
+            MessageType::MsgHeartbeatResponse | MessageType::MsgAppendResponse
+                if taken && term == self.raw.raft.term =>
+            {
+                self.answers.note(from, term, self.ticks);
+            }
+            _ => {}
         }
         taken
     }
@@ -411,6 +430,9 @@ pub unsafe extern "C" fn raft_node_tick(node: *mut Node) {
     let node = &mut *node;
     if node.raw.raft.state == StateRole::Leader || node.may_stand() {
         node.raw.tick();
+    } else {
+        /* The time counts all the same, so that it does not hold on to a dead leader. */
+        node.raw.raft.election_elapsed += 1;
     }
     node.ticks += 1;
     node.offer_again();
@@ -421,8 +443,7 @@ pub unsafe extern "C" fn raft_node_tick(node: *mut Node) {
 pub unsafe extern "C" fn raft_node_campaign(node: *mut Node) {
     let node = &mut *node;
     if node.may_stand() {
-        /* It fails only on a node that is not promotable, which stays a follower. */
-        let _ = node.raw.campaign();
+        let _ = node.raw.campaign(); /* raft-rs never refuses it */
         node.pin_timeout();
     }
 }
@@ -504,9 +525,25 @@ pub unsafe extern "C" fn raft_node_keeps_up(node: *const Node, id: u64) -> bool 
     let node = &*node;
     let raft = &node.raw.raft;
     let enough = raft.raft_log.committed.saturating_sub(KEEPS_UP_ENTRIES);
-    raft.prs()
-        .get(id)
-        .is_some_and(|pr| pr.matched > 0 && pr.matched >= enough)
+    let heard = node.answers.last_tick(id, raft.term);
+    heard.is_some_and(|tick| node.ticks - tick <= raft.election_timeout() as u64)
+        && raft
+            .prs()
+            .get(id)
+            .is_some_and(|pr| pr.matched > 0 && pr.matched >= enough)
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_roll_call(node: *mut Node) {
+    let node = &mut *node;
+    node.answers.begin_roll_call();
+    node.raw.ping();
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_has_answered(node: *const Node, id: u64) -> bool {
+    let node = &*node;
+    node.answers.answered_roll_call(id, node.raw.raft.term)
 }
 
 #[no_mangle]
@@ -618,10 +655,10 @@ pub unsafe extern "C" fn raft_node_decline(node: *mut Node) {
 pub unsafe extern "C" fn raft_node_accept(node: *mut Node) -> bool {
     let node = &mut *node;
     let raft = &node.raw.raft;
-    if raft.leader_id == 0 {
+    let term = node.offered.as_ref().map_or(0, |s| s.get_metadata().term);
+    if raft.leader_id == 0 || term > raft.term || node.writing.is_some() || node.must_write {
         return false;
     }
-    assert!(node.writing.is_none() && !node.must_write);
     let Some(snapshot) = node.offered.take() else {
         return true;
     };
@@ -637,8 +674,10 @@ pub unsafe extern "C" fn raft_node_accept(node: *mut Node) -> bool {
         snapshot: Some(snapshot),
         ..Message::default()
     };
-    let _ = node.raw.step(message);
-    node.pin_timeout();
+    if node.fits(&message) {
+        let _ = node.raw.step(message);
+        node.pin_timeout();
+    }
     true
 }
 
@@ -652,6 +691,7 @@ pub unsafe extern "C" fn raft_node_status(node: *const Node, out: *mut CStatus) 
         commit: raft.raft_log.committed,
         last_index: raft.raft_log.last_index(),
         missed_index: node.missed_index(),
+        transferee: raft.lead_transferee.unwrap_or(0),
         is_leader: raft.state == StateRole::Leader,
         members_change: raft.has_pending_conf(),
     };

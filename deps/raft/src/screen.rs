@@ -9,11 +9,32 @@ use raft::RawNode;
 /// Elections count terms up by one; a jump beyond this is no election's, and would soon leave no
 /// terms to count to.
 const TERM_JUMP_MAX: u64 = 1 << 32;
+/// A snapshot leaves indexes to count to.
+const INDEX_MAX: u64 = 1 << 62;
 
-pub fn fits(raw: &RawNode<Mirror>, m: &Message) -> bool {
+/// Whether raft-rs bears an election now. It looks for changes of the members behind the applied
+/// entry, which lies before the log while a snapshot is installed. A member that needs no vote but
+/// its own leads at once, and a new leader must have synced all of its log.
+pub fn may_stand(raw: &RawNode<Mirror>, log_is_synced: bool) -> bool {
+    let (raft, log) = (&raw.raft, &raw.raft.raft_log);
+    let needs_votes = || {
+        raft.prs()
+            .conf()
+            .voters()
+            .ids()
+            .iter()
+            .any(|id| id != raft.id)
+    };
+    raft.promotable() && log.applied + 1 >= log.first_index() && (log_is_synced || needs_votes())
+}
+
+pub fn fits(raw: &RawNode<Mirror>, log_is_synced: bool, m: &Message) -> bool {
     let raft = &raw.raft;
     if m.to != raft.id || m.from == raft.id || m.from == 0 || m.request_snapshot != 0 {
         return false;
+    }
+    if m.priority != 0 || m.deprecated_priority != 0 {
+        return false; /* no member has one */
     }
     let Some(kind) = MessageType::from_i32(m.msg_type) else {
         return false;
@@ -29,13 +50,16 @@ pub fn fits(raw: &RawNode<Mirror>, m: &Message) -> bool {
         MessageType::MsgAppend => entries_fit(raw, m),
         MessageType::MsgHeartbeat => m.commit <= last,
         MessageType::MsgAppendResponse => m.reject || m.index <= last,
+        /* A candidate asks for votes once its log is synced, so none can come before. */
+        MessageType::MsgRequestVoteResponse if !m.reject && !log_is_synced => false,
         MessageType::MsgRequestVote
         | MessageType::MsgRequestVoteResponse
         | MessageType::MsgRequestPreVote
         | MessageType::MsgRequestPreVoteResponse => m.commit == 0 || m.commit_term <= m.term,
-        MessageType::MsgHeartbeatResponse | MessageType::MsgTimeoutNow => true,
+        MessageType::MsgHeartbeatResponse => true,
+        MessageType::MsgTimeoutNow => may_stand(raw, log_is_synced),
         MessageType::MsgReadIndexResp => m.entries.len() == 1,
-        MessageType::MsgSnapshot => snapshot_fits(m),
+        MessageType::MsgSnapshot => snapshot_fits(raw, m),
         /* Proposals and wishes for another leader go to the leader in other ways; the rest is for
          * the node itself. */
         _ => false,
@@ -43,12 +67,14 @@ pub fn fits(raw: &RawNode<Mirror>, m: &Message) -> bool {
 }
 
 /// Of a committed entry, with data that begins with the index of its members.
-fn snapshot_fits(m: &Message) -> bool {
+fn snapshot_fits(raw: &RawNode<Mirror>, m: &Message) -> bool {
+    let log = &raw.raft.raft_log;
     let snapshot = m.get_snapshot();
     let meta = snapshot.get_metadata();
-    meta.index > 0
+    (1..=INDEX_MAX).contains(&meta.index)
         && meta.term > 0
         && meta.term <= m.term
+        && (meta.index != log.committed || log.match_term(meta.index, meta.term))
         && snapshot.data.len() >= 8
         && members::is_sound(meta.get_conf_state())
 }
