@@ -434,6 +434,32 @@ enum shoal_err shard_go_alone(const struct shard_config *config, uint64_t member
     return rlog_go_alone(config->log, config->id, member, other, why);
 }
 
+enum shoal_err shard_force_alone(struct shard *s, uint64_t former_max, uint64_t deadline_ns,
+                                 struct errbuf *why)
+{
+    if (s->rlog == NULL) {
+        return err_set(why, SHOAL_ECORRUPT,
+                       "shard %" PRIu64 " lacks a segment here; choose another replica",
+                       s->config.id);
+    }
+    const enum shoal_err rc = rlog_force_alone(s->rlog, former_max, deadline_ns, why);
+    if (rc == SHOAL_OK) {
+        atomic_store(&s->has_caught_up, true);
+    }
+    return rc;
+}
+
+void shard_log_status(struct shard *s, struct rlog_status *out)
+{
+    if (s->rlog != NULL) {
+        rlog_status(s->rlog, out);
+        return;
+    }
+    *out = (struct rlog_status){ .applied_index = shard_applied(s),
+                                 .lead_index = UINT64_MAX,
+                                 .stopped = SHOAL_ECORRUPT };
+}
+
 bool shard_rests(struct shard *s)
 {
     if (s->config.group != NULL) {

@@ -111,6 +111,13 @@ bool shard_is_damaged(struct shard *s, struct errbuf *why);
 /* As rlog_go_alone: a closed shard goes on without the other one of two replicas. */
 SHOAL_MUST_CHECK enum shoal_err shard_go_alone(const struct shard_config *config, uint64_t member,
                                                uint64_t other, struct errbuf *why);
+/* As rlog_force_alone; afterwards it answers reads. SHOAL_ECORRUPT: a segment is missing, so its
+ * log is not open. */
+SHOAL_MUST_CHECK enum shoal_err shard_force_alone(struct shard *s, uint64_t former_max,
+                                                  uint64_t deadline_ns, struct errbuf *why);
+/* As rlog_status: how far this replica is, which needs no leader. While a segment is missing only
+ * the applied index is told, and `stopped` is SHOAL_ECORRUPT. */
+void shard_log_status(struct shard *s, struct rlog_status *out);
 /* Cancels builds and searches, waits for running calls, and frees. NULL is fine. */
 void shard_close(struct shard *s);
 /* Whether closing it would interrupt nothing: no operation waits to be applied, no segment to be

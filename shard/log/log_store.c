@@ -332,6 +332,7 @@ struct group_work {
     uint64_t group;
     uint64_t through;
     struct slice members;
+    const struct log_hard_state *hard_state; /* NULL: it stays */
     const struct log_restored *restored;
     bool more;
 };
@@ -421,14 +422,25 @@ static enum shoal_err set_members_in_txn(void *arg, struct store_txn *txn, struc
         return rc;
     }
     r.group.members = w->members;
+    if (w->hard_state != NULL) {
+        r.group.hard_state = *w->hard_state;
+    }
     return log__group_put(txn, w->tables, w->group, &r.group, why);
 }
 
 enum shoal_err log_store_set_members(struct log_store *s, uint64_t group, struct slice members,
                                      struct errbuf *why)
 {
+    return log_store_force(s, group, members, NULL, why);
+}
+
+enum shoal_err log_store_force(struct log_store *s, uint64_t group, struct slice members,
+                               const struct log_hard_state *hard_state, struct errbuf *why)
+{
     assert(members.len <= LOG_MEMBERS_MAX);
-    struct group_work w = { .tables = &s->tables, .group = group, .members = members };
+    struct group_work w = {
+        .tables = &s->tables, .group = group, .members = members, .hard_state = hard_state
+    };
     const enum shoal_err rc = store_write_freeing(s->store, set_members_in_txn, &w, why);
     return rc == SHOAL_ENOTFOUND ? no_group(why, group) : rc;
 }

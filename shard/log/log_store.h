@@ -111,6 +111,11 @@ SHOAL_MUST_CHECK enum shoal_err log_store_begin(struct log_store *s, uint64_t gr
 /* Stores other members, durably. Works on a full disk. SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err log_store_set_members(struct log_store *s, uint64_t group,
                                                       struct slice members, struct errbuf *why);
+/* Stores other members and another hard state in one transaction; otherwise as the call above. */
+SHOAL_MUST_CHECK enum shoal_err log_store_force(struct log_store *s, uint64_t group,
+                                                struct slice members,
+                                                const struct log_hard_state *hard_state,
+                                                struct errbuf *why);
 /* What a group is when its machine has got the whole state of another member. */
 struct log_restored {
     uint64_t applied; /* by the machine until now */

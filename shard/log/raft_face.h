@@ -41,6 +41,9 @@
 /* log_entry.type of what was proposed; others are changes of the members. */
 #define RAFT_ENTRY_NORMAL 0u
 #define RAFT_MEMBERS_MAX 9
+/* A group whose term jumps by so much leaves its former members behind: a node ignores whoever is
+ * no member and is half as many terms behind, and so never tells it the new term. */
+#define RAFT_TERM_FENCE (UINT64_C(1) << 20)
 
 struct raft_node;
 struct raft_sink;
@@ -127,7 +130,7 @@ void raft_node_tick(struct raft_node *node);
 /* Stands for election now. The only voter of a group is leader when it returns, if all that it was
  * to write is written. */
 void raft_node_campaign(struct raft_node *node);
-/* A message of another member. False: refused, malformed or not from a member. */
+/* A message of another member. False: malformed, or it does not fit the log. */
 bool raft_node_step(struct raft_node *node, struct slice message);
 /* Copies data; the entry's index, or 0 when this member does not lead or too much is uncommitted.
  */

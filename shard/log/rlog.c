@@ -339,6 +339,49 @@ enum shoal_err rlog_set_members(struct rlog *log, const uint64_t *voters, size_t
     return rc;
 }
 
+static enum shoal_err begin_force(struct rlog *log, uint64_t former_max, struct waiting *w)
+{
+    struct rlog_item *item = item_new(slice_make(NULL, 0));
+    if (item == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    item->p.until = RLOG_COMMITTED;
+    item->done = waiting_answer;
+    item->arg = w;
+    mutex_lock(&log->mutex);
+    const enum shoal_err rc = log->closing ? SHOAL_ECANCELED
+                                           : rlog_core_force_alone(&log->core, former_max, &item->p,
+                                                                   rlog__now_ns(log));
+    rlog__run(log);
+    rlog__deliver(log);
+    mutex_unlock(&log->mutex);
+    if (rc != SHOAL_OK) {
+        mem_free(item);
+    }
+    return rc;
+}
+
+enum shoal_err rlog_force_alone(struct rlog *log, uint64_t former_max, uint64_t deadline_ns,
+                                struct errbuf *why)
+{
+    struct waiting *w = waiting_new();
+    if (w == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    enum shoal_err rc = begin_force(log, former_max, w);
+    if (rc != SHOAL_OK) {
+        waiting_leave(w); /* there is no callback to do so */
+    } else {
+        uint64_t index = 0;
+        struct rlog_result result = { .rc = SHOAL_OK };
+        rc = waiting_result(w, log->clock, deadline_ns, &index, &result, why);
+    }
+    waiting_leave(w);
+    return rc == SHOAL_OK ? rc
+                          : err_set(why, rc, "group %" PRIu64 " does not go on alone yet: %s",
+                                    log->config.group, err_text(rc));
+}
+
 bool rlog_resign(struct rlog *log, const uint64_t *heirs, size_t len)
 {
     mutex_lock(&log->mutex);

@@ -162,6 +162,19 @@ SHOAL_MUST_CHECK enum shoal_err rlog_set_members(struct rlog *log, const uint64_
  * to this one. SHOAL_ECONFLICT: they are not these two. */
 SHOAL_MUST_CHECK enum shoal_err rlog_go_alone(struct log_store *store, uint64_t group,
                                               uint64_t node, uint64_t other, struct errbuf *why);
+/* The group has lost its majority for good: this member becomes its only voter, whatever it was
+ * before, and leads in a higher term. All entries in its log count as committed; what only others
+ * had is lost. Returns when that is durable and applied. A crash leaves the old group or the new
+ * one.
+ *
+ * The former members are ignored from then on, and must not be added again under their numbers.
+ * `former_max` is at least the greatest of these, and below that of every member to come. A group
+ * that has a later member, or only this one, stays as it is, so a call may be repeated at any time.
+ *
+ * SHOAL_ETIMEOUT, SHOAL_EUNAVAILABLE: unknown; repeat it, after opening the log again if it has
+ * stopped. SHOAL_EINVAL: this member's number is above `former_max`. */
+SHOAL_MUST_CHECK enum shoal_err rlog_force_alone(struct rlog *log, uint64_t former_max,
+                                                 uint64_t deadline_ns, struct errbuf *why);
 /* If this member leads, it hands over to one of these (NULL: any voter) that answers and keeps up,
  * and to another one if that fails. Nobody misses a leader then, as they would for a second or two.
  * Does not wait. True: the handover is under way, and a caller that is about to close the log calls
@@ -175,6 +188,9 @@ enum shoal_err rlog_receive(struct rlog *log, struct slice message);
 
 struct rlog_status {
     uint64_t term, leader, last_index, committed_index, applied_index, first_index;
+    /* Of the last entry that is synced. The member with the greatest term, and of those with the
+     * greatest index, has the most complete log. */
+    uint64_t stored_index, stored_term;
     uint64_t log_bytes;
     uint64_t lead_index;    /* a leader that has applied this has applied all of earlier terms;
                                UINT64_MAX: this member does not lead */

@@ -76,8 +76,8 @@ void rlog__tell(struct rlog_core *c, enum rlog_news news, enum shoal_err rc,
 void rlog_core_stop(struct rlog_core *c, enum shoal_err rc)
 {
     assert(rc != SHOAL_OK);
-    struct rlog_list *const waiting[] = { &c->pending, &c->queue, &c->reads, &c->reads_asked,
-                                          &c->reads_known };
+    struct rlog_list *const waiting[] = { &c->pending,     &c->queue,       &c->reads,
+                                          &c->reads_asked, &c->reads_known, &c->forcing };
     c->stopped = rc;
     for (size_t i = 0; i < sizeof(waiting) / sizeof(waiting[0]); i++) {
         rlog__answer_all(c, waiting[i], rc);
@@ -127,6 +127,9 @@ enum shoal_err rlog__begin_node(struct rlog_core *c, const struct rlog_stored *s
     raft_node_free(c->node);
     c->node = node;
     c->first_index = state->first_index;
+    c->stored_index = state->last_index;
+    c->stored_term = stored->runs_len > 0 ? stored->runs[stored->runs_len - 1].term
+                                          : state->cut_term;
     c->log_bytes = state->bytes;
     c->may_send = false;
     c->ahead_bytes = 0;
@@ -145,8 +148,8 @@ enum shoal_err rlog_core_init(struct rlog_core *c, const struct rlog_core_config
                              .applied = config->applied,
                              .cut_bytes = config->log_bytes_keep,
                              .read_ticket = config->seed };
-    struct rlog_list *const lists[] = { &c->queue, &c->pending,     &c->answered,
-                                        &c->reads, &c->reads_asked, &c->reads_known };
+    struct rlog_list *const lists[] = { &c->queue,       &c->pending,     &c->answered, &c->reads,
+                                        &c->reads_asked, &c->reads_known, &c->forcing };
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         list_init(lists[i]);
     }
@@ -183,7 +186,7 @@ void rlog_core_release(struct rlog_core *c)
 {
     assert(c->queue.head == NULL && c->pending.head == NULL && c->answered.head == NULL);
     assert(c->reads.head == NULL && c->reads_asked.head == NULL && c->reads_known.head == NULL);
-    assert(c->write != WRITE_SENT);
+    assert(c->write != WRITE_SENT && !is_forcing(c));
     raft_node_free(c->node);
     c->node = NULL;
 }
@@ -198,7 +201,7 @@ enum shoal_err rlog__refusal(const struct rlog_core *c, const struct raft_node_s
     if (lacks_room(c)) {
         return SHOAL_EFULL;
     }
-    return s->is_leader ? SHOAL_OK : SHOAL_ENOTLEADER;
+    return s->is_leader && !is_forcing(c) ? SHOAL_OK : SHOAL_ENOTLEADER;
 }
 
 enum shoal_err rlog_core_propose(struct rlog_core *c, struct rlog_proposal *p, uint64_t now_ns)
@@ -222,6 +225,9 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message)
     if (c->stopped != SHOAL_OK) {
         return c->stopped;
     }
+    if (is_forcing(c)) {
+        return SHOAL_EBUSY;
+    }
     const bool is_busy = c->apply_retry.due_ns != 0 || c->unapplied_bytes > RLOG_QUEUE_BYTES_MAX;
     uint64_t commit = 0;
     /* What is malformed is refused there. */
@@ -238,7 +244,7 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message)
 /* One tick at most: a member that was held up must not find its leader missed at once. */
 void rlog_core_tick(struct rlog_core *c, uint64_t now_ns)
 {
-    if (c->stopped == SHOAL_OK && !is_alone(c) && c->apply_retry.due_ns == 0 &&
+    if (c->stopped == SHOAL_OK && !is_alone(c) && !is_forcing(c) && c->apply_retry.due_ns == 0 &&
         now_ns >= c->tick_due_ns) {
         raft_node_tick(c->node);
         c->ticks++;
@@ -259,6 +265,10 @@ uint64_t rlog_core_due_ns(const struct rlog_core *c)
     uint64_t due_ns = 0;
     if (c->stopped != SHOAL_OK) {
         return 0;
+    }
+    if (is_forcing(c)) {
+        const struct rlog_retry *r = c->write == WRITE_RESTORE ? &c->write_retry : &c->force_retry;
+        return c->work == RLOG_NOTHING ? r->due_ns : 0;
     }
     if (c->work == RLOG_NOTHING) {
         sooner(&due_ns, c->apply_retry.due_ns);
@@ -298,6 +308,8 @@ void rlog_core_status(const struct rlog_core *c, struct rlog_status *out)
         .committed_index = s.commit,
         .applied_index = c->applied,
         .first_index = c->first_index,
+        .stored_index = c->stored_index,
+        .stored_term = c->stored_term,
         .log_bytes = c->log_bytes,
         .lead_index = s.is_leader && c->leads ? c->lead_index : UINT64_MAX,
         .has_forgotten = s.last_index < c->once_had,
@@ -422,7 +434,7 @@ static void follow_raft(struct rlog_core *c)
 bool rlog_core_next(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out)
 {
     *out = (struct rlog_todo){ .what = RLOG_NOTHING };
-    if (c->stopped == SHOAL_OK) {
+    if (c->stopped == SHOAL_OK && !is_forcing(c)) {
         follow_raft(c);
         rlog__hand_over(c);
         rlog__ask_reads(c, now_ns);
@@ -441,6 +453,10 @@ bool rlog_core_next(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out)
     }
     if (c->stopped != SHOAL_OK) {
         return false;
+    }
+    if (is_forcing(c)) { /* a snapshot may have replaced the log already: the state follows first */
+        return c->write == WRITE_RESTORE ? rlog__next_of_worker(c, now_ns, out)
+                                         : rlog__next_force(c, now_ns, out);
     }
     if (c->may_send) {
         out->what = RLOG_SEND;

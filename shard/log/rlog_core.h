@@ -15,6 +15,8 @@
  *                    place beside this member's own
  *     RLOG_RESTORE   what was fetched takes the place of the own   ends with rlog_core_restored
  *                    state, and the log is empty behind it
+ *     RLOG_FORCE     members and hard state are stored at once,    ends with rlog_core_forced
+ *                    and what is stored is loaded
  *
  * There is no thread, lock, file or socket inside, and no time but what is told. So a test can run
  * any number of members in one thread, stop them between any two steps, and repeat all of it
@@ -23,8 +25,8 @@
  * One write is under way at most. What is proposed meanwhile makes the next one, so batches grow
  * with the load, and a failed write has an end: what it held is known. Followers get a leader's
  * entries while it writes them itself. Describing and fetching a state take long; one of each is
- * under way at most. The same goes for applying, cutting, loading and restoring, together. All else
- * goes on beside them. So neither a slow disk nor a slow state machine keeps a member from
+ * under way at most. The same goes for applying, cutting, loading, restoring and forcing, together.
+ * All else goes on beside them. So neither a slow disk nor a slow state machine keeps a member from
  * answering the others.
  *
  * A group of one that was just begun leads in a new term, which is written with the first proposal:
@@ -54,6 +56,7 @@
  *     rlog_core_write.c    writing, and what a full disk means
  *     rlog_core_apply.c    all that a worker does
  *     rlog_core_members.c  changes of the members, and handing over the lead
+ *     rlog_core_force.c    going on alone when the majority is lost
  *     rlog_core_read.c     reads that see all that was acknowledged before */
 #ifndef SHOAL_SHARD_RLOG_CORE_H
 #define SHOAL_SHARD_RLOG_CORE_H
@@ -121,7 +124,8 @@ enum rlog_what {
     RLOG_LOAD,
     RLOG_DESCRIBE,
     RLOG_FETCH,
-    RLOG_RESTORE
+    RLOG_RESTORE,
+    RLOG_FORCE
 };
 
 struct rlog_todo {
@@ -133,7 +137,8 @@ struct rlog_todo {
     uint64_t cut_through;     /* RLOG_CUT: no further */
     uint64_t described_first; /* RLOG_DESCRIBE: a state of this index or a later one */
     struct raft_snapshot snapshot;    /* RLOG_FETCH, RLOG_RESTORE: borrowed until the next one */
-    struct log_hard_state hard_state; /* RLOG_RESTORE */
+    struct log_hard_state hard_state; /* RLOG_RESTORE, RLOG_FORCE */
+    struct raft_members members;      /* RLOG_FORCE */
 };
 
 /* Entries under way to the state machine. Large: for a stack. */
@@ -152,7 +157,8 @@ enum rlog_news {
     RLOG_LOG_HAS_ROOM = 2,
     RLOG_APPLYING_WAITS = 4,
     RLOG_NOT_CUT = 8,
-    RLOG_STOPPED = 16
+    RLOG_STOPPED = 16,
+    RLOG_WAS_FORCED = 32
 };
 
 /* Tries again after a failure, later each time. */
@@ -206,6 +212,9 @@ struct rlog_core {
     uint64_t lead_index; /* once this is committed, something of the term is */
     unsigned reads_again;
 
+    struct rlog_list forcing; /* callers of rlog_core_force_alone, until the members are stored */
+    struct rlog_retry force_retry;
+
     bool rests;               /* alone, and nothing was proposed since rlog_core_start */
     struct raft_news to_send; /* taken last */
     bool may_send;            /* its messages */
@@ -226,7 +235,8 @@ struct rlog_core {
     enum shoal_err apply_rc;  /* SHOAL_OK, or what it waits for: SHOAL_EFULL, SHOAL_ENOMEM */
     struct rlog_retry apply_retry;
     struct rlog_retry describe_retry;
-    uint64_t first_index; /* of what is stored, as is the next */
+    uint64_t first_index;               /* of what is stored, as are the next three */
+    uint64_t stored_index, stored_term; /* of the last entry */
     uint64_t log_bytes;
     uint64_t cut_bytes;   /* the log is cut when it holds more */
     uint64_t cut_through; /* with others in the group: up to where the last cut could have gone */
@@ -269,6 +279,9 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message);
 SHOAL_MUST_CHECK enum shoal_err rlog_core_set_members(struct rlog_core *c,
                                                       const struct raft_members *wanted);
 
+/* As rlog_force_alone. `p` is like a read, and is answered when it is done. */
+SHOAL_MUST_CHECK enum shoal_err rlog_core_force_alone(struct rlog_core *c, uint64_t former_max,
+                                                      struct rlog_proposal *p, uint64_t now_ns);
 /* As rlog_resign. */
 bool rlog_core_resign(struct rlog_core *c, const uint64_t *heirs, size_t len);
 
@@ -284,6 +297,10 @@ void rlog_core_applied(struct rlog_core *c, const struct rlog_applying *a, enum 
 void rlog_core_cut(struct rlog_core *c, enum shoal_err rc, const struct errbuf *why,
                    const struct log_group_state *now, uint64_t durable, uint64_t now_ns);
 void rlog_core_loaded(struct rlog_core *c, enum shoal_err rc, const struct errbuf *why,
+                      const struct rlog_stored *stored, uint64_t now_ns);
+
+/* `stored`: with SHOAL_OK. After SHOAL_EFULL and SHOAL_ENOMEM it is asked for again. */
+void rlog_core_forced(struct rlog_core *c, enum shoal_err rc, const struct errbuf *why,
                       const struct rlog_stored *stored, uint64_t now_ns);
 
 /* The state as it was at `index`. After a failure it is asked for again, later. */

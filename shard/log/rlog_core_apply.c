@@ -210,6 +210,8 @@ void rlog_core_restored(struct rlog_core *c, enum shoal_err rc, const struct err
     c->members = s->members;
     c->applied = s->index;
     c->first_index = s->index + 1;
+    c->stored_index = s->index;
+    c->stored_term = s->term;
     c->log_bytes = 0;
     c->unapplied_bytes = 0;
     c->cut_through = s->index;
@@ -272,9 +274,12 @@ static bool next_of_states(struct rlog_core *c, uint64_t now_ns, struct rlog_tod
 
 bool rlog__next_work(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out)
 {
-    if (c->config.sends_state && next_of_states(c, now_ns, out)) {
-        return true;
-    }
+    return (c->config.sends_state && next_of_states(c, now_ns, out)) ||
+           rlog__next_of_worker(c, now_ns, out);
+}
+
+bool rlog__next_of_worker(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out)
+{
     if (c->work != RLOG_NOTHING) {
         return false;
     }

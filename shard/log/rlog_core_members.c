@@ -180,6 +180,9 @@ enum shoal_err rlog_core_set_members(struct rlog_core *c, const struct raft_memb
     struct raft_members next;
     const bool is_joint = c->members.voters_before.len > 0;
     raft_node_status(c->node, &s);
+    if (is_forcing(c)) {
+        return SHOAL_EBUSY;
+    }
     /* A follower may not have heard of the last change, and a new leader may have it in its log. */
     if (s.is_leader && !is_joint && same_members(&c->members, wanted)) {
         c->grows_until = 0;

@@ -35,6 +35,13 @@ static inline struct rlog_proposal *list_pop(struct rlog_list *l)
     return p;
 }
 
+static inline void list_move(struct rlog_list *to, struct rlog_list *from)
+{
+    for (struct rlog_proposal *p = list_pop(from); p != NULL; p = list_pop(from)) {
+        list_push(to, p);
+    }
+}
+
 /* --- tries again after a failure, later each time --------------------------------------------- */
 
 bool rlog__retry_is_due(const struct rlog_retry *r, uint64_t now_ns);
@@ -60,6 +67,12 @@ static inline bool decides_alone(const struct rlog_core *c)
 {
     const struct raft_members *m = &c->members;
     return m->voters.len == 1 && m->voters_before.len == 0 && m->voters.ids[0] == c->config.node;
+}
+
+/* The raft node is about to be replaced, and is left alone. */
+static inline bool is_forcing(const struct rlog_core *c)
+{
+    return c->forcing.head != NULL;
 }
 
 /* On the disk, for the log or for the state machine. */
@@ -94,11 +107,18 @@ void rlog__write_after_cut(struct rlog_core *c, bool was_cut, uint64_t now_ns);
 
 /* What a worker does next, or a fetch. False: nothing. */
 bool rlog__next_work(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out);
+/* What a worker does next. False: nothing. */
+bool rlog__next_of_worker(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out);
 
 /* --- rlog_core_members.c ---------------------------------------------------------------------- */
 
 /* Takes the next step of a handover, if one was asked for. */
 void rlog__hand_over(struct rlog_core *c);
+
+/* --- rlog_core_force.c ------------------------------------------------------------------------ */
+
+/* RLOG_FORCE, once nothing else is under way. False: not yet. */
+bool rlog__next_force(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out);
 
 /* --- rlog_core_read.c ------------------------------------------------------------------------- */
 

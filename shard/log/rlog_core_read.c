@@ -12,13 +12,6 @@
 #define ASK_AGAIN_TICKS_MAX 5u
 #define ASK_TIMES_MAX 20u
 
-static void move_all(struct rlog_list *to, struct rlog_list *from)
-{
-    for (struct rlog_proposal *p = list_pop(from); p != NULL; p = list_pop(from)) {
-        list_push(to, p);
-    }
-}
-
 enum shoal_err rlog_core_read(struct rlog_core *c, struct rlog_proposal *p, uint64_t now_ns)
 {
     assert(p->data.len == 0 && p->until == RLOG_COMMITTED);
@@ -32,7 +25,9 @@ enum shoal_err rlog_core_read(struct rlog_core *c, struct rlog_proposal *p, uint
         return SHOAL_EBUSY;
     }
     list_push(&c->reads, p);
-    rlog__ask_reads(c, now_ns);
+    if (!is_forcing(c)) {
+        rlog__ask_reads(c, now_ns);
+    }
     return SHOAL_OK;
 }
 
@@ -52,7 +47,7 @@ void rlog__ask_reads(struct rlog_core *c, uint64_t now_ns)
     if (c->reads_asked.head == NULL) {
         c->read_due_ns = 0;
         c->reads_again = 0;
-        move_all(&c->reads_asked, &c->reads);
+        list_move(&c->reads_asked, &c->reads);
     }
     if (c->reads_asked.head == NULL) {
         return;

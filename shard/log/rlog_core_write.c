@@ -55,6 +55,11 @@ bool rlog_core_hangs(const struct rlog_core *c, uint64_t now_ns)
 static void write_succeeded(struct rlog_core *c)
 {
     const size_t bytes = write_bytes(c);
+    if (c->writing.entries_len > 0) {
+        const struct log_entry *last = &c->writing.entries[c->writing.entries_len - 1];
+        c->stored_index = last->index;
+        c->stored_term = last->term;
+    }
     c->log_bytes += bytes;
     c->unapplied_bytes += bytes;
     c->write = WRITE_NONE;

@@ -100,6 +100,9 @@ static void tell_news(uint64_t group, unsigned news, const struct errbuf *why)
     if ((news & RLOG_NOT_CUT) != 0) {
         log_warn("the log could not be cut", LOG_U64("group", group), LOG_ERR(why->code, why));
     }
+    if ((news & RLOG_WAS_FORCED) != 0) {
+        log_warn("the group was forced to go on with this member alone", LOG_U64("group", group));
+    }
     if ((news & RLOG_STOPPED) != 0) {
         log_error("the group stops until it is opened again", LOG_U64("group", group),
                   LOG_ERR(why->code, why));
@@ -373,6 +376,26 @@ static void load(struct rlog *log)
     mem_free(stored.runs);
 }
 
+static void force(struct rlog *log, const struct rlog_todo *todo)
+{
+    const struct rlog_config *c = &log->config;
+    const uint64_t applied = log->core.applied;
+    char members[RLOG_MEMBERS_BYTES_MAX];
+    const size_t len = rlog__encode_members(&todo->members, members);
+    struct rlog_stored stored = { .runs = NULL };
+    struct errbuf why;
+    err_clear(&why);
+    mutex_unlock(&log->mutex);
+    enum shoal_err rc = log_store_force(c->store, c->group, slice_make(members, len),
+                                        &todo->hard_state, &why);
+    if (rc == SHOAL_OK) {
+        rc = rlog__load_again(c, applied, &stored, &why);
+    }
+    mutex_lock(&log->mutex);
+    rlog_core_forced(&log->core, rc, &why, &stored, rlog__now_ns(log));
+    mem_free(stored.runs);
+}
+
 static void work_once(struct rlog *log)
 {
     const struct rlog_todo todo = log->work;
@@ -382,6 +405,7 @@ static void work_once(struct rlog *log)
     case RLOG_CUT: cut(log, &todo); break;
     case RLOG_LOAD: load(log); break;
     case RLOG_RESTORE: restore(log, &todo); break;
+    case RLOG_FORCE: force(log, &todo); break;
     default: assert(false && "nothing for a worker"); break;
     }
     rlog__run(log);

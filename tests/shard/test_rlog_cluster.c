@@ -363,6 +363,40 @@ static void test_the_last_of_two_members_goes_on_alone(void **state)
     assert_int_equal(last->machine.entries, before + 1);
 }
 
+static void test_a_survivor_is_forced_to_go_on_alone_and_gets_a_new_member(void **state)
+{
+    struct cluster *c = *state;
+    const uint64_t pair[] = { 2, 4 };
+    struct member *last = &c->members[1];
+    struct rlog_status before;
+    struct rlog_status after;
+    check_equal(c);
+    for (size_t i = 0; i < MEMBERS; i++) {
+        set_apart(c, i, true);
+    }
+    member_close(last);
+    test_machine_forget(&last->machine);
+    member_open(last); /* it hears of no leader */
+    rlog_status(last->log, &before);
+    assert_true(before.stored_index >= 2 && before.stored_term > 0);
+    assert_int_equal(rlog_force_alone(last->log, 1, test_deadline_ns(), NULL), SHOAL_EINVAL);
+    assert_int_equal(rlog_force_alone(last->log, 3, test_deadline_ns(), NULL), SHOAL_OK);
+    assert_int_equal(last->machine.hash, c->members[0].machine.hash);
+    member_close(last);
+    member_open(last);
+    rlog_status(last->log, &after);
+    assert_int_equal(after.leader, 2);
+    assert_true(after.term > before.term && after.applied_index > before.stored_index);
+    member_close(&c->members[0]);
+    member_close(&c->members[2]);
+    member_open(&c->members[MEMBERS]);
+    set_apart(c, 1, false);
+    set_apart(c, MEMBERS, false);
+    set_members(c, pair, 2, 0);
+    check_reads(c, MEMBERS, 1);
+    assert_int_equal(c->members[MEMBERS].machine.hash, last->machine.hash);
+}
+
 static void test_who_cannot_apply_takes_no_messages(void **state)
 {
     struct cluster *c = *state;
@@ -393,6 +427,7 @@ int main(void)
         TEST(test_a_new_member_gets_the_whole_state_and_takes_the_place_of_another),
         TEST(test_a_member_that_is_lost_is_replaced),
         TEST(test_the_last_of_two_members_goes_on_alone),
+        TEST(test_a_survivor_is_forced_to_go_on_alone_and_gets_a_new_member),
         TEST(test_who_cannot_apply_takes_no_messages),
     };
     return cmocka_run_group_tests_name("rlog_cluster", tests, NULL, NULL);

@@ -272,6 +272,25 @@ static inline void end_load(struct member *m)
     rlog_core_loaded(&m->core, SHOAL_OK, NULL, &stored, m->sim->now_ns);
 }
 
+static inline void store_forced(struct member *m)
+{
+    assert_true(m->todo.hard_state.term > m->log.hard_state.term);
+    assert_int_equal(m->todo.hard_state.commit, m->log.last_index);
+    m->log.hard_state = m->todo.hard_state;
+    m->members = m->todo.members;
+}
+
+static inline void end_force(struct member *m)
+{
+    static struct log_term_run runs[ENTRIES_MAX];
+    if (!m->sim->disk_full) {
+        store_forced(m);
+    }
+    const struct rlog_stored stored = stored_of(m, runs);
+    rlog_core_forced(&m->core, m->sim->disk_full ? SHOAL_EFULL : SHOAL_OK, NULL, &stored,
+                     m->sim->now_ns);
+}
+
 static inline void end_work(struct member *m)
 {
     const enum rlog_what work = m->work;
@@ -282,6 +301,7 @@ static inline void end_work(struct member *m)
     case RLOG_CUT: end_cut(m); break;
     case RLOG_LOAD: end_load(m); break;
     case RLOG_RESTORE: end_restore(m); break;
+    case RLOG_FORCE: end_force(m); break;
     default: break;
     }
 }
@@ -441,6 +461,9 @@ static inline void member_kill(struct member *m)
     }
     if (m->work == RLOG_RESTORE && draw(s, 500)) {
         restore(m);
+    }
+    if (m->work == RLOG_FORCE && draw(s, 500)) {
+        store_forced(m);
     }
     if (draw(s, 300)) {
         m->applied = m->durable;

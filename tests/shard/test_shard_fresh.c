@@ -191,6 +191,32 @@ static void test_a_write_that_never_was_is_no_wait(void **state)
     }
 }
 
+static void test_a_session_that_saw_lost_writes_is_told_so(void **state)
+{
+    struct replicas *all = *state;
+    struct shard_written w = { 0 };
+    struct shard_answer a;
+    struct rlog_status status;
+    struct replica *leader = write_point(all, 1, &w);
+    struct replica *cut = leader == &all->list[0] ? &all->list[1] : &all->list[0];
+    const struct shard_fresh kept = { .since = w.index };
+    assert_int_equal(count(&cut->rig, kept, 60000, &a), SHOAL_OK);
+    atomic_store(&cut->is_cut, true);
+    for (uint64_t id = 2; id <= 10; id++) {
+        (void)write_point(all, id, &w);
+    }
+    shard_log_status(cut->rig.shard, &status);
+    assert_in_range(status.stored_index, kept.since, w.index - 1);
+    const uint64_t deadline_ns = clock_mono_ns(clock_real()) + UINT64_C(60000000000);
+    assert_int_equal(shard_force_alone(cut->rig.shard, MEMBERS, deadline_ns, NULL), SHOAL_OK);
+    atomic_store(&cut->is_cut, false);
+    assert_int_equal(count(&cut->rig, (struct shard_fresh){ .since = w.index }, 60000, &a),
+                     SHOAL_ESESSION);
+    assert_int_equal(write_by(&cut->rig, 11, SHARD_VISIBLE, &w), SHOAL_OK);
+    assert_int_equal(count(&cut->rig, kept, 60000, &a), SHOAL_OK);
+    assert_int_equal(a.count, 2);
+}
+
 static void test_alone_it_shows_what_is_only_durable(void **state)
 {
     struct rig *r = *state;
@@ -215,6 +241,7 @@ int main(void)
         WITH(test_a_replica_that_is_cut_off_answers_no_fresh_read),
         WITH(test_a_replica_that_is_cut_off_refuses_no_vector),
         WITH(test_a_write_that_never_was_is_no_wait),
+        WITH(test_a_session_that_saw_lost_writes_is_told_so),
         cmocka_unit_test_setup_teardown(test_alone_it_shows_what_is_only_durable, rig_setup,
                                         rig_teardown),
     };

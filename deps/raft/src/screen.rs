@@ -9,8 +9,17 @@ use raft::RawNode;
 /// Elections count terms up by one; a jump beyond this is no election's, and would soon leave no
 /// terms to count to.
 const TERM_JUMP_MAX: u64 = 1 << 32;
+/// RAFT_TERM_FENCE of raft_face.h.
+const TERM_FENCE: u64 = 1 << 20;
 /// A snapshot leaves indexes to count to.
 const INDEX_MAX: u64 = 1 << 62;
+
+/// Whether the sender was left behind when the group was forced to go on without it. Any answer
+/// would tell it the new term, with which it could depose the leader. A stranger in a recent term
+/// may be a new member, of which this one has not heard yet.
+pub fn is_fenced(raw: &RawNode<Mirror>, m: &Message) -> bool {
+    raw.raft.term.saturating_sub(m.term) >= TERM_FENCE / 2 && !raw.store().members().has(m.from)
+}
 
 /// Whether raft-rs bears an election now. It looks for changes of the members behind the applied
 /// entry, which lies before the log while a snapshot is installed. A member that needs no vote but

@@ -1,0 +1,296 @@
+//! The functions that C calls. Each pointer is what raft_face.h says: valid, and used by one thread
+//! at a time.
+
+use super::*;
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_new(config: *const CConfig) -> *mut Node {
+    match Node::new(&*config) {
+        Some(node) => Box::into_raw(Box::new(node)),
+        None => std::ptr::null_mut(),
+    }
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_free(node: *mut Node) {
+    if !node.is_null() {
+        drop(Box::from_raw(node));
+    }
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_sink_push(sink: *mut Sink, entry: *const CEntry) -> bool {
+    (*sink).push(&*entry)
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_tick(node: *mut Node) {
+    let node = &mut *node;
+    if node.raw.raft.state == StateRole::Leader || node.may_stand() {
+        node.raw.tick();
+    } else {
+        /* The time counts all the same, so that it does not hold on to a dead leader. */
+        node.raw.raft.election_elapsed += 1;
+    }
+    node.ticks += 1;
+    node.offer_again();
+    node.pin_timeout();
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_campaign(node: *mut Node) {
+    let node = &mut *node;
+    if node.may_stand() {
+        let _ = node.raw.campaign(); /* raft-rs never refuses it */
+        node.pin_timeout();
+    }
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_step(node: *mut Node, bytes: CSlice) -> bool {
+    let node = &mut *node;
+    let Ok(message) = Message::decode(array(bytes.data, bytes.len)) else {
+        return false;
+    };
+    let taken = node.step(message);
+    node.pin_timeout();
+    taken
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_propose(node: *mut Node, data: CSlice) -> u64 {
+    let node = &mut *node;
+    if node.raw.raft.state != StateRole::Leader {
+        return 0; /* raft-rs would forward it, and its index would be unknown here */
+    }
+    let bytes = array(data.data, data.len).to_vec();
+    match node.raw.propose(Vec::new(), bytes) {
+        Ok(()) => node.raw.raft.raft_log.last_index(),
+        Err(_) => 0,
+    }
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_propose_members(
+    node: *mut Node,
+    members: *const CMembers,
+) -> u64 {
+    let node = &mut *node;
+    let raft = &node.raw.raft;
+    /* raft-rs would put an empty entry in the place of a change that comes too early. */
+    if raft.state != StateRole::Leader || raft.has_pending_conf() {
+        return 0;
+    }
+    let change = members::change(node.raw.store().members(), &*members);
+    match node.raw.propose_conf_change(Vec::new(), change) {
+        Ok(()) => node.raw.raft.raft_log.last_index(),
+        Err(_) => 0,
+    }
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_members_after(
+    node: *const Node,
+    entry: *const CEntry,
+    out: *mut CMembers,
+) -> bool {
+    let node = &*node;
+    match members::read_change(&*entry).and_then(|c| members::after(node.raw.raft.prs(), &c)) {
+        Some(state) => CMembers::of(&state, (*entry).index())
+            .map(|m| *out = m)
+            .is_some(),
+        None => false,
+    }
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_apply_members(node: *mut Node, entry: *const CEntry) {
+    let node = &mut *node;
+    let state = members::read_change(&*entry)
+        .and_then(|change| node.raw.apply_conf_change(&change).ok())
+        .and_then(|state| CMembers::of(&state, (*entry).index()));
+    node.raw.mut_store().set_members(state.unwrap()); /* as raft_node_members_after said */
+    /* raft-rs counts on a leader that is a voter. The others elect one. */
+    let raft = &mut node.raw.raft;
+    if raft.state == StateRole::Leader && !raft.promotable() {
+        raft.become_follower(raft.term, 0);
+        node.pin_timeout();
+    }
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_keeps_up(node: *const Node, id: u64) -> bool {
+    let node = &*node;
+    let raft = &node.raw.raft;
+    let enough = raft.raft_log.committed.saturating_sub(KEEPS_UP_ENTRIES);
+    let heard = node.answers.last_tick(id, raft.term);
+    heard.is_some_and(|tick| node.ticks - tick <= raft.election_timeout() as u64)
+        && raft
+            .prs()
+            .get(id)
+            .is_some_and(|pr| pr.matched > 0 && pr.matched >= enough)
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_roll_call(node: *mut Node) {
+    let node = &mut *node;
+    node.answers.begin_roll_call();
+    node.raw.ping();
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_has_answered(node: *const Node, id: u64) -> bool {
+    let node = &*node;
+    node.answers.answered_roll_call(id, node.raw.raft.term)
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_matched(node: *const Node, id: u64) -> u64 {
+    (*node).raw.raft.prs().get(id).map_or(0, |pr| pr.matched)
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_lead(node: *mut Node, id: u64) {
+    (*node).raw.transfer_leader(id);
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_read(node: *mut Node, ticket: u64) {
+    let node = &mut *node;
+    let id = node.raw.raft.id;
+    node.raw.read_index(read_context(id, ticket));
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_take(node: *mut Node, out: *mut CNews) {
+    let node = &mut *node;
+    node.reads.clear();
+    node.gather();
+    let messages = node.outbox.take();
+    *out = CNews {
+        messages: messages.as_ptr(),
+        messages_len: messages.len(),
+        reads: node.reads.as_ptr(),
+        reads_len: node.reads.len(),
+    };
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_write(node: *mut Node, out: *mut CWrite) -> bool {
+    (*node).write(&mut *out)
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_written(node: *mut Node) {
+    (*node).written();
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_unapplied(
+    node: *const Node,
+    out: *mut CEntry,
+    len_max: usize,
+    bytes_max: usize,
+) -> usize {
+    let node = &*node;
+    let mut n = 0;
+    let mut bytes = 0;
+    for entry in node.raw.store().held(node.applied + 1, node.committed + 1) {
+        bytes += entry.data.len();
+        if n == len_max || (n > 0 && bytes > bytes_max) {
+            break;
+        }
+        out.add(n).write(CEntry::of(entry));
+        n += 1;
+    }
+    n
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_applied(node: *mut Node, index: u64) {
+    let node = &mut *node;
+    assert!(node.applied <= index && index <= node.committed);
+    node.applied = index;
+    node.raw.advance_apply_to(index);
+    node.raw.mut_store().trim(index);
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_cut(node: *mut Node, cut_index: u64, cut_term: u64) {
+    (*node).raw.mut_store().cut(cut_index, cut_term);
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_wants_snapshot(node: *const Node) -> bool {
+    let node = &*node;
+    node.raw.raft.state == StateRole::Leader && node.raw.store().wants_snapshot()
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_give_snapshot(node: *mut Node, index: u64, data: CSlice) {
+    let data = array(data.data, data.len);
+    (*node).raw.mut_store().give_snapshot(index, data);
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_offered(node: *const Node, out: *mut CSnapshot) -> bool {
+    let node = &*node;
+    match node.offered.as_ref().and_then(CSnapshot::of) {
+        Some(s) => {
+            out.write(s);
+            true
+        }
+        None => false,
+    }
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_decline(node: *mut Node) {
+    (*node).offered = None;
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_accept(node: *mut Node) -> bool {
+    let node = &mut *node;
+    let raft = &node.raw.raft;
+    let term = node.offered.as_ref().map_or(0, |s| s.get_metadata().term);
+    if raft.leader_id == 0 || term > raft.term || node.writing.is_some() || node.must_write {
+        return false;
+    }
+    let Some(snapshot) = node.offered.take() else {
+        return true;
+    };
+    if raft.leader_id == raft.id {
+        return true;
+    }
+    /* Who offered it may lead no more. What is committed stays so, whoever says it. */
+    let message = Message {
+        msg_type: MessageType::MsgSnapshot as i32,
+        to: raft.id,
+        from: raft.leader_id,
+        term: raft.term,
+        snapshot: Some(snapshot),
+        ..Message::default()
+    };
+    if node.fits(&message) {
+        let _ = node.raw.step(message);
+        node.pin_timeout();
+    }
+    true
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_status(node: *const Node, out: *mut CStatus) {
+    let node = &*node;
+    let raft = &node.raw.raft;
+    *out = CStatus {
+        term: raft.term,
+        leader: raft.leader_id,
+        commit: raft.raft_log.committed,
+        last_index: raft.raft_log.last_index(),
+        missed_index: node.missed_index(),
+        transferee: raft.lead_transferee.unwrap_or(0),
+        is_leader: raft.state == StateRole::Leader,
+        members_change: raft.has_pending_conf(),
+    };
+}

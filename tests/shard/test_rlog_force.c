@@ -1,0 +1,181 @@
+/* A member is forced to go on alone: in whatever state chance has left it, with kills on the way,
+ * and beside former members that still live. */
+#include "tests/shard/test_rlog_calm.h"
+
+#define ROUNDS 60
+
+/* What the others have applied beyond the survivor's log is lost, and so is their say. */
+static void leave_behind(struct sim *s, struct member *survivor)
+{
+    uint64_t kept = survivor->log.first_index - 1;
+    while (kept < survivor->log.last_index && kept < s->truth_len &&
+           survivor->entries[kept + 1].term == s->truth[kept + 1].term) {
+        kept++;
+    }
+    s->truth_len = kept;
+    s->acknowledged_index = 0;
+    for (size_t i = 0; i < s->reads_len; i++) {
+        s->reads[i].acknowledged_index = 0;
+    }
+}
+
+static struct read *begin_force(struct member *m, uint64_t former_max)
+{
+    struct sim *s = m->sim;
+    assert_true(s->reads_len < READS_MAX);
+    struct read *r = &s->reads[s->reads_len++];
+    *r = (struct read){ .at = m, .p = { .until = RLOG_COMMITTED, .rc = SHOAL_ETIMEOUT } };
+    assert_int_equal(rlog_core_force_alone(&m->core, former_max, &r->p, s->now_ns), SHOAL_OK);
+    return r;
+}
+
+/* Only `m` runs, a step at a time, and may be killed between any two. */
+static void force_with_kills(struct member *m)
+{
+    struct sim *s = m->sim;
+    const struct read *r = begin_force(m, MEMBERS_MAX);
+    for (size_t i = 0; r->at != NULL || r->p.rc != SHOAL_OK; i++) {
+        assert_true(i < HEAL_STEPS_MAX);
+        s->disk_full = i < 20 && draw(s, 200);
+        if (r->at == NULL) {
+            r = begin_force(m, MEMBERS_MAX);
+        } else if (i < 60 && draw(s, 50)) {
+            member_kill(m);
+            r = begin_force(m, MEMBERS_MAX);
+        } else if (m->writing && draw(s, 500)) {
+            end_write(m);
+        } else if (m->work != RLOG_NOTHING && draw(s, 500)) {
+            end_work(m);
+        } else if (!do_next(m)) {
+            pass_time(s);
+        }
+        if (m->core.write != WRITE_RESTORE && !m->writing) {
+            leave_behind(s, m);
+        }
+    }
+    s->disk_full = false;
+}
+
+static void test_any_member_can_go_on_alone_with_all_of_its_log(void **state)
+{
+    (void)state;
+    unsigned joint = 0;
+    unsigned learners = 0;
+    for (uint64_t round = 0; round < ROUNDS || joint == 0 || learners == 0; round++) {
+        struct sim *s = sim_new(test_seed() + round, 3);
+        struct member *m = &s->members[round % 3];
+        const uint64_t steps = rand_below(&s->rand.source, STEPS / 2);
+        for (size_t i = 0; i < steps && m->members.voters_before.len == 0; i++) {
+            step(s);
+            trouble(s);
+            if (draw(s, 3)) {
+                want_members(s);
+            }
+            if (draw(s, 50)) {
+                (void)move_members(s);
+            }
+        }
+        joint += m->members.voters_before.len > 0;
+        learners += raft_ids_have(&m->members.learners, m->id);
+        s->short_of_memory = false;
+        const struct rlog_status before = status_of(m);
+        assert_int_equal(before.stored_index, m->log.last_index);
+        assert_int_equal(before.stored_term, m->log.last_index < m->log.first_index
+                                                 ? m->log.cut_term
+                                                 : m->entries[m->log.last_index].term);
+        const bool is_changing = m->writing || m->core.write == WRITE_RESTORE;
+        force_with_kills(m);
+        assert_true(is_changing || m->applied >= before.stored_index);
+        member_kill(m);
+        for (size_t i = 0; i < 200; i++) {
+            (void)do_next(m);
+            end_work(m);
+        }
+        assert_int_equal(status_of(m).leader, m->id);
+        assert_int_equal(m->members.voters.len, 1);
+        assert_int_equal(m->members.learners.len + m->members.voters_before.len, 0);
+        sim_free(s);
+    }
+}
+
+static void force(struct member *m, uint64_t former_max)
+{
+    const struct read *r = begin_force(m, former_max);
+    run_beside(m->sim, NULL, 500);
+    assert_null(r->at);
+    assert_int_equal(r->p.rc, SHOAL_OK);
+}
+
+static void test_an_entry_that_was_not_committed_is_kept(void **state)
+{
+    (void)state;
+    struct sim *s = group_new(3);
+    struct member *m = &s->members[0];
+    m->is_cut_off = true;
+    s->members[1].is_cut_off = true;
+    propose(m, RLOG_APPLIED);
+    run_beside(s, NULL, 3000);
+    assert_int_equal(s->asked[1].p.rc, SHOAL_EUNAVAILABLE);
+    force(m, 3);
+    assert_memory_equal(s->truth[3].data, s->asked[1].data, sizeof(s->asked[1].data));
+    sim_free(s);
+}
+
+/* The former members are a majority with a leader, as after an operator's mistake. */
+static void test_former_members_do_not_disturb_the_new_group(void **state)
+{
+    (void)state;
+    struct sim *s = group_new(3);
+    struct member *m = &s->members[2];
+    m->is_cut_off = true;
+    force(m, 3);
+    m->is_cut_off = false;
+    const uint64_t term = status_of(m).term;
+    const struct raft_members wanted = { .voters = ids_of(8 | 16 | 32) };
+    add_member(s);
+    add_member(s);
+    for (int i = 0; i < 100; i++) {
+        assert_int_not_equal(rlog_core_set_members(&m->core, &wanted), SHOAL_ENOTLEADER);
+        run_beside(s, NULL, 100);
+    }
+    assert_int_equal(rlog_core_set_members(&m->core, &wanted), SHOAL_OK);
+    assert_int_equal(status_of(m).term, term);
+    /* The survivor follows, and then restarts: it is still deaf to the old leader. */
+    assert_true(rlog_core_resign(&m->core, NULL, 0));
+    run_beside(s, NULL, 500);
+    member_kill(m);
+    run_beside(s, NULL, 5000);
+    assert_in_range(status_of(m).leader, 4, 5);
+    assert_int_equal(status_of(m).term, term + 1);
+    assert_false(status_of(m).has_forgotten);
+    assert_int_equal(status_of(&s->members[0]).leader, 1);
+    assert_true(status_of(&s->members[0]).term < RAFT_TERM_FENCE / 2);
+    /* A call that comes again does not throw the new members out. */
+    force(m, 3);
+    assert_int_equal(m->members.voters.len, 3);
+    sim_free(s);
+}
+
+static void test_a_second_call_changes_nothing(void **state)
+{
+    (void)state;
+    struct sim *s = group_new(3);
+    struct member *m = &s->members[1];
+    force(m, 3);
+    const struct rlog_status first = status_of(m);
+    force(m, 3);
+    assert_int_equal(status_of(m).term, first.term);
+    assert_int_equal(status_of(m).stored_index, first.stored_index);
+    sim_free(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_any_member_can_go_on_alone_with_all_of_its_log),
+        cmocka_unit_test(test_an_entry_that_was_not_committed_is_kept),
+        cmocka_unit_test(test_former_members_do_not_disturb_the_new_group),
+        cmocka_unit_test(test_a_second_call_changes_nothing),
+    };
+    return cmocka_run_group_tests_name("rlog_force", tests, NULL, NULL);
+}
