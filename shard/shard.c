@@ -314,6 +314,7 @@ static enum shoal_err open_either(const struct shard_config *config, bool offlin
     shard__build_init(s, config);
     shard__sample_init(s, config);
     pacer_init(&s->pacer, config->clock);
+    write_gate_init(&s->gate);
     rc = open_all(s, config, offline, why);
     if (rc != SHOAL_OK) {
         shard_close(s);
@@ -355,6 +356,7 @@ void shard_close(struct shard *s)
     admission_release(&s->admission);
     builder_release(&s->builder);
     pacer_release(&s->pacer);
+    write_gate_release(&s->gate);
     recall_sampler_release(&s->sampler);
     health_release(&s->health);
     range_cache_release(&s->ranges);

@@ -116,7 +116,7 @@ static enum shoal_err apply(void *arg, const struct rlog_entry *entries, size_t 
     arena_release(&a.scratch);
     buf_release(&a.text);
     if (rc != SHOAL_OK) {
-        if (rc != SHOAL_EFULL && rc != SHOAL_ENOMEM) { /* which pass */
+        if (rc != SHOAL_EFULL && rc != SHOAL_ENOMEM && rc != SHOAL_ECANCELED) { /* which pass */
             health_report(&s->health, rc, why);
         }
         return rc;

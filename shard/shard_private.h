@@ -51,6 +51,7 @@
 #include "shard/upkeep/health.h"
 #include "shard/upkeep/pacer.h"
 #include "shard/upkeep/scrubber.h"
+#include "shard/upkeep/write_gate.h"
 
 struct shard_metrics {
     struct metric_counter *applied_ops;
@@ -104,6 +105,8 @@ struct shard {
     struct current current; /* generation */
 
     atomic_bool closing; /* searches end early, above all those of `sampler` */
+    /* The process is stopping, and long work ends at this time. 0: it is not stopping. */
+    _Atomic uint64_t stop_ns;
 
     struct mutex lock;            /* guards the options */
     struct shard_options options; /* defaults filled in */
@@ -116,6 +119,7 @@ struct shard {
     struct recall_sampler sampler;
     struct pacer pacer; /* of writes */
     struct admission admission;
+    struct write_gate gate;
     atomic_bool has_caught_up; /* with the other replicas, once since the opening */
     atomic_bool is_following;  /* shard_follow has asked the leader, which has not answered yet */
     _Atomic uint64_t reads;    /* since the opening, which was at the next */
