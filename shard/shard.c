@@ -5,8 +5,9 @@
  * step that fails says what is damaged. The steps before it are undone, and nothing on disk was
  * changed.
  *
- * Closing goes the other way: cancel builds, wait for running calls, end the log. After that nobody
- * uses the generation and the state any more. */
+ * Closing goes the other way: cancel builds, wait for running calls, end the log. The log's own
+ * work, such as a snapshot for another replica, may enter the shard until the log has ended. After
+ * that nobody uses the generation and the state any more. */
 #include "shard/shard.h"
 
 #include "base/log.h"
@@ -347,8 +348,9 @@ void shard_close(struct shard *s)
     builder_stop(&s->builder);
     recall_sampler_stop(&s->sampler);
     scrubber_stop(&s->scrubber);
-    current_close(&s->current);
+    current_wait_readers(&s->current);
     rlog_close(s->rlog);
+    current_close(&s->current);
     current_release(&s->current);
     shard__metrics_close(s);
     state_close(s->state);

@@ -84,7 +84,7 @@ static enum shoal_err run_snapshot(struct node *n, uint64_t shard, uint64_t dead
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = node_picture_begin(node_pictures_of(n), node_shard_get(h), &picture, &info, why);
+    rc = node_picture_begin(node_pictures_of(n), node_shard_get(h), NULL, &picture, &info, why);
 done:
     node_shard_release(h);
     if (rc != SHOAL_OK) {

@@ -138,7 +138,8 @@ static enum shoal_err add_picture(struct node_pictures *ps, struct shard_snapsho
     return SHOAL_OK;
 }
 
-enum shoal_err node_picture_begin(struct node_pictures *ps, struct shard *shard, uint64_t *picture,
+enum shoal_err node_picture_begin(struct node_pictures *ps, struct shard *shard,
+                                  const atomic_bool *cancel, uint64_t *picture,
                                   struct snapshot_info *info, struct errbuf *why)
 {
     char path[DISK_PATH_MAX];
@@ -148,7 +149,7 @@ enum shoal_err node_picture_begin(struct node_pictures *ps, struct shard *shard,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = shard_snapshot_begin(shard, path, &ps->cancel, &snapshot, why);
+    rc = shard_snapshot_begin(shard, path, cancel != NULL ? cancel : &ps->cancel, &snapshot, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -11,6 +11,8 @@
 #include "base/rand.h"
 #include "shard/snapshot.h"
 
+#include <stdatomic.h>
+
 /* Pictures at once; each pins the state's freed pages only while it begins, but keeps segments. */
 #define NODE_PICTURES_MAX 64
 /* A picture that nobody reads any more is ended after this. */
@@ -32,10 +34,11 @@ SHOAL_MUST_CHECK enum shoal_err node_pictures_new(const struct node_pictures_con
 void node_pictures_stop(struct node_pictures *ps);
 void node_pictures_free(struct node_pictures *ps); /* no call is under way; NULL is fine */
 
-/* *info is the picture's: valid until it ends. SHOAL_EBUSY: too many at once. */
+/* *info is the picture's: valid until it ends. SHOAL_EBUSY: too many at once. `cancel` ends it
+ * with SHOAL_ECANCELED; NULL: node_pictures_stop does. */
 SHOAL_MUST_CHECK enum shoal_err node_picture_begin(struct node_pictures *ps, struct shard *shard,
-                                                   uint64_t *picture, struct snapshot_info *info,
-                                                   struct errbuf *why);
+                                                   const atomic_bool *cancel, uint64_t *picture,
+                                                   struct snapshot_info *info, struct errbuf *why);
 /* SHOAL_ENOTFOUND: it has ended. */
 SHOAL_MUST_CHECK enum shoal_err node_picture_read(struct node_pictures *ps, uint64_t picture,
                                                   size_t member, uint64_t offset, void *buf,

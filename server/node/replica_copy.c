@@ -109,8 +109,8 @@ static enum shoal_err take_picture(struct replica_copy *r, struct errbuf *why)
     struct snapshot_info info;
     struct json_writer w;
     node_picture_end(r->config.pictures, d->picture);
-    const enum shoal_err rc = node_picture_begin(r->config.pictures, d->shard, &d->picture, &info,
-                                                 why);
+    const enum shoal_err rc = node_picture_begin(r->config.pictures, d->shard, &r->cancel,
+                                                 &d->picture, &info, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -141,7 +141,7 @@ static void describe(void *arg)
     struct errbuf why = { 0 };
     thread_lower_priority();
     const enum shoal_err rc = is_there(r) ? SHOAL_OK : take_picture(r, &why);
-    if (rc != SHOAL_OK) {
+    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED) {
         log_warn("a replica that was away cannot be given the shard yet",
                  LOG_U64("shard", r->config.shard.id), LOG_ERR(rc, &why));
     }

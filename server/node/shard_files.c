@@ -83,7 +83,8 @@ static enum shoal_err begin_local(struct shard_files *f, uint64_t shard, struct 
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = node_picture_begin(node_pictures_of(f->node), node_shard_get(h), &out->id, &info, why);
+    rc = node_picture_begin(node_pictures_of(f->node), node_shard_get(h), NULL, &out->id, &info,
+                            why);
 done:
     node_shard_release(h);
     if (rc != SHOAL_OK) {

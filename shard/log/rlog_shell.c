@@ -109,6 +109,8 @@ static void tell_news(uint64_t group, unsigned news, const struct errbuf *why)
     }
 }
 
+/* This and the next run on a thread of the state machine. They leave delivering to a worker, or
+ * that thread might be told to begin the next fetch or description, and wait for its own end. */
 static void on_fetched(void *arg, enum shoal_err rc)
 {
     struct rlog *log = arg;
@@ -116,7 +118,7 @@ static void on_fetched(void *arg, enum shoal_err rc)
     log->fetching = false;
     rlog_core_fetched(&log->core, rc);
     rlog__run(log);
-    rlog__deliver(log);
+    rlog__deliver_aside(log);
     tell_rested(log);
     mutex_unlock(&log->mutex);
 }
@@ -128,7 +130,7 @@ static void on_described(void *arg, enum shoal_err rc, uint64_t index, struct sl
     log->describing = false;
     rlog_core_described(&log->core, rc, index, data, rlog__now_ns(log));
     rlog__run(log);
-    rlog__deliver(log);
+    rlog__deliver_aside(log);
     tell_rested(log);
     mutex_unlock(&log->mutex);
 }
@@ -499,6 +501,12 @@ void rlog__rest(struct rlog *log)
     if (log->working && pool_withdraw(log->workers, &log->worker)) {
         log->working = false;
     }
+    /* What the machine has not been told yet would never end. */
+    log->describing = log->describing && !log->to_describe;
+    log->to_describe = false;
+    log->fetching = log->fetching && log->fetch_data == NULL;
+    mem_free(log->fetch_data);
+    log->fetch_data = NULL;
     while (log->writing || log->working || log->delivering || log->fetching || log->describing ||
            log->alarm_ns != 0) {
         cond_wait(&log->rested, &log->mutex);

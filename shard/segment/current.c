@@ -71,12 +71,19 @@ void current_wait_applied(struct current *c, uint64_t index, const struct clock 
     mutex_unlock(&c->lock);
 }
 
-void current_close(struct current *c)
+void current_wait_readers(struct current *c)
 {
     mutex_lock(&c->lock);
-    c->closed = true;
     while (c->readers > 0) { /* each has its own deadline */
         cond_wait(&c->readers_left, &c->lock);
     }
     mutex_unlock(&c->lock);
+}
+
+void current_close(struct current *c)
+{
+    mutex_lock(&c->lock);
+    c->closed = true;
+    mutex_unlock(&c->lock);
+    current_wait_readers(c);
 }

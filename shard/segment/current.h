@@ -43,7 +43,9 @@ void current_leave(struct current *c, struct generation *g);
  * shows `until_ns`. */
 void current_wait_applied(struct current *c, uint64_t index, const struct clock *clock,
                           uint64_t until_ns);
-/* Waits until every call that entered has left. Twice is fine. */
+/* Waits until every call that entered has left. Others may still enter. */
+void current_wait_readers(struct current *c);
+/* Waits as well, and no call may enter any more. Twice is fine. */
 void current_close(struct current *c);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <sys/stat.h>
 
 /* What the first search of a segment has read ahead: a good disk takes an eighth of a second. */
 #define READ_AHEAD_MAX (256u << 20)
@@ -30,6 +31,13 @@ enum shoal_err segment__unfit_space(const struct segment *s, struct errbuf *why,
 
 /* --- open and close --------------------------------------------------------------------------- */
 
+/* 0: there is no such file. */
+static uint64_t inode_of(const char *path)
+{
+    struct stat status;
+    return stat(path, &status) == 0 ? (uint64_t)status.st_ino : 0;
+}
+
 static void segment_free(struct segment *s)
 {
     for (uint32_t i = 0; s->spaces != NULL && i < s->m.spaces_len; i++) {
@@ -37,9 +45,13 @@ static void segment_free(struct segment *s)
         tenant_graphs_close(s->spaces[i].tenants);
         segment__close_sparse(&s->spaces[i]);
     }
+    /* A snapshot may outlive its shard, and by then the name may be another segment's. While the
+     * file is open no other one has its inode. */
+    const bool removes = atomic_load(&s->retired) && s->path != NULL &&
+                         inode_of(s->path) == atomic_load(&s->retired_inode);
     store_read_end(s->txn);
     store_close(s->store);
-    if (s->path != NULL && atomic_load(&s->retired)) {
+    if (removes) {
         struct errbuf why;
         err_clear(&why);
         enum shoal_err rc = s->disk->remove_file(s->disk->arg, s->path, &why);
@@ -308,6 +320,7 @@ void segment_unref(struct segment *s)
 
 void segment_retire(struct segment *s)
 {
+    atomic_store(&s->retired_inode, s->path != NULL ? inode_of(s->path) : 0);
     atomic_store(&s->retired, true);
 }
 
