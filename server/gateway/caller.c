@@ -148,6 +148,7 @@ static enum access_right right_for(enum caller_need need)
 {
     switch (need) {
     case NEEDS_WRITE: return ACCESS_WRITE;
+    case NEEDS_INDEX:
     case NEEDS_MANAGE: return ACCESS_MANAGE;
     default: return ACCESS_READ;
     }
@@ -173,11 +174,11 @@ enum shoal_err caller_check(const struct caller *c, enum caller_need need, struc
         return err_set(why, SHOAL_EDENIED, "this key is not for the collection `%.*s`",
                        (int)(collection.len < 200 ? collection.len : 200), collection.data);
     }
-    if (g->right < right_for(need)) {
+    if (g->right < right_for(need) && !(need == NEEDS_INDEX && g->may_index)) {
         return err_set(why, SHOAL_EDENIED, "this key is for %s; this request needs one for %s",
                        rights[g->right], rights[right_for(need)]);
     }
-    if (g->own.len > 0 && (need == NEEDS_WHOLE || need == NEEDS_MANAGE)) {
+    if (g->own.len > 0 && (need == NEEDS_WHOLE || need == NEEDS_INDEX || need == NEEDS_MANAGE)) {
         return err_set(why, SHOAL_EDENIED,
                        "this key is for the tenant's own points, and not for what concerns all who "
                        "share the collection");

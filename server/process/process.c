@@ -341,6 +341,7 @@ static enum shoal_err open_http(struct process *p, struct errbuf *why)
         .connections_max = descriptors_for_connections((unsigned)o->connections_max),
         .connections_per_address_max = (unsigned)o->connections_per_address_max,
         .cors_off = !o->cors,
+        .allowed_hosts = o->allow_hosts,
         .tls = o->http_tls,
         .clock = p->clock,
         .rand = rand_system(),
