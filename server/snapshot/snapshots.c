@@ -305,6 +305,20 @@ enum shoal_err snapshots_delete(struct snapshots *s, struct slice collection, st
     return disk->remove_file(disk->arg, path, why);
 }
 
+/* The identity is written once, at the first start. If that was within the same second, the folder
+ * decides that taking a snapshot leaves behind. */
+bool snapshots_could_have_taken(struct snapshots *s, struct slice collection, uint64_t when_s)
+{
+    char path[DISK_PATH_MAX];
+    struct stat st;
+    if (disk_join(path, sizeof(path), s->config.dir, "identity") != SHOAL_OK ||
+        stat(path, &st) != 0 || (uint64_t)st.st_mtime > when_s) {
+        return false;
+    }
+    return (uint64_t)st.st_mtime < when_s ||
+           (dir_of(s, collection, path, NULL) == SHOAL_OK && access(path, F_OK) == 0);
+}
+
 /* --- listing ---------------------------------------------------------------------------------- */
 
 struct snapshot_listing {

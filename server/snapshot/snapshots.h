@@ -67,6 +67,10 @@ void snapshots_free(struct snapshots *s);
 SHOAL_MUST_CHECK enum shoal_err snapshots_create(struct snapshots *s, struct slice collection,
                                                  uint64_t deadline_ns, struct snapshot_file *out,
                                                  struct errbuf *why);
+/* Takes a snapshot into a temporary file, which the caller removes. *out has no name or time. */
+SHOAL_MUST_CHECK enum shoal_err snapshots_take(struct snapshots *s, struct slice collection,
+                                               uint64_t deadline_ns, char path[DISK_PATH_MAX],
+                                               struct snapshot_file *out, struct errbuf *why);
 /* Oldest first, in the arena. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_list(struct snapshots *s, struct slice collection,
                                                struct arena *arena, struct snapshot_file **out,
@@ -83,10 +87,20 @@ SHOAL_MUST_CHECK enum shoal_err snapshots_locate(struct snapshots *s, struct sli
                                                  char path[DISK_PATH_MAX], struct errbuf *why);
 /* `sha256`: what the file's sum must be; empty: anything. The collection of that name in the file,
  * or the only one. SHOAL_EINVAL (the sum differs; made for other vectors), SHOAL_ECORRUPT,
- * SHOAL_ECONFLICT (made anew or deleted meanwhile), SHOAL_EFULL, SHOAL_ETIMEOUT. */
+ * SHOAL_ECONFLICT (made anew or deleted meanwhile), SHOAL_EFULL, SHOAL_ETIMEOUT. It returns when
+ * each shard has one replica and the others are ordered. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection,
                                                   const char *path, struct slice sha256,
                                                   uint64_t deadline_ns, struct errbuf *why);
+/* Waits until no shard of these collections lacks a replica, and returns how many still do. It
+ * returns earlier at the deadline, at a stop, and when waiting cannot help, because the nodes that
+ * are to take the replicas are full or do not answer. */
+size_t snapshots_await_replicas(struct snapshots *s, const struct slice *collections, size_t len,
+                                uint64_t deadline_ns);
+
+/* Tells whether this data directory is old enough to have taken a snapshot of the collection in
+ * that second since 1970. */
+bool snapshots_could_have_taken(struct snapshots *s, struct slice collection, uint64_t when_s);
 
 /* A path in .tmp for an upload, which the caller writes. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_upload_path(struct snapshots *s, char path[DISK_PATH_MAX],

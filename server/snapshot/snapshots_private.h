@@ -1,7 +1,8 @@
 /* The inside of the snapshots, shared by their files. Private to snapshots*.c:
  *     snapshots.c          life, names and files
  *     snapshots_take.c     from shards to a file
- *     snapshots_recover.c  from a file to shards */
+ *     snapshots_recover.c  from a file to shards
+ *     snapshots_replicas.c the other replicas of those shards */
 #ifndef SHOAL_SERVER_SNAPSHOTS_PRIVATE_H
 #define SHOAL_SERVER_SNAPSHOTS_PRIVATE_H
 
@@ -30,6 +31,9 @@ enum shoal_err snapshots__files(struct snapshots *s, const struct catalog_map *m
 void snapshots__files_release(struct shard_files *f);
 /* Gives up a pending collection; what cannot be given up now is when the process starts again. */
 void snapshots__abandon(struct snapshots *s, struct slice pending);
+/* Orders all replicas that a restored collection lacks. If that fails, the catalog still makes
+ * them, one after the other. */
+void snapshots__replicate(struct snapshots *s, struct slice collection, uint64_t deadline_ns);
 /* A thread's work: see cleaner. */
 void snapshots__clean(void *arg);
 

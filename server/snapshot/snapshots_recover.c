@@ -194,6 +194,9 @@ static enum shoal_err check_present(struct recovering *r, const struct catalog_c
                  : err_set(why, SHOAL_EINVAL,
                            "the snapshot is of a collection with other vectors than this one; "
                            "recover it under another name");
+    } else if (catalog_map_resolve(m, r->name) != NULL) {
+        rc = err_set(why, SHOAL_ECONFLICT,
+                     "an alias has the collection's name now; delete or rename the alias first");
     }
     catalog_map_unref(m);
     return rc;
@@ -314,5 +317,7 @@ enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, c
     char text[CATALOG_NAME_MAX + 1];
     (void)snprintf(text, sizeof(text), "%.*s", (int)collection.len, collection.data);
     log_info("collection recovered from a snapshot", LOG_STR("collection", text));
-    return gateway_await_collection(s->config.gateway, collection, deadline_ns, why);
+    rc = gateway_await_collection(s->config.gateway, collection, deadline_ns, why);
+    snapshots__replicate(s, collection, deadline_ns);
+    return rc;
 }

@@ -10,18 +10,27 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+/* How often a file is begun because a collection changed under it. */
+#define TRIES 8
+/* After a failure, this process may hear so much later than a node that a collection has changed.
+ * A shard that is closed for a split has longer: its parts take its place when they have all. */
+#define MAP_LAG_NS UINT64_C(1000000000)
+#define SPLIT_END_NS UINT64_C(30000000000)
+
 /* Any replica of a shard will do that has the latest state. A node that fails is asked no more, for
  * any shard. When it does so while its picture is copied, the file has a part of it already, and is
- * begun anew. */
+ * begun anew. The file is also begun anew when a collection is dropped, made anew, split or moved
+ * while it is taken. */
 struct taking {
     struct snapshots *s;
-    const struct catalog_map *map;
+    struct catalog_map *map; /* from when the present collection was begun */
     struct archive_writer *w;
     char *room; /* of a piece */
     uint64_t deadline_ns;
     size_t failed_len;
     uint64_t failed[CATALOG_NODES_MAX]; /* nodes */
     bool again;                         /* the last one of them failed halfway */
+    bool is_outdated;                   /* the collection that failed has changed meanwhile */
 };
 
 static bool has_failed(const struct taking *t, uint64_t node)
@@ -142,38 +151,75 @@ static size_t list_nodes(const struct taking *t, const struct catalog_shard *sha
     return len;
 }
 
-static enum shoal_err take_shard(struct taking *t, const struct catalog_shard *shard,
-                                 struct errbuf *why)
+/* Tells whether a map still has the collection's vectors, and the shard on the same nodes. */
+static bool is_unchanged(const struct catalog_map *m, const struct catalog_collection *c,
+                         const struct catalog_shard *shard)
+{
+    const struct catalog_collection *now = catalog_map_find(m, slice_from_str(c->name));
+    if (now == NULL || now->schema.version != c->schema.version) {
+        return false;
+    }
+    for (size_t i = 0; i < catalog_serving_len(now); i++) {
+        if (now->shards[i].id != shard->id) {
+            continue;
+        }
+        bool same = true;
+        for (size_t r = 0; r < shard->replicas_len; r++) {
+            same = same && catalog_shard_on(&now->shards[i], shard->replicas[r].node) != NULL;
+        }
+        return same;
+    }
+    return false;
+}
+
+/* Sets is_outdated if the shard has changed, or does so within `wait_ns`. */
+static void look_for_change(struct taking *t, const struct catalog_collection *c,
+                            const struct catalog_shard *shard, uint64_t wait_ns)
+{
+    struct directory *d = t->s->config.directory;
+    const uint64_t waited_ns = clock_mono_ns(t->s->config.clock) + wait_ns;
+    const uint64_t until_ns = waited_ns < t->deadline_ns ? waited_ns : t->deadline_ns;
+    uint64_t epoch = 0;
+    do {
+        struct catalog_map *m = directory_map(d);
+        epoch = m->epoch;
+        t->is_outdated = !is_unchanged(m, c, shard);
+        catalog_map_unref(m);
+    } while (!t->is_outdated && clock_mono_ns(t->s->config.clock) < until_ns &&
+             directory_wait(d, epoch, until_ns) == SHOAL_OK);
+}
+
+static enum shoal_err refuse_changed(struct errbuf *why, const struct catalog_collection *c)
+{
+    return err_set(why, SHOAL_ECONFLICT,
+                   "collection %s was changed each time that its snapshot was taken; repeat the "
+                   "request",
+                   c->name);
+}
+
+static enum shoal_err take_shard(struct taking *t, const struct catalog_collection *c,
+                                 const struct catalog_shard *shard, struct errbuf *why)
 {
     enum shoal_err rc = err_set(why, SHOAL_EUNAVAILABLE, "no replica of shard %" PRIu64 " is left",
                                 shard->id);
     uint64_t nodes[CATALOG_REPLICAS_MAX];
     const size_t len = list_nodes(t, shard, nodes);
-    for (size_t i = 0; i < len && !t->again; i++) {
+    look_for_change(t, c, shard, 0);
+    for (size_t i = 0; i < len && !t->again && !t->is_outdated; i++) {
         bool of_node = false;
         err_clear(why);
         rc = take_from(t, shard, nodes[i], &of_node, why);
         if (rc == SHOAL_OK || !of_node) {
             return rc;
         }
-        note_failure(t, nodes[i], why);
+        const uint64_t lag_ns = i + 1 == len ? MAP_LAG_NS : 0;
+        look_for_change(t, c, shard, rc == SHOAL_ECONFLICT ? SPLIT_END_NS : lag_ns);
+        if (!t->is_outdated) {
+            note_failure(t, nodes[i], why);
+        }
         t->again = t->again && i + 1 < len;
     }
-    return rc;
-}
-
-/* A picture of vectors that the file does not know would be of no use. */
-static enum shoal_err check_unchanged(const struct taking *t, const struct catalog_collection *c,
-                                      struct errbuf *why)
-{
-    struct catalog_map *m = directory_map(t->s->config.directory);
-    const struct catalog_collection *now = catalog_map_find(m, slice_from_str(c->name));
-    const bool same = now != NULL && now->schema.version == c->schema.version;
-    catalog_map_unref(m);
-    return same ? SHOAL_OK
-                : err_set(why, SHOAL_ECONFLICT,
-                          "the collection's vectors were changed while its snapshot was taken; "
-                          "repeat the request");
+    return t->is_outdated ? refuse_changed(why, c) : rc;
 }
 
 static enum shoal_err take_collection(struct taking *t, const struct catalog_collection *c,
@@ -183,23 +229,41 @@ static enum shoal_err take_collection(struct taking *t, const struct catalog_col
                                                slice_from_str(c->settings), &c->schema, why);
     const size_t len = catalog_serving_len(c);
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
-        rc = take_shard(t, &c->shards[i], why);
+        rc = take_shard(t, c, &c->shards[i], why);
     }
-    return rc == SHOAL_OK ? check_unchanged(t, c, why) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    /* A picture of vectors that the file does not know would be of no use. */
+    struct catalog_map *m = directory_map(t->s->config.directory);
+    const struct catalog_collection *now = catalog_map_find(m, slice_from_str(c->name));
+    t->is_outdated = now == NULL || now->schema.version != c->schema.version;
+    catalog_map_unref(m);
+    return t->is_outdated ? refuse_changed(why, c) : SHOAL_OK;
 }
 
+/* Returns the collection as it is now, or NULL. It lives until the next call. */
+static const struct catalog_collection *look_up(struct taking *t, struct slice name)
+{
+    catalog_map_unref(t->map);
+    t->map = directory_map(t->s->config.directory);
+    return catalog_map_find(t->map, name);
+}
+
+/* A snapshot of all leaves out a collection that is dropped before its turn. */
 static enum shoal_err take_all(struct taking *t, struct slice collection, struct errbuf *why)
 {
-    const struct catalog_collection *one = catalog_map_find(t->map, collection);
     if (collection.len > 0) {
+        const struct catalog_collection *one = look_up(t, collection);
         return one != NULL ? take_collection(t, one, why) : refuse_no_collection(why, collection);
     }
     enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < t->map->collections_len && rc == SHOAL_OK; i++) {
-        if (!catalog_is_pending(t->map->collections[i])) {
-            rc = take_collection(t, t->map->collections[i], why);
-        }
+    struct catalog_map *m = directory_map(t->s->config.directory);
+    for (size_t i = 0; i < m->collections_len && rc == SHOAL_OK; i++) {
+        const struct catalog_collection *c = look_up(t, slice_from_str(m->collections[i]->name));
+        rc = c == NULL ? SHOAL_OK : take_collection(t, c, why);
     }
+    catalog_map_unref(m);
     return rc;
 }
 
@@ -221,14 +285,13 @@ done:
     return rc;
 }
 
-enum shoal_err snapshots_create(struct snapshots *s, struct slice collection, uint64_t deadline_ns,
-                                struct snapshot_file *out, struct errbuf *why)
+enum shoal_err snapshots_take(struct snapshots *s, struct slice collection, uint64_t deadline_ns,
+                              char path[DISK_PATH_MAX], struct snapshot_file *out,
+                              struct errbuf *why)
 {
-    char tmp[DISK_PATH_MAX];
-    char path[DISK_PATH_MAX];
     struct taking t = { .s = s, .deadline_ns = deadline_ns };
     *out = (struct snapshot_file){ .bytes = 0 };
-    enum shoal_err rc = snapshots_upload_path(s, tmp, why);
+    enum shoal_err rc = snapshots_upload_path(s, path, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -236,14 +299,24 @@ enum shoal_err snapshots_create(struct snapshots *s, struct slice collection, ui
     if (t.room == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a snapshot");
     }
-    struct catalog_map *m = directory_map(s->config.directory);
-    t.map = m;
+    unsigned tries = 1;
     do {
         t.again = false;
-        rc = write_archive(&t, collection, tmp, out, why);
-    } while (rc != SHOAL_OK && t.again);
-    catalog_map_unref(m);
+        t.is_outdated = false;
+        err_clear(why);
+        rc = write_archive(&t, collection, path, out, why);
+    } while (rc != SHOAL_OK && (t.is_outdated ? tries++ < TRIES : t.again));
+    catalog_map_unref(t.map);
     mem_free(t.room);
+    return rc;
+}
+
+enum shoal_err snapshots_create(struct snapshots *s, struct slice collection, uint64_t deadline_ns,
+                                struct snapshot_file *out, struct errbuf *why)
+{
+    char tmp[DISK_PATH_MAX];
+    char path[DISK_PATH_MAX];
+    enum shoal_err rc = snapshots_take(s, collection, deadline_ns, tmp, out, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -309,12 +309,18 @@ static enum shoal_err recover(struct rest_call *call, struct snapshots *s, const
     if (call->args.no_wait) {
         return accept_later(call, s, path, sha256);
     }
-    const enum shoal_err rc = snapshots_recover(s, collection_of(call), path, sha256,
-                                                rest_patient_deadline(call), &call->why);
+    const struct slice collection = collection_of(call);
+    const uint64_t deadline_ns = rest_patient_deadline(call);
+    const enum shoal_err rc = snapshots_recover(s, collection, path, sha256, deadline_ns,
+                                                &call->why);
     if (rc != SHOAL_OK) {
         return rc;
     }
+    const size_t short_of_copies = snapshots_await_replicas(s, &collection, 1, deadline_ns);
     json_put_bool(&call->w, true);
+    if (short_of_copies > 0) { /* beside the result */
+        json_member_u64(&call->w, "shards_short_of_copies", short_of_copies);
+    }
     return SHOAL_OK;
 }
 
