@@ -2,11 +2,15 @@
 
 #include "base/json.h"
 
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define FORMAT "shoal-backups"
+/* Earlier versions refuse another number, and pass over members that they do not know. */
 #define VERSION 1u
+#define CLUSTER_HEX_LEN 16
 
 struct backup *backup_index_find(const struct backup_index *index, struct slice name)
 {
@@ -21,6 +25,35 @@ struct backup *backup_index_find(const struct backup_index *index, struct slice 
 void backup_object(const struct backup *backup, size_t n, char out[BACKUP_OBJECT_NAME_MAX])
 {
     (void)snprintf(out, BACKUP_OBJECT_NAME_MAX, "backups/%s/%zu.json", backup->name, n);
+}
+
+void backup_catalog_object(const struct backup *backup, char out[BACKUP_OBJECT_NAME_MAX])
+{
+    (void)snprintf(out, BACKUP_OBJECT_NAME_MAX, "backups/%s/catalog.json", backup->name);
+}
+
+bool backup_has(const struct backup *backup, struct slice collection)
+{
+    for (size_t i = 0; i < backup->collections_len; i++) {
+        if (backup->collections[i].bytes > 0 && slice_is(collection, backup->collections[i].name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+size_t backup_stored_len(const struct backup *backup)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < backup->collections_len; i++) {
+        len += backup->collections[i].bytes > 0;
+    }
+    return len;
+}
+
+bool backup_is_empty(const struct backup *backup)
+{
+    return backup->tenants == 0 && backup_stored_len(backup) == 0;
 }
 
 /* --- reading ---------------------------------------------------------------------------------- */
@@ -49,6 +82,37 @@ static enum shoal_err read_collections(struct json_value v, struct arena *arena,
     return SHOAL_OK;
 }
 
+/* Copies a member of `len` hex digits. Returns false if it is something else; it may be absent. */
+static bool read_hex(struct json_value v, const char *key, char *out, size_t len)
+{
+    struct json_value member;
+    struct slice text;
+    if (!json_get(v, key, &member)) {
+        return true;
+    }
+    if (!json_string(member, &text) || text.len != len) {
+        return false;
+    }
+    memcpy(out, text.data, len);
+    out[len] = '\0';
+    return strspn(out, "0123456789abcdef") == len;
+}
+
+/* Earlier versions write none of these members. */
+static bool read_origin(struct json_value v, struct backup *out)
+{
+    char cluster[CLUSTER_HEX_LEN + 1] = "0";
+    struct json_value member;
+    if (!read_hex(v, "cluster", cluster, CLUSTER_HEX_LEN) ||
+        !read_hex(v, "catalog", out->catalog_sha256, DIGEST_HEX_LEN)) {
+        return false;
+    }
+    out->cluster = strtoull(cluster, NULL, 16);
+    (void)json_get_u64(v, "aliases", &out->aliases);
+    (void)json_get_u64(v, "tenants", &out->tenants);
+    return !json_get(v, "detached", &member) || json_bool(member, &out->is_detached);
+}
+
 static enum shoal_err read_backup(struct json_value v, struct arena *arena, struct backup *out)
 {
     struct json_value member;
@@ -58,7 +122,7 @@ static enum shoal_err read_backup(struct json_value v, struct arena *arena, stru
         name.len > BACKUP_NAME_MAX || !json_get_u64(v, "created", &out->created_s) ||
         !json_get(v, "scheduled", &member) || !json_bool(member, &out->is_scheduled) ||
         !json_get(v, "whole", &member) || !json_bool(member, &out->is_whole) ||
-        !json_get(v, "collections", &member)) {
+        !json_get(v, "collections", &member) || !read_origin(v, out)) {
         return SHOAL_ECORRUPT;
     }
     memcpy(out->name, name.data, name.len);
@@ -130,12 +194,21 @@ done:
 
 static void put_backup(struct json_writer *w, const struct backup *b)
 {
+    char cluster[CLUSTER_HEX_LEN + 1];
     json_begin_object(w);
     json_member_str(w, "name", b->name);
     json_member_u64(w, "created", b->created_s);
     json_member_bool(w, "scheduled", b->is_scheduled);
     json_member_bool(w, "whole", b->is_whole);
     json_member_bool(w, "of_all", b->is_of_all);
+    (void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, b->cluster);
+    json_member_str(w, "cluster", cluster);
+    json_member_bool(w, "detached", b->is_detached);
+    json_member_u64(w, "aliases", b->aliases);
+    json_member_u64(w, "tenants", b->tenants);
+    if (b->catalog_sha256[0] != '\0') {
+        json_member_str(w, "catalog", b->catalog_sha256);
+    }
     json_key(w, "collections");
     json_begin_array(w);
     for (size_t i = 0; i < b->collections_len; i++) {

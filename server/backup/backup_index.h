@@ -20,6 +20,14 @@ struct backup *backup_index_find(const struct backup_index *index, struct slice 
 /* The object that lists the parts of its n-th collection. */
 #define BACKUP_OBJECT_NAME_MAX (BACKUP_NAME_MAX + 40)
 void backup_object(const struct backup *backup, size_t n, char out[BACKUP_OBJECT_NAME_MAX]);
+/* The object with its aliases and tenants. */
+void backup_catalog_object(const struct backup *backup, char out[BACKUP_OBJECT_NAME_MAX]);
+
+/* These two count only collections that are stored. */
+bool backup_has(const struct backup *backup, struct slice collection);
+size_t backup_stored_len(const struct backup *backup);
+/* Tells whether it has neither a collection nor a tenant. */
+bool backup_is_empty(const struct backup *backup);
 
 /* Removes one of the index, with the parts that no other one has (backup_remove.c). */
 SHOAL_MUST_CHECK enum shoal_err backup_remove(struct backup_index *index,

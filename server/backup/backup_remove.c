@@ -98,9 +98,13 @@ enum shoal_err backup_remove(struct backup_index *index, struct backup_store *st
     if (rc == SHOAL_OK) {
         rc = remove_parts(store, index, gone, why);
     }
+    char object[BACKUP_OBJECT_NAME_MAX];
     for (size_t i = 0; i < gone->collections_len && rc == SHOAL_OK; i++) {
-        char object[BACKUP_OBJECT_NAME_MAX];
         backup_object(gone, i, object);
+        rc = store->ops->remove(store, object, why);
+    }
+    if (rc == SHOAL_OK) {
+        backup_catalog_object(gone, object);
         rc = store->ops->remove(store, object, why);
     }
     if (rc != SHOAL_OK) {

@@ -1,9 +1,12 @@
-/* Backups: snapshots of collections that are kept in a store (backup_store.h), made when asked for
- * or on a schedule, and restored from there.
+/* Backups: snapshots of collections, with the aliases, tenants and keys that clients need, kept in
+ * a store (backup_store.h), made when asked for or on a schedule, and restored from there.
  *
- *     index.json                 all backups; written last, so that what it names is whole
- *     backups/<name>/<n>.json    of one collection: the parts of its snapshot, in order
- *     parts/<xx>/<sha256>        a part, by the sum of its bytes
+ *     index.json                    all backups; written last, so that what it names is whole
+ *     backups/<name>/<n>.json       of one collection: the parts of its snapshot, in order
+ *     backups/<name>/catalog.json   aliases, tenants and quotas (backup_catalog.h)
+ *     parts/<xx>/<sha256>           a part, by the sum of its bytes
+ *     heirs/<cluster>               a cluster that takes the store over (backup_owner.h)
+ *     restored/<cluster>            a cluster that has got keys from the store (backup_owner.h)
  *
  * A snapshot is cut where its members begin, and each segment lies in parts of its own. Segments
  * never change: so a backup sends only what no earlier one has. A backup is begun in the index
@@ -15,12 +18,18 @@
 #ifndef SHOAL_SERVER_BACKUPS_H
 #define SHOAL_SERVER_BACKUPS_H
 
+#include "server/backup/backup_report.h"
 #include "server/backup/backup_store.h"
 #include "server/snapshot/snapshots.h"
 
 struct backups;
 
 #define BACKUP_NAME_MAX 40
+/* What the operator of a cluster is told whose backups are detached. */
+#define BACKUP_DETACHED_ADVICE                                                                    \
+    "the store has the backups of another cluster, which stay \"latest\" and are not pruned. Go " \
+    "on from them by `shoal snapshot restore latest`, take the store over by `shoal snapshot "    \
+    "adopt`, or give this cluster another --backup-to"
 
 /* All outlive it. */
 struct backups_config {
@@ -38,17 +47,36 @@ struct backups_config {
 
 struct backup_collection {
     const char *name;
-    uint64_t bytes; /* of its snapshot */
+    uint64_t bytes; /* of its snapshot; 0: it is not stored yet, or was dropped before its turn */
 };
 
 struct backup {
     char name[BACKUP_NAME_MAX + 1];
     uint64_t created_s; /* since 1970 */
+    uint64_t cluster;   /* that made it; 0: an earlier version has not noted it */
+    bool is_detached;   /* the store was another cluster's (backup_owner.h) */
+    bool is_latest;     /* "latest" stands for it; not kept in the store */
     bool is_scheduled;
     bool is_whole;  /* false: being made, or given up */
     bool is_of_all; /* collections; false: one was asked for */
     struct backup_collection *collections;
     size_t collections_len;
+    uint64_t aliases;
+    uint64_t tenants;
+    char catalog_sha256[DIGEST_HEX_LEN + 1]; /* empty: it has no catalog.json */
+};
+
+struct backup_request {
+    struct slice collection; /* empty: all */
+    bool adopts;             /* this cluster becomes the store's owner first */
+    uint64_t deadline_ns;
+};
+
+struct restore_request {
+    struct slice name;       /* of a backup, or "latest" */
+    struct slice collection; /* empty: all, with the tenants */
+    bool tenants_only;       /* no collections and aliases; `collection` is empty */
+    uint64_t deadline_ns;
 };
 
 SHOAL_MUST_CHECK enum shoal_err backups_new(const struct backups_config *config,
@@ -57,20 +85,21 @@ SHOAL_MUST_CHECK enum shoal_err backups_new(const struct backups_config *config,
 void backups_stop(struct backups *b);
 void backups_free(struct backups *b); /* NULL is fine */
 
-/* Of one collection; empty: of all. Waits for another one that is being made, anywhere. What it
- * answers lies in the arena; *sent: bytes that the store did not have. */
-SHOAL_MUST_CHECK enum shoal_err backups_create(struct backups *b, struct slice collection,
-                                               uint64_t deadline_ns, struct arena *arena,
-                                               struct backup *out, uint64_t *sent,
-                                               struct errbuf *why);
+/* Waits for another one that is being made, anywhere. What it answers lies in the arena; *sent:
+ * bytes that the store did not have. */
+SHOAL_MUST_CHECK enum shoal_err backups_create(struct backups *b,
+                                               const struct backup_request *request,
+                                               struct arena *arena, struct backup *out,
+                                               uint64_t *sent, struct errbuf *why);
 /* Oldest first. */
 SHOAL_MUST_CHECK enum shoal_err backups_list(struct backups *b, struct arena *arena,
                                              struct backup **out, size_t *len, struct errbuf *why);
-/* Puts one collection, or all of the backup, in the place of those of the same names. Each comes to
- * be as it was in one step. The name may be "latest": of those that have the collection, or all.
- * SHOAL_ENOTFOUND, SHOAL_ECORRUPT (the store has other bytes). */
-SHOAL_MUST_CHECK enum shoal_err backups_restore(struct backups *b, struct slice name,
-                                                struct slice collection, uint64_t deadline_ns,
+/* Puts one collection, or all of the backup, in the place of those of the same names, each in one
+ * step, and then aliases and tenants (catalog_restore.h). Waits for the replicas of the shards as
+ * snapshots_await_replicas does. SHOAL_ENOTFOUND, SHOAL_ECORRUPT (the store has other bytes). */
+SHOAL_MUST_CHECK enum shoal_err backups_restore(struct backups *b,
+                                                const struct restore_request *request,
+                                                struct arena *arena, struct backup_report *out,
                                                 struct errbuf *why);
 /* With the parts that no other backup has. SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err backups_remove(struct backups *b, struct slice name,

@@ -1,5 +1,5 @@
-/* Aliases: other names of collections, in the catalog's map. Private to the catalog, but for
- * catalog_aliases_check.
+/* Aliases: other names of collections, in the catalog's map. Private to the catalog and
+ * its backups, but for catalog_aliases_check.
  *
  * An alias stands for one collection and a collection may have any number of them. No alias has the
  * name of a collection, so a name never means two things; an alias goes when its collection does.

@@ -1,0 +1,185 @@
+#include "server/backup/backup_owner.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define MARK_NAME_MAX 32
+
+static bool is_in_line(const struct backup *backup)
+{
+    return backup->is_whole && !backup->is_detached && !backup_is_empty(backup);
+}
+
+/* Returns the last backup of the line, or NULL. */
+static const struct backup *find_head(const struct backup_index *index)
+{
+    for (size_t i = index->len; i-- > 0;) {
+        if (is_in_line(&index->list[i])) {
+            return &index->list[i];
+        }
+    }
+    return NULL;
+}
+
+static void name_heir(uint64_t cluster, char out[MARK_NAME_MAX])
+{
+    (void)snprintf(out, MARK_NAME_MAX, "heirs/%016" PRIx64, cluster);
+}
+
+/* --- who owns the store ----------------------------------------------------------------------- */
+
+/* Earlier versions did not note who made a backup. It is taken for this cluster's if this data
+ * directory was there at the time and the cluster still has one of its collections. Names alone
+ * would not do, since programs make their collections anew in an empty successor. */
+static bool seems_own(const struct backups_config *config, const struct backup *backup)
+{
+    bool seems = false;
+    struct catalog_map *m = directory_map(config->directory);
+    for (size_t i = 0; i < backup->collections_len && !seems; i++) {
+        const struct slice name = slice_from_str(backup->collections[i].name);
+        seems = catalog_map_find(m, name) != NULL &&
+                snapshots_could_have_taken(config->snapshots, name, backup->created_s);
+    }
+    catalog_map_unref(m);
+    return seems;
+}
+
+enum shoal_err backup_owner_find(const struct backups_config *config, struct backup_store *store,
+                                 const struct backup_index *index, struct backup_owner *out,
+                                 struct errbuf *why)
+{
+    char heir[MARK_NAME_MAX];
+    const struct backup *head = find_head(index);
+    *out = (struct backup_owner){ .cluster = directory_cluster(config->directory) };
+    out->is_owner = head == NULL ||
+                    (head->cluster == 0 || out->cluster == 0 ? seems_own(config, head)
+                                                             : head->cluster == out->cluster);
+    if (out->is_owner) {
+        return SHOAL_OK;
+    }
+    name_heir(out->cluster, heir);
+    const enum shoal_err rc = store->ops->look(store, heir, why);
+    out->is_owner = out->is_heir = rc == SHOAL_OK;
+    if (rc != SHOAL_ENOTFOUND) {
+        return rc;
+    }
+    err_clear(why);
+    return SHOAL_OK;
+}
+
+enum shoal_err backup_owner_inherit(struct backup_owner *owner, struct backup_store *store,
+                                    struct errbuf *why)
+{
+    char heir[MARK_NAME_MAX];
+    if (owner->is_owner) {
+        return SHOAL_OK;
+    }
+    if (owner->cluster == 0) {
+        return err_set(why, SHOAL_EUNSUPPORTED,
+                       "this cluster has no id until the process with its catalog is upgraded");
+    }
+    name_heir(owner->cluster, heir);
+    const enum shoal_err rc = store->ops->put(store, heir, SLICE_LIT("{}"), why);
+    owner->is_owner = owner->is_heir = rc == SHOAL_OK;
+    return rc;
+}
+
+enum shoal_err backup_owner_tidy(struct backup_owner *owner, struct backup_store *store,
+                                 const struct backup_index *index, struct errbuf *why)
+{
+    char heir[MARK_NAME_MAX];
+    const struct backup *head = find_head(index);
+    if (!owner->is_heir || (head != NULL && head->cluster != owner->cluster)) {
+        return SHOAL_OK;
+    }
+    name_heir(owner->cluster, heir);
+    owner->is_heir = false;
+    return store->ops->remove(store, heir, why);
+}
+
+bool backup_owner_note_keys(const struct backup_owner *owner, struct backup_store *store,
+                            const struct backup_index *index)
+{
+    char name[MARK_NAME_MAX];
+    bool was_owner = owner->is_owner;
+    for (size_t i = 0; i < index->len; i++) {
+        const struct backup *backup = &index->list[i];
+        was_owner = was_owner || (!backup->is_detached && backup->cluster == owner->cluster);
+    }
+    (void)snprintf(name, sizeof(name), "restored/%016" PRIx64, owner->cluster);
+    return !was_owner && store->ops->look(store, name, NULL) == SHOAL_ENOTFOUND &&
+           store->ops->put(store, name, SLICE_LIT("{}"), NULL) == SHOAL_OK;
+}
+
+/* --- what follows ----------------------------------------------------------------------------- */
+
+/* Says how well a backup answers to "latest": the higher the better, and 0 is not at all. */
+static unsigned rank(const struct backup *backup, uint64_t cluster, struct slice collection)
+{
+    if (!backup->is_whole || (backup->is_detached && backup->cluster != cluster)) {
+        return 0;
+    }
+    if (collection.len > 0 && backup_has(backup, collection)) {
+        return backup->is_detached ? 4 : 5;
+    }
+    if (!is_in_line(backup)) {
+        return 1;
+    }
+    return backup->is_of_all ? 3 : 2;
+}
+
+const struct backup *backup_owner_latest(const struct backup_index *index, uint64_t cluster,
+                                         struct slice collection)
+{
+    const struct backup *latest = NULL;
+    unsigned best = 0;
+    for (size_t i = index->len; i-- > 0;) {
+        const unsigned r = rank(&index->list[i], cluster, collection);
+        if (r > best) {
+            latest = &index->list[i];
+            best = r;
+        }
+    }
+    return latest;
+}
+
+/* Tells whether a backup is of the kind that this cluster's schedule makes now. */
+static bool is_of_schedule(const struct backup_owner *owner, const struct backup *backup)
+{
+    return backup->is_scheduled && backup->is_whole && backup_owner_may_prune(owner, backup) &&
+           backup->is_detached != owner->is_owner;
+}
+
+uint64_t backup_owner_last_scheduled_s(const struct backup_owner *owner,
+                                       const struct backup_index *index)
+{
+    for (size_t i = index->len; i-- > 0;) {
+        if (is_of_schedule(owner, &index->list[i])) {
+            return index->list[i].created_s;
+        }
+    }
+    return 0;
+}
+
+bool backup_owner_may_prune(const struct backup_owner *owner, const struct backup *backup)
+{
+    return backup->is_detached ? backup->cluster == owner->cluster : owner->is_owner;
+}
+
+void backup_owner_expire(const struct backup_owner *owner, struct backup_index *index,
+                         uint32_t keep)
+{
+    size_t newer = 0;
+    size_t newer_filled = 0;
+    for (size_t i = index->len; i-- > 0 && keep > 0;) {
+        struct backup *backup = &index->list[i];
+        const bool is_empty = backup_is_empty(backup);
+        if (backup->is_scheduled && backup_owner_may_prune(owner, backup) &&
+            (is_empty ? newer : newer_filled) >= keep) {
+            backup->is_whole = false;
+        } else if (is_of_schedule(owner, backup)) {
+            newer++;
+            newer_filled += !is_empty;
+        }
+    }
+}

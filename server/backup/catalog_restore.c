@@ -1,0 +1,214 @@
+#include "server/backup/catalog_restore.h"
+
+#include "server/catalog/catalog_aliases.h"
+#include "server/catalog/catalog_command.h"
+#include "server/catalog/tenant_change.h"
+
+#include <string.h>
+
+/* So many aliases fit one command, whatever their names are. */
+#define ALIASES_AT_ONCE 256
+
+/* --- aliases ---------------------------------------------------------------------------------- */
+
+static enum shoal_err propose_aliases(const struct catalog_restore *r,
+                                      const struct catalog_alias *const *list, size_t len,
+                                      struct errbuf *why)
+{
+    struct buf text;
+    struct json_writer w;
+    struct json_doc *doc = NULL;
+    uint64_t value = 0;
+    buf_init(&text, CATALOG_COMMAND_MAX);
+    json_writer_init(&w, &text);
+    json_begin_array(&w);
+    for (size_t i = 0; i < len; i++) {
+        json_begin_object(&w);
+        json_key(&w, "create_alias");
+        json_begin_object(&w);
+        json_member_str(&w, "alias_name", list[i]->name);
+        json_member_str(&w, "collection_name", list[i]->collection);
+        json_end_object(&w);
+        json_end_object(&w);
+    }
+    json_end_array(&w);
+    const enum shoal_err rc = text.failed != SHOAL_OK ? text.failed
+                                                      : json_parse(buf_slice(&text), &doc, why);
+    if (rc != SHOAL_OK) {
+        buf_release(&text);
+        return rc;
+    }
+    buf_reset(&text);
+    (void)catalog_command_aliases(&text, json_root(doc));
+    json_free(doc);
+    return directory_propose_printed(r->directory, &text, r->deadline_ns, &value, why);
+}
+
+enum shoal_err catalog_restore_aliases(const struct catalog_restore *r, struct slice collection,
+                                       struct errbuf *why)
+{
+    const struct catalog_alias *batch[ALIASES_AT_ONCE];
+    struct name_list taken = { .count = 0 };
+    struct catalog_map *m = directory_map(r->directory);
+    size_t len = 0;
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < r->saved->aliases_len && rc == SHOAL_OK; i++) {
+        const struct catalog_alias *a = &r->saved->aliases[i];
+        const struct catalog_alias *now = catalog_aliases_find(m, slice_from_str(a->name));
+        const bool leads_elsewhere = now != NULL && strcmp(now->collection, a->collection) != 0;
+        if (collection.len > 0 && !slice_is(collection, a->collection)) {
+            continue;
+        }
+        if (catalog_map_find(m, slice_from_str(a->name)) != NULL ||
+            (collection.len > 0 && leads_elsewhere)) {
+            name_list_add(&taken, a->name);
+            continue;
+        }
+        r->report->aliases++;
+        batch[len++] = a;
+        if (len == ALIASES_AT_ONCE) {
+            rc = propose_aliases(r, batch, len, why);
+            len = 0;
+        }
+    }
+    if (rc == SHOAL_OK && len > 0) {
+        rc = propose_aliases(r, batch, len, why);
+    }
+    catalog_map_unref(m);
+    backup_report_names(r->report, "these aliases were not restored, as their names are in use",
+                        &taken);
+    return rc == SHOAL_OK ? rc : err_prefix(why, rc, "aliases");
+}
+
+/* --- tenants ---------------------------------------------------------------------------------- */
+
+/* Returns a saved key as it is last known, which may be rotated, or NULL if it was revoked. */
+static const struct access_key *last_known(const struct catalog_restore *r,
+                                           const struct catalog_tenant *t, size_t key)
+{
+    const struct catalog_tenant *later =
+        r->later == NULL ? NULL : catalog_tenants_find(r->later, slice_from_str(t->name));
+    return later == NULL ? &t->keys[key]
+                         : catalog_tenant_key(later, slice_from_str(t->keys[key].id));
+}
+
+static enum shoal_err make_tenant(const struct catalog_restore *r, const struct catalog_tenant *t,
+                                  struct errbuf *why)
+{
+    struct access_key keys[ACCESS_KEYS_MAX];
+    struct buf command;
+    uint64_t value = 0;
+    struct catalog_tenant made = {
+        .name = t->name, .parent = t->parent, .limits = t->limits, .weight = t->weight, .keys = keys
+    };
+    for (size_t i = 0; i < t->keys_len; i++) {
+        const struct access_key *key = last_known(r, t, i);
+        if (key != NULL) {
+            keys[made.keys_len++] = *key;
+        }
+    }
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_tenant(&command, &made);
+    const enum shoal_err rc = directory_propose_printed(r->directory, &command, r->deadline_ns,
+                                                        &value, why);
+    if (rc == SHOAL_OK) {
+        r->report->tenants++;
+        r->report->keys += made.keys_len;
+    }
+    return rc;
+}
+
+enum shoal_err catalog_restore_tenants(const struct catalog_restore *r, struct errbuf *why)
+{
+    struct name_list made = { .count = 0 };
+    struct name_list kept = { .count = 0 };
+    struct name_list refused = { .count = 0 };
+    struct catalog_map *m = directory_map(r->directory);
+    enum shoal_err rc = SHOAL_OK;
+    /* The list is gone through twice: for tenants without a parent, and then for the others. */
+    for (size_t i = 0; i < 2 * r->saved->tenants_len && rc == SHOAL_OK; i++) {
+        const struct catalog_tenant *t = r->saved->tenants[i % r->saved->tenants_len];
+        if ((t->parent[0] == '\0') != (i < r->saved->tenants_len)) {
+            continue;
+        }
+        rc = catalog_tenants_find(m, slice_from_str(t->name)) != NULL ? SHOAL_EEXISTS
+                                                                      : make_tenant(r, t, why);
+        if (rc == SHOAL_EEXISTS || rc == SHOAL_EINVAL) {
+            name_list_add(rc == SHOAL_EEXISTS ? &kept : &refused, t->name);
+            err_clear(why);
+            rc = SHOAL_OK;
+        } else if (rc == SHOAL_OK) {
+            name_list_add(&made, t->name);
+        } else {
+            (void)err_prefix(why, rc, "tenant %s", t->name);
+        }
+    }
+    catalog_map_unref(m);
+    backup_report_names(r->report, "these tenants were restored, and their keys work", &made);
+    backup_report_names(r->report, "these tenants were here already, and keep their limits", &kept);
+    backup_report_names(r->report,
+                        "these tenants were not restored, as their parents have a parent here",
+                        &refused);
+    return rc;
+}
+
+/* --- keys ------------------------------------------------------------------------------------- */
+
+struct key_merge {
+    const struct catalog_restore *r;
+    const struct catalog_tenant *saved;
+    size_t added;
+};
+
+/* A tenant_edit_fn. */
+static enum shoal_err merge_keys(void *arg, struct catalog_tenant *t, struct errbuf *why)
+{
+    struct key_merge *merge = arg;
+    (void)why;
+    merge->added = 0;
+    for (size_t i = 0; i < merge->saved->keys_len && t->keys_len < ACCESS_KEYS_MAX; i++) {
+        const struct access_key *key = last_known(merge->r, merge->saved, i);
+        if (key != NULL && catalog_tenant_key(t, slice_from_str(key->id)) == NULL) {
+            t->keys[t->keys_len++] = *key;
+            merge->added++;
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* Counts the saved keys that the cluster's tenant of that name lacks; 0 if there is none. */
+static size_t count_lacking(const struct catalog_map *m, const struct catalog_tenant *saved)
+{
+    const struct catalog_tenant *t = catalog_tenants_find(m, slice_from_str(saved->name));
+    size_t count = 0;
+    for (size_t i = 0; t != NULL && i < saved->keys_len; i++) {
+        count += catalog_tenant_key(t, slice_from_str(saved->keys[i].id)) == NULL;
+    }
+    return count;
+}
+
+enum shoal_err catalog_restore_keys(const struct catalog_restore *r, bool adds, struct errbuf *why)
+{
+    struct name_list lacking = { .count = 0 };
+    struct catalog_map *m = directory_map(r->directory);
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < r->saved->tenants_len && rc == SHOAL_OK; i++) {
+        struct key_merge merge = { .r = r, .saved = r->saved->tenants[i] };
+        const size_t count = count_lacking(m, merge.saved);
+        if (count > 0 && adds) {
+            rc = tenant_change(r->directory, slice_from_str(merge.saved->name), merge_keys, &merge,
+                               r->deadline_ns, why);
+        }
+        r->report->keys += merge.added;
+        if (count > merge.added) {
+            name_list_add(&lacking, merge.saved->name);
+        }
+    }
+    catalog_map_unref(m);
+    backup_report_names(
+        r->report,
+        "these tenants lack keys of the backup, which count as revoked (to get them "
+        "back, delete the tenant and run `shoal snapshot restore-tenants`)",
+        &lacking);
+    return rc == SHOAL_OK ? rc : err_prefix(why, rc, "keys");
+}

@@ -1,0 +1,36 @@
+/* Catalog restore: brings the aliases and tenants of a backup (backup_catalog.h) into the cluster's
+ * catalog, by the commands that an operator would give. Each call can be repeated.
+ *
+ * A restore takes nothing away and gives no key back that is known to be revoked: a tenant that the
+ * cluster has keeps its limits and its keys.
+ *
+ * Threads: any. Calls block. */
+#ifndef SHOAL_SERVER_CATALOG_RESTORE_H
+#define SHOAL_SERVER_CATALOG_RESTORE_H
+
+#include "server/backup/backup_report.h"
+#include "server/catalog/directory.h"
+
+struct catalog_restore {
+    struct directory *directory;
+    const struct catalog_map *saved;
+    /* Of a later backup; NULL: there is none. A key that its tenant lacks there was revoked. */
+    const struct catalog_map *later;
+    uint64_t deadline_ns;
+    struct backup_report *report;
+};
+
+/* With an empty `collection` all aliases lead where they led. Otherwise only the aliases of that
+ * collection are made, where their names are free. */
+SHOAL_MUST_CHECK enum shoal_err catalog_restore_aliases(const struct catalog_restore *r,
+                                                        struct slice collection,
+                                                        struct errbuf *why);
+/* Makes the tenants that the cluster lacks. */
+SHOAL_MUST_CHECK enum shoal_err catalog_restore_tenants(const struct catalog_restore *r,
+                                                        struct errbuf *why);
+/* Looks at the saved keys that the cluster's tenants lack. With `adds` it gives them these keys,
+ * which is safe only in a cluster that never had them. What stays out is noted in the report. */
+SHOAL_MUST_CHECK enum shoal_err catalog_restore_keys(const struct catalog_restore *r, bool adds,
+                                                     struct errbuf *why);
+
+#endif
