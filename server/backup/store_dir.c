@@ -121,6 +121,7 @@ enum shoal_err backup_store_dir(const char *place, const struct disk *disk,
     if (s == NULL) {
         return SHOAL_ENOMEM;
     }
+    disk_restrict(place); /* earlier versions left it open to all */
     s->base.ops = &ops;
     s->disk = disk;
     s->dir = mem_strdup(place);

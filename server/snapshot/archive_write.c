@@ -134,7 +134,7 @@ enum shoal_err archive_writer_new(const char *path, uint64_t created_s, struct a
     buf_init(&w->manifest, ARCHIVE_MANIFEST_MAX);
     digest_init(&w->digest);
     begin_manifest(w, created_s);
-    w->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
+    w->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, DISK_FILE_MODE);
     if (w->fd < 0) {
         const enum shoal_err rc = err_errno(why, errno, "cannot create %s", path);
         archive_writer_free(w);
