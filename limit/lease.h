@@ -38,7 +38,8 @@
  *
  * Windows and logs count by moments, which a portion that is used later would blur. Of them only
  * what requests wait for is lent, so that each asks the owner, and counts from when the owner lends
- * it. So it is of a queue, whose owner also says how long to wait.
+ * it. So it is of a queue, whose owner also says how long to wait. A log counts a unit until a
+ * window after its lease has ended, which is never before it was used.
  *
  * What is held at the same time is lent for as long as it is held, by leases that are renewed
  * (leased_holds.c). What a gateway holds that dies is free again when its lease ends. One that is
@@ -60,6 +61,8 @@
 #define LEASE_ASK_MS 200u  /* without an answer the owner counts as away */
 #define LEASES_HELD_MAX 2  /* by one holder, of one budget */
 #define LEASE_ID_NONE 0
+/* A new guest of a tenant that has its share of the owner is refused for so long. */
+#define LEASE_CROWDED_MS 5000u
 
 /* What a holder says and wants. All of it is about one rule of one name. */
 struct lease_ask {
@@ -97,7 +100,8 @@ size_t lease_owner_of(const uint64_t *members, size_t len, enum limit_kind kind,
 
 struct lease_owner;
 
-/* Of at most buckets_max budgets. SHOAL_ENOMEM. */
+/* Of at most buckets_max budgets, and beside them those of guests: a quarter as many for a tenant
+ * that is alone (base/shares.h). SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err lease_owner_new(size_t buckets_max, const struct rand_source *rand,
                                                 struct lease_owner **out);
 void lease_owner_free(struct lease_owner *o); /* NULL is fine */

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/rand.h"
+#include "base/shares.h"
 #include "base/thread.h"
 
 #include <assert.h>
@@ -14,7 +15,9 @@
 
 #define NS_PER_MS UINT64_C(1000000)
 #define LEASE_NS (LEASE_MS * NS_PER_MS)
-#define HEADS 4096
+#define HEADS 16384
+/* A table without room is swept so often at most: all who ask wait for that. */
+#define SWEEP_NS (LEASE_CROWDED_MS * NS_PER_MS)
 /* After that each holder has asked again. */
 #define STARVES_NS (400 * NS_PER_MS)
 /* Leases of one bucket at once. */
@@ -32,6 +35,7 @@ struct owned {
     enum limit_kind kind;
     size_t name_len;
     struct limit_rule rule;
+    struct share_claim claim; /* of a guest */
     uint64_t since_ns;
     uint64_t out;              /* sum of all that is lent */
     uint64_t starves_until_ns; /* of what is held: some gateway has none, and wants some */
@@ -43,12 +47,16 @@ struct owned {
 };
 
 struct lease_owner {
-    size_t buckets_max;
+    size_t buckets_max; /* of all but guests */
+    uint64_t seed;      /* nobody can choose names that fall into one chain */
+    struct shares guests;
     struct mutex mutex;
     /* guarded by mutex */
     uint64_t next_id; /* begins anywhere: a process that restarts gives other ids */
     size_t len;
+    size_t guests_len; /* among them */
     size_t sweep_at;
+    uint64_t next_sweep_ns; /* for want of room */
     struct owned *heads[HEADS];
 };
 
@@ -83,6 +91,7 @@ size_t lease_owner_of(const uint64_t *members, size_t len, enum limit_kind kind,
 
 static void owned_free(struct owned *b)
 {
+    shares_give_back(&b->claim);
     mem_free(b->lent);
     mem_free(b);
 }
@@ -108,6 +117,26 @@ static void hold(struct owned *b, uint64_t now_ns)
     }
 }
 
+/* A unit is used at some moment of its lease. If a log counted it from the lending, it would end
+ * too early. So what is lent stands beside the log, and enters it when the lease ends. */
+static bool is_log(const struct owned *b)
+{
+    return b->rule.algorithm == &limit_sliding_log;
+}
+
+static uint64_t left_of(const struct owned *b, uint64_t now_ns)
+{
+    return limit__less(b->rule.algorithm->left(&b->rule, b->state, now_ns), is_log(b) ? b->out : 0);
+}
+
+static uint64_t ready_at_ns(const struct owned *b, uint64_t amount, uint64_t now_ns)
+{
+    const uint64_t beside = is_log(b) && amount <= b->rule.quota ? b->out : 0;
+    return beside > 0 && amount + beside > b->rule.quota
+               ? now_ns + b->rule.window_s * (1000 * NS_PER_MS)
+               : b->rule.algorithm->ready_at_ns(&b->rule, b->state, amount + beside, now_ns);
+}
+
 /* Ends leases that are due: what they lent counts as used. */
 static void end_due(struct owned *b, uint64_t now_ns)
 {
@@ -115,6 +144,9 @@ static void end_due(struct owned *b, uint64_t now_ns)
     for (; n < b->lent_len && b->lent[n].due_ns <= now_ns; n++) {
         hold(b, b->lent[n].due_ns);
         b->out -= b->lent[n].amount;
+        if (is_log(b)) {
+            b->rule.algorithm->take(&b->rule, b->state, b->lent[n].amount, b->lent[n].due_ns);
+        }
     }
     if (n > 0) {
         memmove(b->lent, b->lent + n, (b->lent_len - n) * sizeof(b->lent[0]));
@@ -135,18 +167,46 @@ static void sweep(struct lease_owner *o, uint64_t now_ns)
                 continue;
             }
             *link = b->next;
-            owned_free(b);
             o->len--;
+            o->guests_len -= b->kind == LIMIT_GUEST;
+            owned_free(b);
         }
     }
     o->sweep_at = 2 * o->len + HEADS;
+}
+
+/* SHOAL_ELIMITED: the guest's tenant has its share; SHOAL_EBUSY; SHOAL_ENOMEM. */
+static enum shoal_err take_place(struct lease_owner *o, const struct lease_ask *ask,
+                                 struct share_claim *claim)
+{
+    if (ask->kind != LIMIT_GUEST) {
+        return o->len - o->guests_len < o->buckets_max ? SHOAL_OK : SHOAL_EBUSY;
+    }
+    const struct slice tenant = limit__tenant_of(slice_make(ask->name, ask->name_len));
+    return shares_take(&o->guests, hash64_seeded(tenant.data, tenant.len, o->seed),
+                       limit__places_of(ask->rule.algorithm->state_size(&ask->rule)), claim);
+}
+
+static enum shoal_err make_room(struct lease_owner *o, const struct lease_ask *ask, uint64_t now_ns,
+                                struct share_claim *claim)
+{
+    if (o->len >= o->sweep_at) {
+        sweep(o, now_ns);
+    }
+    const enum shoal_err rc = take_place(o, ask, claim);
+    if (rc == SHOAL_OK || now_ns < o->next_sweep_ns) {
+        return rc;
+    }
+    o->next_sweep_ns = now_ns + SWEEP_NS;
+    sweep(o, now_ns);
+    return take_place(o, ask, claim);
 }
 
 static enum shoal_err find(struct lease_owner *o, const struct lease_ask *ask, uint64_t since_ns,
                            uint64_t now_ns, struct owned **out)
 {
     const struct slice name = slice_make(ask->name, ask->name_len);
-    const uint64_t hash = hash_of(ask->kind, name, &ask->rule);
+    const uint64_t hash = limit__rule_hash(&ask->rule, hash64_seeded(name.data, name.len, o->seed));
     for (struct owned *b = o->heads[hash % HEADS]; b != NULL; b = b->next) {
         if (b->hash == hash && b->kind == ask->kind && limit__rule_equal(&b->rule, &ask->rule) &&
             slice_equal(slice_make(b->name, b->name_len), name)) {
@@ -154,17 +214,18 @@ static enum shoal_err find(struct lease_owner *o, const struct lease_ask *ask, u
             return SHOAL_OK;
         }
     }
-    if (o->len >= o->sweep_at || o->len >= o->buckets_max) {
-        sweep(o, now_ns);
-    }
-    if (o->len >= o->buckets_max) {
-        return SHOAL_EBUSY;
+    struct share_claim claim = { 0 };
+    const enum shoal_err rc = make_room(o, ask, now_ns, &claim);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     const size_t state_bytes = ask->rule.algorithm->state_size(&ask->rule);
     struct owned *b = mem_calloc(1, sizeof(*b) + state_bytes + name.len);
     if (b == NULL) {
+        shares_give_back(&claim);
         return SHOAL_ENOMEM;
     }
+    b->claim = claim;
     b->hash = hash;
     b->kind = ask->kind;
     b->rule = ask->rule;
@@ -175,6 +236,7 @@ static enum shoal_err find(struct lease_owner *o, const struct lease_ask *ask, u
     b->next = o->heads[hash % HEADS];
     o->heads[hash % HEADS] = b;
     o->len++;
+    o->guests_len += ask->kind == LIMIT_GUEST;
     *out = b;
     return SHOAL_OK;
 }
@@ -201,7 +263,12 @@ static bool end_lease(struct owned *b, uint64_t id, struct lent *out)
 static void take_return(struct owned *b, const struct lease_return *r, uint64_t now_ns)
 {
     struct lent lent;
-    if (end_lease(b, r->id, &lent)) {
+    if (!end_lease(b, r->id, &lent)) {
+        return;
+    }
+    if (is_log(b)) {
+        b->rule.algorithm->take(&b->rule, b->state, limit__least(lent.amount, r->used), now_ns);
+    } else {
         b->rule.algorithm->give(&b->rule, b->state, limit__less(lent.amount, r->used),
                                 lent.due_ns - LEASE_NS, now_ns);
     }
@@ -291,12 +358,12 @@ static enum shoal_err answer(struct lease_owner *o, struct owned *b, const struc
     b->rule.algorithm->give(&b->rule, b->state, ask->back, now_ns - back_ns, now_ns);
     b->rule.algorithm->take(&b->rule, b->state, ask->owed, now_ns);
     hold(b, now_ns);
-    const uint64_t left = b->rule.algorithm->left(&b->rule, b->state, now_ns);
+    const uint64_t left = left_of(b, now_ns);
     const uint64_t amount = ask->want == 0 ? 0 : portion(b, ask, left);
     if (amount > 0 && amount <= left) {
         rc = lend(o, b, amount, now_ns, out);
     }
-    if (out->amount > 0) {
+    if (out->amount > 0 && !is_log(b)) {
         const struct limit_algorithm *algorithm = b->rule.algorithm;
         out->wait_us = algorithm->wait_ns == NULL
                            ? 0
@@ -305,10 +372,9 @@ static enum shoal_err answer(struct lease_owner *o, struct owned *b, const struc
     }
     if (ask->need > out->amount) {
         const uint64_t next = ask->some ? 1 : ask->need;
-        out->retry_after_ms = ms_until(
-            b->rule.algorithm->ready_at_ns(&b->rule, b->state, next, now_ns), now_ns);
+        out->retry_after_ms = ms_until(ready_at_ns(b, next, now_ns), now_ns);
     }
-    out->left = b->rule.algorithm->left(&b->rule, b->state, now_ns);
+    out->left = left_of(b, now_ns);
     return rc;
 }
 
@@ -331,6 +397,10 @@ enum shoal_err lease_owner_answer(struct lease_owner *o, const struct lease_ask 
                                           : answer(o, b, ask, now_ns, out);
     }
     mutex_unlock(&o->mutex);
+    if (rc == SHOAL_ELIMITED) { /* Without an answer the holder would let its share pass. */
+        out->retry_after_ms = LEASE_CROWDED_MS;
+        return SHOAL_OK;
+    }
     return rc;
 }
 
@@ -345,7 +415,7 @@ void lease_owner_uses(struct lease_owner *o, uint64_t now_ns, struct limit_uses 
             if (algorithm->is_held) {
                 use.remaining = limit__less(b->rule.quota, b->out);
             } else {
-                use.remaining = algorithm->left(&b->rule, b->state, now_ns);
+                use.remaining = left_of(b, now_ns);
                 use.reset_after_ms = ms_until(algorithm->full_at_ns(&b->rule, b->state), now_ns);
             }
             limit_uses_add(uses, slice_make(b->name, b->name_len), &use);
@@ -365,6 +435,8 @@ enum shoal_err lease_owner_new(size_t buckets_max, const struct rand_source *ran
     }
     (*out)->buckets_max = buckets_max;
     (*out)->next_id = rand_u64(rand);
+    (*out)->seed = rand_u64(rand);
+    shares_init(&(*out)->guests, buckets_max / 4);
     (*out)->sweep_at = HEADS;
     mutex_init(&(*out)->mutex);
     return SHOAL_OK;
@@ -382,6 +454,7 @@ void lease_owner_free(struct lease_owner *o)
             owned_free(b);
         }
     }
+    shares_release(&o->guests);
     mutex_release(&o->mutex);
     mem_free(o);
 }

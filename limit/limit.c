@@ -41,6 +41,12 @@ uint64_t limit__amount_of(const struct limit_rule *rule, const struct limit_cost
     return sum;
 }
 
+struct slice limit__tenant_of(struct slice name)
+{
+    const char *end = name.len == 0 ? NULL : memchr(name.data, '/', name.len);
+    return end == NULL ? name : slice_make(name.data, (size_t)(end - name.data));
+}
+
 static bool asks_any(const struct limiter *l, const struct limit_who *who,
                      const struct limit_cost *cost)
 {

@@ -21,7 +21,9 @@
  *
  * Memory is bounded: a tenant whose buckets are all full again is forgotten, which changes nothing
  * for it. When there are more active tenants than `tenants_max`, those without a place of their
- * own share one; they may be refused early but can never get more than their rules say.
+ * own share one; they may be refused early but can never get more than their rules say. Guests,
+ * whose names a tenant makes up, take none of these places. Each tenant has a share of a table of
+ * guests (base/shares.h), `tenants_max` places if it is alone, and beyond it new names are refused.
  *
  * Behind each rule stands an algorithm (limit/algorithm.h), and behind the limiter a store of what
  * each name has left. In a cluster the gateways keep it together (limit/lease.h). Callers see none
@@ -94,7 +96,7 @@ struct limit_rules {
     X(LIMIT_TENANT, "tenant")             \
     X(LIMIT_ORGANISATION, "organisation") \
     X(LIMIT_KEY, "key")                   \
-    X(LIMIT_GUEST, "guest") /* a name that another program counts here */
+    X(LIMIT_GUEST, "guest") /* "TENANT/NAME", which another program counts here */
 #define LIMIT_KIND_ENUM(name, text) name,
 enum limit_kind { LIMIT_KIND_LIST(LIMIT_KIND_ENUM) LIMIT_KINDS_LEN };
 #undef LIMIT_KIND_ENUM
@@ -211,7 +213,8 @@ void limiter_free(struct limiter *l); /* no call under way; NULL is fine */
 bool limiter_has_rules(const struct limiter *l, const struct limit_who *who);
 /* Asks all rules whose unit has a cost and takes it from each, or from none. SHOAL_OK also when
  * refused: *out tells. Failures are of the store: nothing was taken, and *out says refused. Of the
- * local one: SHOAL_ENOMEM, SHOAL_EBUSY (too many tenants at once with rules of their own). */
+ * local one: SHOAL_ENOMEM, SHOAL_EBUSY (too many tenants at once with rules of their own),
+ * SHOAL_ELIMITED (a new guest of a tenant that has its share of them). */
 SHOAL_MUST_CHECK enum shoal_err limiter_check(struct limiter *l, const struct limit_who *who,
                                               const struct limit_cost *cost, uint64_t now_ns,
                                               struct limit_decision *out);
@@ -230,7 +233,7 @@ struct limit_uses;
 void limiter_uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses);
 /* Those that it was made with. */
 const struct limit_rules *limiter_rules(const struct limiter *l);
-/* Buckets remembered now, by name. */
+/* Places that are taken now, by tenants and by guests. */
 size_t limiter_tenants(struct limiter *l);
 
 /* --- HTTP fields ------------------------------------------------------------------------------ */

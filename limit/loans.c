@@ -2,7 +2,9 @@
  * Whoever comes closes those that are due, outside the lock. */
 #include "limit/loans.h"
 
+#include "base/hash.h"
 #include "base/mem.h"
+#include "base/shares.h"
 #include "base/thread.h"
 
 #include <assert.h>
@@ -22,15 +24,16 @@ struct loan {
     struct limit_reservation reservation;
     struct limit_who who; /* of texts and rules that lie behind the loan */
     struct slice owner;
+    struct share_claim claim;
     _Alignas(max_align_t) unsigned char kept[];
 };
 
 struct loans {
     struct limiter *limiter;
     const struct rand_source *rand;
+    struct shares shares; /* of the owners */
     struct mutex mutex;
     /* guarded by mutex */
-    size_t len;
     struct loan *first;
     struct loan *last;
     struct loan *heads[HEADS];
@@ -103,18 +106,17 @@ static void insert(struct loans *loans, struct loan *loan)
         loans->first = loan;
     }
     loans->last = loan;
-    loans->len++;
 }
 
 static void take_out(struct loans *loans, struct loan *loan)
 {
     struct loan **link = link_to(loans, loan->id);
-    assert(*link == loan && loans->len > 0);
+    assert(*link == loan);
     *link = loan->next_in_chain;
     *(loan->previous == NULL ? &loans->first : &loan->previous->next) = loan->next;
     *(loan->next == NULL ? &loans->last : &loan->next->previous) = loan->previous;
     loan->next = NULL;
-    loans->len--;
+    shares_give_back(&loan->claim);
 }
 
 /* Takes out those that are due, in a list of their own. */
@@ -151,8 +153,9 @@ enum shoal_err loans_add(struct loans *loans, struct slice owner, const struct l
     enum shoal_err rc = loan == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     mutex_lock(&loans->mutex);
     struct loan *due = take_due(loans, now_ns);
-    if (rc == SHOAL_OK && loans->len >= LOANS_MAX) {
-        rc = SHOAL_EBUSY;
+    if (rc == SHOAL_OK) {
+        rc = shares_take(&loans->shares, hash64(owner.data, owner.len), 1, &loan->claim);
+        rc = rc == SHOAL_ELIMITED ? SHOAL_EBUSY : rc;
     }
     if (rc == SHOAL_OK) {
         loan->reservation = *reservation;
@@ -221,6 +224,7 @@ enum shoal_err loans_new(struct limiter *l, const struct rand_source *rand, stru
     }
     (*out)->limiter = l;
     (*out)->rand = rand;
+    shares_init(&(*out)->shares, LOANS_MAX);
     mutex_init(&(*out)->mutex);
     return SHOAL_OK;
 }
@@ -235,6 +239,7 @@ void loans_free(struct loans *loans)
         take_out(loans, loan);
         mem_free(loan);
     }
+    shares_release(&loans->shares);
     mutex_release(&loans->mutex);
     mem_free(loans);
 }

@@ -9,7 +9,7 @@
 #include "limit/limit.h"
 
 #define LOANS_S 600u
-/* Open at once. */
+/* Open at once, of an owner who is alone (base/shares.h). */
 #define LOANS_MAX 65536u
 /* A number as text: 16 hexadecimal digits. */
 #define LOAN_ID_LEN 16
@@ -23,8 +23,8 @@ SHOAL_MUST_CHECK enum shoal_err loans_new(struct limiter *l, const struct rand_s
 void loans_free(struct loans *loans);
 
 /* Takes the reservation over, which was made for `who`, and writes its number. Only the same owner
- * can settle it. On failure it is settled at once with its estimate. SHOAL_ENOMEM; SHOAL_EBUSY: too
- * many are open. */
+ * can settle it. On failure it is settled at once with its estimate. SHOAL_ENOMEM; SHOAL_EBUSY: the
+ * owner has its share open. */
 SHOAL_MUST_CHECK enum shoal_err loans_add(struct loans *loans, struct slice owner,
                                           const struct limit_who *who,
                                           const struct limit_reservation *reservation,

@@ -19,6 +19,9 @@
  * What is held is the exception, as it never comes back otherwise: it is given back to the account
  * that it was taken from, and not copied with it.
  *
+ * Guests share nothing. Each counts in its tenant's share, by its size, and one that does not fit
+ * there is refused.
+ *
  * A clock that steps back would make full buckets out of ones that are forgotten too late to have
  * been full at that time; so a stripe never believes in a time before the latest it has seen.
  *
@@ -132,27 +135,51 @@ static struct local_bucket *place_new(struct local_store *l, const struct bucket
     return p;
 }
 
-/* The name's own place, made when it has none yet. NULL: there is no memory, or, and then *full is
- * set, all places are taken. */
-static struct local_bucket *place_get(struct local_store *l, struct local_stripe *s,
-                                      const struct bucket_id *id, bool *full)
+static enum shoal_err guest_new(struct local_store *l, struct local_stripe *s,
+                                const struct bucket_id *id, struct local_bucket **out)
+{
+    struct share_claim claim = { 0 };
+    const struct slice tenant = limit__tenant_of(id->name);
+    const size_t bytes = account__size(id->rules->rules, id->rules->len, id->gateways > 1);
+    const enum shoal_err rc = shares_take(&l->guests,
+                                          hash64_seeded(tenant.data, tenant.len, l->seed),
+                                          limit__places_of(bytes), &claim);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    *out = stripe__reserve(s) ? bucket_new(l, id) : NULL;
+    if (*out == NULL) {
+        shares_give_back(&claim);
+        return SHOAL_ENOMEM;
+    }
+    (*out)->claim = claim;
+    stripe__insert(s, *out);
+    return SHOAL_OK;
+}
+
+/* Finds the name's own place, or makes it. SHOAL_ELIMITED: there is none left for it; SHOAL_ENOMEM.
+ */
+static enum shoal_err place_get(struct local_store *l, struct local_stripe *s,
+                                const struct bucket_id *id, struct local_bucket **out)
 {
     assert(mutex_is_held(&s->mutex));
-    struct local_bucket *p = stripe__find(s, id);
-    if (p != NULL) {
-        return p;
+    *out = stripe__find(s, id);
+    if (*out != NULL) {
+        return SHOAL_OK;
+    }
+    if (id->kind == LIMIT_GUEST) {
+        return guest_new(l, s, id, out);
     }
     if (!reserve(l)) {
-        *full = true;
-        return NULL;
+        return SHOAL_ELIMITED;
     }
-    p = stripe__reserve(s) ? place_new(l, id) : NULL;
-    if (p == NULL) {
+    *out = stripe__reserve(s) ? place_new(l, id) : NULL;
+    if (*out == NULL) {
         atomic_fetch_sub_explicit(&l->tenants, 1, memory_order_relaxed);
-        return NULL;
+        return SHOAL_ENOMEM;
     }
-    stripe__insert(s, p);
-    return p;
+    stripe__insert(s, *out);
+    return SHOAL_OK;
 }
 
 /* --- visits ----------------------------------------------------------------------------------- */
@@ -163,12 +190,23 @@ struct store_visit {
     uint64_t now_ns; /* the latest that any of the stripes has seen */
     struct bucket_id ids[LIMIT_LEVELS_MAX];
     struct local_bucket *places[LIMIT_LEVELS_MAX]; /* NULL: the level has no rules */
+    enum shoal_err found[LIMIT_LEVELS_MAX];        /* what place_get said */
     bool is_shared[LIMIT_LEVELS_MAX];
     bool is_pending;    /* others have to be asked, or told, at once */
     bool has_calendar;  /* the ledger is among them */
     size_t stripes_len; /* 1..: locked, in the order of the array */
     struct local_stripe *stripes[LIMIT_LEVELS_MAX + 1];
 };
+
+/* A guest's rules count, too: a tenant can make up any number of them for one name. */
+static uint64_t hash_of(const struct local_store *l, const struct bucket_id *id)
+{
+    uint64_t hash = hash64_seeded(id->name.data, id->name.len, l->seed + id->kind);
+    for (size_t i = 0; id->kind == LIMIT_GUEST && i < id->rules->len; i++) {
+        hash = limit__rule_hash(&id->rules->rules[i], hash);
+    }
+    return hash;
+}
 
 static struct local_stripe *stripe_of(const struct local_store *l, const struct bucket_id *id)
 {
@@ -226,9 +264,10 @@ static bool find_places(struct store_visit *v, size_t len)
     bool full = false;
     for (size_t i = 0; i < len; i++) {
         const struct bucket_id *id = &v->ids[i];
-        v->places[i] = id->rules->len == 0
-                           ? NULL
-                           : place_get(v->store, stripe_of(v->store, id), id, &full);
+        if (id->rules->len > 0) {
+            v->found[i] = place_get(v->store, stripe_of(v->store, id), id, &v->places[i]);
+            full |= v->found[i] == SHOAL_ELIMITED;
+        }
     }
     return !full;
 }
@@ -267,6 +306,9 @@ static enum shoal_err find_shared(struct store_visit *v, size_t len)
         if (v->places[i] != NULL || v->ids[i].rules->len == 0) {
             continue;
         }
+        if (v->ids[i].kind == LIMIT_GUEST) {
+            return v->found[i];
+        }
         if (account__has_calendar(v->ids[i].rules)) {
             return SHOAL_EBUSY; /* the ledger counts for names */
         }
@@ -298,8 +340,8 @@ static enum shoal_err visit_begin(struct store_visit *v, struct local_store *l,
             .name = level->name,
             .rules = limit__rules_of(&l->limiter, level),
             .gateways = gateways,
-            .hash = hash64_seeded(level->name.data, level->name.len, l->seed + level->kind),
         };
+        v->ids[i].hash = hash_of(l, &v->ids[i]);
         if (v->ids[i].rules->len > 0) {
             add_stripe(v, stripe_of(l, &v->ids[i]));
         }
@@ -463,7 +505,8 @@ static void local_uses(struct limiter *limiter, uint64_t now_ns, struct limit_us
 
 static size_t local_tenants(struct limiter *limiter)
 {
-    return atomic_load_explicit(&local__of(limiter)->tenants, memory_order_relaxed);
+    struct local_store *l = local__of(limiter);
+    return atomic_load_explicit(&l->tenants, memory_order_relaxed) + shares_used(&l->guests);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -475,6 +518,7 @@ static void local_free(struct limiter *limiter)
         stripe__release(&l->stripes[i]);
     }
     assert(atomic_load(&l->tenants) == 0);
+    shares_release(&l->guests);
     mem_free(l->stripes);
     mem_free(l->shared);
     refusals__free(l->limiter.refusals);
@@ -535,6 +579,7 @@ static enum shoal_err local_fill(struct local_store *l, const struct limiter_con
     atomic_init(&l->gateways, 1);
     atomic_init(&l->serials, 0);
     atomic_init(&l->answers, 0);
+    shares_init(&l->guests, config->tenants_max);
     mutex_init(&l->wait_mutex);
     cond_init(&l->answered);
     cond_init(&l->owners.made);

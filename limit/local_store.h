@@ -22,12 +22,13 @@ struct local_store {
     struct local_stripe *stripes;
     struct local_stripe *spill;
     struct local_bucket *shared; /* of the limiter's own rules; guarded by the lock of `spill` */
+    struct shares guests;
     /* guarded by wait_mutex */
     struct mutex wait_mutex;
     struct cond answered;
     struct local_wish owners, ledger;
     /* atomic */
-    atomic_size_t tenants; /* accounts in `stripes` */
+    atomic_size_t tenants; /* accounts in `stripes`, but those of guests */
     atomic_size_t spilled; /* accounts in `spill` */
     atomic_size_t gateways;
     _Atomic uint64_t answers; /* changed under wait_mutex */

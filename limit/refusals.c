@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "limit/store.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -96,7 +97,6 @@ static struct refusals_slot *find_slot(struct limit_refusals *r, uint64_t hash, 
     }
 }
 
-/* Keys and guests are named "TENANT/..". */
 static struct slice tenant_of(const struct limit_who *who, enum limit_kind kind)
 {
     size_t i = 0;
@@ -104,9 +104,7 @@ static struct slice tenant_of(const struct limit_who *who, enum limit_kind kind)
         i++;
     }
     const struct slice name = who->levels[i].name;
-    const bool is_below = (kind == LIMIT_KEY || kind == LIMIT_GUEST) && name.len > 0;
-    const char *end = is_below ? memchr(name.data, '/', name.len) : NULL;
-    return end == NULL ? name : slice_make(name.data, (size_t)(end - name.data));
+    return kind == LIMIT_KEY || kind == LIMIT_GUEST ? limit__tenant_of(name) : name;
 }
 
 static struct metric_counter *make_series(struct limit_refusals *r, struct slice tenant,

@@ -3,6 +3,8 @@
 #include "limit/algorithm.h"
 #include "limit/store.h"
 
+#include "base/hash.h"
+
 #include <inttypes.h>
 #include <string.h>
 
@@ -127,6 +129,19 @@ enum shoal_err limit__rules_check(const struct limit_rules *rules, struct errbuf
         }
     }
     return SHOAL_OK;
+}
+
+uint64_t limit__rule_hash(const struct limit_rule *rule, uint64_t seed)
+{
+    const uint64_t numbers[] = { rule->unit,
+                                 rule->quota,
+                                 rule->window_s,
+                                 rule->burst,
+                                 rule->dry_run,
+                                 rule->is_exact,
+                                 (uintptr_t)rule->algorithm };
+    return hash64_seeded(rule->name, strlen(rule->name),
+                         hash64_seeded(numbers, sizeof(numbers), seed));
 }
 
 bool limit__rule_equal(const struct limit_rule *a, const struct limit_rule *b)

@@ -33,6 +33,14 @@ struct limiter {
 /* What the rule takes of a cost. */
 uint64_t limit__amount_of(const struct limit_rule *rule, const struct limit_cost *cost);
 
+/* The tenant of a key or a guest, whose names are "TENANT/..". */
+struct slice limit__tenant_of(struct slice name);
+/* The places of its tenant's share that a guest takes with so many bytes. */
+static inline size_t limit__places_of(size_t bytes)
+{
+    return 1 + bytes / 4096;
+}
+
 /* The rules of a level. */
 static inline const struct limit_rules *limit__rules_of(const struct limiter *l,
                                                         const struct limit_level *level)
@@ -42,6 +50,8 @@ static inline const struct limit_rules *limit__rules_of(const struct limiter *l,
 
 /* Two rules that count the same in the same way. */
 bool limit__rule_equal(const struct limit_rule *a, const struct limit_rule *b);
+/* Equal rules have equal hashes. */
+uint64_t limit__rule_hash(const struct limit_rule *rule, uint64_t seed);
 /* SHOAL_EVALIDATION when the rule is not within its bounds. */
 SHOAL_MUST_CHECK enum shoal_err limit__rule_check(const struct limit_rule *rule,
                                                   struct errbuf *why);

@@ -148,8 +148,11 @@ static void forget(struct local_stripe *s, struct local_bucket *p)
     }
     *link = p->next;
     heap_remove(s, p);
+    if (p->kind != LIMIT_GUEST) {
+        atomic_fetch_sub_explicit(s->count, 1, memory_order_relaxed);
+    }
+    shares_give_back(&p->claim);
     mem_free(p);
-    atomic_fetch_sub_explicit(s->count, 1, memory_order_relaxed);
 }
 
 /* --- accounts --------------------------------------------------------------------------------- */

@@ -7,6 +7,7 @@
 
 #include "limit/account.h"
 
+#include "base/shares.h"
 #include "base/thread.h"
 
 #include <stdatomic.h>
@@ -18,7 +19,7 @@ struct bucket_id {
     struct slice name;
     const struct limit_rules *rules;
     size_t gateways; /* that have it together (lease.h); 1: it is not leased */
-    uint64_t hash;   /* of the name */
+    uint64_t hash;   /* of the name, and of a guest's rules */
 };
 
 /* What is due for an account. */
@@ -36,6 +37,7 @@ struct local_bucket {
     size_t gateways;
     uint64_t due_ns[DUES_LEN]; /* LIMIT_AT_NEVER: not by itself */
     size_t heap_at[DUES_LEN];
+    struct share_claim claim; /* of a guest, in the place of one of `count` */
     enum limit_kind kind;
     size_t name_len;
     char *name;             /* behind the account */
@@ -45,7 +47,7 @@ struct local_bucket {
 
 struct local_stripe {
     _Alignas(64) struct mutex mutex;
-    atomic_size_t *count; /* of accounts, over several stripes */
+    atomic_size_t *count; /* of accounts but guests, over several stripes */
     /* Set under the lock, read without it: when the first account may be forgotten. */
     _Atomic uint64_t first_due_ns;
     /* guarded by mutex */
@@ -80,7 +82,7 @@ struct local_bucket *stripe__first_due(struct local_stripe *s, enum bucket_due w
                                        uint64_t now_ns);
 void stripe__set_due(struct local_stripe *s, struct local_bucket *p, enum bucket_due what,
                      uint64_t at_ns);
-/* Forgets those that are full by now, and lowers `count`. */
+/* Forgets those that are full by now, and lowers `count` or gives their claims back. */
 void stripe__forget_due(struct local_stripe *s);
 
 #endif

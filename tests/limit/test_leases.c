@@ -304,11 +304,12 @@ static uint64_t check_log(const struct world *w, size_t budget)
     return total;
 }
 
-/* Windows and logs count from when their owner lends something; it may be used LEASE_MS later. So
- * it is spans shorter by that of which the log knows the most. */
+/* A log holds its bound in every span of the window's length. A window counts from when its owner
+ * lends something, which may be used LEASE_MS later; so its spans are shorter by that. */
 static uint64_t check_spans(const struct world *w, size_t budget, uint64_t most)
 {
-    const uint64_t span_ns = (w->rules[budget].rules[0].window_s * 1000u - LEASE_MS) * NS_PER_MS;
+    const uint64_t late_ms = budget == LOG ? 0 : LEASE_MS;
+    const uint64_t span_ns = (w->rules[budget].rules[0].window_s * 1000u - late_ms) * NS_PER_MS;
     uint64_t in_span = 0;
     uint64_t total = 0;
     for (size_t first = 0, i = 0; i < w->grants_len; i++) {
@@ -344,7 +345,6 @@ static uint64_t check_queue(struct world *w, uint64_t late_ms)
     const uint64_t apart_ns = r->window_s * NS_PER_S / r->quota;
     uint64_t last_ns = 0; /* when all that has begun would have flowed out */
     uint64_t total = 0;
-    qsort(w->grants, w->grants_len, sizeof(w->grants[0]), by_time);
     for (size_t i = 0; i < w->grants_len; i++) {
         const struct grant *g = &w->grants[i];
         if (g->budget == QUEUE) {
@@ -395,6 +395,7 @@ static void world_run(struct world *w, uint64_t seed, uint64_t ms, bool is_calm)
         deliver_due(w);
         w->now_ns += NS_PER_MS;
     }
+    qsort(w->grants, w->grants_len, sizeof(w->grants[0]), by_time);
 }
 
 static void world_end(struct world *w)

@@ -60,6 +60,26 @@ static void test_a_forgotten_loan_ends_by_itself(void **state)
     limiter_free(l);
 }
 
+static void test_one_owner_leaves_room_for_others(void **state)
+{
+    (void)state;
+    struct limiter *l = limiter_of("", 10);
+    struct loans *loans = NULL;
+    char id[LOAN_ID_LEN + 1];
+    const struct limit_who t = who_of("t");
+    const struct limit_reservation none = { 0 };
+    assert_int_equal(loans_new(l, rand_system(), &loans), SHOAL_OK);
+    for (size_t i = 0; i < LOANS_MAX; i++) {
+        assert_int_equal(loans_add(loans, SLICE_LIT("ada"), &t, &none, 0, id), SHOAL_OK);
+    }
+    assert_int_equal(loans_add(loans, SLICE_LIT("ada"), &t, &none, 0, id), SHOAL_EBUSY);
+    assert_int_equal(loans_add(loans, SLICE_LIT("bob"), &t, &none, 0, id), SHOAL_OK);
+    assert_int_equal(loans_add(loans, SLICE_LIT("ada"), &t, &none, LOANS_S * NS_PER_S, id),
+                     SHOAL_OK);
+    loans_free(loans);
+    limiter_free(l);
+}
+
 static void test_a_loan_without_memory_keeps_nothing_held(void **state)
 {
     (void)state;
@@ -85,6 +105,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_a_loan_is_settled_once_by_its_owner, teardown),
         cmocka_unit_test_teardown(test_a_forgotten_loan_ends_by_itself, teardown),
+        cmocka_unit_test_teardown(test_one_owner_leaves_room_for_others, teardown),
         cmocka_unit_test_teardown(test_a_loan_without_memory_keeps_nothing_held, teardown),
     };
     return cmocka_run_group_tests_name("loans", tests, NULL, NULL);

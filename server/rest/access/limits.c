@@ -13,6 +13,8 @@
 #define USES_DEFAULT 100u
 /* Bytes of a name that the asking program has chosen. */
 #define KEY_MAX 200
+/* When a key of a tenant will leave is not known. */
+#define SHARE_RETRY_S 5
 
 struct check_words {
     struct slice key;
@@ -235,6 +237,12 @@ enum shoal_err rest_check_limits(struct rest_call *call)
         return rc;
     }
     rc = budget_ask(limiter, &who, &words.cost, call->ctx.clock, d);
+    if (rc == SHOAL_ELIMITED) {
+        call->retry_after_s = SHARE_RETRY_S;
+        return err_set(&call->why, rc,
+                       "key: this tenant has as many keys counted as its share of the server "
+                       "allows; a key leaves when its budget is full again");
+    }
     if (rc != SHOAL_OK) {
         return err_set(&call->why, rc, "the limits cannot be asked: %s", err_text(rc));
     }
