@@ -4,11 +4,13 @@
 #include "base/mem.h"
 #include "limit/leased.h"
 #include "limit/redis_windows.h"
+#include "limit/store.h"
 
 #include <curl/curl.h>
 #include <hiredis/hiredis.h>
 
 #include <assert.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -19,6 +21,8 @@
 #define RETRY_NS UINT64_C(1000000000)
 #define KEY_MAX (LIMIT_TENANT_MAX + 256)
 #define SCRIPT_MAX 8192
+/* Budgets of the guests of one tenant. */
+#define GUESTS_MAX "250000"
 
 /* How each script begins: with what a holder says and wants (struct lease_ask), the algorithm and
  * the rule before it, and id and use of each lease that is returned behind it. */
@@ -27,12 +31,30 @@ static const char script_head[] =
     "local window, lease = tonumber(ARGV[4]), tonumber(ARGV[5])\n"
     "local owed, back, back_ms = tonumber(ARGV[6]), tonumber(ARGV[7]), tonumber(ARGV[8])\n"
     "local need, want, some = tonumber(ARGV[9]), tonumber(ARGV[10]), ARGV[11] == '1'\n"
-    "local debt = tonumber(ARGV[12])\n"
+    "local debt, crowded = tonumber(ARGV[12]), tonumber(ARGV[13])\n"
     "local returned = {}\n"
-    "for i = 13, #ARGV, 2 do returned[ARGV[i]] = tonumber(ARGV[i + 1]) end\n"
+    "for i = 14, #ARGV, 2 do returned[ARGV[i]] = tonumber(ARGV[i + 1]) end\n"
     "\n"
     "local time = redis.call('TIME')\n"
-    "local now = time[1] * 1000000 + time[2]\n";
+    "local now = time[1] * 1000000 + time[2]\n"
+    "local function text(n) return string.format('%.0f', n) end\n"
+    "local function answer()\n";
+
+/* How each script ends. A guest has a third key: the budgets of its tenant's guests, sorted by when
+ * they expire, in milliseconds. A new one is refused while the tenant has its share. */
+static const char script_tail[] =
+    "end\n"
+    "if not KEYS[3] then return answer() end\n"
+    "local now_ms = math.floor(now / 1000)\n"
+    "if redis.call('PTTL', KEYS[1]) == -2 then\n"
+    "  redis.call('ZREMRANGEBYSCORE', KEYS[3], '-inf', text(now_ms))\n"
+    "  if redis.call('ZCARD', KEYS[3]) >= " GUESTS_MAX " then return { 0, 0, 0, crowded, 0 } end\n"
+    "end\n"
+    "local reply = answer()\n"
+    "local lasts = redis.call('PTTL', KEYS[1])\n"
+    "redis.call('ZADD', KEYS[3], text(now_ms + lasts), KEYS[1])\n"
+    "if redis.call('PTTL', KEYS[3]) < lasts then redis.call('PEXPIRE', KEYS[3], lasts) end\n"
+    "return reply\n";
 
 /* lease_owner_answer (limit/lease_owner.c), for one bucket in one hash.
  *
@@ -110,8 +132,10 @@ struct lease_redis {
     redisContext *context; /* NULL: not connected */
     char sum[41];          /* of the script for buckets, as the server names it */
     char windows_sum[41];  /* of redis__windows */
+    char log_sum[41];      /* of redis__log */
     char holds_sum[41];    /* of redis__holds */
     bool is_away;          /* the last connection failed */
+    bool is_announced;     /* the log has said that the server is there */
     redisContext *probe;   /* asks whether it is back; NULL: none is under way */
     uint64_t again_ns;     /* of the next probe */
 };
@@ -154,6 +178,11 @@ static bool read_url(struct lease_redis *r, CURLU *u, const char *url)
     curl_free(scheme);
     r->port = PORT_DEFAULT;
     r->host = copy_part(u, CURLUPART_HOST);
+    if (r->host != NULL && r->host[0] == '[') { /* libcurl keeps the brackets of IPv6 */
+        const size_t len = strlen(r->host) - 2;
+        memmove(r->host, r->host + 1, len);
+        r->host[len] = '\0';
+    }
     r->user = copy_part(u, CURLUPART_USER);
     r->password = copy_part(u, CURLUPART_PASSWORD);
     return is_redis && r->host != NULL && read_number(u, CURLUPART_PORT, 0, 65535, &r->port) &&
@@ -162,12 +191,18 @@ static bool read_url(struct lease_redis *r, CURLU *u, const char *url)
 
 /* --- the connection --------------------------------------------------------------------------- */
 
+static void disconnect(struct lease_redis *r)
+{
+    redisFree(r->context);
+    r->context = NULL;
+}
+
 static void hang_up(struct lease_redis *r, const char *what)
 {
     log_warn("the Redis server that keeps the rate limits does not answer",
              LOG_STR("host", r->host), LOG_STR("error", what));
-    redisFree(r->context);
-    r->context = NULL;
+    disconnect(r);
+    r->is_announced = false;
     r->is_away = true;
     r->again_ns = clock_mono_ns(r->clock) + RETRY_NS;
 }
@@ -196,7 +231,7 @@ static bool say(struct lease_redis *r, int argc, const char **argv)
 static bool load(struct lease_redis *r, const char *body, char sum[41])
 {
     char text[SCRIPT_MAX];
-    const int len = snprintf(text, sizeof(text), "%s%s", script_head, body);
+    const int len = snprintf(text, sizeof(text), "%s%s%s", script_head, body, script_tail);
     assert(len > 0 && len < SCRIPT_MAX);
     redisReply *reply = call(r, REDIS_REPLY_STRING, 3, (const char *[]){ "SCRIPT", "LOAD", text });
     if (reply == NULL) {
@@ -222,7 +257,7 @@ static bool enter(struct lease_redis *r)
         return false;
     }
     return load(r, script, r->sum) && load(r, redis__windows, r->windows_sum) &&
-           load(r, redis__holds, r->holds_sum);
+           load(r, redis__log, r->log_sum) && load(r, redis__holds, r->holds_sum);
 }
 
 /* Whether a server that failed answers again, found out without waiting: requests of new names wait
@@ -260,7 +295,12 @@ static bool is_connected(struct lease_redis *r)
 {
     const struct timeval patience = { .tv_usec = LEASE_ASK_MS * 1000 };
     if (r->context != NULL) {
-        return true;
+        /* The server closes idle connections. Nothing else makes one readable between two asks. */
+        struct pollfd closed = { .fd = r->context->fd, .events = POLLIN };
+        if (poll(&closed, 1, 0) != 1) {
+            return true;
+        }
+        disconnect(r);
     }
     if (r->is_away) {
         return false;
@@ -269,18 +309,23 @@ static bool is_connected(struct lease_redis *r)
     if (r->context == NULL) {
         return false; /* no memory */
     }
-    if (r->context->err != 0 || redisSetTimeout(r->context, patience) != REDIS_OK || !enter(r)) {
+    /* Without keep-alives a balancer forgets an idle connection, and tells nobody. */
+    if (r->context->err != 0 || redisSetTimeout(r->context, patience) != REDIS_OK ||
+        redisEnableKeepAlive(r->context) != REDIS_OK || !enter(r)) {
         hang_up(r, r->context->errstr);
         return false;
     }
-    log_info("rate limits are kept by a Redis server", LOG_STR("host", r->host));
+    if (!r->is_announced) {
+        log_info("rate limits are kept by a Redis server", LOG_STR("host", r->host));
+    }
+    r->is_announced = true;
     return true;
 }
 
 /* --- asking ----------------------------------------------------------------------------------- */
 
 /* With the command, the script's sum, the number of keys and the keys. */
-#define ARGS_MAX (17 + 2 * LEASES_HELD_MAX)
+#define ARGS_MAX (19 + 2 * LEASES_HELD_MAX)
 
 struct redis_command {
     int len;
@@ -322,12 +367,16 @@ static const char *sum_of(const struct lease_redis *r, const struct limit_rule *
     if (rule->algorithm->is_held) {
         return r->holds_sum;
     }
+    if (rule->algorithm == &limit_sliding_log) {
+        return r->log_sum;
+    }
     return leased_is_bucket(rule) || rule->algorithm == &limit_leaky_queue ? r->sum
                                                                            : r->windows_sum;
 }
 
-/* Arguments as script_head reads them. The second key is for a log. */
-static bool append(struct lease_redis *r, const struct lease_ask *ask)
+/* Arguments as script_head reads them. The second key is for a log. `is_repeated`: the server may
+ * have run this ask before, so nothing is given back by it. */
+static bool append(struct lease_redis *r, const struct lease_ask *ask, bool is_repeated)
 {
     struct redis_command c = { .len = 0 };
     const struct limit_rule *rule = &ask->rule;
@@ -336,26 +385,34 @@ static bool append(struct lease_redis *r, const struct lease_ask *ask)
                                               : rule->quota * limit__debt_s(rule) / rule->window_s;
     char key[KEY_MAX];
     char log[KEY_MAX + 4];
+    char guests[KEY_MAX];
     const size_t key_len = name_key(ask, key);
     memcpy(log, key, key_len);
     memcpy(log + key_len, ":log", 4);
     put_text(&c, "EVALSHA", 7);
     put_text(&c, sum, strlen(sum));
-    put_number(&c, 2);
+    put_number(&c, ask->kind == LIMIT_GUEST ? 3 : 2);
     put_text(&c, key, key_len);
     put_text(&c, log, key_len + 4);
+    if (ask->kind == LIMIT_GUEST) {
+        const struct slice tenant = limit__tenant_of(slice_make(ask->name, ask->name_len));
+        (void)snprintf(guests, sizeof(guests), "shoal:limit:guests:%.*s", (int)tenant.len,
+                       tenant.data);
+        put_text(&c, guests, strlen(guests));
+    }
     put_text(&c, rule->algorithm->name, strlen(rule->algorithm->name));
     put_number(&c, rule->burst);
     put_number(&c, rule->quota);
     put_number(&c, rule->window_s * UINT64_C(1000000));
     put_number(&c, LEASE_MS * UINT64_C(1000));
     put_number(&c, ask->owed);
-    put_number(&c, ask->back);
+    put_number(&c, is_repeated ? 0 : ask->back);
     put_number(&c, ask->back_ms);
     put_number(&c, ask->need);
     put_number(&c, ask->want);
     put_number(&c, ask->some);
     put_number(&c, debt);
+    put_number(&c, LEASE_CROWDED_MS);
     for (size_t i = 0; i < ask->returns_len; i++) {
         put_number(&c, ask->returns[i].id);
         put_number(&c, ask->returns[i].used);
@@ -383,6 +440,54 @@ static bool read_reply(const redisReply *reply, struct lease_reply *out)
     return true;
 }
 
+enum redis_trouble {
+    TROUBLE_NONE,
+    TROUBLE_NO_SCRIPT, /* the server has lost its scripts, and ran none of the open asks */
+    TROUBLE_CLOSED,    /* it has closed the connection, and may have run them */
+    TROUBLE_AWAY
+};
+
+/* Reads the next answer. The text of a trouble is in the context. */
+static enum redis_trouble receive(struct lease_redis *r, struct lease_reply *out)
+{
+    void *any = NULL;
+    if (redisGetReply(r->context, &any) != REDIS_OK) {
+        const bool is_reset = r->context->err == REDIS_ERR_IO &&
+                              (errno == ECONNRESET || errno == EPIPE);
+        return is_reset || r->context->err == REDIS_ERR_EOF ? TROUBLE_CLOSED : TROUBLE_AWAY;
+    }
+    const redisReply *reply = any;
+    enum redis_trouble trouble = TROUBLE_NONE;
+    if (!read_reply(reply, out)) {
+        const char *text = reply->type == REDIS_REPLY_ERROR ? reply->str
+                                                            : "another answer than expected";
+        (void)snprintf(r->context->errstr, sizeof(r->context->errstr), "%s", text);
+        trouble = strncmp(text, "NOSCRIPT", 8) == 0 ? TROUBLE_NO_SCRIPT : TROUBLE_AWAY;
+    }
+    freeReplyObject(any);
+    return trouble;
+}
+
+/* Sends the asks that have no answer yet, and reads the answers. */
+static enum redis_trouble round_trip(struct lease_redis *r, const struct lease_ask *asks,
+                                     size_t len, bool is_repeated, struct lease_reply *replies,
+                                     bool *is_answered)
+{
+    enum redis_trouble worst = TROUBLE_NONE;
+    size_t sent = 0;
+    while (sent < len && (is_answered[sent] || append(r, &asks[sent], is_repeated))) {
+        sent++;
+    }
+    for (size_t i = 0; i < sent && worst <= TROUBLE_NO_SCRIPT; i++) {
+        if (!is_answered[i]) {
+            const enum redis_trouble trouble = receive(r, &replies[i]);
+            is_answered[i] = trouble == TROUBLE_NONE;
+            worst = trouble > worst ? trouble : worst;
+        }
+    }
+    return worst;
+}
+
 void lease_redis_answer(struct lease_redis *r, const struct lease_ask *asks, size_t len,
                         struct lease_reply *replies, bool *is_answered)
 {
@@ -391,25 +496,17 @@ void lease_redis_answer(struct lease_redis *r, const struct lease_ask *asks, siz
     if (len == 0 || !is_connected(r)) {
         return;
     }
-    size_t sent = 0;
-    while (sent < len && append(r, &asks[sent])) {
-        sent++;
+    enum redis_trouble trouble = round_trip(r, asks, len, false, replies, is_answered);
+    if (trouble == TROUBLE_NO_SCRIPT || trouble == TROUBLE_CLOSED) {
+        /* A healthy server does both. A new connection loads the scripts again. */
+        disconnect(r);
+        if (!is_connected(r)) {
+            return;
+        }
+        trouble = round_trip(r, asks, len, trouble == TROUBLE_CLOSED, replies, is_answered);
     }
-    for (size_t i = 0; i < sent; i++) {
-        void *reply = NULL;
-        if (redisGetReply(r->context, &reply) != REDIS_OK) {
-            hang_up(r, r->context->errstr);
-            return;
-        }
-        is_answered[i] = read_reply(reply, &replies[i]);
-        if (!is_answered[i]) { /* among others: it has lost the script */
-            const redisReply *told = reply;
-            hang_up(r,
-                    told->type == REDIS_REPLY_ERROR ? told->str : "another answer than expected");
-            freeReplyObject(reply);
-            return;
-        }
-        freeReplyObject(reply);
+    if (trouble != TROUBLE_NONE) {
+        hang_up(r, r->context->errstr);
     }
 }
 

@@ -3,12 +3,12 @@
  *
  * A budget is a key of the server, and the owner's step is one script (lease_redis.c), so that it
  * happens whole or not at all. The only clock is the server's. Keys of one name lie in one slot. A
- * key is gone when its bucket is full again.
+ * key is gone when its bucket is full again. A sorted set for each tenant bounds its guests.
  *
  * The bound is as strong as the server's memory: one that begins without its data, or fails over to
  * a replica that is behind, grants up to `burst` again.
  *
- * Threads: one at a time. A call waits for the server, for LEASE_ASK_MS at most. */
+ * Threads: one at a time. A call waits for the server, for LEASE_ASK_MS at most in each step. */
 #ifndef SHOAL_LIMIT_LEASE_REDIS_H
 #define SHOAL_LIMIT_LEASE_REDIS_H
 
@@ -23,8 +23,9 @@ SHOAL_MUST_CHECK enum shoal_err lease_redis_new(const char *url, const struct cl
                                                 struct lease_redis **out, struct errbuf *why);
 void lease_redis_free(struct lease_redis *r); /* NULL is fine */
 
-/* Asks for all of it in one round trip. is_answered[i]: replies[i] is the answer to asks[i]. After
- * a failure calls return at once until the server is back. They find that out, also those with
+/* Asks for all of it in one round trip. is_answered[i]: replies[i] is the answer to asks[i]. A
+ * closed connection and lost scripts are made anew at once. After any other
+ * failure calls return at once until the server is back. They find that out, also those with
  * len 0, so call it a few times a second. */
 void lease_redis_answer(struct lease_redis *r, const struct lease_ask *asks, size_t len,
                         struct lease_reply *replies, bool *is_answered);

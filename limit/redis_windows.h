@@ -7,6 +7,7 @@
 /* Follows what lease_redis.c begins every script with. Keys: the budget's, and one for its log.
  * Returns id, amount, left, retry_after_ms, wait_us. */
 extern const char redis__windows[];
+extern const char redis__log[];
 extern const char redis__holds[];
 
 #endif

@@ -7,6 +7,7 @@ import socket
 import subprocess
 import time
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 from shoald import Shoald, scaled
@@ -30,6 +31,17 @@ class Redis:
              "secret", "--save", ""], stdout=subprocess.PIPE, text=True)
         assert self.process.stdout is not None
         assert any("Ready to accept" in line for line in self.process.stdout), "it ended"
+
+    def run(self, *words: object) -> bytes:
+        """The first line of the answer to a command."""
+        with socket.create_connection(("127.0.0.1", self.port), scaled(20)) as s:
+            for command in (("AUTH", "secret"), ("SELECT", 3), words):
+                parts = "".join(f"${len(str(w))}\r\n{w}\r\n" for w in command)
+                s.sendall(f"*{len(command)}\r\n{parts}".encode())
+            with s.makefile("rb") as answers:
+                answer = [answers.readline() for _ in range(3)][-1].strip()
+        assert not answer.startswith(b"-"), answer
+        return answer
 
     def stop(self) -> None:
         self.process.kill()
@@ -109,6 +121,71 @@ def test_a_store_that_hangs_is_waited_for_once(redis: Redis, tmp_path: pathlib.P
         deadline = time.monotonic() + scaled(20)
         while not allows("closed", "r=requests:2/h,exact"):
             assert time.monotonic() < deadline
+
+
+def check(server: Shoald, key: str, limits: str, **headers: str) -> dict[str, Any]:
+    result: dict[str, Any] = server.ok("POST", "/v1/limits/check", {"key": key, "limits": limits},
+                                       headers=headers)
+    return result
+
+
+def test_a_healthy_store_refuses_nothing(redis: Redis, tmp_path: pathlib.Path) -> None:
+    """It closes idle connections, and may lose its scripts."""
+    with Shoald(tmp_path / "a", args=("--limits-store", redis.url)) as server:
+        for i, command in enumerate([("PING",), ("CLIENT", "KILL", "TYPE", "normal"),
+                                     ("SCRIPT", "FLUSH")] * 2):
+            redis.run(*command)
+            assert check(server, str(i), "r=requests:1000/s,exact")["allowed"], command
+        assert server.times_logged("does not answer") == 0
+
+
+@pytest.mark.parametrize(("evicted", "left"), [(":log", 2), ("", 0)])
+def test_a_log_outlives_the_eviction_of_one_key(redis: Redis, tmp_path: pathlib.Path,
+                                                evicted: str, left: int) -> None:
+    """Without the log its budget begins anew. With it, it stays used."""
+    rule = "r=requests:2/h,algorithm=sliding_log,exact"
+    key = "shoal:limit:{guest:default/k}:r:2:3600:2:sliding_log"
+    args = ("--limits-store", redis.url)
+    with Shoald(tmp_path / "a", args=args) as server:
+        assert [check(server, "k", rule)["allowed"] for _ in range(3)] == [True, True, False]
+    assert redis.run("DEL", key + evicted) == b":1"
+    with Shoald(tmp_path / "a", args=args) as server:
+        assert sum(check(server, "k", rule)["allowed"] for _ in range(3)) == left
+
+
+def test_a_log_counts_from_the_end_of_a_lease(redis: Redis, tmp_path: pathlib.Path) -> None:
+    """An entry's name has the time of its lending, and its score the time from which it counts."""
+    later = ("local e = redis.call('ZRANGE', KEYS[1], 0, -1, 'WITHSCORES') "
+             "return #e == 2 and e[2] - string.match(e[1], '%d+') > 0")
+    log = "shoal:limit:{guest:default/k}:r:2:3600:2:sliding_log:log"
+    with Shoald(tmp_path / "a", args=("--limits-store", redis.url)) as server:
+        assert check(server, "k", "r=requests:2/h,algorithm=sliding_log")["allowed"]
+        deadline = time.monotonic() + scaled(20)
+        while redis.run("EVAL", later, 1, log) != b":1":
+            assert time.monotonic() < deadline
+
+
+def test_a_tenant_has_a_share_of_the_store(redis: Redis, tmp_path: pathlib.Path) -> None:
+    rule = "r=requests:5/h"
+    redis.run("EVAL", "for i = 1, 249999 do redis.call('ZADD', KEYS[1], '+inf', i) end", 1,
+              "shoal:limit:guests:default")
+    with Shoald(tmp_path / "a", args=("--limits-store", redis.url)) as server:
+        server.ok("PUT", "/v1/tenants/bob")
+        bob = {"api-key": server.ok("POST", "/v1/tenants/bob/keys", {})["key"]}
+        assert check(server, "first", rule)["allowed"]
+        assert not check(server, "second", rule)["allowed"]
+        assert check(server, "first", rule)["allowed"]
+        assert check(server, "second", rule, **bob)["allowed"]
+
+
+def test_the_store_may_have_an_ipv6_address(redis: Redis, tmp_path: pathlib.Path) -> None:
+    url = redis.url.replace("127.0.0.1", "[::ffff:127.0.0.1]")
+    try:
+        socket.create_connection(("::ffff:127.0.0.1", redis.port)).close()
+    except OSError:
+        pytest.skip("this machine has no IPv6")
+    with Shoald(tmp_path / "a", args=("--limits-store", url)) as server:
+        assert check(server, "k", "r=requests:2/h,exact")["allowed"]
 
 
 def test_an_address_that_is_none_is_refused(tmp_path: pathlib.Path) -> None:
