@@ -216,6 +216,12 @@ static void make_metrics(struct http_server *s)
     (void)metrics_gauge(m, &queue, &s->slow_gauge);
 }
 
+/* One tenant may hold half of the memory, or one of the largest size if that is more. */
+static size_t share_of(size_t total, size_t one_max)
+{
+    return total / 2 > one_max ? total / 2 : one_max;
+}
+
 enum shoal_err http_server_new(const struct http_config *config, struct http_server **out,
                                struct errbuf *why)
 {
@@ -233,6 +239,9 @@ enum shoal_err http_server_new(const struct http_config *config, struct http_ser
     s->config.address = NULL; /* not kept: the caller's */
     s->listen_fd = -1;
     s->trace_seed = rand_u64(config->rand);
+    shares_init(&s->body_shares, share_of(filled.body_bytes_total_max, filled.body_bytes_max));
+    shares_init(&s->answer_shares,
+                share_of(filled.answer_bytes_total_max, filled.answer_bytes_max));
     mutex_init(&s->conns_mutex);
     cond_init(&s->conns_changed);
     cond_init(&s->all_answered);
@@ -343,6 +352,8 @@ void http_server_free(struct http_server *s)
     cond_release(&s->conn_left);
     cond_release(&s->all_answered);
     cond_release(&s->conns_changed);
+    shares_release(&s->body_shares);
+    shares_release(&s->answer_shares);
     mutex_release(&s->conns_mutex);
     mem_free(s);
 }

@@ -75,7 +75,10 @@ static bool count_answer(struct http_conn *c)
     }
     const size_t before = atomic_fetch_add_explicit(&s->answer_bytes, bytes, memory_order_relaxed);
     c->answer_counted = bytes;
-    return before + bytes <= s->config.answer_bytes_total_max;
+    return before + bytes <= s->config.answer_bytes_total_max &&
+           (c->req.flow == 0 || shares_take(&s->answer_shares, c->req.flow,
+                                            bytes < c->res.body.max ? bytes : c->res.body.max,
+                                            &c->answer_claim) == SHOAL_OK);
 }
 
 /* In the answer's place. */
@@ -84,6 +87,7 @@ static void refuse_answer(struct http_conn *c, unsigned status, enum shoal_err r
     const struct http_app *app = &c->server->config.app;
     atomic_fetch_sub_explicit(&c->server->answer_bytes, c->answer_counted, memory_order_relaxed);
     c->answer_counted = 0;
+    shares_give_back(&c->answer_claim);
     buf_release(&c->res.body);
     c->res.fields_len = 0;
     app->refuse(app->arg, &c->req, &c->res, status, rc, text);

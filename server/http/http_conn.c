@@ -124,6 +124,8 @@ void http__exchange_end(struct http_conn *c)
     c->body_counted = 0;
     atomic_fetch_sub_explicit(&s->answer_bytes, c->answer_counted, memory_order_relaxed);
     c->answer_counted = 0;
+    shares_give_back(&c->body_claim);
+    shares_give_back(&c->answer_claim);
     if (c->req.sink != NULL) {
         c->req.sink->close(c->req.sink->arg);
         c->req.sink = NULL;

@@ -11,6 +11,7 @@
 
 #include "base/arena.h"
 #include "base/pool.h"
+#include "base/shares.h"
 #include "base/thread.h"
 #include "server/http/http.h"
 #include "server/http/http_coding.h"
@@ -75,10 +76,11 @@ struct http_conn {
     struct arena arena;
     struct buf target;
     struct buf body;
-    size_t body_counted;    /* bytes of it in server->body_bytes */
-    size_t answer_counted;  /* the same in server->answer_bytes */
-    uint64_t body_begun_ns; /* when its reading began */
-    uint64_t body_read;     /* bytes of it that came, wanted or not */
+    size_t body_counted;                         /* bytes of it in server->body_bytes */
+    size_t answer_counted;                       /* the same in server->answer_bytes */
+    struct share_claim body_claim, answer_claim; /* the same in its tenant's shares */
+    uint64_t body_begun_ns;                      /* when its reading began */
+    uint64_t body_read;                          /* bytes of it that came, wanted or not */
     struct http_body_plan plan;
     enum http_coding coding; /* of the body as it comes */
     bool unread;             /* answered before its body: the connection ends with that */
@@ -108,6 +110,7 @@ struct http_server {
     atomic_bool stopping;
     atomic_size_t body_bytes;
     atomic_size_t answer_bytes;
+    struct shares body_shares, answer_shares; /* of both, by flow; small ones do not count */
     atomic_uint_fast64_t next_trace;
     struct mutex conns_mutex;
     struct cond conns_changed; /* for the sweeper: a first connection, or the end */

@@ -267,6 +267,18 @@ static bool begin(struct http_conn *c, const char *method)
 
 /* --- the body ------------------------------------------------------------------------------- */
 
+/* A smaller body does not count in its tenant's share, which saves most requests a lock. */
+#define BODY_SMALL_BYTES (16u << 10)
+
+static bool fits_share(struct http_conn *c)
+{
+    const size_t held = c->body_claim.amount;
+    const size_t bytes = c->body.cap < c->body.max ? c->body.cap : c->body.max;
+    return c->req.flow == 0 || bytes <= BODY_SMALL_BYTES || bytes <= held ||
+           shares_take(&c->server->body_shares, c->req.flow, bytes - held, &c->body_claim) ==
+               SHOAL_OK;
+}
+
 /* Keeps the sum of all bodies' memory within its bound. */
 static bool count_body(struct http_conn *c)
 {
@@ -274,7 +286,7 @@ static bool count_body(struct http_conn *c)
     size_t grown = c->body.cap - c->body_counted;
     size_t before = atomic_fetch_add_explicit(&s->body_bytes, grown, memory_order_relaxed);
     c->body_counted = c->body.cap;
-    return before + grown <= s->config.body_bytes_total_max;
+    return before + grown <= s->config.body_bytes_total_max && fits_share(c);
 }
 
 /* What the sink does not take is dropped like any body that nobody wants. */
@@ -304,6 +316,7 @@ static bool take_body(struct http_conn *c, const char *data, size_t len)
         }
         atomic_fetch_sub_explicit(&c->server->body_bytes, c->body_counted, memory_order_relaxed);
         c->body_counted = 0;
+        shares_give_back(&c->body_claim);
         buf_release(&c->body);
     }
     return c->body_read / 2 <= c->server->config.body_bytes_max;

@@ -25,6 +25,7 @@ struct parked {
 struct stream {
     struct streams *owner;
     uint64_t id;
+    uint64_t flow;    /* 0: no tenant's */
     struct buf bytes; /* all pieces, one after the other */
     uint32_t *ends;   /* piece i ends at ends[i] */
     size_t ends_cap;
@@ -252,6 +253,22 @@ enum shoal_err stream_open(struct streams *s, struct stream **out, uint64_t *id)
     *out = st;
     *id = st->id;
     return SHOAL_OK;
+}
+
+enum shoal_err stream_claim(struct stream *st, uint64_t flow)
+{
+    struct streams *s = st->owner;
+    size_t held = 1;
+    size_t room = STREAMS_MAX;
+    mutex_lock(&s->mutex);
+    for (const struct stream *other = s->list; other != NULL; other = other->next) {
+        room -= !other->heard;
+        held += !other->heard && other->flow == flow;
+    }
+    const bool fits = flow == 0 || held == 1 || held <= room;
+    st->flow = fits ? flow : 0;
+    mutex_unlock(&s->mutex);
+    return fits ? SHOAL_OK : SHOAL_EBUSY;
 }
 
 static bool append(struct stream *st, struct slice json)

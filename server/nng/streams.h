@@ -38,6 +38,9 @@ void streams_free(struct streams *s);
 
 /* `id` is not guessable. SHOAL_EBUSY when STREAMS_MAX are under way. */
 SHOAL_MUST_CHECK enum shoal_err stream_open(struct streams *s, struct stream **out, uint64_t *id);
+/* Counts an open stream for a tenant (base/flows.h). SHOAL_EBUSY: the tenant would have more of
+ * them than it leaves to the others, and the caller gives the stream up. */
+SHOAL_MUST_CHECK enum shoal_err stream_claim(struct stream *st, uint64_t flow);
 /* False when the stream is cancelled or full: the producer should stop. */
 bool stream_push(struct stream *st, struct slice json);
 bool stream_is_canceled(struct stream *st);

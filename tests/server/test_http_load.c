@@ -363,6 +363,43 @@ static void test_answers_that_nobody_reads_are_bounded(void **state)
     http_client_close(&second);
 }
 
+static int post_as(struct http_client *c, const char *target, size_t len, bool reads)
+{
+    char head[128];
+    char *body = calloc(1, len);
+    snprintf(head, sizeof(head), "POST %s HTTP/1.1\r\n" HOST "Content-Length: %zu\r\n\r\n", target,
+             len);
+    assert_true(http_client_send(c, head));
+    assert_true(http_client_send_bytes(c, body, len));
+    free(body);
+    return reads ? http_client_read(c, false).status : 0;
+}
+
+/* The answer to Ada's first request is not read, so its body and the answer both stay. */
+static void expect_shares(struct fixture *f, struct http_config config)
+{
+    struct http_client second;
+    http_client_close(&f->client);
+    http_server_free(f->server);
+    start(f, config);
+    http_client_open(&second, http_server_address(f->server));
+    (void)post_as(&f->client, "/echo?tenant=ada", (size_t)24 << 20, false);
+    assert_true(http_client_await(&f->client, 0));
+    assert_int_equal(post_as(&second, "/echo?tenant=ada", 100000, true), 503);
+    assert_int_equal(post_as(&second, "/echo?tenant=ada", 10, true), 200);
+    assert_int_equal(post_as(&second, "/echo?tenant=bob", 100000, true), 200);
+    http_client_close(&second);
+}
+
+static void test_a_tenant_holds_half_of_the_memory_at_most(void **state)
+{
+    const size_t buffer = (size_t)32 << 20;
+    expect_shares(*state, (struct http_config){ .body_bytes_total_max = 2 * buffer,
+                                                .body_bytes_max = buffer });
+    expect_shares(*state, (struct http_config){ .answer_bytes_total_max = 2 * buffer,
+                                                .answer_bytes_max = buffer });
+}
+
 /* --- streams -------------------------------------------------------------------------------- */
 
 static void test_a_stream_comes_piece_by_piece(void **state)
@@ -507,6 +544,7 @@ int main(void)
         TEST(test_a_client_beyond_all_connections_waits_for_one),
         TEST(test_all_bodies_together_are_bounded),
         TEST(test_answers_that_nobody_reads_are_bounded),
+        TEST(test_a_tenant_holds_half_of_the_memory_at_most),
         TEST(test_a_stream_comes_piece_by_piece),
         TEST(test_a_producer_learns_that_its_client_has_gone),
         TEST(test_a_producer_waits_for_a_slow_client),

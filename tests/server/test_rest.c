@@ -433,6 +433,30 @@ static void test_streams_that_were_heard_make_room(void **state)
     streams_free(streams);
 }
 
+static size_t open_unread(struct streams *streams, uint64_t flow)
+{
+    size_t count = 0;
+    for (bool fits = true; fits; count += fits) {
+        struct stream *stream = NULL;
+        uint64_t id = 0;
+        assert_int_equal(stream_open(streams, &stream, &id), SHOAL_OK);
+        fits = stream_claim(stream, flow) == SHOAL_OK;
+        stream_finish(stream);
+    }
+    return count;
+}
+
+static void test_a_tenant_that_reads_no_streams_leaves_room_for_others(void **state)
+{
+    struct streams *streams = NULL;
+    struct errbuf why = { 0 };
+    (void)state;
+    must(streams_new(clock_real(), rand_system(), &streams, &why), &why);
+    assert_int_equal(open_unread(streams, 1), STREAMS_MAX / 2);
+    assert_int_equal(open_unread(streams, 3), STREAMS_MAX / 4 - 1);
+    streams_free(streams);
+}
+
 #define WITH(test) cmocka_unit_test_setup_teardown(test, setup, rest_teardown)
 #define LIMITED(test) cmocka_unit_test_setup_teardown(test, setup_limited, rest_teardown)
 
@@ -460,6 +484,7 @@ int main(void)
         LIMITED(test_the_wire_is_limited_like_http),
         WITH(test_a_stream_of_the_wire_gets_the_pieces),
         WITH(test_streams_that_were_heard_make_room),
+        WITH(test_a_tenant_that_reads_no_streams_leaves_room_for_others),
     };
     return cmocka_run_group_tests_name("rest", tests, NULL, NULL);
 }

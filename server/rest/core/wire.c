@@ -185,6 +185,11 @@ static enum shoal_err front_open(void *arg, const struct front_request *request,
     if (rc != SHOAL_OK) {
         goto fail;
     }
+    rc = stream_claim(stream, job->req.flow);
+    if (rc != SHOAL_OK) {
+        rc = err_set(why, rc, "too many answers wait for this tenant to read them");
+        goto fail;
+    }
     job->base.turn.flow = job->req.flow;
     rc = pool_submit(wire->pool, &job->base);
     if (rc != SHOAL_OK) {
