@@ -197,6 +197,11 @@ enum shoal_err documents_cut(struct document_in *d, const struct query_context *
 {
     struct arena *arena = ctx->arena;
     enum shoal_err rc = d->data.data != NULL ? cut_file(d, ctx, why) : cut_text(d, arena, why);
+    if (rc == SHOAL_OK && d->chunks_len == 0 && d->original.len > 0) {
+        /* The original needs a head. A chunk without text gets no vector, and is no passage. */
+        const struct text_chunk empty = { .heading = SLICE_LIT(""), .text = SLICE_LIT("") };
+        rc = append(d, &empty, 1, arena);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }

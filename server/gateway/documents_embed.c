@@ -94,7 +94,7 @@ static enum shoal_err list_texts(struct documents_batch *b, struct document_in *
                                  struct embedding_list *w)
 {
     for (size_t k = 0; k < d->chunks_len; k++) {
-        if (d->vectors[k] != NULL) {
+        if (d->vectors[k] != NULL || d->chunks[k].text.len == 0) {
             continue;
         }
         struct buf text;

@@ -9,6 +9,7 @@
  *     "size"       bytes of the file
  *     "pages"      of the file, where it has pages
  *     "embedder"   the model that made the vectors
+ *     "original"   the object that the client gave under this name, if any
  *
  * A large document comes in parts. The first chunk of each further part is that part's head, whose
  * id is made from the document's id and the part's number. A part's head has the "chunk_ids" of the

@@ -9,6 +9,7 @@
 static const char *const told[] = {
     "title", "pages", "size", "stored", "hash", "source", "metadata"
 };
+static const char *const told_of_one[] = { "original" };
 static const char *const told_of_passages[] = { "chunk", "section", "text", "page",
                                                 "line",  "begin",   "end" };
 
@@ -181,6 +182,7 @@ enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t
     json_begin_object(out);
     if (doc != NULL) {
         put_document(out, json_root(doc));
+        PUT_MEMBERS(out, json_root(doc), told_of_one);
     }
     print_passages(&found, out);
     json_key(out, "next_offset");

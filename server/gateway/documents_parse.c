@@ -12,6 +12,8 @@
 #include <stdio.h>
 
 #define METADATA_MAX (1u << 20)
+/* With the metadata and the ids of the chunks it fits into one payload. */
+#define ORIGINAL_MAX (6u << 20)
 #define HASH_LEN 16
 
 /* --- one document --------------------------------------------------------------------------- */
@@ -28,6 +30,18 @@ static enum shoal_err take_metadata(struct json_reader *r, struct json_value v, 
     return rc != SHOAL_ETOOBIG
                ? rc
                : err_at(r->why, err_set(r->why, rc, "at most %u bytes", METADATA_MAX), "metadata");
+}
+
+static enum shoal_err take_original(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    if (json_kind(v) != JSON_OBJECT) {
+        return json_wrong(r, v, "an object");
+    }
+    struct buf text;
+    buf_init(&text, ORIGINAL_MAX);
+    (void)json_print(v, &text);
+    const enum shoal_err rc = buf_keep(&text, r->arena, slice_out);
+    return rc != SHOAL_ETOOBIG ? rc : err_set(r->why, rc, "at most %u bytes", ORIGINAL_MAX);
 }
 
 static enum shoal_err take_data(struct json_reader *r, struct json_value v, void *slice_out)
@@ -80,6 +94,7 @@ static enum shoal_err take_keys(struct json_value v, struct arena *arena, struct
         { JSON_TO_TEXT("source", struct document_in, source) },
         { JSON_TO(struct slice, "data", struct document_in, data, take_data) },
         { JSON_TO(struct slice, "metadata", struct document_in, metadata, take_metadata) },
+        { JSON_TO(struct slice, "original", struct document_in, original, take_original) },
         { JSON_BY("part", take_part) },
         { JSON_TO_BOOL("last", struct document_in, is_last) },
         { JSON_TO(uint64_t, "size", struct document_in, size, take_size) },
@@ -130,6 +145,9 @@ static enum shoal_err take_document(struct json_value v, struct arena *arena,
     }
     if (out->data.data != NULL && (out->text.data != NULL || out->is_part)) {
         return err_set(why, SHOAL_EINVAL, "data: it is the whole document, without text or part");
+    }
+    if (out->original.len > 0 && out->is_part) {
+        return err_set(why, SHOAL_EINVAL, "original: a document in parts cannot have one");
     }
     rc = check_lengths(out, why);
     if (rc != SHOAL_OK) {

@@ -27,6 +27,7 @@ struct document_in {
     struct slice data;     /* in the place of a text: a file of any kind */
     struct slice name;     /* of that file */
     struct slice metadata; /* JSON object; empty: none */
+    struct slice original; /* JSON object that the head keeps for the client; empty: none */
     struct slice source;   /* address of the file; empty: none */
     uint64_t size;         /* bytes of the file; the text's when it is not given */
     uint32_t line;         /* of the file, with which the text begins; 0: not known */
@@ -70,11 +71,11 @@ struct documents_in {
 };
 
 /* {"documents": [{"id", "text", "type"?, "title"?, "hash"?, "metadata"?, "source"?, "size"?,
- * "line"?, "part"?, "last"?}], "skip_errors"?, "files_done"?, "files_total"?}; in the place of
- * "text" there may be "data" (base64) with a "name". SHOAL_EINVAL (the form, an unknown key, an id
- * twice), SHOAL_EVALIDATION (a length), and what documents_cut() gives. With "skip_errors" those of
- * single documents are in `refused` instead. Blocks while files are read, up to the context's
- * deadline. */
+ * "line"?, "part"?, "last"?, "original"?}], "skip_errors"?, "files_done"?, "files_total"?}; in the
+ * place of "text" there may be "data" (base64) with a "name". SHOAL_EINVAL (the form, an unknown
+ * key, an id twice), SHOAL_EVALIDATION (a length), and what documents_cut() gives. With
+ * "skip_errors" those of single documents are in `refused` instead. Blocks while files are read, up
+ * to the context's deadline. */
 SHOAL_MUST_CHECK enum shoal_err documents_parse(struct json_value body,
                                                 const struct query_context *ctx,
                                                 struct documents_in *out, struct errbuf *why);

@@ -250,6 +250,9 @@ static void put_head(struct json_writer *w, const struct documents_batch *b,
     } else if (d->part == 0 && d->old_parts > 1) {
         json_member_u64(w, "parts", d->old_parts); /* they are still there */
     }
+    if (d->original.len > 0) {
+        json_member_raw(w, "original", d->original);
+    }
     json_member_string(w, "embedder", b->embedder);
     json_key(w, "chunk_ids");
     json_begin_array(w);

@@ -202,6 +202,22 @@ def test_a_document_is_shown_by_its_id(server):
     assert server.call("GET", f"{API}/{urllib.parse.quote(name, safe='')}?offset=1")[0] == 404
 
 
+def test_an_original_is_kept_once_and_needs_no_text(server):
+    original = {"text": "As it\nwas  written.", "numbers": [0.1, None]}
+    put(server, {"id": "long", "text": text("otter"), "original": original},
+        {"id": "empty", "text": "", "original": {}})
+    assert server.ok("GET", f"{API}/long")["original"] == original
+    assert [c["chunk"] for c in chunks(server) if "original" in c] == [0, 0]
+    assert sorted(d["id"] for d in listed(server)) == ["empty", "long"]
+    found = server.ok("POST", f"{COLLECTION}/search", {"text": "nothing"}, timeout=60)
+    assert {p["document"] for p in found["passages"]} == {"long"}
+    put(server, {"id": "long", "text": text("otter")})
+    assert "original" not in server.ok("GET", f"{API}/long")
+    assert server.ok("POST", f"{API}/delete", {"documents": ["empty"]})["deleted"] == 1
+    status, answer = server.call("PUT", API, {"documents": [part(0, "mole", original={})]})
+    assert status == 400 and "original" in answer["status"]["error"]
+
+
 def test_a_file_may_come_as_its_bytes(server):
     def file(name, data, **more):
         return {"id": name, "name": name, "data": base64.b64encode(data).decode(), **more}
