@@ -222,10 +222,19 @@ enum shard_until {
     SHARD_IN_TIME = 3 /* durable; waits until the deadline for visible */
 };
 
+/* A write with guards is logged only if each of these points has this version at the write's place
+ * in the log. The leader checks that, so guards are no part of the entry. Versions up to commit
+ * 60f6744 ignore them. */
+struct shard_guard {
+    struct point_id id;
+    uint64_t version; /* 0: there is no such point */
+};
+
 struct shard_written {
     uint64_t index;   /* in the log: the operation's number and the new points' version */
     bool visible;     /* to every later read */
     uint64_t changed; /* points changed; 0 until the write is visible */
+    uint64_t chosen;  /* points that its filter has found, or will find about; 0 for a repeat */
 };
 
 /* --- state ------------------------------------------------------------------------------------ */
@@ -337,6 +346,8 @@ struct shard_request {
             struct slice op;             /* as shard/state/op.h encodes it */
             const struct filter *filter; /* that of the op; NULL: the op is from a message */
             enum shard_until until;
+            const struct shard_guard *guards;
+            size_t guards_len;
         } write;
     };
 };
@@ -380,6 +391,7 @@ struct shard_answer {
     uint64_t took_ns;
     uint64_t seen; /* reads of points and WRITE: this entry of the log and all before it can be
                       seen. 0: an earlier version does not say */
+    uint64_t work; /* reads of points and WRITE: steps of filters and edits (base/work.h) */
     /* SEARCH: hits; records[i] belongs to hits[i] and is there if `what` asks for anything. FETCH:
      * a record for each point that was found, in the order of the ids. SCROLL, ORDER: records. */
     const struct shard_hit *hits;

@@ -52,6 +52,10 @@ SENT = (
     ("shard_answer", "seen", "words_counts_rows", ""),
     ("shard_answer", "seen", "counted_rows", ""),
     ("shard_answer", "seen", "written_rows", ""),
+    *(("shard_answer", "work", f"{kind}_rows", "")
+      for kind in ("found", "records", "values", "terms_counts", "words_counts", "counted",
+                   "written")),
+    ("shard_guard", "", "guard_rows", ""),
     ("shard_info", "", INFO, ""),
 )
 # Of a request as a whole: these are in the frame's header, or follow from its kind.

@@ -1,10 +1,11 @@
 #include "shard/filter_rows.h"
 
 #include "base/json.h"
+#include "base/work.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/shard_view.h"
 
-/* Points between two looks at the clock. */
+/* Points between two looks at the clock. A work meter looks sooner where points are costly. */
 #define DEADLINE_POINTS 512
 /* One point by its id costs as much as so many in a walk. */
 #define WALK_COST 4
@@ -24,6 +25,9 @@ struct evaluation {
 
 static enum shoal_err look_at_clock(struct evaluation *e, struct errbuf *why)
 {
+    if (!work_spend(1)) {
+        return work_status(why);
+    }
     if (--e->until_look > 0) {
         return SHOAL_OK;
     }

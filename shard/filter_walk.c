@@ -1,6 +1,7 @@
 #include "shard/filter_walk.h"
 
 #include "base/json.h"
+#include "base/work.h"
 #include "shard/shard_view.h"
 
 #include <assert.h>
@@ -13,9 +14,12 @@ enum shoal_err shard__matches(const struct filter_bound *f, const struct filter_
                               struct slice payload, bool *out, struct errbuf *why)
 {
     *out = false;
+    if (!work_spend(FILTER_POINT_STEPS + payload.len)) {
+        return work_status(why);
+    }
     if (payload.len == 0 || !filter_needs_payload(f->filter)) {
         *out = filter_matches(f, point, NULL);
-        return SHOAL_OK;
+        return work_status(why);
     }
     struct json_doc *doc = NULL;
     enum shoal_err rc = json_parse(payload, &doc, why);
@@ -28,7 +32,7 @@ enum shoal_err shard__matches(const struct filter_bound *f, const struct filter_
     const struct json_value root = json_root(doc);
     *out = filter_matches(f, point, &root);
     json_free(doc);
-    return SHOAL_OK;
+    return work_status(why);
 }
 
 /* --- candidates ------------------------------------------------------------------------------- */
@@ -159,6 +163,9 @@ static enum shoal_err next_candidate(struct filter_walk *w, struct state_seen *o
 enum shoal_err filter_walk_next(struct filter_walk *w, struct state_seen *out, struct errbuf *why)
 {
     for (;;) {
+        if (!work_spend(FILTER_POINT_STEPS)) {
+            return work_status(why);
+        }
         enum shoal_err rc = w->by_ids ? next_candidate(w, out, why)
                                       : state_walk_next(&w->all, out, why);
         if (rc != SHOAL_OK || w->filter == NULL || rows_has(&w->found.sure, out->point.row)) {

@@ -1,5 +1,7 @@
 /* Requests of all kinds: room for the answer, and the call that makes it. */
 #include "shard/shard.h"
+#include "shard/shard_view.h"
+#include "shard/shard_write.h"
 
 #include <assert.h>
 
@@ -134,9 +136,7 @@ static enum shoal_err execute(struct answering a)
         q->words.deadline_ns = deadline_ns;
         return shard_words(a.shard, &q->words, a.arena, &a.out->words, why);
     case SHARD_COUNT: return shard_count(a.shard, q->count.filter, &a.out->count, why);
-    case SHARD_WRITE:
-        return shard_write_parsed(a.shard, q->write.op, q->write.filter, q->write.until,
-                                  deadline_ns, &a.out->written, why);
+    case SHARD_WRITE: return shard__write(a.shard, q, a.out);
     case SHARD_INFO: return answer_info(a);
     case SHARD_SEGMENTS: return answer_segments(a);
     case SHARD_OPTIMIZE: return shard_optimize(a.shard, deadline_ns, why);
@@ -144,6 +144,20 @@ static enum shoal_err execute(struct answering a)
     }
     assert(false && "unknown request");
     return SHOAL_EINVAL;
+}
+
+static enum shoal_err read_points(struct answering a)
+{
+    struct shard_work work;
+    enum shoal_err rc = shard_catch_up(a.shard, &a.q->fresh, a.q->deadline_ns, &a.out->seen,
+                                       &a.out->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    shard__work_begin(a.shard, a.q->deadline_ns, &work);
+    rc = work_end(&work.meter, execute(a), &a.out->why);
+    a.out->work = work.meter.steps;
+    return rc;
 }
 
 enum shoal_err shard_answer(struct shard *s, struct shard_request *q, struct arena *arena,
@@ -155,12 +169,8 @@ enum shoal_err shard_answer(struct shard *s, struct shard_request *q, struct are
         out->rc = err_set(&out->why, SHOAL_EVALIDATION, "limit is out of range");
         return out->rc;
     }
-    if (shard_request_reads(q->kind)) {
-        out->rc = shard_catch_up(s, &q->fresh, q->deadline_ns, &out->seen, &out->why);
-    }
-    if (out->rc == SHOAL_OK) {
-        out->rc = execute((struct answering){ .shard = s, .q = q, .arena = arena, .out = out });
-    }
+    const struct answering a = { .shard = s, .q = q, .arena = arena, .out = out };
+    out->rc = shard_request_reads(q->kind) ? read_points(a) : execute(a);
     if (q->kind == SHARD_WRITE) {
         out->seen = shard_applied(s);
     }

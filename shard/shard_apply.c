@@ -6,7 +6,9 @@
  * outcome.
  *
  * Every other failure fails the whole batch. When memory or disk space is short, the log tries
- * again; damaged data stops it. */
+ * again; damaged data stops it. A long batch is canceled when the process stops, and applied after
+ * the next start. No limit of work refuses anything here: the leader sees to that before the log
+ * (write_survey.h). */
 #include "shard/shard_apply.h"
 #include "base/mem.h"
 #include "shard/filter_walk.h"
@@ -17,6 +19,9 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+
+/* The work of ending a row. */
+#define ROW_STEPS 2048u
 
 /* Which points an operation is about. */
 struct targets {
@@ -51,6 +56,9 @@ static enum shoal_err kill_row(struct applying *a, uint64_t row, struct errbuf *
 {
     struct row_place place;
     const struct state *state = a->s->state;
+    if (!work_spend(ROW_STEPS)) {
+        return work_status(why);
+    }
     enum shoal_err rc = generation_kill(a->g, row, &place);
     if (rc == SHOAL_ENOTFOUND) {
         return err_set(why, SHOAL_ECORRUPT, "a point's row %" PRIu64 " is nowhere", row);
@@ -617,9 +625,8 @@ static enum shoal_err apply_entry(struct applying *a, const struct rlog_entry *e
     return SHOAL_OK;
 }
 
-enum shoal_err applying__run(void *arg, struct store_txn *txn, struct errbuf *why)
+static enum shoal_err apply_entries(struct applying *a, struct store_txn *txn, struct errbuf *why)
 {
-    struct applying *a = arg;
     a->txn = txn;
     generation_unref(a->g); /* of a run before */
     enum shoal_err rc = generation_copy(a->s->current.generation, &a->g);
@@ -650,4 +657,12 @@ enum shoal_err applying__run(void *arg, struct store_txn *txn, struct errbuf *wh
     a->meta.next_row = a->g->next_row;
     a->meta.points = a->g->points;
     return state_meta_put(a->s->state, txn, &a->meta, why);
+}
+
+enum shoal_err applying__run(void *arg, struct store_txn *txn, struct errbuf *why)
+{
+    struct applying *a = arg;
+    struct shard_work work;
+    shard__work_begin(a->s, 0, &work);
+    return work_end(&work.meter, apply_entries(a, txn, why), why);
 }

@@ -50,8 +50,14 @@ void shard__build_init(struct shard *s, const struct shard_config *config)
     builder_init(&s->builder, &builder);
 }
 
+/* Filters that run when the process begins to stop get so long to end. */
+#define STOP_GRACE_NS UINT64_C(1000000000)
+
 void shard_cancel_builds(struct shard *s)
 {
+    uint64_t not_yet = 0;
+    (void)atomic_compare_exchange_strong(&s->stop_ns, &not_yet,
+                                         clock_mono_ns(s->config.clock) + STOP_GRACE_NS);
     pacer_stop(&s->pacer);
     builder_cancel(&s->builder);
 }

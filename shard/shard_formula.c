@@ -1,5 +1,6 @@
 /* Listed points, scored by a formula: the payload of each is read where it lies, so that none has
  * to travel to whoever asks. */
+#include "base/work.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter/formula.h"
 #include "shard/shard_search.h"
@@ -46,7 +47,9 @@ enum shoal_err search__formula_score(const struct search_formula *f, size_t i,
         root = json_root(doc);
         point.payload = &root;
     }
-    rc = formula_score(&f->formula, &point, score, why);
+    rc = work_spend(FILTER_POINT_STEPS + payload.len)
+             ? formula_score(&f->formula, &point, score, why)
+             : work_status(why);
 done:
     json_free(doc);
     return rc;

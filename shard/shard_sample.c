@@ -6,7 +6,10 @@ static enum shoal_err scan(void *arg, const struct shard_query *q, struct shard_
 {
     struct shard *s = arg;
     struct shard_plan plan;
-    const enum shoal_err rc = shard_search(s, q, hits, len, &plan, NULL);
+    struct shard_work work;
+    shard__work_begin(s, q->deadline_ns, &work);
+    const enum shoal_err rc = work_end(&work.meter, shard_search(s, q, hits, len, &plan, NULL),
+                                       NULL);
     struct generation *g = shard__pin(s);
     *applied = g->applied;
     generation_unref(g);

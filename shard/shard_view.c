@@ -13,6 +13,8 @@
 #define VIEW_TRIES 4
 /* To read the payloads of as many takes 30 ms. */
 #define LONG_POINTS 100000u
+/* A heavier filter may take long over few points, too. */
+#define LONG_WEIGHT 256u
 
 /* --- calls ------------------------------------------------------------------------------------ */
 
@@ -59,6 +61,24 @@ enum shoal_err shard__check_deadline(const struct shard *s, uint64_t deadline_ns
         return SHOAL_OK;
     }
     return err_set(why, SHOAL_ETIMEOUT, "the deadline passed");
+}
+
+static enum shoal_err check_work(const void *arg)
+{
+    const struct shard_work *w = arg;
+    const uint64_t stop_ns = atomic_load_explicit(&w->shard->stop_ns, memory_order_relaxed);
+    if (stop_ns != 0 && clock_mono_ns(w->shard->config.clock) >= stop_ns) {
+        return SHOAL_ECANCELED;
+    }
+    return shard__check_deadline(w->shard, w->deadline_ns, NULL);
+}
+
+void shard__work_begin(const struct shard *s, uint64_t deadline_ns, struct shard_work *w)
+{
+    *w = (struct shard_work){ .meter = { .check = check_work, .arg = w },
+                              .shard = s,
+                              .deadline_ns = deadline_ns };
+    work_begin(&w->meter);
 }
 
 bool shard__has_all_rows(const struct shard *s)
@@ -155,6 +175,9 @@ enum shoal_err shard__view_begin_filtered(struct shard *s, const struct filter *
                                           struct shard_view *v, struct errbuf *why)
 {
     bool is_long = false;
+    if (filter_weight(f) > LONG_WEIGHT) {
+        return shard__view_begin_long(s, v, why);
+    }
     enum shoal_err rc = shard__view_begin(s, v, why);
     if (rc != SHOAL_OK || f == NULL || v->g->points < LONG_POINTS || !filter_needs_payload(f)) {
         return rc;

@@ -16,6 +16,7 @@
 #ifndef SHOAL_SHARD_SHARD_VIEW_H
 #define SHOAL_SHARD_SHARD_VIEW_H
 
+#include "base/work.h"
 #include "shard/field/field.h"
 #include "shard/field/json_path.h"
 #include "shard/filter/filter.h"
@@ -42,6 +43,14 @@ enum shoal_err shard__check_health(struct shard *s, struct errbuf *why);
 /* SHOAL_ETIMEOUT when the deadline has passed (0: none), SHOAL_ECANCELED when the shard closes. */
 enum shoal_err shard__check_deadline(const struct shard *s, uint64_t deadline_ns,
                                      struct errbuf *why);
+/* A work meter (base/work.h) that stops at the deadline (0: none), when the shard closes, and soon
+ * after the process begins to stop. The caller ends it with work_end. */
+struct shard_work {
+    struct work_meter meter;
+    const struct shard *shard;
+    uint64_t deadline_ns;
+};
+void shard__work_begin(const struct shard *s, uint64_t deadline_ns, struct shard_work *w);
 /* Whether the generations have a row for every point. Not when a segment could not be opened. */
 bool shard__has_all_rows(const struct shard *s);
 /* Points of the generation and those whose rows it lacks. */

@@ -3,9 +3,16 @@
  * An operation is checked before it is logged, so that what is refused by its own form leaves no
  * trace. A retry of an operation that was applied is answered from what is remembered of it. What
  * makes rows may have to wait until they can be sealed (upkeep/pacer.h), and what grows needs room
- * (upkeep/admission.h). */
+ * (upkeep/admission.h). A costly filter is evaluated here and not in the log (write_survey.h).
+ *
+ * A write with such a filter or with guards depends on the state. It passes the gate alone, and
+ * looks at the state when all earlier entries are applied. */
+#include "shard/shard_write.h"
+
 #include "base/mem.h"
+#include "shard/filter/filter_lookup.h"
 #include "shard/shard_private.h"
+#include "shard/write_survey.h"
 
 #include <inttypes.h>
 
@@ -25,6 +32,10 @@ struct shard_write {
     enum shard_until until;
     uint64_t deadline_ns;
     struct generation *inside; /* as the call came in */
+    const struct shard_guard *guards;
+    size_t guards_len;
+    struct write_survey survey;
+    bool is_repeat;
 };
 
 /* --- admission -------------------------------------------------------------------------------- */
@@ -114,7 +125,8 @@ static enum shoal_err admit_op(const struct shard_write *w, int64_t *cost, struc
     if (rc != SHOAL_EFULL || !by_filter) {
         return rc;
     }
-    rc = shard__count(s, w->inside, w->op.filter, &points, why);
+    points = w->survey.matches;
+    rc = w->survey.is_counted ? SHOAL_OK : shard__count(s, w->inside, w->op.filter, &points, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -186,15 +198,145 @@ static void await_soon(struct shard *s, uint64_t index, uint64_t deadline_ns)
     current_wait_applied(&s->current, index, s->config.clock, until_ns);
 }
 
-static enum shoal_err propose(const struct shard_write *w, struct shard_written *out,
-                              struct errbuf *why)
+struct appended {
+    uint64_t index; /* 0: it is not known to be committed */
+    struct rlog_result result;
+};
+
+/* The caller is inside the gate. */
+static enum shoal_err append(const struct shard_write *w, struct slice entry, enum rlog_until until,
+                             struct appended *out, struct errbuf *why)
 {
-    struct rlog_result result = { .rc = SHOAL_OK };
-    uint64_t index = 0;
+    const enum shoal_err rc = rlog_propose_wait(w->s->rlog, entry, until, w->deadline_ns,
+                                                &out->index, &out->result, why);
+    if (rc == SHOAL_ETIMEOUT && out->index == 0) {
+        atomic_store(&w->s->gate.in_doubt, true);
+    }
+    return rc;
+}
+
+static uint64_t lead_index(struct shard *s)
+{
+    struct rlog_status status;
+    rlog_status(s->rlog, &status);
+    return status.lead_index;
+}
+
+/* Waits until all that was proposed before is applied. The caller is inside the gate alone. An
+ * entry that changes nothing shows that, and fails at once if another replica leads by now. */
+static enum shoal_err drain_log(const struct shard_write *w, struct errbuf *why)
+{
+    struct shard *s = w->s;
+    struct rlog_status status;
+    rlog_status(s->rlog, &status);
+    if (!atomic_load(&s->gate.in_doubt) && status.applied_index >= status.lead_index &&
+        status.applied_index >= status.last_index) {
+        return SHOAL_OK;
+    }
+    const struct op nothing = { .kind = OP_DELETE,
+                                .filter_json = SLICE_LIT("{\"must\":[{\"has_id\":[]}]}") };
+    struct appended barrier;
+    struct buf entry;
+    buf_init(&entry, RLOG_ENTRY_MAX);
+    enum shoal_err rc = op_encode(&entry, &nothing);
+    if (rc == SHOAL_OK) {
+        rc = append(w, buf_slice(&entry), RLOG_APPLIED, &barrier, why);
+    }
+    buf_release(&entry);
+    if (rc == SHOAL_OK) {
+        atomic_store(&s->gate.in_doubt, false);
+    }
+    return rc;
+}
+
+static enum shoal_err check_guards(const struct shard_write *w, struct errbuf *why)
+{
+    struct shard_view v;
+    enum shoal_err rc = shard__view_begin(w->s, &v, why);
+    if (rc == SHOAL_OK && generation_is_closed(v.g)) {
+        rc = err_set(why, SHOAL_ECONFLICT, "%s", SHARD_CLOSED_TEXT);
+    }
+    for (size_t i = 0; i < w->guards_len && rc == SHOAL_OK; i++) {
+        struct state_point p = { .version = 0 };
+        rc = state_point_get(v.state, v.txn, &w->guards[i].id, &p, why);
+        if (rc == SHOAL_OK || rc == SHOAL_ENOTFOUND) {
+            rc = p.version == w->guards[i].version
+                     ? SHOAL_OK
+                     : err_set(why, SHOAL_EEXISTS, "another write has changed a point meanwhile");
+        }
+    }
+    shard__view_end(&v);
+    return rc;
+}
+
+/* Makes the entry of a write that depends on the state; the caller is inside the gate alone. The
+ * entry stays empty if the points of a resolved filter have changed too much for a brief look. */
+static enum shoal_err make_entry(struct shard_write *w, struct buf *entry, struct errbuf *why)
+{
+    struct state_outcome outcome;
+    bool is_fresh = true;
+    const uint64_t led_from = lead_index(w->s);
+    enum shoal_err rc = drain_log(w, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = recall(w, &outcome, why); /* an earlier try may have been under way */
+    w->is_repeat = rc == SHOAL_OK;
+    if (rc == SHOAL_ENOTFOUND) {
+        rc = check_guards(w, why);
+    }
+    if (rc == SHOAL_OK && w->survey.is_resolved) {
+        rc = write_survey_refresh(&w->survey, true, &is_fresh, why);
+    }
+    if (rc != SHOAL_OK || !is_fresh) {
+        return rc;
+    }
+    rc = w->survey.is_resolved ? write_survey_encode(&w->survey, entry, why)
+                               : buf_append_slice(entry, w->bytes);
+    return rc == SHOAL_OK && lead_index(w->s) != led_from
+               ? err_set(why, SHOAL_ENOTLEADER, "another replica has led meanwhile")
+               : rc;
+}
+
+/* *is_tried is false if the survey has to catch up first. */
+static enum shoal_err pass_gate(struct shard_write *w, enum rlog_until until, bool *is_tried,
+                                struct appended *out, struct errbuf *why)
+{
+    struct shard *s = w->s;
+    struct write_ticket ticket = { .is_exclusive = w->guards_len > 0 || w->survey.is_resolved };
+    struct buf made;
+    if (!write_gate_enter(&s->gate, &ticket, s->config.clock, w->deadline_ns)) {
+        return err_set(why, SHOAL_ETIMEOUT,
+                       "the deadline passed while earlier writes were applied");
+    }
+    buf_init(&made, RLOG_ENTRY_MAX);
+    enum shoal_err rc = ticket.is_exclusive ? make_entry(w, &made, why) : SHOAL_OK;
+    const struct slice entry = ticket.is_exclusive ? buf_slice(&made) : w->bytes;
+    *is_tried = entry.len > 0;
+    if (rc == SHOAL_OK && *is_tried) {
+        rc = append(w, entry, until, out, why);
+    }
+    write_gate_leave(&s->gate, &ticket);
+    buf_release(&made);
+    return rc;
+}
+
+static enum shoal_err propose(struct shard_write *w, struct shard_written *out, struct errbuf *why)
+{
+    struct appended entry = { .index = 0 };
+    bool is_tried = false;
     const bool visible = w->until != SHARD_DURABLE && w->until != SHARD_SOON;
-    enum shoal_err rc = rlog_propose_wait(w->s->rlog, w->bytes,
-                                          visible ? RLOG_APPLIED : RLOG_COMMITTED, w->deadline_ns,
-                                          &index, &result, why);
+    enum shoal_err rc = SHOAL_OK;
+    while (rc == SHOAL_OK && !is_tried) {
+        bool is_fresh = false;
+        if (w->survey.is_resolved) {
+            rc = write_survey_refresh(&w->survey, false, &is_fresh, why);
+        }
+        if (rc == SHOAL_OK) {
+            rc = pass_gate(w, visible ? RLOG_APPLIED : RLOG_COMMITTED, &is_tried, &entry, why);
+        }
+    }
+    const uint64_t index = entry.index;
     if (rc == SHOAL_ETIMEOUT && w->until == SHARD_IN_TIME && index > 0) {
         *out = (struct shard_written){ .index = index };
         return SHOAL_OK;
@@ -209,7 +351,7 @@ static enum shoal_err propose(const struct shard_write *w, struct shard_written 
         await_soon(w->s, index, w->deadline_ns);
     }
     *out = (struct shard_written){ .index = index,
-                                   .changed = visible ? result.value : 0,
+                                   .changed = visible ? entry.result.value : 0,
                                    .visible = visible };
     /* Another try of it may have been applied first; then that one's index is the answer. The write
      * is done in any case, so a failure to look does not fail it. */
@@ -296,42 +438,78 @@ static enum shoal_err check(struct shard_write *w, struct arena *arena, struct e
     return op_check(&w->op, &w->inside->schema, arena, why);
 }
 
-enum shoal_err shard_write_parsed(struct shard *s, struct slice op, const struct filter *filter,
-                                  enum shard_until until, uint64_t deadline_ns,
-                                  struct shard_written *out, struct errbuf *why)
+static enum shoal_err survey_and_propose(struct shard_write *w, struct shard_written *out,
+                                         struct errbuf *why)
 {
-    *out = (struct shard_written){ .index = 0 };
-    struct arena arena;
-    struct state_outcome outcome;
-    arena_init(&arena, DECODE_BYTES_MAX);
-    struct shard_write w = {
-        .s = s, .bytes = op, .until = until, .deadline_ns = deadline_ns, .inside = shard__enter(s)
-    };
-    enum shoal_err rc = shard__check_health(s, why);
-    if (rc != SHOAL_OK) {
-        goto done;
+    enum shoal_err rc = SHOAL_OK;
+    if (write_survey_is_needed(&w->survey)) {
+        rc = only_follows(w->s) ? err_set(why, SHOAL_ENOTLEADER, "this replica does not lead")
+                                : write_survey_run(&w->survey, w->deadline_ns, why);
     }
-    rc = op_decode(op, &arena, &w.op, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = takes_away(w->op.kind) ? propose(w, out, why) : propose_growth(w, out, why);
+    if (w->op.points_len == 0 && w->op.filter != NULL && !w->is_repeat) {
+        struct filter_ids named = { .len = 0 };
+        (void)filter_candidates(w->op.filter, &named);
+        const uint64_t expected = w->survey.is_counted ? w->survey.matches : named.len;
+        out->chosen = out->visible ? out->changed : expected;
+    }
+    return rc;
+}
+
+static enum shoal_err write_op(struct shard_write *w, const struct filter *filter,
+                               struct arena *arena, struct shard_written *out, struct errbuf *why)
+{
+    struct state_outcome outcome;
+    enum shoal_err rc = shard__check_health(w->s, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = op_decode(w->bytes, arena, &w->op, why);
     if (rc == SHOAL_ECORRUPT) { /* the caller's bytes, not ours */
         rc = err_set(why, SHOAL_EINVAL, "%s", err_why(why, rc));
     }
     if (rc != SHOAL_OK) {
-        goto done;
+        return rc;
     }
-    w.op.filter = filter;
-    rc = check(&w, &arena, why);
+    w->op.filter = filter;
+    rc = check(w, arena, why);
     if (rc != SHOAL_OK) {
-        goto done;
+        return rc;
     }
-    rc = recall(&w, &outcome, why);
-    if (rc == SHOAL_ENOTFOUND && !shard__takes(w.inside, w.op.kind)) {
-        rc = err_set(why, SHOAL_ECONFLICT, "%s", SHARD_CLOSED_TEXT); /* and leaves no entry */
-    } else if (rc == SHOAL_ENOTFOUND) {
-        rc = takes_away(w.op.kind) ? propose(&w, out, why) : propose_growth(&w, out, why);
-    } else if (rc == SHOAL_OK) {
-        rc = answer_again(&outcome, out, why);
+    rc = recall(w, &outcome, why);
+    if (rc != SHOAL_ENOTFOUND) {
+        return rc == SHOAL_OK ? answer_again(&outcome, out, why) : rc;
     }
-done:
+    if (!shard__takes(w->inside, w->op.kind)) {
+        return err_set(why, SHOAL_ECONFLICT, "%s", SHARD_CLOSED_TEXT); /* and leaves no entry */
+    }
+    return survey_and_propose(w, out, why);
+}
+
+enum shoal_err shard__write(struct shard *s, const struct shard_request *q,
+                            struct shard_answer *out)
+{
+    struct arena arena;
+    struct shard_work work;
+    struct shard_write w = { .s = s,
+                             .bytes = q->write.op,
+                             .until = q->write.until,
+                             .deadline_ns = q->deadline_ns,
+                             .inside = shard__enter(s),
+                             .guards = q->write.guards,
+                             .guards_len = q->write.guards_len };
+    arena_init(&arena, DECODE_BYTES_MAX);
+    write_survey_init(&w.survey, s, &w.op);
+    shard__work_begin(s, q->deadline_ns, &work);
+    out->written = (struct shard_written){ .index = 0 };
+    const enum shoal_err rc = write_op(&w, q->write.filter, &arena, &out->written, &out->why);
+    /* Each step of the write has asked the meter before it used a result. */
+    (void)work_end(&work.meter, rc, NULL);
+    out->work = work.meter.steps;
+    write_survey_release(&w.survey);
     shard__leave(s, w.inside);
     arena_release(&arena);
     return rc;
@@ -340,7 +518,13 @@ done:
 enum shoal_err shard_write(struct shard *s, struct slice op, enum shard_until until,
                            uint64_t deadline_ns, struct shard_written *out, struct errbuf *why)
 {
-    return shard_write_parsed(s, op, NULL, until, deadline_ns, out, why);
+    const struct shard_request q = { .kind = SHARD_WRITE,
+                                     .deadline_ns = deadline_ns,
+                                     .write = { .op = op, .until = until } };
+    struct shard_answer answer = { .rc = SHOAL_OK };
+    const enum shoal_err rc = shard__write(s, &q, &answer);
+    *out = answer.written;
+    return rc == SHOAL_OK ? rc : err_set(why, rc, "%s", err_why(&answer.why, rc));
 }
 
 enum shoal_err shard_set_schema(struct shard *s, const struct schema *schema, uint64_t deadline_ns,

@@ -244,6 +244,11 @@ static const struct message_row search_rows[] = {
 static const struct message_table search = { TABLE(search_rows, 29), .fits = is_search };
 #undef OF
 
+#define OF struct shard_guard
+static const struct message_row guard_rows[] = { FIELD(id, 0), FIELD(version, UINT64_MAX) };
+static const struct message_table guard = { TABLE(guard_rows, 2) };
+#undef OF
+
 #define OF struct shard_request
 static const struct message_row fetch_rows[] = {
     FIELD(shard, UINT64_MAX),       FIELD(what.with_payload, 0),
@@ -321,6 +326,7 @@ static const struct message_row write_rows[] = {
     FIELD(write.until, SHARD_VISIBLE),
     FIELD(write.op.len, WIRE_MESSAGE_MAX),
     FIELD(flow, UINT64_MAX),
+    LIST(write.guards, write.guards_len, WIRE_POINTS_MAX, guard),
     FIELD_AS(ROW_RAW_BYTES, write.op),
 };
 static const struct message_table write = { TABLE(write_rows, 3) };
@@ -337,6 +343,7 @@ static const struct message_row found_rows[] = {
     FIELD(took_ns, UINT64_MAX),
     FIELD_AS(ROW_CHARS, plan.text),
     FIELD(seen, UINT64_MAX),
+    FIELD(work, UINT64_MAX),
 };
 static const struct message_table found = { TABLE(found_rows, 6),
                                             .spaces_at = offsetof(OF, spaces) };
@@ -347,6 +354,7 @@ static const struct message_row records_rows[] = {
     FIELD_AS(ROW_ID_OR_NIL, next),
     LIST_BY(RULE_ALSO | RULE_OR_NONE, orders, len, WIRE_POINTS_MAX, order_value),
     FIELD(seen, UINT64_MAX),
+    FIELD(work, UINT64_MAX),
 };
 static const struct message_table records = { TABLE(records_rows, 4),
                                               .spaces_at = offsetof(OF, spaces) };
@@ -355,33 +363,39 @@ static const struct message_row values_rows[] = {
     LIST(facets, len, WIRE_POINTS_MAX, facet_value),
     FIELD(more, 0),
     FIELD(seen, UINT64_MAX),
+    FIELD(work, UINT64_MAX),
 };
 static const struct message_table values = { TABLE(values_rows, 2) };
 
 static const struct message_row terms_counts_rows[] = {
-    FIELD(terms.rows, UINT64_MAX),
-    FIELD(terms.len, WIRE_TERMS_MAX),
-    FIELD(seen, UINT64_MAX),
-    RAW(terms.counts, terms.len),
+    FIELD(terms.rows, UINT64_MAX), FIELD(terms.len, WIRE_TERMS_MAX), FIELD(seen, UINT64_MAX),
+    FIELD(work, UINT64_MAX),       RAW(terms.counts, terms.len),
 };
 static const struct message_table terms_counts = { TABLE(terms_counts_rows, 2) };
 
 static const struct message_row words_counts_rows[] = {
     FIELD(words.texts, UINT64_MAX),   FIELD(words.tokens, UINT64_MAX),
     FIELD(words.len, WIRE_WORDS_MAX), FIELD(seen, UINT64_MAX),
-    RAW(words.codes, words.len),      RAW(words.counts, words.len),
+    FIELD(work, UINT64_MAX),          RAW(words.codes, words.len),
+    RAW(words.counts, words.len),
 };
 static const struct message_table words_counts = { TABLE(words_counts_rows, 3) };
 
 static const struct message_row counted_rows[] = {
     FIELD(count, UINT64_MAX),
     FIELD(seen, UINT64_MAX),
+    FIELD(work, UINT64_MAX),
 };
 static const struct message_table counted = { TABLE(counted_rows, 1) };
 
 static const struct message_row written_rows[] = {
-    FIELD(written.index, UINT64_MAX), FIELD(written.visible, 0), FIELD(written.changed, UINT64_MAX),
-    FIELD(session, SESSION_TEXT_MAX), FIELD(seen, UINT64_MAX),
+    FIELD(written.index, UINT64_MAX),
+    FIELD(written.visible, 0),
+    FIELD(written.changed, UINT64_MAX),
+    FIELD(session, SESSION_TEXT_MAX),
+    FIELD(seen, UINT64_MAX),
+    FIELD(work, UINT64_MAX),
+    FIELD(written.chosen, UINT64_MAX),
 };
 static const struct message_table written = { TABLE(written_rows, 2) };
 #undef OF

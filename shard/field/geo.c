@@ -1,5 +1,7 @@
 #include "shard/field/geo.h"
 
+#include "base/work.h"
+
 #include <math.h>
 
 /* IUGG mean radius, in metres. */
@@ -47,6 +49,9 @@ static bool on_segment(struct geo_point a, struct geo_point b, struct geo_point 
 static enum side ring_side(const struct geo_ring *ring, struct geo_point p)
 {
     bool inside = false;
+    if (!work_spend(4 * ring->len)) {
+        return OUTSIDE;
+    }
     for (size_t i = 0; i + 1 < ring->len; i++) {
         struct geo_point a = ring->points[i];
         struct geo_point b = ring->points[i + 1];

@@ -1,5 +1,7 @@
 #include "shard/field/geo_cells.h"
 
+#include "base/work.h"
+
 #include <assert.h>
 #include <math.h>
 #include <stdlib.h>
@@ -183,6 +185,9 @@ static bool edge_touches(struct geo_point a, struct geo_point b, const struct re
 
 static bool ring_touches(const struct geo_ring *ring, const struct rect *r)
 {
+    if (!work_spend(4 * ring->len)) {
+        return false;
+    }
     for (size_t i = 0; i + 1 < ring->len; i++) {
         if (edge_touches(ring->points[i], ring->points[i + 1], r)) {
             return true;

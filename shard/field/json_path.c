@@ -1,5 +1,7 @@
 #include "shard/field/json_path.h"
 
+#include "base/work.h"
+
 #include <assert.h>
 #include <inttypes.h>
 
@@ -177,6 +179,8 @@ static bool walk_from(struct path_walk *w, const struct json_step *steps, size_t
         w->n++;
         return w->found(w->arg, value);
     }
+    /* One walk is as short as the value, so it is counted but never cut. */
+    (void)work_spend(8 + 2 * json_len(value));
     if (steps->kind == JSON_STEP_KEY) {
         struct json_value member;
         return !json_get_slice(value, steps->key, &member) ||

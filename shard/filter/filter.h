@@ -94,6 +94,11 @@ SHOAL_MUST_CHECK enum shoal_err filter_has_words(struct slice path, struct slice
 bool filter_is_empty(const struct filter *f);
 /* False when a point's id and vectors decide, so that payloads need not be read. */
 bool filter_needs_payload(const struct filter *f);
+/* About how many simple conditions cost as much as the filter. Lists of ids or values add nothing,
+ * since they are searched by halves. */
+uint64_t filter_weight(const struct filter *f);
+/* A filter up to this weight costs little more than reading the payloads. */
+#define FILTER_LIGHT_WEIGHT_MAX 8u
 
 /* What is asked of a point beside its payload. */
 struct filter_point {
@@ -111,7 +116,7 @@ struct filter_bound {
 };
 
 /* Does the point match? `payload` is its JSON object, or NULL for a point without payload.
- * Allocates nothing. */
+ * Allocates nothing. The answer is void if the thread's work is stopped (base/work.h). */
 bool filter_matches(const struct filter_bound *b, const struct filter_point *point,
                     const struct json_value *payload);
 

@@ -1,4 +1,5 @@
 /* Asking a filter of one point. Nothing here allocates or fails. */
+#include "base/work.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter/filter_tree.h"
 
@@ -33,7 +34,7 @@ static uint64_t count_holding(const struct filter_bound *b, const struct filter_
                               const struct json_value *payload)
 {
     uint64_t n = 0;
-    for (size_t i = 0; i < list->len && n < enough; i++) {
+    for (size_t i = 0; i < list->len && n < enough && work_spend(FILTER_STEPS); i++) {
         const struct filter_condition *c = &list->items[i];
         n += c->kind->holds(b, c, point, payload);
     }
@@ -45,7 +46,7 @@ bool filter__clause_holds(const struct filter_bound *b, const struct filter_clau
 {
     for (size_t i = 0; i < clause->must.len; i++) {
         const struct filter_condition *c = &clause->must.items[i];
-        if (!c->kind->holds(b, c, point, payload)) {
+        if (!work_spend(FILTER_STEPS) || !c->kind->holds(b, c, point, payload)) {
             return false;
         }
     }
@@ -65,6 +66,40 @@ bool filter_is_empty(const struct filter *f)
 {
     return f == NULL || (f->root.must.len == 0 && f->root.should.len == 0 &&
                          f->root.must_not.len == 0 && !f->root.has_min_should);
+}
+
+static uint64_t clause_weight(const struct filter_clause *clause);
+
+static uint64_t condition_weight(const struct filter_condition *c)
+{
+    if (c->kind->has_clause) {
+        return 1 + clause_weight(c->of);
+    }
+    const struct filter_field *f = c->kind == &filter_condition_field ? c->of : NULL;
+    uint64_t weight = 1;
+    for (size_t i = 0; f != NULL && i < f->len; i++) {
+        const struct filter_test *test = &f->tests[i];
+        weight += test->kind->weight != NULL ? test->kind->weight(test->of) : 0;
+    }
+    return weight;
+}
+
+static uint64_t clause_weight(const struct filter_clause *clause)
+{
+    const struct filter_conditions *lists[] = { &clause->must, &clause->should, &clause->must_not,
+                                                &clause->min_should };
+    uint64_t weight = 0;
+    for (size_t l = 0; l < sizeof(lists) / sizeof(lists[0]); l++) {
+        for (size_t i = 0; i < lists[l]->len; i++) {
+            weight += condition_weight(&lists[l]->items[i]);
+        }
+    }
+    return weight;
+}
+
+uint64_t filter_weight(const struct filter *f)
+{
+    return f == NULL ? 0 : clause_weight(&f->root);
 }
 
 bool filter_needs_payload(const struct filter *f)

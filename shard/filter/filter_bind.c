@@ -1,5 +1,6 @@
 #include "shard/filter/filter_bind.h"
 
+#include "base/work.h"
 #include "shard/filter/filter_tree.h"
 
 #include <assert.h>
@@ -97,6 +98,9 @@ static enum shoal_err bind_clause(struct binding *b, const struct filter_clause 
 
 static enum shoal_err bind_condition(struct binding *b, const struct filter_condition *c)
 {
+    if (!work_spend(FILTER_STEPS + b->nested.len)) {
+        return work_status(b->why);
+    }
     if (c->kind == &filter_condition_field) {
         return bind_field(b, c);
     }

@@ -1,5 +1,6 @@
 /* Conditions on the payload: tests of the values at a path, is_empty, is_null, nested. */
 #include "base/buf.h"
+#include "base/work.h"
 #include "shard/filter/filter_bind.h"
 #include "shard/filter/filter_parser.h"
 #include "shard/filter/filter_verdict.h"
@@ -207,7 +208,7 @@ static void print_field(struct json_writer *w, const struct filter_condition *c)
 static bool test_holds(const struct asking *a, const struct filter_test *test, struct json_value v)
 {
     const void *bound = test->binds ? filter__bound_to(a->bound, test->of) : NULL;
-    return test->kind->holds(test->of, bound, v);
+    return work_spend(FILTER_STEPS + json_len(v)) && test->kind->holds(test->of, bound, v);
 }
 
 static bool some_test_holds(const struct asking *a, const struct filter_field *f,
@@ -236,7 +237,7 @@ static bool found_value(void *arg, struct json_value v)
     }
     struct json_iter it = json_iter(v);
     struct json_value element;
-    while (!a->answer && json_next(&it, NULL, &element)) {
+    while (!a->answer && work_spend(1) && json_next(&it, NULL, &element)) {
         a->answer = some_test_holds(a, f, element);
     }
     return !a->answer;
@@ -398,7 +399,7 @@ const struct filter_condition_kind filter_condition_is_empty = {
 static bool found_null(void *arg, struct json_value v)
 {
     struct asking *a = arg;
-    a->answer = filter__value_is_null(v);
+    a->answer = work_spend(json_len(v)) && filter__value_is_null(v);
     return !a->answer;
 }
 

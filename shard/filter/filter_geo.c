@@ -397,6 +397,16 @@ static enum shoal_err look_up_polygon(const struct test_lookup *l, const void *t
     return look_up_shape(l, &(struct geo_shape){ .polygon = test }, out, why);
 }
 
+static size_t polygon_weight(const void *test)
+{
+    const struct geo_polygon *g = test;
+    size_t corners = g->exterior.len;
+    for (size_t i = 0; i < g->interiors_len; i++) {
+        corners += g->interiors[i].len;
+    }
+    return corners / 8;
+}
+
 const struct filter_test_kind filter_test_geo_polygon = {
     .key = "geo_polygon",
     .size = sizeof(struct geo_polygon),
@@ -404,5 +414,6 @@ const struct filter_test_kind filter_test_geo_polygon = {
     .print = print_polygon,
     .holds = is_in_polygon,
     .look_up = look_up_polygon,
+    .weight = polygon_weight,
     .needs = needs_places,
 };

@@ -5,6 +5,7 @@
  * a range over half of a shard costs more than a hundred payloads. */
 #include "shard/filter/filter_lookup.h"
 
+#include "base/work.h"
 #include "shard/filter/filter_bind.h"
 #include "shard/filter/filter_tree.h"
 #include "shard/filter/filter_verdict.h"
@@ -19,6 +20,8 @@
  * many bitmaps of all rows there ever were. */
 #define BYTES_ENOUGH ((size_t)64 << 20)
 #define BITMAPS_ENOUGH 32u
+/* The work of a condition beside its postings and the words of a bitmap. */
+#define LOOKUP_STEPS 256u
 
 static enum shoal_err look_up_clause(struct lookup *l, const struct filter_clause *c,
                                      struct verdict *out, struct errbuf *why);
@@ -84,6 +87,9 @@ static enum shoal_err look_up(struct lookup *l, const struct filter_condition *c
                               struct verdict *out, struct errbuf *why)
 {
     *out = verdict_unknown();
+    if (!work_spend(LOOKUP_STEPS + l->nested.len + l->rows / 64)) {
+        return work_status(why);
+    }
     if (l->postings.arena->used > l->enough) {
         return SHOAL_OK;
     }
@@ -273,6 +279,7 @@ enum shoal_err filter_look_up(const struct filter *f, const struct state *state,
         .bound = &out->bound,
         .fields = { .state = state, .txn = txn, .arena = arena },
         .enough = BYTES_ENOUGH + BITMAPS_ENOUGH * (size_t)(meta.next_row / 8),
+        .rows = meta.next_row,
         .out = out,
     };
     rc = look_up_clause(&l, &f->root, &v, why);

@@ -21,6 +21,9 @@
  * has a limit of its own (filter_lookup.c). */
 #define FILTER_LOOKUP_BYTES_MAX ((size_t)1 << 40)
 
+/* The work (base/work.h) of finding one point in state.mdb. */
+#define FILTER_POINT_STEPS 128u
+
 struct filter_found {
     struct filter_bound bound; /* to ask the rows in between with */
     struct rows sure;

@@ -1,5 +1,6 @@
 /* Conditions on a point itself: has_id, has_vector, slice. */
 #include "base/hash.h"
+#include "base/work.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter/filter_parser.h"
 #include "shard/filter/filter_verdict.h"
@@ -90,6 +91,9 @@ static enum shoal_err look_up_ids(struct lookup *l, const struct filter_conditio
     (void)field;
     for (size_t i = 0; i < ids->len; i++) {
         struct state_point point;
+        if (!work_spend(FILTER_POINT_STEPS)) {
+            return work_status(why);
+        }
         enum shoal_err rc = state_point_get(p->state, p->txn, &ids->ids[i], &point, why);
         if (rc == SHOAL_ENOTFOUND) {
             continue;

@@ -1,4 +1,5 @@
 /* Tests of the characters of a text: match.prefix, match.substring. */
+#include "base/work.h"
 #include "shard/filter/filter_parser.h"
 #include "shard/filter/filter_verdict.h"
 
@@ -25,7 +26,7 @@ static bool begins_with(const void *test, const void *bound, struct json_value v
     const struct slice *prefix = test;
     struct slice text;
     (void)bound;
-    return json_string(v, &text) && text.len >= prefix->len &&
+    return json_string(v, &text) && text.len >= prefix->len && work_spend(prefix->len / 8) &&
            (prefix->len == 0 || memcmp(text.data, prefix->data, prefix->len) == 0);
 }
 
@@ -72,8 +73,8 @@ const struct filter_test_kind filter_test_prefix = {
 
 bool filter__text_has(struct slice text, struct slice part)
 {
-    return part.len == 0 ||
-           (text.len >= part.len && memmem(text.data, text.len, part.data, part.len) != NULL);
+    return part.len == 0 || (text.len >= part.len && work_spend(text.len) &&
+                             memmem(text.data, text.len, part.data, part.len) != NULL);
 }
 
 static bool contains(const void *test, const void *bound, struct json_value v)

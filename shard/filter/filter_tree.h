@@ -28,6 +28,9 @@
 #define FILTER_MATCHES(X) \
     X(value) X(any) X(except) X(text) X(text_any) X(phrase) X(prefix) X(substring)
 
+/* The work (base/work.h) of asking one condition, or one test of one value. */
+#define FILTER_STEPS 16u
+
 /* --- the tree --------------------------------------------------------------------------------- */
 
 struct filter_condition {
@@ -143,6 +146,7 @@ struct filter_test_kind {
     bool (*looks_for_some)(const void *test); /* NULL: yes */
     unsigned (*needs)(const void *test);
     size_t (*values_len)(const void *test); /* NULL: 0 */
+    size_t (*weight)(const void *test);     /* what it adds to filter_weight; NULL: 0 */
     /* For tests that mean something else with an index of the path: whether this one does, and what
      * it is with that index (NULL: none). SHOAL_ENOMEM. */
     bool (*binds)(const void *test);

@@ -63,6 +63,7 @@ struct lookup {
     struct slice nested; /* path of the elements that are asked; empty: whole payloads */
     struct field_finder fields;
     size_t enough; /* bytes of the arena after which nothing more is looked up */
+    uint64_t rows; /* that there ever were */
     struct filter_found *out;
 };
 

@@ -5,6 +5,7 @@
  * matches nothing. Without a text index words are runs of letters and digits in any case, as in
  * Qdrant since 1.20. A text that contains the bytes asked for also matches, even within a word, as
  * in earlier versions. */
+#include "base/work.h"
 #include "shard/filter/filter_parser.h"
 #include "shard/filter/filter_verdict.h"
 
@@ -13,6 +14,8 @@
 
 /* Tokens of one test; the others of a longer text are not asked for. */
 #define TOKENS_MAX 1024u
+/* The work of cutting a text into tokens, for each byte. */
+#define TOKEN_BYTE_STEPS 16u
 
 enum words_how { ALL_WORDS, ANY_WORD, WORDS_IN_ROW };
 
@@ -92,6 +95,13 @@ static void print_any(struct json_writer *w, const void *test)
 static size_t count_texts(const void *test)
 {
     return ((const struct wanted_words *)test)->len;
+}
+
+/* Each word of text_any is looked for by itself, and a phrase is compared word by word. */
+static size_t words_weight(const void *test)
+{
+    const struct wanted_words *words = test;
+    return words->how == ANY_WORD ? words->len : words->texts[0].len / 16;
 }
 
 /* --- binding ---------------------------------------------------------------------------------- */
@@ -235,14 +245,14 @@ static bool compare_in_row(void *arg, struct slice token)
         set_seen(c, i, (i == 0 || is_seen(c, i - 1)) && slice_equal(t->list[i], token));
     }
     c->holds = is_seen(c, t->len - 1);
-    return !c->holds;
+    return !c->holds && work_spend(4 * t->len);
 }
 
 static bool has_tokens(const struct wanted_words *words, const struct tokens *tokens,
                        struct slice text)
 {
     struct comparing c = { .words = words, .tokens = tokens };
-    if (tokens->len == 0) {
+    if (tokens->len == 0 || !work_spend(TOKEN_BYTE_STEPS * text.len)) {
         return false;
     }
     /* A stemmer that finds no memory leaves the text unmatched; nothing can be told from here. The
@@ -254,7 +264,7 @@ static bool has_tokens(const struct wanted_words *words, const struct tokens *to
 
 static bool has_bytes(const struct wanted_words *words, struct slice text)
 {
-    for (size_t i = 0; i < words->len; i++) {
+    for (size_t i = 0; i < words->len && work_spend(4); i++) {
         if (filter__text_has(text, words->texts[i])) {
             return true;
         }
@@ -341,6 +351,7 @@ const struct filter_test_kind filter_test_text = {
     .look_up = look_up_words,
     .needs = words_need,
     .values_len = count_texts,
+    .weight = words_weight,
     .binds = is_always,
     .bind = bind_words,
 };
@@ -354,6 +365,7 @@ const struct filter_test_kind filter_test_text_any = {
     .look_up = look_up_words,
     .needs = words_need,
     .values_len = count_texts,
+    .weight = words_weight,
     .binds = is_always,
     .bind = bind_words,
 };
@@ -367,6 +379,7 @@ const struct filter_test_kind filter_test_phrase = {
     .look_up = look_up_words,
     .needs = words_need,
     .values_len = count_texts,
+    .weight = words_weight,
     .binds = is_always,
     .bind = bind_words,
 };

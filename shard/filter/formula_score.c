@@ -1,6 +1,7 @@
 /* Asking a parsed formula of one point. Nothing here allocates. The arithmetic is that of the
  * Qdrant server (1.19): in double, a product ends at its first zero, a quotient of zero is zero,
  * and what is not finite is an error and no score. */
+#include "base/work.h"
 #include "shard/filter/filter_bind.h"
 #include "shard/filter/formula_tree.h"
 
@@ -8,6 +9,9 @@
 #include <float.h>
 #include <inttypes.h>
 #include <math.h>
+
+/* The work of one part of a formula. */
+#define PART_STEPS 8u
 
 struct formula_scoring {
     const struct filter_bound *conditions;
@@ -61,7 +65,8 @@ static enum shoal_err take_value(const struct formula_scoring *a, const struct f
     struct formula_values values = { .len = 0 };
     const char *trouble = "No value found in a payload nor defaults";
     if (a->point->payload != NULL) {
-        (void)json_path_walk_values(&part->path, *a->point->payload, found_value, &values);
+        (void)work_spend(
+            json_path_walk_values(&part->path, *a->point->payload, found_value, &values));
     }
     if (values.len == 0 && part->has_default == FORMULA_DEFAULT) {
         *number = part->number;
@@ -203,6 +208,9 @@ static double known_score(const struct formula_scoring *a, const struct formula_
 static enum shoal_err score(const struct formula_scoring *a, const struct formula_part *part,
                             double *out)
 {
+    if (!work_spend(PART_STEPS)) {
+        return work_status(a->why);
+    }
     switch (part->op) {
     case FORMULA_CONSTANT: *out = part->number; return SHOAL_OK;
     case FORMULA_SCORE: *out = known_score(a, part); return SHOAL_OK;

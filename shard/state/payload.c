@@ -1,6 +1,7 @@
 #include "shard/state/payload.h"
 
 #include "base/json.h"
+#include "base/work.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -163,13 +164,14 @@ struct descent {
     const struct json_step *steps;
     size_t len;
     struct changes *changes;
+    size_t patch_len; /* bytes */
 };
 
 static void put_below(struct json_writer *w, struct descent at, const struct json_value *old);
 
 static void put_member(struct json_writer *w, struct descent at, const struct json_value *old)
 {
-    const struct descent below = { at.steps + 1, at.len - 1, at.changes };
+    const struct descent below = { at.steps + 1, at.len - 1, at.changes, at.patch_len };
     struct json_iter it = members(old);
     bool found = false;
     struct slice key;
@@ -193,7 +195,7 @@ static void put_member(struct json_writer *w, struct descent at, const struct js
 
 static void put_elements(struct json_writer *w, struct descent at, const struct json_value *old)
 {
-    const struct descent below = { at.steps + 1, at.len - 1, at.changes };
+    const struct descent below = { at.steps + 1, at.len - 1, at.changes, at.patch_len };
     struct json_iter it = elements(old);
     struct json_value value;
     json_begin_array(w);
@@ -209,7 +211,9 @@ static void put_elements(struct json_writer *w, struct descent at, const struct 
 
 static void put_below(struct json_writer *w, struct descent at, const struct json_value *old)
 {
-    if (at.len == 0) {
+    if (!work_spend(at.len == 0 ? 2 * at.patch_len : 1)) {
+        json_put_null(w);
+    } else if (at.len == 0) {
         put_merged(w, old, at.changes);
     } else if (at.steps->kind == JSON_STEP_KEY) {
         put_member(w, at, old);
@@ -240,7 +244,9 @@ enum shoal_err payload_merge(struct slice text, const struct payload_patch *patc
     }
     const struct json_value root = json_root(old);
     json_writer_init(&w, out);
-    put_below(&w, (struct descent){ patch->path.steps, patch->path.len, &changes }, &root);
+    put_below(&w,
+              (struct descent){ patch->path.steps, patch->path.len, &changes, patch->payload.len },
+              &root);
     rc = written(out, why);
 out:
     json_free(new);
@@ -354,6 +360,11 @@ enum shoal_err payload_keys_parse(struct slice json, struct arena *arena, struct
     return SHOAL_OK;
 }
 
+size_t payload_keys_len(const struct payload_keys *keys)
+{
+    return keys->len;
+}
+
 /* What is removed below one value: `list` holds the paths that lead to it. */
 struct payload_walk {
     struct json_writer *w;
@@ -373,6 +384,9 @@ static bool step_down(const struct payload_walk *at, const struct json_step *tak
     below->depth = at->depth + 1;
     below->list = at->keys->lists + below->depth * at->keys->len;
     below->len = 0;
+    if (!work_spend(at->len)) {
+        return false;
+    }
     for (size_t i = 0; i < at->len; i++) {
         const struct json_path *path = at->list[i].path;
         size_t step = at->list[i].step;

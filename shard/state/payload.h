@@ -4,6 +4,8 @@
  * same payloads, byte by byte. Keys keep their order, and new ones come last. An empty object means
  * that the point has no payload.
  *
+ * A result is void if the thread's work is stopped meanwhile (base/work.h).
+ *
  * Threads: pure functions. */
 #ifndef SHOAL_SHARD_PAYLOAD_H
 #define SHOAL_SHARD_PAYLOAD_H
@@ -46,6 +48,7 @@ struct payload_keys;
  * SHOAL_EVALIDATION (more than PAYLOAD_KEYS_MAX), SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err payload_keys_parse(struct slice json, struct arena *arena,
                                                    struct payload_keys **out, struct errbuf *why);
+size_t payload_keys_len(const struct payload_keys *keys);
 /* Removes the values at the paths. "a[]" empties the array a. A path that ends in one element
  * ("a[0]") changes nothing: applied twice it would remove two. Errors as payload_merge. */
 SHOAL_MUST_CHECK enum shoal_err payload_without(struct slice text, const struct payload_keys *keys,

@@ -1,5 +1,7 @@
 #include "shard/state/payload_edit.h"
 
+#include "base/work.h"
+
 #include <assert.h>
 
 enum shoal_err payload_edit_parse(const struct op *op, struct arena *arena,
@@ -26,8 +28,8 @@ enum shoal_err payload_edit_run(const struct payload_edit *edit, struct slice ol
                                 struct errbuf *why)
 {
     *out = edit->whole;
-    if (!payload_edit_reads(edit)) {
-        return SHOAL_OK;
+    if (!work_spend(old.len + 2 * edit->whole.len) || !payload_edit_reads(edit)) {
+        return work_status(why);
     }
     arena_reset(scratch);
     buf_reset(text);
@@ -35,7 +37,7 @@ enum shoal_err payload_edit_run(const struct payload_edit *edit, struct slice ol
                             ? payload_without(old, edit->keys, text, why)
                             : payload_merge(old, &edit->patch, scratch, text, why);
     *out = buf_slice(text);
-    return rc;
+    return rc == SHOAL_OK ? work_status(why) : rc;
 }
 
 /* Only the result tells: a patch that goes into every element of an array may come to be there many

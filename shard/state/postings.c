@@ -2,9 +2,13 @@
 #include "shard/state/postings.h"
 
 #include "base/hash.h"
+#include "base/work.h"
 #include "shard/state/postings_key.h"
 
 #include <assert.h>
+
+/* The work of reaching an entry of the table. */
+#define ENTRY_STEPS 64u
 
 /* --- keys and values -------------------------------------------------------------------------- */
 
@@ -172,6 +176,9 @@ bool posting__begins(struct slice key, struct slice head)
 enum shoal_err posting__walk_came(const struct posting_walk *w, enum shoal_err rc,
                                   struct errbuf *why)
 {
+    if (!work_spend(ENTRY_STEPS + (rc == SHOAL_OK ? w->sealed.len / 4 : 0))) {
+        return work_status(why);
+    }
     if (rc == SHOAL_OK) {
         return posting__begins(w->key, w->head) ? SHOAL_OK : SHOAL_ENOTFOUND;
     }

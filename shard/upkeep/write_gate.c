@@ -39,7 +39,11 @@ bool write_gate_enter(struct write_gate *g, struct write_ticket *t, const struct
     g->exclusive_len += t->is_exclusive;
     bool in_time = true;
     while (in_time && !may_enter(g, t)) {
-        in_time = clock_wait_until(clock, &g->left, &g->mutex, deadline_ns);
+        if (deadline_ns == 0) {
+            cond_wait(&g->left, &g->mutex);
+        } else {
+            in_time = clock_wait_until(clock, &g->left, &g->mutex, deadline_ns);
+        }
     }
     mutex_unlock(&g->mutex);
     if (!in_time) {
