@@ -15,6 +15,7 @@
 #include "base/thread.h"
 #include "query/channel_ops.h"
 #include "query/own.h"
+#include "shard/filter/filter.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -94,6 +95,25 @@ static void remember(const struct fanout *f, size_t shard)
     }
 }
 
+/* A failure carries no work in its message. When a heavy filter runs into the deadline, the time
+ * stands for the work. */
+static void count_work(struct fanout *f, size_t shard)
+{
+    struct channel_call *call = &f->calls[shard];
+    uint64_t work = call->result.work;
+    if (f->ctx->stats == NULL) {
+        return;
+    }
+    if (call->result.rc == SHOAL_ETIMEOUT && work == 0) {
+        struct shard_request *q = &call->request;
+        const struct filter **filter = q->kind == SHARD_WRITE ? &q->write.filter
+                                                              : shard_request_filter(q);
+        const bool is_heavy = filter != NULL && filter_weight(*filter) > FILTER_LIGHT_WEIGHT_MAX;
+        work = is_heavy ? call->result.took_ns : 0;
+    }
+    atomic_fetch_add_explicit(&f->ctx->stats->work, work, memory_order_relaxed);
+}
+
 /* Part i of several fan-outs: each has one for every shard of the collection. */
 static bool run_part(void *arg, size_t i, unsigned worker)
 {
@@ -162,6 +182,7 @@ static void finish(struct fanout *f)
         if (f->requests[s] != NULL) {
             channel_wait(&f->calls[s]);
             remember(f, s);
+            count_work(f, s);
         }
     }
 }
@@ -202,12 +223,24 @@ void fanout_release(struct fanout *f)
     }
 }
 
+enum shoal_err fanout_error(const struct fanout *f, size_t shard, struct errbuf *why)
+{
+    const struct shard_answer *r = &f->calls[shard].result;
+    enum shoal_err rc = r->rc;
+    if (rc == SHOAL_ECONFLICT && shard_request_reads(f->calls[shard].request.kind) &&
+        f->ctx->stats != NULL) {
+        rc = SHOAL_EUNAVAILABLE;
+        atomic_store(&f->ctx->stats->met_split, true);
+    }
+    return err_set(why, rc, "%s", err_why(&r->why, r->rc));
+}
+
 enum shoal_err fanout_first_error(const struct fanout *f, struct errbuf *why)
 {
     for (size_t i = 0; i < f->len; i++) {
         const struct shard_answer *r = &f->calls[i].result;
         if (fanout_asked(f, i) && r->rc != SHOAL_OK) {
-            return err_set(why, r->rc, "%s", err_why(&r->why, r->rc));
+            return fanout_error(f, i, why);
         }
     }
     return SHOAL_OK;
@@ -238,7 +271,7 @@ enum shoal_err fanout_judge(const struct fanout *f, struct query_coverage *cover
             continue;
         }
         if (coverage == NULL || fanout_is_refusal(r->rc)) {
-            return err_set(why, r->rc, "%s", err_why(&r->why, r->rc));
+            return fanout_error(f, i, why);
         }
         coverage_lose(coverage, i);
         failed++;

@@ -39,6 +39,9 @@ static inline bool fanout_asked(const struct fanout *f, size_t shard)
     return f->calls[shard].begun;
 }
 
+/* The failure of one shard, as the client is to see it: a read that met a split is to be repeated.
+ */
+enum shoal_err fanout_error(const struct fanout *f, size_t shard, struct errbuf *why);
 /* The first failure among the shards asked, with its text in `why`; SHOAL_OK when there is none. */
 enum shoal_err fanout_first_error(const struct fanout *f, struct errbuf *why);
 /* SHOAL_OK when the answers suffice. Shards that failed are noted in `coverage`; it is an error

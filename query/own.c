@@ -2,6 +2,7 @@
 
 #include "base/json.h"
 #include "base/mem.h"
+#include "query/own_id.h"
 #include "shard/field/json_path.h"
 
 #include <assert.h>
@@ -374,6 +375,22 @@ static enum shoal_err choose(const struct collection_own *own, const struct op *
     return rc == SHOAL_OK ? with_own(own, named, arena, &out->filter) : rc;
 }
 
+static enum shoal_err check_ids(const struct collection_own *own, const struct op *op,
+                                struct errbuf *why)
+{
+    for (uint32_t i = 0; i < op->points_len; i++) {
+        if (own_id_is_foreign(own->members, &op->points[i])) {
+            char id[POINT_ID_TEXT_MAX];
+            (void)point_id_print(&op->points[i], id);
+            return err_set(why, SHOAL_EDENIED,
+                           "the id %s is of the kind that is reserved for the documents of other "
+                           "tenants; choose another one",
+                           id);
+        }
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err own__hold_op(const struct collection_own *own, const struct op *op,
                             struct arena *arena, struct op *out, struct errbuf *why)
 {
@@ -383,6 +400,10 @@ enum shoal_err own__hold_op(const struct collection_own *own, const struct op *o
     *out = *op;
     switch (op->kind) {
     case OP_UPSERT:
+        rc = check_ids(own, op, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
         rc = stamp_all(own, op, op->points_len, arena, out, why);
         return rc == SHOAL_OK ? with_own(own, op->filter, arena, &out->filter) : rc;
     case OP_UPDATE_VECTORS: return with_own(own, op->filter, arena, &out->filter);

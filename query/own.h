@@ -6,7 +6,7 @@
  * write has the members in its payloads (query_write.c). Nothing else looks at who asks.
  *
  * Ids are shared. An upsert never changes a point of others; it is refused with SHOAL_ECONFLICT
- * when it names one.
+ * when it names one, and with SHOAL_EDENIED when it names an id that is another owner's (own_id.h).
  *
  * Threads: immutable. */
 #ifndef SHOAL_QUERY_OWN_H

@@ -26,11 +26,21 @@
 #include "shard/state/op.h"
 #include "wire/session.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 struct budget;
 struct limit_cost;
+
+/* What the shards have told of a request so far. Its threads share it. */
+struct query_stats {
+    _Atomic uint64_t work;   /* steps of filters and edits (base/work.h) */
+    _Atomic uint64_t points; /* that writes by filter have chosen, beyond the first of each */
+    /* A read failed with SHOAL_EUNAVAILABLE because a shard was split. It succeeds with the
+     * collection as it is a moment later. */
+    atomic_bool met_split;
+};
 
 struct query_context {
     const struct clock *clock;
@@ -43,7 +53,8 @@ struct query_context {
      * and of one that takes several steps a later one may see less. */
     struct session *session;
     struct budget *budget; /* who pays for what is done on the way (limit/budget.h); NULL: nobody */
-    struct limit_cost *used; /* grows by the tokens that models read and write; NULL: not told */
+    struct limit_cost *used;   /* grows by the tokens that models read and write; NULL: not told */
+    struct query_stats *stats; /* NULL: not told */
 };
 
 /* A search by one vector, the simplest of plans. */
@@ -191,5 +202,12 @@ SHOAL_MUST_CHECK enum shoal_err query_write(const struct collection *c,
                                             const struct query_context *ctx, const struct op *op,
                                             enum shard_until until, struct query_written *out,
                                             struct errbuf *why);
+/* As query_write with SHARD_VISIBLE. Each guard holds back the part of the shard that has its point
+ * (base/shard_request.h). SHOAL_EEXISTS: a guard does not hold. */
+SHOAL_MUST_CHECK enum shoal_err query_write_guarded(const struct collection *c,
+                                                    const struct query_context *ctx,
+                                                    const struct op *op,
+                                                    const struct shard_guard *guards, size_t len,
+                                                    struct query_written *out, struct errbuf *why);
 
 #endif

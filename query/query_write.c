@@ -16,6 +16,14 @@ struct shard_part {
     size_t points_len;
 };
 
+/* What a write asks of the shards beside its op. */
+struct write_terms {
+    enum shard_until until;
+    const struct shard_guard *guards;
+    size_t guards_len;
+    bool is_by_filter; /* the client has named no points */
+};
+
 static enum shoal_err check_point(const struct collection *c, const struct op *op, uint32_t i,
                                   struct errbuf *why)
 {
@@ -204,9 +212,31 @@ static enum shoal_err check_shards(const struct collection *c, const struct shar
     return SHOAL_OK;
 }
 
+/* Gives the request the guards of the points that its shard has. */
+static enum shoal_err add_guards(const struct fanout *f, const struct write_terms *terms,
+                                 size_t shard, struct shard_request *q)
+{
+    const struct collection *c = f->collection;
+    const struct collection_group *group = c->groups;
+    struct shard_guard *guards = arena_array(f->ctx->arena, terms->guards_len, sizeof(*guards));
+    if (guards == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    while (shard >= group->first + group->len) {
+        group++;
+    }
+    for (size_t i = 0; i < terms->guards_len; i++) {
+        if (collection_shard_of(c, group, &terms->guards[i].id) == shard) {
+            guards[q->write.guards_len++] = terms->guards[i];
+        }
+    }
+    q->write.guards = guards;
+    return SHOAL_OK;
+}
+
 static enum shoal_err send_parts(struct fanout *f, const struct query_context *ctx,
                                  const struct shard_part *parts, const struct filter *filter,
-                                 enum shard_until until)
+                                 const struct write_terms *terms)
 {
     struct shard_request *list = arena_array(ctx->arena, f->len, sizeof(*list));
     if (list == NULL) {
@@ -220,8 +250,11 @@ static enum shoal_err send_parts(struct fanout *f, const struct query_context *c
             .kind = SHARD_WRITE,
             .deadline_ns = ctx->deadline_ns,
             .trace_id = ctx->trace_id,
-            .write = { .op = buf_slice(&parts[s].op), .filter = filter, .until = until },
+            .write = { .op = buf_slice(&parts[s].op), .filter = filter, .until = terms->until },
         };
+        if (terms->guards_len > 0 && add_guards(f, terms, s, &list[s]) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
         f->requests[s] = &list[s];
     }
     fanout_run(f);
@@ -229,11 +262,12 @@ static enum shoal_err send_parts(struct fanout *f, const struct query_context *c
 }
 
 /* One answer out of the shards' answers. */
-static enum shoal_err sum_up_answers(const struct fanout *f, struct query_written *out,
-                                     struct errbuf *why)
+static enum shoal_err sum_up_answers(const struct fanout *f, bool is_by_filter,
+                                     struct query_written *out, struct errbuf *why)
 {
     size_t asked = 0;
     size_t written = 0;
+    uint64_t chosen = 0;
     out->visible = true;
     for (size_t s = 0; s < f->len; s++) {
         const struct shard_answer *r = &f->calls[s].result;
@@ -244,11 +278,15 @@ static enum shoal_err sum_up_answers(const struct fanout *f, struct query_writte
         if (r->rc == SHOAL_OK) {
             written++;
             out->changed += r->written.changed;
+            chosen += r->written.chosen;
             out->visible = out->visible && r->written.visible;
             if (r->written.index > out->operation_id) {
                 out->operation_id = r->written.index;
             }
         }
+    }
+    if (is_by_filter && chosen > 1 && f->ctx->stats != NULL) {
+        atomic_fetch_add(&f->ctx->stats->points, chosen - 1);
     }
     enum shoal_err rc = fanout_first_error(f, why);
     /* Points that are not there keep no shard from changing those that are: a repeat is no use. */
@@ -262,7 +300,7 @@ static enum shoal_err sum_up_answers(const struct fanout *f, struct query_writte
 }
 
 static enum shoal_err write_once(const struct collection *c, const struct query_context *ctx,
-                                 const struct op *op, enum shard_until until,
+                                 const struct op *op, const struct write_terms *terms,
                                  struct query_written *out, struct errbuf *why)
 {
     *out = (struct query_written){ 0 };
@@ -296,11 +334,11 @@ static enum shoal_err write_once(const struct collection *c, const struct query_
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = send_parts(&f, ctx, parts, op->filter, until);
+    rc = send_parts(&f, ctx, parts, op->filter, terms);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = sum_up_answers(&f, out, why);
+    rc = sum_up_answers(&f, terms->is_by_filter, out, why);
 done:
     fanout_release(&f);
     for (size_t s = 0; s < c->shards_len; s++) {
@@ -312,11 +350,11 @@ done:
 /* A shard that was split takes no more writes; those that have taken over do. What other shards
  * have taken is not done again, since the operation has an id. */
 static enum shoal_err write_op(const struct collection *c, const struct query_context *ctx,
-                               const struct op *op, enum shard_until until,
+                               const struct op *op, const struct write_terms *terms,
                                struct query_written *out, struct errbuf *why)
 {
     struct collection *held = NULL;
-    enum shoal_err rc = write_once(c, ctx, op, until, out, why);
+    enum shoal_err rc = write_once(c, ctx, op, terms, out, why);
     while (rc == SHOAL_ECONFLICT && op->kind != OP_SET_SCHEMA &&
            clock_mono_ns(ctx->clock) < ctx->deadline_ns) {
         struct collection *newer = NULL;
@@ -327,10 +365,12 @@ static enum shoal_err write_op(const struct collection *c, const struct query_co
             break;
         }
         err_clear(why);
-        rc = write_once(c, ctx, op, until, out, why);
+        rc = write_once(c, ctx, op, terms, out, why);
     }
     collection_unref(held);
-    return rc;
+    return rc == SHOAL_ECONFLICT && op->kind != OP_SET_SCHEMA
+               ? err_set(why, SHOAL_EUNAVAILABLE, "%s", err_why(why, rc))
+               : rc;
 }
 
 /* --- for one owner of many -------------------------------------------------------------------- */
@@ -359,14 +399,47 @@ static enum shoal_err check_owner(const struct query_context *ctx, const struct 
                          len - changed, len);
 }
 
-enum shoal_err query_write(const struct collection *c, const struct query_context *ctx,
-                           const struct op *op, enum shard_until until, struct query_written *out,
-                           struct errbuf *why)
+/* A shard passes over the vectors of others' points, and misses only ids that nobody has. The owner
+ * is told of the first id that it does not have itself, so that both look alike. */
+static enum shoal_err tell_missing(const struct collection *c, const struct query_context *ctx,
+                                   const struct op *op, struct errbuf *why)
+{
+    static const struct shard_fetch nothing;
+    struct query_context fresh = *ctx;
+    struct query_records found;
+    size_t len = op->points_len;
+    struct point_id *ids = arena_array(ctx->arena, len, sizeof(*ids));
+    size_t *places = arena_array(ctx->arena, len, sizeof(*places));
+    if (ids == NULL || places == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    memcpy(ids, op->points, len * sizeof(*ids));
+    fresh.latest = true;
+    err_clear(why);
+    enum shoal_err rc = query__drop_repeats(ctx, ids, &len, places);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = query_fetch(c, &fresh, ids, len, &nothing, &found, why);
+    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
+        if (i >= found.len || point_id_compare(&ids[i], &found.records[i].id) != 0) {
+            char id[POINT_ID_TEXT_MAX];
+            (void)point_id_print(&ids[i], id);
+            rc = err_set(why, SHOAL_ENOTFOUND, "No point with id %s found", id);
+        }
+    }
+    return rc;
+}
+
+static enum shoal_err write_owned(const struct collection *c, const struct query_context *ctx,
+                                  const struct op *op, struct write_terms terms,
+                                  struct query_written *out, struct errbuf *why)
 {
     struct op held;
     *out = (struct query_written){ 0 };
+    terms.is_by_filter = op->points_len == 0;
     if (c->own == NULL) {
-        return write_op(c, ctx, op, until, out, why);
+        return write_op(c, ctx, op, &terms, out, why);
     }
     enum shoal_err rc = own__hold_op(c->own, op, ctx->arena, &held, why);
     if (rc != SHOAL_OK) {
@@ -375,6 +448,30 @@ enum shoal_err query_write(const struct collection *c, const struct query_contex
     /* Only what is applied tells how many points were changed. */
     const bool must_change = op->kind == OP_UPSERT && op->mode == OP_MODE_UPSERT &&
                              op->filter == NULL;
-    rc = write_op(c, ctx, &held, must_change ? SHARD_VISIBLE : until, out, why);
+    terms.until = must_change ? SHARD_VISIBLE : terms.until;
+    rc = write_op(c, ctx, &held, &terms, out, why);
+    const bool is_short = rc == SHOAL_OK && out->visible &&
+                          out->changed < op->points_len * c->groups_len;
+    if (op->kind == OP_UPDATE_VECTORS && (rc == SHOAL_ENOTFOUND || is_short)) {
+        const enum shoal_err missing = tell_missing(c, ctx, op, why);
+        return missing != SHOAL_OK ? missing : rc;
+    }
     return rc == SHOAL_OK && must_change ? check_owner(ctx, op, out->changed, why) : rc;
+}
+
+enum shoal_err query_write(const struct collection *c, const struct query_context *ctx,
+                           const struct op *op, enum shard_until until, struct query_written *out,
+                           struct errbuf *why)
+{
+    return write_owned(c, ctx, op, (struct write_terms){ .until = until }, out, why);
+}
+
+enum shoal_err query_write_guarded(const struct collection *c, const struct query_context *ctx,
+                                   const struct op *op, const struct shard_guard *guards,
+                                   size_t len, struct query_written *out, struct errbuf *why)
+{
+    const struct write_terms terms = { .until = SHARD_VISIBLE,
+                                       .guards = guards,
+                                       .guards_len = len };
+    return write_owned(c, ctx, op, terms, out, why);
 }

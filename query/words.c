@@ -15,7 +15,7 @@ static enum shoal_err add_up(const struct fanout *f, const struct query_context 
         const size_t size = one->len * sizeof(uint64_t);
         if (r->rc != SHOAL_OK) {
             if (fanout_is_refusal(r->rc)) {
-                return err_set(why, r->rc, "%s", err_why(&r->why, r->rc));
+                return fanout_error(f, s, why);
             }
             continue;
         }
