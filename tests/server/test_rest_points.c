@@ -257,8 +257,10 @@ static enum shoal_err run(struct fixture *f, route_fn *handle, const char *body)
                                     .fields_len = 1 };
     const struct rest_args args = { .wait = f->call.args.wait,
                                     .timeout_s = f->call.args.timeout_s };
+    static const struct caller operator= { .kind = CALLER_OPERATOR };
     f->call = (struct rest_call){ .route = &f->route,
-                                  .req = &f->req,
+                                  .caller = &operator,
+                                  .req = & f->req,
                                   .collection = collection,
                                   .gateway = f->gateway,
                                   .res = f->res,

@@ -1,10 +1,14 @@
 #include "server/rest/core/call.h"
 
 #include "base/hash.h"
+#include "server/gateway/operation_id.h"
 #include "server/nng/streams.h"
 #include "server/rest/core/run.h"
 
 #include <assert.h>
+
+/* Room for the path of a write to a collection of any name. */
+#define OPERATION_TEXT_MAX 1024
 
 void rest_lap(struct rest_call *call, enum rest_stage stage)
 {
@@ -102,6 +106,27 @@ enum shoal_err rest_other_collection(struct rest_call *call, struct slice name,
     return SHOAL_OK;
 }
 
+/* The path, and the method where a path has two that write. No argument changes what is written, so
+ * none counts. The text ends as most targets do, because versions up to commit 60f6744 hash the
+ * whole target: the operator's repeat is then known across an upgrade. */
+static uint64_t hash_operation(const struct http_request *req, uint64_t seed)
+{
+    static const char usual_query[] = "?wait=true";
+    char text[OPERATION_TEXT_MAX];
+    const char *query = req->target.len > 0 ? memchr(req->target.data, '?', req->target.len) : NULL;
+    const size_t path_len = query != NULL ? (size_t)(query - req->target.data) : req->target.len;
+    if (req->method == HTTP_DELETE ||
+        (req->method == HTTP_PUT && slice_is(req->segments[req->segments_len - 1], "payload"))) {
+        seed = ~seed;
+    }
+    if (path_len + sizeof(usual_query) > sizeof(text)) {
+        return hash64_seeded(req->target.data, path_len, seed);
+    }
+    size_t len = slice_put(text, sizeof(text), 0, slice_make(req->target.data, path_len));
+    len = slice_put(text, sizeof(text), len, slice_from_str(usual_query));
+    return hash64_seeded(text, len, seed + len);
+}
+
 void rest_operation_id(const struct rest_call *call, uint8_t out[16])
 {
     struct slice key;
@@ -110,14 +135,13 @@ void rest_operation_id(const struct rest_call *call, uint8_t out[16])
         r->fill(r->arg, out, 16);
         return;
     }
-    const struct slice parts[] = { call->tenant, call->req->target, key };
     for (uint64_t half = 0; half < 2; half++) {
-        uint64_t h = half;
-        for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-            h = hash64_seeded(parts[i].data, parts[i].len, h + parts[i].len);
-        }
+        uint64_t h = hash64_seeded(call->tenant.data, call->tenant.len, half + call->tenant.len);
+        h = hash_operation(call->req, h);
+        h = hash64_seeded(key.data, key.len, h + key.len);
         memcpy(out + 8 * half, &h, sizeof(h));
     }
+    operation_id_bind(call->caller, call->collection, out);
 }
 
 /* --- limits --------------------------------------------------------------------------------- */

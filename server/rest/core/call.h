@@ -67,6 +67,7 @@ struct rest_call {
     struct rest_args args;
     struct arena *arena;      /* scratch, also ctx.arena */
     struct query_context ctx; /* deadline, trace, arena */
+    struct query_stats stats; /* ctx.stats */
     struct json_writer w;     /* onto the answer's body */
     struct errbuf why;
     /* Told beside the result when asked > 0. */
@@ -124,8 +125,9 @@ SHOAL_MUST_CHECK enum shoal_err rest_collection_named(const struct rest_call *ca
 SHOAL_MUST_CHECK enum shoal_err rest_other_collection(struct rest_call *call, struct slice name,
                                                       const struct collection **out,
                                                       struct errbuf *why);
-/* The id of a write. A request with the field "Idempotency-Key" gets the same id each time it is
- * sent by that tenant to that target, and so is applied once; others get a random one. */
+/* The id of a write to the call's collection, after rest_collection. A request with the field
+ * "Idempotency-Key" gets the same id each time that caller sends it with that method and path, and
+ * so is applied once; others get a random one. */
 void rest_operation_id(const struct rest_call *call, uint8_t out[16]);
 /* How far a write must have come, by the arguments `wait` and `timeout`. Clients that do not ask to
  * wait, as those do that upload many points, often read right after the last write all the same,
