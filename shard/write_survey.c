@@ -23,21 +23,21 @@
 #define EDIT_POINT_STEPS (2 * PLAIN_PATCH_BYTES_MAX)
 #define EDIT_BYTE_STEPS 32u
 
-struct candidate {
+struct surveyed_point {
     struct point_id id;
     bool matches;
 };
 
-static struct candidate *candidates_of(const struct write_survey *v, size_t *len)
+static struct surveyed_point *candidates_of(const struct write_survey *v, size_t *len)
 {
-    *len = v->candidates.len / sizeof(struct candidate);
-    return (struct candidate *)(void *)v->candidates.data;
+    *len = v->candidates.len / sizeof(struct surveyed_point);
+    return (struct surveyed_point *)(void *)v->candidates.data;
 }
 
 static enum shoal_err add_candidate(struct write_survey *v, const struct point_id *id, bool matches,
                                     struct errbuf *why)
 {
-    const struct candidate c = { .id = *id, .matches = matches };
+    const struct surveyed_point c = { .id = *id, .matches = matches };
     const enum shoal_err rc = buf_append(&v->candidates, &c, sizeof(c));
     return rc == SHOAL_OK ? rc : err_set(why, rc, "out of memory for the points of a filter");
 }
@@ -46,7 +46,7 @@ void write_survey_init(struct write_survey *v, struct shard *s, const struct op 
 {
     *v = (struct write_survey){ .shard = s, .op = op, .edit_credit = EDIT_STEPS };
     arena_init(&v->arena, FILTER_LOOKUP_BYTES_MAX);
-    buf_init(&v->candidates, RESOLVED_POINTS_MAX * sizeof(struct candidate));
+    buf_init(&v->candidates, RESOLVED_POINTS_MAX * sizeof(struct surveyed_point));
 }
 
 void write_survey_release(struct write_survey *v)
@@ -112,7 +112,7 @@ static enum shoal_err try_edits(struct write_survey *v, struct errbuf *why)
 {
     struct shard_view view;
     size_t len = 0;
-    const struct candidate *list = candidates_of(v, &len);
+    const struct surveyed_point *list = candidates_of(v, &len);
     enum shoal_err rc = shard__view_begin_long(v->shard, &view, why);
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
         rc = try_edit(v, &view, &list[i].id, why);
@@ -150,7 +150,7 @@ static enum shoal_err evaluate_changed(struct write_survey *v, const struct shar
         .state = view->state, .schema = &view->g->schema, .txn = view->txn, .filter = v->op->filter
     };
     size_t len = 0;
-    struct candidate *list = candidates_of(v, &len);
+    struct surveyed_point *list = candidates_of(v, &len);
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < len && rc == SHOAL_OK && view->g->applied > v->applied; i++) {
         struct state_point p;
@@ -271,7 +271,7 @@ enum shoal_err write_survey_encode(const struct write_survey *v, struct buf *out
     struct buf text;
     struct json_writer w;
     size_t len = 0;
-    const struct candidate *list = candidates_of(v, &len);
+    const struct surveyed_point *list = candidates_of(v, &len);
     buf_init(&text, RLOG_ENTRY_MAX);
     (void)buf_append_str(&text, "{\"must\":[{\"has_id\":");
     json_writer_init(&w, &text);

@@ -31,7 +31,7 @@ struct write_survey {
     struct shard *shard;
     const struct op *op;
     struct arena arena;
-    struct buf candidates; /* struct candidate */
+    struct buf candidates; /* struct surveyed_point */
     uint64_t applied;      /* the candidates were evaluated at this index */
     struct payload_edit edit;
     bool has_costly_edit;
