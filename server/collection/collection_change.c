@@ -129,7 +129,8 @@ enum shoal_err collection_change(struct directory *d, struct slice name,
         rc = propose_once(d, m, name, change, arg, deadline_ns, why);
         catalog_map_unref(m);
         if (rc == SHOAL_ECONFLICT && directory_wait(d, epoch, deadline_ns) != SHOAL_OK) {
-            return rc; /* it says to repeat */
+            return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE, "%s",
+                                 err_why(why, rc)); /* it says to repeat */
         }
     } while (rc == SHOAL_ECONFLICT);
     return rc;
