@@ -3,7 +3,11 @@
  * One opener. flock(2) on the data file itself, through a descriptor of our own, keeps a second
  * process and a second open in this process out, under whatever name the file is opened: unlike
  * fcntl locks, flock belongs to the descriptor. LMDB's own fcntl locks are on its lock file, which
- * must not be opened and closed while LMDB has it: that would drop them.
+ * must not be opened and closed while LMDB has it: that would drop them. A forked process shares
+ * the descriptor, so the lock is given back by a call and not by closing.
+ *
+ * A deleted file. It can still be written and synced, but nobody will open it again. So each commit
+ * asks whether the file still has a name (store_disk__check_named).
  *
  * A new file. LMDB begins one with two pages that it does not sync; torn by a power cut they are no
  * LMDB file for ever. So it is made aside, synced and renamed over an empty file that carries the
@@ -158,11 +162,14 @@ enum shoal_err store_disk__open(struct store_disk *d, const char *path, bool rea
 
 void store_disk__release(struct store_disk *d)
 {
-    if (d->has_lock_file) {
-        (void)unlink(d->lock_path); /* while the flock keeps others out */
+    struct stat st;
+    /* The flock keeps others out meanwhile, unless the name has gone to another's file. */
+    if (d->has_lock_file && (d->fd < 0 || fstat(d->fd, &st) != 0 || is_still_there(d, &st))) {
+        (void)unlink(d->lock_path);
     }
     if (d->path != NULL && d->fd >= 0) {
-        close(d->fd); /* gives the flock back */
+        (void)flock(d->fd, LOCK_UN);
+        close(d->fd);
     }
     if (d->reserve != NULL) {
         store_reserve__leave(d->reserve);
@@ -192,6 +199,16 @@ enum shoal_err store_disk__lengthen(struct store_disk *d, uint64_t bytes, struct
     return ftruncate(d->fd, (off_t)bytes) == 0
                ? SHOAL_OK
                : err_errno(why, errno, "lengthening of %s", d->path);
+}
+
+enum shoal_err store_disk__check_named(const struct store_disk *d, struct errbuf *why)
+{
+    struct stat st;
+    if (fstat(d->fd, &st) != 0) {
+        return err_errno(why, errno, "stat of %s", d->path);
+    }
+    return st.st_nlink > 0 ? SHOAL_OK
+                           : err_set(why, SHOAL_EIO, "%s was deleted while it was open", d->path);
 }
 
 enum shoal_err store_disk__sync_name(const struct store_disk *d, struct errbuf *why)

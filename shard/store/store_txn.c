@@ -174,7 +174,7 @@ static enum shoal_err write_once(struct store *s, store_write_fn *fn, void *arg,
         return write_failed(s, store__fail(s, mrc, why, "commit"), why);
     }
     atomic_fetch_add_explicit(&s->commits, 1, memory_order_relaxed);
-    return SHOAL_OK;
+    return store_disk__check_named(&s->disk, why);
 }
 
 static enum shoal_err write_growing(struct store *s, size_t ceiling, store_write_fn *fn, void *arg,
