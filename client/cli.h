@@ -41,6 +41,9 @@ int cli_limits(struct cli *cli);
 int cli_tenant(struct cli *cli);
 int cli_key(struct cli *cli);
 int cli_model(struct cli *cli);
+/* Waits for the models that the engine of a directory is fetching: that would end with the program.
+ */
+void cli_finish_fetch(const struct cli *cli);
 
 /* "/v1/tenants/<tenant><rest>"; false: no tenant has such a name, as the next call tells. */
 bool cli_tenant_path(char out[CLI_PATH_MAX], const char *tenant, size_t len, const char *rest);

@@ -1,4 +1,5 @@
-/* shoal model: the models on this machine. No server is asked: they are files. */
+/* shoal model: the models on this machine. No server is asked: they are files. Also the end of
+ * their first download, for commands on a directory. */
 #include "client/cli.h"
 
 #include "base/mem.h"
@@ -12,6 +13,7 @@
 #include <sys/stat.h>
 
 #define LIST_BYTES_MAX (1u << 20)
+#define FETCH_LOOK_NS UINT64_C(250000000)
 
 static enum shoal_err own_dir(const struct cli *cli, char out[DISK_PATH_MAX], struct errbuf *why)
 {
@@ -140,6 +142,8 @@ static int pull(const struct cli *cli)
     if (rc != SHOAL_OK) {
         return cli_fail(err_why(&why, rc));
     }
+    /* A running server has learnt of the model by the time that this command ends. */
+    clock_pause_until(cli->clock, clock_mono_ns(cli->clock) + STORE_LOOK_MS * UINT64_C(3000000));
     progress_show(&progress, 1, 1, true, "%s", "done");
     printf("%s: %s, %" PRIu64 " MB\n", model.name, model_kind_word(model.kind),
            megabytes(model.path));
@@ -156,6 +160,51 @@ static int remove_model(const struct cli *cli)
     }
     rc = store_remove(dir, cli->words[1], &why);
     return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
+}
+
+/* --- the first download ----------------------------------------------------------------------- */
+
+/* Shows the first model that is on its way. False when there is none. */
+static bool show_fetch(const struct cli *cli, struct progress *progress)
+{
+    char *json = NULL;
+    struct json_doc *doc = NULL;
+    struct json_value models;
+    struct json_value v;
+    bool is_shown = false;
+    if (shoal_call(cli->db, "GET", "/v1/status", NULL, &json, NULL) != SHOAL_E_OK ||
+        json_parse(slice_from_str(json), &doc, NULL) != SHOAL_OK ||
+        !json_get(json_root(doc), "result", &v) || !json_get(v, "models", &models)) {
+        goto done;
+    }
+    for (struct json_iter it = json_iter(models); !is_shown && json_next(&it, NULL, &v);) {
+        const struct slice name = cli_text(v, "name", "");
+        const struct slice state = cli_text(v, "fetch", "");
+        is_shown = state.len > 0 && !slice_is(state, "failed");
+        if (is_shown) {
+            progress_show(progress, 0, 0, false, "%.*s: %.*s (Ctrl-C leaves it for the next time)",
+                          (int)name.len, name.data, (int)state.len, state.data);
+        }
+    }
+done:
+    json_free(doc);
+    shoal_text_free(json);
+    return is_shown;
+}
+
+void cli_finish_fetch(const struct cli *cli)
+{
+    struct progress progress;
+    bool waited = false;
+    (void)fflush(stdout);
+    progress_begin(&progress, cli->clock);
+    while (show_fetch(cli, &progress)) {
+        waited = true;
+        clock_pause_until(cli->clock, clock_mono_ns(cli->clock) + FETCH_LOOK_NS);
+    }
+    if (waited) {
+        progress_show(&progress, 0, 0, true, "%s", "the download has ended");
+    }
 }
 
 int cli_model(struct cli *cli)

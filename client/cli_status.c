@@ -68,7 +68,9 @@ static void put_model(struct cli_table *t, struct json_value v)
     begin_row(t, "model", v);
     table_printf(t, "%.0f tokens", cli_number(v, "context"));
     const struct slice kind = cli_text(v, "kind", "?");
-    table_printf(t, "%.*s%s", (int)kind.len, kind.data, is_set(v, "asleep") ? ", asleep" : "");
+    const struct slice fetch = cli_text(v, "fetch", "");
+    table_printf(t, "%.*s%s%s%.*s", (int)kind.len, kind.data, is_set(v, "asleep") ? ", asleep" : "",
+                 fetch.len > 0 ? ", not here: " : "", (int)fetch.len, fetch.data);
 }
 
 static size_t put_each(struct cli_table *t, struct json_value result, const char *key,

@@ -483,6 +483,9 @@ static int run_command(const struct config *options)
                                   : SHOAL_OK;
     const int code = rc == SHOAL_OK ? command->run(&cli) : cli_fail(err_text(rc));
     buf_release(&text);
+    if (strncmp(url, "file://", strlen("file://")) == 0) {
+        cli_finish_fetch(&cli);
+    }
     shoal_close(cli.db);
     return code;
 }

@@ -127,6 +127,7 @@ static bool parse_model(struct json_value v, struct generator_model *out)
     out->context = (uint32_t)generators__u64(v, "context");
     out->parameters = generators__u64(v, "parameters");
     out->read_tokens_per_s = (uint32_t)generators__u64(v, "read_tokens_per_s");
+    (void)generators__text(v, "fetch", out->fetch, sizeof(out->fetch));
     struct json_value asleep;
     out->asleep = json_get(v, "asleep", &asleep) && json_bool(asleep, &out->asleep) && out->asleep;
     return model_kind_of(slice_from_str(kind), &out->kind) &&

@@ -79,7 +79,8 @@ struct generator_model {
     uint64_t parameters; /* 0: not told */
     /* Tokens of prompts that a language model reads in a second on its machine; 0: not known. */
     uint32_t read_tokens_per_s;
-    bool asleep; /* not in memory: the next request waits until it is */
+    bool asleep;     /* not in memory: the next request waits until it is */
+    char fetch[128]; /* how far its download is, or "failed"; "": it is on its machine */
 };
 
 /* The first live model of the kind; with a name, that one, in any case and with or without its

@@ -377,6 +377,9 @@ static void put_model(struct json_writer *w, const struct shelf_entry *m)
     json_member_u64(w, "parameters", m->parameters);
     json_member_u64(w, "read_tokens_per_s", m->read_tokens_per_s);
     json_member_bool(w, "asleep", m->asleep);
+    if (m->fetch[0] != '\0') {
+        json_member_str(w, "fetch", m->fetch);
+    }
     json_end_object(w);
 }
 
@@ -448,14 +451,30 @@ done:
     return rc;
 }
 
+/* Waits until the next registration is due, or the store has changed. False when it is to stop. */
+static bool await_registration(struct role_generator *r)
+{
+    bool stopping = false;
+    for (unsigned waited_ms = 0; waited_ms < REGISTER_MS && !stopping; waited_ms += STORE_LOOK_MS) {
+        const uint64_t until_ns = clock_mono_ns(r->clock) + STORE_LOOK_MS * UINT64_C(1000000);
+        mutex_lock(&r->mutex);
+        while (!r->stopping && clock_wait_until(r->clock, &r->stop, &r->mutex, until_ns)) {
+        }
+        stopping = r->stopping;
+        mutex_unlock(&r->mutex);
+        if (shelf_follow_store(r->shelf)) {
+            break;
+        }
+    }
+    return !stopping;
+}
+
 static void keep_registered(void *arg)
 {
     struct role_generator *r = arg;
     bool known = false;
     bool told = false;
-    mutex_lock(&r->mutex);
-    while (!r->stopping) {
-        mutex_unlock(&r->mutex);
+    do {
         struct errbuf why = { 0 };
         enum shoal_err rc = register_once(r, &why);
         if (rc == SHOAL_OK && !known) {
@@ -466,12 +485,7 @@ static void keep_registered(void *arg)
         }
         known = rc == SHOAL_OK;
         shelf_tidy(r->shelf);
-        mutex_lock(&r->mutex);
-        uint64_t until_ns = clock_mono_ns(r->clock) + REGISTER_MS * 1000000u;
-        while (!r->stopping && clock_wait_until(r->clock, &r->stop, &r->mutex, until_ns)) {
-        }
-    }
-    mutex_unlock(&r->mutex);
+    } while (await_registration(r));
 }
 
 /* --- life ----------------------------------------------------------------------------------- */

@@ -39,6 +39,7 @@ struct shelf_model {
     struct errbuf why; /* of that failure, or how far it is on its way; the loading thread's while
                           it is busy, as the next */
     struct model_seal seal;
+    char fetch[PULL_STATE_MAX]; /* while it is away: how far it is, or "failed" */
 };
 
 struct shelf {
@@ -127,6 +128,13 @@ static void describe(struct shelf_model *m)
     }
 }
 
+/* Under the lock, or before the shelf is shared. */
+static void set_fetch_state(struct shelf_model *m, const char *state)
+{
+    (void)snprintf(m->fetch, sizeof(m->fetch), "%s", state);
+    (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s" PULL_UNDER_WAY "%s", m->file.name, state);
+}
+
 static bool is_below(const char *dir, const char *path)
 {
     const size_t len = strlen(dir);
@@ -158,8 +166,7 @@ enum shoal_err shelf_open(const struct shelf_config *config, struct shelf **out)
         } else {
             m->info.dim = m->file.dim;
             m->info.context_tokens = GENERATOR_CONTEXT_DEFAULT; /* a guess, until it is here */
-            (void)err_set(&m->why, SHOAL_EUNAVAILABLE,
-                          "%s is not on this machine yet: it is fetched", m->file.name);
+            set_fetch_state(m, "waiting to be fetched");
         }
     }
     s->first_len = s->len;
@@ -306,17 +313,36 @@ struct fetching {
 static bool on_progress(void *arg, const char *step, uint64_t done, uint64_t total)
 {
     const struct fetching *f = arg;
+    char state[PULL_STATE_MAX];
+    (void)snprintf(state, sizeof(state), "%.72s, %" PRIu64 " of %" PRIu64 " MB", step,
+                   done / 1000000, total / 1000000);
     mutex_lock(&f->shelf->lock);
-    (void)err_set(&f->model->why, SHOAL_EUNAVAILABLE, /* the Python package waits by these words */
-                  "%s is not ready yet: %s, %" PRIu64 " of %" PRIu64 " MB", f->model->file.name,
-                  step, done / 1000000, total / 1000000);
+    set_fetch_state(f->model, total == 0 ? step : state);
     const bool going = !f->shelf->stopped;
     mutex_unlock(&f->shelf->lock);
     return going;
 }
 
-/* One try. What has come stays, and the next one goes on there. */
-static enum shoal_err pull(struct shelf *s, struct shelf_model *m)
+/* Whether the user's store has a file of this model; `out` may be NULL. */
+static bool is_pulled(const struct listed_model *file, struct listed_model *out)
+{
+    char dir[DISK_PATH_MAX];
+    struct models *list = mem_calloc(1, sizeof(*list));
+    const bool is_read = list != NULL && store_own_dir(dir, NULL) == SHOAL_OK &&
+                         store_read(dir, list, NULL) == SHOAL_OK;
+    const struct listed_model *found =
+        is_read ? store_find(list, file->kind, slice_from_str(file->name)) : NULL;
+    const bool has_file = found != NULL && found->path[0] != '\0';
+    if (has_file && out != NULL) {
+        *out = *found;
+    }
+    mem_free(list);
+    return has_file;
+}
+
+/* One try. What has come stays, and the next one goes on there. `is_new`: the store did not have
+ * the model at the start, so a file that it has now was fetched by another process and will do. */
+static enum shoal_err pull(struct shelf *s, struct shelf_model *m, bool is_new)
 {
     char dir[DISK_PATH_MAX];
     struct fetching fetching = { .shelf = s, .model = m };
@@ -330,7 +356,7 @@ static enum shoal_err pull(struct shelf *s, struct shelf_model *m)
     struct errbuf why = { 0 };
     struct listed_model *pulled = mem_calloc(1, sizeof(*pulled));
     enum shoal_err rc = pulled == NULL ? SHOAL_ENOMEM : store_own_dir(dir, &why);
-    if (rc != SHOAL_OK) {
+    if (rc != SHOAL_OK || (is_new && is_pulled(&m->file, pulled))) {
         goto done;
     }
     log_info("fetching a model", LOG_STR("model", m->file.source), LOG_STR("to", dir));
@@ -348,30 +374,35 @@ done:
         memcpy(m->file.path, pulled->path, sizeof(m->file.path));
         memcpy(m->file.sha256, pulled->sha256, sizeof(m->file.sha256));
         m->place = PLACE_ABSENT;
+        m->fetch[0] = '\0';
         describe(m);
-    } else {
-        (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s", err_why(&why, rc));
+    } else if (rc == SHOAL_EBUSY) {
+        set_fetch_state(m, "another process is fetching it");
+    } else if (rc != SHOAL_ECANCELED) {
+        set_fetch_state(m, "failed");
+        (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s" PULL_FAILED "%s", m->file.name,
+                      err_why(&why, rc));
     }
     mutex_unlock(&s->lock);
-    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED) {
+    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED && rc != SHOAL_EBUSY) {
         log_error("a model cannot be fetched", LOG_ERR(rc, &why));
     }
     mem_free(pulled);
     return rc;
 }
 
-static bool is_away(struct shelf *s, const struct shelf_model *m)
+/* Whether the model is still to be pulled. */
+static bool is_wanted(struct shelf *s, const struct shelf_model *m)
 {
     mutex_lock(&s->lock);
-    const bool away = m->place == PLACE_AWAY;
+    const bool wanted = m->place == PLACE_AWAY && !s->stopped;
     mutex_unlock(&s->lock);
-    return away;
+    return wanted;
 }
 
 /* False when the shelf was stopped first. */
-static bool pause_pull(struct shelf *s)
+static bool pause_pull(struct shelf *s, uint64_t until_ns)
 {
-    const uint64_t until_ns = now_ns(s) + SHELF_PULL_AGAIN_MS * UINT64_C(1000000);
     mutex_lock(&s->lock);
     while (!s->stopped && clock_wait_until(s->clock, &s->changed, &s->lock, until_ns)) {
     }
@@ -380,24 +411,35 @@ static bool pause_pull(struct shelf *s)
     return going;
 }
 
+/* A model that cannot be had holds up no other. One that another process is fetching does: the
+ * first in the list is needed first, and would have to wait for the others' downloads. */
 void shelf_load_defaults(struct shelf *s)
 {
-    bool pulled = false;
+    bool is_new[MODELS_MAX];
+    const uint64_t ms = 1000000;
     load_defaults(s);
     for (size_t i = 0; i < s->first_len; i++) {
-        struct shelf_model *m = &s->models[i];
-        if (!is_away(s, m)) {
-            continue;
-        }
-        enum shoal_err rc = pull(s, m);
-        while (rc != SHOAL_OK && pause_pull(s)) {
-            rc = pull(s, m);
-        }
-        pulled = pulled || rc == SHOAL_OK;
+        is_new[i] = is_wanted(s, &s->models[i]) && !is_pulled(&s->models[i].file, NULL);
     }
-    if (pulled) {
-        load_defaults(s);
-    }
+    bool failed = false;
+    do {
+        bool pulled = false;
+        failed = false;
+        for (size_t i = 0; i < s->first_len; i++) {
+            if (!is_wanted(s, &s->models[i])) {
+                continue;
+            }
+            enum shoal_err rc = pull(s, &s->models[i], is_new[i]);
+            while (rc == SHOAL_EBUSY && pause_pull(s, now_ns(s) + SHELF_PULL_LOOK_MS * ms)) {
+                rc = pull(s, &s->models[i], is_new[i]);
+            }
+            pulled = pulled || rc == SHOAL_OK;
+            failed = failed || rc != SHOAL_OK;
+        }
+        if (pulled) {
+            load_defaults(s);
+        }
+    } while (failed && pause_pull(s, now_ns(s) + SHELF_PULL_AGAIN_MS * ms));
 }
 
 /* Takes a model of the store's list, new or pulled again. False when it has to wait until the one
@@ -426,20 +468,19 @@ static bool take_in(struct shelf *s, const struct listed_model *file)
     return true;
 }
 
-/* The list is read again when its file has changed. */
-static void follow_store(struct shelf *s)
+bool shelf_follow_store(struct shelf *s)
 {
     char path[DISK_PATH_MAX];
     struct stat st = { .st_size = 0 };
     if (s->store[0] == '\0' ||
         disk_join(path, sizeof(path), s->store, STORE_LIST_NAME) != SHOAL_OK ||
         stat(path, &st) != 0 || memcmp(&st.st_mtim, &s->store_seen, sizeof(s->store_seen)) == 0) {
-        return;
+        return false;
     }
     struct models *list = mem_calloc(1, sizeof(*list));
     if (list == NULL || store_read(s->store, list, NULL) != SHOAL_OK) {
         mem_free(list);
-        return; /* the next time it may be whole */
+        return false; /* the next time it may be whole */
     }
     s->store_seen = st.st_mtim;
     mutex_lock(&s->lock);
@@ -453,11 +494,12 @@ static void follow_store(struct shelf *s)
     }
     mutex_unlock(&s->lock);
     mem_free(list);
+    return s->store_seen.tv_sec != 0;
 }
 
 void shelf_tidy(struct shelf *s)
 {
-    follow_store(s);
+    (void)shelf_follow_store(s);
     mutex_lock(&s->lock);
     for (size_t i = 0; i < s->len; i++) {
         struct shelf_model *m = &s->models[i];
@@ -498,6 +540,7 @@ size_t shelf_list(struct shelf *s, struct shelf_entry *out)
             .read_tokens_per_s = m->place == PLACE_LOADED ? read_speed(m) : m->read_tokens_per_s,
             .asleep = m->place == PLACE_ABSENT,
         };
+        memcpy(out[len - 1].fetch, m->fetch, sizeof(m->fetch));
     }
     mutex_unlock(&s->lock);
     return len;

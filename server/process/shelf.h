@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "server/process/models.h"
+#include "slm/hub/pull.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,6 +20,8 @@
 #define SHELF_RETRY_MS 10000
 /* So long after a pull that failed. */
 #define SHELF_PULL_AGAIN_MS 60000
+/* So often it looks whether another process has finished a pull. */
+#define SHELF_PULL_LOOK_MS 1000
 
 struct shelf;
 struct shelf_model;
@@ -41,6 +44,7 @@ struct shelf_entry {
     uint64_t parameters;
     uint32_t read_tokens_per_s; /* of a generator that has been asked before; 0: not known */
     bool asleep;                /* on this machine, and not in memory */
+    char fetch[PULL_STATE_MAX]; /* how far its download is, or "failed"; "": it is here */
 };
 
 struct shelf_config {
@@ -74,6 +78,8 @@ void shelf_load_defaults(struct shelf *s);
 /* Frees what nobody has used for long, and looks what the store has. To be called now and then,
  * from one thread. */
 void shelf_tidy(struct shelf *s);
+/* Only looks what the store has, from the same thread. True when a new list was taken in. */
+bool shelf_follow_store(struct shelf *s);
 
 /* Everything that can be asked for; `out` has room for MODELS_MAX. */
 size_t shelf_list(struct shelf *s, struct shelf_entry *out);

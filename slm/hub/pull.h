@@ -23,6 +23,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* A request that needs a model which is not on the machine is refused as unavailable, with one of
+ * these behind the model's name. Clients, the Python package among them, wait after the first and
+ * give up after the second. */
+#define PULL_UNDER_WAY " is not ready yet: "
+#define PULL_FAILED " cannot be fetched: "
+/* Bytes of a text that says how far a pull is, with its terminator. */
+#define PULL_STATE_MAX 128
+
 struct pull_config {
     const char *reference;
     const char *dir;    /* the store; made when it is not there */

@@ -23,6 +23,8 @@
 #include <stdint.h>
 
 #define MODELS_MAX 32
+/* A running generator looks so often whether the list has changed. */
+#define STORE_LOOK_MS 100
 #define STORE_LIST_NAME "models.json"
 
 struct listed_model {

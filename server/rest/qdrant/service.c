@@ -103,6 +103,9 @@ static void put_models(struct json_writer *w, struct generators *g)
             json_member_u64(w, "dim", models[i].dim);
         }
         json_member_bool(w, "asleep", models[i].asleep);
+        if (models[i].fetch[0] != '\0') {
+            json_member_str(w, "fetch", models[i].fetch);
+        }
         json_end_object(w);
     }
     json_end_array(w);
