@@ -1,6 +1,8 @@
 /* shoal ingest: files and folders into a collection of documents (ingest.h), with the progress and
  * what went wrong on standard error, and the sums on standard output. --watch makes another pass
  * whenever something in the folders has changed (cli_ingest_watch.h). */
+#include "base/mem.h"
+#include "client/address.h"
 #include "client/cli.h"
 #include "client/cli_ingest_watch.h"
 #include "client/cli_progress.h"
@@ -9,6 +11,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 /* Names of a list: a folder may have thousands of photos. */
 #define LIST_NAMED 20
@@ -170,6 +173,45 @@ static int follow(struct ingest *in, struct said *said)
     }
 }
 
+/* Whether one of the paths is this file or folder, lies in it, or holds it. */
+static bool is_among_paths(const struct cli *cli, const char *name)
+{
+    char *address = address_of(name);
+    bool found = false;
+    for (size_t i = 1; address != NULL && !found && i < cli->words_len; i++) {
+        char *path = address_of(cli->words[i]);
+        found = path != NULL && (strcmp(path, address) == 0 ||
+                                 address_is_below(slice_from_str(path), slice_from_str(address)) ||
+                                 address_is_below(slice_from_str(address), slice_from_str(path)));
+        mem_free(path);
+    }
+    mem_free(address);
+    return found;
+}
+
+/* `shoal ingest *.txt` has the first file where the collection's name belongs. That is refused if
+ * it would make a collection with a file's ending. Other names of files may be meant: they get a
+ * warning. */
+static int check_name(const struct cli *cli)
+{
+    const char *name = cli->words[0];
+    struct stat st;
+    char *info = NULL;
+    if (stat(name, &st) != 0 || is_among_paths(cli, name)) {
+        return CLI_OK;
+    }
+    const bool is_mistake = !S_ISDIR(st.st_mode) && strchr(name, '.') != NULL &&
+                            shoal_collection_info(cli->db, name, &info, NULL) == SHOAL_E_NOT_FOUND;
+    shoal_text_free(info);
+    if (is_mistake) {
+        fprintf(stderr, "shoal: %s is a file, but the collection's name comes first\n", name);
+        return cli_usage("ingest NAME PATH...");
+    }
+    fprintf(stderr, "shoal: %s is taken as the collection's name; the %s %s is not stored\n", name,
+            S_ISDIR(st.st_mode) ? "folder" : "file", name);
+    return CLI_OK;
+}
+
 int cli_ingest(struct cli *cli)
 {
     if (cli->words_len < 2) {
@@ -180,6 +222,10 @@ int cli_ingest(struct cli *cli)
         if (strcmp(cli->words[i], "-") == 0) {
             return cli_usage("ingest --watch NAME PATH...: standard input cannot be watched");
         }
+    }
+    const int checked = check_name(cli);
+    if (checked != CLI_OK) {
+        return checked;
     }
     const struct shoal_ingest what = {
         .paths = cli->words + 1,

@@ -2,6 +2,7 @@
 
 #include "client/patience.h"
 #include "client/shard_key.h"
+#include "slm/hub/pull.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -175,11 +176,17 @@ static void tell_wait(struct sender *s, struct patience *patience, char told[SHO
         return;
     }
     report_note(s->to->report, NULL, why);
-    if (told[0] == '\0') {
+    if (told[0] == '\0' && strstr(why, PULL_UNDER_WAY) == NULL) {
         report_note(s->to->report, NULL, "trying again for two minutes");
     }
     (void)snprintf(told, SHOAL_WHY_MAX, "%s", why);
     patience->until_ns = 0;
+}
+
+/* A model that cannot be fetched or loaded is unavailable until somebody mends the cause. */
+static bool is_lasting(const char *why)
+{
+    return strstr(why, PULL_FAILED) != NULL || strstr(why, " cannot be loaded: ") != NULL;
 }
 
 static int put(struct sender *s, const struct send_text *texts, size_t len, char why[SHOAL_WHY_MAX])
@@ -200,7 +207,7 @@ static int put(struct sender *s, const struct send_text *texts, size_t len, char
             (void)snprintf(why, SHOAL_WHY_MAX, "the server's answer does not fit the request");
         }
         shoal_text_free(json);
-        again = status != SHOAL_E_TIMEOUT && patience_helps(status) &&
+        again = status != SHOAL_E_TIMEOUT && patience_helps(status) && !is_lasting(why) &&
                 !report_is_canceled(s->to->report);
         if (again) {
             tell_wait(s, &patience, told, why);

@@ -154,6 +154,7 @@ static enum shoal_err ensure_key(const struct ingest_target *t, struct errbuf *w
     }
     if (!has_key(result, buf_slice(&body))) {
         rc = handle__call_plain(t->db, "PUT", t->collection, "/shards", &body, why);
+        rc = rc == SHOAL_EEXISTS ? SHOAL_OK : rc; /* somebody else was faster */
     }
 done:
     json_free(doc);

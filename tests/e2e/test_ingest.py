@@ -72,6 +72,15 @@ def test_each_file_has_its_result(here):
     assert "2 unchanged" in out and "2 failed" in out
 
 
+def test_a_forgotten_name_costs_no_file_in_silence(here):
+    here.write(a_txt="Apples are red.", z_txt="Zebras are striped.", c__n_txt="Nuts are hard.")
+    _, err = here.shoal("ingest", "a.txt", "z.txt", code=2)
+    assert "a.txt is a file" in err
+    assert not here.server.ok("GET", "/collections/a.txt/exists")["exists"]
+    assert "the folder c is not stored" in here.ingest("z.txt")[1]
+    assert "not stored" not in here.ingest("c/n.txt")[1]
+
+
 def test_what_is_not_stored_is_named(here):
     here.write(d__a_txt="Apples are red.")
     (here.path / "d/photo.jpg").write_bytes(b"\xff\xd8\xff\xe0" + bytes(range(256)))
