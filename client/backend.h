@@ -10,6 +10,7 @@
 #include "base/slice.h"
 #include "client/shoal.h"
 
+#include <stdatomic.h>
 #include <stdint.h>
 
 struct backend;
@@ -34,7 +35,12 @@ struct backend_ops {
 
 struct backend {
     const struct backend_ops *ops;
+    atomic_uint shares; /* handles beyond the first (shoal_share) */
 };
+
+/* To be called before NNG is used. SHOAL_EUNSUPPORTED in a process that was forked after that: NNG
+ * would abort there. */
+enum shoal_err backend_claim_nng(struct errbuf *why);
 
 /* `address` is what follows "shoal://", with the files of TLS (tls_files.h) where the server wants
  * that. `key`: the access key, which is copied; NULL: none. */

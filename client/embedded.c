@@ -370,6 +370,11 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
         .rand = rand_system(),
     };
     rc = engine_open(&config, &e->engine, why);
+    if (rc == SHOAL_EBUSY) { /* the engine's own sentence names an option of the server */
+        return err_set(why, rc,
+                       "the directory is in use by another process or handle; close it there, or "
+                       "start shoald on it and give all of them its address");
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -37,7 +37,11 @@ static enum shoal_err open_front(struct embedded_models *m, struct errbuf *why)
                                              .threads_len = FRONT_THREADS,
                                              .queue_len_max = FRONT_QUEUE_MAX,
                                              .clock = m->config.clock };
-    enum shoal_err rc = streams_new(m->config.clock, rand_system(), &m->streams, why);
+    enum shoal_err rc = backend_claim_nng(why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = streams_new(m->config.clock, rand_system(), &m->streams, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define TCP "tcp://"
 #define REPLY_ARENA_MAX (256u << 20)
@@ -425,11 +426,27 @@ static const struct backend_ops remote_ops = {
     .close = remote_close,
 };
 
+enum shoal_err backend_claim_nng(struct errbuf *why)
+{
+    static _Atomic pid_t owner;
+    pid_t before = 0;
+    if (atomic_compare_exchange_strong(&owner, &before, getpid()) || before == getpid()) {
+        return SHOAL_OK;
+    }
+    return err_set(why, SHOAL_EUNSUPPORTED,
+                   "this process was forked from one that had used shoal:// or the models of a "
+                   "directory; fork before that, or use the server's http:// address");
+}
+
 enum shoal_err backend_remote_dial(const char *url, const char *key,
                                    const struct transport_tls *tls, const struct clock *clock,
                                    struct backend **out, struct errbuf *why)
 {
     *out = NULL;
+    enum shoal_err rc = backend_claim_nng(why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     struct remote *r = mem_calloc(1, sizeof(*r));
     if (r == NULL) {
         return SHOAL_ENOMEM;
@@ -438,9 +455,9 @@ enum shoal_err backend_remote_dial(const char *url, const char *key,
     session_init(&r->session);
     r->address = mem_strdup(strncmp(url, TCP, strlen(TCP)) == 0 ? url + strlen(TCP) : "");
     r->key = key == NULL ? NULL : mem_strdup(key);
-    enum shoal_err rc = r->address == NULL || (key != NULL && r->key == NULL)
-                            ? SHOAL_ENOMEM
-                            : transport_nng_new(0, clock, &r->transport, why);
+    rc = r->address == NULL || (key != NULL && r->key == NULL)
+             ? SHOAL_ENOMEM
+             : transport_nng_new(0, clock, &r->transport, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }

@@ -83,12 +83,26 @@ int shoal_open(const char *url, const struct shoal_options *options, struct shoa
     return SHOAL_E_OK;
 }
 
+int shoal_share(struct shoal *db, uint32_t timeout_ms, struct shoal **out, char *why)
+{
+    struct shoal *other = *out = mem_calloc(1, sizeof(*other));
+    if (other == NULL) {
+        return handle__finish(SHOAL_ENOMEM, NULL, why);
+    }
+    other->backend = db->backend;
+    other->clock = db->clock;
+    other->rand = db->rand;
+    other->timeout_ms = timeout_ms > 0 ? timeout_ms : DEFAULT_TIMEOUT_MS;
+    atomic_fetch_add(&db->backend->shares, 1);
+    return SHOAL_E_OK;
+}
+
 void shoal_close(struct shoal *db)
 {
-    if (db != NULL) {
+    if (db != NULL && atomic_fetch_sub(&db->backend->shares, 1) == 0) {
         db->backend->ops->close(db->backend);
-        mem_free(db);
     }
+    mem_free(db);
 }
 
 void shoal_read_latest(struct shoal *db, bool latest)

@@ -69,6 +69,9 @@ const char *shoal_status_text(int status);
 
 /* `options` may be NULL. Over the network it returns at once; the first call connects. */
 int shoal_open(const char *url, const struct shoal_options *options, struct shoal **out, char *why);
+/* Another handle to what `db` has open, with its own timeout (0: 30,000 ms). Each is closed by
+ * itself, in any order; a directory is free again after the last. */
+int shoal_share(struct shoal *db, uint32_t timeout_ms, struct shoal **out, char *why);
 void shoal_close(struct shoal *db);
 /* What is read through the handle from now on, by the calls for points and by shoal_ask. `latest`:
  * all that anybody was told is written. Otherwise any replica answers, and the last writes of
