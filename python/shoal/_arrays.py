@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import datetime
 import json
 import sys
 import uuid
 from array import array
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from ctypes import byref, c_char
 from typing import TYPE_CHECKING, Any, Union
 
@@ -33,7 +34,9 @@ class Matrix:
         numpy = sys.modules.get("numpy")  # who has an array has imported it
         try:
             if numpy is not None:
-                rows = vectors if hasattr(vectors, "dtype") else list(vectors)
+                rows = vectors.to_numpy() if hasattr(vectors, "to_numpy") else vectors
+                if not hasattr(rows, "dtype") or getattr(rows.dtype, "hasobject", False):
+                    rows = list(rows)  # a column of vectors is an array of objects
                 self._floats: Any = numpy.ascontiguousarray(rows, dtype=numpy.float32)
                 shape = self._floats.shape
                 self.address: int = self._floats.ctypes.data
@@ -62,21 +65,74 @@ def _as_rows(vectors: Any) -> Any:
 
 
 def _plain(value: Any) -> Any:
-    """What frames and arrays hold, as JSON has it."""
+    """What frames and arrays hold, as JSON has it. A missing value is null."""
+    if type(value).__name__ in ("NaTType", "NAType"):  # of pandas
+        return None
+    if type(value).__module__ == "numpy" and value.dtype.kind in "mM":
+        return list(value) if value.ndim > 0 else _plain_time(value[()])
     if hasattr(value, "tolist"):
         return value.tolist()
+    if hasattr(value, "to_list"):  # of polars
+        return value.to_list()
     if hasattr(value, "isoformat"):
         return value.isoformat()
+    if isinstance(value, datetime.timedelta):
+        return f"PT{value.total_seconds()}S"
     if isinstance(value, uuid.UUID):
         return str(value)
+    if isinstance(value, Mapping):
+        return dict(value)
     raise TypeError(f"{type(value).__name__} cannot be stored")
 
 
+def _plain_time(value: Any) -> Any:
+    """A time of NumPy is written as the same time of Python is. NumPy itself turns those in
+    nanoseconds into integers."""
+    if not isinstance(value.item(), int):
+        return value.item()
+    coarse = value.astype(f"{value.dtype.kind}8[us]")
+    if coarse == value:
+        return coarse.item()
+    return str(value) if value.dtype.kind == "M" else f"PT{value.astype('m8[ns]').item() / 1e9}S"
+
+
+def _with_plain_keys(value: Any) -> Any:
+    if isinstance(value, Mapping):
+        return {_plain_key(key): _with_plain_keys(inner) for key, inner in value.items()}
+    return [_with_plain_keys(v) for v in value] if isinstance(value, (list, tuple)) else value
+
+
+def _plain_key(key: Any) -> Any:
+    return key if key is None or isinstance(key, (str, int, float)) else _plain_key(_plain(key))
+
+
 def to_json(value: object) -> bytes:
+    """Every request is encoded here, so that all of them take the same values."""
     try:
-        return json.dumps(value, default=_plain, allow_nan=False).encode()
+        try:
+            return json.dumps(value, default=_plain, allow_nan=False).encode()
+        except TypeError:  # the encoder does not ask _plain about keys
+            return json.dumps(_with_plain_keys(value), default=_plain, allow_nan=False).encode()
     except (TypeError, ValueError) as error:
         raise InvalidRequest(f"no JSON: {error}") from None
+
+
+def to_plain(value: object) -> Any:
+    """The value as it is stored."""
+    return json.loads(to_json(value))
+
+
+def to_document_id(value: object) -> str:
+    plain = value if type(value) is str else to_plain(value)
+    if type(plain) not in (str, int):
+        raise InvalidRequest(f"{value!r} is no id of a document: it has to be a text")
+    return str(plain)
+
+
+def to_point_ids(ids: Any) -> list[int | str]:
+    """The ids as they are stored: "1" is 1. A single id is not taken for a list of digits."""
+    is_single = isinstance(ids, str) or not isinstance(ids, Iterable)
+    return [from_id(to_id(id)) for id in ([ids] if is_single else ids)]
 
 
 def to_id(value: int | str | uuid.UUID) -> _library.Id:
@@ -98,32 +154,29 @@ def from_frame(
     frame: Any, vector: str, id: str | None
 ) -> tuple[list[Any], list[Any] | None, list[Mapping[str, Any]]]:
     """Its vectors, ids and payloads: all other columns. What is missing in a row is left out."""
-    columns = [str(name) for name in frame.columns]
-    if vector not in columns:
-        raise InvalidRequest(f"the frame has no column {vector!r}; it has {', '.join(columns)}")
+    columns = {str(name): name for name in frame.columns}
+    for wanted in (vector,) if id in (None, "id") else (vector, id):
+        if str(wanted) not in columns:
+            raise InvalidRequest(f"the frame has no column {wanted!r}; it has {', '.join(columns)}")
     if hasattr(frame, "to_dicts"):  # polars
         rows = frame.to_dicts()
     else:
         rows = frame.astype(object).where(frame.notna(), None).to_dict("records")
-    ids = [row[id] for row in rows] if id in columns else None
-    kept = [name for name in columns if name not in (vector, id)]
+    vectors = columns.pop(str(vector))
+    ids = None if id is None else columns.pop(str(id), None)
     payloads: list[Mapping[str, Any]] = [
-        {name: row[name] for name in kept if row[name] is not None} for row in rows
+        {key: row[name] for key, name in columns.items() if row[name] is not None} for row in rows
     ]
-    return [row[vector] for row in rows], ids, payloads
+    return [r[vectors] for r in rows], None if ids is None else [r[ids] for r in rows], payloads
 
 
-def batches(
-    texts: Iterable[Mapping[str, Any]], bytes_max: int
-) -> Iterable[list[Mapping[str, Any]]]:
-    """Documents in lists of about so many bytes of text."""
-    batch: list[Mapping[str, Any]] = []
-    size = 0
-    for text in texts:
-        batch.append(text)
-        size += len(text["text"])
-        if size >= bytes_max:
-            yield batch
-            batch, size = [], 0
-    if batch:
-        yield batch
+def batches(sizes: Sequence[int], len_max: int, size_max: int) -> Iterator[slice]:
+    """Cuts a list into parts within both limits. An item that is too large is a part alone."""
+    begin = total = 0
+    for at, size in enumerate(sizes):
+        if at > begin and (at - begin == len_max or total + size > size_max):
+            yield slice(begin, at)
+            begin, total = at, 0
+        total += size
+    if begin < len(sizes):
+        yield slice(begin, len(sizes))

@@ -6,13 +6,12 @@ the main thread run on a worker, while the main thread waits in a way that it ca
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
-import json
 import os
 import queue
+import shutil
 import threading
-import time
-import weakref
 from collections.abc import Iterator
 from ctypes import (
     POINTER,
@@ -142,6 +141,7 @@ Why = c_char * WHY_MAX
 SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_version": (c_char_p, []),
     "shoal_open": (c_int, [c_char_p, POINTER(Options), POINTER(Handle), Why]),
+    "shoal_share": (c_int, [Handle, c_uint32, POINTER(Handle), Why]),
     "shoal_close": (None, [Handle]),
     "shoal_id_parse": (c_int, [c_char_p, POINTER(Id)]),
     "shoal_id_print": (None, [POINTER(Id), c_char * 37]),
@@ -165,9 +165,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
 }
 
 
-def _load() -> ctypes.CDLL:
-    """SHOAL_LIBRARY names another libshoal-embedded.so than the one in the package."""
-    path = os.environ.get("SHOAL_LIBRARY") or str(NATIVE / "lib" / "libshoal-embedded.so")
+def _load(path: str) -> ctypes.CDLL:
     library = ctypes.CDLL(path)
     for name, (result, arguments) in SIGNATURES.items():
         function = getattr(library, name)
@@ -175,7 +173,52 @@ def _load() -> ctypes.CDLL:
     return library
 
 
-lib = _load()
+# SHOAL_LIBRARY names another libshoal-embedded.so than the one in the package.
+_named = os.environ.get("SHOAL_LIBRARY") or str(NATIVE / "lib" / "libshoal-embedded.so")
+lib = _load(_named)
+_file = Path(_named).resolve()
+
+
+class _Threads:
+    """Which process has had the library start threads."""
+
+    process: int | None = None
+    copies = 0
+    lock = threading.Lock()
+
+
+os.register_at_fork(after_in_child=lambda: setattr(_Threads, "lock", threading.Lock()))
+
+
+def prepare_threads() -> None:
+    """To be called before the library starts threads, as it does for shoal:// and a directory.
+
+    After a fork the library's state tells of threads that are gone, and NNG cannot be started a
+    second time. So a forked process loads a copy of the library, whose state is new. Where the
+    system forbids that, the first one stays, and refuses what it cannot do.
+    """
+    with _Threads.lock:
+        if _Threads.process not in (None, os.getpid()):
+            with contextlib.suppress(OSError):
+                _load_copy()
+        _Threads.process = os.getpid()
+
+
+def _load_copy() -> None:
+    _Threads.copies += 1
+    with open(os.memfd_create("libshoal"), "wb") as copy, _file.open("rb") as original:
+        shutil.copyfileobj(original, copy)
+        copy.flush()
+        # The loader takes a name that it has seen for the same library, so each copy gets another.
+        fresh = _load(f"/proc/self/fd/{'./' * _Threads.copies}{copy.fileno()}")
+    for name in SIGNATURES:
+        setattr(lib, name, getattr(fresh, name))
+    # The copy lies in no folder, so it is told where its programs are (base/sibling.c).
+    for variable, name in ("SHOAL_SHOALD", "shoald"), ("SHOAL_EXTRACT", "shoal-extract"):
+        for folder in "../bin", "../libexec/shoal", "../../bin", "../../libexec/shoal":
+            program = (_file.parent / folder / name).resolve()
+            if not os.environ.get(variable) and program.exists():
+                os.environ[variable] = str(program)
 
 
 def check(status: int, why: ctypes.Array[c_char]) -> None:
@@ -257,108 +300,6 @@ def interruptible(call: Callable[[], T]) -> T:
         return call()
     value: T = wait(start(call))
     return value
-
-
-# --- a handle -----------------------------------------------------------------------------------
-
-# What a server says while it fetches a model. Nothing was done then; a fetch that fails says why.
-MODEL_COMES = " is not ready yet: "
-MODEL_LOOK_S = 0.25
-
-
-class _Open:
-    """An open ``struct shoal``, and how many calls use it."""
-
-    def __init__(self) -> None:
-        self.handle = Handle()
-        self.process = os.getpid()
-        self.idle = threading.Condition()
-        self.calls = 0
-        self.is_closed = False
-
-    def close(self) -> None:
-        """Unless it is in use, or belongs to the process that this one was forked from."""
-        with self.idle:
-            is_mine = self.calls == 0 and not self.is_closed and self.process == os.getpid()
-            self.is_closed = True
-        if is_mine:
-            lib.shoal_close(self.handle)
-
-
-class Connection:
-    """A database that is open. Any number of threads may use it."""
-
-    def __init__(self, url: str, timeout: float, api_key: str | None) -> None:
-        self._open = _Open()
-        options = Options(int(timeout * 1000), text(api_key))
-
-        def open_it() -> None:
-            why = Why()
-            status = lib.shoal_open(url.encode(), options, ctypes.byref(self._open.handle), why)
-            check(status, why)
-
-        interruptible(open_it)
-        self._unused = weakref.finalize(self, self._open.close)  # also when the program ends
-
-    def close(self) -> None:
-        """Waits for the calls under way. To close it again does nothing."""
-        with self._open.idle:
-            while self._open.calls > 0:
-                self._open.idle.wait()
-        if self._unused.detach() is not None:
-            interruptible(self._open.close)
-
-    def __enter__(self) -> c_void_p:
-        """For the time of one call: it is not closed meanwhile."""
-        if self._open.process != os.getpid():
-            raise errors.InvalidRequest("another process has opened it: open it again in this one")
-        with self._open.idle:
-            if self._open.is_closed:
-                raise errors.InvalidRequest("it is closed")
-            self._open.calls += 1
-        return self._open.handle
-
-    def __exit__(self, *_: object) -> None:
-        with self._open.idle:
-            self._open.calls -= 1
-            self._open.idle.notify_all()
-
-    def call(self, method: str, path: str, body: object | None = None) -> Any:
-        """The ``result`` of a request of the HTTP API."""
-        sent = None if body is None else json.dumps(body).encode()
-        return self.answer("shoal_call", method.encode(), path.encode(), sent)
-
-    def run(self, function: str, *words: bytes | None) -> None:
-        """Calls a function of libshoal."""
-
-        def run() -> None:
-            why = Why()
-            with self as handle:
-                check(getattr(lib, function)(handle, *words, why), why)
-
-        interruptible(run)
-
-    def answer(self, function: str, *words: bytes | None) -> Any:
-        """The ``result`` of a function of libshoal that answers as the HTTP API does. It waits for
-        a model that is being fetched."""
-
-        def run() -> bytes:
-            answer, why = c_void_p(), Why()
-            with self as handle:
-                status = getattr(lib, function)(handle, *words, ctypes.byref(answer), why)
-            check(status, why)
-            try:
-                return ctypes.string_at(answer.value or 0)
-            finally:
-                lib.shoal_text_free(answer)
-
-        while True:
-            try:
-                return json.loads(interruptible(run)).get("result")
-            except errors.Unavailable as error:
-                if MODEL_COMES not in str(error):
-                    raise
-            time.sleep(MODEL_LOOK_S)
 
 
 class Events(Iterator[T]):

@@ -1,59 +1,196 @@
-"""What the stores for LangChain, LlamaIndex and Haystack share."""
+"""What the stores for LangChain, LlamaIndex and Haystack share: documents as they were written.
+
+A collection that is not there yet is an empty store.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
 from typing import Any
 
-from .database import Collection
-from .errors import InvalidRequest, NotFound
+from . import _texts
+from ._arrays import to_document_id
+from .database import Collection, Filter
+from .errors import NotFound
 from .results import Passage
 
-RANGES = {">": "gt", ">=": "gte", "<": "lt", "<=": "lte"}
+#: The first chunk of a document has its original.
+FIRST_CHUNK = {"key": "chunk", "match": {"value": 0}}
+#: Documents of one request; each comes with all its text.
+PAGE = 100
 
 
-def condition(field: str, operator: str, value: Any) -> dict[str, Any]:
-    """A comparison of a document's metadata as a filter of Shoal."""
-    key = f"metadata.{field}"
-    if operator in RANGES:
-        return {"key": key, "range": {RANGES[operator]: value}}
-    if operator in ("==", "!="):
-        found = (
-            {"is_empty": {"key": key}} if value is None else {"key": key, "match": {"value": value}}
-        )
-    elif operator in ("in", "not in"):
-        found = {"key": key, "match": {"any": list(value)}}
-    else:
-        raise InvalidRequest(f"filters cannot compare by {operator!r}")
-    return {"must_not": [found]} if operator in ("!=", "not in") else found
+@dataclass(frozen=True)
+class Stored:
+    """A document, or the passage of one that a search has found."""
+
+    id: str
+    text: str
+    metadata: dict[str, Any]
+    #: What a framework's store has written beside these, under its name.
+    original: Mapping[str, Any]
+    is_whole: bool = True
 
 
-def metadata_of(collection: Collection, passages: Iterable[Passage]) -> list[dict[str, Any]]:
-    """For each passage the metadata of its document, and where in it the passage stands."""
-    passages = list(passages)
+class HitMetadata(dict[str, Any]):
+    """The metadata of a document, with the place of a passage under the names that it leaves free.
+
+    It is equal to the metadata as it was written, too: frameworks compare a hit with what they have
+    stored.
+    """
+
+    added: frozenset[str] = frozenset()
+
+    @classmethod
+    def of(cls, written: Mapping[str, Any], place: Mapping[str, Any]) -> HitMetadata:
+        added = {name: value for name, value in place.items() if name not in written}
+        made = cls({**written, **added})
+        made.added = frozenset(added)
+        return made
+
+    def __eq__(self, other: object) -> bool:
+        written = {name: value for name, value in self.items() if name not in self.added}
+        return dict(self) == other or written == other
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+
+def write(
+    collection: Collection,
+    texts: Iterable[str],
+    ids: Iterable[object],
+    metadatas: Iterable[Mapping[str, Any] | None],
+    originals: Iterable[Mapping[str, Any]],
+) -> list[str]:
+    documents = _texts.documents_of(texts, ids, metadatas)
+    for document, original in zip(documents, originals):
+        document["original"].update(original)
+    collection._store(documents)
+    return [document["id"] for document in documents]
+
+
+def remove(collection: Collection, ids: Iterable[str]) -> None:
+    with suppress(NotFound):
+        collection.remove(*ids)
+
+
+def search(
+    collection: Collection, query: str, limit: int, filter: Filter | None
+) -> Sequence[Passage]:
+    try:
+        return collection.search(query, limit=limit, filter=filter)
+    except NotFound:
+        return []
+
+
+def count(collection: Collection) -> int:
+    try:
+        return collection.count(filter={"must": [FIRST_CHUNK]})
+    except NotFound:
+        return 0
+
+
+def with_ids(ids: Iterable[object]) -> dict[str, Any]:
+    """A filter for these documents."""
+    return {"must": [{"key": "document", "match": {"any": list(map(to_document_id, ids))}}]}
+
+
+def ids_of(collection: Collection, filter: Filter | None) -> list[str]:
+    try:
+        return [document.id for document in collection.documents(filter=filter)]
+    except NotFound:
+        return []
+
+
+def read(collection: Collection, filter: Filter | None) -> Iterator[Stored]:
+    """The documents that match."""
+    for payload in _first_chunks(collection, filter, True):
+        text = payload.get("original", {}).get("text")
+        text = _joined_text(collection, payload["document"]) if text is None else text
+        if text is not None:
+            yield _stored(payload["document"], text, payload, True)
+
+
+def originals_of(collection: Collection, ids: Iterable[str]) -> dict[str, Mapping[str, Any]]:
+    """The originals of documents, without their texts."""
+    found = _first_chunks(collection, with_ids(ids), {"exclude": ["original.text"]})
+    return {payload["document"]: payload.get("original", {}) for payload in found}
+
+
+def hits(collection: Collection, passages: Sequence[Passage]) -> list[Stored]:
+    """Each passage with the id and the metadata of its document. One that is all of its document
+    has the text as it was written."""
     points = collection.get([p.id for p in passages]) if passages else []
-    stored = {str(p.id): (p.payload or {}).get("metadata") or {} for p in points}
-    return [{**stored.get(p.id, {}), **_place(p)} for p in passages]
+    payloads = {str(point.id): point.payload or {} for point in points}
+    found = []
+    for passage in passages:
+        payload = payloads.get(passage.id, {})
+        is_whole = payload.get("chunks") == 1
+        text = passage.text or payload.get("text") or passage.quote or ""
+        text = payload.get("original", {}).get("text", text) if is_whole else text
+        found.append(_stored(passage.document, text, payload, is_whole))
+    return found
 
 
-def _place(passage: Passage) -> dict[str, Any]:
+def place_of(passage: Passage) -> dict[str, Any]:
     names = ("document", "title", "section", "source", "page", "line", "relevance", "quote")
-    place = {name: getattr(passage, name) for name in names}
+    place = {**{name: getattr(passage, name) for name in names}, "passage": passage.id}
     return {name: value for name, value in place.items() if value not in (None, "")}
 
 
-def document_of(collection: Collection, id: str) -> tuple[str, Mapping[str, Any]] | None:
-    """The text that is stored of a document, and its metadata."""
-    texts: list[str] = []
-    metadata: Mapping[str, Any] = {}
+def _stored(id: str, text: str, payload: Mapping[str, Any], is_whole: bool) -> Stored:
+    original = payload.get("original", {})
+    metadata = original.get("metadata", payload.get("metadata") or {})
+    return Stored(id, text, dict(metadata), original, is_whole)
+
+
+def _first_chunks(
+    collection: Collection, filter: Filter | None, with_payload: object
+) -> Iterator[Mapping[str, Any]]:
+    conditions = [FIRST_CHUNK, *([filter] if filter else [])]
+    body = {"limit": PAGE, "with_payload": with_payload, "filter": {"must": conditions}}
+    while True:
+        try:
+            page = collection._call("POST", "/points/scroll", body)
+        except NotFound:
+            return
+        yield from (point["payload"] for point in page["points"] if "document" in point["payload"])
+        body["offset"] = page.get("next_page_offset")
+        if body["offset"] is None:
+            return
+
+
+def _joined_text(collection: Collection, id: str) -> str | None:
+    """The text of a document that has no original, as files and earlier versions have stored."""
+    passages: list[Mapping[str, Any]] = []
     body: dict[str, Any] = {"document": id}
     while True:
         try:
             found = collection._call("POST", "/documents/show", body)
         except NotFound:
-            return None
-        texts += [p["text"] for p in found["passages"]]
-        metadata = found.get("metadata") or metadata
+            return None  # it was removed meanwhile
+        passages += found["passages"]
         body["offset"] = found.get("next_offset")
         if body["offset"] is None:
-            return "\n\n".join(texts), metadata
+            return _join(passages)
+
+
+def _join(passages: Iterable[Mapping[str, Any]]) -> str:
+    """A passage ends with the bytes from ``begin`` to ``end`` of the text; what it has before
+    them is said again. Between two passages lie blanks, or the heading of the second."""
+    text, end, section = bytearray(), 0, ""
+    for passage in sorted(passages, key=lambda p: p["chunk"]):
+        gap = passage["begin"] - end
+        own = passage["text"].encode()[passage["begin"] - passage["end"] :]
+        if gap > 0 and text:
+            has_lines = b"\n" in own.replace(b"\n\n", b"")
+            text += b"\n\n" if gap > 1 else b"\n" if has_lines else b" "
+        heading = passage["section"].rpartition(" > ")[2].encode()
+        if passage["section"] != section and 0 < len(heading) < gap:
+            text += heading + b"\n\n"
+        text += own[max(0, -gap) :]
+        end, section = passage["end"], passage["section"]
+    return text.decode(errors="replace")

@@ -4,18 +4,30 @@ from __future__ import annotations
 
 import json
 import os
-import sys
 import uuid
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, nullcontext
+import warnings
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from ctypes import POINTER, byref, c_char_p, c_float
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Callable, Union
 from urllib.parse import quote
 
-from . import _library
-from ._arrays import Matrix, batches, from_frame, from_id, to_id, to_json
-from ._library import Connection, Events, Why, check, interruptible, lib, text
-from .errors import Error, InvalidRequest, NotFound
+from . import _download, _ingest, _library, _texts
+from ._address import url_of
+from ._arrays import (
+    Matrix,
+    batches,
+    from_frame,
+    from_id,
+    to_document_id,
+    to_id,
+    to_json,
+    to_point_ids,
+)
+from ._connection import FILE, Connection
+from ._library import Events, Why, check, interruptible, lib, text
+from .errors import AlreadyExists, Error, InvalidRequest, NotFound, Unavailable
 from .results import (
     Answer,
     Documents,
@@ -38,12 +50,16 @@ ShardKey = Union[int, str]
 
 DEFAULT_COLLECTION = "documents"
 DEFAULT_PORT = 6334
-#: Of one request that stores points or texts.
+#: Of one request about points.
 POINTS_BYTES = 8 << 20
 POINTS_MAX = 10_000
-TEXT_BYTES = 128 << 10
+#: Of one request that removes documents, and of one search.
+DOCUMENTS_MAX = 1000
+PASSAGES_MAX = 64
 #: Points of a page.
 PAGE = 1000
+#: An event that says nothing, by which a stream that waits for a model learns that it was closed.
+WAITING = b'{"type": "waiting"}'
 
 
 class AnswerStream(Iterator[str]):
@@ -55,17 +71,23 @@ class AnswerStream(Iterator[str]):
     def __init__(self, connection: Connection, collection: str, request: Mapping[str, Any]) -> None:
         self._question = str(request["question"])
         self._told: list[Mapping[str, Any]] = []
+        body = to_json(request)
 
-        def run(tell: Callable[[bytes], bool]) -> None:
+        def ask(tell: Callable[[bytes], bool]) -> None:
             on_event = _library.OnAnswer(lambda _, event: tell(event))
             why = Why()
-            with connection as handle:
-                check(
-                    lib.shoal_ask(
-                        handle, collection.encode(), to_json(request), on_event, None, why
-                    ),
-                    why,
-                )
+            with _explained(connection, collection), connection as handle:
+                check(lib.shoal_ask(handle, collection.encode(), body, on_event, None, why), why)
+
+        def run(tell: Callable[[bytes], bool]) -> tuple[str, ...]:
+            with _download.Progress() as progress:
+                while tell(WAITING):
+                    try:
+                        ask(tell)
+                        return _notes_on_models(connection)
+                    except Unavailable as error:
+                        progress.wait_after(error)
+            return ()
 
         self._events: Events[bytes] = Events(run)
 
@@ -81,7 +103,8 @@ class AnswerStream(Iterator[str]):
         """Waits for the end of the answer."""
         for _ in self:
             pass
-        return Answer.of(self._question, self._told)
+        answer = Answer.of(self._question, self._told)
+        return replace(answer, notes=answer.notes + self._events.result())
 
     def close(self) -> None:
         self._events.cancel()
@@ -93,7 +116,8 @@ class AnswerStream(Iterator[str]):
         self.close()
 
     def __del__(self) -> None:
-        self.close()
+        if hasattr(self, "_events"):  # a request that is no JSON has none
+            self.close()
 
 
 class Collection:
@@ -109,7 +133,8 @@ class Collection:
     def _call(self, method: str, rest: str, body: object | None = None) -> Any:
         root = "/v1" if rest.startswith(("/documents", "/search", "/optimize")) else ""
         path = f"{root}/collections/{quote(self.name, safe='')}{rest}"
-        return self._connection.call(method, path, body)
+        with _explained(self._connection, self.name):
+            return self._connection.call(method, path, body)
 
     # --- documents ---
 
@@ -124,50 +149,15 @@ class Collection:
         """Stores files and folders: PDF, Office, mail, web pages, Markdown, text and many more.
 
         Files that have not changed are skipped. A file that cannot be stored is named in
-        ``problems`` of the result, and all others are stored.
+        ``problems`` of the result, and all others are stored. A path that does not exist also
+        gets a warning; if none exists, that is :class:`NotFound`.
 
         :param sync: also removes documents whose files are gone from the folders.
         :param shards: of the collection, if it is made.
         :param progress: a progress bar. By default there is one if tqdm is installed and somebody
             looks on: in a notebook or on a terminal.
         """
-        names = [os.fsencode(os.path.expanduser(path)) for path in paths]
-        what = _library.Ingest(
-            paths=(c_char_p * len(names))(*names),
-            paths_len=len(names),
-            sync=sync,
-            shard_key=None if shard_key is None else str(shard_key).encode(),
-            shards=shards,
-        )
-
-        def run(tell: Callable[[_Told], bool]) -> _library.Ingested:
-            on_event = _library.OnIngest(lambda _, event: tell(_Told(event.contents)))
-            sums, why = _library.Ingested(), Why()
-            with self._connection as handle:
-                check(
-                    lib.shoal_ingest(
-                        handle, self.name.encode(), what, on_event, None, byref(sums), why
-                    ),
-                    why,
-                )
-            return sums
-
-        events: Events[_Told] = Events(run)
-        problems: dict[str, str] = {}
-        try:
-            with _bar(progress) as bar:
-                for event in events:
-                    if event.kind == 0 and bar is not None:
-                        event.show(bar)
-                    elif event.kind == 1:
-                        problems[event.path] = event.text
-        finally:
-            events.cancel()
-        sums = events.result()
-        return Ingested(
-            **{name: getattr(sums, name) for name, _ in _library.Ingested._fields_},
-            problems=problems,
-        )
+        return _ingest.ingest(self._connection, self.name, paths, sync, shard_key, shards, progress)
 
     def add(
         self,
@@ -178,31 +168,30 @@ class Collection:
         shard_key: ShardKey | None = None,
     ) -> list[str]:
         """Stores texts as documents and gives their ids. One that is there already is replaced."""
-        texts = [texts] if isinstance(texts, str) else list(texts)
-        ids = [str(uuid.uuid4()) for _ in texts] if ids is None else list(ids)
-        metadatas = [None] * len(texts) if metadatas is None else metadatas
-        if not len(texts) == len(ids) == len(metadatas):
-            raise InvalidRequest("there must be as many ids and metadatas as texts")
-        documents = [
-            {"id": id, "text": text, **({"metadata": metadata} if metadata else {})}
-            for id, text, metadata in zip(ids, texts, metadatas)
-        ]
-        for batch in batches(documents, TEXT_BYTES):
-            body = json.loads(to_json({"documents": batch, **_key(shard_key)}))
-            self._make_if_missing(
-                lambda: self._call("PUT", "/documents", body),  # noqa: B023
-                lambda: self._connection.call(
-                    "PUT", f"/v1/collections/{quote(self.name, safe='')}", {}
-                ),
-            )
-        return ids
+        documents = _texts.documents_of(texts, ids, metadatas)
+        self._store(documents, shard_key)
+        return [document["id"] for document in documents]
 
-    def _make_if_missing(self, store: Callable[[], Any], make: Callable[[], Any]) -> None:
-        try:
-            store()
-        except NotFound:
-            make()
-            store()
+    def _store(self, documents: list[dict[str, Any]], shard_key: ShardKey | None = None) -> None:
+        path = f"/v1/collections/{quote(self.name, safe='')}"
+        for batch in _texts.requests_of(documents):
+            _make_if_missing(
+                lambda: self._put_documents(batch, shard_key),  # noqa: B023
+                lambda: self._connection.call("PUT", path, {}),
+            )
+
+    def _put_documents(self, batch: list[dict[str, Any]], shard_key: ShardKey | None) -> None:
+        if self._connection.keeps_originals:
+            try:
+                self._call("PUT", "/documents", {"documents": batch, **_key(shard_key)})
+                return
+            except InvalidRequest as error:
+                if not _texts.is_unknown_original(error):
+                    raise
+            self._connection.keeps_originals = False
+            warnings.warn(_texts.OLD_SERVER, stacklevel=2)
+        plain = [{key: v for key, v in d.items() if key != "original"} for d in batch]
+        self._call("PUT", "/documents", {"documents": plain, **_key(shard_key)})
 
     def search(
         self,
@@ -219,10 +208,21 @@ class Collection:
             ``{"must": [{"key": "metadata.author", "match": {"value": "Ann"}}]}``
         :param rerank: has a model read the best passages, or none; by default where it is in doubt.
         """
-        body = {"text": query, "limit": limit, **_key(shard_key)}
+        body: dict[str, Any] = {"text": query, **_key(shard_key)}
         body.update({"filter": filter} if filter else {})
         body.update({} if rerank is None else {"rerank": rerank})
-        return Passages.of(self._call("POST", "/search", body)["passages"])
+        found: list[dict[str, Any]] = []
+        while True:
+            body["limit"] = min(limit - len(found), PASSAGES_MAX)
+            page = self._call("POST", "/search", body)["passages"]
+            found += page
+            if len(page) < body["limit"] or len(found) >= limit:
+                break
+            seen = {"has_id": to_point_ids(p["id"] for p in found)}
+            body["filter"] = {"must": [filter] if filter else [], "must_not": [seen]}
+        if len(found) > PASSAGES_MAX:
+            found.sort(key=lambda p: -p["relevance"])
+        return Passages.of({**p, "number": n} for n, p in enumerate(found, 1))
 
     def stream(
         self,
@@ -269,7 +269,11 @@ class Collection:
 
     def remove(self, *documents: str) -> int:
         """Removes documents by their ids, and gives how many there were."""
-        return int(self._call("POST", "/documents/delete", {"documents": documents})["deleted"])
+        ids = list(dict.fromkeys(map(to_document_id, documents)))
+        return sum(
+            self._call("POST", "/documents/delete", {"documents": part})["deleted"]
+            for part in _parts(ids, DOCUMENTS_MAX)
+        )
 
     # --- points ---
 
@@ -295,18 +299,17 @@ class Collection:
             to_id(id)
             for id in (ids if ids is not None else [uuid.uuid4() for _ in range(rows.len)])
         ]
-        if len(made) != rows.len or (payloads is not None and len(payloads) != rows.len):
+        given = [None] * rows.len if payloads is None else payloads
+        texts = [None if payload is None else to_json(payload) for payload in given]
+        if not len(made) == len(texts) == rows.len:
             raise InvalidRequest("there must be as many ids and payloads as vectors")
-        step = max(1, min(POINTS_MAX, POINTS_BYTES // (4 * max(1, rows.dim))))
-        for begin in range(0, rows.len, step):
-            end = min(begin + step, rows.len)
-            self._make_if_missing(
-                lambda: self._put(rows, made, payloads, using, begin, end),  # noqa: B023
-                lambda: _create(
-                    self._connection,
-                    self.name,
-                    {"vectors": {"size": rows.dim, "distance": "Cosine"}},
-                ),
+        space = {"size": rows.dim, "distance": "Cosine"}
+        settings = {"vectors": {using: space} if using else space}
+        sizes = [4 * rows.dim + len(payload or b"") for payload in texts]
+        for part in batches(sizes, POINTS_MAX, POINTS_BYTES):
+            _make_if_missing(
+                lambda: self._put(rows, made[part], texts[part], using, part.start),  # noqa: B023
+                lambda: _create(self._connection, self.name, settings),
             )
         return [from_id(id) for id in made]
 
@@ -314,21 +317,16 @@ class Collection:
         self,
         rows: Matrix,
         ids: Sequence[_library.Id],
-        payloads: Sequence[Mapping[str, Any] | None] | None,
+        payloads: Sequence[bytes | None],
         using: str | None,
         begin: int,
-        end: int,
     ) -> None:
-        texts = None
-        if payloads is not None:
-            some = (None if p is None else to_json(p) for p in payloads[begin:end])
-            texts = (c_char_p * (end - begin))(*some)
         points = _library.Points(
-            len=end - begin,
+            len=len(ids),
             dim=rows.dim,
-            ids=(_library.Id * (end - begin))(*ids[begin:end]),
+            ids=(_library.Id * len(ids))(*ids),
             vectors=rows.address + 4 * rows.dim * begin,
-            payloads=texts,
+            payloads=(c_char_p * len(ids))(*payloads) if any(payloads) else None,
             wait=True,
             vector_name=text(using),
         )
@@ -343,8 +341,8 @@ class Collection:
     def upsert_frame(
         self, frame: Frame, *, vector: str = "vector", id: str = "id"
     ) -> list[PointId]:
-        """Stores the rows of a pandas or polars data frame: a column of vectors, one of ids if
-        there is one, and all others as payload."""
+        """Stores the rows of a pandas or polars data frame: a column of vectors, one of ids, and
+        all others as payload. Only a column of ids that is called ``id`` may be missing."""
         vectors, ids, payloads = from_frame(frame, vector, id)
         return self.upsert(vectors, ids=ids, payloads=payloads)
 
@@ -385,7 +383,7 @@ class Collection:
 
         def run() -> Points:
             hits, why = POINTER(_library.Hits)(), Why()
-            with self._connection as handle:
+            with _explained(self._connection, self.name), self._connection as handle:
                 check(lib.shoal_search(handle, self.name.encode(), search, byref(hits), why), why)
             return _take(hits, rows.dim)
 
@@ -399,8 +397,12 @@ class Collection:
         with_vector: bool = False,
     ) -> Points:
         """Points by their ids; those that are not there are left out."""
-        body = {"ids": ids, "with_payload": with_payload, "with_vector": with_vector}
-        return Points(_point(p) for p in self._call("POST", "/points", json.loads(to_json(body))))
+        what = {"with_payload": with_payload, "with_vector": with_vector}
+        return Points(
+            _point(found)
+            for part in _parts(to_point_ids(ids), PAGE)
+            for found in self._call("POST", "/points", {"ids": part, **what})
+        )
 
     def points(
         self,
@@ -432,8 +434,11 @@ class Collection:
         """Deletes points by their ids, or those that match."""
         if (ids is None) == (filter is None):
             raise InvalidRequest("either ids or a filter is needed")
-        body = {"points": ids} if filter is None else {"filter": filter}
-        self._call("POST", "/points/delete?wait=true", json.loads(to_json(body)))
+        if filter is not None:
+            self._call("POST", "/points/delete?wait=true", {"filter": filter})
+            return
+        for part in _parts(to_point_ids(ids), POINTS_MAX):
+            self._call("POST", "/points/delete?wait=true", {"points": part})
 
     def count(self, *, filter: Filter | None = None) -> int:
         """The number of points (a document has several), or of those that match."""
@@ -522,7 +527,9 @@ class Database(Collection):
         return self._connection.call(method, path, body)
 
     def close(self) -> None:
-        """Closes the database. A program that ends without it loses nothing."""
+        """Closes the database. A program that ends without it loses nothing.
+
+        Either waits for the first download of the models, if this has begun it."""
         self._connection.close()
 
     def __enter__(self) -> Self:
@@ -542,18 +549,60 @@ def open(
 
     :param where: a directory (``"./data"``), which is made if it is not there and which no other
         process uses; or a server: ``"http://HOST:PORT"``, or ``"shoal://HOST:PORT"`` of its
-        ``--nng`` address, which is faster.
+        ``--nng`` address, which is faster. A process may open its directory any number of times.
     :param timeout: seconds until a request fails.
     :param api_key: of a server.
     """
-    url = _url(os.fspath(where))
+    url = url_of(where)
     return Database(Connection(url, timeout, api_key), url)
 
 
-def _url(where: str) -> str:
-    if "://" in where:
-        return where
-    return "file://" + os.path.abspath(os.path.expanduser(where))
+def _make_if_missing(store: Callable[[], Any], make: Callable[[], Any]) -> None:
+    try:
+        store()
+    except NotFound:
+        with suppress(AlreadyExists):  # another thread or process was faster
+            make()
+        store()
+
+
+@contextmanager
+def _explained(connection: Connection, collection: str) -> Iterator[None]:
+    """Adds to the error about a missing collection what may have been mistyped."""
+    try:
+        yield
+    except NotFound as error:
+        if f"`{collection}` doesn't exist" in str(error):
+            place = (
+                connection.url.removeprefix(FILE)
+                if connection.url.startswith(FILE)
+                else "the server"
+            )
+            with suppress(Error):  # a key may not be good for the list
+                names = [c["name"] for c in connection.call("GET", "/collections")["collections"]]
+                hint = f"Nothing is stored in {place} yet; `ingest`, `add` and `upsert` do that."
+                hint = f"The collections are: {', '.join(sorted(names)[:20])}." if names else hint
+                error.args = (f"{error} {hint}",)
+        raise
+
+
+def _notes_on_models(connection: Connection) -> tuple[str, ...]:
+    """Says, also on standard error, which models an answer had to do without."""
+    try:
+        states = connection.missing_models()
+    except InvalidRequest:  # another thread has closed it; the answer is there all the same
+        return ()
+    missing = ", ".join(f"{name} ({state})" for name, state in states.items())
+    if not missing:
+        return ()
+    note = f"Answers may be mere quotes until these models are fetched: {missing}."
+    _download.say(note)
+    return (note,)
+
+
+def _parts(items: list[Any], len_max: int) -> Iterable[list[Any]]:
+    """An empty list is one part, so that its request is made and checked too."""
+    return (items[at : at + len_max] for at in range(0, max(1, len(items)), len_max))
 
 
 def _create(connection: Connection, name: str, body: Mapping[str, Any]) -> None:
@@ -585,37 +634,3 @@ def _take(hits: Any, dim: int) -> Points:
         return found
     finally:
         lib.shoal_hits_free(hits)
-
-
-# --- progress -----------------------------------------------------------------------------------
-
-
-class _Told:
-    """An event of an ingest, copied: the original lives as long as the call that brings it."""
-
-    def __init__(self, event: _library.IngestEvent) -> None:
-        self.kind = int(event.kind)
-        self.path = os.fsdecode(event.path or b"")
-        self.text = (event.text or b"").decode(errors="replace")
-        self.done, self.left = int(event.text_done), int(event.text_left)
-        self.files = f"{event.files_done}/{event.files_total} files"
-
-    def show(self, bar: Any) -> None:
-        bar.total = self.done + self.left
-        bar.set_postfix_str(self.files, refresh=False)
-        bar.update(self.done - bar.n)
-
-
-def _bar(wanted: bool | None) -> AbstractContextManager[Any]:
-    """A bar of tqdm, or None where there is none or nobody would see it."""
-    is_seen = sys.stderr is not None and sys.stderr.isatty()
-    if wanted is False or (wanted is None and not is_seen and "ipykernel" not in sys.modules):
-        return nullcontext()
-    try:
-        from tqdm.auto import tqdm
-    except ImportError:
-        if wanted:
-            raise Error("progress bars need tqdm: pip install tqdm") from None
-        return nullcontext()
-    bar: AbstractContextManager[Any] = tqdm(unit="B", unit_scale=True, desc="ingest")
-    return bar

@@ -6,44 +6,90 @@
     ShoalRetriever(store).run("When can ships come in?")["documents"]
     ShoalAnswerer(store).run("When does the harbour open?")["answers"]
 
-Shoal embeds the texts itself, so pipelines need no embedder.
+Shoal embeds the texts itself, so pipelines need no embedder. The store gives documents back as they
+were written; the retriever gives passages, each with the id of its document.
 """
 
 from __future__ import annotations
 
+import dataclasses
+import re
+import time
+from collections.abc import Sequence
 from typing import Any, TypeVar
-from weakref import WeakValueDictionary
 
 from haystack import Document, component, default_from_dict, default_to_dict
 from haystack.dataclasses import GeneratedAnswer
 from haystack.document_stores.errors import DuplicateDocumentError
 from haystack.document_stores.types import DuplicatePolicy
+from haystack.errors import FilterError
+from haystack.utils.filters import document_matches_filter
 
-from ._stores import condition, document_of, metadata_of
-from .database import Database, open
+from . import _filters, _stores
+from ._arrays import to_plain
+from .database import Collection, open
 from .errors import InvalidRequest
-from .results import Passages
+from .results import Passage
 
 T = TypeVar("T")
 
-# Each component of a pipeline that is loaded makes its own store, and a directory is opened once.
-_opened: WeakValueDictionary[str, Database] = WeakValueDictionary()
+FIELDS = {field.name for field in dataclasses.fields(Document)}
+DATE = re.compile(r"\d{4}-\d\d-\d\d")
 
 
-def _filter(filters: dict[str, Any] | None) -> dict[str, Any] | None:
+class InvalidFilter(FilterError, InvalidRequest):
+    """A filter is wrong. Haystack expects the first class, and users of Shoal the second."""
+
+
+def _filter(collection: Collection, filters: dict[str, Any] | None) -> dict[str, Any] | None:
     """Haystack's filters as Shoal's."""
-    if not filters:
-        return None
-    if "conditions" not in filters:
-        field = str(filters["field"]).removeprefix("meta.")
-        return {"must": [condition(field, filters["operator"], filters["value"])]}
-    kinds = {"AND": "must", "OR": "should", "NOT": "must_not"}
-    if filters["operator"] not in kinds:
-        raise InvalidRequest(f"filters cannot combine by {filters['operator']!r}")
-    inner = [_filter(f) for f in filters["conditions"]]
-    if filters["operator"] == "NOT":
-        inner = [{"must": inner}]
-    return {kinds[filters["operator"]]: inner}
+    return _condition(collection, filters) if filters else None
+
+
+def _condition(collection: Collection, given: dict[str, Any]) -> dict[str, Any]:
+    for name in ("operator", "value") if "field" in given else ("operator", "conditions"):
+        if name not in given:
+            raise InvalidFilter(f"{name!r} is missing in {given}")
+    if "field" in given:
+        return {"must": [_comparison(collection, given)]}
+    if given["operator"] not in ("AND", "OR", "NOT"):
+        raise InvalidFilter(f"filters cannot combine by {given['operator']!r}")
+    inner = [_condition(collection, condition) for condition in given["conditions"]]
+    combined = _filters.any_of(inner) if given["operator"] == "OR" else {"must": inner}
+    return {"must_not": [combined]} if given["operator"] == "NOT" else combined
+
+
+def _comparison(collection: Collection, given: dict[str, Any]) -> dict[str, Any]:
+    field, operator, value = str(given["field"]), given["operator"], given["value"]
+    plain = to_plain(value)
+    if operator not in _filters.OPERATORS:
+        raise InvalidFilter(f"filters cannot compare by {operator!r}")
+    if operator in ("in", "not in") and (isinstance(value, tuple) or not isinstance(plain, list)):
+        raise InvalidFilter(f"{operator!r} needs a list, not {value!r}")
+    is_date = isinstance(plain, str) and DATE.match(plain)
+    if operator in _filters.RANGES and not (is_date or type(plain) in (int, float, type(None))):
+        raise InvalidFilter(f"{operator!r} needs a number or a date in ISO form, not {value!r}")
+    if field == "id":
+        return _filters.compare(collection, "document", operator, value)
+    if field.startswith("meta.") or field.partition(".")[0] not in FIELDS:
+        key = _filters.metadata_key(field.removeprefix("meta."))
+        return _filters.compare(collection, key, operator, value)
+    return _filters.where(collection, lambda d: document_matches_filter(given, _document(d)))
+
+
+def _original(document: Document, written: int) -> dict[str, Any]:
+    """What a document has beside its id, content and meta, and when it was written."""
+    fields = dataclasses.replace(document, meta={}).to_dict(flatten=False)
+    kept = {name: value for name, value in fields.items() if value is not None}
+    kept = {name: value for name, value in kept.items() if name not in ("id", "content", "meta")}
+    if document.content is None:
+        kept["content"] = None
+    return {"haystack": kept, "written": written}
+
+
+def _document(stored: _stores.Stored) -> Document:
+    fields = {"id": stored.id, "content": stored.text, **stored.original.get("haystack", {})}
+    return dataclasses.replace(Document.from_dict(fields), meta=stored.metadata)
 
 
 class ShoalDocumentStore:
@@ -51,8 +97,7 @@ class ShoalDocumentStore:
 
     def __init__(self, where: str, collection: str = "documents") -> None:
         self.where, self.name = where, collection
-        self._database = _opened.get(where) or _opened.setdefault(where, open(where))
-        self.collection = self._database[collection]
+        self.collection = open(where)[collection]
 
     def to_dict(self) -> dict[str, Any]:
         return default_to_dict(self, where=self.where, collection=self.name)
@@ -63,45 +108,57 @@ class ShoalDocumentStore:
         return made
 
     def count_documents(self) -> int:
-        return len(self.collection.documents()) if self._exists() else 0
+        return _stores.count(self.collection)
 
     def filter_documents(self, filters: dict[str, Any] | None = None) -> list[Document]:
-        if not self._exists():
-            return []
-        ids = [d.id for d in self.collection.documents(filter=_filter(filters))]
-        found = ((id, document_of(self.collection, id)) for id in ids)
-        return [Document(id=id, content=d[0], meta=dict(d[1])) for id, d in found if d]
+        """The documents that match, in the order in which they were written."""
+        found = _stores.read(self.collection, _filter(self.collection, filters))
+        return [_document(d) for d in sorted(found, key=lambda d: d.original.get("written", 0))]
 
     def write_documents(
         self, documents: list[Document], policy: DuplicatePolicy = DuplicatePolicy.NONE
     ) -> int:
-        """Documents that are there already are replaced, unless the policy says otherwise."""
-        if policy in (DuplicatePolicy.FAIL, DuplicatePolicy.SKIP) and self._exists():
-            ids = [d.id for d in documents]
-            known = {"must": [{"key": "document", "match": {"any": ids}}]}
-            there = {d.id for d in self.collection.documents(filter=known)}
-            if there and policy == DuplicatePolicy.FAIL:
-                raise DuplicateDocumentError(f"stored already: {', '.join(sorted(there))}")
-            documents = [d for d in documents if d.id not in there]
-        self.collection.add(
-            [d.content or "" for d in documents],
-            ids=[d.id for d in documents],
-            metadatas=[d.meta for d in documents],
+        """Documents that are there already are replaced, unless the policy says otherwise. Their
+        embeddings are kept, and not searched."""
+        given: list[Any] = list(documents)
+        if isinstance(documents, str) or not all(isinstance(d, Document) for d in given):
+            raise InvalidRequest("a list of Haystack's documents is needed")
+        if policy in (DuplicatePolicy.FAIL, DuplicatePolicy.SKIP):
+            given = self._new_among(given, policy)
+        now = time.time_ns()
+        _stores.write(
+            self.collection,
+            [d.content or "" for d in given],
+            [d.id for d in given],
+            [d.meta for d in given],
+            [_original(d, now + at) for at, d in enumerate(given)],
         )
-        return len(documents)
+        return len(given)
+
+    def _new_among(self, documents: list[Document], policy: DuplicatePolicy) -> list[Document]:
+        there = set(_stores.ids_of(self.collection, _stores.with_ids(d.id for d in documents)))
+        new = []
+        for document in documents:
+            if document.id not in there:
+                new.append(document)
+            elif policy == DuplicatePolicy.FAIL:
+                raise DuplicateDocumentError(f"stored already, or given twice: {document.id}")
+            there.add(document.id)
+        return new
 
     def delete_documents(self, document_ids: list[str]) -> None:
-        self.collection.remove(*document_ids)
-
-    def _exists(self) -> bool:
-        return bool(self.collection._call("GET", "/exists")["exists"])
+        _stores.remove(self.collection, document_ids)
 
 
-def _documents(store: ShoalDocumentStore, passages: Passages) -> list[Document]:
-    metadatas = metadata_of(store.collection, passages)
+def _documents(store: ShoalDocumentStore, passages: Sequence[Passage]) -> list[Document]:
     return [
-        Document(id=p.id, content=p.text or p.quote, meta=metadata, score=p.relevance)
-        for p, metadata in zip(passages, metadatas)
+        Document(
+            id=hit.id,
+            content=hit.text,
+            meta=_stores.HitMetadata.of(hit.metadata, _stores.place_of(passage)),
+            score=passage.relevance,
+        )
+        for passage, hit in zip(passages, _stores.hits(store.collection, passages))
     ]
 
 
@@ -129,9 +186,9 @@ class ShoalRetriever:
     def run(
         self, query: str, filters: dict[str, Any] | None = None, top_k: int | None = None
     ) -> dict[str, Any]:
-        found = self.document_store.collection.search(
-            query, limit=top_k or self.top_k, filter=_filter(filters or self.filters)
-        )
+        collection = self.document_store.collection
+        filter = _filter(collection, filters or self.filters)
+        found = _stores.search(collection, query, top_k or self.top_k, filter)
         return {"documents": _documents(self.document_store, found)}
 
 
@@ -152,7 +209,7 @@ class ShoalAnswerer:
     @component.output_types(answers=list[GeneratedAnswer])
     def run(self, query: str, filters: dict[str, Any] | None = None) -> dict[str, Any]:
         collection = self.document_store.collection
-        answer = collection.ask(query, limit=self.top_k, filter=_filter(filters))
+        answer = collection.ask(query, limit=self.top_k, filter=_filter(collection, filters))
         cited = _documents(self.document_store, answer.citations)
         meta = {"abstained": answer.abstained, "notes": list(answer.notes)}
         return {"answers": [GeneratedAnswer(answer.text, query, cited, meta)]}

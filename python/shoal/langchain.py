@@ -4,22 +4,62 @@
     store.add_texts(["The harbour opens at six."])
     store.as_retriever().invoke("When can ships come in?")
 
-Shoal embeds the texts itself, and finds passages by meaning and by words. Each comes with the place
-where it stands. ``RunnableLambda(db.ask)`` answers with citations.
+Shoal embeds the texts itself, and finds passages by meaning and by words. Each comes with the id
+and the metadata of its document, and the place where it stands. ``RunnableLambda(db.ask)`` answers
+with citations.
 """
 
 from __future__ import annotations
 
+import math
 import uuid
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Callable
 
 from langchain_core.documents import Document
 from langchain_core.embeddings import Embeddings
 from langchain_core.vectorstores import VectorStore
 
-from ._stores import document_of, metadata_of
+from . import _filters, _stores
 from .database import Collection, Filter, open
+from .errors import InvalidRequest
+from .results import Passage
+
+CLAUSES = {"must", "should", "must_not", "min_should"}
+OPERATORS = {
+    "$eq": "==",
+    "$ne": "!=",
+    "$gt": ">",
+    "$gte": ">=",
+    "$lt": "<",
+    "$lte": "<=",
+    "$in": "in",
+    "$nin": "not in",
+}
+
+
+def _filter(collection: Collection, given: Filter | None) -> Filter | None:
+    """A filter of Shoal as it is, or one of LangChain's usual form as Shoal's."""
+    if not given or CLAUSES & given.keys():
+        return given
+    conditions: list[Any] = []
+    for name, value in given.items():
+        if name in ("$and", "$or"):
+            inner = [_filter(collection, part) or {} for part in value]
+            conditions.append({"must": inner} if name == "$and" else _filters.any_of(inner))
+            continue
+        has_operators = isinstance(value, Mapping) and any(str(k).startswith("$") for k in value)
+        for operator, operand in (value if has_operators else {"$eq": value}).items():
+            if name.startswith("$") or operator not in OPERATORS:
+                raise InvalidRequest(f"filters have no {name if name[0] == '$' else operator!r}")
+            key = _filters.metadata_key(name)
+            conditions.append(_filters.compare(collection, key, OPERATORS[operator], operand))
+    return {"must": conditions}
+
+
+def _cosine(a: Sequence[float], b: Sequence[float]) -> float:
+    lengths = math.hypot(*a) * math.hypot(*b)
+    return sum(x * y for x, y in zip(a, b)) / lengths if lengths > 0 else 0.0
 
 
 class ShoalVectorStore(VectorStore):
@@ -54,33 +94,86 @@ class ShoalVectorStore(VectorStore):
         **more: Any,
     ) -> list[str]:
         texts = list(texts)
-        chosen = [id or str(uuid.uuid4()) for id in (ids or [""] * len(texts))]
+        given: list[Any] = [None] * len(texts) if ids is None or len(ids) == 0 else list(ids)
+        chosen = [str(uuid.uuid4()) if id in (None, "") else id for id in given]
         return self.collection.add(texts, ids=chosen, metadatas=metadatas)
 
-    def delete(self, ids: list[str] | None = None, **more: Any) -> bool | None:
-        return self.collection.remove(*(ids or ())) > 0
+    def delete(
+        self, ids: list[str] | None = None, *, filter: Filter | None = None, **more: Any
+    ) -> bool | None:
+        """Removes the documents that have one of the ids and match the filter: without either, all.
+        One that is not there is no failure."""
+        if ids is None and more:
+            raise InvalidRequest(
+                f"documents are deleted by ids or filter, not by {', '.join(more)}"
+            )
+        if ids is None or filter:
+            bounds = [] if ids is None else [_stores.with_ids(ids)]
+            bounds += [dict(_filter(self.collection, filter) or {})]
+            ids = _stores.ids_of(self.collection, {"must": bounds})
+        _stores.remove(self.collection, ids)
+        return True
 
     def get_by_ids(self, ids: Sequence[str], /) -> list[Document]:
-        found = ((id, document_of(self.collection, id)) for id in ids)
-        return [Document(id=id, page_content=d[0], metadata=dict(d[1])) for id, d in found if d]
+        """The documents as they were written."""
+        found = {d.id: d for d in _stores.read(self.collection, _stores.with_ids(ids))}
+        wanted = (found[id] for id in map(str, ids) if id in found)
+        return [Document(id=d.id, page_content=d.text, metadata=d.metadata) for d in wanted]
 
     def similarity_search(
         self, query: str, k: int = 4, *, filter: Filter | None = None, **more: Any
     ) -> list[Document]:
-        """The best passages. ``filter`` is one of Shoal."""
-        return [
-            document for document, _ in self.similarity_search_with_score(query, k, filter=filter)
-        ]
+        """The best passages. ``filter`` is one of Shoal, or is about the metadata:
+        ``{"source": "crm", "year": {"$gte": 2020}}``."""
+        return self._documents(self._search(query, k, filter))
 
     def similarity_search_with_score(
         self, query: str, k: int = 4, *, filter: Filter | None = None, **more: Any
     ) -> list[tuple[Document, float]]:
         """With how likely each passage answers the query, from 0 to 1."""
-        passages = self.collection.search(query, limit=k, filter=filter)
-        return [
-            (Document(id=p.id, page_content=p.text, metadata=metadata), p.relevance)
-            for p, metadata in zip(passages, metadata_of(self.collection, passages))
-        ]
+        passages = self._search(query, k, filter)
+        return list(zip(self._documents(passages), (p.relevance for p in passages)))
+
+    def max_marginal_relevance_search(
+        self,
+        query: str,
+        k: int = 4,
+        fetch_k: int = 20,
+        lambda_mult: float = 0.5,
+        *,
+        filter: Filter | None = None,
+        **more: Any,
+    ) -> list[Document]:
+        """Picks from the best ``fetch_k`` passages some that fit well and differ."""
+        left = list(self._search(query, max(k, fetch_k), filter))
+        if not left:
+            return []
+        points = self.collection.get([p.id for p in left], with_payload=False, with_vector=True)
+        vectors = {str(point.id): point.vector or () for point in points}
+        likeness = dict.fromkeys((p.id for p in left), -1.0)  # to the nearest that is chosen
+        chosen = [left.pop(0)]
+        while left and len(chosen) < k:
+            last = vectors.get(chosen[-1].id, ())
+            for p in left:
+                likeness[p.id] = max(likeness[p.id], _cosine(vectors.get(p.id, ()), last))
+            best = max(
+                left, key=lambda p: lambda_mult * p.score - (1 - lambda_mult) * likeness[p.id]
+            )
+            left.remove(best)
+            chosen.append(best)
+        return self._documents(chosen[:k])
+
+    def _search(self, query: str, k: int, filter: Filter | None) -> Sequence[Passage]:
+        return _stores.search(self.collection, query, k, _filter(self.collection, filter))
+
+    def _documents(self, passages: Sequence[Passage]) -> list[Document]:
+        documents = []
+        for passage, hit in zip(passages, _stores.hits(self.collection, passages)):
+            document = Document(id=hit.id, page_content=hit.text)
+            # The constructor would make a plain dictionary of it.
+            document.metadata = _stores.HitMetadata.of(hit.metadata, _stores.place_of(passage))
+            documents.append(document)
+        return documents
 
     def _select_relevance_score_fn(self) -> Callable[[float], float]:
         return lambda relevance: relevance

@@ -5,57 +5,128 @@
     store.add([TextNode(text="The harbour opens at six.")])
     ShoalQueryEngine(store.collection).query("When does the harbour open?").source_nodes
 
-Shoal embeds the texts itself, and finds passages by meaning and by words.
+Shoal embeds the texts itself, and finds passages by meaning and by words. Each comes with the id,
+the metadata and the relationships of its node.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from llama_index.core.base.base_query_engine import BaseQueryEngine
 from llama_index.core.base.response.schema import Response
 from llama_index.core.callbacks import CallbackManager
-from llama_index.core.schema import BaseNode, MetadataMode, NodeWithScore, QueryBundle, TextNode
+from llama_index.core.schema import (
+    BaseNode,
+    IndexNode,
+    MetadataMode,
+    NodeRelationship,
+    NodeWithScore,
+    QueryBundle,
+    TextNode,
+)
 from llama_index.core.vector_stores.types import (
     BasePydanticVectorStore,
     FilterCondition,
+    MetadataFilter,
     MetadataFilters,
     VectorStoreQuery,
     VectorStoreQueryResult,
 )
 from pydantic import PrivateAttr
 
-from ._stores import condition, metadata_of
+from . import _filters, _stores
+from ._arrays import to_plain
 from .database import Collection
-from .results import Passages
+from .results import Passage
 
-CONDITIONS = {
-    FilterCondition.AND: "must",
-    FilterCondition.OR: "should",
-    FilterCondition.NOT: "must_not",
+#: The id of a node's document is stored in the metadata, where filters reach it from each passage.
+SOURCE = "ref_doc_id"
+SOURCE_KEY = _filters.metadata_key(SOURCE)
+#: What is kept of a node beside its id, text and metadata.
+KEPT = {
+    "relationships",
+    "excluded_embed_metadata_keys",
+    "excluded_llm_metadata_keys",
+    "metadata_template",
+    "metadata_separator",
+    "metadata_seperator",
+    "text_template",
+    "mimetype",
+    "start_char_idx",
+    "end_char_idx",
+    "index_id",
 }
-OPERATORS = {"nin": "not in"}
 
 
-def _filter(filters: MetadataFilters | None) -> dict[str, Any] | None:
+def _filter(collection: Collection, filters: MetadataFilters | None) -> dict[str, Any]:
     """LlamaIndex' filters as Shoal's."""
     if filters is None or not filters.filters:
-        return None
+        return {}
     inner = [
-        _filter(f)
-        if isinstance(f, MetadataFilters)
-        else condition(f.key, OPERATORS.get(f.operator.value, f.operator.value), f.value)
+        _filter(collection, f) if isinstance(f, MetadataFilters) else _comparison(collection, f)
         for f in filters.filters
     ]
-    return {CONDITIONS[filters.condition or FilterCondition.AND]: inner}
+    if filters.condition == FilterCondition.OR:
+        return _filters.any_of(inner)
+    return {"must_not" if filters.condition == FilterCondition.NOT else "must": inner}
 
 
-def _nodes(collection: Collection, passages: Passages) -> list[TextNode]:
-    return [
-        TextNode(id_=p.id, text=p.text or p.quote or "", metadata=metadata)
-        for p, metadata in zip(passages, metadata_of(collection, passages))
-    ]
+def _comparison(collection: Collection, given: MetadataFilter) -> dict[str, Any]:
+    key, operator, value = _filters.metadata_key(given.key), given.operator.value, given.value
+    if operator == "is_empty":
+        return _filters.compare(collection, key, "in", [None, ""])
+    if operator == "contains":
+        return _filters.contains(key, value)
+    if operator in ("any", "all"):
+        each = [_filters.contains(key, v) for v in (value if isinstance(value, list) else [value])]
+        return _filters.any_of(each) if operator == "any" else {"must": each}
+    if operator == "text_match":
+        return {"key": key, "match": {"substring": value}}
+    if operator == "text_match_insensitive":
+        wanted = str(value).lower()
+        return _filters.where_value(
+            collection, key, lambda found: isinstance(found, str) and wanted in found.lower()
+        )
+    return _filters.compare(collection, key, "not in" if operator == "nin" else operator, value)
+
+
+def _bounds(
+    collection: Collection, node_ids: Sequence[str] | None, filters: MetadataFilters | None
+) -> dict[str, Any]:
+    """A filter for the nodes that have one of the ids, and match."""
+    ids = [] if node_ids is None else [_stores.with_ids(node_ids)]
+    return {"must": [*ids, _filter(collection, filters)]}
+
+
+def _original(node: BaseNode) -> dict[str, Any]:
+    kept = {"llama_index": to_plain(node.model_dump(include=KEPT))}
+    return {**kept, "metadata": node.metadata} if SOURCE in node.metadata else kept
+
+
+def _node(stored: _stores.Stored, original: Mapping[str, Any]) -> TextNode:
+    metadata = dict(original.get("metadata", stored.metadata))
+    source = None if SOURCE in original.get("metadata", ()) else metadata.pop(SOURCE, None)
+    fields = dict(original.get("llama_index", {}))
+    if not fields and source is not None:  # an earlier version has written it
+        fields["relationships"] = {NodeRelationship.SOURCE: {"node_id": source}}
+    if not stored.is_whole:
+        fields.update(start_char_idx=None, end_char_idx=None)
+    fields.update(id_=stored.id, text=stored.text, metadata=metadata)
+    return IndexNode(**fields) if "index_id" in fields else TextNode(**fields)
+
+
+def _nodes(collection: Collection, passages: Sequence[Passage]) -> list[TextNode]:
+    hits = _stores.hits(collection, passages)
+    parts = {hit.id for hit in hits if not hit.is_whole}
+    originals = _stores.originals_of(collection, parts) if parts else {}
+    nodes = [_node(hit, originals.get(hit.id, hit.original)) for hit in hits]
+    for node, hit, passage in zip(nodes, hits, passages):
+        source = {SOURCE: hit.metadata[SOURCE]} if SOURCE in hit.metadata else {}
+        metadata = _stores.HitMetadata.of(node.metadata, {**source, **_stores.place_of(passage)})
+        vars(node)["metadata"] = metadata  # validation would make a plain dictionary of it
+    return nodes
 
 
 class ShoalVectorStore(BasePydanticVectorStore):
@@ -79,16 +150,25 @@ class ShoalVectorStore(BasePydanticVectorStore):
 
     def add(self, nodes: Sequence[BaseNode], **more: Any) -> list[str]:
         """Stores the nodes' texts. Their embeddings are not used."""
-        return self._collection.add(
+        return _stores.write(
+            self._collection,
             [node.get_content(MetadataMode.NONE) for node in nodes],
-            ids=[node.node_id for node in nodes],
-            metadatas=[{**node.metadata, "ref_doc_id": node.ref_doc_id} for node in nodes],
+            [node.node_id for node in nodes],
+            [{**node.metadata, SOURCE: node.ref_doc_id} for node in nodes],
+            map(_original, nodes),
         )
+
+    def get_nodes(
+        self, node_ids: list[str] | None = None, filters: MetadataFilters | None = None
+    ) -> list[BaseNode]:
+        """The nodes that have one of the ids and match, as they were written."""
+        found = _stores.read(self._collection, _bounds(self._collection, node_ids, filters))
+        places = {id: at for at, id in enumerate(node_ids or ())}
+        return [_node(d, d.original) for d in sorted(found, key=lambda d: places.get(d.id, 0))]
 
     def delete(self, ref_doc_id: str, **more: Any) -> None:
         """Removes the nodes of a document."""
-        of_document = {"must": [condition("ref_doc_id", "==", ref_doc_id)]}
-        self.delete_nodes([d.id for d in self._collection.documents(filter=of_document)])
+        self._remove({"must": [_filters.compare(self._collection, SOURCE_KEY, "==", ref_doc_id)]})
 
     def delete_nodes(
         self,
@@ -96,17 +176,25 @@ class ShoalVectorStore(BasePydanticVectorStore):
         filters: MetadataFilters | None = None,
         **more: Any,
     ) -> None:
-        ids = list(node_ids or ())
-        if filters is not None:
-            ids += [d.id for d in self._collection.documents(filter=_filter(filters))]
-        if ids:
-            self._collection.remove(*ids)
+        """Removes the nodes that have one of the ids and match; without either, none."""
+        if node_ids is not None or filters is not None:
+            self._remove(_bounds(self._collection, node_ids, filters))
+
+    def clear(self) -> None:
+        """Removes all nodes."""
+        self._remove({})
+
+    def _remove(self, filter: dict[str, Any]) -> None:
+        _stores.remove(self._collection, _stores.ids_of(self._collection, filter))
 
     def query(self, query: VectorStoreQuery, **more: Any) -> VectorStoreQueryResult:
-        """The best passages for ``query_str``."""
-        found = self._collection.search(
-            query.query_str or "", limit=query.similarity_top_k, filter=_filter(query.filters)
-        )
+        """The best passages for ``query_str``, within ``node_ids``, ``doc_ids`` and ``filters``."""
+        # The retriever of an index always gives an empty list of node_ids, and means all.
+        bounds = _bounds(self._collection, query.node_ids or None, query.filters)
+        if query.doc_ids is not None:
+            bounds["must"] += [_filters.compare(self._collection, SOURCE_KEY, "in", query.doc_ids)]
+        text = query.query_str or ""
+        found = _stores.search(self._collection, text, query.similarity_top_k, bounds)
         nodes = _nodes(self._collection, found)
         return VectorStoreQueryResult(
             nodes=nodes, similarities=[p.relevance for p in found], ids=[n.node_id for n in nodes]

@@ -99,7 +99,7 @@ def test_a_snapshot_brings_back_what_was(shoal, db):
         db.restore(made.name)
 
 
-def test_errors_are_exceptions_with_the_sentences_of_the_engine(shoal, db, tmp_path):
+def test_errors_are_exceptions_with_the_sentences_of_the_engine(shoal, db):
     with pytest.raises(shoal.NotFound, match="books"):
         db["books"].info()
     db.create("books", dim=2)
@@ -109,8 +109,6 @@ def test_errors_are_exceptions_with_the_sentences_of_the_engine(shoal, db, tmp_p
         db["books"].upsert([[1, 2, 3]])
     with pytest.raises(shoal.InvalidRequest, match="one length"):
         db["books"].upsert([[1, 2], [3]])
-    with pytest.raises(shoal.Error, match="use"):  # another process, or another handle
-        shoal.open(tmp_path / "data")
     db.close()
     with pytest.raises(shoal.InvalidRequest, match="closed"):
         db.collections()
@@ -125,7 +123,8 @@ def server(tmp_path_factory):
 
 def test_a_server_does_the_same(shoal, home, server):
     with shoal.open(server.nng.replace("tcp", "shoal")) as db:
-        made = db.ingest(home.path / "notes", home.path / "nothing.txt", progress=False)
+        with pytest.warns(UserWarning, match="nothing.txt"):
+            made = db.ingest(home.path / "notes", home.path / "nothing.txt", progress=False)
         assert made.stored == 2 and made.failed == 1
         assert made.problems == {str(home.path / "nothing.txt"): "cannot find it"}
         again = db.ingest(home.path / "notes")

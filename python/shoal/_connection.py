@@ -1,0 +1,272 @@
+"""An open database: its handle of libshoal, for threads, for a second opening and after a fork.
+
+A directory has one engine in a process, however often it is opened. The engine ends with the last
+of its connections. A forked process has none of its parent's threads: it connects to a server anew,
+and has no use of a directory that its parent has open.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import json
+import os
+import threading
+import weakref
+from ctypes import byref, c_void_p
+from typing import Any
+
+from . import _download, _library
+from ._arrays import to_json
+from ._library import Handle, Options, Why, check, interruptible, lib, text
+from .errors import Error, InvalidRequest, Unavailable
+
+FILE = "file://"
+REPLACED = "its directory was deleted or replaced while it was open; open it again"
+LOCKED_FILES = ("log.mdb", "catalog.mdb", "state.mdb")
+
+
+def _answer(handle: c_void_p, function: str, *words: bytes | None) -> Any:
+    """The ``result`` of a function of libshoal that answers as the HTTP API does."""
+    answer, why = c_void_p(), Why()
+    check(getattr(lib, function)(handle, *words, byref(answer), why), why)
+    try:
+        return json.loads(ctypes.string_at(answer.value or 0)).get("result")
+    finally:
+        lib.shoal_text_free(answer)
+
+
+def _status(handle: c_void_p) -> Any:
+    return _answer(handle, "shoal_call", b"GET", b"/v1/status", None)
+
+
+def _open_handle(url: str, options: Options) -> c_void_p:
+    if not url.startswith(("http://", "https://")):
+        _library.prepare_threads()
+    handle, why = Handle(), Why()
+    check(lib.shoal_open(os.fsencode(url), options, byref(handle), why), why)
+    return handle
+
+
+def _identity(path: str) -> tuple[int, int] | None:
+    """Tells a database from another that has taken its place, under whatever name it is opened."""
+    try:
+        log = os.stat(os.path.join(path, "log.mdb"))
+    except OSError:
+        return None
+    return log.st_dev, log.st_ino
+
+
+class _Engine:
+    """The engine of a directory, and the handles that share it."""
+
+    def __init__(self, url: str, options: Options) -> None:
+        self.handle = _open_handle(url, options)
+        self.path = os.path.realpath(url.removeprefix(FILE))
+        self.identity = _identity(self.path)
+        self.users: list[_Open] = []
+        self.has_models = False
+
+    def is_replaced(self) -> bool:
+        return _identity(self.path) != self.identity
+
+
+# The lock guards the list, and is held while an engine starts or ends. It is re-entrant because the
+# garbage collector may close a connection at any time.
+_engines: list[_Engine] = []
+_lock = threading.RLock()
+
+
+def _after_fork() -> None:
+    """Lets go of the parent's locked files, which would stay locked if the parent were killed."""
+    global _lock
+    _lock = threading.RLock()
+    folders = tuple(engine.path + os.sep for engine in _engines)
+    _engines.clear()
+    with contextlib.suppress(OSError):
+        for number in os.listdir("/proc/self/fd") if folders else ():
+            with contextlib.suppress(OSError):  # the listing's own descriptor is gone
+                name = os.readlink(f"/proc/self/fd/{number}")
+                if name.startswith(folders) and os.path.basename(name) in LOCKED_FILES:
+                    os.close(int(number))
+
+
+os.register_at_fork(after_in_child=_after_fork)
+
+
+class _Open:
+    """An open ``struct shoal``, and how many calls use it."""
+
+    def __init__(self) -> None:
+        self.handle = Handle()
+        self.engine: _Engine | None = None
+        self.process = os.getpid()
+        self.idle = threading.Condition()
+        self.calls = 0
+        #: Why it takes no more calls; empty while it does.
+        self.refusal = ""
+
+    def open(self, url: str, options: Options) -> None:
+        if not url.startswith(FILE + "/") or options.api_key is not None:
+            self.handle = _open_handle(url, options)
+            return
+        path = os.path.realpath(url.removeprefix(FILE))
+        # The engine of a directory that was deleted would disturb the new one's files.
+        for old in [e for e in _engines if e.path == path and e.is_replaced()]:
+            for user in list(old.users):
+                user.stop_calls(REPLACED)
+                user.free()
+        with _lock:
+            identity = _identity(path)
+            engine = next((e for e in _engines if e.identity == identity and identity), None)
+            if engine is not None:
+                engine.users.append(self)
+            if engine is None or engine not in _engines:  # the collector may just have ended it
+                engine = _Engine(url, options)
+                engine.users.append(self)
+                _engines.append(engine)
+            self.engine, why = engine, Why()
+            check(lib.shoal_share(engine.handle, options.timeout_ms, byref(self.handle), why), why)
+
+    def stop_calls(self, refusal: str) -> None:
+        """Waits for the calls under way, and refuses those that come later."""
+        with self.idle:
+            while self.calls > 0:
+                self.idle.wait()
+            self.refusal = self.refusal or refusal
+
+    def finish_download(self) -> None:
+        """The last user of an engine waits for the models that the engine is fetching."""
+        engine = self.engine
+        if engine is not None and engine.users == [self] and not engine.has_models:
+            _download.finish(self._engine_status)
+
+    def _engine_status(self) -> Any:
+        with _lock:  # another thread may free the handle
+            return _status(self.handle) if self.handle else {}
+
+    def free(self) -> None:
+        """No call is under way. To free it again does nothing."""
+        with _lock if self.engine is not None else self.idle:
+            handle, self.handle = self.handle, Handle()
+            lib.shoal_close(handle)
+            engine = self.engine
+            if engine is not None and self in engine.users:
+                engine.users.remove(self)
+                if not engine.users:
+                    _engines.remove(engine)
+                    lib.shoal_close(engine.handle)
+
+    def drop(self) -> None:
+        """Closes what nobody refers to, or what is open when the program ends. A handle that is in
+        use, or belongs to the process that this one was forked from, is left alone."""
+        if self.process != os.getpid():
+            return
+        with self.idle:
+            self.refusal = self.refusal or "it is closed"
+            if self.calls > 0:
+                return
+        with contextlib.suppress(KeyboardInterrupt):
+            self.finish_download()
+        self.free()
+
+
+class Connection:
+    """A database that is open. Any number of threads may use it."""
+
+    def __init__(self, url: str, timeout: float, api_key: str | None) -> None:
+        self.url = url
+        #: False once the server has turned out to be too old to keep the originals of documents.
+        self.keeps_originals = True
+        self._options = Options(int(timeout * 1000), text(api_key))
+        interruptible(self._connect)
+
+    def _connect(self) -> None:
+        opened = _Open()
+        weakref.finalize(self, opened.drop)  # also when the program ends
+        opened.open(self.url, self._options)
+        self._open = opened
+
+    def close(self) -> None:
+        """Waits for the calls under way. To close it again does nothing."""
+        opened = self._open
+        if opened.process != os.getpid():
+            opened.refusal = "it is closed"
+            return
+        opened.stop_calls("it is closed")
+        try:
+            opened.finish_download()
+        finally:
+            interruptible(opened.free)
+
+    def _reconnect(self) -> None:
+        """Takes the place of a handle that came along from the parent process."""
+        if self._open.refusal:
+            raise InvalidRequest(self._open.refusal)
+        if self.url.startswith(FILE):
+            raise InvalidRequest(
+                "another process has opened it, and a directory has one at a time: close it before "
+                "the fork and open it again in this one, or start shoald for all of them"
+            )
+        with _lock:
+            if self._open.process != os.getpid():
+                self._connect()
+
+    def __enter__(self) -> c_void_p:
+        """For the time of one call: it is not closed meanwhile."""
+        if self._open.process != os.getpid():
+            self._reconnect()
+        with self._open.idle:
+            if self._open.refusal:
+                raise InvalidRequest(self._open.refusal)
+            self._open.calls += 1
+        return self._open.handle
+
+    def __exit__(self, _kind: object, error: object, _trace: object) -> None:
+        with self._open.idle:
+            self._open.calls -= 1
+            self._open.idle.notify_all()
+        engine = self._open.engine
+        if isinstance(error, Error) and engine is not None and engine.is_replaced():
+            error.args = (f"{error}: {REPLACED}",)
+
+    def call(self, method: str, path: str, body: object | None = None) -> Any:
+        """The ``result`` of a request of the HTTP API."""
+        sent = None if body is None else to_json(body)
+        return self.answer("shoal_call", method.encode(), path.encode(), sent)
+
+    def run(self, function: str, *words: bytes | None) -> None:
+        """Calls a function of libshoal."""
+
+        def run() -> None:
+            why = Why()
+            with self as handle:
+                check(getattr(lib, function)(handle, *words, why), why)
+
+        interruptible(run)
+
+    def answer(self, function: str, *words: bytes | None) -> Any:
+        """The ``result`` of a function of libshoal that answers as the HTTP API does. It waits for
+        a model that is being fetched."""
+
+        def run() -> Any:
+            with self as handle:
+                return _answer(handle, function, *words)
+
+        with _download.Progress() as progress:
+            while True:
+                try:
+                    return interruptible(run)
+                except Unavailable as error:
+                    progress.wait_after(error)
+
+    def missing_models(self) -> dict[str, str]:
+        """The models that the engine of a directory lacks, with the states of their downloads."""
+        engine = self._open.engine
+        if engine is None or engine.has_models:
+            return {}
+        with self as handle:
+            status = _status(handle)
+        missing = _download.missing_models(status)
+        engine.has_models = bool(status.get("models")) and not missing
+        return missing

@@ -1,0 +1,87 @@
+"""The comparisons of the frameworks' filters as conditions of Shoal."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any, Callable
+
+from . import _stores
+from ._arrays import to_plain
+from .database import Collection
+from .errors import InvalidRequest
+
+RANGES = {">": "gt", ">=": "gte", "<": "lt", "<=": "lte"}
+OPERATORS = ("==", "!=", "in", "not in", *RANGES)
+NOTHING: dict[str, Any] = {"must_not": [{}]}
+PLAIN_NAME = re.compile(r"[A-Za-z0-9_-]+(\[\d*\])*")
+
+
+def metadata_key(field: str) -> str:
+    """The path of a field of the metadata. Dots lead into objects."""
+    if '"' in field:  # it is a path already
+        return f"metadata.{field}"
+    names = (name if PLAIN_NAME.fullmatch(name) else f'"{name}"' for name in field.split("."))
+    return ".".join(["metadata", *names])
+
+
+def any_of(conditions: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+    return {"should": list(conditions)} if conditions else NOTHING  # an empty clause matches all
+
+
+def compare(collection: Collection, key: str, operator: str, value: Any) -> dict[str, Any]:
+    """A field that is a list is compared by each of its elements, as everywhere in Shoal."""
+    plain = to_plain(value)
+    if operator in RANGES:
+        return NOTHING if plain is None else {"key": key, "range": {RANGES[operator]: plain}}
+    if operator not in OPERATORS:
+        raise InvalidRequest(f"filters cannot compare by {operator!r}")
+    if operator in ("in", "not in") and not isinstance(plain, list):
+        raise InvalidRequest(f"{operator!r} needs a list, not {value!r}")
+    found = _one_of(collection, key, plain if operator in ("in", "not in") else [plain])
+    return {"must_not": [found]} if operator in ("!=", "not in") else found
+
+
+def _one_of(collection: Collection, key: str, values: list[Any]) -> dict[str, Any]:
+    texts = [v for v in values if isinstance(v, str)]
+    wholes = [v for v in values if isinstance(v, (list, dict))]
+    conditions = [{"key": key, "match": {"any": texts}}] if texts else []
+    conditions += [_equal(key, v) for v in values if not isinstance(v, (str, list, dict))]
+    if wholes:
+        conditions.append(where_value(collection, key, lambda found: found in wholes))
+    return any_of(conditions)
+
+
+def _equal(key: str, value: object) -> dict[str, Any]:
+    if value is None:
+        return {"is_empty": {"key": key}}
+    if type(value) in (int, float):  # unlike `match`, a range takes 1.0 for 1
+        return {"key": key, "range": {"gte": value, "lte": value}}
+    return {"key": key, "match": {"value": value}}
+
+
+def contains(key: str, value: Any) -> dict[str, Any]:
+    """A list has the value, or a text has it as a part."""
+    plain = to_plain(value)
+    in_list = _equal(f"{key}[]", plain)
+    if not isinstance(plain, str):
+        return in_list
+    in_text = [{"key": key, "match": {"substring": plain}}, {"is_empty": {"key": f"{key}[]"}}]
+    return any_of([in_list, {"must": in_text}])
+
+
+def where(collection: Collection, holds: Callable[[_stores.Stored], bool]) -> dict[str, Any]:
+    """A condition that the server does not have. All documents are read for it."""
+    return _stores.with_ids(d.id for d in _stores.read(collection, None) if holds(d))
+
+
+def where_value(collection: Collection, key: str, holds: Callable[[Any], bool]) -> dict[str, Any]:
+    """The same for a condition about one field."""
+
+    def holds_for(document: _stores.Stored) -> bool:
+        found: Any = {"document": document.id, "metadata": document.metadata}
+        for quoted, plain in re.findall(r'"([^"]*)"|([^."]+)', key):
+            found = found.get(quoted or plain) if isinstance(found, dict) else None
+        return holds(found)
+
+    return where(collection, holds_for)

@@ -1,0 +1,110 @@
+"""Stores files and folders, with a progress bar."""
+
+from __future__ import annotations
+
+import difflib
+import os
+import warnings
+from collections.abc import Sequence
+from contextlib import AbstractContextManager, nullcontext
+from ctypes import byref, c_char_p
+from typing import Any, Callable
+
+from . import _download, _library
+from ._connection import Connection
+from ._library import Events, Why, check, lib
+from .errors import Error, NotFound
+from .results import Ingested
+
+# Kinds of events (shoal.h).
+PROGRESS, FAILED = 0, 1
+
+
+def ingest(
+    connection: Connection,
+    collection: str,
+    paths: Sequence[str | os.PathLike[str]],
+    sync: bool,
+    shard_key: int | str | None,
+    shards: int,
+    progress: bool | None,
+) -> Ingested:
+    names = [os.fsencode(os.path.expanduser(path)) for path in paths]
+    what = _library.Ingest(
+        paths=(c_char_p * len(names))(*names),
+        paths_len=len(names),
+        sync=sync,
+        shard_key=None if shard_key is None else str(shard_key).encode(),
+        shards=shards,
+    )
+
+    def run(tell: Callable[[_Told], bool]) -> _library.Ingested:
+        on_event = _library.OnIngest(lambda _, event: tell(_Told(event.contents)))
+        sums, why = _library.Ingested(), Why()
+        with connection as handle:
+            name = collection.encode()
+            check(lib.shoal_ingest(handle, name, what, on_event, None, byref(sums), why), why)
+        return sums
+
+    events: Events[_Told] = Events(run)
+    problems: dict[str, str] = {}
+    try:
+        with _bar(progress) as bar, _download.Progress() as download:
+            for event in events:
+                if event.kind == FAILED:
+                    problems[event.path] = event.text
+                elif event.kind == PROGRESS and bar is not None:
+                    event.show(bar)
+                elif progress is not False:
+                    download.show_refusal(event.text)
+    finally:
+        events.cancel()
+    sums = events.result()
+    missing = [_not_there(os.fsdecode(name)) for name in names if not os.path.lexists(name)]
+    if missing and len(missing) == len(names) and sums.removed == 0:
+        raise NotFound("; ".join(missing))
+    for why in missing:
+        warnings.warn(why, stacklevel=3)
+    return Ingested(
+        **{name: getattr(sums, name) for name, *_ in _library.Ingested._fields_}, problems=problems
+    )
+
+
+def _not_there(path: str) -> str:
+    folder, name = os.path.split(os.path.abspath(path))
+    try:
+        near = difflib.get_close_matches(name, os.listdir(folder), n=1)
+    except OSError:
+        near = []
+    hint = f" (is it {near[0]}?)" if near else ""
+    return f"there is no file or folder {os.path.abspath(path)}{hint}"
+
+
+class _Told:
+    """An event of an ingest, copied: the original lives as long as the call that brings it."""
+
+    def __init__(self, event: _library.IngestEvent) -> None:
+        self.kind = int(event.kind)
+        self.path = os.fsdecode(event.path or b"")
+        self.text = (event.text or b"").decode(errors="replace")
+        self.done, self.left = int(event.text_done), int(event.text_left)
+        self.files = f"{event.files_done}/{event.files_total} files"
+
+    def show(self, bar: Any) -> None:
+        bar.total = self.done + self.left
+        bar.set_postfix_str(self.files, refresh=False)
+        bar.update(self.done - bar.n)
+
+
+def _bar(wanted: bool | None) -> AbstractContextManager[Any]:
+    """A bar of tqdm, or None where there is none or nobody would see it."""
+    if wanted is False or (wanted is None and not _download.is_watched()):
+        return nullcontext()
+    try:
+        from tqdm.auto import tqdm
+    except ImportError:
+        if wanted:
+            raise Error("progress bars need tqdm: pip install tqdm") from None
+        return nullcontext()
+    bar: AbstractContextManager[Any] = tqdm(unit="B", unit_scale=True, desc="ingest")
+    return bar
