@@ -26,6 +26,7 @@
  * removed at the end: a store that is not open takes no more than its data. */
 #include "shard/store/store_disk.h"
 
+#include "base/disk.h"
 #include "base/mem.h"
 #include "shard/store/store.h"
 
@@ -41,7 +42,6 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define FILE_MODE 0640
 /* LMDB's head and a cache line for each reader. */
 #define LOCK_FILE_BYTES (4096 + STORE_READERS_MAX * 64)
 #define PROBE_BYTES (1 << 20)
@@ -71,7 +71,7 @@ static bool is_still_there(const struct store_disk *d, const struct stat *st)
 static enum shoal_err data_open(struct store_disk *d, struct errbuf *why)
 {
     const int flags = d->read_only ? O_RDONLY : O_RDWR | O_CREAT;
-    d->fd = open(d->path, flags | O_CLOEXEC, FILE_MODE);
+    d->fd = open(d->path, flags | O_CLOEXEC, DISK_FILE_MODE);
     if (d->fd < 0) {
         return err_errno(why, errno, "open of %s", d->path);
     }
@@ -98,7 +98,7 @@ static enum shoal_err data_open(struct store_disk *d, struct errbuf *why)
 
 enum shoal_err store_disk__allocate(const char *path, uint64_t bytes, struct errbuf *why)
 {
-    const int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, FILE_MODE);
+    const int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, DISK_FILE_MODE);
     const int failure = fd < 0 ? errno : posix_fallocate(fd, 0, (off_t)bytes);
     if (fd >= 0) {
         close(fd);

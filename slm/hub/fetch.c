@@ -412,7 +412,7 @@ static enum shoal_err check_file(const char *path, uint64_t size, const char *sh
 static enum shoal_err fetch_to(struct fetch *f, const char *file, const char *path,
                                struct errbuf *why)
 {
-    const struct disk *disk = disk_real();
+    const struct disk *disk = disk_shared();
     char url[URL_MAX];
     char partial[DISK_PATH_MAX];
     enum shoal_err rc = ask_head(f, file, why);
@@ -539,7 +539,7 @@ void fetch_close(struct fetch *f)
 
 enum shoal_err fetch_file(struct fetch *f, const char *file, const char *dir, struct errbuf *why)
 {
-    const struct disk *disk = disk_real();
+    const struct disk *disk = disk_shared();
     char path[DISK_PATH_MAX];
     char parent[DISK_PATH_MAX];
     enum shoal_err rc = disk_join(path, sizeof(path), dir, file);

@@ -298,7 +298,7 @@ static enum shoal_err fetch_all(struct pull *p, struct fetch *f)
 /* What two would fetch into one directory would be neither's. */
 static enum shoal_err lock_fetched(struct pull *p)
 {
-    const struct disk *disk = disk_real();
+    const struct disk *disk = disk_shared();
     const enum shoal_err rc = disk->make_dir(disk->arg, p->fetched, p->why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -394,7 +394,7 @@ static enum shoal_err try_model(const char *path, const struct clock *clock,
 /* Makes `fresh` of the publisher's files. */
 static enum shoal_err make_model(struct pull *p, const char *fresh, struct listed_model *out)
 {
-    const struct disk *disk = disk_real();
+    const struct disk *disk = disk_shared();
     char path[DISK_PATH_MAX];
     if (p->file[0] == '\0') {
         (void)tell_progress(p, "converting", 0, 0);
@@ -414,7 +414,7 @@ static enum shoal_err make_model(struct pull *p, const char *fresh, struct liste
 
 static enum shoal_err keep_model(struct pull *p, struct listed_model *out)
 {
-    const struct disk *disk = disk_real();
+    const struct disk *disk = disk_shared();
     char fresh[DISK_PATH_MAX];
     const int n = snprintf(out->path, sizeof(out->path), "%s/%s.gguf", p->config->dir, out->name);
     const int m = snprintf(fresh, sizeof(fresh), "%s/%s.gguf.new", p->config->dir, out->name);
@@ -469,7 +469,7 @@ static enum shoal_err check_name(const struct pull *p, const struct listed_model
 enum shoal_err pull_model(const struct pull_config *config, struct listed_model *out,
                           struct errbuf *why)
 {
-    const struct disk *disk = disk_real();
+    const struct disk *disk = disk_shared();
     struct stat st;
     struct pull p = { .config = config, .why = why, .lock = -1 };
     *out = (struct listed_model){ .dim = 0 };

@@ -96,7 +96,7 @@ static enum shoal_err take_list(struct json_value list, const char *dir, struct 
 
 enum shoal_err store_read(const char *dir, struct models *out, struct errbuf *why)
 {
-    const struct disk *disk = disk_real();
+    const struct disk *disk = disk_shared();
     char path[DISK_PATH_MAX];
     struct buf text;
     struct json_doc *doc = NULL;
@@ -188,7 +188,7 @@ const struct listed_model *store_find(const struct models *m, enum model_kind ki
  * it closes *fd. */
 static enum shoal_err lock(const char *dir, int *fd, struct errbuf *why)
 {
-    const struct disk *disk = disk_real();
+    const struct disk *disk = disk_shared();
     enum shoal_err rc = disk->make_dir(disk->arg, dir, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -224,7 +224,7 @@ static void put_model(struct json_writer *w, const struct listed_model *m)
 
 static enum shoal_err write_list(const char *dir, const struct models *m, struct errbuf *why)
 {
-    const struct disk *disk = disk_real();
+    const struct disk *disk = disk_shared();
     char path[DISK_PATH_MAX];
     struct buf text;
     struct json_writer w;
@@ -269,7 +269,7 @@ static enum shoal_err read_without(const char *dir, const char *name, struct mod
 
 enum shoal_err store_add(const char *dir, const struct listed_model *model, struct errbuf *why)
 {
-    const struct disk *disk = disk_real();
+    const struct disk *disk = disk_shared();
     char old[DISK_PATH_MAX];
     int fd = -1;
     struct models *list = mem_calloc(1, sizeof(*list));
@@ -305,7 +305,7 @@ done:
 
 enum shoal_err store_remove(const char *dir, const char *name, struct errbuf *why)
 {
-    const struct disk *disk = disk_real();
+    const struct disk *disk = disk_shared();
     char old[DISK_PATH_MAX];
     int fd = -1;
     struct models *list = mem_calloc(1, sizeof(*list));
