@@ -144,7 +144,9 @@ static enum shoal_err verify(struct recovering *r, const char *path, struct slic
         (sha256.len != DIGEST_HEX_LEN || strncasecmp(sha256.data, sum, DIGEST_HEX_LEN) != 0)) {
         return err_set(why, SHOAL_EINVAL, "the snapshot's checksum is %s, not the one given", sum);
     }
-    snapshots__note_sum(r->s, path, sum);
+    if (strncmp(path, r->s->tmp, strlen(r->s->tmp)) != 0) { /* A temporary file is never listed. */
+        snapshots__note_sum(r->s, path, sum);
+    }
     return SHOAL_OK;
 }
 
@@ -193,7 +195,7 @@ static enum shoal_err check_present(struct recovering *r, const struct catalog_c
                  ? SHOAL_OK
                  : err_set(why, SHOAL_EINVAL,
                            "the snapshot is of a collection with other vectors than this one; "
-                           "recover it under another name");
+                           "delete this one first, or recover it under another name");
     } else if (catalog_map_resolve(m, r->name) != NULL) {
         rc = err_set(why, SHOAL_ECONFLICT,
                      "an alias has the collection's name now; delete or rename the alias first");
