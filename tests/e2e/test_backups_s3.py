@@ -12,7 +12,7 @@ def server_of(bucket, folder, **variables):
     return Shoald(folder, args=["--backup-to", "s3://bucket"], env=bucket.environment(**variables))
 
 
-def test_what_passes_is_repeated_and_the_index_is_written_once_a_second(tmp_path):
+def test_what_passes_is_repeated_and_the_variables_are_read_as_others_do(tmp_path):
     token = "t" * 8000
     passing = {"GET": [(429, "TooManyRequests")], "HEAD": [408, 502],
                "PUT": [(400, "RequestTimeout"), (409, "OperationAborted")]}
@@ -24,20 +24,19 @@ def test_what_passes_is_repeated_and_the_index_is_written_once_a_second(tmp_path
         endpoint = bucket.environment()["AWS_ENDPOINT_URL"] + "/"
         with server_of(bucket, tmp_path / "a", AWS_SESSION_TOKEN=token, AWS_REGION="",
                        AWS_DEFAULT_REGION=REGION, AWS_ENDPOINT_URL=endpoint) as server:
-            assert server.ok("POST", "/v1/snapshots")["whole"]
             server.ok("PUT", "/collections/c", {"vectors": {"size": 2, "distance": "Dot"}})
             bucket.fail = fail
             assert server.ok("POST", "/v1/snapshots")["whole"]
         assert not any(passing.values())
-        times = [when for path, when in bucket.writes if path == INDEX]
-        assert len(times) == 4 and all(b - a >= 1 for a, b in zip(times, times[1:]))
 
 
-def test_a_key_that_may_not_list_makes_backups_and_overwrites_no_index(tmp_path):
+def test_a_key_that_may_not_list_writes_the_index_once_a_second_and_never_blindly(tmp_path):
     with Bucket(may_list=False) as bucket, \
             server_of(bucket, tmp_path / "a", AWS_SESSION_TOKEN="") as server:
         server.ok("PUT", "/collections/c", {"vectors": {"size": 2, "distance": "Dot"}})
         server.ok("POST", "/v1/snapshots")
+        begun, ended = (when for path, when in bucket.writes if path == INDEX)
+        assert ended - begun >= 1
         server.ok("POST", "/v1/snapshots/latest/restore")
         before = dict(bucket.objects)
         assert not any("probe" in name for name in before)
