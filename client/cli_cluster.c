@@ -1,5 +1,6 @@
 /* shoal cluster ... */
 #include "client/cli.h"
+#include "client/cli_recover.h"
 #include "client/cli_table.h"
 
 #include <inttypes.h>
@@ -293,6 +294,9 @@ int cli_cluster(struct cli *cli)
     if (strcmp(verb, "status") == 0 && cli->words_len == 1) {
         return status(cli);
     }
+    if (strcmp(verb, "recover") == 0 && cli->words_len == 1) {
+        return cli_recover(cli);
+    }
     if (strcmp(verb, "split") == 0) {
         return split(cli);
     }
@@ -312,6 +316,6 @@ int cli_cluster(struct cli *cli)
         }
         return end_change(cli, &w, &body, changes[i].only_shows);
     }
-    return cli_usage("cluster status|plan|rebalance|cancel, drain|remove NODE, "
+    return cli_usage("cluster status|plan|rebalance|cancel|recover, drain|remove NODE, "
                      "split NAME/SHARD [PARTS], or move NAME/SHARD FROM TO");
 }

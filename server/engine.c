@@ -114,7 +114,13 @@ static enum shoal_err open_directory(struct engine *e, const struct engine_confi
         .clock = config->clock,
         .rand = config->rand,
         .identity = e->identity,
+        .url = config->url,
         .join = config->catalog_url,
+        /* A directory without shards has nothing to lose, and may join any cluster. */
+        .cluster = node_has_shards(disk_real(), config->data_dir)
+                       ? node_read_cluster(disk_real(), config->data_dir)
+                       : 0,
+        .keeps_map = (config->roles & ENGINE_NODE) != 0,
         .dir = config->data_dir,
     };
     const enum shoal_err rc = directory_open(&directory, &e->directory, why);
@@ -125,7 +131,7 @@ static enum shoal_err open_directory(struct engine *e, const struct engine_confi
         .dir = config->data_dir,
         .identity = e->identity,
         .url = config->url,
-        .begins = (config->roles & ENGINE_CATALOG) != 0,
+        .begins = (config->roles & ENGINE_CATALOG) != 0 || directory_is_first_seed(e->directory),
         .replace_after_ms = config->replace_after_ms == 0 ? ENGINE_REPLACE_AFTER_MS
                                                           : config->replace_after_ms,
         .directory = e->directory,
@@ -177,6 +183,7 @@ static enum shoal_err open_node(struct engine *e, const struct engine_config *co
         .identity = e->identity,
         .url = config->url,
         .dir = config->data_dir,
+        .is_new = e->is_new,
         .directory = e->directory,
         .transport = config->transport,
         .breaker = config->breaker == NULL ? config->transport : config->breaker,
@@ -198,6 +205,7 @@ static enum shoal_err open_node(struct engine *e, const struct engine_config *co
 static enum shoal_err open_gateway(struct engine *e, const struct engine_config *config)
 {
     const struct gateway_config gateway = {
+        .seat = e->seat,
         .directory = e->directory,
         .node = e->node,
         .peers = config->peers,
@@ -257,7 +265,13 @@ static enum shoal_err open_parts(struct engine *e, const struct engine_config *c
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if ((config->roles & ENGINE_NODE) != 0) {
+    if (config->transport !=
+        NULL) { /* Handshakes fail until its cluster is known, if it has one. */
+        atomic_store(&config->transport->node, identity_number(e->identity));
+    }
+    if ((config->roles & ENGINE_NODE) == 0) {
+        directory_announce(e->directory);
+    } else {
         rc = open_node(e, config, why);
         if (rc != SHOAL_OK) {
             return rc;
@@ -344,8 +358,12 @@ enum shoal_err engine_wait_ready(struct engine *e, uint64_t deadline_ns, struct 
     if (rc == SHOAL_ETIMEOUT) {
         return err_set(why, rc, "the catalog has not answered yet");
     }
-    if (rc != SHOAL_OK || e->node == NULL) {
+    if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (e->node == NULL) { /* Without a leader it serves all the same, and /readyz says so. */
+        rc = directory_confirm(e->directory, deadline_ns, NULL);
+        return rc == SHOAL_ECANCELED ? rc : SHOAL_OK;
     }
     return node_wait_ready(e->node, deadline_ns, why);
 }

@@ -31,7 +31,7 @@ struct engine_config {
     unsigned roles;          /* enum engine_role, or-ed; at least one */
     const char *name;        /* NULL: "node-" and the identity's first digits */
     const char *url;         /* where other processes reach this one; "" when they do not */
-    const char *catalog_url; /* needed without ENGINE_CATALOG */
+    const char *catalog_url; /* the seeds, with commas between; needed without ENGINE_CATALOG */
     /* All outlive the engine. */
     struct transport *transport;
     struct transport *breaker; /* over it, for the messages of raft; NULL: none is needed */

@@ -28,6 +28,8 @@
 #include <string.h>
 
 #define INCOMING "catalog.incoming"
+/* The log of a catalog that begins anew starts behind this, so others get the whole map. */
+#define FOUNDING_INDEX 1u
 #define STATE_BYTES_MAX (CATALOG_TEXT_MAX + CATALOG_LEDGER_TEXT_MAX + (1u << 20))
 
 struct catalog {
@@ -256,10 +258,12 @@ static enum shoal_err open_log(struct catalog *c, const struct catalog_config *c
     if (own == NULL && (m->group.cluster != 0 || config->needs_others)) {
         return err_set(why, SHOAL_ENOTFOUND, "this process is not among those with the catalog");
     }
-    if (own != NULL && config->joins == NULL && has_lost_log(config, log_group)) {
+    if (own != NULL && config->joins == NULL && config->founds == NULL &&
+        has_lost_log(config, log_group)) {
         return err_set(why, SHOAL_ENOTFOUND, "the log of this copy of the catalog is lost");
     }
     c->member = own == NULL ? CATALOG_FIRST_MEMBER : own->member;
+    voters[0] = c->member;
     c->machine = (struct rlog_machine){
         .applied_index = machine_applied,
         .apply = machine_apply,
@@ -275,6 +279,7 @@ static enum shoal_err open_log(struct catalog *c, const struct catalog_config *c
         .voters = voters,
         .voters_len = config->joins == NULL ? 1 : catalog_group_voters(m, voters),
         .joins = config->joins != NULL,
+        .restored = config->founds != NULL,
         .store = config->log,
         .machine = &c->machine,
         .rand = config->rand,
@@ -302,6 +307,14 @@ enum shoal_err catalog_open(const struct catalog_config *config, struct catalog 
     rc = catalog_file_open(config->dir, &c->file, &c->map, &c->applied, why);
     if (rc != SHOAL_OK) {
         goto fail;
+    }
+    if (config->founds != NULL) {
+        rc = catalog_file_save(c->file, config->founds, FOUNDING_INDEX, why);
+        if (rc != SHOAL_OK) {
+            goto fail;
+        }
+        catalog_map_ref(config->founds);
+        publish(c, config->founds, FOUNDING_INDEX);
     }
     if (c->map->cluster == 0 && config->identity != NULL && !config->needs_others) {
         c->map->cluster = catalog_cluster_id(config->identity);
@@ -364,6 +377,13 @@ enum shoal_err catalog_propose(struct catalog *c, struct slice command, uint64_t
     }
     *value = result.value;
     return SHOAL_OK;
+}
+
+enum shoal_err catalog_read(struct catalog *c, uint64_t deadline_ns, struct errbuf *why)
+{
+    return catalog_leader(c) != 0 && rlog_read_wait(c->log, deadline_ns, NULL) == SHOAL_OK
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ENOTLEADER, "this copy of the catalog hears no leader");
 }
 
 /* --- between the copies ----------------------------------------------------------------------- */

@@ -218,6 +218,9 @@ struct catalog_config {
     /* A map that has this process as a new member. NULL: this copy is there, or begins the catalog.
      */
     const struct catalog_map *joins;
+    /* The map with which the catalog begins anew, in a directory without a copy, and whose group is
+     * this process alone (catalog_recovery.h). NULL: it does not. */
+    struct catalog_map *founds;
     bool needs_others; /* a copy that never had any does not count: SHOAL_ENOTFOUND */
     /* As in struct rlog_config; NULL: there are no others. */
     void (*send)(void *arg, uint64_t to, struct slice message);
@@ -288,6 +291,9 @@ enum shoal_err catalog_command_aliases(struct buf *out, struct json_value action
  * node's id. Refused with SHOAL_ECONFLICT when another node has the name. */
 enum shoal_err catalog_command_join(struct buf *out, const char *name, const char *identity,
                                     const char *url);
+/* Joins likewise, and gives a node that is there already this name. */
+enum shoal_err catalog_command_rename(struct buf *out, const char *name, const char *identity,
+                                      const char *url);
 
 /* Proposes a command and waits until it is durable and applied. The refusals: SHOAL_EEXISTS,
  * SHOAL_ENOTFOUND, SHOAL_EVALIDATION, SHOAL_EUNAVAILABLE (no node to place shards on).
@@ -296,6 +302,11 @@ enum shoal_err catalog_command_join(struct buf *out, const char *name, const cha
 SHOAL_MUST_CHECK enum shoal_err catalog_propose(struct catalog *c, struct slice command,
                                                 uint64_t deadline_ns, uint64_t *value,
                                                 struct errbuf *why);
+
+/* Waits until this copy has every change that was acknowledged before the call.
+ * SHOAL_ENOTLEADER: it hears no leader. */
+SHOAL_MUST_CHECK enum shoal_err catalog_read(struct catalog *c, uint64_t deadline_ns,
+                                             struct errbuf *why);
 
 /* Between the copies: */
 uint64_t catalog_member(const struct catalog *c); /* this one */

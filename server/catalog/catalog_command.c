@@ -6,13 +6,16 @@
 #include "base/json.h"
 #include "query/collection.h"
 #include "server/catalog/catalog_aliases.h"
+#include "server/catalog/catalog_check.h"
 #include "server/catalog/catalog_done.h"
 #include "server/catalog/catalog_group.h"
+#include "server/catalog/catalog_join.h"
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_mend.h"
 #include "server/catalog/catalog_plan.h"
+#include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_schema.h"
 #include "server/catalog/catalog_split.h"
@@ -142,19 +145,6 @@ enum shoal_err catalog_command_aliases(struct buf *out, struct json_value action
     struct json_writer w;
     begin(&w, out, "aliases");
     json_member_value(&w, "actions", actions);
-    json_end_object(&w);
-    return out->failed;
-}
-
-enum shoal_err catalog_command_join(struct buf *out, const char *name, const char *identity,
-                                    const char *url)
-{
-    struct json_writer w;
-    begin(&w, out, "join");
-    json_member_str(&w, "name", name);
-    json_member_str(&w, "identity", identity);
-    json_member_str(&w, "url", url);
-    json_member_bool(&w, "can_seat", catalog_url_is_open(url));
     json_end_object(&w);
     return out->failed;
 }
@@ -448,45 +438,6 @@ static enum shoal_err apply_aliases(struct catalog_map *m, struct json_value v, 
                : err_set(why, SHOAL_EPROTO, "the command of aliases lacks its actions");
 }
 
-static enum shoal_err apply_join(struct catalog_map *m, struct json_value v, uint64_t *value,
-                                 struct errbuf *why)
-{
-    struct slice name;
-    struct slice identity;
-    struct slice url;
-    if (!get_string(v, "name", &name) || name.len == 0 || name.len > CATALOG_NAME_MAX ||
-        !get_string(v, "identity", &identity) || identity.len == 0 || !get_string(v, "url", &url)) {
-        return err_set(why, SHOAL_EPROTO, "the join command lacks its name, identity or address");
-    }
-    struct json_value member;
-    bool can_seat = false; /* an earlier version does not say so */
-    (void)(json_get(v, "can_seat", &member) && json_bool(member, &can_seat));
-    for (size_t i = 0; i < m->nodes_len; i++) {
-        if (slice_is(identity, m->nodes[i].identity)) {
-            *value = m->nodes[i].id;
-            m->nodes[i].can_seat = can_seat;
-            m->nodes[i].is_lost = false;
-            return catalog_map_set_url(m, i, url);
-        }
-        if (slice_is(name, m->nodes[i].name)) {
-            return err_set(why, SHOAL_ECONFLICT,
-                           "another node is called \"%.*s\"; give this one a --name of its own, or "
-                           "take that one out by `shoal cluster remove`",
-                           (int)name.len, name.data);
-        }
-    }
-    if (m->nodes_len == CATALOG_NODES_MAX) {
-        return err_set(why, SHOAL_EFULL, "%d nodes have joined already", CATALOG_NODES_MAX);
-    }
-    *value = m->next_node;
-    enum shoal_err rc = catalog_map_add_node(m, m->next_node, name, identity, url);
-    if (rc == SHOAL_OK) {
-        m->nodes[m->nodes_len - 1].can_seat = can_seat;
-        m->next_node++;
-    }
-    return rc;
-}
-
 /* --- each command ----------------------------------------------------------------------------- */
 
 /* Those that have no value. */
@@ -505,6 +456,7 @@ static const struct {
     { "drop_key", catalog_keys_drop },
     { "aliases", apply_aliases },
     { "seats", catalog_group_apply },
+    { "recover", catalog_recovery_apply },
 };
 
 static enum shoal_err apply_one(struct catalog_map *m, struct slice what, struct json_value v,
@@ -535,7 +487,7 @@ static enum shoal_err apply_one(struct catalog_map *m, struct slice what, struct
         return catalog_keys_add(m, v, value, why);
     }
     if (slice_is(what, "join")) {
-        return apply_join(m, v, value, why);
+        return catalog_join_apply(m, v, value, why);
     }
     return catalog_split_apply(m, what, v, value, &rc, why) ||
                    catalog_tenants_apply(m, what, v, &rc, why)
@@ -577,10 +529,16 @@ enum shoal_err catalog_command_apply(struct catalog_map *m, struct slice command
     if (rc != SHOAL_OK) {
         return rc;
     }
+    if (!catalog_map_check(m, CATALOG_CHANGED, SHOAL_EINVAL, why)) { /* Mending relies on it. */
+        return SHOAL_EINVAL;
+    }
     catalog_replicas_sweep(m);
     rc = catalog_mend(m);
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (!catalog_map_check(m, CATALOG_CHANGED, SHOAL_EINVAL, why)) {
+        return SHOAL_EINVAL;
     }
     m->epoch++;
     return catalog_map_seal(m);

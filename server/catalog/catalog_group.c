@@ -38,6 +38,33 @@ const char *catalog_group_url(const struct catalog_map *m, const struct catalog_
     return seat->node == 0 ? m->group.home_url : n == NULL ? NULL : n->url;
 }
 
+/* While there is one copy, it is believed: it may have been put back to an earlier state. */
+enum catalog_news catalog_news(uint64_t cluster, const struct catalog_map *was,
+                               const struct catalog_map *is)
+{
+    if (cluster != 0 && is->cluster != 0 && is->cluster != cluster) {
+        return CATALOG_FOREIGN;
+    }
+    if (was->group.cluster == 0) {
+        return was->epoch == is->epoch ? CATALOG_KNOWN : CATALOG_NEWER;
+    }
+    if (is->group.cluster == 0) { /* It may be of the time before the copies. */
+        return is->epoch > was->epoch ? CATALOG_FOREIGN : CATALOG_OLDER;
+    }
+    if (is->epoch > was->epoch) {
+        return CATALOG_NEWER;
+    }
+    return is->epoch == was->epoch ? CATALOG_KNOWN : CATALOG_OLDER;
+}
+
+/* Only a recovery overrules a catalog with one copy. */
+bool catalog_is_worth_fetching(const struct catalog_map *was, uint64_t epoch)
+{
+    const bool is_single = was->epoch > 0 && was->group.cluster == 0;
+    return is_single ? epoch / CATALOG_EPOCH_JUMP > was->epoch / CATALOG_EPOCH_JUMP
+                     : epoch > was->epoch;
+}
+
 size_t catalog_group_voters(const struct catalog_map *m, uint64_t voters[CATALOG_REPLICAS_MAX])
 {
     const struct catalog_shard *seats = &m->group.seats;

@@ -14,6 +14,8 @@
 
 /* Of the process that began with the catalog. */
 #define CATALOG_FIRST_MEMBER 1u
+/* The epoch jumps by so much when the catalog begins anew (catalog_recovery.h). */
+#define CATALOG_EPOCH_JUMP (UINT64_C(1) << 32)
 
 /* Returns the id of the cluster that the data directory with this identity begins. The cluster
  * keeps it for life, also when that process is gone. */
@@ -24,6 +26,13 @@ const struct catalog_replica *catalog_group_seat(const struct catalog_map *m, co
 /* The process of a copy; NULL: it is no node any more. */
 const char *catalog_group_identity(const struct catalog_map *m, const struct catalog_replica *seat);
 const char *catalog_group_url(const struct catalog_map *m, const struct catalog_replica *seat);
+
+enum catalog_news { CATALOG_NEWER, CATALOG_KNOWN, CATALOG_OLDER, CATALOG_FOREIGN };
+/* Says what the map `is` means to a process of this cluster (0: of none yet) that has `was`. */
+enum catalog_news catalog_news(uint64_t cluster, const struct catalog_map *was,
+                               const struct catalog_map *is);
+/* Says whether a process with the map `was` takes one of this epoch from any other process. */
+bool catalog_is_worth_fetching(const struct catalog_map *was, uint64_t epoch);
 
 /* Who votes in a group that is there already. Returns how many. */
 size_t catalog_group_voters(const struct catalog_map *m, uint64_t voters[CATALOG_REPLICAS_MAX]);

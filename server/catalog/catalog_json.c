@@ -9,11 +9,13 @@
 #include "base/mem.h"
 #include "query/collection.h"
 #include "server/catalog/catalog_aliases.h"
+#include "server/catalog/catalog_check.h"
 #include "server/catalog/catalog_done.h"
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_plan.h"
+#include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_schema.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_tenants.h"
@@ -164,6 +166,7 @@ static void print_head(struct json_writer *w, const struct catalog_map *m, uint6
     }
     json_end_array(w);
     catalog_plan_print(w, m);
+    catalog_expelled_print(w, m);
     json_member_bool(w, "can_grow", true);
     if (m->group.cluster != 0) {
         json_key(w, "catalog");
@@ -508,6 +511,10 @@ static enum shoal_err parse_map(struct json_value root, catalog_next_fn *next, v
     if (rc != SHOAL_OK) {
         return rc;
     }
+    if (!catalog_map_check(m, CATALOG_WHOLE, SHOAL_ECORRUPT, why)) {
+        return SHOAL_ECORRUPT;
+    }
+    catalog_expelled_parse(root, m);
     rc = catalog_plan_parse(root, m);
     return rc != SHOAL_OK ? rc : parse_group(root, m);
 }

@@ -13,7 +13,8 @@ void catalog_keeper_init(struct catalog_keeper *k, const struct catalog_keeper_c
 /* --- who is there ----------------------------------------------------------------------------- */
 
 /* Asks it, if that was not done lately. */
-static bool is_there(struct catalog_keeper *k, uint64_t process, const char *url, uint64_t *away_ns)
+static bool is_there(struct catalog_keeper *k, uint64_t process, struct address address,
+                     uint64_t *away_ns)
 {
     const uint64_t now_ns = clock_mono_ns(k->config.clock);
     size_t at = 0;
@@ -27,7 +28,7 @@ static bool is_there(struct catalog_keeper *k, uint64_t process, const char *url
         k->known[at].asked_ns = 0;
     }
     if (k->known[at].asked_ns == 0 || now_ns - k->known[at].asked_ns >= CATALOG_ASK_MS * 1000000) {
-        k->known[at].is_there = k->config.is_there(k->config.arg, url);
+        k->known[at].is_there = k->config.is_there(k->config.arg, address.text);
         k->known[at].asked_ns = now_ns;
         k->known[at].heard_ns = k->known[at].is_there ? now_ns : k->known[at].heard_ns;
     }
@@ -43,7 +44,7 @@ static bool is_self(const struct catalog_keeper *k, const char *identity)
 bool catalog_keeper_hears(struct catalog_keeper *k, const struct catalog_node *n, uint64_t *away_ns)
 {
     *away_ns = 0;
-    return is_self(k, n->identity) || is_there(k, n->id, n->url, away_ns);
+    return is_self(k, n->identity) || is_there(k, n->id, catalog_node_address(n), away_ns);
 }
 
 void catalog_keeper_doubt(struct catalog_keeper *k, const struct catalog_node *n)
@@ -110,7 +111,8 @@ static enum seat_standing judge(struct catalog_keeper *k, const struct catalog_m
     if (r->leaves || url == NULL || (n != NULL && n->leaves)) {
         return GOES;
     }
-    if (is_self(k, catalog_group_identity(m, r)) || is_there(k, r->node, url, &away_ns)) {
+    const char *identity = catalog_group_identity(m, r);
+    if (is_self(k, identity) || is_there(k, r->node, address_make(url, identity), &away_ns)) {
         return STAYS;
     }
     return away_ns < CATALOG_AWAY_MS * 1000000 ? STAYS : IS_AWAY;
@@ -128,7 +130,7 @@ static size_t find_free(struct catalog_keeper *k, const struct catalog_map *m,
         const bool is_home = g->home_identity != NULL && catalog_shard_on(&g->seats, 0) != NULL &&
                              strcmp(g->home_identity, n->identity) == 0;
         if (n->can_seat && !n->leaves && !is_home && catalog_shard_on(&g->seats, n->id) == NULL &&
-            is_there(k, n->id, n->url, &away_ns)) {
+            is_there(k, n->id, catalog_node_address(n), &away_ns)) {
             nodes[len++] = n->id;
         }
     }

@@ -20,7 +20,7 @@ struct catalog_keeper_config {
     const struct clock *clock;
     const struct catalog_node *self; /* this process; its id does not count. Outlives the keeper */
     /* Whether the process answers now; may block for a moment. */
-    bool (*is_there)(void *arg, const char *url);
+    bool (*is_there)(void *arg, const char *address);
     void *arg;
 };
 

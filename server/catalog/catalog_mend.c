@@ -68,7 +68,7 @@ void catalog_shard_health(const struct catalog_map *m, const struct catalog_shar
 enum urgency { NOTHING, MISPLACED, MISSING, BEREFT };
 
 /* One of two full members is lost. The other one has all that was ever acknowledged, but no
- * majority: its node makes it the only one (node_keeper.c). */
+ * majority: its node makes it the only one (replica_rule.h). */
 static bool is_bereft(const struct catalog_map *m, const struct catalog_shard *shard)
 {
     return shard->replicas_len == 2 && !catalog_shard_moves(shard) &&

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "server/catalog/catalog_map.h"
+#include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/refusals.h"
@@ -207,7 +208,7 @@ enum shoal_err catalog_plan_apply_cancel(struct catalog_map *m)
     }
     for (size_t i = 0; i < m->nodes_len; i++) {
         m->nodes[i].drains = false;
-        m->nodes[i].leaves = false;
+        m->nodes[i].leaves = catalog_is_expelled(m, m->nodes[i].identity);
     }
     for (size_t i = 0; i < m->collections_len; i++) {
         const struct catalog_collection *seen = m->collections[i];

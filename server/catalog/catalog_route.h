@@ -9,11 +9,22 @@
 #define SHOAL_SERVER_CATALOG_ROUTE_H
 
 #include "base/err.h"
-#include "server/catalog/catalog.h"
+#include "server/catalog/address_book.h"
 
-/* The members, one more that was given, and what was kept from before. */
-#define CATALOG_ROUTE_MAX (2 * CATALOG_REPLICAS_MAX + 1)
+#define CATALOG_SEEDS_MAX 8
+#define CATALOG_ROUTE_MAX (CATALOG_REPLICAS_MAX + CATALOG_SEEDS_MAX)
 #define CATALOG_ROUTE_PAUSE_MS 200u
+
+/* The addresses that a process was given to find its cluster by, without its own. */
+struct catalog_seeds {
+    struct address list[CATALOG_SEEDS_MAX];
+    size_t len;
+    bool is_first; /* its own address was the first one given */
+};
+
+/* Reads URLs with commas between them; `text` may be NULL, and so may `own_url`. SHOAL_EINVAL. */
+SHOAL_MUST_CHECK enum shoal_err catalog_seeds_parse(const char *text, const char *own_url,
+                                                    struct catalog_seeds *out, struct errbuf *why);
 
 struct catalog_route {
     char *urls[CATALOG_ROUTE_MAX];
@@ -29,6 +40,11 @@ void catalog_route_release(struct catalog_route *r);
  * counts once; those beyond the limit are left out. After SHOAL_ENOMEM it is as before. */
 enum shoal_err catalog_route_set(struct catalog_route *r, const char *const *urls, size_t len,
                                  size_t copies_len);
+/* Leads from now on to the other processes that have a copy by this map, and to the seeds as the
+ * last resort. `identity` is the asker's, or NULL. Returns whether the route has changed. */
+bool catalog_route_follow(struct catalog_route *r, const struct catalog_map *m,
+                          const char *identity, const struct catalog_seeds *seeds,
+                          const struct address_book *book, uint64_t now_ns);
 /* Whom to ask now; NULL: nobody before due_ns, or nobody at all. Borrowed until the next set. */
 const char *catalog_route_now(const struct catalog_route *r, uint64_t now_ns);
 void catalog_route_answered(struct catalog_route *r);

@@ -7,10 +7,10 @@
 #include "base/thread.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_group.h"
-#include "server/catalog/catalog_keeper.h"
+#include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_plan.h"
-#include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_watch.h"
+#include "server/catalog/seat_rule.h"
 #include "wire/frame.h"
 #include "wire/raft_post.h"
 
@@ -23,8 +23,8 @@
 #define STEP_MS 50u
 /* For the catalog to take a command. */
 #define PROPOSE_MS 5000u
-/* For a process to say that it is there. */
-#define PING_MS 500u
+/* The upper half of a letter's group is the member that it is for. Earlier versions send 0. */
+#define MEMBER_SHIFT 32
 
 struct catalog_seat {
     struct catalog_seat_config config; /* strings owned */
@@ -33,10 +33,12 @@ struct catalog_seat {
     uint64_t address; /* in letters */
     struct raft_post *post;
     struct thread thread;
-    /* The thread's, once it runs; others borrow the catalog from the directory. */
+    /* Held while the copy is looked after or founded. Others borrow it from the directory. */
+    struct mutex mutex;
     struct catalog *catalog; /* NULL: there is no copy here */
     bool is_joined;          /* the copy lies in joined_dir */
     struct catalog_keeper keeper;
+    size_t copies_in_place; /* in the present look, if the group has just got there */
     bool is_told;
 };
 
@@ -64,7 +66,10 @@ static char *find_url(void *arg, uint64_t member)
     struct catalog_map *m = directory_map(s->config.directory);
     const struct catalog_replica *seat = find_member(m, member);
     const char *url = seat == NULL ? NULL : catalog_group_url(m, seat);
-    char *copy = url == NULL ? NULL : mem_strdup(url);
+    char *copy = url == NULL ? NULL
+                             : mem_strdup(directory_address(s->config.directory, url,
+                                                            catalog_group_identity(m, seat))
+                                              .text);
     catalog_map_unref(m);
     return copy;
 }
@@ -76,7 +81,7 @@ static void send_message(void *arg, uint64_t to, struct slice message)
     const struct catalog_replica *seat = find_member(m, to);
     const char *identity = seat == NULL ? NULL : catalog_group_identity(m, seat);
     if (identity != NULL) {
-        const struct raft_letter letter = { .group = CATALOG_GROUP,
+        const struct raft_letter letter = { .group = CATALOG_GROUP | to << MEMBER_SHIFT,
                                             .to = address_of(identity),
                                             .message = message };
         raft_post_send(s->post, to, &letter);
@@ -93,7 +98,8 @@ void catalog_seat_answer(struct catalog_seat *s, struct transport_exchange *x,
     struct raft_letter letter;
     struct buf out;
     while (c != NULL && raft_letters_next(&raw, &letter)) {
-        if (letter.to == s->address) {
+        const uint64_t member = letter.group >> MEMBER_SHIFT;
+        if (letter.to == s->address && (member == 0 || member == catalog_member(c))) {
             catalog_receive(c, letter.message);
         }
     }
@@ -113,9 +119,10 @@ static const char *dir_of(const struct catalog_seat *s, bool joined)
     return joined ? s->joined_dir : s->config.dir;
 }
 
-/* joins: as in struct catalog_config. */
+/* joins, founds: as in struct catalog_config. */
 static enum shoal_err open_copy(struct catalog_seat *s, bool joined,
-                                const struct catalog_map *joins, struct errbuf *why)
+                                const struct catalog_map *joins, struct catalog_map *founds,
+                                struct errbuf *why)
 {
     assert(s->catalog == NULL);
     const struct catalog_config config = {
@@ -124,6 +131,7 @@ static enum shoal_err open_copy(struct catalog_seat *s, bool joined,
         .log_group = joined ? CATALOG_GROUP_JOINED : CATALOG_GROUP,
         .identity = s->config.identity,
         .joins = joins,
+        .founds = founds,
         .needs_others = !s->config.begins || joined,
         .send = send_message,
         .send_arg = s,
@@ -161,12 +169,13 @@ static bool goes_without(struct catalog_seat *s, enum shoal_err rc, struct errbu
 /* The one that it had, or the first one of a cluster. */
 static enum shoal_err open_first(struct catalog_seat *s, struct errbuf *why)
 {
-    enum shoal_err rc = is_in(s->joined_dir) ? open_copy(s, true, NULL, why) : SHOAL_ENOTFOUND;
+    enum shoal_err rc = is_in(s->joined_dir) ? open_copy(s, true, NULL, NULL, why)
+                                             : SHOAL_ENOTFOUND;
     if (!goes_without(s, rc, why)) {
         return rc;
     }
     const bool begins = s->config.begins && !directory_knows_others(s->config.directory);
-    rc = begins || is_in(s->config.dir) ? open_copy(s, false, NULL, why) : SHOAL_ENOTFOUND;
+    rc = begins || is_in(s->config.dir) ? open_copy(s, false, NULL, NULL, why) : SHOAL_ENOTFOUND;
     return goes_without(s, rc, why) ? SHOAL_OK : rc;
 }
 
@@ -192,51 +201,104 @@ static void leave(struct catalog_seat *s)
 }
 
 /* What lies there is of an earlier membership, or has never got a state. */
-static bool join(struct catalog_seat *s, const struct catalog_map *m)
+static enum shoal_err open_anew(struct catalog_seat *s, const struct catalog_map *joins,
+                                struct catalog_map *founds, struct errbuf *why)
 {
     const struct disk *disk = disk_real();
+    enum shoal_err rc = disk->make_dir(disk->arg, s->joined_dir, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = catalog_remove(s->joined_dir, s->config.log, CATALOG_GROUP_JOINED, why);
+    return rc == SHOAL_OK ? open_copy(s, true, joins, founds, why) : rc;
+}
+
+static bool join(struct catalog_seat *s, const struct catalog_map *m)
+{
     struct errbuf why = { 0 };
-    enum shoal_err rc = disk->make_dir(disk->arg, s->joined_dir, &why);
+    const enum shoal_err rc = open_anew(s, m, NULL, &why);
     if (rc != SHOAL_OK) {
-        goto fail;
-    }
-    rc = catalog_remove(s->joined_dir, s->config.log, CATALOG_GROUP_JOINED, &why);
-    if (rc != SHOAL_OK) {
-        goto fail;
-    }
-    rc = open_copy(s, true, m, &why);
-    if (rc != SHOAL_OK) {
-        goto fail;
+        log_warn("this process cannot take a copy of the catalog", LOG_ERR(rc, &why));
+        return false;
     }
     log_info("this process gets a copy of the catalog",
              LOG_U64("member", catalog_member(s->catalog)));
     return true;
-fail:
-    log_warn("this process cannot take a copy of the catalog", LOG_ERR(rc, &why));
-    return false;
+}
+
+static void begin_cluster(struct catalog_seat *s)
+{
+    struct errbuf why = { 0 };
+    const enum shoal_err rc = open_copy(s, false, NULL, NULL, &why);
+    if (rc != SHOAL_OK) {
+        log_warn("this process cannot begin the cluster", LOG_ERR(rc, &why));
+        return;
+    }
+    log_info("no process of --join belongs to a cluster; this one begins it");
+}
+
+/* --- recovery --------------------------------------------------------------------------------- */
+
+/* Only a copy knows what was taken of quotas; a map that came from another process does not. */
+static enum shoal_err recover_map(struct catalog_seat *s, struct slice command,
+                                  struct catalog_map **out, struct errbuf *why)
+{
+    struct catalog_map *last = directory_map(s->config.directory);
+    enum shoal_err rc = catalog_map_copy(last, out);
+    catalog_map_unref(last);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (s->catalog != NULL && (*out)->ledger == NULL) {
+        struct catalog_map *own = catalog_map_get(s->catalog);
+        catalog_ledger_share(*out, own);
+        catalog_map_unref(own);
+    }
+    uint64_t value = 0;
+    rc = catalog_command_apply(*out, command, &value, why);
+    const struct catalog_shard *seats = &(*out)->group.seats;
+    if (rc == SHOAL_OK &&
+        (seats->replicas_len != 1 || catalog_group_seat(*out, s->config.identity) == NULL)) {
+        return err_set(why, SHOAL_EPROTO, "the command does not found the catalog here");
+    }
+    return rc;
+}
+
+enum shoal_err catalog_seat_found(struct catalog_seat *s, struct slice command, struct errbuf *why)
+{
+    struct catalog_map *m = NULL;
+    mutex_lock(&s->mutex);
+    enum shoal_err rc = recover_map(s, command, &m, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = directory_keep_map(s->config.directory, why); /* A crash from here on loses no map. */
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    if (s->catalog != NULL) {
+        leave(s);
+    }
+    rc = open_anew(s, NULL, m, why);
+    if (rc == SHOAL_OK) {
+        log_warn("the catalog begins anew in this process, without the nodes that are lost");
+    }
+done:
+    mutex_unlock(&s->mutex);
+    catalog_map_unref(m);
+    return rc;
 }
 
 /* --- the group -------------------------------------------------------------------------------- */
 
-static bool is_there(void *arg, const char *url)
+static bool is_there(void *arg, const char *address)
 {
     const struct catalog_seat *s = arg;
-    const struct frame ping = { .kind = WIRE_PING, .timeout_ms = PING_MS };
-    struct transport_peer *peer = NULL;
-    struct transport_reply *reply = NULL;
-    struct buf frame;
-    buf_init(&frame, 1024);
-    const bool answers = frame_encode(&frame, &ping) == SHOAL_OK &&
-                         transport_dial(s->config.transport, url, &peer, NULL) == SHOAL_OK &&
-                         transport_call_wait(peer, buf_slice(&frame), PING_MS, &reply, NULL) ==
-                             SHOAL_OK;
-    transport_reply_free(reply);
-    transport_peer_free(peer);
-    buf_release(&frame);
-    return answers;
+    return directory_reaches(s->config.directory, address);
 }
 
-static void propose_printed(struct catalog_seat *s, struct buf *command)
+/* Releases the command. */
+static void propose(struct catalog_seat *s, struct buf *command)
 {
     struct errbuf why = { 0 };
     uint64_t value = 0;
@@ -261,32 +323,16 @@ static bool mark_nodes(struct catalog_seat *s, const struct catalog_map *m)
              LOG_STR("name", catalog_map_node(m, verdict.node)->name));
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_mark(&command, verdict.node, CATALOG_MARK_LOST, verdict.is_lost);
-    propose_printed(s, &command);
+    propose(s, &command);
     return true;
 }
 
-static void propose(struct catalog_seat *s, const struct catalog_group *g)
+/* A seat_bring_fn. */
+static bool bring_members(void *arg, const uint64_t *members, size_t len)
 {
-    struct buf command;
-    buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_seats(&command, g);
-    propose_printed(s, &command);
-}
-
-/* The raft group comes to consist of those that the map names, by a step. */
-static void bring_members(struct catalog_seat *s, const struct catalog_map *m)
-{
-    uint64_t members[CATALOG_REPLICAS_MAX];
-    struct catalog_group settled;
-    const size_t len = catalog_shard_members(&m->group.seats, members);
-    if (catalog_set_members(s->catalog, members, len) != SHOAL_OK ||
-        catalog_group_copy(&settled, &m->group) != SHOAL_OK) {
-        return;
-    }
-    catalog_shard_settle(&settled.seats);
-    propose(s, &settled);
-    log_info("the copies of the catalog are in place", LOG_U64("copies", len));
-    catalog_group_release(&settled);
+    struct catalog_seat *s = arg;
+    s->copies_in_place = catalog_set_members(s->catalog, members, len) == SHOAL_OK ? len : 0;
+    return s->copies_in_place > 0;
 }
 
 static void tell_alone(struct catalog_seat *s, const struct catalog_map *m)
@@ -304,80 +350,41 @@ static void tell_alone(struct catalog_seat *s, const struct catalog_map *m)
 static bool lead(struct catalog_seat *s)
 {
     struct catalog_map *m = catalog_map_get(s->catalog);
+    struct buf command;
     tell_alone(s, m);
-    struct catalog_group next;
-    const bool changes = catalog_keeper_next(&s->keeper, m, &next);
-    const bool moves = catalog_shard_moves(&m->group.seats);
-    if (changes) {
-        propose(s, &next);
-        catalog_group_release(&next);
-    } else if (moves) {
-        bring_members(s, m);
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    s->copies_in_place = 0;
+    const enum seat_step step = seat_rule_lead(&s->keeper, m, bring_members, s, &command);
+    if (step == SEAT_PROPOSE) {
+        propose(s, &command);
+    }
+    if (s->copies_in_place > 0) {
+        log_info("the copies of the catalog are in place", LOG_U64("copies", s->copies_in_place));
     }
     const bool is_marked = mark_nodes(s, m);
     catalog_map_unref(m);
-    return changes || moves || is_marked;
-}
-
-/* Something of what the others know of this process is not so any more. */
-static void correct(struct catalog_seat *s, const struct catalog_map *m, bool has_lost_copy)
-{
-    struct catalog_group g;
-    if (catalog_group_copy(&g, &m->group) != SHOAL_OK) {
-        return;
-    }
-    for (size_t i = 0; i < g.seats.replicas_len && has_lost_copy; i++) {
-        const char *identity = catalog_group_identity(m, &g.seats.replicas[i]);
-        const bool is_own = identity != NULL && strcmp(identity, s->config.identity) == 0;
-        g.seats.replicas[i].leaves = g.seats.replicas[i].leaves || is_own;
-    }
-    char *url = has_lost_copy ? NULL : mem_strdup(s->config.url);
-    if (url != NULL) {
-        mem_free(g.home_url);
-        g.home_url = url;
-    }
-    propose(s, &g);
-    catalog_group_release(&g);
-}
-
-/* This node joined while the catalog was of a version that did not know of copies. */
-static void join_again(struct catalog_seat *s, const struct catalog_map *m)
-{
-    for (size_t i = 0; i < m->nodes_len; i++) {
-        const struct catalog_node *n = &m->nodes[i];
-        struct buf command;
-        if (n->can_seat || strcmp(n->identity, s->config.identity) != 0) {
-            continue;
-        }
-        buf_init(&command, CATALOG_COMMAND_MAX);
-        (void)catalog_command_join(&command, n->name, n->identity, s->config.url);
-        propose_printed(s, &command);
-    }
+    return step != SEAT_REST || is_marked;
 }
 
 /* True: to be called again soon. */
 static bool look(struct catalog_seat *s, const struct catalog_map *m)
 {
-    const struct catalog_replica *own = catalog_group_seat(m, s->config.identity);
-    if (m->group.cluster != 0 && s->catalog != NULL &&
-        (own == NULL || own->member != catalog_member(s->catalog))) {
-        leave(s);
+    if (m->epoch == 0 && s->catalog == NULL && s->config.begins) {
+        if (directory_may_begin(s->config.directory)) {
+            begin_cluster(s);
+        }
+        return true;
     }
-    if (s->catalog == NULL && own != NULL && own->comes) {
-        return join(s, m);
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    const uint64_t member = s->catalog == NULL ? 0 : catalog_member(s->catalog);
+    switch (seat_rule_own(m, &s->self, member, &command)) {
+    case SEAT_DROP: leave(s); return true;
+    case SEAT_TAKE: return join(s, m);
+    case SEAT_PROPOSE: propose(s, &command); break;
+    default: break;
     }
-    if (s->catalog == NULL && own != NULL && !own->leaves) {
-        correct(s, m, true);
-        return false;
-    }
-    if (own != NULL && own->node == 0 && strcmp(m->group.home_url, s->config.url) != 0) {
-        correct(s, m, false);
-    }
-    if (m->can_grow && catalog_url_is_open(s->config.url)) {
-        join_again(s, m);
-    }
-    return s->catalog != NULL && catalog_leader(s->catalog) == catalog_member(s->catalog) &&
-           lead(s);
+    return s->catalog != NULL && catalog_leader(s->catalog) == member && lead(s);
 }
 
 static void run(void *arg)
@@ -385,8 +392,10 @@ static void run(void *arg)
     struct catalog_seat *s = arg;
     enum shoal_err rc = SHOAL_OK;
     while (rc != SHOAL_ECANCELED) {
+        mutex_lock(&s->mutex);
         struct catalog_map *m = directory_map(s->config.directory);
         const bool soon = look(s, m);
+        mutex_unlock(&s->mutex);
         const uint64_t epoch = m->epoch;
         catalog_map_unref(m);
         rc = directory_wait(s->config.directory, epoch,
@@ -432,6 +441,7 @@ enum shoal_err catalog_seat_open(const struct catalog_seat_config *config,
     if (s == NULL) {
         return SHOAL_ENOMEM;
     }
+    mutex_init(&s->mutex);
     s->config = *config;
     s->config.dir = mem_strdup(config->dir);
     s->config.identity = mem_strdup(config->identity);
@@ -458,5 +468,6 @@ void catalog_seat_close(struct catalog_seat *s)
     mem_free((char *)s->config.dir);
     mem_free((char *)s->config.identity);
     mem_free((char *)s->config.url);
+    mutex_release(&s->mutex);
     mem_free(s);
 }

@@ -23,7 +23,7 @@ struct catalog_seat_config {
     const char *dir; /* the data directory; copied, as are the next two */
     const char *identity;
     const char *url;             /* "": other processes do not reach this one */
-    bool begins;                 /* it begins a catalog where there is none */
+    bool begins;                 /* it begins a catalog where no process has one */
     uint64_t replace_after_ms;   /* as catalog_watch_next */
     struct directory *directory; /* outlives it, as do all below */
     struct transport *transport;
@@ -38,6 +38,11 @@ SHOAL_MUST_CHECK enum shoal_err catalog_seat_open(const struct catalog_seat_conf
                                                   struct catalog_seat **out, struct errbuf *why);
 /* The directory was stopped before. NULL is fine. */
 void catalog_seat_close(struct catalog_seat *s);
+
+/* Begins the catalog anew here, with the last map after the command of a recovery whose founder
+ * this process is (catalog_recovery.h). Blocks. */
+SHOAL_MUST_CHECK enum shoal_err catalog_seat_found(struct catalog_seat *s, struct slice command,
+                                                   struct errbuf *why);
 
 /* Answers a frame of WIRE_RAFT_CATALOG. */
 void catalog_seat_answer(struct catalog_seat *s, struct transport_exchange *x,

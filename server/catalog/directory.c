@@ -1,10 +1,8 @@
 /* One map, one condition, and a thread that follows the catalog: the copy here by its listener, or
  * another process by a watch. It is also the clock that ends overdue watches of others, which are
  * parked here. It blocks in no call, so whichever source has news is heard at once. */
-#include "base/disk.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/directory_private.h"
 #include "wire/message.h"
@@ -15,8 +13,6 @@
 
 /* Between two looks at what nobody tells of: a leader that is missed, watches that are overdue. */
 #define LOOK_MS 500u
-#define KEPT "catalog.members"
-#define KEPT_BYTES_MAX (64u << 10)
 
 uint64_t directory__after_ms(const struct directory *d, uint64_t ms)
 {
@@ -25,138 +21,54 @@ uint64_t directory__after_ms(const struct directory *d, uint64_t ms)
 
 /* --- maps ----------------------------------------------------------------------------------- */
 
-enum news { IS_NEWER, IS_KNOWN, IS_OLDER, IS_FOREIGN };
-
-/* While there is one copy, it is believed: it may have been put back to an earlier state. */
-static enum news compare(const struct catalog_map *was, const struct catalog_map *is)
+/* Mutex held. */
+static void belong_to(struct directory *d, uint64_t cluster)
 {
-    if (was->group.cluster == 0) {
-        return was->epoch == is->epoch ? IS_KNOWN : IS_NEWER;
+    d->cluster = cluster;
+    if (d->config.transport != NULL) {
+        atomic_store(&d->config.transport->cluster, cluster);
     }
-    if (is->group.cluster != was->group.cluster) { /* 0: it may be of the time before the copies */
-        return is->group.cluster != 0 || is->epoch > was->epoch ? IS_FOREIGN : IS_OLDER;
-    }
-    if (is->epoch > was->epoch) {
-        return IS_NEWER;
-    }
-    return is->epoch == was->epoch ? IS_KNOWN : IS_OLDER;
 }
 
 /* Mutex held. Takes over the reference. */
-static enum news offer(struct directory *d, struct catalog_map *m)
+static void take_map(struct directory *d, struct catalog_map *m)
 {
     assert(mutex_is_held(&d->mutex));
-    const enum news news = compare(d->map, m);
-    if (news == IS_NEWER) {
-        struct catalog_map *old = d->map;
-        d->map = m;
-        m = old;
-        cond_broadcast(&d->changed);
+    catalog_map_unref(d->map);
+    d->map = m;
+    if (m->cluster != 0) {
+        belong_to(d, m->cluster);
     }
-    catalog_map_unref(m);
+    cond_broadcast(&d->changed);
+}
+
+enum catalog_news directory__offer(struct directory *d, struct catalog_map *m)
+{
+    const enum catalog_news news = catalog_news(d->cluster, d->map, m);
+    if (news == CATALOG_NEWER) {
+        take_map(d, m);
+    } else {
+        catalog_map_unref(m);
+    }
     return news;
 }
 
-/* Others than this process that have a copy. Borrowed from the map. */
-static size_t list_others(const struct directory *d, const struct catalog_map *m,
-                          const char *urls[CATALOG_REPLICAS_MAX])
+bool directory__is_blank(const struct directory *d)
 {
-    const struct catalog_shard *seats = &m->group.seats;
-    size_t len = 0;
-    for (size_t i = 0; i < seats->replicas_len; i++) {
-        const char *identity = catalog_group_identity(m, &seats->replicas[i]);
-        const char *url = catalog_group_url(m, &seats->replicas[i]);
-        const bool is_self = identity != NULL && d->config.identity != NULL &&
-                             strcmp(identity, d->config.identity) == 0;
-        if (url != NULL && !is_self) {
-            urls[len++] = url;
-        }
-    }
-    return len;
-}
-
-/* --- addresses that are kept ------------------------------------------------------------------ */
-
-static enum shoal_err kept_path(const struct directory *d, char path[DISK_PATH_MAX])
-{
-    return disk_join(path, DISK_PATH_MAX, d->config.dir, KEPT);
-}
-
-/* One in a line. The one that was given comes first: others may be of an earlier life. */
-static enum shoal_err load_route(struct directory *d)
-{
-    const struct disk *disk = disk_real();
-    const char *urls[CATALOG_ROUTE_MAX];
-    char path[DISK_PATH_MAX];
-    struct buf text;
-    size_t len = 0;
-    if (d->config.join != NULL) {
-        urls[len++] = d->config.join;
-    }
-    buf_init(&text, KEPT_BYTES_MAX);
-    if (d->config.dir != NULL && kept_path(d, path) == SHOAL_OK &&
-        disk->read_whole(disk->arg, path, &text, NULL) == SHOAL_OK && buf_cstr(&text) != NULL) {
-        char *rest = text.data;
-        for (char *url = strtok_r(rest, "\n", &rest); url != NULL && len < CATALOG_ROUTE_MAX;
-             url = strtok_r(NULL, "\n", &rest)) {
-            urls[len++] = url;
-        }
-    }
-    const enum shoal_err rc = catalog_route_set(&d->route, urls, len, 0);
-    buf_release(&text);
-    return rc;
-}
-
-static void keep_route(const struct directory *d, const char *const *urls, size_t len)
-{
-    const struct disk *disk = disk_real();
-    struct errbuf why = { 0 };
-    char path[DISK_PATH_MAX];
-    struct buf text;
-    if (d->config.dir == NULL || kept_path(d, path) != SHOAL_OK) {
-        return;
-    }
-    buf_init(&text, KEPT_BYTES_MAX);
-    for (size_t i = 0; i < len; i++) {
-        (void)buf_printf(&text, "%s\n", urls[i]);
-    }
-    enum shoal_err rc = text.failed;
-    if (rc == SHOAL_OK) {
-        rc = disk->write_whole(disk->arg, path, text.data, text.len, &why);
-    }
-    if (rc != SHOAL_OK) { /* with the next change again */
-        log_warn("the addresses of the catalog could not be kept for the next start",
-                 LOG_ERR(rc, &why));
-    }
-    buf_release(&text);
-}
-
-static bool is_on_route(const struct catalog_route *r, const char *const *urls, size_t len)
-{
-    bool same = r->copies_len == len;
-    for (size_t i = 0; i < len && same; i++) {
-        same = strcmp(r->urls[i], urls[i]) == 0;
-    }
-    return same;
+    assert(mutex_is_held(&d->mutex));
+    return d->cluster == 0 && d->map->epoch == 0 && !d->had_members;
 }
 
 /* Mutex held, and given away meanwhile. Whoever has a copy by the map is asked from now on. */
 static void follow_members(struct directory *d)
 {
     assert(mutex_is_held(&d->mutex));
-    const char *urls[CATALOG_REPLICAS_MAX + 1];
-    struct catalog_map *m = d->map;
-    const size_t len = list_others(d, m, urls);
-    urls[len] = d->config.join; /* the last resort */
-    if (len == 0 || is_on_route(&d->route, urls, len) ||
-        catalog_route_set(&d->route, urls, len + (d->config.join != NULL), len) != SHOAL_OK) {
-        return;
+    if (catalog_route_follow(&d->route, d->map, d->config.identity, &d->seeds, &d->book,
+                             clock_mono_ns(d->config.clock))) {
+        mutex_unlock(&d->mutex);
+        directory__keep_route(d);
+        mutex_lock(&d->mutex);
     }
-    catalog_map_ref(m);
-    mutex_unlock(&d->mutex);
-    keep_route(d, urls, len);
-    catalog_map_unref(m);
-    mutex_lock(&d->mutex);
 }
 
 /* --- the copy here -------------------------------------------------------------------------- */
@@ -168,6 +80,18 @@ static void on_catalog_changed(void *arg)
     d->dirty = true;
     cond_broadcast(&d->changed);
     mutex_unlock(&d->mutex);
+}
+
+/* Mutex held. Takes over the map of the copy here, and says whether that is the present one. */
+static bool offer_own(struct directory *d, struct catalog_map *m)
+{
+    const bool is_alone = m->group.seats.replicas_len <= 1;
+    const enum catalog_news news = directory__offer(d, m);
+    const bool is_present = news == CATALOG_NEWER || news == CATALOG_KNOWN;
+    if (atomic_exchange(&d->is_sole, is_present && is_alone) && is_present) {
+        directory__note_current(d, clock_mono_ns(d->config.clock));
+    }
+    return is_present;
 }
 
 struct catalog *directory_borrow(struct directory *d)
@@ -197,6 +121,7 @@ void directory_seat(struct directory *d, struct catalog *catalog)
     while (d->catalog_users > 0) {
         cond_wait(&d->changed, &d->mutex);
     }
+    atomic_store(&d->is_sole, false);
     mutex_unlock(&d->mutex);
     if (former != NULL) {
         catalog_listen(former, NULL, NULL);
@@ -208,15 +133,15 @@ void directory_seat(struct directory *d, struct catalog *catalog)
     mutex_lock(&d->mutex);
     d->catalog = catalog;
     struct catalog_map *m = catalog_map_get(catalog); /* after it listens, or a change is missed */
-    if (m->group.cluster != 0 && compare(d->map, m) == IS_FOREIGN) {
-        /* At a start, --join has led to another cluster. By that map this copy would be removed. */
-        struct catalog_map *foreign = d->map;
-        d->map = m;
-        catalog_map_unref(foreign);
-        log_warn("--join names a process of another cluster; this one stays with its own");
-    } else {
-        (void)offer(d, m);
+    if (m->cluster != 0 && m->cluster != d->cluster) {
+        /* At a start, --join may have led to another cluster, whose map would remove this copy. */
+        if (d->map->cluster != 0) {
+            log_warn("--join names a process of another cluster; this one stays with its own");
+        }
+        catalog_map_ref(m);
+        take_map(d, m);
     }
+    (void)offer_own(d, m);
     cond_broadcast(&d->changed);
     mutex_unlock(&d->mutex);
 }
@@ -238,10 +163,10 @@ static bool follow_own(struct directory *d)
     const uint64_t term = catalog_leads(c);
     mutex_lock(&d->mutex);
     directory__lead_turns(d, term);
-    const enum news news = offer(d, m);
+    const bool is_present = offer_own(d, m);
     d->catalog_users--;
     cond_broadcast(&d->changed);
-    return hears && (news == IS_NEWER || news == IS_KNOWN);
+    return hears && is_present;
 }
 
 /* --- the copy of another process -------------------------------------------------------------- */
@@ -258,19 +183,24 @@ static void on_watched(void *arg, enum shoal_err rc, struct transport_reply *rep
     mutex_unlock(&d->mutex);
 }
 
-static enum shoal_err call_watch(struct directory *d, uint64_t epoch)
+enum shoal_err directory__print_watch(struct buf *out, uint64_t epoch, uint32_t timeout_ms)
 {
     char text[48];
-    struct buf out;
     const int n = snprintf(text, sizeof(text), "{\"epoch\":%llu,\"settings\":1}",
                            (unsigned long long)epoch);
-    const struct wire_meta meta = { .timeout_ms = 2 * DIRECTORY_WATCH_MS };
+    const struct wire_meta meta = { .timeout_ms = timeout_ms };
     const struct wire_call call = { .op = SLICE_LIT("catalog.watch"),
                                     .json = slice_make(text, (size_t)n) };
+    return wire_encode_call(out, WIRE_CALL, &meta, &call);
+}
+
+static enum shoal_err call_watch(struct directory *d, uint64_t epoch)
+{
+    struct buf out;
     buf_init(&out, WIRE_MESSAGE_MAX);
-    enum shoal_err rc = wire_encode_call(&out, WIRE_CALL, &meta, &call);
+    enum shoal_err rc = directory__print_watch(&out, epoch, 2 * DIRECTORY_WATCH_MS);
     if (rc == SHOAL_OK) {
-        rc = transport_call(d->line->peer, buf_slice(&out), meta.timeout_ms, on_watched, d);
+        rc = transport_call(d->line->peer, buf_slice(&out), 2 * DIRECTORY_WATCH_MS, on_watched, d);
     }
     buf_release(&out);
     return rc;
@@ -297,8 +227,8 @@ static void ask(struct directory *d)
     }
 }
 
-static enum shoal_err read_map(struct directory *d, struct transport_reply *reply,
-                               struct catalog_map **out, struct errbuf *why)
+enum shoal_err directory__read_map(struct directory *d, struct transport_reply *reply,
+                                   struct catalog_map **out, struct errbuf *why)
 {
     struct arena arena;
     struct slice json;
@@ -320,18 +250,18 @@ done:
 }
 
 /* Mutex held. */
-static void note_answer(struct directory *d, enum shoal_err rc, enum news news,
+static void note_answer(struct directory *d, enum shoal_err rc, enum catalog_news news,
                         const struct errbuf *why)
 {
-    const bool is_foreign = rc == SHOAL_OK && news == IS_FOREIGN;
-    if (rc == SHOAL_OK && (news == IS_NEWER || news == IS_KNOWN)) {
+    const bool is_foreign = rc == SHOAL_OK && news == CATALOG_FOREIGN;
+    if (rc == SHOAL_OK && (news == CATALOG_NEWER || news == CATALOG_KNOWN)) {
         catalog_route_answered(&d->route);
     } else {
         catalog_route_failed(&d->route, clock_mono_ns(d->config.clock));
     }
     if (is_foreign && !d->is_told) {
         log_warn("a process of another cluster has the address of one with the catalog",
-                 LOG_STR("url", d->line->url));
+                 LOG_STR("url", d->line->peer->url));
     }
     d->is_told = is_foreign;
     const bool is_away = rc != SHOAL_OK && (d->is_away || d->route.failed >= d->route.len);
@@ -351,16 +281,16 @@ static void hear(struct directory *d)
     struct catalog_map *m = NULL;
     struct errbuf why = { 0 };
     enum shoal_err rc = d->watch_rc;
-    enum news news = IS_OLDER;
+    enum catalog_news news = CATALOG_OLDER;
     d->watch_reply = NULL;
     mutex_unlock(&d->mutex);
     if (rc == SHOAL_OK) {
-        rc = read_map(d, reply, &m, &why);
+        rc = directory__read_map(d, reply, &m, &why);
     }
     transport_reply_free(reply);
     mutex_lock(&d->mutex);
     if (rc == SHOAL_OK) {
-        news = offer(d, m);
+        news = directory__offer(d, m);
     }
     note_answer(d, rc, news, &why);
     struct directory_line *line = d->line;
@@ -413,7 +343,8 @@ static enum shoal_err copy_text(const char **text)
 static enum shoal_err copy_config(struct directory *d, const struct directory_config *config)
 {
     d->config = *config;
-    const char **const texts[] = { &d->config.identity, &d->config.join, &d->config.dir };
+    d->config.join = NULL; /* The seeds have it. */
+    const char **const texts[] = { &d->config.identity, &d->config.url, &d->config.dir };
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         if (*texts[i] != NULL && copy_text(texts[i]) != SHOAL_OK) {
@@ -432,6 +363,7 @@ enum shoal_err directory_open(const struct directory_config *config, struct dire
         return SHOAL_ENOMEM;
     }
     mutex_init(&d->mutex);
+    mutex_init(&d->file_mutex);
     cond_init(&d->changed);
     enum shoal_err rc = copy_config(d, config);
     if (rc != SHOAL_OK) {
@@ -441,11 +373,20 @@ enum shoal_err directory_open(const struct directory_config *config, struct dire
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = load_route(d);
+    rc = catalog_seeds_parse(config->join, config->url, &d->seeds, why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    belong_to(d, config->cluster);
+    rc = directory__load_route(d);
     if (rc != SHOAL_OK) {
         goto fail;
     }
     rc = thread_start(&d->follower, "directory", follow, d, why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = thread_start(&d->heartbeat, "heartbeat", directory__run_heartbeat, d, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -477,6 +418,7 @@ void directory_close(struct directory *d)
         return;
     }
     directory_stop(d);
+    thread_join(&d->heartbeat);
     thread_join(&d->follower);
     assert(d->watches_len == 0 && d->catalog == NULL);
     directory__free_lines(d);
@@ -484,9 +426,10 @@ void directory_close(struct directory *d)
     catalog_route_release(&d->route);
     catalog_map_unref(d->map);
     cond_release(&d->changed);
+    mutex_release(&d->file_mutex);
     mutex_release(&d->mutex);
     mem_free((char *)d->config.identity);
-    mem_free((char *)d->config.join);
+    mem_free((char *)d->config.url);
     mem_free((char *)d->config.dir);
     mem_free(d);
 }
@@ -501,10 +444,40 @@ bool directory_knows_others(struct directory *d)
     return knows;
 }
 
+bool directory_is_first_seed(const struct directory *d)
+{
+    return d->seeds.is_first;
+}
+
+bool directory_may_begin(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    const bool may = d->seeds.is_first && d->seeds_are_blank && directory__is_blank(d);
+    mutex_unlock(&d->mutex);
+    return may;
+}
+
+void directory_announce(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    d->announces = d->config.identity != NULL && d->config.url != NULL &&
+                   catalog_url_is_open(d->config.url);
+    mutex_unlock(&d->mutex);
+}
+
+struct address directory_address(struct directory *d, const char *url, const char *identity)
+{
+    mutex_lock(&d->mutex);
+    const struct address address = address_book_find(&d->book, url, identity,
+                                                     clock_mono_ns(d->config.clock));
+    mutex_unlock(&d->mutex);
+    return address;
+}
+
 uint64_t directory_cluster(struct directory *d)
 {
     mutex_lock(&d->mutex);
-    const uint64_t cluster = d->map->cluster;
+    const uint64_t cluster = d->cluster;
     mutex_unlock(&d->mutex);
     return cluster;
 }

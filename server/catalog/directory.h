@@ -9,11 +9,15 @@
  * and then fails with SHOAL_EUNAVAILABLE. It is asked for as often as need be, and made once
  * (catalog_done.h).
  *
- *     directory.c          life, and the thread that follows the catalog
- *     directory_answer.c   what other processes ask
- *     directory_propose.c  changes
- *     directory_turn.c     turns: they go the way of changes, and are not written down
- *     directory_ledger.c   quotas, which the catalog counts
+ *     directory.c            life, and the thread that follows the catalog
+ *     directory_answer.c     what other processes ask
+ *     directory_lines.c      connections to other processes
+ *     directory_propose.c    changes
+ *     directory_turn.c       turns: they go the way of changes, and are not written down
+ *     directory_ledger.c     quotas, which the catalog counts
+ *     directory_heartbeat.c  how old the map may be
+ *     directory_gossip.c     what processes tell each other without the catalog
+ *     directory_files.c      what is kept for the next start
  *
  * Threads: any. */
 #ifndef SHOAL_SERVER_DIRECTORY_H
@@ -27,6 +31,9 @@
 
 #include <stdint.h>
 
+/* A map that the catalog has not confirmed for so long is not trusted with keys and aliases. */
+#define DIRECTORY_AGE_MAX_MS 10000u
+
 struct directory;
 
 struct directory_config {
@@ -34,7 +41,10 @@ struct directory_config {
     const struct clock *clock;
     const struct rand_source *rand;
     const char *identity; /* of this process, which it does not ask; NULL: it has none. Copied */
-    const char *join;     /* a process that knows the catalog; NULL: none. Copied */
+    const char *url;      /* where others reach it; NULL: nowhere. Copied */
+    const char *join;     /* the seeds, as catalog_seeds_parse reads them */
+    uint64_t cluster;     /* that its data belongs to; 0: the first one that answers */
+    bool keeps_map;       /* it holds shards, so it keeps the last map while it has no copy */
     /* Where the addresses of the processes with a copy are kept, for the next start; NULL: nowhere.
      * Copied. */
     const char *dir;
@@ -56,6 +66,33 @@ struct catalog *directory_borrow(struct directory *d);
 void directory_give_back(struct directory *d); /* only what was borrowed */
 /* It was told of processes with a copy, now or before the last start. */
 bool directory_knows_others(struct directory *d);
+/* Returns whether this process is the first of its seeds, which begins the cluster. */
+bool directory_is_first_seed(const struct directory *d);
+/* Returns whether it may do so now: neither it nor any other seed has been of a cluster. */
+bool directory_may_begin(struct directory *d);
+
+/* Lets the process tell others its address, once it is known to be no copy of a running one. */
+void directory_announce(struct directory *d);
+/* Returns the address to dial for a process whose URL in the map is `url` (address_book.h). */
+struct address directory_address(struct directory *d, const char *url, const char *identity);
+/* Returns whether the process at the address answers. Blocks for up to half a second. */
+bool directory_reaches(struct directory *d, const char *address);
+/* Asks all other processes, and takes the newest map that one has. Blocks. */
+void directory_gossip(struct directory *d);
+/* Writes the present map to the data directory, for a start without any copy. */
+SHOAL_MUST_CHECK enum shoal_err directory_keep_map(struct directory *d, struct errbuf *why);
+
+/* Returns whether the catalog has confirmed the map within DIRECTORY_AGE_MAX_MS. Never blocks. */
+bool directory_is_current(struct directory *d);
+/* Waits until the map has every change that was acknowledged before the call.
+ * SHOAL_EUNAVAILABLE, SHOAL_ETIMEOUT, SHOAL_ECANCELED. */
+SHOAL_MUST_CHECK enum shoal_err directory_confirm(struct directory *d, uint64_t deadline_ns,
+                                                  struct errbuf *why);
+/* Sends a call with a JSON argument to another process, and appends its result. */
+SHOAL_MUST_CHECK enum shoal_err directory_call(struct directory *d, const char *address,
+                                               const char *op, struct slice json,
+                                               uint64_t deadline_ns, struct buf *result,
+                                               struct errbuf *why);
 
 /* Returns the id of this process's cluster, or 0 while that is not known. */
 uint64_t directory_cluster(struct directory *d);
@@ -98,6 +135,7 @@ SHOAL_MUST_CHECK enum shoal_err directory_lend(struct directory *d, const struct
  *     catalog.watch    the map, when it is another one than the asker's
  *     catalog.propose  a change, whoever leads
  *     catalog.append   a change, if the copy here leads; else SHOAL_ENOTLEADER
+ *     catalog.gossip   as directory_gossip.c says
  * A watch is parked until the map changes or its time is over. Takes over the exchange. */
 struct frame;
 struct wire_call;

@@ -145,6 +145,23 @@ static void answer_change(struct transport_exchange *x, const struct frame *f, e
     buf_release(&text);
 }
 
+static void answer_gossip(struct directory *d, struct transport_exchange *x, const struct frame *f,
+                          struct slice json)
+{
+    struct buf text;
+    buf_init(&text, WIRE_MESSAGE_MAX);
+    enum shoal_err rc = directory__take_gossip(d, json);
+    if (rc == SHOAL_OK) {
+        rc = directory__print_gossip(d, &text);
+    }
+    if (rc == SHOAL_OK) {
+        answer_json(x, f->trace_id, buf_slice(&text));
+    } else {
+        answer_error(x, f, rc, NULL);
+    }
+    buf_release(&text);
+}
+
 /* Without a map there is nothing to tell: whoever asks turns to another process. */
 static bool knows_nothing(struct directory *d)
 {
@@ -167,6 +184,8 @@ void directory_answer(struct directory *d, struct transport_exchange *x, const s
     } else if (slice_is(call->op, "catalog.propose")) {
         const enum shoal_err rc = directory__change(d, call->json, deadline_ns, &answer, &why);
         answer_change(x, f, rc, &answer, &why);
+    } else if (slice_is(call->op, "catalog.gossip")) {
+        answer_gossip(d, x, f, call->json);
     } else if (!slice_is(call->op, "catalog.watch") || !read_watch(call->json, &asked)) {
         answer_error(x, f, err_set(&why, SHOAL_EPROTO, "unknown catalog call"), &why);
     } else if (knows_nothing(d)) {

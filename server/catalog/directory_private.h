@@ -5,6 +5,7 @@
 #include "base/arena.h"
 #include "base/thread.h"
 #include "limit/ledger.h"
+#include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_route.h"
 #include "server/catalog/directory.h"
 #include "server/catalog/turns.h"
@@ -15,6 +16,9 @@
 #define DIRECTORY_WATCH_MS 10000u
 /* Connections that nobody uses, beyond which they are closed. */
 #define DIRECTORY_LINES_MAX 8
+
+/* Goes the way of changes, and asks for nothing but the present epoch. */
+#define DIRECTORY_READ SLICE_LIT("{\"do\":\"read\"}")
 
 struct parked_watch {
     struct transport_exchange *exchange;
@@ -44,11 +48,22 @@ enum watch_state { WATCH_NONE, WATCH_ASKED, WATCH_ANSWERED };
 
 struct directory {
     struct directory_config config; /* strings owned */
+    struct catalog_seeds seeds;
+    bool had_members; /* addresses were kept from before the start */
     struct thread follower;
+    struct thread heartbeat;
+    atomic_bool is_sole; /* the only copy is here, so the map is always current */
+    _Atomic uint64_t current_until_ns;
+    struct mutex file_mutex; /* held while the last map is written */
     struct mutex mutex;
     struct cond changed;
     /* guarded by mutex */
     struct catalog_map *map;
+    uint64_t cluster;
+    struct address_book book;
+    bool announces;
+    bool seeds_are_blank;
+    uint64_t reader;         /* the member that answered the last read; 0: none */
     struct catalog *catalog; /* the copy here; NULL: none */
     unsigned catalog_users;
     bool dirty; /* the copy here has a newer map */
@@ -70,6 +85,32 @@ struct directory {
 };
 
 uint64_t directory__after_ms(const struct directory *d, uint64_t ms);
+/* Mutex held. Takes over the reference. */
+enum catalog_news directory__offer(struct directory *d, struct catalog_map *m);
+/* Mutex held. Returns whether this process has never been of a cluster. */
+bool directory__is_blank(const struct directory *d);
+enum shoal_err directory__print_watch(struct buf *out, uint64_t epoch, uint32_t timeout_ms);
+enum shoal_err directory__read_map(struct directory *d, struct transport_reply *reply,
+                                   struct catalog_map **out, struct errbuf *why);
+
+/* directory_files.c: */
+enum shoal_err directory__load_route(struct directory *d);
+/* By the follower, which alone changes the route. */
+void directory__keep_route(const struct directory *d);
+void directory__recall_map(struct directory *d);
+void directory__forget_map(const struct directory *d);
+
+/* directory_gossip.c: */
+#define GOSSIP_WITH_ALL SIZE_MAX
+/* Gossips with the process whose turn it is, or with all. Blocks. */
+void directory__gossip(struct directory *d, size_t turn);
+enum shoal_err directory__print_gossip(struct directory *d, struct buf *out);
+enum shoal_err directory__take_gossip(struct directory *d, struct slice json);
+
+/* directory_heartbeat.c: */
+void directory__run_heartbeat(void *arg);
+/* The map has all that the catalog had at this time. */
+void directory__note_current(struct directory *d, uint64_t asked_ns);
 
 /* directory_answer.c: */
 /* Answers the watches that are due: those that know another map than the present one, and the
@@ -93,11 +134,13 @@ enum shoal_err directory__lend(struct directory *d, struct catalog *c, struct sl
                                uint64_t deadline_ns, struct directory_answer *out,
                                struct errbuf *why);
 
-/* directory_propose.c: */
+/* directory_lines.c: */
 /* A connection to be given back; NULL: out of memory, or it is no address. */
 struct directory_line *directory__line(struct directory *d, const char *url);
 void directory__hang_up(struct directory *d, struct directory_line *line);
 void directory__free_lines(struct directory *d); /* nobody uses any */
+
+/* directory_propose.c: */
 /* By the copy here. SHOAL_ENOTLEADER: there is none, or it does not lead. */
 enum shoal_err directory__append(struct directory *d, struct slice command, uint64_t deadline_ns,
                                  struct directory_answer *out, struct errbuf *why);

@@ -10,7 +10,7 @@
 #include "server/catalog/catalog_done.h"
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/directory_private.h"
-#include "wire/message.h"
+#include "wire/frame.h"
 
 #include <assert.h>
 #include <string.h>
@@ -20,100 +20,25 @@
 #define PATIENCE_MS 8000u
 /* For one copy, which may hang. */
 #define TRY_MS 3000u
+/* Any copy that hears the leader answers a read, so the next one is asked sooner. */
+#define READ_TRY_MS 500u
 /* After each round in which none of them led. */
 #define PAUSE_MS 50u
 
-static uint32_t ms_left(const struct directory *d, uint64_t deadline_ns)
-{
-    const uint64_t now = clock_mono_ns(d->config.clock);
-    return now >= deadline_ns ? 0 : (uint32_t)((deadline_ns - now) / 1000000 + 1);
-}
-
-/* --- connections ------------------------------------------------------------------------------ */
-
-static void free_line(struct directory_line *l)
-{
-    if (l != NULL) {
-        transport_peer_free(l->peer);
-        mem_free(l->url);
-        mem_free(l);
-    }
-}
-
-/* Mutex held. Takes one out that nobody uses, when there are many. */
-static struct directory_line *take_idle(struct directory *d)
-{
-    struct directory_line **at = &d->lines;
-    while (*at != NULL && (*at)->users > 0) {
-        at = &(*at)->next;
-    }
-    struct directory_line *found = d->lines_len > DIRECTORY_LINES_MAX ? *at : NULL;
-    if (found != NULL) {
-        *at = found->next;
-        d->lines_len--;
-    }
-    return found;
-}
-
-struct directory_line *directory__line(struct directory *d, const char *url)
-{
-    mutex_lock(&d->mutex);
-    struct directory_line *l = d->lines;
-    while (l != NULL && strcmp(l->url, url) != 0) {
-        l = l->next;
-    }
-    if (l != NULL || d->stopping) {
-        goto done;
-    }
-    l = mem_calloc(1, sizeof(*l));
-    if (l == NULL) {
-        goto done;
-    }
-    l->url = mem_strdup(url);
-    if (l->url == NULL || transport_dial(d->config.transport, url, &l->peer, NULL) != SHOAL_OK) {
-        free_line(l);
-        l = NULL;
-        goto done;
-    }
-    l->next = d->lines;
-    d->lines = l;
-    d->lines_len++;
-done:
-    if (l != NULL) {
-        l->users++;
-    }
-    mutex_unlock(&d->mutex);
-    return l;
-}
-
-void directory__hang_up(struct directory *d, struct directory_line *line)
-{
-    if (line == NULL) {
-        return;
-    }
-    mutex_lock(&d->mutex);
-    assert(line->users > 0);
-    line->users--;
-    struct directory_line *idle = take_idle(d);
-    mutex_unlock(&d->mutex);
-    free_line(idle);
-}
-
-void directory__free_lines(struct directory *d)
-{
-    while (d->lines != NULL) {
-        struct directory_line *l = d->lines;
-        d->lines = l->next;
-        free_line(l);
-    }
-}
-
 /* --- one try ---------------------------------------------------------------------------------- */
+
+static bool is_read(struct slice command)
+{
+    return slice_equal(command, DIRECTORY_READ);
+}
 
 static enum shoal_err do_here(struct directory *d, struct catalog *c, struct slice command,
                               uint64_t deadline_ns, struct directory_answer *out,
                               struct errbuf *why)
 {
+    if (is_read(command)) {
+        return catalog_read(c, deadline_ns, why);
+    }
     if (directory__is_turn(command)) {
         return directory__give_turn(d, c, command, &out->value, why);
     }
@@ -157,61 +82,34 @@ static void read_grants(struct json_value answer, struct directory_answer *out)
     }
 }
 
-static enum shoal_err read_answer(struct slice reply, struct directory_answer *out,
+static enum shoal_err read_answer(struct slice json, struct directory_answer *out,
                                   struct errbuf *why)
 {
-    struct arena arena;
     struct json_doc *doc = NULL;
-    struct slice json;
-    arena_init(&arena, 1u << 20);
-    enum shoal_err rc = wire_read_json(reply, &arena, &json, why);
+    enum shoal_err rc = json_parse(json, &doc, why);
     if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = json_parse(json, &doc, why);
-    if (rc != SHOAL_OK) {
-        goto done;
+        return rc;
     }
     if (!json_get_u64(json_root(doc), "value", &out->value) ||
         !json_get_u64(json_root(doc), "epoch", &out->epoch)) {
         rc = err_set(why, SHOAL_EPROTO, "the catalog's answer is malformed");
     }
     read_grants(json_root(doc), out);
-done:
     json_free(doc);
-    arena_release(&arena);
     return rc;
 }
 
-static enum shoal_err send_change(struct directory *d, const char *url, const char *op,
-                                  struct slice command, uint32_t timeout_ms,
+static enum shoal_err send_change(struct directory *d, const char *address, const char *op,
+                                  struct slice command, uint64_t deadline_ns,
                                   struct directory_answer *answer, struct errbuf *why)
 {
-    if (timeout_ms == 0) {
-        return err_set(why, SHOAL_ETIMEOUT, "the deadline has passed");
+    struct buf json;
+    buf_init(&json, WIRE_MESSAGE_MAX);
+    enum shoal_err rc = directory_call(d, address, op, command, deadline_ns, &json, why);
+    if (rc == SHOAL_OK) {
+        rc = read_answer(buf_slice(&json), answer, why);
     }
-    struct directory_line *line = directory__line(d, url);
-    if (line == NULL) {
-        return err_set(why, SHOAL_EUNAVAILABLE, "no connection to %s can be made", url);
-    }
-    struct buf out;
-    struct transport_reply *reply = NULL;
-    const struct wire_meta meta = { .timeout_ms = timeout_ms };
-    const struct wire_call call = { .op = slice_from_str(op), .json = command };
-    buf_init(&out, WIRE_MESSAGE_MAX);
-    enum shoal_err rc = wire_encode_call(&out, WIRE_CALL, &meta, &call);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = transport_call_wait(line->peer, buf_slice(&out), timeout_ms, &reply, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = read_answer(transport_reply_bytes(reply), answer, why);
-done:
-    transport_reply_free(reply);
-    buf_release(&out);
-    directory__hang_up(d, line);
+    buf_release(&json);
     return rc;
 }
 
@@ -245,7 +143,7 @@ static enum shoal_err change_single(struct directory *d, const struct catalog_ma
     rc = m->earlier ? catalog_command_earlier(command, &earlier, why) : SHOAL_OK;
     if (rc == SHOAL_OK) {
         rc = send_change(d, url, "catalog.propose", m->earlier ? buf_slice(&earlier) : command,
-                         ms_left(d, deadline_ns), out, why);
+                         deadline_ns, out, why);
     }
     buf_release(&earlier);
     mem_free(url);
@@ -254,17 +152,19 @@ static enum shoal_err change_single(struct directory *d, const struct catalog_ma
 
 /* --- several ---------------------------------------------------------------------------------- */
 
-/* The member that leads, as far as is known here. */
-static uint64_t guess_leader(struct directory *d)
+/* The member that leads, as far as is known here. A read begins with the copy here, if that hears
+ * a leader, or else with the one that answered last. */
+static uint64_t guess_leader(struct directory *d, struct slice command)
 {
     struct catalog *c = directory_borrow(d);
     uint64_t leader = 0;
     if (c != NULL) {
         leader = catalog_leader(c);
+        leader = leader != 0 && is_read(command) ? catalog_member(c) : leader;
         directory_give_back(d);
     }
     mutex_lock(&d->mutex);
-    leader = leader == 0 ? d->leader : leader;
+    leader = leader != 0 ? leader : is_read(command) ? d->reader : d->leader;
     mutex_unlock(&d->mutex);
     return leader;
 }
@@ -288,15 +188,15 @@ static enum shoal_err try_seat(struct directory *d, const struct catalog_map *m,
 {
     const char *identity = catalog_group_identity(m, seat);
     const char *url = catalog_group_url(m, seat);
-    const uint64_t until_ns = directory__after_ms(d, TRY_MS);
+    const uint64_t until_ns = directory__after_ms(d, is_read(command) ? READ_TRY_MS : TRY_MS);
     const uint64_t try_until_ns = until_ns < deadline_ns ? until_ns : deadline_ns;
     if (identity == NULL || url == NULL) {
         return SHOAL_ENOTLEADER;
     }
     const bool is_here = d->config.identity != NULL && strcmp(identity, d->config.identity) == 0;
-    return is_here
-               ? directory__append(d, command, try_until_ns, out, why)
-               : send_change(d, url, "catalog.append", command, ms_left(d, try_until_ns), out, why);
+    return is_here ? directory__append(d, command, try_until_ns, out, why)
+                   : send_change(d, directory_address(d, url, identity).text, "catalog.append",
+                                 command, try_until_ns, out, why);
 }
 
 /* Another copy may have an answer, or the same one later. The others are the catalog's own. */
@@ -323,11 +223,11 @@ static enum shoal_err change_group(struct directory *d, struct slice command, ui
 {
     const uint64_t patience_ns = directory__after_ms(d, PATIENCE_MS);
     const uint64_t until_ns = patience_ns < deadline_ns ? patience_ns : deadline_ns;
-    uint64_t leader = guess_leader(d);
+    uint64_t leader = guess_leader(d, command);
     enum shoal_err rc = SHOAL_ENOTLEADER;
     /* The first try that found no room: others may lead, and have some. */
     size_t full_from = SIZE_MAX;
-    for (size_t tries = 0; ms_left(d, until_ns) > 0; tries++) {
+    for (size_t tries = 0; clock_mono_ns(d->config.clock) < until_ns; tries++) {
         struct catalog_map *m = directory_map(d);
         const struct catalog_replica *seat = choose_seat(m, leader, tries);
         const uint64_t member = seat->member;
@@ -339,14 +239,14 @@ static enum shoal_err change_group(struct directory *d, struct slice command, ui
         full_from = rc == SHOAL_EFULL && tries < full_from ? tries : full_from;
         if (rc == SHOAL_EFULL ? tries >= full_from + seats : !is_no_answer(rc)) {
             mutex_lock(&d->mutex);
-            d->leader = member;
+            *(is_read(command) ? &d->reader : &d->leader) = member;
             mutex_unlock(&d->mutex);
             return rc;
         }
         if (ends_round && !pause(d)) {
             return err_set(why, SHOAL_ECANCELED, "this process is ending");
         }
-        leader = ends_round ? guess_leader(d) : leader;
+        leader = ends_round ? guess_leader(d, command) : leader;
     }
     err_clear(why);
     return err_set(why, SHOAL_EUNAVAILABLE,
@@ -365,6 +265,8 @@ enum shoal_err directory__change(struct directory *d, struct slice command, uint
     buf_init(&numbered, CATALOG_COMMAND_MAX + CATALOG_NUMBER_MAX);
     if (m->group.cluster == 0) {
         rc = change_single(d, m, command, deadline_ns, out, why);
+    } else if (is_read(command)) {
+        rc = change_group(d, command, deadline_ns, out, why);
     } else {
         rc = catalog_done_number(command, rand_u64(d->config.rand), &numbered);
         if (rc == SHOAL_OK) {
@@ -379,6 +281,7 @@ enum shoal_err directory__change(struct directory *d, struct slice command, uint
 enum shoal_err directory_propose(struct directory *d, struct slice command, uint64_t deadline_ns,
                                  uint64_t *value, struct errbuf *why)
 {
+    const uint64_t asked_ns = clock_mono_ns(d->config.clock);
     struct directory_answer answer = { .value = 0 };
     enum shoal_err rc = directory__change(d, command, deadline_ns, &answer, why);
     *value = answer.value;
@@ -390,6 +293,7 @@ enum shoal_err directory_propose(struct directory *d, struct slice command, uint
         return err_set(why, rc,
                        "the catalog took the change, but it is not seen here yet; it will be");
     }
+    directory__note_current(d, asked_ns);
     return SHOAL_OK;
 }
 

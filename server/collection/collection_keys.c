@@ -97,12 +97,15 @@ enum shoal_err collection_index_key(const struct collection *c, const struct que
 {
     const struct collection_keys keys = { .list = &key, .len = 1 };
     const struct collection *part = NULL;
+    const enum shoal_err rc = collection_choose(c, &keys, ctx->arena, &part, why);
+    return rc == SHOAL_OK ? collection_index_all(c, part, ctx, why) : rc;
+}
+
+enum shoal_err collection_index_all(const struct collection *c, const struct collection *part,
+                                    const struct query_context *ctx, struct errbuf *why)
+{
     struct query_info info;
-    enum shoal_err rc = collection_choose(c, &keys, ctx->arena, &part, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = query_info(c, ctx, &info, why);
+    enum shoal_err rc = query_info(c, ctx, &info, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -30,5 +30,10 @@ SHOAL_MUST_CHECK enum shoal_err collection_index_payload(const struct shard_fiel
 SHOAL_MUST_CHECK enum shoal_err collection_index_key(const struct collection *c,
                                                      const struct query_context *ctx,
                                                      struct slice key, struct errbuf *why);
+/* Gives each shard of `part` the payload indexes that any shard of the collection has. */
+SHOAL_MUST_CHECK enum shoal_err collection_index_all(const struct collection *c,
+                                                     const struct collection *part,
+                                                     const struct query_context *ctx,
+                                                     struct errbuf *why);
 
 #endif

@@ -29,7 +29,7 @@ static enum shoal_err replica_channel(struct collection_cache *cache, const stru
                        s->id);
     }
     struct channel_peer peer;
-    enum shoal_err rc = peers_get(cache->config->peers, n->url, &peer, why);
+    enum shoal_err rc = peers_get(cache->config->peers, catalog_node_address(n).text, &peer, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -270,6 +270,12 @@ static enum shoal_err look_up(struct collection_cache *cache, struct catalog_map
     const struct catalog_collection *c = catalog_map_resolve(m, name);
     if (c == NULL) {
         return refuse_no_collection(why, name);
+    }
+    if (!slice_is(name, c->name) && !directory_is_current(cache->config->directory)) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "this process has not heard from the catalog for %u s, so it does not know "
+                       "what the alias `%.*s` means now; ask another one, or name the collection",
+                       DIRECTORY_AGE_MAX_MS / 1000, (int)name.len, name.data);
     }
     const size_t at = place_of(cache, slice_from_str(c->name));
     const enum shoal_err rc = is_cached(cache, at, slice_from_str(c->name))

@@ -34,6 +34,32 @@ enum shoal_err gateway_collection(struct gateway *g, struct slice name, struct c
     return collection_cache_get(&g->collections, name, out, why);
 }
 
+enum shoal_err gateway_confirm_alias(struct gateway *g, struct slice name, uint64_t deadline_ns,
+                                     struct errbuf *why)
+{
+    struct catalog_map *m = directory_map(g->config.directory);
+    const bool is_alias = catalog_aliases_find(m, name) != NULL;
+    catalog_map_unref(m);
+    const enum shoal_err rc = is_alias ? directory_confirm(g->config.directory, deadline_ns, NULL)
+                                       : SHOAL_OK;
+    return rc == SHOAL_OK
+               ? rc
+               : err_set(why, SHOAL_EUNAVAILABLE,
+                         "the catalog does not answer, so it is not known what the alias "
+                         "`%.*s` means now; repeat later, or name the collection",
+                         (int)name.len, name.data);
+}
+
+enum shoal_err gateway_check_keys(struct gateway *g, struct errbuf *why)
+{
+    return directory_is_current(g->config.directory)
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EUNAVAILABLE,
+                         "this process has not heard from the catalog for %u s, so it does not "
+                         "know whether the key still holds; repeat later, or ask another one",
+                         DIRECTORY_AGE_MAX_MS / 1000);
+}
+
 /* --- create and delete ---------------------------------------------------------------------- */
 
 typedef enum shoal_err collection_fn(struct collection *c, const struct query_context *ctx,
@@ -222,10 +248,10 @@ enum shoal_err gateway_drop_key(struct gateway *g, const struct catalog_key *key
 void gateway_hear_nodes(struct gateway *g, const struct catalog_map *m,
                         bool answers[CATALOG_NODES_MAX])
 {
-    node_pings(g->config.peers, m, g->config.node == NULL ? 0 : node_id(g->config.node), answers);
+    node_pings(g->config.peers, g->config.directory, m, answers);
 }
 
-static bool is_silent(struct gateway *g, uint64_t node)
+bool gateway_is_silent(struct gateway *g, uint64_t node)
 {
     bool answers[CATALOG_NODES_MAX];
     bool silent = false;
@@ -244,7 +270,7 @@ enum shoal_err gateway_remove_node(struct gateway *g, uint64_t node, bool moves,
     struct buf command;
     uint64_t value = 0;
     buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_remove_node(&command, node, moves, moves && is_silent(g, node));
+    (void)catalog_command_remove_node(&command, node, moves, moves && gateway_is_silent(g, node));
     return directory_propose_printed(g->config.directory, &command, deadline_ns, &value, why);
 }
 
@@ -396,10 +422,32 @@ const struct rand_source *gateway_rand(struct gateway *g)
     return g->config.rand;
 }
 
+const struct gateway_config *gateway_parts(struct gateway *g)
+{
+    return &g->config;
+}
+
+const char *gateway_unready(struct gateway *g)
+{
+    struct node *node = g->config.node;
+    struct catalog_map *m = directory_map(g->config.directory);
+    const bool is_known = m->epoch > 0;
+    catalog_map_unref(m);
+    if (!is_known) {
+        return "this process has not joined its cluster yet";
+    }
+    if (!directory_is_current(g->config.directory)) {
+        return "the catalog does not answer: most of its copies are down, or cut off from here";
+    }
+    if (node != NULL && !node_ready(node)) {
+        return "some shards are not ready, or this process is stopping";
+    }
+    return node != NULL && node_is_refilling(node)
+               ? "this node replaces another one, whose replicas are still being copied"
+               : NULL;
+}
+
 bool gateway_ready(struct gateway *g)
 {
-    struct catalog_map *m = directory_map(g->config.directory);
-    bool known = m->epoch > 0;
-    catalog_map_unref(m);
-    return known && (g->config.node == NULL || node_ready(g->config.node));
+    return gateway_unready(g) == NULL;
 }

@@ -77,6 +77,8 @@ SHOAL_MUST_CHECK enum shoal_err gateway_place(struct gateway *g, struct slice co
 /* Which nodes of the map answer now; as node_pings. */
 void gateway_hear_nodes(struct gateway *g, const struct catalog_map *m,
                         bool answers[CATALOG_NODES_MAX]);
+/* Returns whether the node is in the map and does not answer now. */
+bool gateway_is_silent(struct gateway *g, uint64_t node);
 /* Waits until every shard answers; nodes open them as they see the map. */
 SHOAL_MUST_CHECK enum shoal_err gateway_await_collection(struct gateway *g, struct slice name,
                                                          uint64_t deadline_ns, struct errbuf *why);
@@ -93,6 +95,12 @@ SHOAL_MUST_CHECK enum shoal_err gateway_wait_map(struct gateway *g, uint64_t epo
  * "Collection `x` doesn't exist!". */
 SHOAL_MUST_CHECK enum shoal_err gateway_collection(struct gateway *g, struct slice name,
                                                    struct collection **out, struct errbuf *why);
+/* If the name is an alias, waits until the map has every change that was acknowledged before the
+ * call. Writes and reads of the latest state begin with it. SHOAL_EUNAVAILABLE. */
+SHOAL_MUST_CHECK enum shoal_err gateway_confirm_alias(struct gateway *g, struct slice name,
+                                                      uint64_t deadline_ns, struct errbuf *why);
+/* SHOAL_EUNAVAILABLE: the map is too old to say which keys of tenants hold. Never blocks. */
+SHOAL_MUST_CHECK enum shoal_err gateway_check_keys(struct gateway *g, struct errbuf *why);
 
 /* As query_info(), but the status is yellow at least while a shard has older settings. */
 SHOAL_MUST_CHECK enum shoal_err gateway_collection_info(struct gateway *g, struct slice name,
@@ -108,7 +116,10 @@ const struct clock *gateway_clock(struct gateway *g);
 const struct rand_source *gateway_rand(struct gateway *g);
 struct document_guard *gateway_document_guard(struct gateway *g);
 struct document_progress *gateway_document_progress(struct gateway *g);
-/* True when the catalog's map is known and every local shard is open. */
+struct gateway_config;
+const struct gateway_config *gateway_parts(struct gateway *g);
+/* Returns why this process should get no requests, or NULL if it is ready. Never blocks. */
+const char *gateway_unready(struct gateway *g);
 bool gateway_ready(struct gateway *g);
 
 #endif

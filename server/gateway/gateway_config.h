@@ -10,7 +10,10 @@
 #include <stdatomic.h>
 
 /* All outlive the gateway. */
+struct catalog_seat;
+
 struct gateway_config {
+    struct catalog_seat *seat; /* NULL: this process has no data */
     struct directory *directory;
     struct node *node;    /* NULL: this process holds no shards */
     struct pool *helpers; /* as struct collection_config */

@@ -13,7 +13,6 @@ struct model_finder {
     struct generators *generators;
     struct directory *directory;
     struct peers *peers;
-    char *url;
     const struct clock *clock;
     struct thread thread;
     struct mutex mutex;
@@ -92,8 +91,8 @@ static void run(void *arg)
         const uint64_t until_ns = clock_mono_ns(f->clock) + EVERY_MS * UINT64_C(1000000);
         struct catalog_map *m = directory_map(f->directory);
         for (size_t i = 0; i < m->nodes_len && !is_stopping(f); i++) {
-            if (strcmp(m->nodes[i].url, f->url) != 0) {
-                ask_gateway(f, m->nodes[i].url);
+            if (!directory_is_self(f->directory, &m->nodes[i])) {
+                ask_gateway(f, catalog_node_address(&m->nodes[i]).text);
             }
         }
         catalog_map_unref(m);
@@ -107,7 +106,7 @@ static void run(void *arg)
 }
 
 enum shoal_err model_finder_new(struct generators *generators, struct directory *directory,
-                                struct peers *peers, const char *url, const struct clock *clock,
+                                struct peers *peers, const struct clock *clock,
                                 struct model_finder **out, struct errbuf *why)
 {
     *out = NULL;
@@ -121,9 +120,7 @@ enum shoal_err model_finder_new(struct generators *generators, struct directory 
     f->clock = clock;
     mutex_init(&f->mutex);
     cond_init(&f->changed);
-    f->url = mem_strdup(url);
-    const enum shoal_err rc = f->url == NULL ? SHOAL_ENOMEM
-                                             : thread_start(&f->thread, "models", run, f, why);
+    const enum shoal_err rc = thread_start(&f->thread, "models", run, f, why);
     if (rc != SHOAL_OK) {
         model_finder_free(f);
         return rc;
@@ -145,6 +142,5 @@ void model_finder_free(struct model_finder *f)
     thread_join(&f->thread);
     cond_release(&f->changed);
     mutex_release(&f->mutex);
-    mem_free(f->url);
     mem_free(f);
 }

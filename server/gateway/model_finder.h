@@ -10,10 +10,10 @@
 
 struct model_finder;
 
-/* All outlive it. `url`: of this process, as others know it; copied. */
+/* All outlive it. */
 SHOAL_MUST_CHECK enum shoal_err model_finder_new(struct generators *generators,
                                                  struct directory *directory, struct peers *peers,
-                                                 const char *url, const struct clock *clock,
+                                                 const struct clock *clock,
                                                  struct model_finder **out, struct errbuf *why);
 /* Nobody else calls other processes any more: it hangs up on the one that it asks. NULL is fine. */
 void model_finder_free(struct model_finder *f);

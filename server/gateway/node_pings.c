@@ -45,7 +45,7 @@ static void begin(struct pings *all, struct ping *p, struct slice frame)
     }
 }
 
-void node_pings(struct peers *peers, const struct catalog_map *m, uint64_t own,
+void node_pings(struct peers *peers, struct directory *directory, const struct catalog_map *m,
                 bool answers[CATALOG_NODES_MAX])
 {
     const struct frame ping = { .kind = WIRE_PING, .timeout_ms = NODE_PINGS_MS };
@@ -59,9 +59,11 @@ void node_pings(struct peers *peers, const struct catalog_map *m, uint64_t own,
     for (size_t i = 0; i < m->nodes_len; i++) {
         struct ping *p = &all.list[i];
         *p = (struct ping){ .all = &all, .answers = &answers[i] };
-        answers[i] = m->nodes[i].id == own;
+        const struct catalog_node *n = &m->nodes[i];
+        answers[i] = directory_is_self(directory, n);
         if (!answers[i] && can_ask &&
-            peers_get(peers, m->nodes[i].url, &p->peer, NULL) == SHOAL_OK) {
+            peers_get(peers, directory_address(directory, n->url, n->identity).text, &p->peer,
+                      NULL) == SHOAL_OK) {
             begin(&all, p, buf_slice(&frame));
         }
     }

@@ -193,8 +193,9 @@ enum shoal_err usage_gather(const struct usage_sources *u, struct limit_uses *us
         goto done;
     }
     for (size_t i = 0; i < m->nodes_len; i++) {
-        if (strcmp(m->nodes[i].url, u->url) != 0) {
-            len += begin_call(u, m->nodes[i].url, buf_slice(&message), &calls[len]);
+        if (!directory_is_self(u->directory, &m->nodes[i])) {
+            len += begin_call(u, catalog_node_address(&m->nodes[i]).text, buf_slice(&message),
+                              &calls[len]);
         }
     }
     add_own(u, uses);

@@ -5,6 +5,7 @@
 #include "base/pool.h"
 #include "query/query.h"
 #include "server/gateway/gateway_session.h"
+#include "server/gateway/recovery.h"
 #include "server/nng/front_models.h"
 #include "server/nng/front_points.h"
 
@@ -26,6 +27,7 @@ struct front_nng {
     struct pool *pool;
     /* What would hold up searches and reads of points: */
     struct pool *writes;          /* which may be held back */
+    struct pool *catalog;         /* its changes and reads, which wait for a majority */
     struct pool *calls;           /* which may last for minutes: may_last */
     struct pool *models;          /* for other gateways, whose calls may wait for ours */
     struct pool *searches;        /* of clients, which wait for the shards of other nodes */
@@ -194,6 +196,10 @@ static void do_call(struct front_nng *front, struct transport_exchange *x, const
         answer(x, f, rc, &reply, &why);
     } else if (x->is_stranger && !is_route(call.op)) {
         answer(x, f, refuse_stranger(&why), &reply, &why);
+    } else if (slice_is(call.op, RECOVERY_CALL_FOUND) && node != NULL) {
+        rc = catalog_seat_found(engine_seat(front->parts.engine), call.json, &why);
+        rc = rc == SHOAL_OK ? wire_reply_json(&reply, f->kind, f->trace_id, &SLICE_LIT("{}")) : rc;
+        answer(x, f, rc, &reply, &why);
     } else if (begins(call.op, "catalog.")) {
         directory_answer(engine_directory(front->parts.engine), x, f, &call);
     } else if (begins(call.op, "shard.") && node != NULL) {
@@ -386,7 +392,8 @@ static bool run_here(struct front_nng *front, struct front_job *job, uint16_t ki
  * shard, moving it, and all that a gateway does on the way of a route, may last. */
 static struct pool *pool_for_call(const struct front_nng *front, const struct frame *f)
 {
-    static const char *const waiting[] = { "catalog.propose", "catalog.append" };
+    static const char *const waiting[] = { "catalog.propose", "catalog.append",
+                                           RECOVERY_CALL_FOUND };
     static const char *const quick[] = { "catalog.", "generator.", "limits.", "shard.info",
                                          "shard.segments" };
     struct pool *pool = front->calls;
@@ -399,7 +406,7 @@ static struct pool *pool_for_call(const struct front_nng *front, const struct fr
     }
     pool = is_call && generators_takes_call(call.op) ? front->models : pool;
     for (size_t i = 0; i < sizeof(waiting) / sizeof(waiting[0]); i++) {
-        pool = is_call && begins(call.op, waiting[i]) ? front->writes : pool;
+        pool = is_call && begins(call.op, waiting[i]) ? front->catalog : pool;
     }
     arena_release(&arena);
     return pool;
@@ -484,6 +491,7 @@ static enum shoal_err open_pools(struct front_nng *f, const struct front_nng_con
     } pools[] = {
         { &f->pool, "nng", false },
         { &f->writes, "nng-write", false },
+        { &f->catalog, "nng-catalog", false },
         { &f->calls, "nng-call", false },
         { &f->models, "nng-models", false },
         { &f->searches, "nng-search", false },
@@ -550,6 +558,7 @@ void front_nng_close(struct front_nng *f)
     pool_free(f->upserts);
     pool_free(f->pool);
     pool_free(f->writes);
+    pool_free(f->catalog);
     pool_free(f->calls);
     pool_free(f->models);
     pool_free(f->pieces);

@@ -89,6 +89,15 @@ static enum shoal_err go_on(struct points_request *r, struct slice session)
     return gateway_session_init(r->gateway, session, &r->session, &r->why);
 }
 
+/* `is_latest`: an alias has to mean what it means now. */
+static enum shoal_err find_collection(struct points_request *r, struct slice name, bool is_latest)
+{
+    const enum shoal_err rc =
+        is_latest ? gateway_confirm_alias(r->gateway, name, r->ctx.deadline_ns, &r->why) : SHOAL_OK;
+    return rc == SHOAL_OK ? caller_collection(&r->caller, r->gateway, name, &r->collection, &r->why)
+                          : rc;
+}
+
 /* Who asks, whether that one may, and what it may use. */
 static enum shoal_err admit(struct points_request *r, struct slice credential,
                             enum caller_need need, struct slice collection)
@@ -146,7 +155,7 @@ static enum shoal_err upsert(struct points_request *r)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = caller_collection(&r->caller, r->gateway, msg.collection, &r->collection, &r->why);
+    rc = find_collection(r, msg.collection, true);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -243,7 +252,7 @@ static enum shoal_err search(struct points_request *r)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = caller_collection(&r->caller, r->gateway, msg.collection, &r->collection, &r->why);
+    rc = find_collection(r, msg.collection, msg.of.fresh.latest);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/node/replica_rule.h"
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -20,14 +21,6 @@ static bool has_log(const struct node *n, uint64_t shard)
     return rc != SHOAL_ENOTFOUND;
 }
 
-/* One that came from another node has had a log since. Of the others only log.mdb tells. */
-static bool had_log(const struct node *n, const struct catalog_shard *shard,
-                    const struct catalog_replica *own)
-{
-    return !own->comes &&
-           ((own->joined && !own->leaves) || shard->id < atomic_load(&n->lost_below));
-}
-
 enum shoal_err lost_replica_give_up(const struct node *n, const struct catalog_collection *of,
                                     const struct catalog_shard *shard)
 {
@@ -40,33 +33,25 @@ enum shoal_err lost_replica_give_up(const struct node *n, const struct catalog_c
                                      clock_mono_ns(n->config.clock) + ASK_NS, &value, NULL);
 }
 
-/* Without its files it is not begun anew: it would be empty, and nobody would notice. */
-static enum shoal_err check_only_one(const struct node *n, const struct catalog_shard *shard,
-                                     const struct catalog_replica *own, const char *dir,
-                                     struct errbuf *why)
-{
-    const bool lacks_log = had_log(n, shard, own) && !has_log(n, shard->id);
-    if (!lacks_log && (!own->joined || own->comes || access(dir, F_OK) == 0)) {
-        return SHOAL_OK;
-    }
-    return err_set(why, SHOAL_ECORRUPT,
-                   "its files are missing (%s), and no other node has a copy; put them back, or "
-                   "restore a snapshot",
-                   lacks_log ? "log.mdb" : dir);
-}
-
 enum shoal_err lost_replica_check(const struct node *n, const struct catalog_collection *of,
                                   const struct catalog_shard *shard, const char *dir,
                                   struct errbuf *why)
 {
-    const struct catalog_replica *own = catalog_shard_on(shard, n->id);
-    if (shard->replicas_len == 1) {
-        return check_only_one(n, shard, own, dir, why);
+    const struct replica_files files = { .has_log = has_log(n, shard->id),
+                                         .has_dir = access(dir, F_OK) == 0,
+                                         .lost_below = atomic_load(&n->lost_below) };
+    const enum replica_opening opening = replica_rule_open(shard, n->id, &files);
+    if (opening == REPLICA_OPENS) {
+        return SHOAL_OK;
     }
-    if ((!own->is_gone && !had_log(n, shard, own)) || has_log(n, shard->id)) {
-        return SHOAL_OK; /* one that is gone may still help the other one to part from it */
+    if (opening == REPLICA_LACKS_LOG || opening == REPLICA_LACKS_DIR) {
+        return err_set(
+            why, SHOAL_ECORRUPT,
+            "its files are missing (%s), and no other node has a copy; put them back, or "
+            "restore a snapshot",
+            opening == REPLICA_LACKS_LOG ? "log.mdb" : dir);
     }
-    if (!own->is_gone && lost_replica_give_up(n, of, shard) == SHOAL_OK) {
+    if (opening == REPLICA_IS_LOST && lost_replica_give_up(n, of, shard) == SHOAL_OK) {
         log_warn("a replica has lost its files; it is copied from another node",
                  LOG_U64("shard", shard->id));
     }

@@ -1,7 +1,5 @@
-/* Lost replica: one of several whose log is gone, with a disk that was replaced or emptied. It does
- * not know any more what it has acknowledged and whom it has voted for. If it went on as the same
- * member, it could help to elect a leader that lacks what was acknowledged. So it says that it is
- * gone for good, and comes anew, with all that the others have. Private to the node. */
+/* Lost replica: one of several whose log is gone. It says that it is gone for good, and comes anew,
+ * with all that the others have (replica_rule.h). Private to the node. */
 #ifndef SHOAL_SERVER_LOST_REPLICA_H
 #define SHOAL_SERVER_LOST_REPLICA_H
 

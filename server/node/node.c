@@ -63,7 +63,7 @@ static char *find_url(void *arg, uint64_t node)
     const struct node *n = arg;
     struct catalog_map *m = directory_map(n->config.directory);
     const struct catalog_node *found = catalog_map_node(m, node);
-    char *url = found == NULL ? NULL : mem_strdup(found->url);
+    char *url = found == NULL ? NULL : mem_strdup(catalog_node_address(found).text);
     catalog_map_unref(m);
     return url;
 }
@@ -258,6 +258,11 @@ bool node_ready(struct node *n)
     }
     mutex_unlock(&n->mutex);
     return ready;
+}
+
+bool node_is_refilling(struct node *n)
+{
+    return atomic_load(&n->is_refilling);
 }
 
 enum shoal_err node_wait_ready(struct node *n, uint64_t deadline_ns, struct errbuf *why)

@@ -34,6 +34,7 @@ struct node_config {
     const char *identity;        /* copied; see catalog_node */
     const char *url;             /* where other processes reach it; copied */
     const char *dir;             /* shards lie in <dir>/shards/<id>; copied */
+    bool is_new;                 /* the data directory was made by this start */
     struct directory *directory; /* outlives the node, as do all below */
     struct transport *transport; /* to other nodes; NULL: shards have one replica */
     struct transport *breaker;   /* over it, for the messages of raft */
@@ -49,6 +50,11 @@ struct node_config {
     const struct rand_source *rand;
     struct metrics *metrics;
 };
+
+/* Returns whether a data directory has the files of any shard. */
+bool node_has_shards(const struct disk *disk, const char *dir);
+/* Returns the id of the cluster that a data directory was last used with, or 0. */
+uint64_t node_read_cluster(const struct disk *disk, const char *dir);
 
 /* Returns at once; joining the catalog goes on in the background. */
 SHOAL_MUST_CHECK enum shoal_err node_open(const struct node_config *config, struct node **out,
@@ -67,6 +73,8 @@ const struct clock *node_clock(const struct node *n);
 uint64_t node_id(struct node *n);
 /* True when it has joined and no shard of the present map is out of service. */
 bool node_ready(struct node *n);
+/* Returns whether it has replaced a node whose replicas are still being made anew. */
+bool node_is_refilling(struct node *n);
 /* Waits until it has joined and knows its shards. SHOAL_ETIMEOUT, SHOAL_ECANCELED.
  * SHOAL_ECONFLICT: its data directory is of another cluster, or a copy of one that is in use. */
 SHOAL_MUST_CHECK enum shoal_err node_wait_ready(struct node *n, uint64_t deadline_ns,

@@ -2,6 +2,7 @@
  * thread and is answered from there. */
 #include "base/log.h"
 #include "query/shard_calls.h"
+#include "server/node/node_position.h"
 #include "server/node/node_wire.h"
 #include "shard/filter/filter.h"
 #include "shard/filter/formula.h"
@@ -125,6 +126,9 @@ static enum shoal_err run_call(struct node_request *r, const struct wire_call *c
     struct shard_answer a;
     if (slice_is(call->op, NODE_CALL_CLAIM)) {
         return node_answer_claim(r->node, json);
+    }
+    if (slice_is(call->op, NODE_CALL_POSITION)) {
+        return node_position_answer(r->node, call->json, r->deadline_ns, json, &r->why);
     }
     if (node_is_snapshot_call(call->op)) {
         return node_answer_snapshots(r->node, call, r->deadline_ns, json, &r->why);

@@ -77,12 +77,11 @@ static bool note_any(void *arg, const char *name)
     return false;
 }
 
-static bool has_shards(const struct node *n)
+bool node_has_shards(const struct disk *disk, const char *dir)
 {
-    const struct disk *disk = n->config.disk;
     char path[DISK_PATH_MAX];
     bool found = false;
-    return disk_join(path, sizeof(path), n->config.dir, "shards") == SHOAL_OK &&
+    return disk_join(path, sizeof(path), dir, "shards") == SHOAL_OK &&
            disk->list_dir(disk->arg, path, note_any, &found, NULL) == SHOAL_OK && found;
 }
 
@@ -102,13 +101,14 @@ static enum shoal_err check_by(const struct node *n, const struct catalog_map *m
                        "another node with an empty --data",
                        n->config.dir, self->name, self->url);
     }
-    if (self != NULL || n->has_joined || !has_shards(n)) {
+    if (self != NULL || n->membership.has_joined ||
+        !node_has_shards(n->config.disk, n->config.dir)) {
         return SHOAL_OK;
     }
     if (m->epoch == 0) {
         return err_set(why, SHOAL_EUNAVAILABLE, "the catalog has not answered yet");
     }
-    return node__was_of_cluster(n, m)
+    return m->group.cluster != 0 && node_read_cluster(n->config.disk, n->config.dir) == m->cluster
                ? SHOAL_OK /* it was removed, and comes as a new one */
                : err_set(why, SHOAL_ECONFLICT,
                          "%s has shards of another cluster, or of a single server; join with an "
@@ -121,13 +121,17 @@ enum shoal_err node__check_claim(struct node *n, struct errbuf *why)
     struct catalog_map *m = directory_map(n->config.directory);
     const enum shoal_err rc = check_by(n, m, why);
     catalog_map_unref(m);
-    if (rc != SHOAL_ECONFLICT) {
-        return rc;
+    if (rc == SHOAL_ECONFLICT) {
+        node__refuse(n, why);
     }
-    log_error("this node is out of service", LOG_ERR(rc, why));
+    return rc;
+}
+
+void node__refuse(struct node *n, const struct errbuf *why)
+{
+    log_error("this node is out of service", LOG_ERR(SHOAL_ECONFLICT, why));
     mutex_lock(&n->mutex);
     n->refusal = *why;
     cond_broadcast(&n->changed);
     mutex_unlock(&n->mutex);
-    return rc;
 }

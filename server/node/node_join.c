@@ -11,20 +11,6 @@
 /* For the first map. A catalog that nobody has joined yet sends none. */
 #define MAP_WAIT_NS UINT64_C(500000000)
 
-static enum shoal_err join(struct node *n, uint64_t *id, struct errbuf *why)
-{
-    struct buf command;
-    const enum shoal_err rc = node__check_claim(n, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_join(&command, n->config.name, n->config.identity, n->config.url);
-    return directory_propose_printed(n->config.directory, &command,
-                                     clock_mono_ns(n->config.clock) + NODE_PROPOSE_WAIT_NS, id,
-                                     why);
-}
-
 /* The map is a late one now: shards that it does not have yet never had a log here. */
 static void bound_loss(struct node *n)
 {
@@ -48,11 +34,53 @@ static bool is_refused(const struct node *n)
     return n->refusal.code != SHOAL_OK;
 }
 
-static void note_joined(struct node *n, uint64_t id)
+static bool is_there(void *arg, const char *address)
 {
-    log_info("node joined", LOG_STR("name", n->config.name), LOG_U64("node", id));
-    n->has_joined = true;
-    bound_loss(n);
+    const struct node *n = arg;
+    return directory_reaches(n->config.directory, address);
+}
+
+static void note_outcome(struct node *n, enum membership_step step, enum shoal_err rc, uint64_t id,
+                         const struct errbuf *why)
+{
+    if (step == MEMBERSHIP_JOIN && rc == SHOAL_OK && !n->membership.has_joined) {
+        log_info("node joined", LOG_STR("name", n->config.name), LOG_U64("node", id));
+        n->membership.has_joined = true;
+        bound_loss(n);
+    } else if (step == MEMBERSHIP_REPLACE && rc == SHOAL_OK) {
+        log_warn("this node replaces one of its name or address that does not answer; the "
+                 "replicas of that one are made anew");
+    } else if (step == MEMBERSHIP_REPLACE && !n->is_told) {
+        log_warn("the node that this one replaces cannot be removed yet", LOG_ERR(rc, why));
+        n->is_told = true;
+    }
+}
+
+/* Does what the membership asks for next. After a join, *id is the node's. */
+static enum shoal_err take_step(struct node *n, uint64_t *id, struct errbuf *why)
+{
+    enum shoal_err rc = node__check_claim(n, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    directory_announce(n->config.directory);
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    struct catalog_map *m = directory_map(n->config.directory);
+    const enum membership_step step = membership_next(
+        &n->membership, m, clock_mono_ns(n->config.clock), &command, why);
+    catalog_map_unref(m);
+    atomic_store(&n->is_refilling, n->membership.is_refilling);
+    if (step == MEMBERSHIP_EXPELLED) {
+        node__refuse(n, why);
+    }
+    if (step != MEMBERSHIP_JOIN && step != MEMBERSHIP_REPLACE) {
+        return step == MEMBERSHIP_REST ? SHOAL_OK : SHOAL_ECONFLICT;
+    }
+    rc = directory_propose_printed(n->config.directory, &command,
+                                   clock_mono_ns(n->config.clock) + NODE_PROPOSE_WAIT_NS, id, why);
+    note_outcome(n, step, rc, *id, why);
+    return rc;
 }
 
 static bool wait_ms(struct node *n, uint64_t ms)
@@ -115,15 +143,23 @@ uint64_t node__join(struct node *n)
     struct errbuf why = { 0 };
     uint64_t id = 0;
     bool told = false;
+    n->membership = (struct membership){ .name = n->config.name,
+                                         .identity = n->config.identity,
+                                         .url = n->config.url,
+                                         .is_there = is_there,
+                                         .arg = n,
+                                         .is_new = n->config.is_new };
     const uint64_t until_ns = clock_mono_ns(n->config.clock) + MAP_WAIT_NS;
     if (directory_knows_others(n->config.directory) && /* the claim is checked by their map */
         directory_wait(n->config.directory, 0, until_ns) == SHOAL_ECANCELED) {
         return 0;
     }
     do {
-        const enum shoal_err rc = join(n, &id, &why);
+        err_clear(&why);
+        const enum shoal_err rc = take_step(n, &id, &why);
         if (rc == SHOAL_OK) {
-            note_joined(n, id);
+            uint64_t value = 0;
+            (void)take_step(n, &value, &why); /* It knows whom it replaces before it is ready. */
             return id;
         }
         if (is_refused(n)) {
@@ -139,21 +175,11 @@ uint64_t node__join(struct node *n)
     return id;
 }
 
-static void join_late(struct node *n)
-{
-    struct errbuf why = { 0 };
-    uint64_t id = 0;
-    if (join(n, &id, &why) == SHOAL_OK) {
-        note_joined(n, id);
-    }
-}
-
 bool node__tell_catalog(struct node *n)
 {
     struct errbuf why = { 0 };
-    if (!n->has_joined) {
-        join_late(n);
-    } else if (node__check_claim(n, &why) == SHOAL_OK) {
+    uint64_t id = 0;
+    if (take_step(n, &id, &why) == SHOAL_OK) { /* Otherwise the next look tries again. */
         tell_room(n);
     }
     return !is_refused(n);

@@ -16,9 +16,11 @@
 #include "base/mem.h"
 #include "query/info_json.h"
 #include "server/catalog/catalog_command.h"
+#include "server/catalog/catalog_recovery.h"
 #include "server/node/node_pictures.h"
 #include "server/node/node_private.h"
 #include "server/node/node_restores.h"
+#include "server/node/replica_rule.h"
 #include "server/node/shard_replicas.h"
 #include "server/node/shard_split.h"
 
@@ -30,8 +32,6 @@
 #define SPLIT_STAYS_MS 10000u
 /* Between two looks while as many are open as may be. */
 #define LOOK_MS 100u
-/* Two replicas that are to part have no leader for so long: one goes on alone. */
-#define PART_MS 5000u
 /* Between two steps of a change of replicas. */
 #define STEP_MS 50u
 /* Of what is remembered of a closed shard. */
@@ -119,7 +119,8 @@ void node__follow_map(struct node *n)
 {
     assert(mutex_is_held(&n->mutex));
     struct catalog_map *m = directory_map(n->config.directory);
-    if (n->id != 0 && m->epoch > n->map->epoch &&
+    /* By the map that expels this node, it would remove all its files. */
+    if (n->id != 0 && m->epoch > n->map->epoch && !catalog_is_expelled(m, n->config.identity) &&
         catalog_map_compare(n->map, m, follow_collection, n, NULL) == SHOAL_OK) {
         struct catalog_map *old = n->map;
         n->map = m;
@@ -141,50 +142,40 @@ static bool propose(const struct node *n, struct buf *command)
                                      &why) == SHOAL_OK;
 }
 
-static bool settle(const struct node *n, const struct catalog_collection *of,
-                   const struct catalog_shard *shard)
+/* A failure is met again with the next look. */
+static void go_alone(const struct node *n, const struct node_shard *h,
+                     const struct catalog_shard *shard)
 {
-    uint64_t members[CATALOG_REPLICAS_MAX];
-    struct buf command;
-    buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_settle(&command, slice_from_str(of->name), shard->id, members,
-                                 catalog_shard_members(shard, members));
-    return propose(n, &command);
+    struct errbuf why = { 0 };
+    const uint64_t deadline_ns = clock_mono_ns(n->config.clock) + NODE_PROPOSE_WAIT_NS;
+    const enum shoal_err rc = shard_force_alone(h->shard, shard->members, deadline_ns, &why);
+    if (rc == SHOAL_OK) {
+        log_warn("a shard goes on with the replica of this node alone; the others are lost",
+                 LOG_U64("shard", h->id));
+    } else {
+        log_warn("a shard cannot go on without its lost replicas yet", LOG_U64("shard", h->id),
+                 LOG_ERR(rc, &why));
+    }
 }
 
-enum arrival { ON_THE_WAY, IN_PLACE, LEFT };
-
-/* Whether the shard's group has the members that the map says. Of two, one may be lost. The other
- * has to be the only one that ever goes on alone, so the catalog says first who does. */
-static enum arrival bring_replicas(const struct node *n, struct node_shard *h,
-                                   const struct catalog_collection *of)
+/* Brings the shard's group towards the members that the map says. True: they are in place. */
+static bool bring_replicas(const struct node *n, struct node_shard *h,
+                           const struct catalog_collection *of)
 {
     const struct catalog_shard *shard = node__shard_of(of, h->id);
-    const struct catalog_replica *other = catalog_shard_parting(shard, n->id);
-    const enum shoal_err rc = shard_replicas_change(h->replicas, h->shard, shard);
-    if (!catalog_shard_moves(shard)) {
-        return IN_PLACE; /* as its leader has said */
+    struct replica_view view = { .now_ns = clock_mono_ns(n->config.clock) };
+    struct buf command;
+    view.is_in_place = shard_replicas_change(h->replicas, h->shard, shard) == SHOAL_OK;
+    view.is_led = shard_is_led(h->shard);
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    switch (replica_rule_move(of, shard, n->id, &view, &h->unled_ns, &command)) {
+    case REPLICA_RESTS: return true;
+    case REPLICA_SETTLES: return propose(n, &command);
+    case REPLICA_GIVES_UP: (void)propose(n, &command); break;
+    case REPLICA_GOES_ALONE: go_alone(n, h, shard); break;
+    case REPLICA_WAITS: break;
     }
-    if (rc == SHOAL_OK) {
-        return settle(n, of, shard) ? IN_PLACE : ON_THE_WAY;
-    }
-    const uint64_t now_ns = clock_mono_ns(n->config.clock);
-    if (other == NULL || shard_is_led(h->shard)) {
-        h->unled_ns = 0;
-        return ON_THE_WAY;
-    }
-    h->unled_ns = h->unled_ns == 0 ? now_ns : h->unled_ns;
-    if (!other->is_gone && now_ns < h->unled_ns + PART_MS * UINT64_C(1000000)) {
-        return ON_THE_WAY; /* an election takes a second or two */
-    }
-    if (!other->is_gone) {
-        struct buf command;
-        buf_init(&command, CATALOG_COMMAND_MAX);
-        (void)catalog_command_give_up(&command, slice_from_str(of->name), h->id, h->member);
-        (void)propose(n, &command);
-        return ON_THE_WAY;
-    }
-    return LEFT;
+    return false;
 }
 
 /* Mutex held, as for those below. The thread alone closes: an open shard stays. */
@@ -198,10 +189,8 @@ static void tell_change(struct node *n, struct node_shard *h)
     shard_set_options(h->shard, &of->options);
     const bool has_schema = node_shard__bring_schema(h, of, h->shard) == SHOAL_OK;
     const bool is_behind = !shard_split_is_settled(n->split, h->shard, h->id) || !has_schema;
-    const enum arrival arrival = h->replicas == NULL ? IN_PLACE : bring_replicas(n, h, of);
-    const bool is_moving = arrival != IN_PLACE;
+    const bool is_moving = h->replicas != NULL && !bring_replicas(n, h, of);
     mutex_lock(&n->mutex);
-    h->is_left = arrival == LEFT;
     if (h->moving && !is_moving) {
         log_info("the replicas of a shard are in place", LOG_U64("shard", h->id));
     }
@@ -250,32 +239,14 @@ static void remove_shard(struct node *n, struct node_shard *h)
     }
 }
 
-static enum shoal_err go_alone(const struct node *n, const struct node_shard *h,
-                               const struct catalog_collection *of, struct errbuf *why)
-{
-    const struct shard_config config = node__shard_config(n, h, of, NULL);
-    const struct catalog_replica *other = catalog_shard_parting(node__shard_of(of, h->id), n->id);
-    if (other == NULL || !other->is_gone) {
-        return SHOAL_OK; /* the group got there by itself */
-    }
-    const enum shoal_err rc = shard_go_alone(&config, h->member, other->member, why);
-    if (rc == SHOAL_OK) {
-        log_warn("a shard goes on with the replica of this node alone; the other one is lost",
-                 LOG_U64("shard", h->id));
-    }
-    return rc;
-}
-
 /* Opens it with other replicas, or with what came from one, as soon as nobody uses it. */
 static void renew(struct node *n, struct node_shard *h)
 {
     struct errbuf why = { 0 };
-    struct catalog_collection *of = h->of;
     if (h->refs > 0) {
         n->has_work = true;
         return;
     }
-    catalog_collection_ref(of);
     h->busy = true;
     node_shards__closed(&n->shards, h);
     mutex_unlock(&n->mutex);
@@ -293,15 +264,8 @@ static void renew(struct node *n, struct node_shard *h)
                  LOG_ERR(rc, &why));
     }
     node_shard__close(h);
-    rc = h->is_left ? go_alone(n, h, of, &why) : SHOAL_OK;
     mutex_lock(&n->mutex);
-    catalog_collection_unref(of);
     h->busy = false;
-    h->is_left = false;
-    if (rc != SHOAL_OK) {
-        node__note_failure(n, h, rc, &why);
-        return;
-    }
     (void)node__open_shard(n, h, &why); /* it keeps what came of it */
 }
 
@@ -476,7 +440,7 @@ void node__run(void *arg)
         const uint64_t epoch = m->epoch;
         catalog_map_ref(m);
         mutex_unlock(&n->mutex);
-        is_tidy = is_tidy || (n->has_joined && node__remove_leftovers(n, m));
+        is_tidy = is_tidy || (n->membership.has_joined && node__remove_leftovers(n, m));
         catalog_map_unref(m);
         node_pictures_sweep(n->pictures);
         node_restores_sweep(n->restores);

@@ -3,9 +3,9 @@
  *
  * What the map does not have is no leftover by that alone: it may be of a catalog that was lost,
  * and then it is all that is left of a collection. So the data directory remembers the cluster by
- * the number that the catalog drew once (catalog_group.cluster). Of the same cluster the map tells
- * for certain: ids of shards are never given twice, so one below the next that it does not have was
- * deleted. A catalog with one copy has no such number, and then nothing is removed. */
+ * its id. Of the same cluster the map tells for certain: ids of shards are never given twice, so
+ * one below the next that it does not have was deleted. A catalog with one copy may have been lost
+ * and begun anew under the same id, so by that one nothing is removed. */
 #include "base/log.h"
 #include "server/node/node_private.h"
 
@@ -80,40 +80,44 @@ static void remove_all(struct node *n, const struct catalog_map *m)
     }
 }
 
-static struct slice print_cluster(const struct catalog_map *m, char id[ID_MAX])
+uint64_t node_read_cluster(const struct disk *disk, const char *dir)
 {
-    return slice_make(id, (size_t)snprintf(id, ID_MAX, "%016" PRIx64, m->group.cluster));
+    char path[DISK_PATH_MAX];
+    struct buf text;
+    buf_init(&text, ID_MAX);
+    const bool is_there = disk_join(path, sizeof(path), dir, ID_FILE) == SHOAL_OK &&
+                          disk->read_whole(disk->arg, path, &text, NULL) == SHOAL_OK &&
+                          buf_cstr(&text) != NULL;
+    const uint64_t cluster = is_there ? strtoull(text.data, NULL, 16) : 0;
+    buf_release(&text);
+    return cluster;
 }
 
-bool node__was_of_cluster(const struct node *n, const struct catalog_map *m)
+static void write_cluster(const struct node *n, uint64_t cluster)
 {
     const struct disk *disk = n->config.disk;
+    struct errbuf why = { 0 };
     char path[DISK_PATH_MAX];
     char id[ID_MAX];
-    struct buf seen;
-    buf_init(&seen, ID_MAX);
-    const bool was = m->group.cluster != 0 &&
-                     disk_join(path, sizeof(path), n->config.dir, ID_FILE) == SHOAL_OK &&
-                     disk->read_whole(disk->arg, path, &seen, NULL) == SHOAL_OK &&
-                     slice_is(buf_slice(&seen), print_cluster(m, id).data);
-    buf_release(&seen);
-    return was;
+    const int len = snprintf(id, sizeof(id), "%016" PRIx64, cluster);
+    enum shoal_err rc = disk_join(path, sizeof(path), n->config.dir, ID_FILE);
+    if (rc == SHOAL_OK) {
+        rc = disk->write_whole(disk->arg, path, id, (size_t)len, &why);
+    }
+    if (rc != SHOAL_OK) { /* The next start tries again. */
+        log_warn("the id of the cluster could not be kept", LOG_ERR(rc, &why));
+    }
 }
 
 bool node__remove_leftovers(struct node *n, const struct catalog_map *m)
 {
-    const struct disk *disk = n->config.disk;
-    char path[DISK_PATH_MAX];
-    char id[ID_MAX];
-    if (m->group.cluster == 0) {
-        return false;
+    if (m->cluster == 0 || (m->nodes_len < 2 && !directory_knows_others(n->config.directory))) {
+        return false; /* A single server belongs to no cluster. */
     }
-    if (node__was_of_cluster(n, m)) {
+    if (node_read_cluster(n->config.disk, n->config.dir) != m->cluster) {
+        write_cluster(n, m->cluster);
+    } else if (m->group.cluster != 0) {
         remove_all(n, m);
-    } else if (disk_join(path, sizeof(path), n->config.dir, ID_FILE) == SHOAL_OK) {
-        const struct slice text = print_cluster(m, id);
-        /* If this fails, the next start removes nothing either. */
-        (void)disk->write_whole(disk->arg, path, text.data, text.len, NULL);
     }
     return true;
 }

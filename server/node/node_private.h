@@ -11,6 +11,7 @@
 
 #include "base/thread.h"
 #include "query/channel.h"
+#include "server/catalog/membership.h"
 #include "server/node/node.h"
 #include "server/node/node_shards.h"
 
@@ -36,8 +37,10 @@ struct node {
     struct shard_split *split;
     struct store_reserve *reserve; /* of all shards */
     struct thread thread;
-    bool has_joined;             /* the thread's: the catalog knows of this start */
-    _Atomic uint64_t lost_below; /* as log_loss_read says */
+    struct membership membership; /* the thread's */
+    atomic_bool is_refilling;     /* as the membership says */
+    bool is_told;                 /* the thread's: that it cannot replace a node yet */
+    _Atomic uint64_t lost_below;  /* as log_loss_read says */
     struct mutex mutex;
     struct cond changed;
     /* guarded by mutex */
@@ -87,11 +90,11 @@ bool node__tell_catalog(struct node *n);
 /* Removes what is left of shards that were deleted while the node was away. Once it has joined, so
  * that the map is a late one. False: the map cannot tell yet. */
 bool node__remove_leftovers(struct node *n, const struct catalog_map *m);
-/* Whether the data directory was used with the cluster of this map before. */
-bool node__was_of_cluster(const struct node *n, const struct catalog_map *m);
 /* By the node's thread, without the mutex; may ask another process. SHOAL_ECONFLICT: the node is
  * refused from now on. SHOAL_EUNAVAILABLE: it takes a map to tell. */
 SHOAL_MUST_CHECK enum shoal_err node__check_claim(struct node *n, struct errbuf *why);
+/* The node serves nothing from now on, for this reason. */
+void node__refuse(struct node *n, const struct errbuf *why);
 /* The node's thread; arg: the node. */
 void node__run(void *arg);
 

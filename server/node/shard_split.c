@@ -71,7 +71,7 @@ static enum shoal_err replica_channel(const struct shard_split_config *config,
     if (n == NULL || config->transport == NULL) {
         return err_set(why, SHOAL_EUNAVAILABLE, "there is no way to node %" PRIu64, node);
     }
-    enum shoal_err rc = transport_dial(config->transport, n->url, &peer, why);
+    enum shoal_err rc = transport_dial(config->transport, catalog_node_address(n).text, &peer, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

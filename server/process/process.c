@@ -36,6 +36,7 @@
 #include "server/process/exposure.h"
 #include "server/process/models.h"
 #include "server/process/role_generator.h"
+#include "server/rest/core/cluster_view.h"
 #include "server/rest/core/rest.h"
 #include "server/rest/routes.h"
 #include "wire/breaker.h"
@@ -78,6 +79,7 @@ struct process {
     struct models models;
     char name[GENERATOR_NAME_MAX + 1];
     char roles[64];
+    char gateway_url[ADDRESS_MAX]; /* of a generator: the first one of --join */
 };
 
 /* --- parts that the others stand on ---------------------------------------------------------- */
@@ -138,11 +140,12 @@ static enum shoal_err open_generator(struct process *p, struct errbuf *why)
     const bool follows = (o->models == NULL || strcmp(o->models, "off") != 0) &&
                          store_own_dir(store, NULL) == SHOAL_OK;
     snprintf(p->name, sizeof(p->name), "%s", o->name == NULL ? "generator" : o->name);
+    snprintf(p->gateway_url, sizeof(p->gateway_url), "%.*s", (int)strcspn(o->join, ","), o->join);
     const struct role_generator_config config = {
         .transport = p->transport,
         .url = o->nng,
         .advertise = o->advertise,
-        .join = o->join,
+        .join = p->gateway_url,
         .name = p->name,
         .models = &p->models,
         .store = follows ? store : NULL,
@@ -167,6 +170,7 @@ static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
     const struct breaker_config breaker = { .transport = p->transport,
                                             .clock = p->clock,
                                             .metrics = p->metrics };
+    p->transport->shakes_hands = true;
     enum shoal_err rc = breaker_new(&breaker, &p->breaker, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -248,6 +252,7 @@ static void observe(void *arg)
     if (p->http != NULL) {
         http_server_observe(p->http);
     }
+    cluster_view_observe(engine_gateway(p->engine));
 }
 
 static void print_roles(unsigned roles, char *out, size_t out_len)
@@ -446,7 +451,7 @@ static enum shoal_err open_server(struct process *p, const char *program, struct
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = model_finder_new(p->generators, engine_directory(p->engine), p->peers, url_of(p), p->clock,
+    rc = model_finder_new(p->generators, engine_directory(p->engine), p->peers, p->clock,
                           &p->finder, why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -12,10 +12,10 @@ struct world {
     const char *away; /* the URL that does not answer; NULL: all do */
 };
 
-static bool answers(void *arg, const char *url)
+static bool answers(void *arg, const char *address)
 {
     const struct world *w = arg;
-    return w->away == NULL || strcmp(w->away, url) != 0;
+    return w->away == NULL || strcmp(w->away, address_url(address).text) != 0;
 }
 
 /* Time passes as it does for the leader, who looks now and then. */

@@ -98,6 +98,13 @@ static void end_watches(const struct peer *lost)
     }
 }
 
+static void elect(char name)
+{
+    mutex_lock(&world.mutex);
+    world.leader = name;
+    mutex_unlock(&world.mutex);
+}
+
 static void die(char name)
 {
     mutex_lock(&world.mutex);
@@ -152,6 +159,19 @@ static struct transport_reply *append(const struct peer *p, uint64_t trace_id, s
     return reply;
 }
 
+/* Any copy answers a read while some copy leads. */
+static struct transport_reply *read_epoch(uint64_t trace_id)
+{
+    char text[64];
+    mutex_lock(&world.mutex);
+    const bool is_led = world.leader != 0;
+    (void)snprintf(text, sizeof(text), "{\"value\":0,\"epoch\":%llu}",
+                   (unsigned long long)world.map->epoch);
+    mutex_unlock(&world.mutex);
+    return is_led ? reply_json(trace_id, slice_from_str(text))
+                  : reply_error(trace_id, SHOAL_ENOTLEADER);
+}
+
 static struct transport_reply *watch(struct peer *p, uint64_t trace_id, struct slice json,
                                      transport_on_reply *on_reply, void *arg)
 {
@@ -196,6 +216,13 @@ static enum shoal_err on_call(struct transport_peer *peer, struct slice message,
     arena_init(&arena, 1u << 20);
     assert_int_equal(frame_decode(message, &f, NULL), SHOAL_OK);
     assert_int_equal(wire_decode_call(&f, &arena, &call, NULL), SHOAL_OK);
+    if (slice_is(call.op, "catalog.gossip") || slice_is(call.json, "{\"do\":\"read\"}")) {
+        on_reply(arg, SHOAL_OK,
+                 slice_is(call.op, "catalog.gossip") ? reply_error(f.trace_id, SHOAL_EPROTO)
+                                                     : read_epoch(f.trace_id));
+        arena_release(&arena);
+        return SHOAL_OK;
+    }
     const bool is_watch = slice_is(call.op, "catalog.watch");
     assert_true(is_watch || slice_is(call.op, "catalog.append"));
     struct transport_reply *reply = is_watch ? watch(p, f.trace_id, call.json, on_reply, arg)
@@ -374,9 +401,12 @@ static void test_without_a_leader_a_change_fails_in_time(void **state)
     (void)state;
     struct directory *d = open_directory("tcp://a", NULL);
     assert_int_equal(directory_wait(d, 0, in(60 * SECONDS)), SHOAL_OK);
-    world.leader = 0;
+    elect(0);
     assert_int_equal(propose_create(d, "c", in(SECONDS / 5)), SHOAL_EUNAVAILABLE);
-    world.leader = 'c';
+    assert_int_equal(directory_confirm(d, in(SECONDS / 5), NULL), SHOAL_EUNAVAILABLE);
+    elect('c');
+    assert_int_equal(directory_confirm(d, in(60 * SECONDS), NULL), SHOAL_OK);
+    assert_true(directory_is_current(d));
     assert_int_equal(propose_create(d, "c", in(60 * SECONDS)), SHOAL_OK);
     directory_close(d);
 }

@@ -236,7 +236,7 @@ static bool is_there(void *arg, const char *url)
 {
     const struct process *p = arg;
     size_t i = 0;
-    while (strcmp(p->all[i].url, url) != 0) {
+    while (strcmp(p->all[i].url, address_url(url).text) != 0) {
         i++;
         assert_true(i < PROCESSES);
     }

@@ -240,7 +240,7 @@ static enum shoal_err print_command(struct cluster_change *c, struct json_value 
         }
     }
     return err_set(&c->call->why, SHOAL_EINVAL,
-                   "give one of move, split, drain, remove, rebalance and cancel");
+                   "give one of move, split, drain, remove, rebalance, cancel and recover");
 }
 
 /* Reads "dry_run". */
@@ -253,20 +253,15 @@ static enum shoal_err read_dry_run(struct rest_call *call, struct json_value bod
                : err_set(&call->why, SHOAL_EINVAL, "dry_run: must be true or false");
 }
 
-static enum shoal_err run(struct cluster_change *c, struct json_value body)
+static enum shoal_err run(struct cluster_change *c, struct json_value body, bool dry_run)
 {
     struct rest_call *call = c->call;
-    bool dry_run = false;
     size_t len = 0;
     struct catalog_step *steps = arena_array(call->arena, CATALOG_STEPS_MAX, sizeof(*steps));
     if (steps == NULL) {
         return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = read_dry_run(call, body, &dry_run);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = cluster_sizes_take(&c->sizes, call, c->view.map);
+    enum shoal_err rc = cluster_sizes_take(&c->sizes, call, c->view.map);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -308,9 +303,17 @@ enum shoal_err rest_change_cluster(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
+    bool dry_run = false;
+    rc = read_dry_run(call, body, &dry_run);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (json_given(body, "recover", &c.body)) {
+        return cluster_recover(call, c.body, dry_run);
+    }
     buf_init(&c.command, CATALOG_COMMAND_MAX);
     cluster_view_take(&c.view, call);
-    rc = run(&c, body);
+    rc = run(&c, body, dry_run);
     cluster_view_release(&c.view);
     buf_release(&c.command);
     return rc;

@@ -84,3 +84,37 @@ void cluster_view_put_short(const struct cluster_view *v, struct json_writer *w)
     }
     json_end_array(w);
 }
+
+/* --- metrics ---------------------------------------------------------------------------------- */
+
+/* A gauge that cannot be made is NULL, which every update takes. */
+static void set_gauge(struct gateway *g, const char *name, const char *help, size_t value)
+{
+    struct metric_gauge *gauge = NULL;
+    (void)metrics_gauge(gateway_metrics(g), &(struct metric_desc){ .name = name, .help = help },
+                        &gauge);
+    metric_set(gauge, (double)value);
+}
+
+void cluster_view_observe(struct gateway *g)
+{
+    struct cluster_view v = { .map = gateway_map(g) };
+    size_t away = 0;
+    size_t lacking = 0;
+    gateway_hear_nodes(g, v.map, v.answers);
+    for (size_t i = 0; i < v.map->nodes_len; i++) {
+        away += !v.answers[i];
+    }
+    for (size_t i = 0; i < v.map->collections_len; i++) {
+        const struct catalog_collection *c = v.map->collections[i];
+        lacking += catalog_is_pending(c) ? 0 : cluster_view_short(&v, c);
+    }
+    cluster_view_release(&v);
+    set_gauge(g, "shoal_nodes_away", "Nodes of the cluster that do not answer this process.", away);
+    set_gauge(g, "shoal_shards_short_of_copies",
+              "Shards with fewer whole copies on nodes that answer than they should have.",
+              lacking);
+    set_gauge(g, "shoal_catalog_current",
+              "1 if the catalog has lately confirmed what this process knows of it, else 0.",
+              gateway_check_keys(g, NULL) == SHOAL_OK);
+}

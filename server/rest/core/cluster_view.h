@@ -30,4 +30,7 @@ size_t cluster_view_short(const struct cluster_view *v, const struct catalog_col
 /* "short_of_copies": a list of such shards, of all collections. */
 void cluster_view_put_short(const struct cluster_view *v, struct json_writer *w);
 
+/* Sets the gauges of the cluster's health. Waits as cluster_view_take does. */
+void cluster_view_observe(struct gateway *g);
+
 #endif

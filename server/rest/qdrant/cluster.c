@@ -1,5 +1,6 @@
 /* Routes that tell of the cluster in the form that clients of the Qdrant API read: its peers, and
  * where the shards of a collection lie. */
+#include "server/gateway/gateway_config.h"
 #include "server/rest/core/call.h"
 #include "server/rest/core/cluster_view.h"
 #include "server/rest/core/run.h"
@@ -15,7 +16,7 @@
 uint64_t rest_own_node(const struct rest_call *call, const struct catalog_map *m)
 {
     for (size_t i = 0; i < m->nodes_len; i++) {
-        if (strcmp(m->nodes[i].name, call->config->name) == 0) {
+        if (directory_is_self(gateway_parts(call->gateway)->directory, &m->nodes[i])) {
             return m->nodes[i].id;
         }
     }
@@ -108,23 +109,6 @@ enum shoal_err rest_get_cluster(struct rest_call *call)
     }
     json_end_object(w);
     cluster_view_release(&view);
-    return SHOAL_OK;
-}
-
-enum shoal_err rest_remove_peer(struct rest_call *call)
-{
-    uint64_t node = 0;
-    const struct slice id = rest_param(call, 0);
-    if (!rest_read_number(id, UINT32_MAX, &node)) {
-        return err_refuse(&call->why, "\"%.*s\" is no peer's id", (int)(id.len < 40 ? id.len : 40),
-                          id.data);
-    }
-    const enum shoal_err rc = gateway_remove_node(call->gateway, node, call->args.force,
-                                                  call->ctx.deadline_ns, &call->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    json_put_bool(&call->w, true);
     return SHOAL_OK;
 }
 

@@ -14,7 +14,6 @@ route_fn rest_get_status;
 
 /* cluster.c */
 route_fn rest_get_cluster;
-route_fn rest_remove_peer;
 route_fn rest_get_collection_cluster;
 
 /* collections.c */

@@ -1,0 +1,132 @@
+#include "server/catalog/catalog_join.h"
+
+#include "base/mem.h"
+#include "server/catalog/catalog_group.h"
+#include "server/catalog/catalog_map.h"
+#include "server/catalog/catalog_recovery.h"
+
+static enum shoal_err print_join(struct buf *out, const char *name, const char *identity,
+                                 const char *url, bool renames)
+{
+    struct json_writer w;
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    json_member_str(&w, "do", "join");
+    json_member_str(&w, "name", name);
+    json_member_str(&w, "identity", identity);
+    json_member_str(&w, "url", url);
+    json_member_bool(&w, "can_seat", catalog_url_is_open(url));
+    if (renames) {
+        json_member_bool(&w, "renames", true);
+    }
+    json_end_object(&w);
+    return out->failed;
+}
+
+enum shoal_err catalog_command_join(struct buf *out, const char *name, const char *identity,
+                                    const char *url)
+{
+    return print_join(out, name, identity, url, false);
+}
+
+enum shoal_err catalog_command_rename(struct buf *out, const char *name, const char *identity,
+                                      const char *url)
+{
+    return print_join(out, name, identity, url, true);
+}
+
+/* --- applying --------------------------------------------------------------------------------- */
+
+struct join {
+    struct slice name;
+    struct slice identity;
+    struct slice url;
+    bool can_seat; /* An earlier version does not say so. */
+    bool renames;
+};
+
+static bool get_string(struct json_value v, const char *key, struct slice *out)
+{
+    struct json_value member;
+    return json_get(v, key, &member) && json_string(member, out);
+}
+
+static bool is_set(struct json_value v, const char *key)
+{
+    struct json_value member;
+    bool is_so = false;
+    return json_get(v, key, &member) && json_bool(member, &is_so) && is_so;
+}
+
+static enum shoal_err refuse_name(struct slice name, struct errbuf *why)
+{
+    return err_set(why, SHOAL_ECONFLICT,
+                   "another node is called \"%.*s\"; give this one a --name of its own, or "
+                   "take that one out by `shoal cluster remove`",
+                   (int)name.len, name.data);
+}
+
+static enum shoal_err rename_node(struct catalog_map *m, size_t at, struct slice name,
+                                  struct errbuf *why)
+{
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        if (i != at && slice_is(name, m->nodes[i].name)) {
+            return refuse_name(name, why);
+        }
+    }
+    char *copy = mem_strndup(name.data, name.len);
+    if (copy == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    mem_free(m->nodes[at].name);
+    m->nodes[at].name = copy;
+    return SHOAL_OK;
+}
+
+static enum shoal_err come_back(struct catalog_map *m, size_t at, const struct join *j,
+                                struct errbuf *why)
+{
+    m->nodes[at].can_seat = j->can_seat;
+    m->nodes[at].is_lost = false;
+    const enum shoal_err rc = j->renames ? rename_node(m, at, j->name, why) : SHOAL_OK;
+    return rc == SHOAL_OK ? catalog_map_set_url(m, at, j->url) : rc;
+}
+
+static enum shoal_err admit(struct catalog_map *m, const struct join *j, uint64_t *value,
+                            struct errbuf *why)
+{
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        if (slice_is(j->identity, m->nodes[i].identity)) {
+            *value = m->nodes[i].id;
+            return come_back(m, i, j, why);
+        }
+        if (slice_is(j->name, m->nodes[i].name)) {
+            return refuse_name(j->name, why);
+        }
+    }
+    if (m->nodes_len == CATALOG_NODES_MAX) {
+        return err_set(why, SHOAL_EFULL, "%d nodes have joined already", CATALOG_NODES_MAX);
+    }
+    const enum shoal_err rc = catalog_map_add_node(m, m->next_node, j->name, j->identity, j->url);
+    if (rc == SHOAL_OK) {
+        m->nodes[m->nodes_len - 1].can_seat = j->can_seat;
+        *value = m->next_node++;
+    }
+    return rc;
+}
+
+enum shoal_err catalog_join_apply(struct catalog_map *m, struct json_value command, uint64_t *value,
+                                  struct errbuf *why)
+{
+    struct join j = { .can_seat = is_set(command, "can_seat"),
+                      .renames = is_set(command, "renames") };
+    if (!get_string(command, "name", &j.name) || j.name.len == 0 || j.name.len > CATALOG_NAME_MAX ||
+        !get_string(command, "identity", &j.identity) || j.identity.len == 0 ||
+        !get_string(command, "url", &j.url)) {
+        return err_set(why, SHOAL_EPROTO, "the join command lacks its name, identity or address");
+    }
+    const enum shoal_err rc = admit(m, &j, value, why);
+    return rc == SHOAL_OK && catalog_is_expelled(m, catalog_map_node(m, *value)->identity)
+               ? err_set(why, SHOAL_ECONFLICT, "the cluster was recovered without this node")
+               : rc;
+}

@@ -1,0 +1,12 @@
+/* Joining, in the catalog: a node is registered, or says where it listens now. catalog.h has the
+ * commands, and membership.h who sends them when. Private to the catalog. */
+#ifndef SHOAL_SERVER_CATALOG_JOIN_H
+#define SHOAL_SERVER_CATALOG_JOIN_H
+
+#include "server/catalog/catalog.h"
+
+/* *value is the node's id. */
+enum shoal_err catalog_join_apply(struct catalog_map *m, struct json_value command, uint64_t *value,
+                                  struct errbuf *why);
+
+#endif

@@ -1,0 +1,384 @@
+#include "server/catalog/catalog_recovery.h"
+
+#include "base/arena.h"
+#include "server/catalog/catalog_group.h"
+#include "server/catalog/catalog_map.h"
+#include "server/catalog/catalog_replicas.h"
+#include "server/catalog/catalog_split.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* Each is more than the lost copies can have given out unseen. */
+#define SHARD_JUMP (UINT64_C(1) << 16)
+#define MEMBER_JUMP 100u
+
+static bool is_lost(const struct catalog_recovery *r, uint64_t node)
+{
+    bool found = false;
+    for (size_t i = 0; i < r->lost_len && !found; i++) {
+        found = r->lost[i] == node;
+    }
+    return found;
+}
+
+static bool is_touched(const struct catalog_recovery *r, const struct catalog_shard *shard)
+{
+    bool found = false;
+    for (size_t i = 0; i < shard->replicas_len && !found; i++) {
+        found = is_lost(r, shard->replicas[i].node);
+    }
+    return found;
+}
+
+/* --- planning --------------------------------------------------------------------------------- */
+
+struct quorum {
+    size_t voters;
+    size_t survivors;
+};
+
+/* While replicas move, the group may have the voters from before or those from after. */
+static struct quorum count(const struct catalog_recovery *r, const struct catalog_shard *shard,
+                           bool after)
+{
+    struct quorum q = { 0 };
+    for (size_t i = 0; i < shard->replicas_len; i++) {
+        const struct catalog_replica *replica = &shard->replicas[i];
+        const bool votes = after ? !replica->leaves : !replica->comes;
+        q.voters += votes;
+        q.survivors += votes && !replica->is_gone && !is_lost(r, replica->node);
+    }
+    return q;
+}
+
+static bool is_further(const struct replica_position *a, const struct replica_position *b)
+{
+    return a->term != b->term ? a->term > b->term : a->index > b->index;
+}
+
+/* Raft's own rule for elections chooses the heir. *is_stuck: the shard needs one. */
+static enum shoal_err plan_shard(const struct catalog_recovery *r,
+                                 const struct catalog_shard *shard, recovery_ask_fn *ask, void *arg,
+                                 struct recovery_shard *out, bool *is_stuck, struct errbuf *why)
+{
+    const struct quorum before = count(r, shard, false);
+    const struct quorum after = count(r, shard, true);
+    const bool had_majority = before.survivors * 2 > before.voters;
+    *is_stuck = is_touched(r, shard) && (!had_majority || after.survivors * 2 <= after.voters);
+    struct replica_position best = { 0 };
+    bool is_led = false;
+    for (size_t i = 0; i < shard->replicas_len && *is_stuck; i++) {
+        const struct catalog_replica *replica = &shard->replicas[i];
+        struct replica_position position = { 0 };
+        if (replica->is_gone || is_lost(r, replica->node)) {
+            continue;
+        }
+        const enum shoal_err rc = ask(arg, replica->node, shard->id, &position, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        is_led = is_led || position.is_led;
+        if (position.index > 0 && (out->heir == NULL || is_further(&position, &best))) {
+            best = position;
+            out->heir = replica;
+        }
+    }
+    *is_stuck = *is_stuck && !(had_majority && is_led);
+    const bool is_whole = before.survivors * 2 >= before.voters &&
+                          after.survivors * 2 >= after.voters;
+    out->loss = out->heir == NULL ? RECOVERY_EMPTY : is_whole ? RECOVERY_WHOLE : RECOVERY_PARTIAL;
+    return SHOAL_OK;
+}
+
+enum shoal_err catalog_recovery_plan(struct catalog_recovery *r, const struct catalog_map *m,
+                                     recovery_ask_fn *ask, void *arg, struct arena *arena,
+                                     struct errbuf *why)
+{
+    size_t len = 1;
+    for (size_t i = 0; i < m->collections_len; i++) {
+        len += m->collections[i]->shards_len;
+    }
+    r->epoch = m->epoch;
+    r->shards_len = 0;
+    r->shards = arena_array(arena, len, sizeof(*r->shards));
+    if (r->shards == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < m->collections_len; i++) {
+        const struct catalog_collection *c = m->collections[i];
+        for (size_t s = 0; s < catalog_serving_len(c) && !catalog_is_pending(c); s++) {
+            struct recovery_shard *next = &r->shards[r->shards_len];
+            bool is_stuck = false;
+            *next = (struct recovery_shard){ .of = c, .number = s };
+            const enum shoal_err rc = plan_shard(r, &c->shards[s], ask, arg, next, &is_stuck, why);
+            if (rc != SHOAL_OK) {
+                return err_prefix(why, rc, "shard %zu of `%s`", s, c->name);
+            }
+            r->shards_len += is_stuck;
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* "heirs" is one flat list, in the order of the map: a shard's id, then its heir's member or 0. */
+enum shoal_err catalog_command_recover(struct buf *out, const struct catalog_recovery *r)
+{
+    struct json_writer w;
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    json_member_str(&w, "do", "recover");
+    json_member_u64(&w, "epoch", r->epoch);
+    json_member_u64(&w, "founder", r->founder);
+    json_key(&w, "lost");
+    json_begin_array(&w);
+    for (size_t i = 0; i < r->lost_len; i++) {
+        json_put_u64(&w, r->lost[i]);
+    }
+    json_end_array(&w);
+    json_key(&w, "heirs");
+    json_begin_array(&w);
+    for (size_t i = 0; i < r->shards_len; i++) {
+        const struct recovery_shard *s = &r->shards[i];
+        json_put_u64(&w, s->of->shards[s->number].id);
+        json_put_u64(&w, s->heir == NULL ? 0 : s->heir->member);
+    }
+    json_end_array(&w);
+    json_end_object(&w);
+    return out->failed;
+}
+
+/* --- what a map tells ------------------------------------------------------------------------- */
+
+bool catalog_is_heir(const struct catalog_shard *shard, uint64_t node)
+{
+    bool is_heir = shard->replicas_len > 1;
+    for (size_t i = 0; i < shard->replicas_len && is_heir; i++) {
+        const struct catalog_replica *r = &shard->replicas[i];
+        is_heir = r->node == node ? !r->comes && !r->leaves : r->is_gone;
+    }
+    return is_heir && catalog_shard_on(shard, node) != NULL;
+}
+
+bool catalog_is_expelled(const struct catalog_map *m, const char *identity)
+{
+    const uint64_t id = m->expelled_len == 0 ? 0 : catalog_cluster_id(identity);
+    bool found = false;
+    for (size_t i = 0; i < m->expelled_len && !found; i++) {
+        found = m->expelled[i] == id;
+    }
+    return found;
+}
+
+void catalog_expelled_print(struct json_writer *w, const struct catalog_map *m)
+{
+    if (m->expelled_len == 0) {
+        return;
+    }
+    json_key(w, "expelled");
+    json_begin_array(w);
+    for (size_t i = 0; i < m->expelled_len; i++) {
+        json_put_u64(w, m->expelled[i]);
+    }
+    json_end_array(w);
+}
+
+static size_t read_numbers(struct json_value object, const char *key,
+                           uint64_t out[CATALOG_NODES_MAX])
+{
+    struct json_value list;
+    struct json_value v;
+    size_t len = 0;
+    if (!json_get(object, key, &list) || json_kind(list) != JSON_ARRAY) {
+        return 0;
+    }
+    for (struct json_iter it = json_iter(list);
+         len < CATALOG_NODES_MAX && json_next(&it, NULL, &v);) {
+        len += json_u64(v, &out[len]);
+    }
+    return len;
+}
+
+void catalog_expelled_parse(struct json_value map, struct catalog_map *m)
+{
+    m->expelled_len = read_numbers(map, "expelled", m->expelled);
+}
+
+/* --- applying --------------------------------------------------------------------------------- */
+
+/* The oldest entry makes room. */
+static void expel(struct catalog_map *m, const char *identity)
+{
+    if (catalog_is_expelled(m, identity)) {
+        return;
+    }
+    if (m->expelled_len == CATALOG_NODES_MAX) {
+        memmove(m->expelled, m->expelled + 1, --m->expelled_len * sizeof(*m->expelled));
+    }
+    m->expelled[m->expelled_len++] = catalog_cluster_id(identity);
+}
+
+static enum shoal_err refuse_changed(struct errbuf *why)
+{
+    return err_set(why, SHOAL_ECONFLICT, "the cluster has changed meanwhile; repeat the recovery");
+}
+
+/* Returns false if the member is no surviving replica of the shard. */
+static bool keep_heir(struct catalog_shard *shard, const struct catalog_recovery *r, uint64_t heir)
+{
+    uint64_t members[CATALOG_REPLICAS_MAX];
+    bool is_found = false;
+    shard->wanted = shard->wanted != 0 ? shard->wanted : catalog_shard_members(shard, members);
+    for (size_t i = 0; i < shard->replicas_len; i++) {
+        struct catalog_replica *replica = &shard->replicas[i];
+        const bool is_heir = replica->member == heir && !replica->is_gone &&
+                             !is_lost(r, replica->node);
+        replica->comes = false;
+        replica->leaves = !is_heir;
+        replica->is_gone = !is_heir;
+        is_found = is_found || is_heir;
+    }
+    return is_found;
+}
+
+static void begin_empty(struct catalog_map *m, struct catalog_shard *shard)
+{
+    const struct catalog_shard lost = *shard;
+    uint64_t members[CATALOG_REPLICAS_MAX];
+    const size_t wanted = lost.wanted != 0 ? lost.wanted : catalog_shard_members(&lost, members);
+    catalog_replicas_deal(m, NULL, 0, wanted, shard, 1);
+    shard->wanted = wanted;
+    shard->key = lost.key;
+    shard->slots_end = lost.slots_end;
+}
+
+/* The heirs of the command, taken one after the other. */
+struct heirs {
+    struct json_iter rest;
+    uint64_t shard; /* 0: none is left */
+    uint64_t member;
+};
+
+static void next_heir(struct heirs *h)
+{
+    struct json_value v;
+    const bool is_there = json_next(&h->rest, NULL, &v) && json_u64(v, &h->shard) &&
+                          json_next(&h->rest, NULL, &v) && json_u64(v, &h->member);
+    h->shard = is_there ? h->shard : 0;
+}
+
+static bool is_collection_touched(const struct catalog_recovery *r,
+                                  const struct catalog_collection *c)
+{
+    bool found = false;
+    for (size_t s = 0; s < c->shards_len && !found; s++) {
+        found = is_touched(r, &c->shards[s]);
+    }
+    return found;
+}
+
+static enum shoal_err recover_collection(struct catalog_map *m, size_t at,
+                                         const struct catalog_recovery *r, struct heirs *heirs,
+                                         struct errbuf *why)
+{
+    struct catalog_collection *c = catalog_map_change(m, at);
+    if (c == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    if (is_collection_touched(r, c)) {
+        catalog_split_cancel(c);
+    }
+    for (size_t s = 0; s < c->shards_len; s++) {
+        struct catalog_shard *shard = &c->shards[s];
+        shard->members += r->founder != 0 ? MEMBER_JUMP : 0;
+        if (shard->id != heirs->shard) {
+            continue;
+        }
+        if (heirs->member == 0) {
+            begin_empty(m, shard);
+        } else if (!keep_heir(shard, r, heirs->member)) {
+            return refuse_changed(why);
+        }
+        next_heir(heirs);
+    }
+    catalog_map_revise(m, c);
+    return SHOAL_OK;
+}
+
+static enum shoal_err found_group(struct catalog_map *m, const struct catalog_recovery *r,
+                                  struct errbuf *why)
+{
+    if (m->cluster == 0) {
+        return err_set(why, SHOAL_EUNSUPPORTED,
+                       "the last map came from an earlier version, and does not name its cluster");
+    }
+    if (catalog_map_node(m, r->founder) == NULL || is_lost(r, r->founder)) {
+        return refuse_changed(why);
+    }
+    const uint64_t member = m->group.seats.members + MEMBER_JUMP;
+    catalog_group_release(&m->group);
+    m->next_shard += SHARD_JUMP;
+    m->group = (struct catalog_group){
+        .cluster = m->cluster,
+        .revision = m->epoch + 1,
+        .seats = { .replicas_len = 1,
+                   .members = member,
+                   .replicas = { { .node = r->founder, .member = member } } },
+    };
+    return SHOAL_OK;
+}
+
+/* Returns false if no node would be left. */
+static bool expel_lost(struct catalog_map *m, const struct catalog_recovery *r)
+{
+    bool some_stay = false;
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        struct catalog_node *n = &m->nodes[i];
+        if (is_lost(r, n->id)) {
+            n->leaves = true;
+            n->is_lost = true;
+            expel(m, n->identity);
+        }
+        some_stay = some_stay || !n->leaves;
+    }
+    for (size_t i = 0; i < m->nodes_len && !some_stay; i++) { /* Those that were to leave stay. */
+        m->nodes[i].leaves = catalog_is_expelled(m, m->nodes[i].identity);
+    }
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        some_stay = some_stay || !m->nodes[i].leaves;
+    }
+    return some_stay;
+}
+
+enum shoal_err catalog_recovery_apply(struct catalog_map *m, struct json_value command,
+                                      struct errbuf *why)
+{
+    struct catalog_recovery r = { 0 };
+    struct json_value list;
+    if (!json_get_u64(command, "epoch", &r.epoch) ||
+        !json_get_u64(command, "founder", &r.founder) || !json_get(command, "heirs", &list) ||
+        json_kind(list) != JSON_ARRAY) {
+        return err_set(why, SHOAL_EPROTO, "the recover command lacks its epoch, founder or heirs");
+    }
+    r.lost_len = read_numbers(command, "lost", r.lost);
+    if ((r.founder != 0 && r.epoch != m->epoch) || !expel_lost(m, &r)) {
+        return refuse_changed(why);
+    }
+    m->epoch += r.founder != 0 ? CATALOG_EPOCH_JUMP : 0;
+    enum shoal_err rc = r.founder != 0 ? found_group(m, &r, why) : SHOAL_OK;
+    struct heirs heirs = { .rest = json_iter(list) };
+    next_heir(&heirs);
+    for (size_t i = 0; i < m->collections_len && rc == SHOAL_OK;) {
+        const struct catalog_collection *c = m->collections[i];
+        const bool is_touched = is_collection_touched(&r, c);
+        if (is_touched && catalog_is_pending(c)) {
+            catalog_map_remove_collection(m, i);
+            continue;
+        }
+        if (is_touched || r.founder != 0) {
+            rc = recover_collection(m, i, &r, &heirs, why);
+        }
+        i++;
+    }
+    return rc == SHOAL_OK && heirs.shard != 0 ? refuse_changed(why) : rc;
+}
