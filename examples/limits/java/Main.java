@@ -23,7 +23,8 @@ public final class Main {
     public static void main(String[] args) throws Exception {
         Server server = new Server(Integer.parseInt(args[1]));
         ServletContextHandler context = new ServletContextHandler();
-        LimitsFilter limits = new LimitsFilter(URI.create(args[0]), "", "api=requests:2/h",
+        String apiKey = System.getenv().getOrDefault("SHOAL_API_KEY", "");
+        LimitsFilter limits = new LimitsFilter(URI.create(args[0]), apiKey, "api=requests:2/h",
                 request -> "java " + request.getHeader("X-Customer"));
         context.addFilter(new FilterHolder(limits), "/*", EnumSet.of(DispatcherType.REQUEST));
         context.addServlet(new ServletHolder(new Hello()), "/");

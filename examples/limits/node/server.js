@@ -4,7 +4,8 @@ import { hello } from './hello.js';
 import { limits } from './limits.js';
 
 const [url, address] = process.argv.slice(2);
-const twice = limits({ url, rules: 'api=requests:2/h' }, (m) => `node ${m.get('customer')[0]}`);
+const options = { url, apiKey: process.env.SHOAL_API_KEY, rules: 'api=requests:2/h' };
+const twice = limits(options, (m) => `node ${m.get('customer')[0]}`);
 const server = new grpc.Server({ interceptors: [twice] });
 server.addService(hello, { greet: (call, reply) => reply(null, `hello ${call.request}`) });
 server.bindAsync(address, grpc.ServerCredentials.createInsecure(), (error) => {
