@@ -163,6 +163,16 @@ def test_a_jwt_opens_what_it_names(cluster: list[Shoald]) -> None:
     assert statuses({"value_exists": gone}) == [401] * 5
 
 
+def test_a_jwt_with_rw_makes_payload_indexes(cluster: list[Shoald]) -> None:
+    index = {"field_name": "a", "field_schema": "keyword"}
+    for grant, status in (({"access": "r"}, 403), ({"access": "prw"}, 403),
+                          ({"access": "rw", "payload": {"a": "b"}}, 403), ({"access": "rw"}, 200)):
+        jwt = token({"access": [{"collection": "notes2", **grant}]})
+        assert ask(cluster[0], jwt, "PUT", "/collections/notes2/index", index)[0] == status
+        assert ask(cluster[0], jwt, "DELETE", "/collections/notes2/index/a")[0] == status
+        assert ask(cluster[0], jwt, "DELETE", "/collections/notes2")[0] == 403
+
+
 def test_a_jwt_confines_to_payloads(cluster: list[Shoald]) -> None:
     scope = {"collection": "notes", "access": "rw", "payload": {"user": 42, "team": "red"}}
     jwt = token({"access": [scope]})

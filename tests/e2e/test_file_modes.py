@@ -18,28 +18,28 @@ def mode(path):
     return path.stat().st_mode & 0o7777
 
 
-def run_server(folder):
-    """Leaves data, a snapshot, a backup and both logs."""
+def server_in(folder):
     given = ["--backup-to", folder / "backups", "--audit-log", folder / "audit",
              "--request-log", folder / "requests"]
-    with Shoald(folder / "data", args=given) as server:
-        server.call("PUT", "/collections/c", {"vectors": {"size": 1, "distance": "Dot"}})
+    return Shoald(folder / "data", args=given)
+
+
+def test_all_that_a_server_writes_is_private(tmp_path):
+    with server_in(tmp_path) as server:
+        server.ok("PUT", "/collections/c", {"vectors": {"size": 1, "distance": "Dot"}})
         server.ok("PUT", "/collections/c/points?wait=true", {"points": [{"id": 1, "vector": [1]}]})
         server.ok("POST", "/v1/collections/c/optimize")
         server.ok("POST", "/collections/c/snapshots")
         server.ok("POST", "/v1/snapshots")
-    return [folder / name for name in ("data", "backups", "audit", "requests")]
-
-
-def test_all_that_a_server_writes_is_private(tmp_path):
-    tops = run_server(tmp_path)
+    tops = [tmp_path / name for name in ("data", "backups", "audit", "requests")]
     assert [mode(top) for top in tops] == [0o700, 0o700, 0o600, 0o600]
     below = [path for top in tops[:2] for path in top.rglob("*")]
     assert len(below) > 10
-    assert [path for path in below if mode(path) & (0o077 if path.is_dir() else 0o007)] == []
+    assert [path for path in below if mode(path) & 0o077] == []
     for top in tops:  # as earlier versions left them
         top.chmod(0o755 if top.is_dir() else 0o644)
-    assert [mode(top) for top in run_server(tmp_path)] == [0o700, 0o700, 0o600, 0o600]
+    with server_in(tmp_path):
+        assert [mode(top) for top in tops] == [0o700, 0o700, 0o600, 0o600]
 
 
 @pytest.mark.parametrize(("before", "after"), [

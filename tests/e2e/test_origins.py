@@ -39,7 +39,9 @@ def test_a_foreign_page_neither_reads_nor_deletes(tmp_path, given):
         assert ask(server, "OPTIONS", {**local, **PREFLIGHT}) == (204, not given)
 
 
-@pytest.mark.parametrize("given", [["--api-key", "k"]])
+@pytest.mark.parametrize("given", [
+    ["--api-key", "k"], ["--cors"], ["--cors=true"], ["--cors", "true"],
+    ["--allow-hosts", "other.example"]])
 def test_the_operator_lets_a_page_in(tmp_path, given):
     with Shoald(tmp_path / "data", args=given) as server:
         assert ask(server, "OPTIONS", {**PAGE, **REBOUND, **PREFLIGHT}) == (204, True)
