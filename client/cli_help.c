@@ -54,6 +54,8 @@ static const struct usage {
       "divides a shard into 2 new ones, or more, while it serves" },
     { "cluster drain NODE", "moves all shards off a node, which stays and takes no others" },
     { "cluster remove NODE", "takes a node out of the cluster; its shards move to the others" },
+    { "cluster recover",
+      "after most nodes are lost for good: says what may be missing, and goes on with the rest" },
     { "cluster cancel", "gives up all that is planned; nodes that were drained take shards again" },
     { "limits [TENANT]", "shows who has used most of what the rate limits hold" },
     { "tenant create NAME", "begins a tenant: who has keys, limits and points of its own" },

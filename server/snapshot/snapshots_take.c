@@ -60,7 +60,7 @@ enum shoal_err snapshots__files(struct snapshots *s, const struct catalog_map *m
     }
     const struct catalog_node *n = catalog_map_node(m, node);
     return n == NULL ? err_set(why, SHOAL_ECORRUPT, "a shard lies on a node that is not known")
-                     : peers_get(s->config.peers, n->url, &out->peer, why);
+                     : peers_get(s->config.peers, catalog_node_address(n).text, &out->peer, why);
 }
 
 void snapshots__files_release(struct shard_files *f)
