@@ -126,9 +126,10 @@ enum shoal_err catalog_restore_tenants(const struct catalog_restore *r, struct e
     struct catalog_map *m = directory_map(r->directory);
     enum shoal_err rc = SHOAL_OK;
     /* The list is gone through twice: for tenants without a parent, and then for the others. */
-    for (size_t i = 0; i < 2 * r->saved->tenants_len && rc == SHOAL_OK; i++) {
-        const struct catalog_tenant *t = r->saved->tenants[i % r->saved->tenants_len];
-        if ((t->parent[0] == '\0') != (i < r->saved->tenants_len)) {
+    const size_t len = r->saved->tenants_len;
+    for (size_t i = 0; i < 2 * len && rc == SHOAL_OK; i++) {
+        const struct catalog_tenant *t = r->saved->tenants[i < len ? i : i - len];
+        if ((t->parent[0] == '\0') != (i < len)) {
             continue;
         }
         rc = catalog_tenants_find(m, slice_from_str(t->name)) != NULL ? SHOAL_EEXISTS
