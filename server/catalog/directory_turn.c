@@ -77,7 +77,8 @@ enum shoal_err directory__give_turn(struct directory *d, struct catalog *c, stru
         return err_set(why, SHOAL_ENOTLEADER, "another copy of the catalog leads");
     }
     mutex_lock(&d->mutex);
-    const bool is_alone = d->map->group.cluster == 0 && d->map->nodes_len <= 1;
+    /* The first term has no earlier leader whose turns could still last. */
+    const bool is_alone = term == 1 || (d->map->group.cluster == 0 && d->map->nodes_len <= 1);
     directory__lead_turns(d, term);
     *value = turns_ask(&d->turns, &request, is_alone, clock_mono_ns(d->config.clock));
     mutex_unlock(&d->mutex);
