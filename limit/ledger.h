@@ -26,6 +26,8 @@
 #define LEDGER_HELD_PERCENT 2 /* or one unit, where that is more */
 #define LEDGER_IDLE_S 300u
 #define LEDGER_ASKS_MAX 64 /* in one message */
+/* A process sends no more, since a new guest also takes one of its tenant's share. */
+#define LEDGER_BATCH (LEDGER_ASKS_MAX / 2)
 
 /* All of it is about one budget in one day or month. */
 struct ledger_ask {
@@ -38,6 +40,9 @@ struct ledger_ask {
     uint64_t need; /* a request waits for so much; 0: none does */
     uint64_t want; /* 0: nothing; else at least `need` */
     bool some;     /* less than `need` will do */
+    /* Of a guest: the budget in which the ledger counts the guests of its tenant, so that no tenant
+     * fills it. 0: it is no guest. */
+    uint64_t share;
 };
 
 struct ledger_grant {

@@ -29,6 +29,13 @@ static uint64_t budget_of(enum limit_kind kind, struct slice name, const struct 
     return strtoull(hex, NULL, 16);
 }
 
+/* No rule has this name, so no name has this budget. */
+static uint64_t share_of(struct slice guest)
+{
+    static const struct limit_rule guests = { .name = "(guests)" };
+    return budget_of(LIMIT_TENANT, limit__tenant_of(guest), &guests);
+}
+
 bool ledger_name_budget(enum limit_kind kind, struct slice name, const struct limit_rule *rule,
                         uint64_t now_s, struct ledger_ask *out)
 {
@@ -62,6 +69,7 @@ static void ask_of(struct ledger_round *r, struct local_bucket *p)
             continue;
         }
         ask->budget = budget_of(p->kind, slice_make(p->name, p->name_len), rule);
+        ask->share = p->kind == LIMIT_GUEST ? share_of(slice_make(p->name, p->name_len)) : 0;
         r->places[r->len++] = (struct ledger_place){
             .hash = p->hash, .serial = p->serial, .rule = i, .ends_s = ask->ends_s
         };

@@ -9,6 +9,8 @@
 
 /* Numbers of one taking in a command: budget, end, quota, back, owed, amount. */
 #define TAKING_LEN 6
+/* A tenant gets so many guests whatever other tenants have, up to the reserve. */
+#define GUESTS_SMALL 100
 
 /* --- the list --------------------------------------------------------------------------------- */
 
@@ -95,15 +97,24 @@ static enum shoal_err draft(const struct catalog_map *m, uint64_t now_s, struct 
     return SHOAL_OK;
 }
 
-/* NULL: there is no room for another one. */
-static struct catalog_ledger_entry *entry_of(struct ledger_draft *d, uint64_t budget,
-                                             uint64_t ends_s)
+/* NULL: there is none. */
+static struct catalog_ledger_entry *known_entry(struct ledger_draft *d, uint64_t budget,
+                                                uint64_t ends_s)
 {
     struct catalog_ledger *l = d->next;
     struct catalog_ledger_entry *found = find(l->list, d->sorted_len, budget, ends_s);
     for (size_t i = d->sorted_len; i < l->len && found == NULL; i++) {
         found = l->list[i].budget == budget && l->list[i].ends_s == ends_s ? &l->list[i] : NULL;
     }
+    return found;
+}
+
+/* NULL: there is no room for another one. */
+static struct catalog_ledger_entry *entry_of(struct ledger_draft *d, uint64_t budget,
+                                             uint64_t ends_s)
+{
+    struct catalog_ledger *l = d->next;
+    struct catalog_ledger_entry *found = known_entry(d, budget, ends_s);
     if (found == NULL && l->len < CATALOG_LEDGER_MAX) {
         assert(l->len < d->sorted_len + LEDGER_ASKS_MAX);
         found = &l->list[l->len++];
@@ -153,6 +164,35 @@ static uint64_t portion(const struct ledger_ask *ask, uint64_t left)
     return ask->some ? left : 0;
 }
 
+static void put_taking(struct json_writer *w, const struct ledger_ask *ask, uint64_t amount)
+{
+    const uint64_t numbers[TAKING_LEN] = { ask->budget, ask->ends_s, ask->quota,
+                                           ask->back,   ask->owed,   amount };
+    for (size_t n = 0; n < TAKING_LEN; n++) {
+        json_put_u64(w, numbers[n]);
+    }
+}
+
+/* Counts a new guest in its tenant's share, by an ordinary taking, so that copies of any version
+ * apply it alike. False: the tenant has its share. The rule is that of base/shares.h, within what
+ * the budgets of tenants leave. */
+static bool admit_guest(struct ledger_draft *d, const struct ledger_ask *ask, struct json_writer *w)
+{
+    const struct catalog_ledger_entry *counted = known_entry(d, ask->share, ask->ends_s);
+    const uint64_t held = counted == NULL ? 0 : counted->taken;
+    const size_t used = d->next->len;
+    if ((held >= CATALOG_LEDGER_GUESTS_MAX || held + used >= 2 * CATALOG_LEDGER_GUESTS_MAX) &&
+        (held >= GUESTS_SMALL || used >= CATALOG_LEDGER_MAX - CATALOG_LEDGER_RESERVED)) {
+        return false;
+    }
+    entry_of(d, ask->share, ask->ends_s)->taken++;
+    put_taking(w,
+               &(struct ledger_ask){
+                   .budget = ask->share, .ends_s = ask->ends_s, .quota = CATALOG_LEDGER_MAX },
+               1);
+    return true;
+}
+
 enum shoal_err catalog_ledger_lend(const struct catalog_map *m, const struct ledger_ask *asks,
                                    size_t len, uint64_t now_s, struct ledger_grant *grants,
                                    struct buf *command, struct errbuf *why)
@@ -169,6 +209,12 @@ enum shoal_err catalog_ledger_lend(const struct catalog_map *m, const struct led
     json_begin_array(&w);
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
         const struct ledger_ask *ask = &asks[i];
+        assert(ask->share == 0 || len <= LEDGER_BATCH);
+        if (ask->share != 0 && known_entry(&d, ask->budget, ask->ends_s) == NULL &&
+            !admit_guest(&d, ask, &w)) {
+            grants[i] = (struct ledger_grant){ .amount = 0 };
+            continue;
+        }
         struct catalog_ledger_entry *e = entry_of(&d, ask->budget, ask->ends_s);
         if (e == NULL) {
             rc = err_set(why, SHOAL_EFULL, "the catalog counts %u quotas already",
@@ -180,11 +226,7 @@ enum shoal_err catalog_ledger_lend(const struct catalog_map *m, const struct led
         const uint64_t amount = portion(ask, left);
         e->taken += amount;
         grants[i] = (struct ledger_grant){ .amount = amount, .left = left - amount };
-        const uint64_t numbers[TAKING_LEN] = { ask->budget, ask->ends_s, ask->quota,
-                                               ask->back,   ask->owed,   amount };
-        for (size_t n = 0; n < TAKING_LEN; n++) {
-            json_put_u64(&w, numbers[n]);
-        }
+        put_taking(&w, ask, amount);
     }
     json_end_array(&w);
     json_end_object(&w);

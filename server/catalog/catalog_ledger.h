@@ -15,6 +15,9 @@
 
 /* Of all days and months that are not over. */
 #define CATALOG_LEDGER_MAX 250000u
+/* Guests of one tenant in one day or month, if it is alone; and entries that no guest takes. */
+#define CATALOG_LEDGER_GUESTS_MAX 100000u
+#define CATALOG_LEDGER_RESERVED 25000u
 /* Of its text: three numbers each. */
 #define CATALOG_LEDGER_TEXT_MAX (CATALOG_LEDGER_MAX * 48u)
 /* An entry is dropped so long after its end: so much may the clocks of a cluster differ. */
@@ -36,8 +39,8 @@ struct catalog_ledger {
 /* 0: nothing was taken. */
 uint64_t catalog_ledger_taken(const struct catalog_map *m, uint64_t budget, uint64_t ends_s);
 
-/* What each gets of what is left, and the command that gives it to them. SHOAL_EFULL, SHOAL_ENOMEM.
- */
+/* What each gets of what is left, and the command that gives it to them. A new guest of a
+ * tenant that has its share gets nothing. SHOAL_EFULL, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err catalog_ledger_lend(const struct catalog_map *m,
                                                     const struct ledger_ask *asks, size_t len,
                                                     uint64_t now_s, struct ledger_grant *grants,

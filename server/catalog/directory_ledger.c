@@ -40,6 +40,12 @@ enum shoal_err directory_lend(struct directory *d, const struct ledger_ask *asks
         put_ask(&w, &asks[i]);
     }
     json_end_array(&w);
+    json_key(&w, "shares"); /* a list of its own, which earlier versions neither send nor read */
+    json_begin_array(&w);
+    for (size_t i = 0; i < len; i++) {
+        json_put_u64(&w, asks[i].share);
+    }
+    json_end_array(&w);
     json_end_object(&w);
     enum shoal_err rc = command.failed;
     if (rc == SHOAL_OK) {
@@ -84,8 +90,14 @@ static enum shoal_err read_asks(struct slice command, struct ledger_ask *asks, s
         if (at == ASK_LEN) {
             at = 0;
             asks[(*len)++] = (struct ledger_ask){
-                n[0], n[1], n[2], n[3], n[4], n[5], n[6], n[7] != 0,
+                n[0], n[1], n[2], n[3], n[4], n[5], n[6], n[7] != 0, 0,
             };
+        }
+    }
+    if (fits && *len <= LEDGER_BATCH && json_get(json_root(doc), "shares", &list)) {
+        at = 0;
+        for (struct json_iter it = json_iter(list); fits && json_next(&it, NULL, &v); at++) {
+            fits = at < *len && json_u64(v, &asks[at].share);
         }
     }
     json_free(doc);

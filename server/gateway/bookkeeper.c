@@ -28,9 +28,9 @@ struct bookkeeper {
     bool is_ending;
     /* the thread's own */
     bool is_away; /* the catalog did not answer the last time */
-    struct ledger_place places[LEDGER_ASKS_MAX];
-    struct ledger_ask asks[LEDGER_ASKS_MAX];
-    struct ledger_grant grants[LEDGER_ASKS_MAX];
+    struct ledger_place places[LEDGER_BATCH];
+    struct ledger_ask asks[LEDGER_BATCH];
+    struct ledger_grant grants[LEDGER_BATCH];
 };
 
 /* When a day or a month ends, by the clock that the limiter has. */
@@ -59,7 +59,7 @@ static bool ask(struct bookkeeper *b, bool all)
     struct errbuf why = { 0 };
     const uint64_t asked_ns = clock_mono_ns(b->clock);
     const size_t len = limiter_ledger_asks(b->limiter, asked_ns, clock_wall_ns(b->clock) / NS_PER_S,
-                                           all, b->places, b->asks, LEDGER_ASKS_MAX);
+                                           all, b->places, b->asks, LEDGER_BATCH);
     if (len == 0) {
         return false;
     }
@@ -71,7 +71,7 @@ static bool ask(struct bookkeeper *b, bool all)
         limiter_ledger_answer(b->limiter, &b->places[i], rc == SHOAL_OK ? &b->grants[i] : NULL,
                               mono_of(b, b->places[i].ends_s), clock_mono_ns(b->clock));
     }
-    return len == LEDGER_ASKS_MAX;
+    return len == LEDGER_BATCH;
 }
 
 static void run(void *arg)

@@ -117,6 +117,40 @@ static void test_entries_are_found_and_forgotten(void **state)
     assert_int_equal(f->map->ledger->len, 1);
 }
 
+static uint64_t lend_to_guest(struct fixture *f, uint64_t budget, uint64_t share)
+{
+    struct ledger_ask ask = ask_for(budget, 1);
+    ask.share = share;
+    return lend(f, ask).amount;
+}
+
+/* Makes a ledger of so many entries. The first counts all others as the guests of share 0xa. */
+static void fill(struct fixture *f, size_t len)
+{
+    static struct catalog_ledger_entry entries[CATALOG_LEDGER_MAX];
+    entries[0] = (struct catalog_ledger_entry){ 0xa, TODAY, len - 1 };
+    for (size_t i = 1; i < len; i++) {
+        entries[i] = (struct catalog_ledger_entry){ 1000 + i, TODAY, 1 };
+    }
+    assert_int_equal(catalog_ledger_set(f->map, entries, len), SHOAL_OK);
+}
+
+static void test_the_guests_of_one_tenant_leave_room_for_others(void **state)
+{
+    struct fixture *f = *state;
+    fill(f, CATALOG_LEDGER_GUESTS_MAX);
+    assert_int_equal(lend_to_guest(f, 101, 0xa), 1);
+    assert_int_equal(lend_to_guest(f, 102, 0xa), 0);
+    assert_int_equal(lend_to_guest(f, 101, 0xa), 1); /* who is counted goes on */
+    assert_int_equal(lend_to_guest(f, 103, 0xb), 1);
+    assert_int_equal(lend_to_guest(f, 103, 0xb), 1);
+    assert_int_equal(catalog_ledger_taken(f->map, 0xb, TODAY), 1);
+    fill(f, CATALOG_LEDGER_MAX - CATALOG_LEDGER_RESERVED - 2);
+    assert_int_equal(lend_to_guest(f, 103, 0xb), 1);
+    assert_int_equal(lend_to_guest(f, 104, 0xc), 0);
+    assert_int_equal(lend_to_guest(f, 105, 0), 1); /* a tenant's own quota */
+}
+
 /* Copies of the catalog get it with the map, and other processes do not. */
 static void test_only_copies_of_the_catalog_have_it(void **state)
 {
@@ -218,6 +252,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_no_more_is_lent_than_the_quota, setup, teardown),
         cmocka_unit_test_setup_teardown(test_nothing_is_lent_twice, setup, teardown),
         cmocka_unit_test_setup_teardown(test_entries_are_found_and_forgotten, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_the_guests_of_one_tenant_leave_room_for_others, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_only_copies_of_the_catalog_have_it, setup, teardown),
         cmocka_unit_test(test_it_outlives_the_process_and_is_missed),
     };
