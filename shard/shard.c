@@ -249,6 +249,7 @@ static enum shoal_err open_log(struct shard *s, struct errbuf *why)
         .voters_len = group->voters_len,
         .joins = group->joins,
         .send = group->send,
+        .link_epoch = group->link_epoch,
         .send_arg = group->send_arg,
         .restored = restored,
         .store = s->config.log,
@@ -395,6 +396,13 @@ enum shoal_err shard_receive(struct shard *s, struct slice message)
         atomic_store(&s->has_caught_up, false);
     }
     return rc;
+}
+
+void shard_check_links(struct shard *s)
+{
+    if (s->rlog != NULL) {
+        rlog_check_links(s->rlog);
+    }
 }
 
 bool shard_resign(struct shard *s, const uint64_t *heirs, size_t len)

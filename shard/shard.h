@@ -55,8 +55,9 @@ struct shard_group {
     bool joins;      /* the group was there before it */
     const uint64_t *voters;
     size_t voters_len;
-    /* As struct rlog_config has it. */
+    /* As struct rlog_config has them. */
     void (*send)(void *arg, uint64_t to, struct slice message);
+    rlog_link_epoch *link_epoch;
     void *send_arg; /* outlives the shard, as does the next */
     /* As struct rlog_machine has them. After SHOAL_ECANCELED of `restore`, which shard_open returns
      * as well, the shard is to be opened anew with the directory that was fetched. */
@@ -154,6 +155,8 @@ uint64_t shard_applied(struct shard *s);
 enum shoal_err shard_set_members(struct shard *s, const uint64_t *voters, size_t len);
 /* A message from another replica, as rlog_receive. SHOAL_EUNAVAILABLE: it is out of service. */
 enum shoal_err shard_receive(struct shard *s, struct slice message);
+/* As rlog_check_links. */
+void shard_check_links(struct shard *s);
 
 /* --- writes --------------------------------------------------------------------------------- */
 

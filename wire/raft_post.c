@@ -3,7 +3,6 @@
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "base/thread.h"
-#include "wire/frame.h"
 
 #include <assert.h>
 #include <string.h>
@@ -12,6 +11,7 @@
 /* The largest message fits, with some before it. */
 #define BOX_BYTES_MAX (48u << 20)
 #define FRAME_WAIT_MS 5000u
+#define EPOCH_UNTOLD 1u
 
 struct box {
     struct raft_post *post;
@@ -20,6 +20,8 @@ struct box {
     struct transport_peer *peer;
     struct buf letters; /* for the next frame */
     bool on_the_way;
+    uint64_t epoch;  /* 0: silent */
+    unsigned probes; /* since its last reply */
     struct box *next;
 };
 
@@ -27,6 +29,8 @@ struct raft_post {
     struct raft_post_config config;
     struct mutex mutex; /* guards what follows */
     struct box *boxes;
+    uint64_t epoch;
+    bool has_changed; /* an epoch, since the last probe */
     bool closing;
 };
 
@@ -37,6 +41,7 @@ enum shoal_err raft_post_new(const struct raft_post_config *config, struct raft_
         return SHOAL_ENOMEM;
     }
     (*out)->config = *config;
+    (*out)->epoch = config->seed / 2 + EPOCH_UNTOLD + 1;
     mutex_init(&(*out)->mutex);
     return SHOAL_OK;
 }
@@ -70,7 +75,7 @@ static void on_arrival(void *arg, enum shoal_err rc, struct transport_reply *rep
 static void send_box(struct box *b)
 {
     struct buf frame;
-    if (b->on_the_way || b->post->closing || b->letters.len == 0 || b->peer == NULL) {
+    if (b->on_the_way || b->post->closing || b->peer == NULL) {
         return;
     }
     buf_init(&frame, WIRE_MESSAGE_MAX);
@@ -84,14 +89,31 @@ static void send_box(struct box *b)
     buf_reset(&b->letters); /* lost, if nothing is on the way */
 }
 
+/* 0: the process has refused the frame. */
+static uint64_t epoch_of(const struct transport_reply *reply)
+{
+    struct frame f;
+    if (frame_decode(transport_reply_bytes(reply), &f, NULL) != SHOAL_OK || f.status != SHOAL_OK) {
+        return 0;
+    }
+    return f.raw.len >= sizeof(uint64_t) ? bytes_get_le64(f.raw.data) : EPOCH_UNTOLD;
+}
+
 static void on_arrival(void *arg, enum shoal_err rc, struct transport_reply *reply)
 {
     struct box *b = arg;
-    (void)rc;
+    const uint64_t epoch = rc == SHOAL_OK ? epoch_of(reply) : 0;
     transport_reply_free(reply);
     mutex_lock(&b->post->mutex);
+    if (epoch != 0) {
+        b->post->has_changed = b->post->has_changed || epoch != b->epoch;
+        b->epoch = epoch;
+        b->probes = 0;
+    }
     b->on_the_way = false;
-    send_box(b);
+    if (b->letters.len > 0) {
+        send_box(b);
+    }
     mutex_unlock(&b->post->mutex);
 }
 
@@ -114,14 +136,18 @@ static struct box *find_box(struct raft_post *p, uint64_t process)
     return b;
 }
 
-/* A process may come back under another address. */
-static void find_peer(struct box *b)
+/* A process may come back under another address. False: a frame is on the way, or the process has
+ * no address. */
+static bool find_peer(struct box *b)
 {
     const struct raft_post_config *c = &b->post->config;
     char *url = b->on_the_way ? NULL : c->find_url(c->arg, b->process);
-    if (url == NULL || (b->url != NULL && strcmp(b->url, url) == 0)) {
+    if (url == NULL) {
+        return false;
+    }
+    if (b->url != NULL && strcmp(b->url, url) == 0) {
         mem_free(url);
-        return;
+        return true;
     }
     transport_peer_free(b->peer); /* no call is under way: it does not wait */
     b->peer = NULL;
@@ -131,6 +157,7 @@ static void find_peer(struct box *b)
         mem_free(b->url);
         b->url = NULL; /* with the next letter again */
     }
+    return true;
 }
 
 /* One that finds no room is lost. */
@@ -155,14 +182,65 @@ void raft_post_send(struct raft_post *p, uint64_t process, const struct raft_let
     mutex_lock(&p->mutex);
     struct box *b = find_box(p, process);
     if (b != NULL) {
-        find_peer(b);
+        (void)find_peer(b);
         put_letter(&b->letters, letter);
         send_box(b);
     }
     mutex_unlock(&p->mutex);
 }
 
+/* --- watching --------------------------------------------------------------------------------- */
+
+bool raft_post_probe(struct raft_post *p)
+{
+    mutex_lock(&p->mutex);
+    for (struct box *b = p->boxes; b != NULL; b = b->next) {
+        if (b->epoch != 0 && ++b->probes >= RAFT_PROBES_SILENT) {
+            b->epoch = 0;
+            p->epoch++;
+            p->has_changed = true;
+        }
+        if (find_peer(b)) {
+            send_box(b);
+        }
+    }
+    const bool has_changed = p->has_changed;
+    p->has_changed = false;
+    mutex_unlock(&p->mutex);
+    return has_changed;
+}
+
+uint64_t raft_post_epoch(struct raft_post *p, uint64_t process)
+{
+    uint64_t epoch = 0;
+    mutex_lock(&p->mutex);
+    for (const struct box *b = p->boxes; b != NULL; b = b->next) {
+        epoch = b->process == process ? b->epoch : epoch;
+    }
+    mutex_unlock(&p->mutex);
+    return epoch;
+}
+
+uint64_t raft_post_own_epoch(struct raft_post *p)
+{
+    mutex_lock(&p->mutex);
+    const uint64_t epoch = p->epoch;
+    mutex_unlock(&p->mutex);
+    return epoch;
+}
+
 /* --- receiving -------------------------------------------------------------------------------- */
+
+enum shoal_err raft_post_reply(struct raft_post *p, const struct frame *request, struct buf *out)
+{
+    char epoch[sizeof(uint64_t)];
+    bytes_put_le64(epoch, raft_post_own_epoch(p));
+    const struct frame reply = { .kind = request->kind,
+                                 .is_reply = true,
+                                 .trace_id = request->trace_id,
+                                 .raw = slice_make(epoch, sizeof(epoch)) };
+    return frame_encode(out, &reply);
+}
 
 bool raft_letters_next(struct slice *raw, struct raft_letter *out)
 {

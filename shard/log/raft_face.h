@@ -2,7 +2,8 @@
  *
  * In go ticks, messages and proposals; out come entries to write, messages to send and entries to
  * apply. It does no I/O but one callback that reads old entries, holds no lock, and knows no time
- * but its ticks. The code is Rust in deps/raft/src; it decides nothing that raft-rs does not.
+ * but its ticks. The code is Rust in deps/raft/src; of the log it decides nothing that raft-rs does
+ * not.
  *
  * The log itself lies in log.mdb. The node mirrors what raft-rs reads at every step: the terms of
  * all entries, and the entries that are not applied; the latter at least are in memory twice while
@@ -127,6 +128,12 @@ void raft_node_free(struct raft_node *node); /* NULL is fine */
 bool raft_sink_push(struct raft_sink *sink, const struct log_entry *entry);
 
 void raft_node_tick(struct raft_node *node);
+/* After a tick, while the status says is_idle: the node becomes quiescent, and needs no more ticks.
+ * A leader does so once all members have agreed, but for a minority of these that do not answer. */
+void raft_node_quiesce(struct raft_node *node, const struct raft_ids *silent);
+/* The node has work, and is not idle; a message with work does the same. A follower that
+ * relies on the link takes it that its leader has not been heard for `missed_ticks`. */
+void raft_node_wake(struct raft_node *node, uint32_t missed_ticks);
 /* Stands for election now. The only voter of a group is leader when it returns, if all that it was
  * to write is written. */
 void raft_node_campaign(struct raft_node *node);
@@ -225,6 +232,9 @@ struct raft_node_status {
     uint64_t transferee;   /* to whom the lead is being handed; 0: nobody */
     bool is_leader;
     bool members_change; /* a change of members is not applied yet, perhaps */
+    bool is_idle;        /* the leader offers quiescence */
+    bool is_quiescent;
+    bool relies_on_link; /* it is quiescent, or was so when it last heard its leader */
 };
 void raft_node_status(const struct raft_node *node, struct raft_node_status *out);
 

@@ -47,6 +47,8 @@ static enum shoal_err open_core(struct rlog *log, const struct rlog_config *conf
         .sends_state = config->machine->describe != NULL,
         .read = rlog__read,
         .read_arg = log,
+        .link_epoch = config->link_epoch,
+        .link_arg = config->send_arg,
     };
     struct rlog_stored stored = { .runs = NULL };
     enum shoal_err rc = rlog__load(config, &core, &stored, why);
@@ -404,6 +406,15 @@ enum shoal_err rlog_receive(struct rlog *log, struct slice message)
     rlog__deliver_aside(log);
     mutex_unlock(&log->mutex);
     return rc;
+}
+
+void rlog_check_links(struct rlog *log)
+{
+    mutex_lock(&log->mutex);
+    rlog_core_check_links(&log->core);
+    rlog__run(log);
+    rlog__deliver(log);
+    mutex_unlock(&log->mutex);
 }
 
 void rlog_status(struct rlog *log, struct rlog_status *out)

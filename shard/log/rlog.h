@@ -89,6 +89,11 @@ struct rlog_machine {
     void *arg;
 };
 
+/* The epoch of the link to a member's process, this member's own included. It is 0 while that
+ * process is silent, and changes when it restarts or loses a link itself. Called with the log's
+ * lock held: be short, and call no rlog. */
+typedef uint64_t rlog_link_epoch(void *arg, uint64_t member);
+
 struct rlog_config {
     uint64_t group;         /* 1.. */
     uint64_t node;          /* this replica's id in the group, 1.. */
@@ -108,7 +113,10 @@ struct rlog_config {
     /* Sends a raft message to another member; NULL with a single voter. Must not block. Messages
      * may be lost or come twice. */
     void (*send)(void *arg, uint64_t to, struct slice message);
-    void *send_arg;
+    /* With it an idle group stops its heartbeats, and rlog_check_links must follow each change of
+     * an epoch. NULL: the group stays awake. */
+    rlog_link_epoch *link_epoch;
+    void *send_arg; /* of both */
 };
 
 /* Loads the group (or begins it) and replays what the machine has not applied.
@@ -186,6 +194,9 @@ bool rlog_resign(struct rlog *log, const uint64_t *heirs, size_t len);
  * the group. Also from another group's `send`. */
 enum shoal_err rlog_receive(struct rlog *log, struct slice message);
 
+/* Wakes a quiescent member if the epoch of a link that it relies on has changed. */
+void rlog_check_links(struct rlog *log);
+
 struct rlog_status {
     uint64_t term, leader, last_index, committed_index, applied_index, first_index;
     /* Of the last entry that is synced. The member with the greatest term, and of those with the
@@ -195,6 +206,7 @@ struct rlog_status {
     uint64_t lead_index;    /* a leader that has applied this has applied all of earlier terms;
                                UINT64_MAX: this member does not lead */
     bool has_forgotten;     /* entries that it has acknowledged: its log is an older copy */
+    bool is_quiescent;      /* the group is idle, and this member has no ticks */
     enum shoal_err stopped; /* SHOAL_OK while it works */
 };
 void rlog_status(struct rlog *log, struct rlog_status *out);

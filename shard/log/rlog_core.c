@@ -207,6 +207,7 @@ enum shoal_err rlog__refusal(const struct rlog_core *c, const struct raft_node_s
 enum shoal_err rlog_core_propose(struct rlog_core *c, struct rlog_proposal *p, uint64_t now_ns)
 {
     struct raft_node_status s;
+    raft_node_wake(c->node, 0); /* also a follower: the writer may have found the leader dead */
     raft_node_status(c->node, &s);
     const enum shoal_err rc = rlog__refusal(c, &s);
     if (rc != SHOAL_OK) {
@@ -241,14 +242,24 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message)
     return is_busy ? SHOAL_EBUSY : SHOAL_OK;
 }
 
+static bool needs_ticks(const struct rlog_core *c)
+{
+    struct raft_node_status s;
+    if (is_alone(c) || is_forcing(c) || c->apply_retry.due_ns != 0) {
+        return false;
+    }
+    raft_node_status(c->node, &s);
+    return !s.is_quiescent;
+}
+
 /* One tick at most: a member that was held up must not find its leader missed at once. */
 void rlog_core_tick(struct rlog_core *c, uint64_t now_ns)
 {
-    if (c->stopped == SHOAL_OK && !is_alone(c) && !is_forcing(c) && c->apply_retry.due_ns == 0 &&
-        now_ns >= c->tick_due_ns) {
+    if (c->stopped == SHOAL_OK && now_ns >= c->tick_due_ns && needs_ticks(c)) {
         raft_node_tick(c->node);
         c->ticks++;
         stand_in_turn(c);
+        rlog__quiesce(c);
         c->tick_due_ns = now_ns + c->config.tick_ns;
     }
 }
@@ -280,7 +291,7 @@ uint64_t rlog_core_due_ns(const struct rlog_core *c)
         (c->write == WRITE_RESTORE && c->work == RLOG_NOTHING)) {
         sooner(&due_ns, c->write_retry.due_ns);
     }
-    if (!is_alone(c) && c->apply_retry.due_ns == 0) {
+    if (needs_ticks(c)) {
         sooner(&due_ns, c->tick_due_ns);
     }
     if (c->reads_asked.head != NULL) {
@@ -313,6 +324,7 @@ void rlog_core_status(const struct rlog_core *c, struct rlog_status *out)
         .log_bytes = c->log_bytes,
         .lead_index = s.is_leader && c->leads ? c->lead_index : UINT64_MAX,
         .has_forgotten = s.last_index < c->once_had,
+        .is_quiescent = s.is_quiescent,
         .stopped = c->stopped,
     };
 }

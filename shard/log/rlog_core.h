@@ -57,6 +57,7 @@
  *     rlog_core_apply.c    all that a worker does
  *     rlog_core_members.c  changes of the members, and handing over the lead
  *     rlog_core_force.c    going on alone when the majority is lost
+ *     rlog_core_quiesce.c  an idle group stops its ticks
  *     rlog_core_read.c     reads that see all that was acknowledged before */
 #ifndef SHOAL_SHARD_RLOG_CORE_H
 #define SHOAL_SHARD_RLOG_CORE_H
@@ -112,6 +113,8 @@ struct rlog_core_config {
     bool sends_state;        /* the state machine can be described, fetched and restored */
     raft_read_fn *read;      /* reads stored entries */
     void *read_arg;
+    rlog_link_epoch *link_epoch; /* as in struct rlog_config */
+    void *link_arg;
 };
 
 enum rlog_what {
@@ -246,6 +249,7 @@ struct rlog_core {
     uint64_t ticks;       /* since it started */
     uint64_t grows_until; /* so many ticks new members wait for each other; 0: none is to come */
     struct rlog_handover handover;
+    uint64_t epochs[RAFT_MEMBERS_MAX]; /* of the links to the voters, when it became quiescent */
 };
 
 /* Begins a member from what is stored of it. SHOAL_ENOMEM. Afterwards committed entries are to be
@@ -275,6 +279,8 @@ SHOAL_MUST_CHECK enum shoal_err rlog_core_read(struct rlog_core *c, struct rlog_
                                                uint64_t now_ns);
 /* As rlog_receive. */
 enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message);
+/* As rlog_check_links. */
+void rlog_core_check_links(struct rlog_core *c);
 /* As rlog_set_members. */
 SHOAL_MUST_CHECK enum shoal_err rlog_core_set_members(struct rlog_core *c,
                                                       const struct raft_members *wanted);

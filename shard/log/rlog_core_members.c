@@ -95,6 +95,7 @@ bool rlog_core_resign(struct rlog_core *c, const uint64_t *heirs, size_t len)
         return false;
     }
     if (h->heirs.len == 0) {
+        raft_node_wake(c->node, 0);
         call_roll(c);
     }
     h->heirs = voters;
@@ -187,6 +188,9 @@ enum shoal_err rlog_core_set_members(struct rlog_core *c, const struct raft_memb
     if (s.is_leader && !is_joint && same_members(&c->members, wanted)) {
         c->grows_until = 0;
         return s.members_change ? SHOAL_EBUSY : SHOAL_OK;
+    }
+    if (is_joint || !same_members(&c->members, wanted)) {
+        raft_node_wake(c->node, 0);
     }
     c->grows_until = c->grows_until == 0 ? c->ticks + GROW_TICKS : c->grows_until;
     const enum shoal_err rc = rlog__refusal(c, &s);

@@ -120,6 +120,11 @@ void rlog__hand_over(struct rlog_core *c);
 /* RLOG_FORCE, once nothing else is under way. False: not yet. */
 bool rlog__next_force(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out);
 
+/* --- rlog_core_quiesce.c ---------------------------------------------------------------------- */
+
+/* After a tick: stops the ticks if the group is idle. */
+void rlog__quiesce(struct rlog_core *c);
+
 /* --- rlog_core_read.c ------------------------------------------------------------------------- */
 
 /* Asks the leader, if somebody waits for that. */

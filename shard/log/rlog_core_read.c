@@ -24,6 +24,7 @@ enum shoal_err rlog_core_read(struct rlog_core *c, struct rlog_proposal *p, uint
     if (c->reads.len + c->reads_asked.len + c->reads_known.len >= RLOG_QUEUE_LEN_MAX) {
         return SHOAL_EBUSY;
     }
+    raft_node_wake(c->node, 0);
     list_push(&c->reads, p);
     if (!is_forcing(c)) {
         rlog__ask_reads(c, now_ns);

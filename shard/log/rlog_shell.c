@@ -11,7 +11,7 @@
  * who finds another thread at it leaves its own to that one.
  *
  * Locks: the group's, then the log store's or the workers'. An idle group of one takes no thread's
- * time. Members of a larger one have an alarm at every tick.
+ * time. Members of a larger one have an alarm at every tick, unless they are quiescent.
  *
  * A write takes three threads: proposer -> log store -> worker -> proposer. */
 #include "shard/log/rlog_shell.h"

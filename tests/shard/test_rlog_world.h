@@ -56,6 +56,7 @@ struct member {
     bool fetching, describing;
     bool born;                   /* it was a member once */
     bool is_cut_off;             /* no message comes or goes */
+    uint64_t epoch;              /* of its process, as the others know it; 0: silent */
     struct raft_members members; /* as stored */
 };
 
@@ -97,7 +98,8 @@ struct sim {
     struct stored truth[ENTRIES_MAX]; /* what was applied at each index, by whoever was first */
     uint64_t truth_len;
     bool disk_full, short_of_memory, healed;
-    uint64_t acknowledged, kills;
+    uint64_t acknowledged, kills, sent;
+    bool is_idle;   /* nobody proposes or reads */
     uint64_t trace; /* hash of all that happened */
 };
 
@@ -348,6 +350,7 @@ static inline void take_letters(struct sim *s, const struct rlog_todo *todo)
         const struct raft_message *m = &todo->messages[i];
         char *copy = malloc(m->bytes.len);
         assert_non_null(copy);
+        s->sent++;
         memcpy(copy, m->bytes.data, m->bytes.len);
         s->letters[s->letters_len++] =
             (struct letter){ .to = m->to, .bytes = copy, .len = m->bytes.len };
@@ -397,6 +400,22 @@ static inline bool do_next(struct member *m)
 
 /* --- life ------------------------------------------------------------------------------------- */
 
+static inline uint64_t link_epoch(void *arg, uint64_t member)
+{
+    const struct sim *s = arg;
+    return s->members[member - 1].epoch;
+}
+
+static inline void set_epoch(struct member *m, uint64_t epoch)
+{
+    m->epoch = epoch;
+    for (size_t i = 0; i < MEMBERS_MAX; i++) {
+        if (m->sim->members[i].core.node != NULL) {
+            rlog_core_check_links(&m->sim->members[i].core);
+        }
+    }
+}
+
 static inline void member_begin(struct member *m)
 {
     static struct log_term_run runs[ENTRIES_MAX];
@@ -410,7 +429,9 @@ static inline void member_begin(struct member *m)
                                        .seed = (7 + s->kills) << 32,
                                        .sends_state = true,
                                        .read = read_entries,
-                                       .read_arg = m };
+                                       .read_arg = m,
+                                       .link_epoch = link_epoch,
+                                       .link_arg = s };
     const struct rlog_stored stored = stored_of(m, runs);
     assert_int_equal(rlog_core_init(&m->core, &config, &stored, NULL), SHOAL_OK);
     m->writing = false;
@@ -418,6 +439,7 @@ static inline void member_begin(struct member *m)
     m->describing = false;
     m->work = RLOG_NOTHING;
     rlog_core_start(&m->core, s->now_ns);
+    set_epoch(m, 1 + s->kills);
 }
 
 static inline void drop_proposals(struct member *m)
@@ -638,9 +660,9 @@ static inline void step(struct sim *s)
         end_work(m);
     } else if (event < 84) {
         end_state(m);
-    } else if (event < 85) {
+    } else if (event < 85 && !s->is_idle) {
         ask_read(m);
-    } else if (event < 92) {
+    } else if (event < 92 && !s->is_idle) {
         propose(m, draw(s, 200) ? RLOG_COMMITTED : RLOG_APPLIED);
     } else {
         pass_time(s);

@@ -25,16 +25,24 @@ pub unsafe extern "C" fn raft_sink_push(sink: *mut Sink, entry: *const CEntry) -
 
 #[no_mangle]
 pub unsafe extern "C" fn raft_node_tick(node: *mut Node) {
+    (*node).tick();
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_quiesce(node: *mut Node, silent: *const CIds) {
     let node = &mut *node;
-    if node.raw.raft.state == StateRole::Leader || node.may_stand() {
-        node.raw.tick();
-    } else {
-        /* The time counts all the same, so that it does not hold on to a dead leader. */
-        node.raw.raft.election_elapsed += 1;
-    }
-    node.ticks += 1;
-    node.offer_again();
-    node.pin_timeout();
+    let raft = &node.raw.raft;
+    let is_away = |id: u64| {
+        let heard = node.answers.last_tick(id, raft.term);
+        (*silent).as_slice().contains(&id)
+            && heard.is_none_or(|tick| node.ticks - tick > raft.election_timeout() as u64)
+    };
+    node.quiescence.begin(&node.raw, is_away);
+}
+
+#[no_mangle]
+pub unsafe extern "C" fn raft_node_wake(node: *mut Node, missed_ticks: u32) {
+    (*node).wake(missed_ticks as usize);
 }
 
 #[no_mangle]
@@ -292,5 +300,8 @@ pub unsafe extern "C" fn raft_node_status(node: *const Node, out: *mut CStatus) 
         transferee: raft.lead_transferee.unwrap_or(0),
         is_leader: raft.state == StateRole::Leader,
         members_change: raft.has_pending_conf(),
+        is_idle: node.quiescence.has_offer(),
+        is_quiescent: node.quiescence.is_quiescent(),
+        relies_on_link: node.quiescence.relies_on_link(),
     };
 }

@@ -1,22 +1,25 @@
 //! The raft face: raft-rs behind C functions, declared and documented in shard/log/raft_face.h.
 //!
-//! No logic of its own: it carries bytes and numbers between C and `RawNode`, keeps the part of the
-//! log that raft-rs asks for all the time (mirror.rs), holds messages back until what they promise
-//! is synced (outbox.rs), and refuses messages on which raft-rs would panic (screen.rs). A panic
-//! aborts the process.
+//! It decides nothing about the log: it carries bytes and numbers between C and `RawNode`, keeps
+//! the part of the log that raft-rs asks for all the time (mirror.rs), holds messages back until
+//! what they promise is synced (outbox.rs), and refuses messages on which raft-rs would panic
+//! (screen.rs). It also notes who answers (answers.rs) and lets an idle group stop its ticks
+//! (quiesce.rs). A panic aborts the process.
 
 mod answers;
 mod exports;
 mod members;
 mod mirror;
 mod outbox;
+mod quiesce;
 mod screen;
 
 use answers::Answers;
-use members::CMembers;
+use members::{CIds, CMembers};
 use mirror::{CEntry, CHardState, CSlice, CTermRun, Mirror, ReadFn, Sink};
 use outbox::{CMessage, Outbox};
 use prost::Message as _;
+use quiesce::{Heard, Quiescence};
 use raft::eraftpb::{Message, MessageType, Snapshot};
 use raft::{Config, ProgressState, RawNode, SnapshotStatus, StateRole};
 use std::ffi::c_void;
@@ -108,6 +111,9 @@ pub struct CStatus {
     transferee: u64,
     is_leader: bool,
     members_change: bool,
+    is_idle: bool,
+    is_quiescent: bool,
+    relies_on_link: bool,
 }
 
 pub struct Node {
@@ -116,6 +122,7 @@ pub struct Node {
     ticks: u64,
     outbox: Outbox,
     answers: Answers,
+    quiescence: Quiescence,
     reads: Vec<CRead>,
     /// What is to be written next: entries from `unwritten` on, and the last hard state.
     unwritten: Option<u64>,
@@ -159,6 +166,7 @@ impl Node {
             ticks: 0,
             outbox: Outbox::new(c.hard_state.term()),
             answers: Answers::default(),
+            quiescence: Quiescence::default(),
             reads: Vec::new(),
             unwritten: None,
             hard_state: None,
@@ -316,6 +324,7 @@ impl Node {
             return true;
         }
         if !self.fits(&message) {
+            self.wake(0);
             return false;
         }
         let is_new = message.get_msg_type() == MessageType::MsgSnapshot
@@ -325,20 +334,62 @@ impl Node {
             if self.offered.is_none() && self.restoring.is_none() {
                 self.offered = message.snapshot;
             }
+            self.wake(0);
             return true;
         }
-        let (kind, from, term) = (message.get_msg_type(), message.from, message.term);
+        let heard = Heard::of(&message);
+        let first_answer = self.raw.raft.msgs.len();
         let taken = self.raw.step(message).is_ok();
-        match kind {
-            MessageType::MsgHeartbeat if taken => self.greet(from),
+        self.quiescence.hear(&mut self.raw, &heard, first_answer);
+        match heard.kind {
+            MessageType::MsgHeartbeat if taken => self.greet(heard.from),
             MessageType::MsgHeartbeatResponse | MessageType::MsgAppendResponse
-                if taken && term == self.raw.raft.term =>
+                if taken && heard.term == self.raw.raft.term =>
             {
-                self.answers.note(from, term, self.ticks);
+                self.answers.note(heard.from, heard.term, self.ticks);
             }
             _ => {}
         }
         taken
+    }
+
+    fn tick(&mut self) {
+        let first_message = self.raw.raft.msgs.len();
+        if self.raw.raft.state == StateRole::Leader || self.may_stand() {
+            self.raw.tick();
+        } else {
+            /* The time counts all the same, so that it does not hold on to a dead leader. */
+            self.raw.raft.election_elapsed += 1;
+        }
+        self.ticks += 1;
+        let log = &self.raw.raft.raft_log;
+        let is_settled = log.applied == log.last_index();
+        self.quiescence.tick(&self.raw, is_settled, self.ticks);
+        self.quiescence
+            .mark(&mut self.raw.raft.msgs[first_message..]);
+        self.offer_again();
+        self.pin_timeout();
+    }
+
+    /// Ends quiescence here, and tells the others: a leader its followers, a follower its leader.
+    fn wake(&mut self, missed_ticks: usize) {
+        let raft = &mut self.raw.raft;
+        if raft.state == StateRole::Follower && self.quiescence.relies_on_link() {
+            raft.election_elapsed = raft.election_elapsed.max(missed_ticks);
+        }
+        let was_quiescent = self.quiescence.is_quiescent();
+        self.quiescence.wake();
+        if was_quiescent && raft.state == StateRole::Leader {
+            raft.ping();
+        } else if was_quiescent && raft.leader_id != 0 {
+            raft.msgs.push(Message {
+                msg_type: MessageType::MsgHeartbeatResponse as i32,
+                to: raft.leader_id,
+                from: raft.id,
+                term: raft.term,
+                ..Message::default()
+            });
+        }
     }
 
     /// A leader that has offered a snapshot sends nothing more until it hears that it is there, and

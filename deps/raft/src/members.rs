@@ -30,7 +30,7 @@ impl CIds {
         Some(out)
     }
 
-    fn as_slice(&self) -> &[u64] {
+    pub fn as_slice(&self) -> &[u64] {
         &self.ids[..self.len]
     }
 }
