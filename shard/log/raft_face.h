@@ -219,7 +219,7 @@ bool raft_node_offered(const struct raft_node *node, struct raft_snapshot *out);
 void raft_node_decline(struct raft_node *node);
 /* What is offered was fetched. Nothing is to be written, and nothing is being applied. The next
  * raft_node_write has it, unless entries that came meanwhile made it useless. False: no leader of
- * its term or a later one is known; try again. Until it is written the member stands for no
+ * the offer's term or a later one is known; try again. Until it is written the member stands for no
  * election. */
 bool raft_node_accept(struct raft_node *node);
 

@@ -113,11 +113,14 @@ enum shoal_err rlog__begin_node(struct rlog_core *c, const struct rlog_stored *s
         .read_arg = c->config.read_arg,
     };
     /* The stored commit lags: it is written with the next entries. What was applied is committed,
-     * and so is all that the only voter has synced. */
+     * and so is all that the only voter has synced. So is the entry that made the members: one that
+     * has left by it tells so when it refuses a vote, and the others need its vote no more. */
+    const uint64_t members_index = c->members.index <= state->last_index ? c->members.index : 0;
+    const uint64_t known = members_index > c->applied ? members_index : c->applied;
     if (decides_alone(c)) {
         config.hard_state.commit = state->last_index;
-    } else if (config.hard_state.commit < c->applied) {
-        config.hard_state.commit = c->applied;
+    } else if (config.hard_state.commit < known) {
+        config.hard_state.commit = known;
     }
     struct raft_node *node = raft_node_new(&config);
     if (node == NULL) { /* the entries were checked a moment ago: memory it is, or their types */

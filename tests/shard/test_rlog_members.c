@@ -125,6 +125,37 @@ static void test_a_learner_that_has_died_gets_no_vote(void **state)
     sim_free(s);
 }
 
+/* The old leader has the longer log, so it refuses the vote that the new one seems to need. */
+static void test_a_leader_that_crashes_as_it_leaves_lets_the_next_one_lead(void **state)
+{
+    (void)state;
+    struct sim *s = group_new(1);
+    struct member *old = &s->members[0];
+    struct member *new = add_member(s);
+    s->wanted.voters = ids_of(4);
+    while (old->members.voters_before.len == 0) {
+        (void)move_members(s);
+        run_beside(s, NULL, 1);
+    }
+    const uint64_t leaving = status_of(old).last_index;
+    while (status_of(old).committed_index < leaving) {
+        run_beside(s, old, 1);
+    }
+    new->is_cut_off = true;
+    run_beside(s, old, 100);
+    assert_true(old->work == RLOG_APPLY && old->applying.changes_members);
+    old->members = old->applying.members;
+    old->work = RLOG_NOTHING;
+    old->log.hard_state.commit = leaving - 1;
+    old->entries[++old->log.last_index] = (struct stored){ .term = old->log.hard_state.term };
+    member_kill(old);
+    run_beside(s, NULL, 3000);
+    new->is_cut_off = false;
+    run_beside(s, NULL, 5000);
+    assert_ptr_equal(leader_of(s), new);
+    sim_free(s);
+}
+
 static void test_a_member_that_installs_a_snapshot_stands_for_no_election(void **state)
 {
     (void)state;
@@ -162,6 +193,7 @@ int main(void)
         cmocka_unit_test(test_the_leader_is_moved_beside_a_dead_member),
         cmocka_unit_test(test_a_new_voter_takes_over_when_all_that_stay_are_dead),
         cmocka_unit_test(test_a_learner_that_has_died_gets_no_vote),
+        cmocka_unit_test(test_a_leader_that_crashes_as_it_leaves_lets_the_next_one_lead),
         cmocka_unit_test(test_a_member_that_installs_a_snapshot_stands_for_no_election),
     };
     return cmocka_run_group_tests_name("rlog_members", tests, NULL, NULL);

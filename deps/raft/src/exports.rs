@@ -261,8 +261,8 @@ pub unsafe extern "C" fn raft_node_decline(node: *mut Node) {
 pub unsafe extern "C" fn raft_node_accept(node: *mut Node) -> bool {
     let node = &mut *node;
     let raft = &node.raw.raft;
-    let term = node.offered.as_ref().map_or(0, |s| s.get_metadata().term);
-    if raft.leader_id == 0 || term > raft.term || node.writing.is_some() || node.must_write {
+    let is_stale = node.offered.is_some() && raft.term < node.offered_in;
+    if raft.leader_id == 0 || is_stale || node.writing.is_some() || node.must_write {
         return false;
     }
     let Some(snapshot) = node.offered.take() else {

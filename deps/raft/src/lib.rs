@@ -136,6 +136,8 @@ pub struct Node {
     /// A snapshot that a leader offers, and one that raft has taken and C has not written.
     offered: Option<Snapshot>,
     restoring: Option<Snapshot>,
+    /// The term of the leader that made the offer.
+    offered_in: u64,
     /// The term whose leader was told how far this member is.
     greeted: u64,
     /// Entries up to it were handed out as committed.
@@ -176,6 +178,7 @@ impl Node {
             entries: Vec::new(),
             offered: None,
             restoring: None,
+            offered_in: 0,
             greeted: 0,
             committed: c.applied,
             applied: c.applied,
@@ -333,6 +336,7 @@ impl Node {
             /* What it describes is fetched first: see raft_node_accept. */
             if self.offered.is_none() && self.restoring.is_none() {
                 self.offered = message.snapshot;
+                self.offered_in = message.term;
             }
             self.wake(0);
             return true;
