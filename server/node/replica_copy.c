@@ -39,7 +39,8 @@ struct replica_copy {
     char *place;
     char incoming[DISK_PATH_MAX];
     atomic_bool cancel;
-    _Atomic uint64_t waits; /* index of the state that is to take the shard's place; 0: none */
+    _Atomic uint64_t waits;   /* index of the state that is to take the shard's place; 0: none */
+    _Atomic uint64_t offered; /* the picture that was described last; 0: none */
     struct state_describe describing;
     struct state_fetch fetching;
 };
@@ -122,7 +123,16 @@ static enum shoal_err take_picture(struct replica_copy *r, struct errbuf *why)
     json_member_u64(&w, "picture", d->picture);
     node_print_members(&w, info.members, info.members_len);
     json_end_object(&w);
+    atomic_store(&r->offered, d->picture); /* not earlier: `info` ends with the picture */
     return d->text.failed;
+}
+
+void replica_copy_settle(struct replica_copy *r)
+{
+    const uint64_t picture = atomic_exchange(&r->offered, 0);
+    if (picture != 0) {
+        node_picture_end(r->config.pictures, picture);
+    }
 }
 
 /* Whoever reads it keeps it alive. */

@@ -36,6 +36,10 @@ SHOAL_MUST_CHECK enum shoal_err replica_copy_new(const struct replica_copy_confi
 void replica_copy_stop(struct replica_copy *r);
 void replica_copy_free(struct replica_copy *r); /* the shard is closed; NULL is fine */
 
+/* The new replicas have the shard, so the picture that they read is ended. A node keeps only so
+ * many pictures, and one that nobody ends holds up the copies of other shards for minutes. */
+void replica_copy_settle(struct replica_copy *r);
+
 /* What lies there of a shard that is gone. */
 enum shoal_err replica_copy_remove(const struct disk *disk, const char *data_dir, uint64_t shard,
                                    struct errbuf *why);
