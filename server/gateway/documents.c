@@ -4,11 +4,11 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "query/own.h"
-#include "server/gateway/document_guard.h"
 #include "server/gateway/document_progress.h"
 #include "server/gateway/documents_embed.h"
 #include "server/gateway/documents_head.h"
 #include "server/gateway/documents_parse.h"
+#include "server/gateway/documents_parts.h"
 #include "server/gateway/documents_store.h"
 #include "server/gateway/generators.h"
 #include "server/gateway/passages.h"
@@ -17,23 +17,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static struct documents_batch batch_for(struct gateway *g, struct strict_request r)
+static struct documents_batch batch_for(struct gateway *g, struct strict_request r,
+                                        const uint8_t *op_id)
 {
     return (struct documents_batch){
-        .gateway = g, .request = r, .ctx = r.ctx, .collection = r.collection
+        .gateway = g, .request = r, .ctx = r.ctx, .collection = r.collection, .op_id = op_id
     };
-}
-
-/* Keeps others from changing these documents until they are given free again. */
-static enum shoal_err take_turn(const struct documents_batch *b, uint64_t *places,
-                                struct errbuf *why)
-{
-    *places = 0;
-    for (size_t i = 0; i < b->in.len; i++) {
-        *places |= document_guard_place(b->in.list[i].id);
-    }
-    return document_guard_take(gateway_document_guard(b->gateway), *places, b->ctx->deadline_ns,
-                               why);
 }
 
 /* --- put ------------------------------------------------------------------------------------ */
@@ -47,22 +36,12 @@ static enum shoal_err hold_put(const struct documents_batch *b)
 
 static enum shoal_err store(struct documents_batch *b, struct errbuf *why)
 {
-    uint64_t places;
     enum shoal_err rc = documents_find_stored(b, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     rc = documents_embed(b, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = take_turn(b, &places, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_store(b, why);
-    document_guard_give(gateway_document_guard(b->gateway), places);
-    return rc;
+    return rc == SHOAL_OK ? documents_store(b, why) : rc;
 }
 
 /* Owners who share a collection hear of their own documents alone. */
@@ -140,20 +119,27 @@ static void print_put(const struct documents_batch *b, struct json_writer *w)
 }
 
 /* The ids were made without the collection. */
-static void own_points(struct documents_batch *b)
+static enum shoal_err place_points(struct documents_batch *b)
 {
     for (size_t i = 0; i < b->in.len; i++) {
-        for (size_t k = 0; k < b->in.list[i].chunks_len; k++) {
-            struct point_id *id = &b->in.list[i].points[k];
-            *id = documents_own_id(b->collection, *id);
+        struct document_in *d = &b->in.list[i];
+        struct point_id *former = arena_array(b->ctx->arena, d->chunks_len, sizeof(*former));
+        if (former == NULL) {
+            return SHOAL_ENOMEM;
         }
+        for (size_t k = 0; k < d->chunks_len; k++) {
+            former[k] = documents_former_id(b->collection, d->points[k]);
+        }
+        d->former_points = former;
+        documents_place_ids(b->collection, d->key, d->points, d->chunks_len);
     }
+    return SHOAL_OK;
 }
 
 enum shoal_err documents_put(struct gateway *g, struct strict_request r, struct json_value body,
-                             struct json_writer *out)
+                             const uint8_t op_id[OP_ID_LEN], struct json_writer *out)
 {
-    struct documents_batch b = batch_for(g, r);
+    struct documents_batch b = batch_for(g, r, op_id);
     enum shoal_err rc = passages_space(b.collection, &b.space, r.why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -163,12 +149,15 @@ enum shoal_err documents_put(struct gateway *g, struct strict_request r, struct 
     if (rc != SHOAL_OK) {
         return rc;
     }
-    own_points(&b);
     rc = collection_check_key(b.collection, r.why); /* at once, not after minutes of embedding */
     if (rc != SHOAL_OK) {
         return rc;
     }
     rc = hold_put(&b);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = place_points(&b);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -222,21 +211,15 @@ enum shoal_err documents_check(struct gateway *g, struct strict_request r, struc
 }
 
 enum shoal_err documents_delete(struct gateway *g, struct strict_request r, struct json_value body,
-                                struct json_writer *out)
+                                const uint8_t op_id[OP_ID_LEN], struct json_writer *out)
 {
-    struct documents_batch b = batch_for(g, r);
-    uint64_t places;
+    struct documents_batch b = batch_for(g, r, op_id);
     size_t deleted;
     enum shoal_err rc = documents_parse_ids(body, true, b.ctx->arena, &b.in, r.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = take_turn(&b, &places, r.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     rc = documents_remove(&b, &deleted, r.why);
-    document_guard_give(gateway_document_guard(g), places);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -41,13 +41,18 @@ SHOAL_MUST_CHECK enum shoal_err documents_check(struct gateway *g, struct strict
 /* The body as documents_parse() takes it -> {"documents": [{"id", "chunks"}], "chunks", "tokens"}.
  * Checked whole before anything is embedded. An unknown key and an id that comes twice are refused.
  * With "skip_errors" a document that cannot be stored has "error" and "code" in the place of
- * "chunks", and the others are stored. */
+ * "chunks", and the others are stored. A request that comes again with its `op_id` changes nothing,
+ * here and in documents_delete. */
 SHOAL_MUST_CHECK enum shoal_err documents_put(struct gateway *g, struct strict_request r,
-                                              struct json_value body, struct json_writer *out);
+                                              struct json_value body,
+                                              const uint8_t op_id[OP_ID_LEN],
+                                              struct json_writer *out);
 
 /* {"documents": [id, ..]} -> {"deleted": n}: with all their chunks. */
 SHOAL_MUST_CHECK enum shoal_err documents_delete(struct gateway *g, struct strict_request r,
-                                                 struct json_value body, struct json_writer *out);
+                                                 struct json_value body,
+                                                 const uint8_t op_id[OP_ID_LEN],
+                                                 struct json_writer *out);
 
 /* A page of the documents, in the order of their heads' ids. */
 #define DOCUMENTS_LIST_DEFAULT 100

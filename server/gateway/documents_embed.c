@@ -36,20 +36,19 @@ static bool is_same(const struct shard_record *r, const struct document_in *d,
 
 /* Found are those that are there, in the order asked. */
 static enum shoal_err take_former(struct documents_batch *b, struct document_in *d,
-                                  struct errbuf *why)
+                                  const struct point_id *ids, struct errbuf *why)
 {
     const struct shard_fetch what = { .with_payload = true, .spaces = 1u << b->space };
     struct query_records found;
-    enum shoal_err rc = query_fetch(b->collection, b->ctx, d->points, d->chunks_len, &what, &found,
-                                    why);
+    enum shoal_err rc = query_fetch(b->collection, b->ctx, ids, d->chunks_len, &what, &found, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     for (size_t k = 0, f = 0; k < d->chunks_len && f < found.len; k++) {
         const struct shard_record *r = &found.records[f];
-        if (point_id_compare(&d->points[k], &r->id) == 0) {
+        if (point_id_compare(&ids[k], &r->id) == 0) {
             const bool same = r->vectors != NULL && is_same(r, d, &d->chunks[k]);
-            d->vectors[k] = same ? r->vectors->of[b->space] : NULL;
+            d->vectors[k] = same ? r->vectors->of[b->space] : d->vectors[k];
             f++;
         }
     }
@@ -75,7 +74,8 @@ static enum shoal_err find_vectors(struct documents_batch *b, struct errbuf *why
     for (size_t i = 0; rc == SHOAL_OK && i < b->in.len; i++) {
         struct document_in *d = &b->in.list[i];
         if (!d->is_stored && d->chunks_len > 0 && slice_equal(heads[i].embedder, b->embedder)) {
-            rc = take_former(b, d, why);
+            rc = take_former(b, d, d->points, why);
+            rc = rc == SHOAL_OK ? take_former(b, d, d->former_points, why) : rc;
         }
     }
     return rc;

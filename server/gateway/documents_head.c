@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "query/own.h"
+#include "query/own_id.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -37,7 +38,7 @@ static struct point_id uuid_of(uint64_t high, uint64_t low)
     return id;
 }
 
-struct point_id documents_own_id(const struct collection *c, struct point_id id)
+struct point_id documents_former_id(const struct collection *c, struct point_id id)
 {
     const struct slice owner = c == NULL ? (struct slice){ 0 } : collection_owner(c);
     if (owner.len == 0) {
@@ -51,9 +52,39 @@ struct point_id documents_own_id(const struct collection *c, struct point_id id)
 
 struct point_id documents_head_id(const struct collection *c, struct slice key)
 {
-    const struct point_id id = uuid_of(hash64_seeded(key.data, key.len, 1),
-                                       hash64_seeded(key.data, key.len, 2));
-    return documents_own_id(c, id);
+    if (c != NULL && collection_owner(c).len > 0) {
+        return own_id_make(collection_owner(c), key);
+    }
+    return uuid_of(hash64_seeded(key.data, key.len, 1), hash64_seeded(key.data, key.len, 2));
+}
+
+/* Tries all values of the last two bytes. One id in nine million has none that fits. */
+static bool move_to_slot(struct point_id *id, uint64_t slot)
+{
+    for (uint32_t n = 0; n <= UINT16_MAX; n++) {
+        bytes_put_le16(id->value.uuid + 14, (uint16_t)n);
+        if (point_id_hash(id) % COLLECTION_SLOTS == slot) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void documents_place_ids(const struct collection *c, struct slice key, struct point_id *ids,
+                         size_t len)
+{
+    const struct slice owner = collection_owner(c);
+    const struct point_id head = documents_head_id(c, key);
+    const uint64_t slot = point_id_hash(&head) % COLLECTION_SLOTS;
+    for (size_t i = 0; i < len; i++) {
+        struct point_id seed = ids[i];
+        const struct slice name = slice_make(seed.value.uuid, sizeof(seed.value.uuid));
+        ids[i] = head;
+        for (bool fits = i == 0; !fits; seed.value.uuid[0]++) {
+            ids[i] = owner.len > 0 ? own_id_make(owner, name) : seed;
+            fits = move_to_slot(&ids[i], slot);
+        }
+    }
 }
 
 struct point_id documents_chunk_id(const uint64_t id[2])
@@ -131,10 +162,9 @@ static enum shoal_err read_head(struct slice payload, struct arena *arena,
     const struct {
         const char *key;
         struct slice *out;
-    } texts[] = { { "hash", &out->hash },
-                  { "part_hash", &out->part_hash },
-                  { "embedder", &out->embedder },
-                  { "title", &out->title } };
+    } texts[] = { { "hash", &out->hash },         { "part_hash", &out->part_hash },
+                  { "embedder", &out->embedder }, { "revision", &out->revision },
+                  { "uploads", &out->uploads },   { "title", &out->title } };
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         rc = keep_text(root, texts[i].key, arena, texts[i].out);
         if (rc != SHOAL_OK) {
@@ -152,25 +182,53 @@ done:
     return rc;
 }
 
+/* Reads a head under its former id. The head under the present id, if there is one, hides it. */
+static enum shoal_err read_former(const struct shard_record *r, struct arena *arena,
+                                  struct documents_head *out)
+{
+    struct documents_head former = { .id = r->id, .version = r->version, .parts = 1 };
+    const enum shoal_err rc = read_head(r->payload, arena, &former);
+    if (!out->is_there) {
+        *out = former;
+        return rc;
+    }
+    out->hidden = former.points;
+    out->hidden_len = former.points_len;
+    out->parts = former.parts > out->parts ? former.parts : out->parts;
+    return rc;
+}
+
 enum shoal_err documents_head_fetch(const struct collection *c, const struct query_context *ctx,
                                     const struct slice *keys, size_t len,
                                     struct documents_head *out, struct errbuf *why)
 {
     const struct shard_fetch what = { .with_payload = true };
+    const size_t ids_len = collection_owner(c).len > 0 ? 2 * len : len;
     struct query_records found = { 0 };
-    struct point_id *ids = arena_array(ctx->arena, len, sizeof(*ids));
+    struct point_id *ids = arena_array(ctx->arena, ids_len, sizeof(*ids));
     if (ids == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
         ids[i] = documents_head_id(c, keys[i]);
-        out[i] = (struct documents_head){ .parts = 1 };
+        out[i] = (struct documents_head){ .id = ids[i], .parts = 1 };
     }
-    enum shoal_err rc = len == 0 ? SHOAL_OK : query_fetch(c, ctx, ids, len, &what, &found, why);
+    for (size_t i = len; i < ids_len; i++) {
+        ids[i] = documents_former_id(c, documents_head_id(NULL, keys[i - len]));
+    }
+    enum shoal_err rc = len == 0 ? SHOAL_OK : query_fetch(c, ctx, ids, ids_len, &what, &found, why);
     /* Found are those that are there, in the order asked; of a key that comes again, the first. */
-    for (size_t i = 0, f = 0; rc == SHOAL_OK && i < len && f < found.len; i++) {
-        if (point_id_compare(&ids[i], &found.records[f].id) == 0) {
-            rc = read_head(found.records[f++].payload, ctx->arena, &out[i]);
+    for (size_t i = 0, f = 0; rc == SHOAL_OK && i < ids_len && f < found.len; i++) {
+        const struct shard_record *r = &found.records[f];
+        if (point_id_compare(&ids[i], &r->id) != 0) {
+            continue;
+        }
+        f++;
+        if (i < len) {
+            out[i].version = r->version;
+            rc = read_head(r->payload, ctx->arena, &out[i]);
+        } else {
+            rc = read_former(r, ctx->arena, &out[i - len]);
         }
     }
     return rc;

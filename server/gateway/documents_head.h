@@ -10,6 +10,8 @@
  *     "pages"      of the file, where it has pages
  *     "embedder"   the model that made the vectors
  *     "original"   the object that the client gave under this name, if any
+ *     "revision"   names the write that has begun to replace or delete the document and has more to
+ *                  do; "chunk_ids" then has old points, too
  *
  * A large document comes in parts. The first chunk of each further part is that part's head, whose
  * id is made from the document's id and the part's number. A part's head has the "chunk_ids" of the
@@ -18,6 +20,8 @@
  *
  *     "part_hash"  of the part's text and all that is stored with it; there while the part is whole
  *     "next"       [number, offset]: of the chunk, and in the text, with which the next part begins
+ *     "uploads"    in the document's head: 16 hex digits for the hash of each upload that was begun
+ *                  lately, the newest first. Parts of the others are refused
  *
  * Private to documents*.c. Threads: pure functions. */
 #ifndef SHOAL_SERVER_DOCUMENTS_HEAD_H
@@ -39,12 +43,19 @@ struct slice documents_key(struct slice document, uint32_t part, struct arena *a
 struct point_id documents_head_id(const struct collection *c, struct slice key);
 /* Of another chunk than the first; `id` as struct text_chunk has it. */
 struct point_id documents_chunk_id(const uint64_t id[2]);
-/* What becomes of an id that was made without the collection (`c` NULL, and those of chunks).
- * Owners who share one may have documents of the same id (query/own.h). */
-struct point_id documents_own_id(const struct collection *c, struct point_id id);
+/* Makes the ids of a document or part from those that were made without the collection (`c` NULL).
+ * Owners who share a collection get ids of their own (query/own_id.h). All ids get the slot of the
+ * first, which is the head's. */
+void documents_place_ids(const struct collection *c, struct slice key, struct point_id *ids,
+                         size_t len);
+/* What versions up to commit 60f6744 made of such an id. */
+struct point_id documents_former_id(const struct collection *c, struct point_id id);
 
 struct documents_head {
     bool is_there;
+    struct point_id id; /* where it lies, or would lie */
+    uint64_t version;   /* 0: it is not there */
+    struct slice revision, uploads;
     struct slice hash; /* empty: not whole */
     struct slice part_hash;
     struct slice embedder; /* empty: not known */
@@ -54,6 +65,9 @@ struct documents_head {
     uint64_t next_chunk, next_begin;
     struct point_id *points;
     size_t points_len;
+    /* An owner's document may have a second head under its former id. These are its points. */
+    struct point_id *hidden;
+    size_t hidden_len;
 };
 
 /* Those of the keys, in their order. Everything lies in the context's arena. */

@@ -160,7 +160,6 @@ enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t
     struct query_records head;
     struct query_records found;
     const struct shard_fetch what = { .with_payload = true };
-    const struct point_id head_id = documents_head_id(r.collection, id);
     enum shoal_err rc = strict_hold_read(r, &(struct strict_read){ .cost = 1 });
     if (rc != SHOAL_OK) {
         return rc;
@@ -169,7 +168,7 @@ enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = query_fetch(r.collection, r.ctx, &head_id, 1, &what, &head, r.why);
+    rc = query_fetch(r.collection, r.ctx, &heads[0].id, 1, &what, &head, r.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -162,7 +162,8 @@ static enum shoal_err take_document(struct json_value v, struct arena *arena,
     if (out->key.data == NULL) {
         return SHOAL_ENOMEM;
     }
-    return out->hash.len == 0 ? hash_text(out, arena) : SHOAL_OK;
+    out->has_hash = out->hash.len > 0;
+    return out->has_hash ? SHOAL_OK : hash_text(out, arena);
 }
 
 /* --- the body ------------------------------------------------------------------------------- */

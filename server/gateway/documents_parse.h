@@ -21,6 +21,7 @@ struct document_in {
     size_t place; /* in the request, from 0 */
     struct slice id;
     struct slice hash; /* of the text when none is given */
+    bool has_hash;     /* one is given */
     struct slice title;
     struct slice type;
     struct slice text;
@@ -40,16 +41,15 @@ struct document_in {
 
     /* documents*.c's own */
     struct slice key;        /* documents_head.h */
-    struct point_id *points; /* of the chunks */
-    const float **vectors;   /* of the chunks */
-    char part_hash[17];      /* of a part */
-    bool is_stored;          /* a part, as it is */
-    uint64_t first_chunk;    /* number and offset with which a part begins */
+    struct point_id *points; /* of the chunks; documents_cut makes them without the collection */
+    const struct point_id *former_points; /* as earlier versions made them */
+    const float **vectors;                /* of the chunks */
+    char part_hash[17];                   /* of a part */
+    bool is_stored;                       /* a part, as it is */
+    bool lacks_vectors;                   /* it was stored when the others were embedded */
+    uint64_t first_chunk;                 /* number and offset with which a part begins */
     uint64_t first_begin;
-    struct point_id *old; /* points of the former version that this one has not */
-    size_t old_len;
-    uint32_t old_parts; /* of the former version */
-    bool was_whole;     /* the former version */
+    bool was_there; /* a former version */
 };
 
 /* One that cannot be stored, when the others are to be stored all the same. */

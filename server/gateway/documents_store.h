@@ -1,16 +1,13 @@
 /* Documents store: puts documents in the place of their former versions, and takes them away.
  *
- * A document's head (documents_head.h) is written first, without the hash, and names the points of
- * the former version too. Then come the other chunks, and the former ones are deleted. Last the
- * head is written once more, with the hash. So whatever breaks a request off, there is no point
- * that no head names, and the document is seen as not whole and is stored again. Two requests for
- * one document take turns (document_guard.h).
+ * One entry of one shard's log replaces or deletes a document (documents_write.h), so the log
+ * orders all requests about it, through whichever gateway they come. No gateway holds a lock, and
+ * one that dies leaves the old version or the new one.
  *
- * The parts of a large document come one by one, each in a request of its own, in their order. The
- * document's head loses the hash with the first part that changes, learns of each further part
- * before that is written, and gets the new hash after the last, when the parts that only the former
- * version had are gone. A part that is stored already as it is costs nothing, so an ingest that was
- * broken off starts anew and soon is where it was.
+ * Some changes need several entries: those of a document in parts (documents_parts.h), of one that
+ * is too large for an entry, and of one that an earlier version has spread over the shards. The
+ * first entry then takes the hash from the head, and the last one gives it back or deletes the
+ * head. In between the head names all points, and the next request takes over what is left to do.
  *
  * Private to documents*.c. Threads: as the request. */
 #ifndef SHOAL_SERVER_DOCUMENTS_STORE_H
@@ -26,17 +23,14 @@ struct documents_batch {
     struct strict_request request;
     const struct query_context *ctx; /* the request's, as is the collection */
     const struct collection *collection;
-    uint32_t space; /* where documents have their vectors, and what it wants */
+    const uint8_t *op_id; /* OP_ID_LEN bytes; the same when the request is repeated */
+    uint32_t space;       /* where documents have their vectors, and what it wants */
     uint32_t dim;
     struct documents_in in;
     struct slice embedder; /* name of the model */
     uint64_t tokens;
 };
 
-/* Finds the parts that are stored already as they are, and need no vectors. SHOAL_ECONFLICT: the
- * part before one of these is missing. */
-SHOAL_MUST_CHECK enum shoal_err documents_find_stored(struct documents_batch *b,
-                                                      struct errbuf *why);
 /* Stores the batch, whose vectors are known. */
 SHOAL_MUST_CHECK enum shoal_err documents_store(struct documents_batch *b, struct errbuf *why);
 /* Takes away the documents of these ids with all their points. *deleted: how many were there. */

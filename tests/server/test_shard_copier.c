@@ -254,6 +254,27 @@ static void test_a_closed_shard_takes_no_writes(void **state)
     assert_int_equal(w.changed, 1);
 }
 
+/* Clients repeat what is unavailable, and give up on a conflict. */
+static void test_a_request_that_meets_a_closed_shard_is_to_be_repeated(void **state)
+{
+    struct fixture *f = *state;
+    struct query_stats stats = { .work = 0 };
+    struct query_written written;
+    struct errbuf why = { 0 };
+    uint64_t count = 0;
+    const struct op op = { .kind = OP_DELETE, .filter = test_filter("{}") };
+    const struct query_context ctx = { .clock = clock_real(),
+                                       .deadline_ns = rig_deadline(),
+                                       .arena = &test_filters,
+                                       .latest = true,
+                                       .stats = &stats };
+    assert_int_equal(shard_set_closed(f->parts[0].shard, 1, true, rig_deadline(), &why), SHOAL_OK);
+    assert_int_equal(query_write(f->to, &ctx, &op, SHARD_VISIBLE, &written, &why),
+                     SHOAL_EUNAVAILABLE);
+    assert_int_equal(query_count(f->to, &ctx, NULL, &count, &why), SHOAL_EUNAVAILABLE);
+    assert_true(stats.met_split);
+}
+
 /* --- writers ---------------------------------------------------------------------------------- */
 
 #define WRITERS 4
@@ -324,6 +345,7 @@ int main(void)
         CASE(test_parts_have_what_the_shard_has),
         CASE(test_a_repeated_operation_is_done_once),
         CASE(test_a_closed_shard_takes_no_writes),
+        CASE(test_a_request_that_meets_a_closed_shard_is_to_be_repeated),
         CASE(test_what_is_acknowledged_was_taken),
     };
 #undef CASE

@@ -114,7 +114,10 @@ static uint64_t hash_operation(const struct http_request *req, uint64_t seed)
     static const char usual_query[] = "?wait=true";
     char text[OPERATION_TEXT_MAX];
     const char *query = req->target.len > 0 ? memchr(req->target.data, '?', req->target.len) : NULL;
-    const size_t path_len = query != NULL ? (size_t)(query - req->target.data) : req->target.len;
+    size_t path_len = query != NULL ? (size_t)(query - req->target.data) : req->target.len;
+    while (path_len > 0 && req->target.data[path_len - 1] == '/') {
+        path_len--;
+    }
     if (req->method == HTTP_DELETE ||
         (req->method == HTTP_PUT && slice_is(req->segments[req->segments_len - 1], "payload"))) {
         seed = ~seed;

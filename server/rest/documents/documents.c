@@ -98,15 +98,47 @@ enum shoal_err rest_create_documents(struct rest_call *call)
 
 /* --- use -------------------------------------------------------------------------------------- */
 
-typedef enum shoal_err documents_fn(struct gateway *g, struct strict_request r,
-                                    struct json_value body, struct json_writer *out);
+/* Between two tries of a request that has met the split of a shard. */
+#define SPLIT_PAUSE_NS UINT64_C(50000000)
 
+typedef enum shoal_err documents_fn(struct gateway *g, struct strict_request r,
+                                    struct json_value body, const uint8_t op_id[OP_ID_LEN],
+                                    struct json_writer *out);
+
+/* Waits for the map that has the new shards, and drops what the call holds of the old one. */
+static bool outlasts_split(struct rest_call *call)
+{
+    const uint64_t next_ns = clock_mono_ns(call->ctx.clock) + SPLIT_PAUSE_NS;
+    if (!atomic_exchange(&call->stats.met_split, false) || next_ns >= call->ctx.deadline_ns) {
+        return false;
+    }
+    clock_pause_until(call->ctx.clock, next_ns);
+    err_clear(&call->why);
+    json_free(call->doc);
+    call->doc = NULL;
+    collection_unref(call->collection);
+    call->collection = NULL;
+    return true;
+}
+
+/* All tries have one id, so a document that one of them has written is not written again. */
 static enum shoal_err run_documents(struct rest_call *call, documents_fn *fn)
 {
     struct json_value body;
     const struct collection *c = NULL;
+    uint8_t op_id[OP_ID_LEN];
     enum shoal_err rc = rest_part_begin(call, &body, &c);
-    return rc == SHOAL_OK ? fn(call->gateway, rest_part_strict(call, c), body, &call->w) : rc;
+    if (rc == SHOAL_OK) {
+        rest_operation_id(call, op_id);
+    }
+    while (rc == SHOAL_OK) {
+        rc = fn(call->gateway, rest_part_strict(call, c), body, op_id, &call->w);
+        if (rc != SHOAL_EUNAVAILABLE || !outlasts_split(call)) {
+            return rc;
+        }
+        rc = rest_part_begin(call, &body, &c);
+    }
+    return rc;
 }
 
 enum shoal_err rest_put_documents(struct rest_call *call)
@@ -116,7 +148,12 @@ enum shoal_err rest_put_documents(struct rest_call *call)
 
 enum shoal_err rest_check_documents(struct rest_call *call)
 {
-    return run_documents(call, documents_check);
+    struct json_value body;
+    const struct collection *c = NULL;
+    const enum shoal_err rc = rest_part_begin(call, &body, &c);
+    return rc == SHOAL_OK
+               ? documents_check(call->gateway, rest_part_strict(call, c), body, &call->w)
+               : rc;
 }
 
 enum shoal_err rest_delete_documents(struct rest_call *call)
