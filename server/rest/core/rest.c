@@ -190,9 +190,13 @@ enum shoal_err rest_identify(struct rest *r, struct slice credential, struct are
                        "this process is starting and knows no tenants yet; repeat later");
     }
     (void)pthread_rwlock_rdlock(&r->keys_lock);
-    const enum shoal_err rc = caller_identify(&r->config.keys, m, credential, wall_s(r), arena, out,
-                                              why);
+    enum shoal_err rc = caller_identify(&r->config.keys, m, credential, wall_s(r), arena, out, why);
     (void)pthread_rwlock_unlock(&r->keys_lock);
+    /* An old map may have a key that was revoked, and may lack one that was made. */
+    const bool is_by_map = rc == SHOAL_OK ? out->kind == CALLER_TENANT : access_is_key(credential);
+    if (is_by_map && gateway_check_keys(r->config.gateway, why) != SHOAL_OK) {
+        rc = SHOAL_EUNAVAILABLE;
+    }
     catalog_map_unref(m);
     if (rc != SHOAL_OK) {
         out->name[0] = '\0';
@@ -359,6 +363,12 @@ enum shoal_err rest_run(struct rest_call *call)
     rc = caller_confirm(call->caller, call->gateway, &call->ctx, &call->why);
     if (rc != SHOAL_OK) {
         goto done;
+    }
+    if (collection.len > 0 && (call->args.latest || call->route->need == NEEDS_WRITE)) {
+        rc = gateway_confirm_alias(call->gateway, collection, call->ctx.deadline_ns, &call->why);
+        if (rc != SHOAL_OK) {
+            goto done;
+        }
     }
     rest_form_begin(call);
     call->lap_ns = clock_mono_ns(call->ctx.clock);
