@@ -63,7 +63,9 @@ static const struct config_option table[] = {
       .value = "URL",
       .section = "Network",
       .help =
-          "The --nng address of the process with the catalog. Without it the catalog is here." },
+          "The --nng address of any process of the cluster, or up to 8 with commas between them. "
+          "Without it this process begins a cluster, or goes on in its own. If the first address "
+          "is its own, it begins one only when all the others answer and none has been in one." },
     { .key = "name",
       .kind = CONFIG_STRING,
       .value = "NAME",
