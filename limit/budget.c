@@ -15,7 +15,7 @@ void budget_init(struct budget *b, struct limiter *limiter, const struct limit_w
     b->limiter = limiter;
     b->who = who;
     b->clock = clock;
-    b->entered = (struct limit_reservation){ 0 };
+    b->entered = b->request = b->points = (struct limit_reservation){ 0 };
     b->is_late = false;
     b->told.allowed = true;
     b->told.refused_by = NULL;
@@ -102,6 +102,9 @@ enum shoal_err budget_begin(struct budget *b, uint64_t *wait_ns, struct errbuf *
         return SHOAL_OK;
     }
     *wait_ns = d.wait_ns;
+    if (rc == SHOAL_OK && d.allowed) {
+        b->request = d.reservation;
+    }
     return judge(b, rc, &d, why);
 }
 
@@ -112,6 +115,9 @@ static enum shoal_err begin_late(struct budget *b, struct errbuf *why)
     const enum shoal_err rc = check(b, &one_request, &d, why);
     if (rc == SHOAL_OK && d.wait_ns > 0) {
         clock_pause_until(b->clock, clock_mono_ns(b->clock) + d.wait_ns);
+    }
+    if (rc == SHOAL_OK) {
+        b->request = d.reservation;
     }
     b->is_late = false;
     return rc;
@@ -168,7 +174,29 @@ enum shoal_err budget_spend(struct budget *b, enum limit_unit unit, uint64_t amo
     struct limit_cost cost = { .amount = { 0 } };
     struct limit_reservation all;
     cost.amount[unit] = amount;
-    return budget_take(b, &cost, &all, why);
+    const enum shoal_err rc = budget_take(b, &cost, &all, why);
+    if (rc == SHOAL_OK && b != NULL && unit == LIMIT_POINTS_WRITTEN && amount > 0) {
+        b->points = all;
+    }
+    return rc;
+}
+
+static void settle_more(struct budget *b, struct limit_reservation *reservation,
+                        enum limit_unit unit, uint64_t more)
+{
+    if (more > 0) {
+        struct limit_cost actual = reservation->cost;
+        actual.amount[unit] += more;
+        budget_settle(b, reservation, &actual);
+    }
+}
+
+void budget_add_work(struct budget *b, uint64_t steps, uint64_t points)
+{
+    if (b != NULL) {
+        settle_more(b, &b->request, LIMIT_REQUESTS, steps / BUDGET_REQUEST_STEPS);
+        settle_more(b, &b->points, LIMIT_POINTS_WRITTEN, points);
+    }
 }
 
 enum shoal_err budget_take_texts(struct budget *b, enum limit_unit unit, uint64_t bytes,

@@ -21,6 +21,7 @@ struct budget {
     const struct limit_who *who;
     const struct clock *clock;
     struct limit_reservation entered;
+    struct limit_reservation request, points; /* the last that were counted, for budget_add_work */
     bool is_late; /* the request itself is still to be counted: another process has to be asked */
     /* The latest status of every rule that was asked, and who refused last: for the fields of the
      * answer. */
@@ -45,6 +46,12 @@ SHOAL_MUST_CHECK enum shoal_err budget_enter(struct budget *b, uint64_t body_byt
 /* After budget_enter, also when that was refused. `is_done`: false, when the same request will be
  * entered again. */
 void budget_leave(struct budget *b, uint64_t answer_bytes, bool is_done);
+
+/* So many steps of shards (base/work.h) count as one more request: about a tenth of a second. */
+#define BUDGET_REQUEST_STEPS (UINT64_C(1) << 27)
+/* Before budget_leave: counts what only the shards could tell, as a debt if need be. `points` were
+ * written beyond those that budget_spend has counted. */
+void budget_add_work(struct budget *b, uint64_t steps, uint64_t points);
 
 /* A reservation that is let go keeps its estimate as the cost. */
 SHOAL_MUST_CHECK enum shoal_err budget_take(struct budget *b, const struct limit_cost *cost,

@@ -452,7 +452,9 @@ static void let_go(struct store_visit *v, size_t level, const struct limit_reser
         v->is_pending |= account__let_go(&account, level, reservation, v->now_ns);
         return;
     }
-    assert(was_shared); /* whoever holds something keeps its place */
+    if (!was_shared) {
+        return; /* it held nothing, or it would have kept its place */
+    }
     const bool is_locked = v->stripes[v->stripes_len - 1] == v->store->spill;
     if (!is_locked) {
         lock_spill(v);

@@ -284,7 +284,8 @@ void rest_call_init(struct rest_call *call, struct rest *r, const struct http_re
                  .flow = req->flow,
                  .arena = req->arena,
                  .budget = a->budget,
-                 .used = a->used },
+                 .used = a->used,
+                 .stats = &call->stats },
         .start_ns = req->arrived_ns,
     };
     buf_init(&call->event, EVENT_MAX);
@@ -308,6 +309,7 @@ static void leave(struct rest_call *call)
 {
     const struct http_response *res = call->res;
     const uint64_t file_bytes = res != NULL && res->has_file ? res->file_bytes : 0;
+    budget_add_work(call->ctx.budget, call->stats.work, call->stats.points);
     budget_leave(call->ctx.budget, call->events_bytes + call->body->len + file_bytes,
                  res == NULL || !res->to_slow_lane);
 }
@@ -329,7 +331,8 @@ static void release(struct rest_call *call)
 static bool begins_again(struct rest_call *call, enum shoal_err rc)
 {
     const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
-    if (rc != SHOAL_ECONFLICT || !call->args.latest || call->route->need != NEEDS_READ ||
+    const bool met_split = atomic_exchange(&call->stats.met_split, false);
+    if (rc != SHOAL_EUNAVAILABLE || !met_split || call->route->need != NEEDS_READ ||
         call->events_begun || now_ns + AGAIN_NS >= call->ctx.deadline_ns) {
         return false;
     }
