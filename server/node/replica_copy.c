@@ -207,7 +207,8 @@ static enum shoal_err find_peer(const struct replica_copy *r, uint64_t node,
     struct catalog_map *m = directory_map(r->config.directory);
     const struct catalog_node *n = catalog_map_node(m, node);
     const enum shoal_err rc = n == NULL ? err_set(why, SHOAL_ENOTFOUND, "the node has left")
-                                        : transport_dial(r->config.transport, n->url, out, why);
+                                        : transport_dial(r->config.transport,
+                                                         catalog_node_address(n).text, out, why);
     catalog_map_unref(m);
     return rc;
 }
