@@ -440,12 +440,6 @@ bool shard_is_damaged(struct shard *s, struct errbuf *why)
     return true;
 }
 
-enum shoal_err shard_go_alone(const struct shard_config *config, uint64_t member, uint64_t other,
-                              struct errbuf *why)
-{
-    return rlog_go_alone(config->log, config->id, member, other, why);
-}
-
 enum shoal_err shard_force_alone(struct shard *s, uint64_t former_max, uint64_t deadline_ns,
                                  struct errbuf *why)
 {

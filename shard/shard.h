@@ -109,9 +109,6 @@ bool shard_is_led(struct shard *s);
 /* Whether a copy from another replica would serve better: stored data was found damaged, or is
  * older than what this replica has acknowledged. `why` says so then. */
 bool shard_is_damaged(struct shard *s, struct errbuf *why);
-/* As rlog_go_alone: a closed shard goes on without the other one of two replicas. */
-SHOAL_MUST_CHECK enum shoal_err shard_go_alone(const struct shard_config *config, uint64_t member,
-                                               uint64_t other, struct errbuf *why);
 /* As rlog_force_alone; afterwards it answers reads. SHOAL_ECORRUPT: a segment is missing, so its
  * log is not open. */
 SHOAL_MUST_CHECK enum shoal_err shard_force_alone(struct shard *s, uint64_t former_max,

@@ -32,7 +32,6 @@ struct node_shard {
     uint64_t opened_as;  /* the one that it was opened as last, or tried to be */
     uint64_t damaged_as; /* the one whose files were found damaged; 0: none */
     uint64_t unled_ns; /* since when nobody leads two replicas that are to part; 0: somebody does */
-    bool is_left;      /* the other one of two replicas is given up: it is to go on alone */
     bool restored;     /* see node_restore_adopt */
     bool busy;         /* some thread opens, closes or removes it */
     bool changed;      /* the open shard is to be told of its collection's settings */
@@ -53,10 +52,10 @@ struct node_shards {
 };
 
 /* It is to be opened anew: it is open alone, or as a member that has left its group, and came again
- * while this node heard nothing of it; or it is left. */
+ * while this node heard nothing of it. */
 static inline bool node_shard__is_outdated(const struct node_shard *h)
 {
-    return h->shard != NULL && (h->is_left || (h->member != 0 && h->opened_as != h->member));
+    return h->shard != NULL && h->member != 0 && h->opened_as != h->member;
 }
 
 /* Closed and without references are those that are left. */

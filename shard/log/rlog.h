@@ -164,12 +164,6 @@ SHOAL_MUST_CHECK enum shoal_err rlog_read(struct rlog *log, rlog_done *done, voi
 SHOAL_MUST_CHECK enum shoal_err rlog_set_members(struct rlog *log, const uint64_t *voters,
                                                  size_t voters_len, const uint64_t *learners,
                                                  size_t learners_len);
-/* Of two members the other one is gone for good, and this one goes on alone: all that was ever
- * acknowledged is in the logs of both. For a group that is closed; whoever calls has made sure that
- * the other one will never do the same. A change of the members that the log still has is applied
- * to this one. SHOAL_ECONFLICT: they are not these two. */
-SHOAL_MUST_CHECK enum shoal_err rlog_go_alone(struct log_store *store, uint64_t group,
-                                              uint64_t node, uint64_t other, struct errbuf *why);
 /* The group has lost its majority for good: this member becomes its only voter, whatever it was
  * before, and leads in a higher term. All entries in its log count as committed; what only others
  * had is lost. Returns when that is durable and applied. A crash leaves the old group or the new

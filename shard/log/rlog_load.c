@@ -217,30 +217,6 @@ enum shoal_err rlog__load(const struct rlog_config *config, struct rlog_core_con
     return rc != SHOAL_OK ? rc : check_fit(config, out->applied, &stored->state, why);
 }
 
-/* --- the last of two -------------------------------------------------------------------------- */
-
-enum shoal_err rlog_go_alone(struct log_store *store, uint64_t group, uint64_t node, uint64_t other,
-                             struct errbuf *why)
-{
-    const struct rlog_config config = { .group = group, .node = node, .store = store };
-    struct rlog_core_config stored;
-    char bytes[RLOG_MEMBERS_BYTES_MAX];
-    const enum shoal_err rc = load_members(&config, &stored, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    const struct raft_members *m = &stored.members;
-    const struct raft_members alone = { .index = m->index,
-                                        .voters = { .ids = { node }, .len = 1 } };
-    if (m->voters.len != 2 || m->voters_before.len != 0 || !raft_ids_have(&m->voters, node) ||
-        !raft_ids_have(&m->voters, other)) {
-        return err_set(why, SHOAL_ECONFLICT,
-                       "group %" PRIu64 ": its members are not the two that were to part", group);
-    }
-    const size_t len = rlog__encode_members(&alone, bytes);
-    return log_store_set_members(store, group, slice_make(bytes, len), why);
-}
-
 /* --- entries for raft ------------------------------------------------------------------------- */
 
 struct reading {

@@ -349,12 +349,7 @@ static void test_the_last_of_two_members_goes_on_alone(void **state)
     for (size_t i = 0; i < MEMBERS; i++) {
         set_apart(c, i, true);
     }
-    rlog_close(last->log);
-    last->log = NULL;
-    assert_int_equal(rlog_go_alone(last->store, 1, 1, 3, &why), SHOAL_ECONFLICT);
-    assert_int_equal(rlog_go_alone(last->store, 1, 1, 2, &why), SHOAL_OK);
-    assert_int_equal(rlog_go_alone(last->store, 1, 1, 2, &why), SHOAL_ECONFLICT); /* it is */
-    assert_int_equal(rlog_open(&last->config, &last->log, &why), SHOAL_OK);
+    assert_int_equal(rlog_force_alone(last->log, 2, test_deadline_ns(), &why), SHOAL_OK);
     const uint64_t before = last->machine.entries;
     assert_true(before > 0);
     assert_int_equal(rlog_propose_wait(last->log, SLICE_LIT("alone"), RLOG_APPLIED,
