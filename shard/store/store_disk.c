@@ -6,7 +6,7 @@
  * must not be opened and closed while LMDB has it: that would drop them. A forked process shares
  * the descriptor, so the lock is given back by a call and not by closing.
  *
- * A deleted file. It can still be written and synced, but nobody will open it again. So each commit
+ * A deleted file. It can still be written and synced, but nobody will open it again. So each write
  * asks whether the file still has a name (store_disk__check_named).
  *
  * A new file. LMDB begins one with two pages that it does not sync; torn by a power cut they are no

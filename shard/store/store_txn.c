@@ -159,6 +159,9 @@ static enum shoal_err write_once(struct store *s, store_write_fn *fn, void *arg,
     if (rc == SHOAL_OK) {
         rc = txn.failed; /* fn may have passed over it; LMDB does not commit such a transaction */
     }
+    if (rc == SHOAL_OK) {
+        rc = store_disk__check_named(&s->disk, why);
+    }
     *map_full = txn.map_full;
     if (rc != SHOAL_OK) {
         mdb_txn_abort(txn.mdb);
@@ -174,7 +177,7 @@ static enum shoal_err write_once(struct store *s, store_write_fn *fn, void *arg,
         return write_failed(s, store__fail(s, mrc, why, "commit"), why);
     }
     atomic_fetch_add_explicit(&s->commits, 1, memory_order_relaxed);
-    return store_disk__check_named(&s->disk, why);
+    return SHOAL_OK;
 }
 
 static enum shoal_err write_growing(struct store *s, size_t ceiling, store_write_fn *fn, void *arg,

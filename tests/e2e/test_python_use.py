@@ -162,6 +162,15 @@ def test_a_deleted_directory_takes_no_writes_and_a_new_one_does(shoal):
         assert [p.id for p in new.points()] == [3]
 
 
+def test_deleted_shards_take_no_writes_and_end_no_program(shoal):
+    with shoal.open("data") as db:
+        db.upsert([[1, 2]], ids=[1])
+        shutil.rmtree("data/shards")
+        with pytest.raises(shoal.Error):
+            db.upsert([[3, 4]], ids=[2])
+        assert [c["name"] for c in db.status()["collections"]] == ["documents"]
+
+
 def test_calls_are_cut_by_every_limit(shoal):
     with shoal.open("data") as db:
         ids = db.add([f"screw {n}" for n in range(1001)])
