@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Callable
@@ -38,15 +39,21 @@ def compare(collection: Collection, key: str, operator: str, value: Any) -> dict
         raise InvalidRequest(f"filters cannot compare by {operator!r}")
     if operator in ("in", "not in") and not isinstance(plain, list):
         raise InvalidRequest(f"{operator!r} needs a list, not {value!r}")
-    found = _one_of(collection, key, plain if operator in ("in", "not in") else [plain])
+    found = _one_of(collection, key, list(value) if operator in ("in", "not in") else [value])
     return {"must_not": [found]} if operator in ("!=", "not in") else found
 
 
-def _one_of(collection: Collection, key: str, values: list[Any]) -> dict[str, Any]:
+def _one_of(collection: Collection, key: str, given: list[Any]) -> dict[str, Any]:
+    values = to_plain(given)
     texts = [v for v in values if isinstance(v, str)]
     wholes = [v for v in values if isinstance(v, (list, dict))]
     conditions = [{"key": key, "match": {"any": texts}}] if texts else []
     conditions += [_equal(key, v) for v in values if not isinstance(v, (str, list, dict))]
+    conditions += [  # the same moment may be written in another time zone
+        {"key": key, "range": {"gte": plain, "lte": plain}}
+        for value, plain in zip(given, values)
+        if isinstance(value, datetime.datetime) and plain is not None
+    ]
     if wholes:
         conditions.append(where_value(collection, key, lambda found: found in wholes))
     return any_of(conditions)

@@ -35,6 +35,7 @@ from shoal.langchain import ShoalVectorStore
 from shoal.llama_index import ShoalVectorStore as LlamaStore
 
 LONG = " ".join(f"Sentence {i} tells of the otter and its däy {i}." for i in range(60))
+AT = "2025-03-01T12:00:00Z"
 TEXTS = {
     "long": LONG,
     "lines": "  Title\n=====\n\nA line that was\nwrapped,\twith  blanks.\r\n\n\n- an item\n",
@@ -151,7 +152,7 @@ class TestHaystack(haystack_tests.DocumentStoreBaseTests):
 def test_haystack_gets_back_what_it_wrote_and_filters_as_its_own_store(haystack_store):
     written = [HaystackDocument(id=id, content=text, meta={"p": n / 2, "id": "x", "a b": [n]})
                for n, (id, text) in enumerate(TEXTS.items())]
-    written += [HaystackDocument(embedding=[1.0, 0.1], meta={"in": {"year": 2020}}),
+    written += [HaystackDocument(embedding=[1.0, 0.1], meta={"in": {"year": 2020}, "at": AT}),
                 HaystackDocument(blob=ByteStream(b"\x00\xff", mime_type="image/png"))]
     theirs = InMemoryDocumentStore()
     assert haystack_store.write_documents(written) == theirs.write_documents(written) == 7
@@ -161,6 +162,7 @@ def test_haystack_gets_back_what_it_wrote_and_filters_as_its_own_store(haystack_
         ("meta.id", "==", "x"), ("content", "==", LONG), ("content", "==", None),
         ("embedding", "!=", None), ("meta.p", "==", 1.5), ("meta.p", "==", 1), ("p", ">", 0.5),
         ("meta.p", "not in", [0.5, 2, None]), ("meta.a b", "==", [2]), ("meta.in.year", ">=", 2020),
+        ("meta.at", "==", datetime.datetime.fromisoformat("2025-03-01T13:00:00+01:00")),
     ]:
         filters = {"field": field, "operator": operator, "value": value}
         assert haystack_store.filter_documents(filters) == theirs.filter_documents(filters), filters
