@@ -18,6 +18,7 @@ NATIVE = {
     "bin/shoal*": "bin",
     "lib*/**/libshoal-embedded.so": "lib",
     "libexec/shoal/*": "libexec/shoal",
+    "share/doc/shoal/pdfium/*": "share/doc/shoal/pdfium",
 }
 
 

@@ -1,0 +1,36 @@
+"""The wheel of `make wheel`: it needs little of the system, and has the licences of what it has."""
+
+import pathlib
+import re
+
+from python_package import ROOT, Home, run
+
+OF_EVERY_SYSTEM = {"libc", "libm", "libdl", "libpthread", "librt", "libresolv", "libstdc++",
+                   "libgcc_s"}
+SEARCH = 'import shoal; db = shoal.open("data"); db.ingest("notes"); print(db.search("harbour")[0])'
+
+
+def test_the_wheel_stands_alone(tmp_path):
+    assert "[wheel] packing" in run(ROOT / "scripts/wheel.sh", tmp_path)
+    (wheel,) = tmp_path.glob("shoal-*.whl")
+    assert int(re.search(r"manylinux_2_(\d+)", wheel.name)[1]) <= 35  # as Ubuntu 22.04 has
+    home = Home(tmp_path, "--no-index", wheel)
+    assert "harbour.txt" in home.run(home.python, "-c", SEARCH)
+
+    programs = [file for folder in ("bin", "lib", "libexec/shoal")
+                for file in (home.packages / "shoal/native" / folder).iterdir()]
+    needed = re.findall(r"(\S+)\.so\S* => (\S+)", run("ldd", *programs, env=home.env))
+    outside = {name for name, place in needed
+               if not pathlib.Path(place).is_relative_to(home.packages)}
+    assert "libc" in outside and outside <= OF_EVERY_SYSTEM
+
+    licences = next(home.packages.glob("shoal-*.dist-info")) / "licenses/bundled"
+    index = (licences / "README.txt").read_text()
+    bundled = [re.sub(r"-[0-9a-f]{8}", "", f.name) for f in home.packages.glob("shoal.libs/*")]
+    assert any(name.startswith("libexpat") for name in bundled)
+    for name in bundled:
+        (folder,) = re.findall(rf"^(\S+): {re.escape(name)},", index, re.MULTILINE)
+        assert (licences / folder / "copyright").stat().st_size > 0
+    for pattern in ("pdfium/pdfium.txt", "faiss/*", "nng/*", "mbedtls/*", "crates/raft-*/*",
+                    "common/LGPL-2.1", "linked.txt"):
+        assert list(licences.glob(pattern)), pattern
