@@ -44,7 +44,6 @@ struct courier_call {
 
 struct courier {
     struct courier_config config;
-    char *url; /* of this process: the listener that named it ends before the courier */
     struct lease_owner *owner;
     struct usage_sources usage;
     struct lease_redis *redis; /* NULL: nodes are the owners */
@@ -103,7 +102,7 @@ static size_t follow_nodes(struct courier *c, const struct catalog_map *m)
 {
     uint64_t own_id = 0;
     for (size_t i = 0; i < m->nodes_len; i++) {
-        own_id = strcmp(m->nodes[i].url, c->url) == 0 ? m->nodes[i].id : own_id;
+        own_id = directory_is_self(c->config.directory, &m->nodes[i]) ? m->nodes[i].id : own_id;
     }
     mutex_lock(&c->mutex);
     c->own_id = own_id;
@@ -344,9 +343,9 @@ static void send_to(struct courier *c, const struct catalog_node *node, const ui
         call->len = 0;
         buf_reset(&json);
         (void)buf_append_str(&json, "[]");
-        post(c, call, node->url, &json);
+        post(c, call, catalog_node_address(node).text, &json);
     } else {
-        post(c, call, node->url, &json);
+        post(c, call, catalog_node_address(node).text, &json);
     }
     buf_release(&json);
 }
@@ -486,11 +485,10 @@ enum shoal_err courier_new(const struct courier_config *config, struct courier *
         return SHOAL_ENOMEM;
     }
     c->config = *config;
-    c->url = mem_strdup(config->url);
     mutex_init(&c->mutex);
     cond_init(&c->changed);
-    enum shoal_err rc = c->url == NULL ? SHOAL_ENOMEM : SHOAL_OK;
-    if (rc == SHOAL_OK && config->redis != NULL) {
+    enum shoal_err rc = SHOAL_OK;
+    if (config->redis != NULL) {
         rc = lease_redis_new(config->redis, config->clock, &c->redis, why);
     }
     if (rc == SHOAL_OK) {
@@ -507,7 +505,6 @@ enum shoal_err courier_new(const struct courier_config *config, struct courier *
                                        .owner = c->owner,
                                        .directory = config->directory,
                                        .peers = config->peers,
-                                       .url = c->url,
                                        .clock = config->clock };
     *out = c;
     return SHOAL_OK;
@@ -538,6 +535,5 @@ void courier_free(struct courier *c)
     lease_owner_free(c->owner);
     cond_release(&c->changed);
     mutex_release(&c->mutex);
-    mem_free(c->url);
     mem_free(c);
 }

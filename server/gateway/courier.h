@@ -15,10 +15,9 @@
 struct courier;
 
 struct courier_config {
-    struct limiter *limiter; /* outlives it, as do the next five */
+    struct limiter *limiter; /* outlives it, as do the others */
     struct directory *directory;
     struct peers *peers;
-    const char *url;   /* of this process, as the catalog knows it; copied, as is the next */
     const char *redis; /* the server that owns all budgets (lease_redis.h); NULL: nodes do */
     const struct clock *clock;
     const struct rand_source *rand;

@@ -21,7 +21,6 @@ struct usage_sources {
     struct lease_owner *owner;
     struct directory *directory;
     struct peers *peers;
-    const char *url; /* of this process, as the catalog knows it */
     const struct clock *clock;
 };
 

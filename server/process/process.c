@@ -430,7 +430,6 @@ static enum shoal_err open_courier(struct process *p, struct errbuf *why)
     const struct courier_config config = { .limiter = p->limiter,
                                            .directory = engine_directory(p->engine),
                                            .peers = p->peers,
-                                           .url = url_of(p),
                                            .redis = p->options->limits_store,
                                            .clock = p->clock,
                                            .rand = rand_system() };
