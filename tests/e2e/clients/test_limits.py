@@ -6,16 +6,18 @@ import contextlib
 import http.client
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 from shoald import Shoald, scaled
 
 EXAMPLES = Path(__file__).resolve().parents[3] / "examples/limits"
+KEY = "operators-key"
 NODE = Path(os.environ["SHOAL_NPM"]) / "node/bin"
 
 
@@ -38,21 +40,28 @@ def build(command: list[str | Path], folder: Path, **env: str) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+def is_listened_on(port: int) -> bool:
+    with socket.socket() as s:
+        return s.connect_ex(("127.0.0.1", port)) == 0
+
+
 @contextlib.contextmanager
-def running(command: list[str | Path], folder: Path, port: int) -> Iterator[None]:
-    """Until the port is listened on, or the program ends."""
-    with subprocess.Popen(command, cwd=folder) as program:
+def running(command: list[str | Path], folder: Path, port: int, key: str) -> Iterator[None]:
+    """Until the port is listened on, or the program ends. Its log is the file `log` there."""
+    with (open(folder / "log", "wb") as log,
+          subprocess.Popen(command, cwd=folder, stderr=log, start_new_session=True,
+                           env={**os.environ, "SHOAL_API_KEY": key}) as program):
         try:
             deadline = time.monotonic() + scaled(60)
-            while True:
+            while not is_listened_on(port):
                 assert program.poll() is None and time.monotonic() < deadline
-                with contextlib.suppress(ConnectionRefusedError):
-                    socket.create_connection(("127.0.0.1", port)).close()
-                    break
                 time.sleep(0.05)
             yield
         finally:
-            program.kill()
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(program.pid, signal.SIGKILL)  # Node.js is the child of a script
+    while is_listened_on(port):  # polls the end of that child
+        time.sleep(0.05)
 
 
 def greet(port: int, customer: str) -> tuple[int, str | None, str | None]:
@@ -73,9 +82,28 @@ def expect_two_an_hour(port: int) -> None:
     assert greet(port, "bob")[0] == 200
 
 
+def expect_loud_failures(command: Callable[[str], list[str | Path]], url: str, folder: Path,
+                         port: int, status: Callable[[str], object],
+                         statuses: tuple[object, object, object]) -> None:
+    """`statuses`: of a request that passes, one over its limit, and one that cannot be checked."""
+    ok, limited, failed = statuses
+    with running(command(url), folder, port, KEY):
+        names = ["a" * 250] * 3 + ["a" * 251] + ['x"'] * 2 + ["x_"]
+        assert [status(name) for name in names] == [ok, ok, limited, ok, ok, ok, ok]
+    assert "limits:" not in (folder / "log").read_text()
+    with running(command(url), folder, port, "wrong"):
+        assert status("eve") == failed
+    assert "Shoal refuses the check: 401" in (folder / "log").read_text()
+    with socket.socket() as away:  # its port is taken, and nobody listens there
+        away.bind(("127.0.0.1", 0))
+        with running(command(f"http://127.0.0.1:{away.getsockname()[1]}"), folder, port, KEY):
+            assert status("eve") == ok
+    assert "passes uncounted" in (folder / "log").read_text()
+
+
 @pytest.fixture(scope="module")
 def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    with Shoald(tmp_path_factory.mktemp("limits") / "data") as server:
+    with Shoald(tmp_path_factory.mktemp("limits") / "data", args=["--api-key", KEY]) as server:
         yield f"http://{server.http}"
 
 
@@ -83,8 +111,13 @@ def test_go(url: str, tmp_path: Path) -> None:
     need("go")
     port = free_port()
     build(["go", "build", "-o", tmp_path / "server", "."], EXAMPLES / "go")
-    with running([tmp_path / "server", url, f"127.0.0.1:{port}"], tmp_path, port):
+
+    def command(shoal: str) -> list[str | Path]:
+        return [tmp_path / "server", shoal, f"127.0.0.1:{port}"]
+
+    with running(command(url), tmp_path, port, KEY):
         expect_two_an_hour(port)
+    expect_loud_failures(command, url, tmp_path, port, lambda c: greet(port, c)[0], (200, 429, 500))
 
 
 def test_java(url: str, tmp_path: Path) -> None:
@@ -94,8 +127,13 @@ def test_java(url: str, tmp_path: Path) -> None:
     build(["mvn", "-q", "-B", "compile", "dependency:build-classpath",
            "-Dmdep.outputFile=classpath"], folder)
     classes = f"target/classes:{(folder / 'classpath').read_text().strip()}"
-    with running(["java", "-cp", classes, "Main", url, str(port)], folder, port):
+
+    def command(shoal: str) -> list[str | Path]:
+        return ["java", "-cp", classes, "Main", shoal, str(port)]
+
+    with running(command(url), folder, port, KEY):
         expect_two_an_hour(port)
+    expect_loud_failures(command, url, folder, port, lambda c: greet(port, c)[0], (200, 429, 500))
 
 
 def test_node(url: str, tmp_path: Path) -> None:
@@ -104,10 +142,19 @@ def test_node(url: str, tmp_path: Path) -> None:
     folder = Path(shutil.copytree(EXAMPLES / "node", tmp_path / "node",
                                   ignore=shutil.ignore_patterns("node_modules")))
     build([NODE / "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], folder, PATH=path)
-    with running([NODE / "node", "server.js", url, f"127.0.0.1:{port}"], folder, port):
-        told = subprocess.run([NODE / "node", "client.js", f"127.0.0.1:{port}", "ann", "ann", "ann",
-                               "bob"], cwd=folder, check=True, text=True, capture_output=True,
+
+    def command(shoal: str) -> list[str | Path]:
+        return [NODE / "node", "server.js", shoal, f"127.0.0.1:{port}"]
+
+    def call(*customers: str) -> list[str]:
+        return subprocess.run([NODE / "node", "client.js", f"127.0.0.1:{port}", *customers],
+                              cwd=folder, check=True, text=True, capture_output=True,
                               timeout=scaled(60)).stdout.splitlines()
+
+    with running(command(url), folder, port, KEY):
+        told = call("ann", "ann", "ann", "bob")
     assert told[:2] == ["OK", "OK"] and told[3] == "OK"
     status, again = told[2].split()
     assert status == "RESOURCE_EXHAUSTED" and 1 <= int(again) <= 1800
+    expect_loud_failures(command, url, folder, port, lambda c: call(c)[0].split()[0],
+                         ("OK", "RESOURCE_EXHAUSTED", "INTERNAL"))
