@@ -50,10 +50,13 @@ enum shoal_err rest_get_health(struct rest_call *call)
 
 enum shoal_err rest_get_ready(struct rest_call *call)
 {
-    return is_ready(call) ? answer_text(call, 200, "all shards are ready")
-                          : answer_text(call, 503,
-                                        "some shards are not ready, or this process "
-                                        "is stopping");
+    if (is_ready(call)) {
+        return answer_text(call, 200, "all shards are ready");
+    }
+    const char *reason = gateway_unready(call->gateway);
+    return answer_text(call, 503,
+                       reason != NULL ? reason
+                                      : "some shards are not ready, or this process is stopping");
 }
 
 enum shoal_err rest_get_metrics(struct rest_call *call)
