@@ -22,7 +22,7 @@ enum seat_step seat_rule_own(const struct catalog_map *m, const struct catalog_n
 
 /* Brings the raft group towards these members by a step, and says whether it is there. */
 typedef bool seat_bring_fn(void *arg, const uint64_t *members, size_t len);
-/* Says what the leader does next about the group, by the map of its own copy. */
+/* Says what the leader does next about the groups, by the map of its own copy. */
 enum seat_step seat_rule_lead(struct catalog_keeper *k, const struct catalog_map *m,
                               seat_bring_fn *bring, void *arg, struct buf *command);
 

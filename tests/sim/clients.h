@@ -45,6 +45,11 @@ struct reader {
     uint64_t life;
 };
 
+/* How often each kind of trouble came. */
+struct counts {
+    size_t kills, wipes, foreign, moved_addresses, drops, restores, recoveries;
+};
+
 struct cluster {
     struct world world;
     struct process processes[PROCESSES];
@@ -55,7 +60,15 @@ struct cluster {
     uint64_t seen[SESSIONS][SHARDS]; /* entries */
     size_t reads;
     bool is_born, is_healed;
-    size_t kills;
+    struct counts counts;
+    /* The operator's: */
+    unsigned numbers;      /* given to names, addresses and disks */
+    struct process *wiped; /* whose former node the cluster still has; NULL: none */
+    uint64_t healed_ns;
+    size_t creations;
+    bool is_restoring; /* a restore has begun */
+    struct points backup;
+    struct sim_model backup_model;
 };
 
 /* --- writes ----------------------------------------------------------------------------------- */
@@ -202,11 +215,11 @@ static bool answer_at_once(struct call *call, struct replica *r)
     return call->index != 0 || is_refused;
 }
 
-static void on_call(void *arg, uint64_t number)
+static void on_call(void *arg, uint64_t life)
 {
     struct call *call = arg;
     struct replica *r = replica_of(call->to, call->group);
-    if (!call->to->is_up || process_holds(call->to, on_call, call, number)) {
+    if (life != call->to->life || process_holds(call->to, on_call, call, life)) {
         return;
     }
     if (!r->is_open) {
@@ -245,13 +258,13 @@ static void try_write(void *arg, uint64_t number)
     }
     const struct catalog_replica *r = &shard->replicas[t->tries % shard->replicas_len];
     struct call *call = keep(w, sizeof(*call));
-    *call = (struct call){ .write = t,
-                           .number = t->tries,
-                           .group = shard->id,
-                           .to = process_of((struct process *)p,
-                                            catalog_group_identity(p->map, r)) };
-    send(w, t->gateway, call->to->number, on_call, call, 0);
-    after(w, PATIENCE_NS, try_write, t, t->tries);
+    *call = (struct call){
+        .write = t, .number = t->tries, .group = shard->id, .to = dial_replica(p, r)
+    };
+    if (call->to != NULL) {
+        send(w, t->gateway, call->to->number, on_call, call, call->to->life);
+    }
+    after(w, call->to != NULL ? PATIENCE_NS : 200 * MS, try_write, t, t->tries);
 }
 
 /* The operation gets the next number. */
@@ -426,12 +439,12 @@ static void ask_leader(void *arg, uint64_t life)
 }
 
 /* As shard_fresh.c. */
-static void on_read_call(void *arg, uint64_t number)
+static void on_read_call(void *arg, uint64_t life)
 {
     struct read_call *call = arg;
     const struct read *t = call->read;
     struct replica *r = replica_of(call->to, t->group);
-    if (!call->to->is_up || process_holds(call->to, on_read_call, call, number)) {
+    if (life != call->to->life || process_holds(call->to, on_read_call, call, life)) {
         return;
     }
     if (!r->is_open) {
@@ -456,7 +469,9 @@ static void ask_replica(struct read *t, size_t at)
     t->tried |= 1u << at;
     t->open++;
     replica_pick_begin(&t->reader->pick, at);
-    send(w, t->gateway, call->to->number, on_read_call, call, 0);
+    if (call->to != NULL && call->to->is_up) {
+        send(w, t->gateway, call->to->number, on_read_call, call, call->to->life);
+    }
     after(w, PATIENCE_NS, on_silence, call, 0);
 }
 
@@ -484,7 +499,7 @@ static struct reader *reader_of(struct cluster *c, size_t gateway, size_t number
     struct process *holders[CATALOG_REPLICAS_MAX] = { NULL };
     size_t own = shard->replicas_len;
     for (size_t i = 0; i < shard->replicas_len; i++) {
-        holders[i] = process_of(c->processes, catalog_group_identity(p->map, &shard->replicas[i]));
+        holders[i] = dial_replica(p, &shard->replicas[i]);
         own = holders[i] == p ? i : own;
     }
     if (r->pick.len != shard->replicas_len || memcmp(r->holders, holders, sizeof(holders)) != 0) {

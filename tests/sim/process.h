@@ -1,300 +1,145 @@
-/* A process of a simulated cluster. It does with the cores what shoald does with them, in one
- * thread and without files: catalog_seat.c for its copy of the catalog, node_keeper.c for its
- * shards, directory.c for the map, which it hears from any other process. What those decide by pure
- * functions is decided by the same ones here. */
+/* A process of a simulated cluster. It decides nothing: shoald's own rules say which maps it
+ * believes (catalog_group.h), whom it asks (catalog_route.h, address_book.h), what it tells the
+ * catalog (membership.h), and what becomes of its copy of the catalog (seat_rule.h) and of its
+ * replicas (replica_rule.h). This file carries that out, in one thread and without sockets. */
 #ifndef SHOAL_TESTS_SIM_PROCESS_H
 #define SHOAL_TESTS_SIM_PROCESS_H
 
-#include "tests/sim/replica.h"
+#include "tests/sim/machine.h"
 
-#include "server/catalog/catalog_done.h"
-#include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_mend.h"
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_watch.h"
+#include "server/catalog/seat_rule.h"
+#include "server/node/replica_rule.h"
 
-#define SHARDS_MAX 8
 #define LOOK_NS (100 * MS)
 /* A node that is away for longer is replaced. */
 #define REPLACE_AFTER_MS 2000u
 
-enum disk_state { DISK_SOUND, DISK_FULL, DISK_FAILS };
-
-struct process {
-    struct world *world;
-    struct process *all; /* PROCESSES */
-    size_t number;
-    char name[16], identity[16], url[24];
-    bool is_up;
-    uint64_t life;
-    bool has_joined; /* since it was started */
-    enum disk_state disk;
-    uint64_t disk_ns; /* a write takes, at most */
-    uint64_t held_ns; /* it is stopped until then */
-    struct catalog_node self;
-    struct catalog_keeper keeper;
-    struct catalog_map *map; /* as it is known here */
-    struct replica catalog;
-    struct replica shards[SHARDS_MAX]; /* by the order of their groups in the world */
-};
-
-/* --- what a replica asks of its process ------------------------------------------------------- */
-
-static void process_kill(struct process *p);
-
-static void restart_failed(void *arg, uint64_t life)
+static bool bring_members(void *arg, const uint64_t *voters, size_t len)
 {
-    struct process *p = arg;
-    if (p->life == life && p->is_up) {
-        process_kill(p);
+    struct replica *r = arg;
+    struct raft_members members = { .voters = { .len = len } };
+    memcpy(members.voters.ids, voters, len * sizeof(*voters));
+    const enum shoal_err rc = rlog_core_set_members(&r->core, &members);
+    replica_run(r);
+    return rc == SHOAL_OK;
+}
+
+/* --- the map ---------------------------------------------------------------------------------- */
+
+static enum catalog_news offer(struct process *p, struct catalog_map *m)
+{
+    const enum catalog_news news = catalog_news(p->cluster, p->map, m);
+    if (news == CATALOG_NEWER) {
+        catalog_map_ref(m);
+        catalog_map_unref(p->map);
+        p->map = m;
+        p->cluster = m->cluster != 0 ? m->cluster : p->cluster;
+    }
+    return news;
+}
+
+static void tell_addresses(struct process *from, struct process *to)
+{
+    const uint64_t at_ns = now_ns(from->world);
+    struct json_writer w;
+    struct json_doc *doc = NULL;
+    struct buf text;
+    address_book_note(&from->book, from->url, from->identity, at_ns);
+    buf_init(&text, STATE_BYTES_MAX);
+    json_writer_init(&w, &text);
+    json_begin_object(&w);
+    address_book_print(&from->book, at_ns, &w);
+    json_end_object(&w);
+    assert_int_equal(json_parse(buf_slice(&text), &doc, NULL), SHOAL_OK);
+    address_book_merge(&to->book, json_root(doc), at_ns);
+    json_free(doc);
+    buf_release(&text);
+}
+
+/* Gossips with one of the nodes and the seeds. */
+static void gossip(struct process *p)
+{
+    const size_t at = below(p->world, p->map->nodes_len + p->seeds.len);
+    const struct catalog_node *n = at < p->map->nodes_len ? &p->map->nodes[at] : NULL;
+    const struct address address = n == NULL ? p->seeds.list[at - p->map->nodes_len]
+                                             : address_book_find(&p->book, n->url, n->identity,
+                                                                 now_ns(p->world));
+    struct process *other = reach(p, address.text);
+    if (other == NULL || other == p) {
+        return;
+    }
+    tell_addresses(p, other);
+    tell_addresses(other, p);
+    if (catalog_is_worth_fetching(p->map, other->map->epoch)) {
+        (void)offer(p, other->map);
     }
 }
 
-static void process_fail(struct process *p)
-{
-    after(p->world, 0, restart_failed, p, p->life);
-}
-
-static uint64_t process_disk_ns(struct process *p)
-{
-    return MS / 5 + below(p->world, p->disk_ns);
-}
-
-static enum shoal_err process_disk(struct process *p)
-{
-    return p->disk == DISK_SOUND || !draw(p->world, 300) ? SHOAL_OK
-           : p->disk == DISK_FULL                        ? SHOAL_EFULL
-                                                         : SHOAL_EIO;
-}
-
-static bool process_hears_others(const struct process *p)
-{
-    bool hears = false;
-    for (size_t i = 0; i < PROCESSES; i++) {
-        hears = hears || (i != p->number && p->all[i].is_up && is_linked(p->world, i, p->number));
-    }
-    return hears;
-}
-
-static bool process_holds(struct process *p, event_fn *run, void *arg, uint64_t number)
+static void follow_catalog(struct process *p)
 {
     const uint64_t at_ns = now_ns(p->world);
-    if (at_ns >= p->held_ns) {
-        return false;
+    const enum catalog_news own = p->catalog.is_open ? offer(p, p->catalog.state.map)
+                                                     : CATALOG_OLDER;
+    const bool is_fed = leader_of(&p->catalog) != 0 &&
+                        (own == CATALOG_NEWER || own == CATALOG_KNOWN);
+    (void)catalog_route_follow(&p->route, p->map, p->identity, &p->seeds, &p->book, at_ns);
+    const char *next = is_fed ? NULL : catalog_route_now(&p->route, at_ns);
+    const struct process *other = next == NULL ? NULL : reach(p, next);
+    const enum catalog_news news = other == NULL || other->map->epoch == 0 ? CATALOG_OLDER
+                                                                           : offer(p, other->map);
+    if (news == CATALOG_NEWER || news == CATALOG_KNOWN) {
+        catalog_route_answered(&p->route);
+    } else if (next != NULL) {
+        catalog_route_failed(&p->route, at_ns);
     }
-    after(p->world, p->held_ns - at_ns, run, arg, number);
-    return true;
-}
-
-static uint64_t process_number(const struct process *p)
-{
-    return p->number;
-}
-
-/* --- messages between replicas ---------------------------------------------------------------- */
-
-struct letter {
-    struct process *to;
-    uint64_t group;
-    struct slice bytes;
-};
-
-static struct replica *replica_of(struct process *p, uint64_t group)
-{
-    return group == CATALOG_GROUP ? &p->catalog
-                                  : &p->shards[group_of(p->world, group) - p->world->groups - 1];
-}
-
-static struct points *process_points(struct process *p, uint64_t from, uint64_t group)
-{
-    struct process *other = &p->all[from];
-    assert_true(from < PROCESSES);
-    return other->is_up && is_linked(p->world, p->number, from) ? &replica_of(other, group)->points
-                                                                : NULL;
-}
-
-static void deliver(void *arg, uint64_t number)
-{
-    struct letter *l = arg;
-    struct replica *r = replica_of(l->to, l->group);
-    if (r->is_open && !process_holds(l->to, deliver, l, number)) {
-        (void)rlog_core_receive(&r->core, l->bytes);
-        replica_run(r);
+    if (!is_fed || draw(p->world, 100)) {
+        gossip(p);
     }
-}
-
-static struct process *process_of(struct process *p, const char *identity)
-{
-    size_t i = 0;
-    while (identity != NULL && i < PROCESSES && strcmp(p->all[i].identity, identity) != 0) {
-        i++;
-    }
-    return identity == NULL || i == PROCESSES ? NULL : &p->all[i];
-}
-
-static const struct catalog_shard *find_shard(const struct catalog_map *m, uint64_t id,
-                                              const struct catalog_collection **of)
-{
-    for (size_t i = 0; i < m->collections_len; i++) {
-        *of = m->collections[i];
-        for (size_t s = 0; s < (*of)->shards_len; s++) {
-            if ((*of)->shards[s].id == id) {
-                return &(*of)->shards[s];
-            }
-        }
-    }
-    return NULL;
-}
-
-static void process_post(struct replica *from, const struct raft_message *m)
-{
-    struct process *p = from->process;
-    struct world *w = p->world;
-    const struct catalog_collection *of = NULL;
-    const struct catalog_shard *shard = is_catalog(from) ? &p->map->group.seats
-                                                         : find_shard(p->map, from->group->id, &of);
-    struct process *to = NULL;
-    for (size_t i = 0; shard != NULL && i < shard->replicas_len; i++) {
-        const struct catalog_replica *r = &shard->replicas[i];
-        to = r->member == m->to ? process_of(p, catalog_group_identity(p->map, r)) : to;
-    }
-    if (to == NULL) {
-        return; /* the map does not have it yet, or has it no more */
-    }
-    struct letter *l = keep(w, sizeof(*l) + m->bytes.len);
-    memcpy(l + 1, m->bytes.data, m->bytes.len);
-    *l = (struct letter){ to, from->group->id, slice_make((char *)(l + 1), m->bytes.len) };
-    send(w, p->number, to->number, deliver, l, 0);
-}
-
-/* --- commands for the catalog ----------------------------------------------------------------- */
-
-static bool leads(const struct replica *r)
-{
-    struct rlog_status s;
-    if (!r->is_open) {
-        return false;
-    }
-    rlog_core_status(&r->core, &s);
-    return s.leader == r->id;
-}
-
-static void forget_answer(struct ask *a, struct replica *by)
-{
-    (void)a;
-    (void)by;
-}
-
-/* Copies `data`. */
-static enum shoal_err replica_propose(struct replica *r, struct slice data, enum rlog_until until,
-                                      void (*answer)(struct ask *a, struct replica *by), void *arg,
-                                      uint64_t number)
-{
-    struct ask *a = keep(r->world, sizeof(*a) + data.len);
-    memcpy(a + 1, data.data, data.len);
-    *a = (struct ask){ .p = { .data = slice_make((char *)(a + 1), data.len), .until = until },
-                       .answer = answer,
-                       .arg = arg,
-                       .number = number };
-    const enum shoal_err rc = rlog_core_propose(&r->core, &a->p, now_ns(r->world));
-    replica_run(r);
-    return rc;
-}
-
-/* Whoever wants something looks at the map again, and repeats it if need be. Some commands come
- * twice, as when the answer is lost. */
-static void propose_for(struct process *p, struct buf *command,
-                        void (*answer)(struct ask *a, struct replica *by), void *arg)
-{
-    struct buf numbered;
-    assert_int_equal(command->failed, SHOAL_OK);
-    buf_init(&numbered, CATALOG_COMMAND_MAX + CATALOG_NUMBER_MAX);
-    assert_int_equal(
-        catalog_done_number(buf_slice(command), rand_u64(&p->world->rand.source), &numbered),
-        SHOAL_OK);
-    for (size_t i = 0; i < PROCESSES; i++) {
-        struct replica *r = &p->all[i].catalog;
-        if (leads(r) && is_linked(p->world, p->number, i)) {
-            for (bool again = true; again; again = draw(p->world, 100)) {
-                (void)replica_propose(r, buf_slice(&numbered), RLOG_APPLIED, answer, arg, p->life);
-            }
-        }
-    }
-    buf_release(&numbered);
-    buf_release(command);
-}
-
-static void propose(struct process *p, struct buf *command)
-{
-    propose_for(p, command, forget_answer, NULL);
 }
 
 /* --- the catalog's copy ----------------------------------------------------------------------- */
 
-static bool is_there(void *arg, const char *url)
-{
-    const struct process *p = arg;
-    size_t i = 0;
-    while (strcmp(p->all[i].url, address_url(url).text) != 0) {
-        i++;
-        assert_true(i < PROCESSES);
-    }
-    return p->all[i].is_up && is_linked(p->world, p->number, i);
-}
-
-static void propose_group(struct process *p, const struct catalog_group *g)
-{
-    struct buf command;
-    buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_seats(&command, g);
-    propose(p, &command);
-}
-
-static enum shoal_err bring_members(struct replica *r, const struct catalog_shard *wanted)
-{
-    struct raft_members members = { .index = 0 };
-    members.voters.len = catalog_shard_members(wanted, members.voters.ids);
-    const enum shoal_err rc = rlog_core_set_members(&r->core, &members);
-    replica_run(r);
-    return rc;
-}
-
 static void lead_catalog(struct process *p)
 {
-    const struct catalog_map *m = p->catalog.state.map;
-    struct catalog_group next;
+    struct catalog_map *m = p->catalog.state.map;
     struct catalog_verdict verdict;
-    if (catalog_keeper_next(&p->keeper, m, &next)) {
-        propose_group(p, &next);
-        catalog_group_release(&next);
-    } else if (catalog_shard_moves(&m->group.seats) &&
-               bring_members(&p->catalog, &m->group.seats) == SHOAL_OK) {
-        assert_int_equal(catalog_group_copy(&next, &m->group), SHOAL_OK);
-        catalog_shard_settle(&next.seats);
-        propose_group(p, &next);
-        catalog_group_release(&next);
+    struct buf command;
+    catalog_map_ref(m);
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    if (seat_rule_lead(&p->keeper, m, bring_members, &p->catalog, &command) == SEAT_PROPOSE) {
+        propose(p, &command);
     }
-    if (catalog_watch_next(&p->keeper, p->catalog.state.map, REPLACE_AFTER_MS, &verdict)) {
-        struct buf command;
+    if (catalog_watch_next(&p->keeper, m, REPLACE_AFTER_MS, &verdict)) {
         buf_init(&command, CATALOG_COMMAND_MAX);
         (void)catalog_command_mark(&command, verdict.node, CATALOG_MARK_LOST, verdict.is_lost);
         propose(p, &command);
     }
+    catalog_map_unref(m);
+}
+
+static void take_seat(struct process *p)
+{
+    const uint64_t member = catalog_group_seat(p->map, p->identity)->member;
+    struct raft_members first = { .index = 0 };
+    first.voters.len = catalog_group_voters(p->map, first.voters.ids);
+    (void)raft_ids_add(&first.learners, member);
+    replica_open(&p->catalog, member, &first);
 }
 
 static void look_at_catalog(struct process *p)
 {
     struct replica *r = &p->catalog;
-    const struct catalog_replica *own = catalog_group_seat(p->map, p->identity);
-    if (p->map->group.cluster != 0 && r->is_there && (own == NULL || own->member != r->id)) {
-        replica_remove(r);
-    }
-    if (!r->is_there && own != NULL && own->comes) {
-        struct raft_members first = { .index = 0 };
-        first.voters.len = catalog_group_voters(p->map, first.voters.ids);
-        (void)raft_ids_add(&first.learners, own->member);
-        replica_open(r, own->member, &first);
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    switch (seat_rule_own(p->map, &p->self, r->is_there ? r->id : 0, &command)) {
+    case SEAT_DROP: replica_remove(r); break;
+    case SEAT_TAKE: take_seat(p); break;
+    case SEAT_PROPOSE: propose(p, &command); break;
+    default: break;
     }
     if (leads(r)) {
         lead_catalog(p);
@@ -314,55 +159,39 @@ static void open_shard(struct replica *r, const struct catalog_shard *shard,
     replica_open(r, own->member, &first);
 }
 
-static void go_alone(void *arg, uint64_t life)
+static void on_forced(struct ask *a, struct replica *by)
 {
-    struct replica *r = arg;
-    if (life == r->life) {
-        replica_go_alone(r);
-    }
+    (void)a;
+    by->is_forced = false;
 }
 
-/* Of two replicas the other one is lost, perhaps: the catalog says first who goes on alone. */
-static void look_at_pair(struct process *p, struct replica *r, const struct catalog_collection *of,
-                         const struct catalog_replica *other)
+static void go_alone(struct replica *r, const struct catalog_shard *shard)
 {
-    struct rlog_status s;
+    if (r->is_forced) {
+        return;
+    }
+    struct ask *a = keep(r->world, sizeof(*a));
+    *a = (struct ask){ .p = { .until = RLOG_COMMITTED }, .answer = on_forced };
+    r->is_forced = rlog_core_force_alone(&r->core, shard->members, &a->p, now_ns(r->world)) ==
+                   SHOAL_OK;
+    replica_run(r);
+}
+
+static void move_replicas(struct process *p, struct replica *r, const struct catalog_collection *of,
+                          const struct catalog_shard *shard, uint64_t node)
+{
+    uint64_t members[CATALOG_REPLICAS_MAX];
+    struct replica_view view = { .now_ns = now_ns(p->world) };
     struct buf command;
-    rlog_core_status(&r->core, &s);
-    if (s.leader != 0) {
-        r->unled_ns = 0;
-        return;
-    }
-    r->unled_ns = r->unled_ns == 0 ? now_ns(r->world) : r->unled_ns;
-    if (!other->is_gone && now_ns(r->world) < r->unled_ns + 5000 * MS) {
-        return;
-    }
-    if (other->is_gone) {
-        r->other = other->member;
-        after(r->world, below(r->world, 3000 * MS), go_alone, r, r->life);
-        return;
-    }
+    view.is_in_place = bring_members(r, members, catalog_shard_members(shard, members));
+    view.is_led = leader_of(r) != 0;
     buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_give_up(&command, slice_from_str(of->name), r->group->id, r->id);
-    propose(p, &command);
-}
-
-/* As lost_replica.c: whoever has no log is not the member that it was. The map may also be an old
- * one, from before the replica left. */
-static bool is_lost(struct process *p, const struct catalog_collection *of,
-                    const struct catalog_shard *shard, const struct catalog_replica *own)
-{
-    const struct replica *r = replica_of(p, shard->id);
-    struct buf command;
-    if (r->is_there || (!own->is_gone && (!r->was_there || own->comes))) {
-        return false;
+    switch (replica_rule_move(of, shard, node, &view, &r->unled_ns, &command)) {
+    case REPLICA_SETTLES:
+    case REPLICA_GIVES_UP: propose(p, &command); break;
+    case REPLICA_GOES_ALONE: go_alone(r, shard); break;
+    default: break;
     }
-    if (!own->is_gone) {
-        buf_init(&command, CATALOG_COMMAND_MAX);
-        (void)catalog_command_lose(&command, slice_from_str(of->name), shard->id, own->member);
-        propose(p, &command);
-    }
-    return true;
 }
 
 static void look_at_shard(struct process *p, const struct catalog_collection *of,
@@ -370,91 +199,93 @@ static void look_at_shard(struct process *p, const struct catalog_collection *of
 {
     struct replica *r = replica_of(p, shard->id);
     const struct catalog_replica *own = catalog_shard_on(shard, node);
-    uint64_t members[CATALOG_REPLICAS_MAX];
-    struct buf command;
-    if (own == NULL) {
-        replica_remove(r);
-        return;
-    }
     if (r->is_open && r->id != own->member) {
         replica_kill(r);
     }
-    if (!r->is_open && is_lost(p, of, shard, own)) {
+    const struct replica_files files = { .has_log = r->is_there, .has_dir = r->is_there };
+    const enum replica_opening opening = r->is_open ? REPLICA_OPENS
+                                                    : replica_rule_open(shard, node, &files);
+    if (opening == REPLICA_IS_LOST) {
+        struct buf command;
+        buf_init(&command, CATALOG_COMMAND_MAX);
+        (void)catalog_command_lose(&command, slice_from_str(of->name), shard->id, own->member);
+        propose(p, &command);
+    }
+    if (opening != REPLICA_OPENS) {
         return;
     }
     if (!r->is_open) {
         open_shard(r, shard, own);
     }
-    if (bring_members(r, shard) != SHOAL_OK) {
-        const struct catalog_replica *other = catalog_shard_parting(shard, node);
-        if (other != NULL) {
-            look_at_pair(p, r, of, other);
-        }
-        return;
-    }
-    if (catalog_shard_moves(shard)) {
-        buf_init(&command, CATALOG_COMMAND_MAX);
-        (void)catalog_command_settle(&command, slice_from_str(of->name), shard->id, members,
-                                     catalog_shard_members(shard, members));
-        propose(p, &command);
-    }
+    move_replicas(p, r, of, shard, node);
 }
 
+static bool is_placed(const struct catalog_map *m, uint64_t id, uint64_t node)
+{
+    const struct catalog_collection *of = NULL;
+    const struct catalog_shard *shard = m == NULL ? NULL : find_shard(m, id, &of);
+    return shard != NULL && !catalog_is_pending(of) && catalog_shard_on(shard, node) != NULL;
+}
+
+/* A replica goes when the node sees the map take it away. */
 static void look_at_shards(struct process *p)
 {
     struct catalog_map *m = p->map;
-    uint64_t node = 0;
-    for (size_t i = 0; i < m->nodes_len; i++) {
-        node = strcmp(m->nodes[i].identity, p->identity) == 0 ? m->nodes[i].id : node;
+    const struct catalog_node *self = catalog_map_identity(m, p->identity);
+    if (self == NULL) {
+        return;
     }
     catalog_map_ref(m);
-    for (size_t i = 0; i < m->collections_len && node != 0; i++) {
-        const struct catalog_collection *c = m->collections[i];
-        for (size_t s = 0; s < c->shards_len; s++) {
-            look_at_shard(p, c, &c->shards[s], node);
+    for (size_t i = 1; i < p->world->groups_len; i++) {
+        const uint64_t id = p->world->groups[i].id;
+        if (is_placed(p->followed, id, self->id) && !is_placed(m, id, self->id)) {
+            replica_remove(replica_of(p, id));
         }
     }
-    catalog_map_unref(m);
+    catalog_map_unref(p->followed);
+    p->followed = m;
+    for (size_t i = 0; i < m->collections_len; i++) {
+        const struct catalog_collection *c = m->collections[i];
+        for (size_t s = 0; s < c->shards_len && !catalog_is_pending(c); s++) {
+            if (catalog_shard_on(&c->shards[s], self->id) != NULL) {
+                look_at_shard(p, c, &c->shards[s], self->id);
+            }
+        }
+    }
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-static void take_map(struct process *p, struct catalog_map *m)
-{
-    if (m != NULL && m->epoch > p->map->epoch) {
-        for (size_t i = 0; i < m->collections_len && p->map->epoch == 0; i++) {
-            for (size_t s = 0; s < m->collections[i]->shards_len; s++) {
-                replica_of(p, m->collections[i]->shards[s].id)->was_there = p->life > 0;
-            }
-        }
-        catalog_map_ref(m);
-        catalog_map_unref(p->map);
-        p->map = m;
-    }
-}
-
+/* The answer to a command comes with the map that shows it. */
 static void on_joined(struct ask *a, struct replica *by)
 {
     struct process *p = a->arg;
-    (void)by;
-    p->has_joined = p->has_joined || (a->p.rc == SHOAL_OK && a->number == p->life);
+    if (a->p.rc == SHOAL_OK && a->p.result.rc == SHOAL_OK && a->number == p->life) {
+        p->membership.has_joined = true;
+        (void)offer(p, by->state.map);
+    }
+}
+
+static void tell_catalog(struct process *p)
+{
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    switch (membership_next(&p->membership, p->map, now_ns(p->world), &command, NULL)) {
+    case MEMBERSHIP_JOIN: propose_for(p, &command, on_joined, p); break;
+    case MEMBERSHIP_REPLACE: propose(p, &command); break;
+    case MEMBERSHIP_EXPELLED: fail_msg("only disks that are gone are expelled"); break;
+    default: break;
+    }
 }
 
 static void look(void *arg, uint64_t life)
 {
     struct process *p = arg;
-    const struct process *other = &p->all[below(p->world, PROCESSES)];
     if (life != p->life || process_holds(p, look, p, life)) {
         return;
     }
-    take_map(p, p->catalog.is_open ? p->catalog.state.map : NULL);
-    take_map(p, other->is_up && is_linked(p->world, p->number, other->number) ? other->map : NULL);
-    if (!p->has_joined) {
-        struct buf command;
-        buf_init(&command, CATALOG_COMMAND_MAX);
-        (void)catalog_command_join(&command, p->name, p->identity, p->url);
-        propose_for(p, &command, on_joined, p);
-    }
+    follow_catalog(p);
+    tell_catalog(p);
     look_at_catalog(p);
     look_at_shards(p);
     after(p->world, LOOK_NS / 2 + below(p->world, LOOK_NS), look, p, p->life);
@@ -476,6 +307,21 @@ static void open_catalog(struct process *p)
     }
 }
 
+/* The seeds come first, and then the addresses that were kept, without their ids. */
+static void load_route(struct process *p)
+{
+    struct address kept[CATALOG_REPLICAS_MAX];
+    const char *urls[CATALOG_ROUTE_MAX] = { p->seeds.list[0].text };
+    const size_t len = p->route.copies_len;
+    for (size_t i = 0; i < len; i++) {
+        kept[i] = address_url(p->route.urls[i]);
+        urls[1 + i] = kept[i].text;
+    }
+    catalog_route_release(&p->route);
+    assert_int_equal(catalog_route_set(&p->route, urls, 1 + len, 0), SHOAL_OK);
+}
+
+/* A foreign process has begun a cluster of its own, which is further than the old one. */
 static void process_start(struct process *p)
 {
     const struct catalog_keeper_config keeper = {
@@ -483,14 +329,26 @@ static void process_start(struct process *p)
     };
     assert_false(p->is_up);
     p->is_up = true;
-    p->has_joined = false;
     p->disk = DISK_SOUND;
+    p->book.len = 0;
+    p->membership = (struct membership){ .name = p->name,
+                                         .identity = p->identity,
+                                         .url = p->url,
+                                         .is_there = is_there,
+                                         .arg = p,
+                                         .is_new = p->is_blank };
+    p->is_blank = false;
     catalog_keeper_init(&p->keeper, &keeper);
     assert_int_equal(catalog_map_new(&p->map), SHOAL_OK);
-    tell(p->world, "process %zu starts", p->number);
-    for (size_t i = 0; i < SHARDS_MAX; i++) {
-        p->shards[i].was_there = false;
+    tell(p->world, "process %zu starts as %s at %s%s", p->number, p->name, p->url,
+         p->is_foreign ? ", in a cluster of its own" : "");
+    if (p->is_foreign) {
+        p->cluster = catalog_cluster_id(p->identity);
+        p->map->cluster = p->cluster;
+        p->map->epoch = ENTRIES_MAX;
+        return;
     }
+    load_route(p);
     open_catalog(p);
     look(p, p->life);
 }
@@ -498,7 +356,7 @@ static void process_start(struct process *p)
 static void start_again(void *arg, uint64_t life)
 {
     struct process *p = arg;
-    if (p->life == life) {
+    if (p->life == life && !p->is_up) {
         process_start(p);
     }
 }
@@ -515,7 +373,9 @@ static void process_kill(struct process *p)
         replica_kill(&p->shards[i]);
     }
     catalog_map_unref(p->map);
+    catalog_map_unref(p->followed);
     p->map = NULL;
+    p->followed = NULL;
     after(p->world, 100 * MS + below(p->world, draw(p->world, 200) ? 20000 * MS : 2000 * MS),
           start_again, p, p->life);
 }

@@ -169,6 +169,7 @@ static inline void replica_open(struct replica *r, uint64_t id, const struct raf
     r->is_writing = false;
     r->alarm_ns = 0;
     r->unled_ns = 0;
+    r->is_forced = false;
     r->closing_writes = 0;
     r->has_caught_up = false;
     replay(r);
@@ -191,6 +192,9 @@ static inline void replica_kill(struct replica *r)
     if (r->work.what == RLOG_RESTORE && draw(w, 500)) {
         restore(r);
     }
+    if (r->work.what == RLOG_FORCE && draw(w, 500)) {
+        store_forced(r);
+    }
     const bool is_power_cut = draw(w, 300);
     if (is_power_cut && is_catalog(r)) {
         state_set(&r->state, &r->durable);
@@ -209,22 +213,6 @@ static inline void open_again(void *arg, uint64_t life)
         replica_kill(r);
         replica_open(r, r->id, NULL);
     }
-}
-
-/* As rlog_go_alone. */
-static inline void replica_go_alone(struct replica *r)
-{
-    const struct raft_members *m = &r->members;
-    const bool is_pair = m->voters.len == 2 && m->voters_before.len == 0 &&
-                         raft_ids_have(&m->voters, r->id) && raft_ids_have(&m->voters, r->other);
-    replica_kill(r);
-    if (is_pair) {
-        r->members = (struct raft_members){ .index = m->index,
-                                            .voters = { .ids = { r->id }, .len = 1 } };
-        r->world->alone++;
-        tell(r->world, "group %" PRIu64 ": member %" PRIu64 " goes on alone", r->group->id, r->id);
-    }
-    replica_open(r, r->id, NULL);
 }
 
 /* With its files. */

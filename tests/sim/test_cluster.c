@@ -8,7 +8,7 @@
  * SHOAL_SIM_SEEDS says how many clusters there are. Each has a seed of its own, which a failure
  * prints: with SHOAL_TEST_SEED=n SHOAL_SIM_SEEDS=1 it comes again, and SHOAL_SIM_TRACE=1 tells what
  * happened. */
-#include "tests/sim/clients.h"
+#include "tests/sim/operator.h"
 #include "tests/support/seed.h"
 
 #include <signal.h>
@@ -17,8 +17,6 @@
 #define TROUBLE_NS (15000 * MS)
 /* All is well again after that. */
 #define HEAL_NS (200000 * MS)
-#define SETTINGS \
-    SLICE_LIT("{\"version\":1,\"given\":{\"vectors\":{\"dim\":4,\"distance\":\"Dot\"}}}")
 
 /* --- trouble ---------------------------------------------------------------------------------- */
 
@@ -48,7 +46,8 @@ static void be_operator(struct cluster *c)
     if (shard == NULL) {
         return;
     }
-    const uint64_t nodes[] = { 1 + below(w, PROCESSES), 1 + below(w, PROCESSES) };
+    const uint64_t nodes[] = { p->map->nodes[below(w, p->map->nodes_len)].id,
+                               p->map->nodes[below(w, p->map->nodes_len)].id };
     const struct catalog_move move = { .collection = slice_from_str(collections[number / 2].name),
                                        .shard = shard->id,
                                        .to = draw(w, 800) ? nodes[0] : 0,
@@ -65,18 +64,42 @@ static void be_operator(struct cluster *c)
     propose(p, &command);
 }
 
+/* A replica moves to any other node while a second one is dead. */
+static void move_beside_dead(struct cluster *c, struct process *p)
+{
+    struct world *w = &c->world;
+    const struct catalog_shard *shard = shard_at(p, below(w, 2));
+    if (shard == NULL || shard->replicas_len < 3) {
+        return;
+    }
+    const size_t from = below(w, shard->replicas_len);
+    const struct catalog_move move = { .collection = slice_from_str(collections[0].name),
+                                       .shard = shard->id,
+                                       .to = p->map->nodes[below(w, p->map->nodes_len)].id,
+                                       .from = shard->replicas[from].node };
+    struct process *dead = dial_replica(p, &shard->replicas[(from + 1) % shard->replicas_len]);
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_move(&command, &move);
+    tell(w, "command %.*s", (int)command.len, command.data);
+    propose(p, &command);
+    if (dead != NULL) {
+        stop(dead);
+    }
+}
+
 static void disturb(struct cluster *c)
 {
     struct world *w = &c->world;
     struct process *p = &c->processes[below(w, PROCESSES)];
-    switch (below(w, 10)) {
+    switch (below(w, 16)) {
     case 0:
     case 1: cut_links(c); break;
     case 2:
     case 3: memset(w->is_cut, 0, sizeof(w->is_cut)); break;
     case 4:
         if (p->is_up) {
-            c->kills++;
+            c->counts.kills++;
             process_kill(p);
         }
         break;
@@ -95,6 +118,16 @@ static void disturb(struct cluster *c)
         p->held_ns = now_ns(w) + below(w, 3000 * MS);
         tell(w, "process %zu is stopped", p->number);
         break;
+    case 9:
+    case 10: wipe(c, p); break;
+    case 11:
+        if (draw(w, 400)) {
+            change_addresses(c);
+        }
+        break;
+    case 12: drop_or_create(c, p); break;
+    case 13: restore_backup(c, p); break;
+    case 14: move_beside_dead(c, p); break;
     default: be_operator(c); break;
     }
 }
@@ -104,6 +137,7 @@ static void heal(struct cluster *c)
     struct world *w = &c->world;
     tell(w, "all is well");
     c->is_healed = true;
+    c->healed_ns = now_ns(w);
     memset(w->is_cut, 0, sizeof(w->is_cut));
     w->lost = 0;
     w->delay_ns = 2 * MS;
@@ -127,9 +161,8 @@ static struct cluster *cluster_new(uint64_t seed)
         *p = (struct process){
             .world = &c->world, .all = c->processes, .number = i, .disk_ns = 2 * MS
         };
-        (void)snprintf(p->name, sizeof(p->name), "n%zu", i);
-        (void)snprintf(p->identity, sizeof(p->identity), "i%zu", i);
-        (void)snprintf(p->url, sizeof(p->url), "tcp://n%zu:1", i);
+        (void)snprintf(p->name, sizeof(p->name), "n%u", ++c->numbers);
+        give_new_url(c, p);
         p->self = (struct catalog_node){ .identity = p->identity, .url = p->url };
         p->catalog =
             (struct replica){ .world = &c->world, .process = p, .group = &c->world.groups[0] };
@@ -140,7 +173,10 @@ static struct cluster *cluster_new(uint64_t seed)
             (void)snprintf(p->shards[s].points.dir, sizeof(p->shards[s].points.dir),
                            "%s/%zu-%zu-%zu", farm.root, farm.clusters, i, s);
         }
+        give_new_disk(c, p);
     }
+    (void)snprintf(c->backup.dir, sizeof(c->backup.dir), "%s/%zu-backup", farm.root, farm.clusters);
+    give_seeds(c, 0);
     struct raft_members first = { .voters = { .ids = { CATALOG_FIRST_MEMBER }, .len = 1 } };
     process_start(&c->processes[0]);
     replica_open(&c->processes[0].catalog, CATALOG_FIRST_MEMBER, &first);
@@ -159,7 +195,10 @@ static void cluster_free(struct cluster *c)
             replica_remove(&p->shards[s]);
         }
         catalog_map_unref(p->map);
+        catalog_map_unref(p->followed);
+        catalog_route_release(&p->route);
     }
+    points_remove(&c->backup);
     world_release(&c->world);
     free(c);
 }
@@ -170,14 +209,8 @@ static void create_collection(void *arg, uint64_t number)
     struct cluster *c = arg;
     struct process *p = &c->processes[0];
     struct buf command;
-    const struct catalog_create create = {
-        .name = slice_from_str(collections[number].name),
-        .schema = schema_single(4, DISTANCE_DOT),
-        .options = { .spaces = { { .index = INDEX_HNSW } }, .seal_rows = 100 },
-        .shards_len = 2,
-        .replicas_len = collections[number].replicas,
-        .settings = SETTINGS,
-    };
+    const struct catalog_create create = a_collection(slice_from_str(collections[number].name), 2,
+                                                      collections[number].replicas);
     if (shard_at(p, 2 * number) != NULL) {
         return;
     }
@@ -191,44 +224,57 @@ static void create_collection(void *arg, uint64_t number)
 
 /* --- whether all is as it should be ----------------------------------------------------------- */
 
-static const char *what_is_missing(struct cluster *c)
+static const char *what_a_shard_misses(struct cluster *c, const struct catalog_map *m,
+                                       const struct catalog_shard *shard)
 {
-    const uint64_t epoch = c->processes[0].map == NULL ? 0 : c->processes[0].map->epoch;
-    for (size_t i = 0; i < PROCESSES; i++) {
-        const struct process *p = &c->processes[i];
-        if (!p->is_up || !p->has_joined || p->map == NULL || p->map->epoch != epoch) {
-            return "a process";
-        }
-        if (!p->catalog.is_open || p->catalog.state.applied != p->catalog.group->applied_len ||
-            catalog_shard_moves(&p->map->group.seats)) {
-            return "a copy of the catalog";
-        }
+    struct catalog_health health;
+    if (catalog_shard_moves(shard)) {
+        return "a shard's place";
     }
-    for (size_t s = 0; s < SHARDS; s++) {
-        const struct catalog_map *m = c->processes[0].map;
-        const struct catalog_shard *shard = shard_at(&c->processes[0], s);
-        struct catalog_health health;
-        if (shard == NULL || catalog_shard_moves(shard)) {
-            return "a shard's place";
-        }
-        catalog_shard_health(m, shard, &health);
-        if (health.there < health.wanted) {
-            return "a replica";
-        }
-        for (size_t i = 0; i < shard->replicas_len; i++) {
-            const struct replica *r = replica_of(
-                process_of(c->processes, catalog_group_identity(m, &shard->replicas[i])),
-                shard->id);
-            if (!r->is_open || r->state.applied != r->group->applied_len) {
-                return "what a replica misses";
-            }
+    catalog_shard_health(m, shard, &health);
+    if (health.there < health.wanted) {
+        return "a replica";
+    }
+    for (size_t i = 0; i < shard->replicas_len; i++) {
+        const struct replica *r = replica_of(
+            process_of(c->processes, catalog_group_identity(m, &shard->replicas[i])), shard->id);
+        if (!r->is_open || r->state.applied != r->group->applied_len) {
+            return "what a replica misses";
         }
     }
     return NULL;
 }
 
-/* It begins when all shards do: nodes that are started again take no part in beginning one, since
- * they could have forgotten that they did. */
+static const char *what_is_missing(struct cluster *c)
+{
+    const struct catalog_map *m = c->processes[0].map;
+    for (size_t i = 0; i < PROCESSES; i++) {
+        const struct process *p = &c->processes[i];
+        if (!p->is_up || !p->membership.has_joined || m == NULL || p->map->epoch != m->epoch) {
+            return "a process";
+        }
+        const struct catalog_node *n = catalog_map_identity(m, p->identity);
+        if (m->nodes_len != PROCESSES || n == NULL || p->membership.is_refilling ||
+            strcmp(n->name, p->name) != 0 || strcmp(n->url, p->url) != 0) {
+            return "the replacement of a node";
+        }
+        if (!p->catalog.is_open || p->catalog.state.applied != p->catalog.group->applied_len ||
+            catalog_shard_moves(&m->group.seats)) {
+            return "a copy of the catalog";
+        }
+    }
+    const char *missing = shard_at(c->processes, 0) == NULL || shard_at(c->processes, 2) == NULL
+                              ? "a collection"
+                              : NULL;
+    for (size_t i = 0; i < m->collections_len; i++) {
+        for (size_t s = 0; s < m->collections[i]->shards_len && missing == NULL; s++) {
+            missing = what_a_shard_misses(c, m, &m->collections[i]->shards[s]);
+        }
+    }
+    return missing;
+}
+
+/* It begins when the cluster is whole. */
 static void be_trouble(void *arg, uint64_t until_ns)
 {
     struct cluster *c = arg;
@@ -247,15 +293,23 @@ static void be_trouble(void *arg, uint64_t until_ns)
 static void tell_shards(struct cluster *c)
 {
     const struct world *w = &c->world;
-    for (size_t s = 0; s < SHARDS; s++) {
-        const struct catalog_shard *shard = shard_at(&c->processes[0], s);
+    const struct catalog_map *m = newest_map(c);
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        const struct catalog_node *n = &m->nodes[i];
+        tell(w, "node %" PRIu64 " is %s at %s%s%s", n->id, n->name, n->url,
+             n->leaves ? ", leaves" : "", n->is_lost ? ", lost" : "");
+    }
+    for (size_t s = 0; s < w->groups_len; s++) {
+        const struct catalog_collection *of = NULL;
+        const struct catalog_shard *shard = s == 0 ? &m->group.seats
+                                                   : find_shard(m, w->groups[s].id, &of);
         for (size_t i = 0; shard != NULL && i < shard->replicas_len; i++) {
             const struct catalog_replica *r = &shard->replicas[i];
             tell(w, "shard %" PRIu64 " wants member %" PRIu64 " on node %" PRIu64 "%s%s", shard->id,
                  r->member, r->node, r->comes ? ", comes" : "", r->leaves ? ", leaves" : "");
         }
         for (size_t i = 0; shard != NULL && i < PROCESSES; i++) {
-            const struct replica *r = replica_of(&c->processes[i], shard->id);
+            const struct replica *r = replica_of(&c->processes[i], w->groups[s].id);
             struct rlog_status status;
             if (r->is_open) {
                 rlog_core_status(&r->core, &status);
@@ -331,7 +385,8 @@ static void check_all(struct cluster *c)
 }
 
 struct outcome {
-    size_t acknowledged, reads, kills, restored, alone;
+    size_t acknowledged, reads, restored, alone;
+    struct counts counts;
     uint64_t trace;
 };
 
@@ -348,18 +403,20 @@ static struct outcome run(uint64_t seed)
     be_trouble(c, now_ns(&c->world) + TROUBLE_NS);
     run_for(c, TROUBLE_NS);
     heal(c);
+    run_for(c, 25000 * MS); /* All are up again by then. */
     struct buf command;
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_cancel(&command); /* of draining nodes */
     propose(&c->processes[0], &command);
-    run_for(c, 30000 * MS);
+    run_for(c, 5000 * MS);
     wait_until_whole(c);
     check_all(c);
     for (uint32_t i = 0; i < c->writes_len; i++) {
         out.acknowledged += c->writes[i].is_acknowledged;
     }
     out.reads = c->reads;
-    out.kills = c->kills;
+    out.counts = c->counts;
+    out.counts.restores = c->backup.shard != NULL;
     out.restored = c->world.restored;
     out.alone = c->world.alone;
     out.trace = c->world.trace;
@@ -380,13 +437,23 @@ static void test_a_cluster_loses_nothing_whatever_happens(void **state)
         const struct outcome one = run(test_seed() + i);
         all.acknowledged += one.acknowledged;
         all.reads += one.reads;
-        all.kills += one.kills;
+        all.counts.kills += one.counts.kills;
+        all.counts.wipes += one.counts.wipes;
+        all.counts.foreign += one.counts.foreign;
+        all.counts.moved_addresses += one.counts.moved_addresses;
+        all.counts.recoveries += one.counts.recoveries;
+        all.counts.drops += one.counts.drops;
+        all.counts.restores += one.counts.restores;
         all.restored += one.restored;
         all.alone += one.alone;
     }
     printf("%" PRIu64 " clusters, %zu writes acknowledged, %zu reads, %zu kills, "
            "%zu whole states, %zu left alone\n",
-           seeds, all.acknowledged, all.reads, all.kills, all.restored, all.alone);
+           seeds, all.acknowledged, all.reads, all.counts.kills, all.restored, all.alone);
+    printf("%zu new disks, %zu foreign clusters, %zu changes of addresses, %zu drops, %zu "
+           "restores, %zu recoveries\n",
+           all.counts.wipes, all.counts.foreign, all.counts.moved_addresses, all.counts.drops,
+           all.counts.restores, all.counts.recoveries);
     assert_true(all.acknowledged > 50 * seeds && all.reads > 50 * seeds);
 }
 

@@ -25,12 +25,11 @@ struct replica {
     struct process *process;
     struct group *group;
     uint64_t id;
-    uint64_t other;    /* one of two that is gone for good */
     uint64_t unled_ns; /* since when nobody leads two that are to part */
     bool is_open;
     unsigned closing_writes; /* entries that close the shard are on their way, perhaps */
     bool has_caught_up;      /* with its leader, once since it was opened */
-    bool was_there;          /* in the first map that its process saw, after it was started again */
+    bool is_forced;          /* it is on its way to go on alone */
     uint64_t life;           /* what was begun in an earlier one has no end */
     struct rlog_core core;
     uint64_t alarm_ns;
@@ -277,6 +276,14 @@ static inline struct rlog_stored load(const struct replica *r)
     return out;
 }
 
+static inline void store_forced(struct replica *r)
+{
+    r->log.hard_state = r->work.hard_state;
+    r->members = r->work.members;
+    r->world->alone++;
+    tell(r->world, "group %" PRIu64 ": member %" PRIu64 " goes on alone", r->group->id, r->id);
+}
+
 /* With `rc` the disk fails before anything is changed. */
 static inline void do_work(struct replica *r, enum shoal_err rc)
 {
@@ -303,6 +310,14 @@ static inline void do_work(struct replica *r, enum shoal_err rc)
     case RLOG_LOAD: {
         const struct rlog_stored stored = load(r);
         rlog_core_loaded(&r->core, rc, &why, &stored, at_ns);
+        break;
+    }
+    case RLOG_FORCE: {
+        if (rc == SHOAL_OK) {
+            store_forced(r);
+        }
+        const struct rlog_stored stored = load(r);
+        rlog_core_forced(&r->core, rc, &why, &stored, at_ns);
         break;
     }
     case RLOG_RESTORE:

@@ -33,9 +33,9 @@
 #define MS UINT64_C(1000000)
 #define PROCESSES 5
 /* The catalog's log, and those of shards. */
-#define GROUPS_MAX 16
+#define GROUPS_MAX 12
 #define ENTRIES_MAX 4096
-#define TERMS_MAX 1024
+#define LEADERS_MAX 1024
 #define ARENA_MAX (256u << 20)
 
 typedef void event_fn(void *arg, uint64_t number);
@@ -61,7 +61,10 @@ struct entry {
 
 struct group {
     uint64_t id;
-    uint64_t leaders[TERMS_MAX];
+    struct {
+        uint64_t term, member;
+    } leaders[LEADERS_MAX];
+    size_t leaders_len;
     struct entry *written[ENTRIES_MAX]; /* by index, of each term that has one there */
     struct entry *applied[ENTRIES_MAX];
     uint64_t applied_len;
@@ -208,13 +211,19 @@ static inline struct group *group_of(struct world *w, uint64_t id)
 
 static inline void check_leader(struct world *w, struct group *g, uint64_t term, uint64_t member)
 {
-    assert_true(term < TERMS_MAX);
-    if (g->leaders[term] == 0) {
-        g->leaders[term] = member;
+    size_t at = g->leaders_len;
+    while (at > 0 && g->leaders[at - 1].term != term) {
+        at--;
+    }
+    if (at == 0) {
+        assert_true(g->leaders_len < LEADERS_MAX);
+        g->leaders[g->leaders_len].term = term;
+        g->leaders[g->leaders_len].member = member;
+        at = ++g->leaders_len;
         tell(w, "group %" PRIu64 ": member %" PRIu64 " leads in term %" PRIu64, g->id, member,
              term);
     }
-    assert_int_equal(g->leaders[term], member);
+    assert_int_equal(g->leaders[at - 1].member, member);
 }
 
 static inline struct entry *check_written(struct world *w, struct group *g, uint64_t index,
