@@ -49,7 +49,8 @@ enum shoal_err tenant_change(struct directory *d, struct slice name, tenant_edit
         rc = change_once(d, m, name, edit, arg, deadline_ns, why);
         catalog_map_unref(m);
         if (rc == SHOAL_ECONFLICT && directory_wait(d, epoch, deadline_ns) != SHOAL_OK) {
-            return rc; /* it says to repeat */
+            return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE, "%s",
+                                 err_why(why, rc)); /* it says to repeat */
         }
     } while (rc == SHOAL_ECONFLICT);
     return rc;

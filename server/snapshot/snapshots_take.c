@@ -191,10 +191,11 @@ static void look_for_change(struct taking *t, const struct catalog_collection *c
 
 static enum shoal_err refuse_changed(struct errbuf *why, const struct catalog_collection *c)
 {
-    return err_set(why, SHOAL_ECONFLICT,
-                   "collection %s was changed each time that its snapshot was taken; repeat the "
-                   "request",
-                   c->name);
+    return err_set_about(
+        why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
+        "collection %s was changed each time that its snapshot was taken; repeat the "
+        "request",
+        c->name);
 }
 
 static enum shoal_err take_shard(struct taking *t, const struct catalog_collection *c,
