@@ -2,13 +2,15 @@
 
 #include <assert.h>
 
+/* The first check comes soon, because a request may have thousands of parts with a meter each. */
+#define FIRST_CHECK_STEPS (UINT64_C(1) << 14)
 #define CHECK_STEPS (UINT64_C(1) << 20)
 
 static _Thread_local struct work_meter *current;
 
-static void plan_check(struct work_meter *m)
+static void plan_check(struct work_meter *m, uint64_t steps)
 {
-    m->next_check = m->steps + CHECK_STEPS;
+    m->next_check = m->steps + steps;
     if (m->steps_max != 0 && m->next_check > m->steps_max) {
         m->next_check = m->steps_max + 1;
     }
@@ -17,7 +19,7 @@ static void plan_check(struct work_meter *m)
 void work_begin(struct work_meter *m)
 {
     m->outer = current;
-    plan_check(m);
+    plan_check(m, FIRST_CHECK_STEPS);
     current = m;
 }
 
@@ -39,7 +41,7 @@ static bool check(struct work_meter *m)
         m->stopped = o->check != NULL ? o->check(o->arg) : SHOAL_OK;
     }
     if (m->stopped == SHOAL_OK) {
-        plan_check(m);
+        plan_check(m, CHECK_STEPS);
     }
     return m->stopped == SHOAL_OK;
 }

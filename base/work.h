@@ -23,9 +23,9 @@ typedef enum shoal_err work_check_fn(const void *arg);
 struct work_meter {
     work_check_fn *check; /* NULL: none. The checks of the outer meters are asked, too */
     const void *arg;
-    uint64_t steps_max; /* more steps stop the work with SHOAL_ETOOBIG; 0: no limit */
+    uint64_t steps_max;  /* more steps stop the work with SHOAL_ETOOBIG; 0: no limit */
+    uint64_t next_check; /* at these steps; the owner may raise it after work_begin */
     uint64_t steps;
-    uint64_t next_check;
     enum shoal_err stopped;
     struct work_meter *outer;
 };

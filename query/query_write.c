@@ -1,6 +1,7 @@
 /* Writes: check everything, split by shard, propose every part, and tell what became of it. */
 #include "base/mem.h"
 #include "query/fanout.h"
+#include "query/op_repeats.h"
 #include "query/own.h"
 #include "query/query.h"
 #include "query/query_read.h"
@@ -323,6 +324,10 @@ static enum shoal_err write_once(const struct collection *c, const struct query_
     }
     struct op logged = *op;
     rc = filter_print(op->filter, ctx->arena, &logged.filter_json, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = op_repeats_merge(&logged, ctx->arena);
     if (rc != SHOAL_OK) {
         goto done;
     }

@@ -22,6 +22,8 @@
 
 /* The work of ending a row. */
 #define ROW_STEPS 2048u
+/* A batch of up to so many steps is finished although the process stops. */
+#define UNCUT_STEPS (UINT64_C(1) << 27)
 
 /* Which points an operation is about. */
 struct targets {
@@ -664,5 +666,6 @@ enum shoal_err applying__run(void *arg, struct store_txn *txn, struct errbuf *wh
     struct applying *a = arg;
     struct shard_work work;
     shard__work_begin(a->s, 0, &work);
+    work.meter.next_check = UNCUT_STEPS;
     return work_end(&work.meter, apply_entries(a, txn, why), why);
 }

@@ -97,11 +97,13 @@ static size_t count_texts(const void *test)
     return ((const struct wanted_words *)test)->len;
 }
 
-/* Each word of text_any is looked for by itself, and a phrase is compared word by word. */
+/* Cutting a text into tokens is never light. Each word of text_any is also looked for by itself,
+ * and a phrase is compared word by word. */
 static size_t words_weight(const void *test)
 {
     const struct wanted_words *words = test;
-    return words->how == ANY_WORD ? words->len : words->texts[0].len / 16;
+    return FILTER_LIGHT_WEIGHT_MAX +
+           (words->how == ANY_WORD ? words->len : words->texts[0].len / 16);
 }
 
 /* --- binding ---------------------------------------------------------------------------------- */

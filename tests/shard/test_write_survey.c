@@ -233,7 +233,9 @@ static void test_a_stop_cancels_a_slow_entry_and_the_next_start_applies_it(void 
     struct buf entry;
     struct rlog_result result;
     uint64_t index = 0;
-    const struct op op = rig_filter_op(OP_DELETE, heavy_filter(), NULL);
+    const char *slow = repeated("{\"must_not\":[{\"key\":\"n\",\"match\":{\"value\":2}}",
+                                ",{\"key\":\"text\",\"match\":{\"substring\":\"q\"}}", 2500, "]}");
+    const struct op op = rig_filter_op(OP_DELETE, slow, NULL);
     rig_upsert(r, point_id_num(1), 1, long_payload());
     rig_upsert(r, point_id_num(2), 2, "{\"n\":2}");
     buf_init(&entry, RLOG_ENTRY_MAX);
