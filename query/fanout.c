@@ -227,10 +227,11 @@ enum shoal_err fanout_error(const struct fanout *f, size_t shard, struct errbuf 
 {
     const struct shard_answer *r = &f->calls[shard].result;
     enum shoal_err rc = r->rc;
-    if (rc == SHOAL_ECONFLICT && shard_request_reads(f->calls[shard].request.kind) &&
-        f->ctx->stats != NULL) {
+    if (rc == SHOAL_ECONFLICT && shard_request_reads(f->calls[shard].request.kind)) {
         rc = SHOAL_EUNAVAILABLE;
-        atomic_store(&f->ctx->stats->met_split, true);
+        if (f->ctx->stats != NULL) {
+            atomic_store(&f->ctx->stats->met_split, true);
+        }
     }
     return err_set(why, rc, "%s", err_why(&r->why, r->rc));
 }
