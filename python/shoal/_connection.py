@@ -22,7 +22,7 @@ from ._library import Handle, Options, Why, check, interruptible, lib, text
 from .errors import Error, InvalidRequest, Unavailable
 
 FILE = "file://"
-REPLACED = "its directory was deleted or replaced while it was open; open it again"
+REPLACED = "its directory was deleted or moved while it was open; open it again"
 LOCKED_FILES = ("log.mdb", "catalog.mdb", "state.mdb")
 
 
@@ -111,8 +111,8 @@ class _Open:
             self.handle = _open_handle(url, options)
             return
         path = os.path.realpath(url.removeprefix(FILE))
-        # The engine of a directory that was deleted would disturb the new one's files.
-        for old in [e for e in _engines if e.path == path and e.is_replaced()]:
+        # The engine of a directory that was deleted or moved would disturb the next one.
+        for old in [e for e in _engines if e.is_replaced()]:
             for user in list(old.users):
                 user.stop_calls(REPLACED)
                 user.free()

@@ -6,8 +6,9 @@
  * must not be opened and closed while LMDB has it: that would drop them. A forked process shares
  * the descriptor, so the lock is given back by a call and not by closing.
  *
- * A deleted file. It can still be written and synced, but nobody will open it again. So each write
- * asks whether the file still has a name (store_disk__check_named).
+ * A deleted file. It can still be written and synced, but nobody will open it again. A moved one
+ * would lack the files that are made beside its old name. So each write asks whether the name still
+ * leads to the file (store_disk__check_named).
  *
  * A new file. LMDB begins one with two pages that it does not sync; torn by a power cut they are no
  * LMDB file for ever. So it is made aside, synced and renamed over an empty file that carries the
@@ -207,8 +208,9 @@ enum shoal_err store_disk__check_named(const struct store_disk *d, struct errbuf
     if (fstat(d->fd, &st) != 0) {
         return err_errno(why, errno, "stat of %s", d->path);
     }
-    return st.st_nlink > 0 ? SHOAL_OK
-                           : err_set(why, SHOAL_EIO, "%s was deleted while it was open", d->path);
+    return is_still_there(d, &st)
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EIO, "%s was deleted or moved while it was open", d->path);
 }
 
 enum shoal_err store_disk__sync_name(const struct store_disk *d, struct errbuf *why)

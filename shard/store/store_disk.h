@@ -32,7 +32,7 @@ void store_disk__release(struct store_disk *d);
 
 /* Makes the data file at least so long. A short read-only file is SHOAL_ECORRUPT. */
 enum shoal_err store_disk__lengthen(struct store_disk *d, uint64_t bytes, struct errbuf *why);
-/* SHOAL_EIO when the data file was deleted: what is written to it is lost. */
+/* SHOAL_EIO when the data file was deleted or moved: what is written to it would be lost. */
 enum shoal_err store_disk__check_named(const struct store_disk *d, struct errbuf *why);
 /* Makes the data file's name durable. */
 enum shoal_err store_disk__sync_name(const struct store_disk *d, struct errbuf *why);

@@ -162,6 +162,17 @@ def test_a_deleted_directory_takes_no_writes_and_a_new_one_does(shoal):
         assert [p.id for p in new.points()] == [3]
 
 
+def test_a_moved_directory_takes_writes_once_it_is_opened_there(shoal):
+    old = shoal.open("data")
+    old.upsert([[1, 2]], ids=[1])
+    os.rename("data", "moved")
+    with pytest.raises(shoal.Error, match="moved"):
+        old["other"].upsert([[3, 4]], ids=[2])
+    with shoal.open("moved") as new:
+        new.upsert([[5, 6]], ids=[3])
+        assert new.count() == 2 and os.listdir() == ["moved"]
+
+
 def test_deleted_shards_take_no_writes_and_end_no_program(shoal):
     with shoal.open("data") as db:
         db.upsert([[1, 2]], ids=[1])
