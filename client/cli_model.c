@@ -164,24 +164,27 @@ static int remove_model(const struct cli *cli)
 
 /* --- the first download ----------------------------------------------------------------------- */
 
-/* Shows the first model that is on its way. False when there is none. */
+/* Shows the model that is being fetched. False when none is, and none waits for its turn. */
 static bool show_fetch(const struct cli *cli, struct progress *progress)
 {
     char *json = NULL;
     struct json_doc *doc = NULL;
     struct json_value models;
     struct json_value v;
-    bool is_shown = false;
+    bool is_coming = false;
     if (shoal_call(cli->db, "GET", "/v1/status", NULL, &json, NULL) != SHOAL_E_OK ||
         json_parse(slice_from_str(json), &doc, NULL) != SHOAL_OK ||
         !json_get(json_root(doc), "result", &v) || !json_get(v, "models", &models)) {
         goto done;
     }
-    for (struct json_iter it = json_iter(models); !is_shown && json_next(&it, NULL, &v);) {
+    for (struct json_iter it = json_iter(models); json_next(&it, NULL, &v);) {
         const struct slice name = cli_text(v, "name", "");
         const struct slice state = cli_text(v, "fetch", "");
-        is_shown = state.len > 0 && !slice_is(state, "failed");
-        if (is_shown) {
+        if (state.len == 0 || slice_is(state, PULL_GIVEN_UP)) {
+            continue;
+        }
+        is_coming = true;
+        if (!slice_is(state, PULL_WAITING)) {
             progress_show(progress, 0, 0, false, "%.*s: %.*s (Ctrl-C leaves it for the next time)",
                           (int)name.len, name.data, (int)state.len, state.data);
         }
@@ -189,7 +192,7 @@ static bool show_fetch(const struct cli *cli, struct progress *progress)
 done:
     json_free(doc);
     shoal_text_free(json);
-    return is_shown;
+    return is_coming;
 }
 
 void cli_finish_fetch(const struct cli *cli)

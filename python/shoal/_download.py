@@ -18,7 +18,8 @@ if TYPE_CHECKING:
 
 #: The words of a refusal while a model is fetched (slm/hub/pull.h). Nothing was done then.
 UNDER_WAY = " is not ready yet: "
-FAILED = "failed"
+#: Two states of a model in the status.
+WAITING, FAILED = "waiting to be fetched", "failed"
 LOOK_S = 0.25
 #: Seconds between two lines about the same step, where a line cannot be written over.
 LINE_S = 5
@@ -96,6 +97,7 @@ def finish(status: Callable[[], Mapping[str, Any]]) -> None:
                     say(f"the download is left for the next time: {error}")
                 return
             coming = [f"{name}: {state}" for name, state in missing.items() if state != FAILED]
+            coming.sort(key=lambda text: text.endswith(WAITING))  # the one under way first
             if not coming:
                 return
             if not last:

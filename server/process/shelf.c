@@ -166,7 +166,7 @@ enum shoal_err shelf_open(const struct shelf_config *config, struct shelf **out)
         } else {
             m->info.dim = m->file.dim;
             m->info.context_tokens = GENERATOR_CONTEXT_DEFAULT; /* a guess, until it is here */
-            set_fetch_state(m, "waiting to be fetched");
+            set_fetch_state(m, PULL_WAITING);
         }
     }
     s->first_len = s->len;
@@ -379,7 +379,7 @@ done:
     } else if (rc == SHOAL_EBUSY) {
         set_fetch_state(m, "another process is fetching it");
     } else if (rc != SHOAL_ECANCELED) {
-        set_fetch_state(m, "failed");
+        set_fetch_state(m, PULL_GIVEN_UP);
         (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s" PULL_FAILED "%s", m->file.name,
                       err_why(&why, rc));
     }
@@ -415,7 +415,7 @@ static bool pause_pull(struct shelf *s, uint64_t until_ns)
  * first in the list is needed first, and would have to wait for the others' downloads. */
 void shelf_load_defaults(struct shelf *s)
 {
-    bool is_new[MODELS_MAX];
+    bool is_new[MODELS_MAX] = { false };
     const uint64_t ms = 1000000;
     load_defaults(s);
     for (size_t i = 0; i < s->first_len; i++) {

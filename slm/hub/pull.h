@@ -28,6 +28,9 @@
  * give up after the second. */
 #define PULL_UNDER_WAY " is not ready yet: "
 #define PULL_FAILED " cannot be fetched: "
+/* The status says this of a model whose turn has not come, and of one whose last pull failed. */
+#define PULL_WAITING "waiting to be fetched"
+#define PULL_GIVEN_UP "failed"
 /* Bytes of a text that says how far a pull is, with its terminator. */
 #define PULL_STATE_MAX 128
 

@@ -271,6 +271,14 @@ def test_a_short_script_shows_the_download_and_finishes_it(hub, tmp_path):
     assert fetched(tmp_path) == ALL_FETCHED
 
 
+def test_the_model_under_way_is_shown_before_those_that_wait(shoal, capsys):
+    told = [{"models": [{"name": "a", "fetch": "waiting to be fetched"},
+                        {"name": "b", "fetch": "converting"}]},
+            {"models": [{"name": "a", "fetch": "failed"}, {"name": "b"}]}]
+    shoal._download.finish(lambda: told.pop(0))
+    assert not told and capsys.readouterr().err.endswith("shoal: b: converting\n")
+
+
 def test_two_programs_wait_for_one_download(hub, tmp_path):
     (tmp_path / "a.txt").write_text("a b")
     with Hub(hub.files) as slow:
