@@ -100,7 +100,7 @@ struct shard_config {
 SHOAL_MUST_CHECK enum shoal_err shard_open(const struct shard_config *config, struct shard **out,
                                            struct errbuf *why);
 /* Ends builds early and begins no more, so that shard_close waits for none. Writes that wait for
- * them end with SHOAL_ECANCELED. Does not wait itself. */
+ * them end with SHOAL_ECANCELED, and so do filters a second later. Does not wait itself. */
 void shard_cancel_builds(struct shard *s);
 /* As rlog_resign: another replica is to lead, one of these members; NULL: any. */
 bool shard_resign(struct shard *s, const uint64_t *heirs, size_t len);
@@ -165,6 +165,7 @@ void shard_check_links(struct shard *s);
  *
  *     SHOAL_EINVAL, SHOAL_EVALIDATION   refused, nothing was written
  *     SHOAL_ENOTFOUND                   a payload op names a point that does not exist
+ *     SHOAL_ETOOBIG                     too much work for one entry (write_survey.h)
  *     SHOAL_EFULL                       no room on the disk
  *     SHOAL_EBUSY                       too many writes wait, or rows cannot be indexed (pacer.h)
  *     SHOAL_ENOTLEADER                  another replica takes the writes
@@ -172,11 +173,6 @@ void shard_check_links(struct shard *s);
 SHOAL_MUST_CHECK enum shoal_err shard_write(struct shard *s, struct slice op,
                                             enum shard_until until, uint64_t deadline_ns,
                                             struct shard_written *out, struct errbuf *why);
-/* The same where the op's filter is parsed already (NULL: it has none, or is not). */
-SHOAL_MUST_CHECK enum shoal_err shard_write_parsed(struct shard *s, struct slice op,
-                                                   const struct filter *filter,
-                                                   enum shard_until until, uint64_t deadline_ns,
-                                                   struct shard_written *out, struct errbuf *why);
 
 /* Writes a new version of the schema, and returns when it is applied. The shard's own version or an
  * earlier one changes nothing. Errors as shard_write. */
