@@ -67,7 +67,6 @@ struct rest_call {
     struct rest_args args;
     struct arena *arena;      /* scratch, also ctx.arena */
     struct query_context ctx; /* deadline, trace, arena */
-    struct query_stats stats; /* ctx.stats */
     struct json_writer w;     /* onto the answer's body */
     struct errbuf why;
     /* Told beside the result when asked > 0. */

@@ -284,8 +284,7 @@ void rest_call_init(struct rest_call *call, struct rest *r, const struct http_re
                  .flow = req->flow,
                  .arena = req->arena,
                  .budget = a->budget,
-                 .used = a->used,
-                 .stats = &call->stats },
+                 .used = a->used },
         .start_ns = req->arrived_ns,
     };
     buf_init(&call->event, EVENT_MAX);
@@ -309,7 +308,7 @@ static void leave(struct rest_call *call)
 {
     const struct http_response *res = call->res;
     const uint64_t file_bytes = res != NULL && res->has_file ? res->file_bytes : 0;
-    budget_add_work(call->ctx.budget, call->stats.work, call->stats.points);
+    budget_add_work(call->ctx.budget, call->ctx.stats->work, call->ctx.stats->points);
     budget_leave(call->ctx.budget, call->events_bytes + call->body->len + file_bytes,
                  res == NULL || !res->to_slow_lane);
 }
@@ -331,7 +330,7 @@ static void release(struct rest_call *call)
 static bool begins_again(struct rest_call *call, enum shoal_err rc)
 {
     const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
-    const bool met_split = atomic_exchange(&call->stats.met_split, false);
+    const bool met_split = atomic_exchange(&call->ctx.stats->met_split, false);
     if (rc != SHOAL_EUNAVAILABLE || !met_split || call->route->need != NEEDS_READ ||
         call->events_begun || now_ns + AGAIN_NS >= call->ctx.deadline_ns) {
         return false;
@@ -348,6 +347,8 @@ enum shoal_err rest_run(struct rest_call *call)
 {
     assert(call->body != NULL && call->carrier != NULL && call->route->handle != NULL);
     struct slice collection;
+    struct query_stats stats = { .work = 0 }; /* outside the call, which threads of a batch copy */
+    call->ctx.stats = &stats;
     enum shoal_err rc = rest_args_parse(call->req, call->route->args, &call->args, &call->why);
     if (rc != SHOAL_OK) {
         goto done;
@@ -391,6 +392,7 @@ done:
     buf_release(&call->event);
     count_by_collection(call, rc);
     release(call);
+    call->ctx.stats = NULL;
     return rc;
 }
 

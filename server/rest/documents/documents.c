@@ -109,7 +109,7 @@ typedef enum shoal_err documents_fn(struct gateway *g, struct strict_request r,
 static bool outlasts_split(struct rest_call *call)
 {
     const uint64_t next_ns = clock_mono_ns(call->ctx.clock) + SPLIT_PAUSE_NS;
-    if (!atomic_exchange(&call->stats.met_split, false) || next_ns >= call->ctx.deadline_ns) {
+    if (!atomic_exchange(&call->ctx.stats->met_split, false) || next_ns >= call->ctx.deadline_ns) {
         return false;
     }
     clock_pause_until(call->ctx.clock, next_ns);
