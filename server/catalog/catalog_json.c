@@ -16,6 +16,7 @@
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_recovery.h"
+#include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_schema.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_tenants.h"
@@ -336,6 +337,7 @@ static bool parse_shards(struct json_value list, struct catalog_shard *shards, s
             (json_get(v, "key", &key) && catalog_key_read(key, &shards[i].key, NULL) != SHOAL_OK)) {
             return false;
         }
+        catalog_shard_keep_one(&shards[i]); /* Earlier versions could let all replicas go. */
         uint64_t wanted = 0;
         (void)get_u64(v, "wanted", CATALOG_REPLICAS_MAX, &wanted);
         shards[i].wanted = (size_t)wanted;

@@ -144,6 +144,7 @@ static bool turn_aside(const struct catalog_map *m, struct catalog_shard *shard)
     if (changes && count(m, shard).stay == 0 && back != NULL) {
         catalog_replica_keep(back);
     }
+    catalog_shard_keep_one(shard);
     return changes;
 }
 

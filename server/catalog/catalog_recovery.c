@@ -294,6 +294,9 @@ static enum shoal_err recover_collection(struct catalog_map *m, size_t at,
         if (shard->id != heirs->shard) {
             continue;
         }
+        if (!is_touched(r, shard)) {
+            return refuse_changed(why);
+        }
         if (heirs->member == 0) {
             begin_empty(m, shard);
         } else if (!keep_heir(shard, r, heirs->member)) {

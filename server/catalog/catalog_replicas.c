@@ -109,6 +109,20 @@ void catalog_replica_keep(struct catalog_replica *r)
     r->comes = !r->is_gone;
 }
 
+void catalog_shard_keep_one(struct catalog_shard *shard)
+{
+    struct catalog_replica *kept = NULL;
+    for (size_t i = 0; i < shard->replicas_len; i++) {
+        if (!shard->replicas[i].leaves) {
+            return;
+        }
+        kept = shard->replicas[i].is_gone ? kept : &shard->replicas[i];
+    }
+    if (kept != NULL) {
+        catalog_replica_keep(kept);
+    }
+}
+
 struct catalog_step catalog_shard_step(const struct catalog_shard *shard)
 {
     struct catalog_step step = { .shard = shard->id };

@@ -102,6 +102,8 @@ void catalog_replicas_add_on(struct catalog_shard *shard, uint64_t node);
  * not stay. */
 void catalog_replica_let_go(struct catalog_replica *r);
 void catalog_replica_keep(struct catalog_replica *r);
+/* If no replica is to stay, the last one that is not gone for good does. */
+void catalog_shard_keep_one(struct catalog_shard *shard);
 /* The group is there: whoever came counts, whoever was to leave is gone. */
 void catalog_shard_settle(struct catalog_shard *shard);
 /* The shard that the command names, which is about to change, and its number in the collection.

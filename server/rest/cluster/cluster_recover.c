@@ -5,18 +5,32 @@
 #include "server/rest/cluster/handlers.h"
 #include "server/rest/core/call.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 static const char *const losses[] = { [RECOVERY_WHOLE] = "nothing",
                                       [RECOVERY_PARTIAL] = "latest_writes",
                                       [RECOVERY_EMPTY] = "everything" };
 
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
 static void put_nodes(struct json_writer *w, const char *key, const struct recovery *r, bool lost)
 {
-    json_key(w, key);
-    json_begin_array(w);
+    const char *names[CATALOG_NODES_MAX];
+    size_t len = 0;
     for (size_t i = 0; i < r->map->nodes_len; i++) {
         if (recovery_is_lost(r, r->map->nodes[i].id) == lost) {
-            json_put_string(w, slice_from_str(r->map->nodes[i].name));
+            names[len++] = r->map->nodes[i].name;
         }
+    }
+    qsort(names, len, sizeof(*names), compare_names);
+    json_key(w, key);
+    json_begin_array(w);
+    for (size_t i = 0; i < len; i++) {
+        json_put_string(w, slice_from_str(names[i]));
     }
     json_end_array(w);
 }

@@ -1,5 +1,6 @@
 /* How the cluster is: its nodes, what moves between them, what is to follow, and what is short of
  * copies. */
+#include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/rest/cluster/handlers.h"
 #include "server/rest/cluster/steps.h"
@@ -20,6 +21,14 @@ static uint64_t held_bytes(const struct catalog_map *m, const struct cluster_siz
     return bytes;
 }
 
+/* A copy that still comes, or is to leave, does not count. */
+static bool has_catalog(const struct catalog_map *m, const struct catalog_node *n)
+{
+    const struct catalog_replica *seat = catalog_group_seat(m, n->identity);
+    return m->group.cluster == 0 ? m->cluster == catalog_cluster_id(n->identity)
+                                 : seat != NULL && !seat->comes && !seat->leaves;
+}
+
 static void put_nodes(struct json_writer *w, const struct cluster_view *v,
                       const struct cluster_sizes *sizes)
 {
@@ -32,6 +41,7 @@ static void put_nodes(struct json_writer *w, const struct cluster_view *v,
         json_member_str(w, "name", n->name);
         json_member_str(w, "url", n->url);
         json_member_str(w, "state", cluster_view_state(v, i));
+        json_member_bool(w, "has_catalog", has_catalog(v->map, n));
         json_member_u64(w, "shards", catalog_map_held(v->map, n->id));
         json_member_u64(w, "bytes", held_bytes(v->map, sizes, n->id));
         json_end_object(w);
