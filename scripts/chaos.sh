@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Tests with new random input, for longer: KILLS kills (default 200), IMAGES images of power cuts
 # (default 10000), a fault at every system call that writes, CLUSTER seconds of a cluster whose
-# processes are killed and stopped, and whose links are cut, under its clients (default 600), SEEDS
+# processes are killed and stopped, and whose links are cut, under its clients (default 600),
+# EVENTS new disks, names and addresses, drops, restores and recoveries (default 200), SEEDS
 # clusters that are simulated (default 10000), and ROUNDS times the requests that `make test`
 # compares with the local mode of Qdrant's client, and 5,000 times as many that ask for another
 # tenant's points, and so many shards that are split while processes die (default 20). A million
@@ -36,6 +37,8 @@ if [[ ${1:-} == kills ]]; then
 fi
 run tests/requirements.txt tests/e2e/test_{crash,power_cut,system_calls,histories,limits_cluster}.py
 SHOAL_TEST_PROCESSES=5 run tests/requirements.txt tests/e2e/test_histories.py
+SHOAL_TEST_EVENTS=${EVENTS:-200} run tests/requirements.txt tests/e2e/test_repairs.py
+SHOAL_TEST_ROUNDS=100 "$SHOAL_TEST_DIR/test_server_catalog_check" || failed=1
 SHOAL_SIM_SEEDS=${SEEDS:-10000} "$SHOAL_TEST_DIR/test_sim_cluster" || failed=1
 SHOAL_TEST_ROUNDS=${ROUNDS:-20} run tests/requirements.txt tests/e2e/test_{isolation,split}.py
 SHOAL_TEST_ROUNDS=${ROUNDS:-20} \

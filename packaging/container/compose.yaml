@@ -1,5 +1,5 @@
 # A cluster of three on one machine. Each process answers clients, holds shards and runs the models;
-# the first one begins the cluster. Build the image first (Containerfile), then:
+# any one may lose its volume. Build the image first (Containerfile), then:
 #
 #   SHOALD_API_KEY=secret docker compose -f packaging/container/compose.yaml up
 #
@@ -15,6 +15,7 @@ x-shoald: &shoald
 
 x-environment: &environment
   SHOALD_HTTP: http://0.0.0.0:6333
+  SHOALD_JOIN: tcp://a:6334,tcp://b:6334,tcp://c:6334
   SHOALD_TLS_CERT: /tls/tls.crt
   SHOALD_TLS_KEY: /tls/tls.key
   SHOALD_TLS_CA: /tls/tls.crt
@@ -53,7 +54,6 @@ services:
       <<: *environment
       SHOALD_NAME: b
       SHOALD_ADVERTISE: tcp://b:6334
-      SHOALD_JOIN: tcp://a:6334
     volumes:
       - data-b:/var/lib/shoal
       - tls:/tls:ro
@@ -63,7 +63,6 @@ services:
       <<: *environment
       SHOALD_NAME: c
       SHOALD_ADVERTISE: tcp://c:6334
-      SHOALD_JOIN: tcp://a:6334
     volumes:
       - data-c:/var/lib/shoal
       - tls:/tls:ro

@@ -7,8 +7,9 @@
 #   kubectl create secret generic shoal --from-literal=api-key=SECRET
 #   kubectl apply -f packaging/k3s/shoal.yaml
 #
-# Pod shoal-0 begins the cluster, and the others join it. A pod that moves keeps its name and its
-# data. The pods talk by TLS, and let in only who has their certificate.
+# Pod shoal-0 begins the cluster once the first three pods answer and none has been in one. A pod
+# that moves keeps its name and its data; one that loses its volume is refilled, shoal-0 too. The
+# pods talk by TLS, and let in only who has their certificate.
 apiVersion: v1
 kind: Service
 metadata:
@@ -67,12 +68,6 @@ spec:
         - name: shoald
           image: shoal:latest
           imagePullPolicy: IfNotPresent
-          command:
-            - sh
-            - -c
-            - |
-              [ "$POD_NAME" = shoal-0 ] || export SHOALD_JOIN=tcp://shoal-0.shoal-nodes:6334
-              exec shoald
           env:
             - name: POD_NAME
               valueFrom:
@@ -82,6 +77,8 @@ spec:
               value: $(POD_NAME)
             - name: SHOALD_ADVERTISE
               value: tcp://$(POD_NAME).shoal-nodes:6334
+            - name: SHOALD_JOIN
+              value: tcp://shoal-0.shoal-nodes:6334,tcp://shoal-1.shoal-nodes:6334,tcp://shoal-2.shoal-nodes:6334
             - name: SHOALD_HTTP
               value: http://0.0.0.0:6333
             - name: SHOALD_TLS_CERT
@@ -106,9 +103,10 @@ spec:
               containerPort: 6333
             - name: nng
               containerPort: 6334
+          # A pod that is refilled, or waits for a majority, is not ready, and must not be restarted.
           startupProbe:
             httpGet:
-              path: /readyz
+              path: /livez
               port: http
             periodSeconds: 2
             failureThreshold: 300

@@ -155,11 +155,10 @@ k3s)
         fail "no certificate is made"
     chgrp 6333 "$DIR"/k3s-tls/*
     chmod 440 "$DIR"/k3s-tls/*
-    script=$(sed -n '/^ *- |$/,/^ *env:$/p' "$K3S" | sed '1d;$d')
     for number in 1 2 3; do
         pod=shoal-$((number - 1))
         mapfile -t own < <(pod_variables $pod)
-        start $number "${own[@]}" "POD_NAME=$pod" SHOALD_API_KEY=secret sh -c "$script"
+        start $number "${own[@]}" SHOALD_API_KEY=secret shoald
     done
     mapfile -t shared < <(pod_variables shoal-0)
     ;;

@@ -1,0 +1,96 @@
+"""Processes know each other by the ids of their cluster and data directory, and trust what they
+know of the catalog only while it confirms it."""
+
+import pathlib
+import re
+
+from machines import Site, ask, create, metric, put, turns, until
+
+PACKAGING = pathlib.Path(__file__).parents[2] / "packaging"
+
+
+def test_a_wiped_first_node_takes_nothing_of_the_old_cluster(tmp_path):
+    with Site(tmp_path) as site:
+        a, b, c = site.start(3)
+        create(a, "books", shard_number=6)
+        site.wipe(0)
+        site.nodes[0] = foreign = site.node(a.url, "a", None).start()
+        create(foreign, "other", shard_number=6)  # Its shards have the same ids.
+        for i in range(60):
+            until(lambda i=i: put((b, c)[i % 2], "books", [i]), site.nodes)
+        assert turns(foreign, "other") == {}
+        assert len(turns(b, "books")) == 60
+        assert {n["name"]: n["state"] for n in b.ok("GET", "/v1/cluster")["nodes"]} == {
+            "a": "away", "b": "up", "c": "up"}
+        assert foreign.times_logged("another cluster looks for one of its nodes") == 1
+        # A node that restarts with that process as its only seed stays with its own cluster.
+        c.kill()
+        site.nodes[2] = c = site.node(c.url, "c", [a.url], c.data).start()
+        assert len(until(lambda: turns(c, "books"), site.nodes)) == 60
+        assert len(foreign.ok("GET", "/v1/cluster")["nodes"]) == 1
+
+
+def test_a_new_disk_without_a_name_is_refilled_and_kills_nobody(tmp_path):
+    with Site(tmp_path) as site:
+        nodes = site.start(4)
+        create(nodes[0], "books", shard_number=4)
+        assert put(nodes[0], "books", range(40))
+        site.wipe(3)
+        site.nodes[3] = site.node(nodes[3].url, None, [nodes[0].url]).start()
+        site.await_whole()
+        assert len(turns(site.nodes[3], "books")) == 40
+
+
+def test_the_first_seed_begins_no_cluster_while_another_seed_is_silent(tmp_path):
+    """The silent one may be all that is left of the cluster."""
+    with Site(tmp_path) as site:
+        urls = [site.new_url(), site.new_url()]
+        site.nodes = [site.node(url, name, urls) for url, name in zip(urls, "ab")]
+        first = site.nodes[0].start(wait=False)
+        until(lambda: first.times_logged("has not joined its cluster yet"), [first])
+        status, text = first.call("GET", "/readyz")
+        assert status == 503 and "has not joined" in text
+        assert not (first.data / "catalog.mdb").exists()
+        site.nodes[1].start()
+        first.wait_ready()
+        site.await_whole()
+
+
+def test_every_container_is_given_the_same_seeds():
+    pods = re.search(r"SHOALD_JOIN\s+value: (\S+)", (PACKAGING / "k3s/shoal.yaml").read_text())[1]
+    assert pods.split(",") == [f"tcp://shoal-{i}.shoal-nodes:6334" for i in range(3)]
+    compose = (PACKAGING / "container/compose.yaml").read_text()
+    assert re.findall(r"SHOALD_JOIN: (\S+)", compose) == ["tcp://a:6334,tcp://b:6334,tcp://c:6334"]
+
+
+def point_alias(node, collection):
+    node.ok("POST", "/collections/aliases", {"actions": [
+        {"create_alias": {"alias_name": "live", "collection_name": collection}}]})
+
+
+def test_keys_and_aliases_have_a_greatest_age(tmp_path):
+    with Site(tmp_path) as site:
+        a, b, c = site.start(3)
+        for turn, name in enumerate("xy"):
+            create(a, name, shard_number=1)
+            assert put(a, name, [1], turn)
+        for i in range(30):  # The latest state has the latest alias, at any gateway.
+            point_alias(site.nodes[i % 3], "xy"[i % 2])
+            assert turns(site.nodes[(i + 1) % 3], "live") == {1: i % 2}
+        c.ok("PUT", "/v1/tenants/ada", {})
+        key = {"api-key": c.ok("POST", "/v1/tenants/ada/keys", {"all_points": True})["key"]}
+
+        def count(name, **more):
+            return c.call("POST", f"/collections/{name}/points/count", {}, **more)
+
+        until(lambda: count("x", headers=key)[0] == 200, site.nodes)
+        with a.standing_still(), b.standing_still():
+            status, answer = c.call("PUT", "/collections/live/points?timeout=1", {"points": []})
+            assert status == 503 and "what the alias `live` means" in str(answer)
+            until(lambda: c.call("GET", "/readyz")[0] == 503, site.nodes)
+            assert metric(c, "shoal_catalog_current") == 0
+            for status, answer in (count("x", headers=key), count("live")):
+                assert status == 503 and "has not heard from the catalog" in str(answer)
+            assert count("x")[0] == 200
+        until(lambda: ask(c, "GET", "/readyz")[0] == 200, site.nodes)
+        assert count("live", headers=key)[0] == 200
