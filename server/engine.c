@@ -18,8 +18,12 @@
 #define HELPERS_LEN 16
 #define HELP_QUEUE_MAX 1024
 #define IDENTITY_LEN 16
+/* Enough for a transfer of the lead that fails and a second one. */
+#define RESIGN_NS UINT64_C(1500000000)
+#define RESIGN_STEP_NS UINT64_C(5000000)
 
 struct engine {
+    const struct clock *clock;
     struct log_store *log;
     struct pool *builders;
     struct pool *awaited_builders;
@@ -294,6 +298,7 @@ enum shoal_err engine_open(const struct engine_config *config, struct engine **o
     if (e == NULL) {
         return SHOAL_ENOMEM;
     }
+    e->clock = config->clock;
     enum shoal_err rc = open_parts(e, config, why);
     if (rc != SHOAL_OK) {
         engine_close(e);
@@ -319,15 +324,23 @@ void engine_stop(struct engine *e)
     }
 }
 
-void engine_resign(struct engine *e)
+/* True: a handover is under way. */
+static bool resign_once(struct engine *e)
 {
+    bool is_under_way = e->node != NULL && node_resign(e->node);
     struct catalog *catalog = directory_borrow(e->directory);
     if (catalog != NULL) {
-        catalog_resign(catalog);
+        is_under_way = catalog_resign(catalog) || is_under_way;
         directory_give_back(e->directory);
     }
-    if (e->node != NULL) {
-        node_resign(e->node);
+    return is_under_way;
+}
+
+void engine_resign(struct engine *e)
+{
+    const uint64_t until_ns = clock_mono_ns(e->clock) + RESIGN_NS;
+    while (resign_once(e) && clock_mono_ns(e->clock) < until_ns) {
+        clock_pause_until(e->clock, clock_mono_ns(e->clock) + RESIGN_STEP_NS);
     }
 }
 

@@ -61,7 +61,8 @@ SHOAL_MUST_CHECK enum shoal_err engine_open(const struct engine_config *config, 
 /* Ends every wait with SHOAL_ECANCELED; call it before the fronts are drained. Idempotent. */
 void engine_stop(struct engine *e);
 /* Others lead from now on what this process led. After engine_stop, when the requests of its own
- * clients have ended, so that none of them fails over it; before the fronts close. */
+ * clients have ended, so that none of them fails over it; before the fronts close. Waits for the
+ * handovers, 1.5 s at most. */
 void engine_resign(struct engine *e);
 /* No request is under way. NULL is fine. */
 void engine_close(struct engine *e);

@@ -417,9 +417,9 @@ enum shoal_err catalog_set_members(struct catalog *c, const uint64_t *members, s
     return rlog_set_members(c->log, members, len, NULL, 0);
 }
 
-void catalog_resign(struct catalog *c)
+bool catalog_resign(struct catalog *c)
 {
-    rlog_resign(c->log, NULL, 0);
+    return rlog_resign(c->log, NULL, 0);
 }
 
 enum shoal_err catalog_remove(const char *dir, struct log_store *log, uint64_t log_group,

@@ -317,7 +317,7 @@ void catalog_receive(struct catalog *c, struct slice message);
 SHOAL_MUST_CHECK enum shoal_err catalog_set_members(struct catalog *c, const uint64_t *members,
                                                     size_t len);
 /* As rlog_resign. */
-void catalog_resign(struct catalog *c);
+bool catalog_resign(struct catalog *c);
 /* Removes a copy that is closed, or was never there. */
 SHOAL_MUST_CHECK enum shoal_err catalog_remove(const char *dir, struct log_store *log,
                                                uint64_t log_group, struct errbuf *why);

@@ -68,6 +68,14 @@ static char *find_url(void *arg, uint64_t node)
     return url;
 }
 
+static enum shoal_err start_threads(struct node *n, struct errbuf *why)
+{
+    const enum shoal_err rc = thread_start(&n->thread, "node", node__run, n, why);
+    return rc != SHOAL_OK || n->post == NULL
+               ? rc
+               : thread_start(&n->link_watch, "links", node__watch_links, n, why);
+}
+
 static enum shoal_err open_parts(struct node *n, struct errbuf *why)
 {
     char path[DISK_PATH_MAX];
@@ -111,9 +119,11 @@ static enum shoal_err open_parts(struct node *n, struct errbuf *why)
         return rc;
     }
     if (c->transport != NULL) {
-        const struct raft_post_config post = {
-            .transport = c->breaker, .kind = WIRE_RAFT, .find_url = find_url, .arg = n
-        };
+        const struct raft_post_config post = { .transport = c->breaker,
+                                               .kind = WIRE_RAFT,
+                                               .find_url = find_url,
+                                               .arg = n,
+                                               .seed = rand_u64(c->rand) };
         rc = raft_post_new(&post, &n->post);
         if (rc != SHOAL_OK) {
             return rc;
@@ -128,7 +138,7 @@ static enum shoal_err open_parts(struct node *n, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    return thread_start(&n->thread, "node", node__run, n, why);
+    return start_threads(n, why);
 }
 
 enum shoal_err node_open(const struct node_config *config, struct node **out, struct errbuf *why)
@@ -144,6 +154,7 @@ enum shoal_err node_open(const struct node_config *config, struct node **out, st
     };
     mutex_init(&n->mutex);
     cond_init(&n->changed);
+    cond_init(&n->stopped);
     n->config.name = mem_strdup(config->name);
     n->config.identity = mem_strdup(config->identity);
     n->config.url = mem_strdup(config->url);
@@ -168,6 +179,7 @@ void node_stop(struct node *n)
 {
     mutex_lock(&n->mutex);
     n->stopping = true;
+    cond_broadcast(&n->stopped);
     cond_broadcast(&n->changed);
     /* All of them before node_close waits for the first: else the next shard's build would begin
      * where one was canceled. */
@@ -189,25 +201,6 @@ void node_stop(struct node *n)
     }
 }
 
-/* The node's thread may still close some; those that are in use stay. */
-void node_resign(struct node *n)
-{
-    mutex_lock(&n->mutex);
-    struct node_shard *h = node_shards__after(&n->shards, 0);
-    while (h != NULL) {
-        const uint64_t id = h->id;
-        if (h->shard != NULL && !h->busy) {
-            h->refs++;
-            mutex_unlock(&n->mutex);
-            shard_resign(h->shard, NULL, 0);
-            mutex_lock(&n->mutex);
-            h->refs--;
-        }
-        h = node_shards__after(&n->shards, id);
-    }
-    mutex_unlock(&n->mutex);
-}
-
 void node_close(struct node *n)
 {
     if (n == NULL) {
@@ -215,6 +208,7 @@ void node_close(struct node *n)
     }
     node_stop(n);
     thread_join(&n->thread);
+    thread_join(&n->link_watch);
     shard_split_free(n->split);
     for (size_t i = 0; i < n->shards.len; i++) {
         struct node_shard *h = n->shards.list[i];
@@ -227,6 +221,7 @@ void node_close(struct node *n)
     node_pictures_free(n->pictures);
     node_restores_free(n->restores);
     store_reserve_free(n->reserve);
+    cond_release(&n->stopped);
     cond_release(&n->changed);
     mutex_release(&n->mutex);
     mem_free((char *)n->config.name);

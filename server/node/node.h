@@ -62,8 +62,8 @@ SHOAL_MUST_CHECK enum shoal_err node_open(const struct node_config *config, stru
 /* Ends waits with SHOAL_ECANCELED, and builds. Does not wait for them. Idempotent. */
 void node_stop(struct node *n);
 /* Other nodes lead its shards from now on, where they have replicas. After node_stop, when its own
- * requests have ended. */
-void node_resign(struct node *n);
+ * requests have ended. True: a handover is under way, as in rlog_resign. */
+bool node_resign(struct node *n);
 /* Every shard handle was released before. Closes the shards. NULL is fine. */
 void node_close(struct node *n);
 

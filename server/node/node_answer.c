@@ -6,7 +6,6 @@
 #include "server/node/node_wire.h"
 #include "shard/filter/filter.h"
 #include "shard/filter/formula.h"
-#include "wire/raft_post.h"
 
 /* Scratch of one request, its results included. */
 #define NODE_ARENA_MAX (256u << 20)
@@ -14,8 +13,6 @@
 #define REQUEST_TEXT_MAX 512
 /* For a request that came without a deadline. */
 #define NODE_TIMEOUT_MS 60000
-/* Of all messages in a frame between replicas, for shards that are not there. */
-#define LETTERS_WAIT_MS 200u
 
 /* One message while it is answered. */
 struct node_request {
@@ -161,31 +158,10 @@ static enum shoal_err answer_call(struct node_request *r)
 
 /* ---------------------------------------------------------------------------------------------- */
 
-/* Messages between replicas. One that finds no open shard is lost, which raft makes up for. A shard
- * that the map does not have may come in a moment, or was deleted a moment ago: others must not
- * wait for long behind its messages. */
-static enum shoal_err answer_letters(struct node_request *r)
-{
-    const struct frame reply = { .kind = WIRE_RAFT,
-                                 .is_reply = true,
-                                 .trace_id = r->frame->trace_id };
-    const uint64_t until_ns = clock_mono_ns(node_clock(r->node)) + LETTERS_WAIT_MS * 1000000u;
-    struct slice raw = r->frame->raw;
-    struct raft_letter letter;
-    while (raft_letters_next(&raw, &letter)) {
-        struct node_shard *h = NULL;
-        if (node_shard_acquire(r->node, letter.group, until_ns, &h, NULL) == SHOAL_OK) {
-            (void)shard_receive(node_shard_get(h), letter.message);
-            node_shard_release(h);
-        }
-    }
-    return frame_encode(&r->reply, &reply);
-}
-
 static enum shoal_err dispatch(struct node_request *r)
 {
     switch ((enum wire_kind)r->frame->kind) {
-    case WIRE_RAFT: return answer_letters(r);
+    case WIRE_RAFT: return node_answer_letters(r->node, r->frame, &r->reply, &r->why);
     case WIRE_CALL: return answer_call(r);
     case WIRE_SHARD_PIECE_GET:
     case WIRE_SHARD_PIECE_PUT:

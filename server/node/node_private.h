@@ -3,6 +3,7 @@
  *     node_keeper.c     its thread, which follows the map
  *     node_opening.c    how a shard is opened
  *     node_health.c     replicas that are behind, or damaged
+ *     node_raft.c       messages of all raft groups, the watch of their links, and resigning
  *     node_claim.c      whether its data directory is its own, and of this cluster
  *     node_join.c       what it tells the catalog of itself
  *     node_leftovers.c  what is left of shards that were deleted while the node was away */
@@ -37,12 +38,14 @@ struct node {
     struct shard_split *split;
     struct store_reserve *reserve; /* of all shards */
     struct thread thread;
+    struct thread link_watch;
     struct membership membership; /* the thread's */
     atomic_bool is_refilling;     /* as the membership says */
     bool is_told;                 /* the thread's: that it cannot replace a node yet */
     _Atomic uint64_t lost_below;  /* as log_loss_read says */
     struct mutex mutex;
     struct cond changed;
+    struct cond stopped;
     /* guarded by mutex */
     uint64_t id;
     struct catalog_map *map; /* that the shards are of */
@@ -97,5 +100,7 @@ SHOAL_MUST_CHECK enum shoal_err node__check_claim(struct node *n, struct errbuf 
 void node__refuse(struct node *n, const struct errbuf *why);
 /* The node's thread; arg: the node. */
 void node__run(void *arg);
+/* The thread that wakes quiescent replicas when a link has changed; arg: the node. */
+void node__watch_links(void *arg);
 
 #endif

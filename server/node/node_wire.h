@@ -24,6 +24,11 @@
 
 enum shoal_err node_answer_claim(const struct node *n, struct buf *json);
 
+/* Hands a frame's letters to the replicas, and appends the reply. A letter that finds no open shard
+ * is lost, which raft makes up for. */
+enum shoal_err node_answer_letters(struct node *n, const struct frame *f, struct buf *reply,
+                                   struct errbuf *why);
+
 /* Whether node_answer_snapshots takes the call. */
 bool node_is_snapshot_call(struct slice op);
 enum shoal_err node_answer_snapshots(struct node *n, const struct wire_call *call,

@@ -6,19 +6,33 @@
 #include <inttypes.h>
 #include <string.h>
 
+/* 0: the map has no such member. */
+static uint64_t node_of(struct shard_replicas *r, uint64_t member)
+{
+    uint64_t node = 0;
+    mutex_lock(&r->mutex);
+    for (size_t i = 0; i < r->len; i++) {
+        node = r->list[i].member == member ? r->list[i].node : node;
+    }
+    mutex_unlock(&r->mutex);
+    return node;
+}
+
 static void send_message(void *arg, uint64_t to, struct slice message)
 {
     struct shard_replicas *r = arg;
     const struct raft_letter letter = { .group = r->shard, .to = to, .message = message };
-    uint64_t node = 0;
-    mutex_lock(&r->mutex);
-    for (size_t i = 0; i < r->len; i++) {
-        node = r->list[i].member == to ? r->list[i].node : node;
-    }
-    mutex_unlock(&r->mutex);
+    const uint64_t node = node_of(r, to);
     if (node != 0) {
         raft_post_send(r->post, node, &letter);
     }
+}
+
+static uint64_t link_epoch(void *arg, uint64_t member)
+{
+    struct shard_replicas *r = arg;
+    const uint64_t node = node_of(r, member);
+    return node == r->node ? raft_post_own_epoch(r->post) : raft_post_epoch(r->post, node);
 }
 
 static void take_list(struct shard_replicas *r, const struct catalog_shard *shard)
@@ -34,7 +48,11 @@ enum shoal_err shard_replicas_change(struct shard_replicas *r, struct shard *s,
 {
     uint64_t voters[CATALOG_REPLICAS_MAX];
     take_list(r, now);
-    return shard_set_members(s, voters, catalog_shard_members(now, voters));
+    const enum shoal_err rc = shard_set_members(s, voters, catalog_shard_members(now, voters));
+    if (rc == SHOAL_OK && catalog_shard_moves(now)) {
+        replica_copy_settle(r->state);
+    }
+    return rc;
 }
 
 void shard_replicas_free(struct shard_replicas *r)
@@ -79,6 +97,7 @@ enum shoal_err shard_replicas_new(struct raft_post *post, const struct replica_c
     r->post = post;
     mutex_init(&r->mutex);
     r->shard = shard->id;
+    r->node = state->node;
     take_list(r, shard);
     r->group = (struct shard_group){ .member = own->member,
                                      .voters = r->voters,
@@ -86,6 +105,7 @@ enum shoal_err shard_replicas_new(struct raft_post *post, const struct replica_c
                                      .voters_len = catalog_shard_founders(shard, own->member,
                                                                           r->voters),
                                      .send = send_message,
+                                     .link_epoch = link_epoch,
                                      .send_arg = r,
                                      .describe = replica_copy_describe,
                                      .fetch = replica_copy_fetch,

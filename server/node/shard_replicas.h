@@ -14,6 +14,7 @@ struct shard_replicas {
     struct raft_post *post;
     struct replica_copy *state;
     uint64_t shard;
+    uint64_t node;      /* this one */
     struct mutex mutex; /* guards the list, which changes while the shard is open */
     size_t len;
     struct catalog_replica list[CATALOG_REPLICAS_MAX];

@@ -1,0 +1,145 @@
+/* What concerns the raft groups of all shards at once: their messages, the watch of the links to
+ * other nodes, and handing over the lead before the process ends.
+ *
+ * The watch has a thread of its own. The node's thread may wait for the catalog for seconds, and
+ * quiescent replicas must hear of a dead leader within one. */
+#include "server/node/node_private.h"
+#include "server/node/node_wire.h"
+#include "wire/raft_post.h"
+
+/* A shard that the map does not have may come in a moment, or was deleted a moment ago: others must
+ * not wait for long behind its messages. */
+#define LETTERS_WAIT_MS 200u
+/* The quiescent replicas are counted once a second. */
+#define PROBES_PER_COUNT (1000u / RAFT_PROBE_MS)
+#define NS_PER_MS UINT64_C(1000000)
+
+/* --- messages --------------------------------------------------------------------------------- */
+
+/* NULL: it is not open. A node that stops opens no shard, but its open ones still take messages:
+ * they commit the writes under way, and hear who can take over the lead. */
+static struct node_shard *acquire(struct node *n, uint64_t shard, uint64_t until_ns)
+{
+    struct node_shard *h = NULL;
+    if (node_shard_acquire(n, shard, until_ns, &h, NULL) != SHOAL_ECANCELED) {
+        return h;
+    }
+    mutex_lock(&n->mutex);
+    h = node_shards__find(&n->shards, shard);
+    if (h != NULL && h->shard != NULL && !h->busy && n->refusal.code == SHOAL_OK) {
+        h->refs++;
+    } else {
+        h = NULL;
+    }
+    mutex_unlock(&n->mutex);
+    return h;
+}
+
+enum shoal_err node_answer_letters(struct node *n, const struct frame *f, struct buf *reply,
+                                   struct errbuf *why)
+{
+    const uint64_t until_ns = clock_mono_ns(n->config.clock) + LETTERS_WAIT_MS * NS_PER_MS;
+    struct slice raw = f->raw;
+    struct raft_letter letter;
+    mutex_lock(&n->mutex);
+    const bool serves = n->post != NULL && n->refusal.code == SHOAL_OK;
+    mutex_unlock(&n->mutex);
+    if (!serves) { /* so the others take it for silent, and elect leaders in its place */
+        return err_set(why, SHOAL_EUNAVAILABLE, "this node serves no replicas");
+    }
+    while (raft_letters_next(&raw, &letter)) {
+        struct node_shard *h = acquire(n, letter.group, until_ns);
+        if (h != NULL) {
+            (void)shard_receive(h->shard, letter.message);
+            node_shard_release(h);
+        }
+    }
+    return raft_post_reply(n->post, f, reply);
+}
+
+/* --- all replicas ----------------------------------------------------------------------------- */
+
+struct replica_visit {
+    size_t count;   /* of shards for which the function returned true */
+    bool some_busy; /* a replica was passed over, since it is being opened or closed */
+};
+
+/* Calls the function with each open shard that has other replicas. */
+static struct replica_visit visit_replicas(struct node *n, bool (*function)(struct shard *s))
+{
+    struct replica_visit v = { .count = 0 };
+    mutex_lock(&n->mutex);
+    struct node_shard *h = node_shards__after(&n->shards, 0);
+    for (; h != NULL; h = node_shards__after(&n->shards, h->id)) {
+        v.some_busy = v.some_busy || (h->busy && h->member != 0);
+        if (!h->busy && h->replicas != NULL) {
+            h->refs++;
+            mutex_unlock(&n->mutex);
+            v.count += function(h->shard);
+            mutex_lock(&n->mutex);
+            h->refs--;
+        }
+    }
+    mutex_unlock(&n->mutex);
+    return v;
+}
+
+static bool resign(struct shard *s)
+{
+    return shard_resign(s, NULL, 0);
+}
+
+bool node_resign(struct node *n)
+{
+    return visit_replicas(n, resign).count > 0;
+}
+
+static bool is_quiescent(struct shard *s)
+{
+    struct rlog_status status;
+    shard_log_status(s, &status);
+    return status.is_quiescent;
+}
+
+static bool check_links(struct shard *s)
+{
+    shard_check_links(s);
+    return is_quiescent(s);
+}
+
+/* NULL without metrics. */
+static struct metric_gauge *quiescent_gauge(struct metrics *metrics)
+{
+    const struct metric_desc desc = {
+        .name = "shoal_replicas_quiescent",
+        .help = "Replicas on this node whose shard is idle, so that they send no heartbeats."
+    };
+    struct metric_gauge *gauge = NULL;
+    if (metrics != NULL) {
+        (void)metrics_gauge(metrics, &desc, &gauge);
+    }
+    return gauge;
+}
+
+void node__watch_links(void *arg)
+{
+    struct node *n = arg;
+    struct metric_gauge *gauge = quiescent_gauge(n->config.metrics);
+    bool must_check = false;
+    mutex_lock(&n->mutex);
+    for (unsigned probes = 0; !n->stopping; probes++) {
+        mutex_unlock(&n->mutex);
+        const uint64_t next_ns = clock_mono_ns(n->config.clock) + RAFT_PROBE_MS * NS_PER_MS;
+        must_check = raft_post_probe(n->post) || must_check;
+        if (must_check || probes % PROBES_PER_COUNT == 0) {
+            const struct replica_visit v = visit_replicas(n,
+                                                          must_check ? check_links : is_quiescent);
+            metric_set(gauge, (double)v.count);
+            must_check = must_check && v.some_busy;
+        }
+        mutex_lock(&n->mutex);
+        while (!n->stopping && clock_wait_until(n->config.clock, &n->stopped, &n->mutex, next_ns)) {
+        }
+    }
+    mutex_unlock(&n->mutex);
+}
