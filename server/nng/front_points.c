@@ -4,6 +4,7 @@
 #include "query/query.h"
 #include "server/collection/strict_hold.h"
 #include "server/gateway/gateway_session.h"
+#include "server/gateway/operation_id.h"
 #include "server/nng/front_nng.h"
 #include "wire/message.h"
 
@@ -23,6 +24,7 @@ struct points_request {
     struct buf reply;
     struct errbuf why;
     struct query_context ctx;
+    struct query_stats stats;
     struct session session;
     struct budget budget;
     struct collection *collection;
@@ -174,6 +176,7 @@ static enum shoal_err upsert(struct points_request *r)
         return rc;
     }
     memcpy(op.id, msg.op_id, sizeof(op.id));
+    operation_id_bind(&r->caller, r->collection, op.id);
     struct query_written written = { .visible = true }; /* without points all is done */
     if (op.points_len > 0) {
         rc = query_write(r->collection, &r->ctx, &op, msg.wait ? SHARD_VISIBLE : SHARD_DURABLE,
@@ -327,7 +330,8 @@ void front_points_answer(struct gateway *g, const struct front_routes *routes,
                                     .deadline_ns = deadline_ns,
                                     .trace_id = f->trace_id,
                                     .arena = &r.arena,
-                                    .session = &r.session };
+                                    .session = &r.session,
+                                    .stats = &r.stats };
     session_init(&r.session);
     const uint64_t start_ns = clock_mono_ns(r.ctx.clock);
     const enum shoal_err rc = f->kind == WIRE_UPSERT ? upsert(&r) : search(&r);
@@ -335,6 +339,7 @@ void front_points_answer(struct gateway *g, const struct front_routes *routes,
         buf_reset(&r.reply);
         (void)frame_encode_error(&r.reply, f->kind, f->trace_id, rc, err_why(&r.why, rc));
     }
+    budget_add_work(r.ctx.budget, r.stats.work, r.stats.points);
     budget_leave(r.ctx.budget, r.reply.len, true);
     note(&r, rc, start_ns);
     transport_answer(x, buf_slice(&r.reply));
