@@ -9,7 +9,6 @@
 #include "server/collection/collection_keys.h"
 #include "server/collection/resolve.h"
 #include "server/gateway/collection_cache.h"
-#include "server/gateway/document_guard.h"
 #include "server/gateway/document_progress.h"
 #include "server/gateway/gateway_config.h"
 #include "server/gateway/node_pings.h"
@@ -23,7 +22,6 @@
 
 struct gateway {
     struct gateway_config config;
-    struct document_guard document_guard;
     struct document_progress document_progress;
     struct collection_cache collections;
 };
@@ -370,7 +368,6 @@ enum shoal_err gateway_new(const struct gateway_config *config, struct gateway *
         return SHOAL_ENOMEM;
     }
     (*out)->config = *config;
-    document_guard_init(&(*out)->document_guard, config->clock);
     document_progress_init(&(*out)->document_progress);
     collection_cache_init(&(*out)->collections, &(*out)->config);
     return SHOAL_OK;
@@ -383,7 +380,6 @@ void gateway_free(struct gateway *g)
     }
     collection_cache_release(&g->collections);
     document_progress_release(&g->document_progress);
-    document_guard_release(&g->document_guard);
     mem_free(g);
 }
 
@@ -395,11 +391,6 @@ struct limiter *gateway_limiter(struct gateway *g)
 struct generators *gateway_generators(struct gateway *g)
 {
     return g->config.generators;
-}
-
-struct document_guard *gateway_document_guard(struct gateway *g)
-{
-    return &g->document_guard;
 }
 
 struct document_progress *gateway_document_progress(struct gateway *g)

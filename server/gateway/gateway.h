@@ -114,7 +114,6 @@ struct generators *gateway_generators(struct gateway *g); /* never NULL; may kno
 struct metrics *gateway_metrics(struct gateway *g);
 const struct clock *gateway_clock(struct gateway *g);
 const struct rand_source *gateway_rand(struct gateway *g);
-struct document_guard *gateway_document_guard(struct gateway *g);
 struct document_progress *gateway_document_progress(struct gateway *g);
 struct gateway_config;
 const struct gateway_config *gateway_parts(struct gateway *g);
