@@ -79,6 +79,9 @@ struct address directory_address(struct directory *d, const char *url, const cha
 bool directory_reaches(struct directory *d, const char *address);
 /* Asks all other processes, and takes the newest map that one has. Blocks. */
 void directory_gossip(struct directory *d);
+/* Returns whether a node of the cluster runs a version up to commit 60f6744. A node that is down
+ * counts as it last answered. The first call after a start may block for half a second. */
+bool directory_has_earlier_nodes(struct directory *d);
 /* Writes the present map to the data directory, for a start without any copy. */
 SHOAL_MUST_CHECK enum shoal_err directory_keep_map(struct directory *d, struct errbuf *why);
 

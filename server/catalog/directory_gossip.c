@@ -6,7 +6,7 @@
  * So the copies of the catalog find each other after their addresses have changed (address_book.h),
  * a process whose own way to the catalog is cut gets the map from another one, nodes that a
  * recovery has expelled learn of it, and the first of several seeds learns whether it may begin a
- * cluster. Earlier versions refuse the call. */
+ * cluster. Earlier versions refuse the call, and are known by that. */
 #include "base/mem.h"
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/directory_private.h"
@@ -27,6 +27,8 @@ struct partner {
     struct transport_pending call;
     uint64_t epoch;
     bool is_blank;
+    bool has_answered;
+    bool has_refused;
 };
 
 enum shoal_err directory__print_gossip(struct directory *d, struct buf *out)
@@ -124,10 +126,12 @@ static void hear_partner(struct directory *d, struct partner *p)
     struct arena arena;
     struct slice json;
     arena_init(&arena, GOSSIP_BYTES_MAX);
-    if (reply != NULL &&
-        wire_read_json(transport_reply_bytes(reply), &arena, &json, NULL) == SHOAL_OK) {
-        (void)read_gossip(d, json, p); /* What cannot be read counts as silence. */
-    }
+    const enum shoal_err rc = reply == NULL ? SHOAL_EUNAVAILABLE
+                                            : wire_read_json(transport_reply_bytes(reply), &arena,
+                                                             &json, NULL);
+    p->has_refused = rc == SHOAL_EPROTO;
+    /* What cannot be read counts as silence. */
+    p->has_answered = rc == SHOAL_OK && read_gossip(d, json, p) == SHOAL_OK;
     arena_release(&arena);
     transport_reply_free(reply);
 }
@@ -173,6 +177,35 @@ static void draw_conclusions(struct directory *d, struct partner *partners, size
     }
 }
 
+/* Mutex held. */
+static bool was_earlier(const struct directory *d, uint64_t node)
+{
+    for (size_t i = 0; i < d->earlier_len; i++) {
+        if (d->earlier[i] == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* `all` has every partner, asked or not, so a node that has left the cluster is forgotten. */
+static void note_versions(struct directory *d, const struct partner *all, size_t len, bool is_all)
+{
+    uint64_t earlier[CATALOG_NODES_MAX + 1];
+    size_t earlier_len = 0;
+    mutex_lock(&d->mutex);
+    for (size_t i = 0; i < len && !all[i].is_seed; i++) {
+        const uint64_t node = address_node(all[i].address.text);
+        if (all[i].has_refused || (!all[i].has_answered && was_earlier(d, node))) {
+            earlier[earlier_len++] = node;
+        }
+    }
+    memcpy(d->earlier, earlier, earlier_len * sizeof(*earlier));
+    d->earlier_len = earlier_len;
+    d->has_asked_all = d->has_asked_all || (is_all && !all[0].is_seed);
+    mutex_unlock(&d->mutex);
+}
+
 void directory__gossip(struct directory *d, size_t turn)
 {
     struct partner *all = mem_calloc(PARTNERS_MAX, sizeof(*all));
@@ -181,6 +214,10 @@ void directory__gossip(struct directory *d, size_t turn)
         mem_free(all);
         return;
     }
+    /* All processes should learn at the same time that an upgrade is over. */
+    mutex_lock(&d->mutex);
+    turn = d->earlier_len > 0 ? GOSSIP_WITH_ALL : turn;
+    mutex_unlock(&d->mutex);
     struct partner *partners = turn == GOSSIP_WITH_ALL ? all : &all[turn % all_len];
     const size_t len = turn == GOSSIP_WITH_ALL ? all_len : 1;
     struct buf json;
@@ -197,6 +234,7 @@ void directory__gossip(struct directory *d, size_t turn)
         for (size_t i = 0; i < len; i++) {
             hear_partner(d, &partners[i]);
         }
+        note_versions(d, all, all_len, turn == GOSSIP_WITH_ALL);
         draw_conclusions(d, partners, len, turn == GOSSIP_WITH_ALL);
     }
     buf_release(&message);
@@ -207,4 +245,18 @@ void directory__gossip(struct directory *d, size_t turn)
 void directory_gossip(struct directory *d)
 {
     directory__gossip(d, GOSSIP_WITH_ALL);
+}
+
+bool directory_has_earlier_nodes(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    const bool knows = d->has_asked_all || (d->catalog != NULL && d->map->nodes_len < 2);
+    mutex_unlock(&d->mutex);
+    if (!knows) {
+        directory_gossip(d);
+    }
+    mutex_lock(&d->mutex);
+    const bool has_some = d->earlier_len > 0;
+    mutex_unlock(&d->mutex);
+    return has_some;
 }

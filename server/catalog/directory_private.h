@@ -63,6 +63,10 @@ struct directory {
     struct address_book book;
     bool announces;
     bool seeds_are_blank;
+    bool has_asked_all; /* it has gossiped with all nodes of a map */
+    /* The data directories whose processes have refused the last gossip that reached them. */
+    uint64_t earlier[CATALOG_NODES_MAX + 1];
+    size_t earlier_len;
     uint64_t reader;         /* the member that answered the last read; 0: none */
     struct catalog *catalog; /* the copy here; NULL: none */
     unsigned catalog_users;

@@ -35,6 +35,7 @@ static struct world {
     struct catalog_map *map;
     char leader; /* 0: none */
     char dead;
+    bool is_upgraded;  /* they take gossip */
     bool loses_answer; /* the next change is made, and its leader dies before it answers */
     struct {
         struct peer *peer; /* NULL: free */
@@ -208,6 +209,7 @@ static enum shoal_err on_call(struct transport_peer *peer, struct slice message,
     (void)timeout_ms;
     mutex_lock(&world.mutex);
     const bool is_dead = p->name == world.dead;
+    const bool is_upgraded = world.is_upgraded;
     mutex_unlock(&world.mutex);
     if (is_dead) {
         on_reply(arg, SHOAL_EUNAVAILABLE, NULL);
@@ -216,10 +218,15 @@ static enum shoal_err on_call(struct transport_peer *peer, struct slice message,
     arena_init(&arena, 1u << 20);
     assert_int_equal(frame_decode(message, &f, NULL), SHOAL_OK);
     assert_int_equal(wire_decode_call(&f, &arena, &call, NULL), SHOAL_OK);
-    if (slice_is(call.op, "catalog.gossip") || slice_is(call.json, "{\"do\":\"read\"}")) {
+    if (slice_is(call.op, "catalog.gossip")) {
         on_reply(arg, SHOAL_OK,
-                 slice_is(call.op, "catalog.gossip") ? reply_error(f.trace_id, SHOAL_EPROTO)
-                                                     : read_epoch(f.trace_id));
+                 is_upgraded ? reply_json(f.trace_id, SLICE_LIT("{}"))
+                             : reply_error(f.trace_id, SHOAL_EPROTO));
+        arena_release(&arena);
+        return SHOAL_OK;
+    }
+    if (slice_is(call.json, "{\"do\":\"read\"}")) {
+        on_reply(arg, SHOAL_OK, read_epoch(f.trace_id));
         arena_release(&arena);
         return SHOAL_OK;
     }
@@ -429,6 +436,28 @@ static void test_the_next_start_knows_the_copies(void **state)
     test_dir_remove(dir);
 }
 
+static void test_earlier_nodes_are_known_until_the_last_is_upgraded(void **state)
+{
+    (void)state;
+    struct directory *d = open_directory("tcp://a", NULL);
+    assert_int_equal(directory_wait(d, 0, in(60 * SECONDS)), SHOAL_OK);
+    assert_true(directory_has_earlier_nodes(d));
+    directory_gossip(d);
+    die('c');
+    mutex_lock(&world.mutex);
+    world.is_upgraded = true;
+    mutex_unlock(&world.mutex);
+    directory_gossip(d);
+    assert_true(directory_has_earlier_nodes(d));
+    die(0);
+    const uint64_t deadline_ns = in(60 * SECONDS);
+    while (directory_has_earlier_nodes(d)) { /* The heartbeat may still bring an older refusal. */
+        assert_true(in(0) < deadline_ns);
+        directory_gossip(d);
+    }
+    directory_close(d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -437,6 +466,8 @@ int main(void)
                                         end),
         cmocka_unit_test_setup_teardown(test_without_a_leader_a_change_fails_in_time, begin, end),
         cmocka_unit_test_setup_teardown(test_the_next_start_knows_the_copies, begin, end),
+        cmocka_unit_test_setup_teardown(test_earlier_nodes_are_known_until_the_last_is_upgraded,
+                                        begin, end),
     };
     return cmocka_run_group_tests_name("directory", tests, NULL, NULL);
 }
