@@ -183,9 +183,9 @@ def test_a_place_that_is_none_is_refused_at_the_start(tmp_path, place, said):
 def test_the_service_may_write_where_its_configuration_suggests_and_outlives_a_model():
     packaging = pathlib.Path(__file__).parents[2] / "packaging"
     unit = dict(re.findall(r"^(\w+)=(.*)$", (packaging / "systemd/shoald.service").read_text(),
-                           re.M))
+                           re.MULTILINE))
     place, = re.findall(r"^#backup-to = (.*)$", (packaging / "debian/shoald.conf").read_text(),
-                        re.M)
+                        re.MULTILINE)
     assert f"-{place}" in unit["ReadWritePaths"].split()  # with "-", it need not exist
     assert unit["EnvironmentFile"] == "-/etc/shoal/shoald.env"
     assert unit["OOMPolicy"] == "continue"

@@ -1,5 +1,6 @@
 """After a cluster is lost: what a restore brings back, and whose backups a store has."""
 
+import contextlib
 import json
 import pathlib
 import subprocess
@@ -76,6 +77,15 @@ def whole(server):
     return {b["name"]: b for b in server.ok("GET", "/v1/snapshots") if b["whole"]}
 
 
+def pictures(server):
+    """How many files it still has open from which another node has copied a shard."""
+    found = 0
+    for file in pathlib.Path(f"/proc/{server.process.pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):  # It was closed meanwhile.
+            found += "/scratch/picture-" in str(file.readlink())
+    return found
+
+
 def test_the_procedure_for_having_lost_everything(tmp_path):
     options = ("--backup-to", tmp_path / "store")
     with Shoald(tmp_path / "old", args=options) as a:
@@ -96,6 +106,7 @@ def test_the_procedure_for_having_lost_everything(tmp_path):
         said = shoal(a, "snapshot", "restore", "latest")
         assert "1 collection, 1 alias, 2 tenants, 1 key\nall copies are there\n" in said
         assert a.ok("GET", "/v1/cluster")["short_of_copies"] == []
+        until(a, lambda: sum(map(pictures, nodes)) < 6)  # Those that stay hold up later copies.
         assert a.ok("GET", "/v1/tenants/ada") == shown
         assert "(latest)" in shoal(a, "snapshot", "create")
         write(a, "books", range(60, 70))
