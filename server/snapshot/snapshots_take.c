@@ -220,7 +220,11 @@ static enum shoal_err take_shard(struct taking *t, const struct catalog_collecti
         }
         t->again = t->again && i + 1 < len;
     }
-    return t->is_outdated ? refuse_changed(why, c) : rc;
+    if (t->is_outdated) {
+        return refuse_changed(why, c);
+    }
+    /* A split that has not ended yet will, so the client is to repeat the request. */
+    return rc == SHOAL_ECONFLICT ? err_set(why, SHOAL_EUNAVAILABLE, "%s", err_why(why, rc)) : rc;
 }
 
 static enum shoal_err take_collection(struct taking *t, const struct catalog_collection *c,
