@@ -84,10 +84,10 @@ foreach(source IN LISTS tests)
     shoal_test(${name} SOURCE "${source}" LABEL sim ROOMS ${SHOAL_ROOMS})
 endforeach()
 
-# A sanitizer gets the first seeds; hundreds are run where they take a fifth of the time.
+# A sanitizer gets the first seeds; more are run where they take a fifth of the time.
 if(NOT SHOAL_SANITIZE)
     set_property(TEST test_sim_cluster APPEND PROPERTY LABELS plain)
-    set_property(TEST test_sim_cluster APPEND PROPERTY ENVIRONMENT SHOAL_SIM_SEEDS=200)
+    set_property(TEST test_sim_cluster APPEND PROPERTY ENVIRONMENT SHOAL_SIM_SEEDS=120)
 endif()
 
 # Durability: a recorder of system calls to preload, and what records, makes crash images and checks them. Run

@@ -32,6 +32,7 @@ struct process {
     struct membership membership;
     struct catalog_keeper keeper;
     struct address_book book;
+    uint64_t links[PROCESSES]; /* the epochs of all, as in raft_post.h; 0: that one is silent */
     struct catalog_map *map;
     struct catalog_map *followed; /* the map that its shards are of; NULL: none yet */
     /* Its disk: */
@@ -232,6 +233,43 @@ static void process_post(struct replica *from, const struct raft_message *m)
     memcpy(l + 1, m->bytes.data, m->bytes.len);
     *l = (struct letter){ to, from->group->id, slice_make((char *)(l + 1), m->bytes.len) };
     send(w, p->number, to->number, deliver, l, to->life);
+}
+
+static uint64_t process_link_epoch(void *replica, uint64_t member)
+{
+    const struct replica *r = replica;
+    const struct process *p = r->process;
+    const struct catalog_collection *of = NULL;
+    const struct catalog_shard *shard = find_shard(p->map, r->group->id, &of);
+    const struct process *other = member == r->id ? p : NULL;
+    for (size_t i = 0; other == NULL && shard != NULL && i < shard->replicas_len; i++) {
+        other = shard->replicas[i].member == member ? dial_replica(p, &shard->replicas[i]) : NULL;
+    }
+    return other == NULL ? 0 : p->links[other->number];
+}
+
+/* Idle replicas send no heartbeats. They wake when the epoch of a process changes. */
+static void probe_links(struct process *p)
+{
+    bool has_changed = false;
+    for (size_t i = 0; i < PROCESSES; i++) {
+        const struct process *q = &p->all[i];
+        const struct catalog_node *n = catalog_map_identity(p->map, q->identity);
+        const bool answers = n != NULL && reach(p, catalog_node_address(n).text) == q &&
+                             q->held_ns <= now_ns(p->world);
+        const uint64_t epoch = answers ? q->links[i] : 0;
+        if (q != p && epoch != p->links[i]) {
+            p->links[p->number] += epoch == 0;
+            p->links[i] = epoch;
+            has_changed = true;
+        }
+    }
+    for (size_t i = 0; i < SHARDS_MAX && has_changed; i++) {
+        if (p->shards[i].is_open) {
+            rlog_core_check_links(&p->shards[i].core);
+            replica_run(&p->shards[i]);
+        }
+    }
 }
 
 /* --- commands for the catalog ----------------------------------------------------------------- */

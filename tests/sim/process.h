@@ -285,6 +285,7 @@ static void look(void *arg, uint64_t life)
         return;
     }
     follow_catalog(p);
+    probe_links(p);
     tell_catalog(p);
     look_at_catalog(p);
     look_at_shards(p);
@@ -331,6 +332,8 @@ static void process_start(struct process *p)
     p->is_up = true;
     p->disk = DISK_SOUND;
     p->book.len = 0;
+    memset(p->links, 0, sizeof(p->links));
+    p->links[p->number] = (p->life + 1) << 32;
     p->membership = (struct membership){ .name = p->name,
                                          .identity = p->identity,
                                          .url = p->url,

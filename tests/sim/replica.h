@@ -160,7 +160,10 @@ static inline void replica_open(struct replica *r, uint64_t id, const struct raf
                                              .seed = rand_u64(&r->world->rand.source),
                                              .sends_state = true,
                                              .read = read_entries,
-                                             .read_arg = r };
+                                             .read_arg = r,
+                                             .link_epoch = is_catalog(r) ? NULL
+                                                                         : process_link_epoch,
+                                             .link_arg = r };
     const struct rlog_stored stored = load(r);
     assert_int_equal(rlog_core_init(&r->core, &config, &stored, NULL), SHOAL_OK);
     r->id = id;

@@ -57,6 +57,8 @@ static uint64_t process_number(const struct process *p);
 /* What process `from` has of the group; NULL: it does not answer. */
 static struct points *process_points(struct process *p, uint64_t from, uint64_t group);
 static void process_fail(struct process *p);
+/* An rlog_link_epoch whose argument is a replica. */
+static uint64_t process_link_epoch(void *replica, uint64_t member);
 /* Whether the process is stopped; the event comes again when it goes on. */
 static bool process_holds(struct process *p, event_fn *run, void *arg, uint64_t number);
 
