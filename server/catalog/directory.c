@@ -86,6 +86,11 @@ static void on_catalog_changed(void *arg)
 static bool offer_own(struct directory *d, struct catalog_map *m)
 {
     const bool is_alone = m->group.seats.replicas_len <= 1;
+    /* At a start, --join may have led to another cluster, whose map would remove this copy. */
+    if (m->cluster != 0 && m->cluster != d->cluster) {
+        catalog_map_ref(m);
+        take_map(d, m);
+    }
     const enum catalog_news news = directory__offer(d, m);
     const bool is_present = news == CATALOG_NEWER || news == CATALOG_KNOWN;
     if (atomic_exchange(&d->is_sole, is_present && is_alone) && is_present) {
@@ -133,13 +138,8 @@ void directory_seat(struct directory *d, struct catalog *catalog)
     mutex_lock(&d->mutex);
     d->catalog = catalog;
     struct catalog_map *m = catalog_map_get(catalog); /* after it listens, or a change is missed */
-    if (m->cluster != 0 && m->cluster != d->cluster) {
-        /* At a start, --join may have led to another cluster, whose map would remove this copy. */
-        if (d->map->cluster != 0) {
-            log_warn("--join names a process of another cluster; this one stays with its own");
-        }
-        catalog_map_ref(m);
-        take_map(d, m);
+    if (m->cluster != 0 && d->map->cluster != 0 && m->cluster != d->map->cluster) {
+        log_warn("--join names a process of another cluster; this one stays with its own");
     }
     (void)offer_own(d, m);
     cond_broadcast(&d->changed);
