@@ -182,7 +182,8 @@ class Writer(threading.Thread):
 
     def write(self, turn):
         point = self.first + turn % POINTS
-        if put(self.site.nodes[turn % len(self.site.nodes)], self.name_of_collection, [point], turn):
+        node = self.site.nodes[turn % len(self.site.nodes)]
+        if put(node, self.name_of_collection, [point], turn):
             self.acknowledged = {**self.acknowledged, point: turn}
             self.writes += 1
 

@@ -117,9 +117,10 @@ def reader(installed, tmp_path):
 @pytest.mark.skipif(SLOWDOWN > 1, reason="a program in C would need the sanitizer, too")
 @pytest.mark.parametrize("page, examples", [
     ("README.md", 3), ("docs/tour.md", 5), ("docs/command-line.md", 5), ("docs/collections.md", 6),
-    ("docs/filters.md", 3), ("docs/libshoal.md", 1), ("docs/operation.md", 2)])
+    ("docs/filters.md", 3), ("docs/libshoal.md", 1), ("docs/operation.md", 2),
+    ("docs/backups.md", 1)])
 def test_examples_run_twice_and_print_what_the_page_says(reader, page, examples):
-    if page == "docs/operation.md":  # it speaks of the collection that the README has made
+    if page in ("docs/operation.md", "docs/backups.md"):  # they speak of the README's collection
         reader.server.ok("PUT", "/collections/books", {"vectors": {"size": 4, "distance": "Dot"}})
     for is_first in (True, False):
         assert reader.read(page, is_first) >= examples

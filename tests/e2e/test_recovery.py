@@ -1,4 +1,4 @@
-"""The procedures of docs/recovery.md, run as the page has them, and what else a recovery promises."""
+"""The procedures of docs/recovery.md, run as the page has them, and what a recovery promises."""
 
 import pathlib
 import re
