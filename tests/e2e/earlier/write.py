@@ -14,6 +14,7 @@ outcome is earlier/COMMIT.tar.xz:
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -101,6 +102,12 @@ def write_data(server, routes):
     return [[*r, server.ok(*r)] for r in requests(routes)]
 
 
+def hide_paths(library: pathlib.Path) -> None:
+    """Messages of its libraries name the place where cargo has unpacked their sources."""
+    library.write_bytes(re.sub(rb"/[\w./-]*/registry/src/[\w.-]+", lambda m: b"/" * len(m[0]),
+                               library.read_bytes()))
+
+
 def build_client(checkout, build, folder):
     folder.mkdir()
     library = next(build.rglob("libshoal.so.0"))
@@ -109,7 +116,21 @@ def build_client(checkout, build, folder):
                     folder / "libshoal.so.0", "-Wl,-rpath,$ORIGIN", "-o", folder / "client"],
                    check=True)
     subprocess.run(["strip", "--strip-unneeded", folder / "libshoal.so.0"], check=True)
+    hide_paths(folder / "libshoal.so.0")
     shutil.copy(HERE / "client.c", folder)
+
+
+def without_owner(member: tarfile.TarInfo) -> tarfile.TarInfo:
+    member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
+    return member
+
+
+def pack(folder: pathlib.Path, names: list[str], to: pathlib.Path) -> None:
+    for needless in [*folder.rglob("*-lock"), *folder.rglob("*reserve")]:
+        needless.unlink()
+    with tarfile.open(to, "w:xz", preset=9) as archive:
+        for name in names:
+            archive.add(folder / name, name, filter=without_owner)
 
 
 def main(checkout, build):
@@ -132,11 +153,7 @@ def main(checkout, build):
             server.kill()
         (folder / "answers.json").write_text(json.dumps(answers))
         (folder / "said.txt").write_text(said)
-        for needless in [*folder.rglob("*-lock"), *folder.rglob("*-reserve")]:
-            needless.unlink()
-        with tarfile.open(HERE / f"{commit}.tar.xz", "w:xz", preset=9) as archive:
-            for name in ("data", "answers.json", "client", "said.txt"):
-                archive.add(folder / name, name)
+        pack(folder, ["data", "answers.json", "client", "said.txt"], HERE / f"{commit}.tar.xz")
 
 
 if __name__ == "__main__":
