@@ -1,63 +1,258 @@
 """A cluster is upgraded one process at a time, as docs/upgrade.md says, while clients write and
-read. SHOAL_EARLIER_SHOALD names the program of an earlier commit. Without it the cluster begins
-with this build, and its processes are only restarted."""
+read. SHOAL_EARLIER_SHOALD names the program of an earlier commit; scripts/test_upgrade.sh builds
+one. Without it the cluster begins with this build, its processes are only restarted, and the test
+is a short one."""
 
 from __future__ import annotations
 
 import contextlib
+import functools
+import http.client
 import os
+import threading
 import time
+from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
-from shoald import BIN, Shoald, scaled, wait_for_copies
+import pytest
+from shoald import BIN, MODELS, Beside, Shoald, scaled, wait_for_copies
+from workload import Client, Documents, Points, Repeats
 
-EARLIER = os.environ.get("SHOAL_EARLIER_SHOALD", str(BIN / "shoald"))
-BATCH = 20
+PRESENT = str(BIN / "shoald")
+EARLIER = os.environ.get("SHOAL_EARLIER_SHOALD", PRESENT)
+IS_SHORT = EARLIER == PRESENT
+STEPS = 1 if IS_SHORT else 12  # of each client, between two changes of the cluster
+# No other test listens here, so the port of a process stays free while it is down.
+HOST = "127.25.0.3"
+VECTORS = {"vectors": {"size": 2, "distance": "Euclid"}, "shard_number": 3}
 
-
-def earlier(node: Shoald) -> Shoald:
-    node.command[0] = EARLIER
-    return node
-
-
-def write_and_read(nodes: list[Shoald], names: list[str], points: dict[str, int]) -> None:
-    """Through each process, and what one has written through the next."""
-    for name in names:
-        for writer, reader in zip(nodes, [*nodes[1:], nodes[0]]):
-            first = points.get(name, 0)
-            points[name] = first + BATCH
-            writer.ok("PUT", f"/collections/{name}/points?wait=true", {
-                "points": [{"id": i, "vector": [i, 1]} for i in range(first, points[name])]})
-            found = reader.ok("POST", f"/collections/{name}/points/query?consistency=majority",
-                              {"query": [0, 1], "limit": 1000, "params": {"exact": True}})
-            assert [p["id"] for p in found["points"]] == list(range(points[name]))
-            assert reader.ok("GET", f"/collections/{name}")["status"] != "red"
+needs_earlier = pytest.mark.skipif(IS_SHORT, reason="scripts/test_upgrade.sh runs it")
 
 
-def wait_still(node: Shoald) -> None:
-    deadline = time.monotonic() + scaled(60)
-    while (seen := node.ok("GET", "/v1/cluster"))["moving"] or seen["short_of_copies"]:
-        assert time.monotonic() < deadline, (seen, node.tail())
+def wait(condition: Callable[[], Any], nodes: list[Shoald]) -> None:
+    deadline = time.monotonic() + scaled(120)
+    while not condition():
+        assert time.monotonic() < deadline, "\n\n".join(n.tail() for n in nodes)
         time.sleep(0.05)  # polls the progress of other processes
 
 
-def test_processes_of_two_versions_work_together(tmp_path: Path) -> None:
-    points: dict[str, int] = {}
+class Cluster:
+    def __init__(self, nodes: list[Shoald]) -> None:
+        self.nodes = nodes
+        self.serving = list(nodes)
+        self.clients: list[Client] = []
+        self.mixed_clients: list[Client] = []  # They end before the last process is upgraded.
+        self.collections: list[str] = []
+        self.unready: list[Any] = []
+        self.probing = threading.Lock()
+        self.probe = Beside(threading.Thread(target=self.watch_readiness))
+
+    def watch_readiness(self) -> None:
+        while not self.probe.stop.wait(0.1):
+            with self.probing:
+                for node in [n for n in self.serving if n.command[0] == PRESENT]:
+                    try:
+                        status, answer = node.call("GET", "/readyz")
+                    except (OSError, http.client.HTTPException) as error:
+                        status, answer = None, repr(error)
+                    if status != 200:
+                        self.unready.append((node.data.name, status, answer))
+
+    def create(self, node: Shoald, name: str, **more: Any) -> None:
+        node.ok("PUT", f"/collections/{name}", {**VECTORS, **more})
+        self.collections.append(name)
+
+    def add(self, client: Client) -> None:
+        self.clients.append(client)
+        client.start()
+
+    def stop_clients(self) -> None:
+        for client in self.clients:
+            client.stop.set()
+
+    def finish(self, clients: list[Client]) -> None:
+        for client in clients:
+            client.stop.set()
+        for client in clients:
+            client.join()
+        self.check()
+
+    def check(self) -> None:
+        for node in self.serving:
+            assert node.process.poll() is None, node.tail()
+        for client in self.clients:
+            client.raise_failure()
+        assert self.unready == []
+
+    def let_clients_work(self) -> None:
+        goals = {c: c.steps + STEPS for c in self.clients if not c.stop.is_set()}
+
+        def are_reached() -> bool:
+            self.check()
+            return all(client.steps >= goal for client, goal in goals.items())
+        wait(are_reached, self.nodes)
+
+    def wait_still(self) -> None:
+        def is_still() -> bool:
+            seen = self.nodes[0].ok("GET", "/v1/cluster")
+            return not seen["moving"] and not seen["short_of_copies"]
+        wait(is_still, self.nodes)
+
+    def replace(self, node: Shoald, program: str, end: Callable[[Shoald], None]) -> None:
+        with self.probing:
+            self.serving.remove(node)
+        end(node)
+        if len(self.serving) > 1:  # One of two replicas takes no writes.
+            self.let_clients_work()
+        node.command[0] = program
+        node.start()
+        self.serving.append(node)
+        self.let_clients_work()
+
+    def copy_between_versions(self, node: Shoald) -> None:
+        """New shards begin on processes of both versions, and are copied under a writer."""
+        name = f"copied-{len(self.collections)}"
+        self.create(node, name, replication_factor=1)
+        client = Points(self.serving, name, 0)
+        client.write()
+        self.add(client)
+        node.ok("PATCH", f"/collections/{name}",
+                {"params": {"replication_factor": len(self.nodes)}})
+        self.wait_still()
+
+
+def tenant_key(node: Shoald, name: str) -> str:
+    node.ok("PUT", f"/v1/tenants/{name}", {"limits": "plan=requests:1000000/month"})
+    return node.ok("POST", f"/v1/tenants/{name}/keys", {})["key"]
+
+
+def start_clients(cluster: Cluster, key: str) -> None:
+    first = cluster.nodes[0]
+    cluster.create(first, "shared")
+    first.ok("PUT", "/collections/shared/index?wait=true",
+             {"field_name": "i", "field_schema": "integer"})
+    first.ok("POST", "/collections/aliases", {"actions": [
+        {"create_alias": {"collection_name": "shared", "alias_name": "alias"}}]})
+    if not IS_SHORT:
+        first.ok("PUT", "/v1/collections/docs", {"shard_number": 3})
+        cluster.collections.append("docs")
+    for node in cluster.nodes:  # Each has heard of the key and the collections.
+        wait(lambda node=node: all(
+            node.call("POST", f"/collections/{name}/points/count", {},
+                      headers={"api-key": key})[0] == 200 for name in cluster.collections),
+             cluster.nodes)
+    cluster.add(Points(cluster.serving, "alias", 0))
+    cluster.add(Points(cluster.serving, "shared", 1000, key))
+    cluster.add(Repeats(cluster.serving, "shared", 2000))
+    if not IS_SHORT:
+        cluster.add(Documents(cluster.serving, "docs", "operator"))
+        cluster.add(Documents(cluster.serving, "docs", "ada", key))
+        # The ids of these writes change when the upgrade is complete.
+        with_timeout = Repeats(cluster.serving, "shared", 3000)
+        with_timeout.arguments = "?timeout=30&wait=true"
+        cluster.mixed_clients = [with_timeout, Repeats(cluster.serving, "shared", 4000, key)]
+        for client in cluster.mixed_clients:
+            cluster.add(client)
+
+
+@contextlib.contextmanager
+def earlier_cluster(folder: Path, count: int, *args: str) -> Iterator[Cluster]:
     with contextlib.ExitStack() as running:
-        first = running.enter_context(earlier(Shoald(tmp_path / "a", name="a")))
-        nodes = [first, *(running.enter_context(earlier(Shoald(
-            tmp_path / name, roles="gateway,node", join=first.nng, name=name))) for name in "bc")]
-        wait_for_copies(nodes)
-        for node in reversed(nodes):
-            # Its shards begin on processes of both versions, and are copied between them.
-            name = f"before-{node.data.name}"
-            node.ok("PUT", f"/collections/{name}", {"vectors": {"size": 2, "distance": "Euclid"},
-                                                    "shard_number": 3, "replication_factor": 1})
-            write_and_read(nodes, [name], points)
-            node.ok("PATCH", f"/collections/{name}", {"params": {"replication_factor": 3}})
-            wait_still(node)
-            node.end()
-            write_and_read([n for n in nodes if n is not node], list(points), points)
-            node.command[0] = str(BIN / "shoald")
-            node.start()
-            write_and_read(nodes, list(points), points)
+        nodes: list[Shoald] = []
+        for name in "abc"[:count]:
+            roles = "gateway,node" if nodes else "gateway,node,catalog"
+            has_models = not IS_SHORT and name != "c"
+            node = Shoald(folder / name, name=name, join=nodes[0].nng if nodes else None,
+                          roles=roles + ",generator" * has_models, args=["--models", MODELS, *args],
+                          http=f"{HOST}:0", nng=f"tcp://{HOST}:0")
+            node.command[0] = EARLIER
+            nodes.append(running.enter_context(node))
+        if count > 2:
+            wait_for_copies(nodes)
+        if not IS_SHORT:
+            for node in nodes:
+                node.wait_models()
+        cluster = Cluster(nodes)
+        running.enter_context(cluster.probe)
+        running.callback(cluster.stop_clients)
+        yield cluster
+
+
+def all_points(node: Shoald, collections: list[str], query: str = "") -> list[Any]:
+    answers = [node.call("POST", f"/collections/{name}/points/scroll{query}",
+                         {"limit": 1000, "with_vector": True}) for name in collections]
+    return [answer.get("result") or answer for _, answer in answers]
+
+
+def assert_equal_replicas(cluster: Cluster) -> None:
+    """Each process is read while the others stand still, so its own replicas answer."""
+    expected = all_points(cluster.nodes[0], cluster.collections, "?consistency=majority")
+    assert expected[0]["points"]
+    for node in cluster.nodes:
+        def is_equal(node: Shoald = node) -> bool:
+            with contextlib.ExitStack() as others:
+                for other in cluster.nodes:
+                    if other is not node:
+                        others.enter_context(other.standing_still())
+                return all_points(node, cluster.collections, "?timeout=10") == expected
+        wait(is_equal, cluster.nodes)
+
+
+def assert_reserved_ids(cluster: Cluster, key: str) -> None:
+    """Once no process of the earlier version is left, a tenant's document gets ids of its own."""
+    other = {"api-key": tenant_key(cluster.nodes[0], "bob")}
+    points = "/collections/docs/points"
+
+    def are_reserved(node: Shoald) -> bool:
+        node.ok("PUT", "/v1/collections/docs/documents",
+                {"documents": [{"id": "last", "text": "Done."}]}, headers={"api-key": key})
+        [head] = node.ok("POST", f"{points}/scroll", {"with_vector": True, "filter": {"must": [
+            {"key": "document", "match": {"value": "last"}}]}})["points"]
+        return node.call("PUT", points, {"points": [{"id": head["id"], "vector": head["vector"]}]},
+                         headers=other)[0] == 403
+
+    for node in cluster.nodes:
+        wait(functools.partial(are_reserved, node), cluster.nodes)
+
+
+def upgrade(cluster: Cluster, order: str, end: Callable[[Shoald], None]) -> None:
+    """The first process also goes back once."""
+    first, *others = (cluster.nodes["abc".index(name)] for name in order)
+    key = tenant_key(first, "ada")
+    start_clients(cluster, key)
+    cluster.let_clients_work()
+    for program in [PRESENT] if IS_SHORT else [PRESENT, EARLIER, PRESENT]:
+        cluster.replace(first, program, end)
+        if program == PRESENT:
+            cluster.copy_between_versions(first)
+    for node in others:
+        if node is others[-1]:
+            cluster.finish(cluster.mixed_clients)
+        cluster.replace(node, PRESENT, end)
+    cluster.finish(cluster.clients)
+    cluster.probe.stop.set()
+    for node in cluster.nodes:
+        for client in cluster.clients:
+            client.check(node)
+    if not IS_SHORT:
+        assert_reserved_ids(cluster, key)
+        assert_equal_replicas(cluster)
+
+
+def test_three_processes_are_upgraded(tmp_path: Path) -> None:
+    with earlier_cluster(tmp_path, 3) as cluster:
+        upgrade(cluster, "cba", Shoald.end)
+
+
+@needs_earlier
+def test_three_processes_with_a_secret_are_killed_and_upgraded_from_the_first(
+        tmp_path: Path) -> None:
+    with earlier_cluster(tmp_path, 3, "--cluster-secret", "a secret of the test") as cluster:
+        upgrade(cluster, "abc", Shoald.kill)
+
+
+@needs_earlier
+def test_two_processes_are_upgraded(tmp_path: Path) -> None:
+    with earlier_cluster(tmp_path, 2) as cluster:
+        upgrade(cluster, "ba", Shoald.end)

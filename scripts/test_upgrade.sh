@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Upgrades clusters of an earlier commit to this build, one process at a time, under load. The
+# programs of that commit are built from git into the cache, once, with the libraries that it pins.
+#
+#   test_upgrade.sh [COMMIT]    by default 60f6744, the last release
+#
+# SHOAL_BIN_DIR has the programs of this build; by default build/bin, which `make` fills.
+cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
+# shellcheck source=deps/lib.sh
+. deps/lib.sh
+
+COMMIT=$(git rev-parse -q --verify "${1:-60f6744}^{commit}") ||
+    die "this clone lacks commit ${1:-60f6744}; a shallow one needs \`git fetch --unshallow\`"
+KEY=$(key_of "$COMMIT" "$(march_expanded)" "$(compiler_version)")
+FINAL=$SHOAL_CACHE/earlier-$KEY
+TREE=$PWD/build/earlier
+
+compile() {
+    cmake -S "$TREE" --preset debug -DSHOAL_MARCH="$SHOAL_MARCH" -DSHOAL_PARQUET=OFF \
+        -DSHOAL_TESTS=OFF &&
+        cmake --build "$TREE/build/debug" -j "${JOBS:-$(nproc)}" --target shoald shoal-extract
+}
+
+build_earlier() {
+    [ ! -d "$FINAL" ] || return 0
+    rm -rf "$TREE" "$FINAL.partial"
+    mkdir -p "$TREE"
+    git archive "$COMMIT" | tar -x -C "$TREE"
+    SHOAL_PARQUET=OFF "$TREE/deps/install.sh"
+    run_logged "Shoal of commit ${COMMIT:0:7}" "$SHOAL_CACHE/logs/earlier-$KEY.log" compile
+    mv "$TREE/build/debug/bin" "$FINAL.partial"
+    publish "$FINAL.partial" "$FINAL"
+    rm -rf "$TREE"
+}
+
+with_lock "earlier-$KEY" build_earlier
+venv=$(deps/venv.sh build tests/requirements.txt)
+SHOAL_BIN_DIR=${SHOAL_BIN_DIR:-$PWD/build/bin} SHOAL_EARLIER_SHOALD=$FINAL/shoald \
+    "$venv/bin/python" -m pytest -q -rs -p no:cacheprovider --rootdir tests/e2e \
+    tests/e2e/test_upgrade.py
