@@ -10,6 +10,7 @@
 #include "server/gateway/documents_parse.h"
 #include "server/gateway/documents_parts.h"
 #include "server/gateway/documents_store.h"
+#include "server/gateway/gateway_config.h"
 #include "server/gateway/generators.h"
 #include "server/gateway/passages.h"
 #include "server/gateway/word_index.h"
@@ -20,9 +21,15 @@
 static struct documents_batch batch_for(struct gateway *g, struct strict_request r,
                                         const uint8_t *op_id)
 {
-    return (struct documents_batch){
-        .gateway = g, .request = r, .ctx = r.ctx, .collection = r.collection, .op_id = op_id
-    };
+    const bool is_mixed = collection_owner(r.collection).len > 0 &&
+                          directory_has_earlier_nodes(gateway_parts(g)->directory);
+    return (struct documents_batch){ .gateway = g,
+                                     .request = r,
+                                     .ctx = r.ctx,
+                                     .collection = r.collection,
+                                     .op_id = op_id,
+                                     .place = is_mixed ? DOCUMENTS_HEAD_FORMER
+                                                       : DOCUMENTS_HEAD_PRESENT };
 }
 
 /* --- put ------------------------------------------------------------------------------------ */
@@ -131,7 +138,8 @@ static enum shoal_err place_points(struct documents_batch *b)
             former[k] = documents_former_id(b->collection, d->points[k]);
         }
         d->former_points = former;
-        documents_place_ids(b->collection, d->key, d->points, d->chunks_len);
+        documents_place_ids(b->collection, documents_head_id_at(b->collection, b->place, d->key),
+                            d->points, d->chunks_len);
     }
     return SHOAL_OK;
 }

@@ -58,6 +58,13 @@ struct point_id documents_head_id(const struct collection *c, struct slice key)
     return uuid_of(hash64_seeded(key.data, key.len, 1), hash64_seeded(key.data, key.len, 2));
 }
 
+struct point_id documents_head_id_at(const struct collection *c, enum documents_head_place place,
+                                     struct slice key)
+{
+    return place == DOCUMENTS_HEAD_FORMER ? documents_former_id(c, documents_head_id(NULL, key))
+                                          : documents_head_id(c, key);
+}
+
 /* Tries all values of the last two bytes. One id in nine million has none that fits. */
 static bool move_to_slot(struct point_id *id, uint64_t slot)
 {
@@ -70,11 +77,10 @@ static bool move_to_slot(struct point_id *id, uint64_t slot)
     return false;
 }
 
-void documents_place_ids(const struct collection *c, struct slice key, struct point_id *ids,
+void documents_place_ids(const struct collection *c, struct point_id head, struct point_id *ids,
                          size_t len)
 {
     const struct slice owner = collection_owner(c);
-    const struct point_id head = documents_head_id(c, key);
     const uint64_t slot = point_id_hash(&head) % COLLECTION_SLOTS;
     for (size_t i = 0; i < len; i++) {
         struct point_id seed = ids[i];
@@ -182,19 +188,19 @@ done:
     return rc;
 }
 
-/* Reads a head under its former id. The head under the present id, if there is one, hides it. */
-static enum shoal_err read_former(const struct shard_record *r, struct arena *arena,
-                                  struct documents_head *out)
+/* Reads a head under its other id. The head that was read first, if there is one, hides it. */
+static enum shoal_err read_other(const struct shard_record *r, struct arena *arena,
+                                 struct documents_head *out)
 {
-    struct documents_head former = { .id = r->id, .version = r->version, .parts = 1 };
-    const enum shoal_err rc = read_head(r->payload, arena, &former);
+    struct documents_head other = { .id = r->id, .version = r->version, .parts = 1 };
+    const enum shoal_err rc = read_head(r->payload, arena, &other);
     if (!out->is_there) {
-        *out = former;
+        *out = other;
         return rc;
     }
-    out->hidden = former.points;
-    out->hidden_len = former.points_len;
-    out->parts = former.parts > out->parts ? former.parts : out->parts;
+    out->hidden = other.points;
+    out->hidden_len = other.points_len;
+    out->parts = other.parts > out->parts ? other.parts : out->parts;
     return rc;
 }
 
@@ -202,6 +208,15 @@ enum shoal_err documents_head_fetch(const struct collection *c, const struct que
                                     const struct slice *keys, size_t len,
                                     struct documents_head *out, struct errbuf *why)
 {
+    return documents_head_fetch_at(c, DOCUMENTS_HEAD_PRESENT, ctx, keys, len, out, why);
+}
+
+enum shoal_err documents_head_fetch_at(const struct collection *c, enum documents_head_place place,
+                                       const struct query_context *ctx, const struct slice *keys,
+                                       size_t len, struct documents_head *out, struct errbuf *why)
+{
+    const enum documents_head_place other = place == DOCUMENTS_HEAD_FORMER ? DOCUMENTS_HEAD_PRESENT
+                                                                           : DOCUMENTS_HEAD_FORMER;
     const struct shard_fetch what = { .with_payload = true };
     const size_t ids_len = collection_owner(c).len > 0 ? 2 * len : len;
     struct query_records found = { 0 };
@@ -210,11 +225,11 @@ enum shoal_err documents_head_fetch(const struct collection *c, const struct que
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
-        ids[i] = documents_head_id(c, keys[i]);
+        ids[i] = documents_head_id_at(c, place, keys[i]);
         out[i] = (struct documents_head){ .id = ids[i], .parts = 1 };
     }
     for (size_t i = len; i < ids_len; i++) {
-        ids[i] = documents_former_id(c, documents_head_id(NULL, keys[i - len]));
+        ids[i] = documents_head_id_at(c, other, keys[i - len]);
     }
     enum shoal_err rc = len == 0 ? SHOAL_OK : query_fetch(c, ctx, ids, ids_len, &what, &found, why);
     /* Found are those that are there, in the order asked; of a key that comes again, the first. */
@@ -228,7 +243,7 @@ enum shoal_err documents_head_fetch(const struct collection *c, const struct que
             out[i].version = r->version;
             rc = read_head(r->payload, ctx->arena, &out[i]);
         } else {
-            rc = read_former(r, ctx->arena, &out[i - len]);
+            rc = read_other(r, ctx->arena, &out[i - len]);
         }
     }
     return rc;

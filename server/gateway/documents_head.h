@@ -41,12 +41,17 @@
  * part's number. data NULL: out of memory. */
 struct slice documents_key(struct slice document, uint32_t part, struct arena *arena);
 struct point_id documents_head_id(const struct collection *c, struct slice key);
+/* Where an owner's head is written. Versions up to commit 60f6744 look for it under its former id
+ * alone, so it stays there while the cluster has such a node. */
+enum documents_head_place { DOCUMENTS_HEAD_PRESENT, DOCUMENTS_HEAD_FORMER };
+struct point_id documents_head_id_at(const struct collection *c, enum documents_head_place place,
+                                     struct slice key);
 /* Of another chunk than the first; `id` as struct text_chunk has it. */
 struct point_id documents_chunk_id(const uint64_t id[2]);
 /* Makes the ids of a document or part from those that were made without the collection (`c` NULL).
  * Owners who share a collection get ids of their own (query/own_id.h). All ids get the slot of the
- * first, which is the head's. */
-void documents_place_ids(const struct collection *c, struct slice key, struct point_id *ids,
+ * first, which becomes `head`. */
+void documents_place_ids(const struct collection *c, struct point_id head, struct point_id *ids,
                          size_t len);
 /* What versions up to commit 60f6744 made of such an id. */
 struct point_id documents_former_id(const struct collection *c, struct point_id id);
@@ -65,7 +70,7 @@ struct documents_head {
     uint64_t next_chunk, next_begin;
     struct point_id *points;
     size_t points_len;
-    /* An owner's document may have a second head under its former id. These are its points. */
+    /* An owner's document may have a second head under its other id. These are its points. */
     struct point_id *hidden;
     size_t hidden_len;
 };
@@ -76,5 +81,9 @@ SHOAL_MUST_CHECK enum shoal_err documents_head_fetch(const struct collection *c,
                                                      const struct slice *keys, size_t len,
                                                      struct documents_head *out,
                                                      struct errbuf *why);
+/* The same for a writer. Of two heads of a document, the one at its place hides the other. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_at(
+    const struct collection *c, enum documents_head_place place, const struct query_context *ctx,
+    const struct slice *keys, size_t len, struct documents_head *out, struct errbuf *why);
 
 #endif

@@ -77,7 +77,7 @@ static enum shoal_err look_at_part(const struct documents_batch *b, const struct
     }
     keys[len - 1] = d->key;
     ctx.latest = true;
-    enum shoal_err rc = documents_head_fetch(c, &ctx, keys, len, heads, why);
+    enum shoal_err rc = documents_head_fetch_at(c, b->place, &ctx, keys, len, heads, why);
     if (rc == SHOAL_OK && d->part > 0) {
         rc = follow(d, &heads[before], ctx.arena, why);
         rc = rc == SHOAL_OK ? check_order(d, &heads[0], why) : rc;
@@ -142,7 +142,7 @@ static enum shoal_err claim_part(struct documents_writer *w, struct document_in 
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = documents_head_fetch(w->collection, &w->ctx, &d->key, 1, &heads->own, why);
+    rc = documents_read_heads(w, &d->key, 1, &heads->own, why);
     const bool is_kept = own->is_there && slice_is(own->part_hash, d->part_hash) == d->is_stored;
     return rc == SHOAL_OK && !is_kept ? SHOAL_EEXISTS : rc;
 }
@@ -214,7 +214,7 @@ static enum shoal_err finish_part(struct documents_writer *w, void *arg, struct 
     const struct document_in *d = arg;
     struct documents_head head;
     struct document_unit unit;
-    enum shoal_err rc = documents_head_fetch(w->collection, &w->ctx, &d->key, 1, &head, why);
+    enum shoal_err rc = documents_read_heads(w, &d->key, 1, &head, why);
     if (rc != SHOAL_OK || !documents_is_unfinished(w, &head)) {
         return rc;
     }
@@ -236,7 +236,7 @@ static enum shoal_err close_part(struct documents_writer *w, void *arg, struct e
     struct slice json;
     struct buf text;
     struct json_writer members;
-    enum shoal_err rc = documents_head_fetch(w->collection, &w->ctx, &d->id, 1, &head, why);
+    enum shoal_err rc = documents_read_heads(w, &d->id, 1, &head, why);
     rc = rc == SHOAL_OK ? check_order(d, &head, why) : rc;
     if (rc != SHOAL_OK) {
         return rc;

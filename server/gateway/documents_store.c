@@ -29,7 +29,7 @@ static enum shoal_err read_units(struct documents_writer *w, const struct docume
     for (size_t i = 0; i < set->len; i++) {
         keys[i] = set->list[i]->id;
     }
-    enum shoal_err rc = documents_head_fetch(w->collection, &w->ctx, keys, set->len, heads, why);
+    enum shoal_err rc = documents_read_heads(w, keys, set->len, heads, why);
     for (size_t i = 0; i < set->len && rc == SHOAL_OK; i++) {
         if (!unfinished || documents_is_unfinished(w, &heads[i])) {
             rc = documents_plan(w, set->stores ? set->list[i] : NULL, &heads[i], &(*out)[*len]);
@@ -168,7 +168,7 @@ static enum shoal_err write_group(const struct documents_batch *b, const struct 
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < b->in.len; i++) {
-        const struct point_id head = documents_head_id(c, b->in.list[i].id);
+        const struct point_id head = documents_head_id_at(c, b->place, b->in.list[i].id);
         shard_of[i] = collection_shard_of(c, c->groups, &head);
     }
     enum shoal_err rc = SHOAL_OK;

@@ -14,6 +14,7 @@
 #define SHOAL_SERVER_DOCUMENTS_STORE_H
 
 #include "server/collection/strict_hold.h"
+#include "server/gateway/documents_head.h"
 #include "server/gateway/documents_parse.h"
 #include "server/gateway/gateway.h"
 
@@ -26,6 +27,7 @@ struct documents_batch {
     const uint8_t *op_id; /* OP_ID_LEN bytes; the same when the request is repeated */
     uint32_t space;       /* where documents have their vectors, and what it wants */
     uint32_t dim;
+    enum documents_head_place place;
     struct documents_in in;
     struct slice embedder; /* name of the model */
     uint64_t tokens;

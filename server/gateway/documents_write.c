@@ -171,6 +171,12 @@ static enum shoal_err delete_points(struct documents_writer *w, const struct poi
 
 /* --- plans ------------------------------------------------------------------------------------ */
 
+enum shoal_err documents_read_heads(struct documents_writer *w, const struct slice *keys,
+                                    size_t len, struct documents_head *out, struct errbuf *why)
+{
+    return documents_head_fetch_at(w->collection, w->batch->place, &w->ctx, keys, len, out, why);
+}
+
 enum shoal_err documents_plan(struct documents_writer *w, const struct document_in *next,
                               const struct documents_head *head, struct document_unit *out)
 {
@@ -426,7 +432,7 @@ static enum shoal_err delete_part(struct documents_writer *w, struct slice key,
 {
     struct documents_head head;
     struct document_unit unit;
-    enum shoal_err rc = documents_head_fetch(w->collection, &w->ctx, &key, 1, &head, why);
+    enum shoal_err rc = documents_read_heads(w, &key, 1, &head, why);
     *is_gone = true;
     if (rc != SHOAL_OK || !head.is_there) {
         return rc;

@@ -53,6 +53,11 @@ SHOAL_MUST_CHECK enum shoal_err documents_retry(struct documents_writer *w,
                                                 documents_attempt_fn *attempt, void *arg,
                                                 struct errbuf *why);
 
+/* Reads the latest state of the heads, into the scratch memory. */
+SHOAL_MUST_CHECK enum shoal_err documents_read_heads(struct documents_writer *w,
+                                                     const struct slice *keys, size_t len,
+                                                     struct documents_head *out,
+                                                     struct errbuf *why);
 /* Finds the guard and the old points. The near ones leave out the head. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_plan(struct documents_writer *w,
                                                const struct document_in *next,
