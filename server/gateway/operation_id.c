@@ -2,6 +2,8 @@
 
 #include "base/digest.h"
 #include "query/own.h"
+#include "server/gateway/gateway.h"
+#include "server/gateway/gateway_config.h"
 
 #include <string.h>
 
@@ -22,4 +24,10 @@ void operation_id_bind(const struct caller *caller, const struct collection *c,
         mix(caller->tenant, id);
         mix(collection_owner(c), id);
     }
+}
+
+bool operation_ids_are_former(struct gateway *g)
+{
+    struct directory *d = gateway_parts(g)->directory;
+    return d != NULL && directory_has_earlier_nodes(d);
 }

@@ -138,13 +138,18 @@ void rest_operation_id(const struct rest_call *call, uint8_t out[16])
         r->fill(r->arg, out, 16);
         return;
     }
+    const struct slice target = call->req->target;
+    const bool is_former = operation_ids_are_former(call->gateway);
     for (uint64_t half = 0; half < 2; half++) {
         uint64_t h = hash64_seeded(call->tenant.data, call->tenant.len, half + call->tenant.len);
-        h = hash_operation(call->req, h);
+        h = is_former ? hash64_seeded(target.data, target.len, h + target.len)
+                      : hash_operation(call->req, h);
         h = hash64_seeded(key.data, key.len, h + key.len);
         memcpy(out + 8 * half, &h, sizeof(h));
     }
-    operation_id_bind(call->caller, call->collection, out);
+    if (!is_former) {
+        operation_id_bind(call->caller, call->collection, out);
+    }
 }
 
 /* --- limits --------------------------------------------------------------------------------- */
