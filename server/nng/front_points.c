@@ -176,7 +176,9 @@ static enum shoal_err upsert(struct points_request *r)
         return rc;
     }
     memcpy(op.id, msg.op_id, sizeof(op.id));
-    operation_id_bind(&r->caller, r->collection, op.id);
+    if (!operation_ids_are_former(r->gateway)) {
+        operation_id_bind(&r->caller, r->collection, op.id);
+    }
     struct query_written written = { .visible = true }; /* without points all is done */
     if (op.points_len > 0) {
         rc = query_write(r->collection, &r->ctx, &op, msg.wait ? SHARD_VISIBLE : SHARD_DURABLE,
