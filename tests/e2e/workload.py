@@ -16,8 +16,8 @@ from typing import Any
 from shoald import Shoald, scaled
 
 PAUSE_S = 0.03
-# These tell a client to send its request again.
-TRANSIENT = (503, 504)
+# These tell a client to send its request again. A quota refuses while its catalog is out of reach.
+TRANSIENT = (503, 504, 429)
 
 
 class Client(threading.Thread):
