@@ -60,7 +60,11 @@ static enum shoal_err read_own(struct models *out, struct errbuf *why)
     char own[DISK_PATH_MAX];
     const enum shoal_err rc = store_own_dir(own, NULL) == SHOAL_OK ? store_read(own, out, why)
                                                                    : SHOAL_ENOTFOUND;
-    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+    if (rc != SHOAL_ENOTFOUND) {
+        return rc;
+    }
+    err_clear(why); /* Later steps of the start would take the text for their own. */
+    return SHOAL_OK;
 }
 
 enum shoal_err models_load(const char *dir, const char *generator, struct models *out,

@@ -25,6 +25,7 @@ IS_SHORT = EARLIER == PRESENT
 STEPS = 1 if IS_SHORT else 12  # of each client, between two changes of the cluster
 # No other test listens here, so the port of a process stays free while it is down.
 HOST = "127.25.0.3"
+UNUSED_COPY = "the copy of the catalog in this process is not used"
 VECTORS = {"vectors": {"size": 2, "distance": "Euclid"}, "shard_number": 3}
 
 needs_earlier = pytest.mark.skipif(IS_SHORT, reason="scripts/test_upgrade.sh runs it")
@@ -106,7 +107,9 @@ class Cluster:
         if len(self.serving) > 1:  # One of two replicas takes no writes.
             self.let_clients_work()
         node.command[0] = program
+        warnings = node.times_logged(UNUSED_COPY)
         node.start()
+        assert program != PRESENT or node.times_logged(UNUSED_COPY) == warnings, node.tail()
         self.serving.append(node)
         self.let_clients_work()
 
