@@ -7,8 +7,8 @@
 # compares with the local mode of Qdrant's client, and 5,000 times as many that ask for another
 # tenant's points, and so many shards that are split while processes die (default 20). A million
 # requests are limited by each algorithm and by a slow oracle, and 300 clusters of gateways that die
-# keep limits together. Then bugs are planted in the code, which tests have to notice. Failures
-# print their seed, which SHOAL_TEST_SEED repeats.
+# keep limits together. Clusters of the last release are upgraded under load. Then bugs are planted
+# in the code, which tests have to notice. Failures print their seed, which SHOAL_TEST_SEED repeats.
 #
 #   chaos.sh kills    only the kills in a cluster, and 1,000 of them unless KILLS says otherwise
 set -uo pipefail
@@ -45,5 +45,6 @@ SHOAL_TEST_ROUNDS=${ROUNDS:-20} \
     run tests/e2e/clients/client_1_20.txt tests/e2e/clients/test_like_local_mode.py
 SHOAL_TEST_ROUNDS=6000 "$SHOAL_TEST_DIR/test_limit_algorithms" || failed=1
 SHOAL_TEST_ROUNDS=100 "$SHOAL_TEST_DIR/test_limit_leases" || failed=1
+scripts/test_upgrade.sh || failed=1
 scripts/planted.py || failed=1
 exit $failed

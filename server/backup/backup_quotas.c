@@ -12,7 +12,7 @@
 static enum shoal_err ask_taken(struct directory *d, struct catalog_ledger_entry *entries,
                                 size_t len, uint64_t deadline_ns, struct errbuf *why)
 {
-    struct ledger_ask asks[LEDGER_ASKS_MAX];
+    struct ledger_ask asks[LEDGER_ASKS_MAX] = { 0 };
     struct ledger_grant grants[LEDGER_ASKS_MAX];
     assert(len <= LEDGER_ASKS_MAX);
     for (size_t i = 0; i < len; i++) {

@@ -8,7 +8,7 @@ import pytest
 from machines import Site, ask, cli, create, metric, put, turns, until
 
 PAGE = (pathlib.Path(__file__).parents[2] / "docs" / "recovery.md").read_text()
-FENCE = re.compile(r"^```(\w+)\n(.*?)^```$", re.M | re.S)
+FENCE = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 BOOKS = dict.fromkeys(range(40), 1)
 
 
@@ -17,7 +17,7 @@ class Procedures(Site):
 
     def follow(self, heading):
         section = PAGE.split(f"# {heading}\n")[1].split("\n## ")[0]
-        seeds = re.search(r"^SEEDS=(.*)", PAGE, re.M)[1]
+        seeds = re.search(r"^SEEDS=(.*)", PAGE, re.MULTILINE)[1]
         printed = None
         for language, text in FENCE.findall(section):
             if language == "text":

@@ -111,7 +111,9 @@ static void test_a_route_leads_to_two_copies_at_one_address(void **state)
     assert_int_equal(join(f, "a"), SHOAL_OK);
     assert_int_equal(join(f, "b"), SHOAL_OK);
     f->map->group = (struct catalog_group){
-        .cluster = 1, .seats = { .replicas_len = 2, .replicas = { { 2, 1 }, { 3, 2 } } }
+        .cluster = 1,
+        .seats = { .replicas_len = 2,
+                   .replicas = { { .node = 2, .member = 1 }, { .node = 3, .member = 2 } } },
     };
     assert_int_equal(catalog_seeds_parse("tcp://me:1, tcp://x:1", "tls+tcp://me:1", &seeds, NULL),
                      SHOAL_OK);
