@@ -16,7 +16,7 @@ export SHOAL_MARCH JOBS
 configure = cmake --preset release -DSHOAL_MARCH=$(SHOAL_MARCH) --log-level=WARNING
 build = cmake --build --preset release -j $(JOBS) --target $(1)
 
-.PHONY: all deps test-deps release portable deb demo run test test-clients test-packages test-arm wheel asan tsan ubsan fuzz chaos kills bench lint format check install uninstall pins clean help
+.PHONY: all deps test-deps release portable deb demo run test test-clients test-packages test-arm wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -44,7 +44,7 @@ demo: ## a cluster on this machine, a real corpus, three questions with cited an
 run: ## the demo's cluster, kept running until Ctrl-C
 	@scripts/demo.sh run
 
-test: test-deps ## every check and test; what CI runs
+test: test-deps ## every check and test; CI runs it
 	@scripts/test.sh
 
 test-clients: test-deps ## the official clients and the frameworks' stores, from their registries, against a server
@@ -91,6 +91,9 @@ check: ## include directions, style and members that no message carries, without
 
 lint: test-deps check ## formatting and clang-tidy over the whole tree
 	@scripts/lint.sh
+
+lint-new: test-deps ## the linters of each language over the files made after commit 60f6744; CI runs it
+	@scripts/lint_new.py
 
 format: ## rewrite the C and C++ sources as .clang-format says
 	@git ls-files '*.c' '*.h' '*.cpp' '*.hpp' | xargs clang-format -i

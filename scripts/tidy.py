@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy over the sources, in the rooms that are named or in all.
+"""Runs clang-tidy over the sources, those that are named, those of the named rooms, or all.
 
 A file without findings is left out the next time, until something changes that may matter to them:
 its code with all that it includes, how it is compiled, the checks, a NOLINT or clang-tidy itself.
@@ -75,7 +75,7 @@ def tidy(path: Path, entries: list[dict]) -> str:
 def main() -> int:
     rooms = sys.argv[1:]
     paths = [path for path in tree.c_files() if path.suffix in (".c", ".cpp")
-             and (not rooms or tree.room_of(path) in rooms)]
+             and (not rooms or tree.room_of(path) in rooms or str(path) in rooms)]
     commands = compile_commands()
     CLEAN.mkdir(exist_ok=True)
     problems = 0

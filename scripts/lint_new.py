@@ -1,0 +1,81 @@
+#!/usr/bin/env python3
+"""Runs the usual linters over the files that were made after commit 60f6744, tests too, and mypy
+over those that are Python source. A file that only moved is not new.
+
+    C, C++   clang-format, clang-tidy        Python   ruff, mypy
+    shell    shellcheck                      Rust     clippy
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import tree
+
+FIRST_LINTED = "60f6744f"
+
+
+def output(*command: str | Path, env: dict[str, str] | None = None) -> str:
+    return subprocess.run(command, cwd=tree.ROOT, env=env, check=True, text=True,
+                          stdout=subprocess.PIPE).stdout
+
+
+def new_files() -> list[Path]:
+    """Compares a scratch index of the work tree, so that files that are not added yet count."""
+    with tempfile.TemporaryDirectory() as scratch:
+        env = {**os.environ, "GIT_INDEX_FILE": f"{scratch}/index"}
+        output("git", "add", "--all", env=env)
+        names = output("git", "diff", "--cached", "-z", "--name-only", "--diff-filter=A",
+                       "--find-renames", "-l0", FIRST_LINTED, env=env)
+    return [Path(name) for name in names.split("\0") if name]
+
+
+def passes(command: list[str | Path], files: list[Path]) -> bool:
+    print(f"== {Path(command[0]).name}: {len(files)} files", flush=True)
+    return not files or subprocess.run([*command, *files], cwd=tree.ROOT,
+                                       check=False).returncode == 0
+
+
+def passes_clippy(files: list[Path]) -> bool:
+    """Clippy reads whole crates, so its findings in older files are left out."""
+    print(f"== clippy: {len(files)} files", flush=True)
+    findings = []
+    for crate in sorted({file.parents[1] for file in files}):
+        lines = output("cargo", "clippy", "--quiet", "--locked", "--message-format=json",
+                       "--manifest-path", crate / "Cargo.toml", "--target-dir", "build/clippy")
+        messages = [json.loads(line).get("message") for line in lines.splitlines()]
+        findings += [message["rendered"] for message in messages if message and any(
+            span["is_primary"] and crate / span["file_name"] in files for span in message["spans"])]
+    print(*findings, sep="", end="")
+    return not findings
+
+
+def main() -> int:
+    files = new_files()
+    tools = Path(output("deps/venv.sh", "build", "scripts/linters.txt").strip()) / "bin"
+
+    def ending(*suffixes: str) -> list[Path]:
+        return [file for file in files if file.suffix in suffixes]
+
+    output("cmake", "--preset", "clang", "--log-level=WARNING",
+           "-DSHOAL_MARCH=" + os.environ.get("SHOAL_MARCH", "native"))
+    results = [
+        passes(["clang-format", "--dry-run", "--Werror"], ending(*tree.C_SUFFIXES)),
+        passes([tools / "ruff", "check", "--quiet", "--no-cache"], ending(".py")),
+        passes([tools / "mypy", "--follow-imports=silent", "--cache-dir=build/mypy"],
+               [file for file in ending(".py") if file.parts[0] != "tests"]),
+        passes(["shellcheck", "--external-sources", "--source-path=SCRIPTDIR"], ending(".sh")),
+        passes_clippy(ending(".rs")),
+        passes(["scripts/tidy.py"], ending(".c", ".cpp")),
+    ]
+    print(f"linters: {sum(results)} passed, {len(results) - sum(results)} failed")
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
