@@ -171,16 +171,14 @@ static void step(struct driver *d)
         for (uint64_t i = below(d, 25); i > 0; i--) {
             raft_node_tick(d->node);
         }
-    } else if (event < 15) {
-        begin_write(d);
-    } else if (event < 16) {
+    } else if (event < 13) {
         end_write(d);
-    } else if (event < 18) {
+    } else if (event < 15) {
         apply_one(d);
-    } else if (event < 19) {
+    } else if (event < 16) {
         (void)raft_node_propose(d->node, SLICE_LIT("data"));
         raft_node_read(d->node, below(d, 4));
-    } else if (raft_node_accept(d->node)) {
+    } else if (event < 19 || raft_node_accept(d->node)) {
         begin_write(d);
     }
 }
