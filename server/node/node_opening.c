@@ -134,15 +134,29 @@ static enum shoal_err clear_place(const struct node *n, const struct node_shard 
     return node__put_aside(n, &config, why);
 }
 
+/* Others look at a busy shard's pointers under the mutex, so these go before what they point to. */
 void node_shard__close(struct node_shard *h)
 {
-    if (h->replicas != NULL) {
-        replica_copy_stop(h->replicas->state);
-    }
-    shard_close(h->shard);
-    shard_replicas_free(h->replicas);
+    struct errbuf why = { 0 };
+    mutex_lock(&h->node->mutex);
+    struct shard *shard = h->shard;
+    struct shard_replicas *replicas = h->replicas;
+    const bool stays = !h->leaving;
     h->shard = NULL;
     h->replicas = NULL;
+    mutex_unlock(&h->node->mutex);
+    if (replicas != NULL) {
+        replica_copy_stop(replicas->state);
+    }
+    shard_close(shard);
+    if (stays && replicas != NULL && replica_copy_waits(replicas->state)) {
+        const enum shoal_err rc = replica_copy_adopt(replicas->state, &why);
+        if (rc != SHOAL_OK) { /* it is tried again when the shard is opened */
+            log_warn("a shard's files could not be replaced", LOG_U64("shard", h->id),
+                     LOG_ERR(rc, &why));
+        }
+    }
+    shard_replicas_free(replicas);
 }
 
 void node__note_failure(struct node *n, struct node_shard *h, enum shoal_err rc,

@@ -265,7 +265,7 @@ static void test_a_build_that_is_awaited_has_the_priority_of_who_waits(void **st
     grow(f, ROWS);
     builder_wake(&b);
     await_builds(f, 1);
-    assert_true(f->nice > own);
+    assert_true(f->nice > own || own == PRIO_MAX - 1); /* nothing is below the lowest */
     await_rest(f, &b);
     grow(f, 10);
     assert_int_equal(builder_finish(&b, ROWS + 10, 0, NULL), SHOAL_OK);
