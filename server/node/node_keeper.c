@@ -250,19 +250,6 @@ static void renew(struct node *n, struct node_shard *h)
     h->busy = true;
     node_shards__closed(&n->shards, h);
     mutex_unlock(&n->mutex);
-    enum shoal_err rc = SHOAL_OK;
-    if (h->replicas != NULL) {
-        replica_copy_stop(h->replicas->state);
-        shard_close(h->shard);
-        h->shard = NULL;
-    }
-    if (h->replicas != NULL && replica_copy_waits(h->replicas->state)) {
-        rc = replica_copy_adopt(h->replicas->state, &why);
-    }
-    if (rc != SHOAL_OK) { /* it is tried again when the shard is opened */
-        log_warn("a shard's files could not be replaced", LOG_U64("shard", h->id),
-                 LOG_ERR(rc, &why));
-    }
     node_shard__close(h);
     mutex_lock(&n->mutex);
     h->busy = false;

@@ -82,7 +82,8 @@ bool node__look_at_replicas(struct node *n);
 SHOAL_MUST_CHECK enum shoal_err node__put_aside(const struct node *n,
                                                 const struct shard_config *shard,
                                                 struct errbuf *why);
-/* Closes it, if it is open. Nobody uses it. */
+/* Without the mutex. Closes it, if it is open; nobody uses it. Files that were fetched from another
+ * replica take the place of its own, unless it leaves. */
 void node_shard__close(struct node_shard *h);
 /* By the node's thread, without the mutex. While the catalog has no leader, a node that was there
  * before serves what it held, and joins later. Returns its id; 0: the node stops, or is refused. */
