@@ -249,6 +249,10 @@ static enum shoal_err open_parts(struct engine *e, const struct engine_config *c
     if (rc != SHOAL_OK) {
         return rc;
     }
+    rc = node_check_expelled(disk, config->data_dir, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     rc = load_identity(e, config, why);
     if (rc != SHOAL_OK) {
         return rc;

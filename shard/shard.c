@@ -431,6 +431,12 @@ bool shard_is_damaged(struct shard *s, struct errbuf *why)
                 "it lacks writes that it has acknowledged: its data directory is an older copy");
         return true;
     }
+    if (status.has_diverged) {
+        err_set(why, SHOAL_ECORRUPT,
+                "it has acknowledged writes that the other replicas have lost: one of them was "
+                "started from an older copy of its data directory");
+        return true;
+    }
     if (health_check(&s->health, NULL) == SHOAL_OK && !atomic_load(&s->health.corrupt) &&
         status.stopped != SHOAL_ECORRUPT) {
         return false;

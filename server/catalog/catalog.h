@@ -294,6 +294,9 @@ enum shoal_err catalog_command_join(struct buf *out, const char *name, const cha
 /* Joins likewise, and gives a node that is there already this name. */
 enum shoal_err catalog_command_rename(struct buf *out, const char *name, const char *identity,
                                       const char *url);
+/* Joins likewise, and takes back the removal of a node that is there already. */
+enum shoal_err catalog_command_stay(struct buf *out, const char *name, const char *identity,
+                                    const char *url);
 
 /* Proposes a command and waits until it is durable and applied. The refusals: SHOAL_EEXISTS,
  * SHOAL_ENOTFOUND, SHOAL_EVALIDATION, SHOAL_EUNAVAILABLE (no node to place shards on).

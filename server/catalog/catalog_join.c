@@ -5,8 +5,9 @@
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_recovery.h"
 
+/* `wish` names a member that is set as well, or is NULL. */
 static enum shoal_err print_join(struct buf *out, const char *name, const char *identity,
-                                 const char *url, bool renames)
+                                 const char *url, const char *wish)
 {
     struct json_writer w;
     json_writer_init(&w, out);
@@ -16,8 +17,8 @@ static enum shoal_err print_join(struct buf *out, const char *name, const char *
     json_member_str(&w, "identity", identity);
     json_member_str(&w, "url", url);
     json_member_bool(&w, "can_seat", catalog_url_is_open(url));
-    if (renames) {
-        json_member_bool(&w, "renames", true);
+    if (wish != NULL) {
+        json_member_bool(&w, wish, true);
     }
     json_end_object(&w);
     return out->failed;
@@ -26,13 +27,19 @@ static enum shoal_err print_join(struct buf *out, const char *name, const char *
 enum shoal_err catalog_command_join(struct buf *out, const char *name, const char *identity,
                                     const char *url)
 {
-    return print_join(out, name, identity, url, false);
+    return print_join(out, name, identity, url, NULL);
 }
 
 enum shoal_err catalog_command_rename(struct buf *out, const char *name, const char *identity,
                                       const char *url)
 {
-    return print_join(out, name, identity, url, true);
+    return print_join(out, name, identity, url, "renames");
+}
+
+enum shoal_err catalog_command_stay(struct buf *out, const char *name, const char *identity,
+                                    const char *url)
+{
+    return print_join(out, name, identity, url, "stays");
 }
 
 /* --- applying --------------------------------------------------------------------------------- */
@@ -43,6 +50,7 @@ struct join {
     struct slice url;
     bool can_seat; /* An earlier version does not say so. */
     bool renames;
+    bool stays;
 };
 
 static bool get_string(struct json_value v, const char *key, struct slice *out)
@@ -88,6 +96,7 @@ static enum shoal_err come_back(struct catalog_map *m, size_t at, const struct j
 {
     m->nodes[at].can_seat = j->can_seat;
     m->nodes[at].is_lost = false;
+    m->nodes[at].leaves = m->nodes[at].leaves && !j->stays;
     const enum shoal_err rc = j->renames ? rename_node(m, at, j->name, why) : SHOAL_OK;
     return rc == SHOAL_OK ? catalog_map_set_url(m, at, j->url) : rc;
 }
@@ -119,7 +128,8 @@ enum shoal_err catalog_join_apply(struct catalog_map *m, struct json_value comma
                                   struct errbuf *why)
 {
     struct join j = { .can_seat = is_set(command, "can_seat"),
-                      .renames = is_set(command, "renames") };
+                      .renames = is_set(command, "renames"),
+                      .stays = is_set(command, "stays") };
     if (!get_string(command, "name", &j.name) || j.name.len == 0 || j.name.len > CATALOG_NAME_MAX ||
         !get_string(command, "identity", &j.identity) || j.identity.len == 0 ||
         !get_string(command, "url", &j.url)) {

@@ -87,6 +87,8 @@ SHOAL_MUST_CHECK enum shoal_err directory_keep_map(struct directory *d, struct e
 
 /* Returns whether the catalog has confirmed the map within DIRECTORY_AGE_MAX_MS. Never blocks. */
 bool directory_is_current(struct directory *d);
+/* SHOAL_EUNAVAILABLE: the map is empty only because no copy of the catalog has answered yet. */
+SHOAL_MUST_CHECK enum shoal_err directory_check_known(struct directory *d, struct errbuf *why);
 /* Waits until the map has every change that was acknowledged before the call.
  * SHOAL_EUNAVAILABLE, SHOAL_ETIMEOUT, SHOAL_ECANCELED. */
 SHOAL_MUST_CHECK enum shoal_err directory_confirm(struct directory *d, uint64_t deadline_ns,

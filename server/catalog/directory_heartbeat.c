@@ -31,6 +31,18 @@ bool directory_is_current(struct directory *d)
            clock_mono_ns(d->config.clock) < atomic_load(&d->current_until_ns);
 }
 
+enum shoal_err directory_check_known(struct directory *d, struct errbuf *why)
+{
+    struct catalog_map *m = directory_map(d);
+    const bool is_empty = m->epoch == 0;
+    catalog_map_unref(m);
+    return !is_empty || directory_is_current(d)
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EUNAVAILABLE,
+                         "this process has not reached its cluster yet, and knows no collections; "
+                         "repeat later, or ask another one");
+}
+
 enum shoal_err directory_confirm(struct directory *d, uint64_t deadline_ns, struct errbuf *why)
 {
     const uint64_t asked_ns = clock_mono_ns(d->config.clock);

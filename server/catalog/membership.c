@@ -15,10 +15,10 @@ struct interim_name {
     char text[CATALOG_NAME_MAX + 1];
 };
 
-static struct interim_name interim_name(const struct membership *ms)
+static struct interim_name interim_name(const char *wanted, const char *identity)
 {
     struct interim_name name;
-    (void)snprintf(name.text, sizeof(name.text), "%.240s-%.8s", ms->name, ms->identity);
+    (void)snprintf(name.text, sizeof(name.text), "%.240s-%.8s", wanted, identity);
     return name;
 }
 
@@ -79,7 +79,13 @@ static enum membership_step join_anew(struct membership *ms, const struct catalo
                       ms->name);
         return MEMBERSHIP_WAIT;
     }
-    return join_as(ms, interim_name(ms).text, command);
+    return join_as(ms, interim_name(ms->name, ms->identity).text, command);
+}
+
+/* An empty directory was started in this node's place, as happens when its disk is not mounted. */
+static bool is_stand_in(const struct membership *ms, const struct catalog_node *n)
+{
+    return has_same_url(ms, n) && strcmp(n->name, interim_name(ms->name, n->identity).text) == 0;
 }
 
 /* Known nodes that swap addresses replace nobody, so only a new one goes by the address. */
@@ -89,7 +95,7 @@ static const struct catalog_node *find_predecessor(const struct membership *ms,
     for (size_t i = 0; i < m->nodes_len; i++) {
         const struct catalog_node *n = &m->nodes[i];
         const bool is_taken_over = (is_interim && strcmp(n->name, ms->name) == 0) ||
-                                   (ms->is_new && has_same_url(ms, n));
+                                   (ms->is_new && has_same_url(ms, n)) || is_stand_in(ms, n);
         if (is_other(ms, n) && is_taken_over && !(n->leaves && n->is_lost) && !answers(ms, n)) {
             return n;
         }
@@ -145,8 +151,12 @@ enum membership_step membership_next(struct membership *ms, const struct catalog
     if (!ms->has_joined || (m->can_grow && !self->can_seat && catalog_url_is_open(ms->url))) {
         return join_as(ms, self->name, command);
     }
-    const bool is_interim = strcmp(self->name, interim_name(ms).text) == 0;
+    const bool is_interim = strcmp(self->name, interim_name(ms->name, ms->identity).text) == 0;
     const struct catalog_node *predecessor = find_predecessor(ms, m, is_interim);
+    if (predecessor != NULL && self->leaves && has_same_url(ms, predecessor)) {
+        (void)catalog_command_stay(command, self->name, ms->identity, ms->url);
+        return MEMBERSHIP_JOIN;
+    }
     if (predecessor != NULL) {
         ms->is_refilling = true;
         (void)catalog_command_remove_node(command, predecessor->id, true, true);

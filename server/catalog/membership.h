@@ -6,7 +6,8 @@
  * replica goes only when the others can do without it.
  *
  * Names are unique, and the former node keeps its own until it is gone. Meanwhile the new one is
- * called by that name and the first digits of its identity.
+ * called by that name and the first digits of its identity. If the former node comes back to that
+ * address before it is gone, it stays, and replaces the new one in turn.
  *
  * Threads: one at a time. It sends nothing itself, and knows no time but what it is told. */
 #ifndef SHOAL_SERVER_MEMBERSHIP_H

@@ -269,7 +269,8 @@ static enum shoal_err look_up(struct collection_cache *cache, struct catalog_map
     }
     const struct catalog_collection *c = catalog_map_resolve(m, name);
     if (c == NULL) {
-        return refuse_no_collection(why, name);
+        const enum shoal_err rc = directory_check_known(cache->config->directory, why);
+        return rc == SHOAL_OK ? refuse_no_collection(why, name) : rc;
     }
     if (!slice_is(name, c->name) && !directory_is_current(cache->config->directory)) {
         return err_set(why, SHOAL_EUNAVAILABLE,

@@ -48,6 +48,11 @@ enum shoal_err gateway_confirm_alias(struct gateway *g, struct slice name, uint6
                          (int)name.len, name.data);
 }
 
+enum shoal_err gateway_check_map(struct gateway *g, struct errbuf *why)
+{
+    return directory_check_known(g->config.directory, why);
+}
+
 enum shoal_err gateway_check_keys(struct gateway *g, struct errbuf *why)
 {
     return directory_is_current(g->config.directory)

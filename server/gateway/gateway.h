@@ -99,6 +99,8 @@ SHOAL_MUST_CHECK enum shoal_err gateway_collection(struct gateway *g, struct sli
  * call. Writes and reads of the latest state begin with it. SHOAL_EUNAVAILABLE. */
 SHOAL_MUST_CHECK enum shoal_err gateway_confirm_alias(struct gateway *g, struct slice name,
                                                       uint64_t deadline_ns, struct errbuf *why);
+/* SHOAL_EUNAVAILABLE: there is no map yet, which must not be taken for an empty cluster. */
+SHOAL_MUST_CHECK enum shoal_err gateway_check_map(struct gateway *g, struct errbuf *why);
 /* SHOAL_EUNAVAILABLE: the map is too old to say which keys of tenants hold. Never blocks. */
 SHOAL_MUST_CHECK enum shoal_err gateway_check_keys(struct gateway *g, struct errbuf *why);
 

@@ -2,7 +2,9 @@
  *
  * Every cluster numbers its shards from the same id on, so the files of another one would be taken
  * for replicas. And two processes with copies of one directory would be one member of each group,
- * which could vote twice. Both are refused before the node joins. */
+ * which could vote twice. Both are refused before the node joins. A node that a recovery has
+ * expelled keeps a file that says so, or it could go on with other expelled ones after a restart.
+ */
 #include "base/log.h"
 #include "server/node/node_private.h"
 #include "server/node/node_wire.h"
@@ -12,6 +14,7 @@
 /* For the process at this node's former address. */
 #define ASK_MS 1000u
 #define ANSWER_MAX (64u << 10)
+#define EXPELLED_FILE "expelled"
 
 /* --- another process with the same identity --------------------------------------------------- */
 
@@ -83,6 +86,38 @@ bool node_has_shards(const struct disk *disk, const char *dir)
     bool found = false;
     return disk_join(path, sizeof(path), dir, "shards") == SHOAL_OK &&
            disk->list_dir(disk->arg, path, note_any, &found, NULL) == SHOAL_OK && found;
+}
+
+/* --- a node that was expelled ----------------------------------------------------------------- */
+
+enum shoal_err node_check_expelled(const struct disk *disk, const char *dir, struct errbuf *why)
+{
+    char path[DISK_PATH_MAX];
+    uint64_t bytes = 0;
+    if (disk_join(path, sizeof(path), dir, EXPELLED_FILE) != SHOAL_OK ||
+        disk->size(disk->arg, path, &bytes, NULL) != SHOAL_OK) {
+        return SHOAL_OK;
+    }
+    return err_set(why, SHOAL_ECONFLICT,
+                   "the cluster was recovered without this node; join with an empty --data. To "
+                   "read its data where it reaches no other node, delete %s",
+                   path);
+}
+
+void node__expel(struct node *n, const struct errbuf *why)
+{
+    const struct disk *disk = n->config.disk;
+    struct errbuf why_not = { 0 };
+    char path[DISK_PATH_MAX];
+    enum shoal_err rc = disk_join(path, sizeof(path), n->config.dir, EXPELLED_FILE);
+    if (rc == SHOAL_OK) {
+        rc = disk->write_whole(disk->arg, path, why->text, strlen(why->text), &why_not);
+    }
+    if (rc != SHOAL_OK) {
+        log_error("the next start will not know that this node was expelled",
+                  LOG_ERR(rc, &why_not));
+    }
+    node__refuse(n, why);
 }
 
 /* ---------------------------------------------------------------------------------------------- */

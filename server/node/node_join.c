@@ -72,7 +72,7 @@ static enum shoal_err take_step(struct node *n, uint64_t *id, struct errbuf *why
     catalog_map_unref(m);
     atomic_store(&n->is_refilling, n->membership.is_refilling);
     if (step == MEMBERSHIP_EXPELLED) {
-        node__refuse(n, why);
+        node__expel(n, why);
     }
     if (step != MEMBERSHIP_JOIN && step != MEMBERSHIP_REPLACE) {
         return step == MEMBERSHIP_REST ? SHOAL_OK : SHOAL_ECONFLICT;

@@ -99,6 +99,8 @@ bool node__remove_leftovers(struct node *n, const struct catalog_map *m);
 SHOAL_MUST_CHECK enum shoal_err node__check_claim(struct node *n, struct errbuf *why);
 /* The node serves nothing from now on, for this reason. */
 void node__refuse(struct node *n, const struct errbuf *why);
+/* Refuses the node, and every later start with its data directory. */
+void node__expel(struct node *n, const struct errbuf *why);
 /* The node's thread; arg: the node. */
 void node__run(void *arg);
 /* The thread that wakes quiescent replicas when a link has changed; arg: the node. */

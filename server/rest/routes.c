@@ -24,7 +24,7 @@ const struct route rest_routes[] = {
       ROUTE_RESULT, NULL },
 
     /* collections */
-    { HTTP_GET, "/collections", rest_list_collections, NEEDS_READ, REST_ARG_TIMEOUT, 0,
+    { HTTP_GET, "/collections", rest_list_collections, NEEDS_READ, REST_ARG_TIMEOUT, ROUTE_LISTS,
       ROUTE_RESULT, NULL },
     { HTTP_GET, "/collections/{c}", rest_get_collection, NEEDS_READ, REST_ARG_TIMEOUT, 0,
       ROUTE_RESULT, NULL },
@@ -44,8 +44,8 @@ const struct route rest_routes[] = {
       REST_ARGS_WRITE, ROUTE_WAITS, ROUTE_RESULT, NULL },
     { HTTP_DELETE, "/collections/{c}/vectors/{name}", rest_delete_vector, NEEDS_MANAGE,
       REST_ARGS_WRITE, ROUTE_WAITS, ROUTE_RESULT, NULL },
-    { HTTP_GET, "/aliases", rest_list_aliases, NEEDS_READ, REST_ARG_TIMEOUT, 0, ROUTE_RESULT,
-      NULL },
+    { HTTP_GET, "/aliases", rest_list_aliases, NEEDS_READ, REST_ARG_TIMEOUT, ROUTE_LISTS,
+      ROUTE_RESULT, NULL },
     { HTTP_GET, "/collections/{c}/aliases", rest_list_collection_aliases, NEEDS_READ,
       REST_ARG_TIMEOUT, 0, ROUTE_RESULT, NULL },
     { HTTP_POST, "/collections/aliases", rest_change_aliases, NEEDS_OPERATOR, REST_ARG_TIMEOUT,
@@ -198,8 +198,8 @@ const struct route rest_routes[] = {
       ROUTE_FREE | ROUTE_READ, ROUTE_RESULT, NULL },
 
     /* tenants and their keys */
-    { HTTP_GET, "/v1/tenants", rest_list_tenants, NEEDS_OPERATOR, REST_ARGS_PAGE, ROUTE_FREE,
-      ROUTE_RESULT, NULL },
+    { HTTP_GET, "/v1/tenants", rest_list_tenants, NEEDS_OPERATOR, REST_ARGS_PAGE,
+      ROUTE_FREE | ROUTE_LISTS, ROUTE_RESULT, NULL },
     { HTTP_GET, "/v1/tenants/{t}", rest_get_tenant, NEEDS_OPERATOR, REST_ARG_TIMEOUT, ROUTE_FREE,
       ROUTE_RESULT, NULL },
     { HTTP_PUT, "/v1/tenants/{t}", rest_create_tenant, NEEDS_OPERATOR, REST_ARG_TIMEOUT,

@@ -235,6 +235,7 @@ struct raft_node_status {
     bool is_idle;        /* the leader offers quiescence */
     bool is_quiescent;
     bool relies_on_link; /* it is quiescent, or was so when it last heard its leader */
+    bool has_diverged;   /* A leader's log differs from what was committed here. */
 };
 void raft_node_status(const struct raft_node *node, struct raft_node_status *out);
 

@@ -200,6 +200,7 @@ struct rlog_status {
     uint64_t lead_index;    /* a leader that has applied this has applied all of earlier terms;
                                UINT64_MAX: this member does not lead */
     bool has_forgotten;     /* entries that it has acknowledged: its log is an older copy */
+    bool has_diverged;      /* The others went on without entries that were committed here. */
     bool is_quiescent;      /* the group is idle, and this member has no ticks */
     enum shoal_err stopped; /* SHOAL_OK while it works */
 };

@@ -327,6 +327,7 @@ void rlog_core_status(const struct rlog_core *c, struct rlog_status *out)
         .log_bytes = c->log_bytes,
         .lead_index = s.is_leader && c->leads ? c->lead_index : UINT64_MAX,
         .has_forgotten = s.last_index < c->once_had,
+        .has_diverged = s.has_diverged,
         .is_quiescent = s.is_quiescent,
         .stopped = c->stopped,
     };

@@ -3,6 +3,7 @@ know of the catalog only while it confirms it."""
 
 import pathlib
 import re
+import shutil
 
 from machines import Site, ask, create, metric, put, turns, until
 
@@ -28,6 +29,58 @@ def test_a_wiped_first_node_takes_nothing_of_the_old_cluster(tmp_path):
         site.nodes[2] = c = site.node(c.url, "c", [a.url], c.data).start()
         assert len(until(lambda: turns(c, "books"), site.nodes)) == 60
         assert len(foreign.ok("GET", "/v1/cluster")["nodes"]) == 1
+
+
+def test_a_replica_whose_writes_the_others_have_forgotten_is_put_aside(tmp_path):
+    with Site(tmp_path) as site:
+        a, b, c = site.start(3)
+        create(a, "books", shard_number=1)
+        site.await_level("books", 3, [0])
+        b.kill()
+        c.kill()
+        shutil.copytree(b.data, tmp_path / "older")
+        b.start()
+        for i in range(1, 40):
+            until(lambda i=i: put(a, "books", [i]), site.running())
+        a.kill()
+        site.wipe(1)
+        (tmp_path / "older").rename(b.data)
+        b.start(wait=False)
+        c.start()
+        b.wait_ready()
+        until(lambda: put(b, "books", [100]), site.running())
+        a.start()
+        until(lambda: a.times_logged("writes that the other replicas have lost"), site.nodes)
+        until(lambda: set(turns(a, "books") or []) == {0, 100}, site.nodes)
+        assert list((a.data / "damaged").iterdir())
+
+
+def test_a_disk_that_was_not_mounted_replaces_its_stand_in(tmp_path):
+    with Site(tmp_path) as site:
+        a, b, c = site.start(3)
+        for name, copies in (("single", 1), ("pairs", 2)):
+            create(a, name, shard_number=3, replication_factor=copies)
+            assert put(a, name, range(30))
+        b.kill()
+        site.nodes[1] = stand_in = site.node(b.url, "b", site.urls()).start()
+        until(lambda: stand_in.times_logged("this node replaces one"), site.nodes)
+        stand_in.kill()
+        site.nodes[1] = b.start()
+        site.await_whole()
+        assert len(until(lambda: turns(c, "single"), site.nodes)) == 30
+        assert len(until(lambda: turns(c, "pairs"), site.nodes)) == 30
+
+
+def test_a_node_that_has_reached_nobody_does_not_say_that_all_is_gone(tmp_path):
+    with Site(tmp_path) as site:
+        node = site.node(site.new_url(), "b", [site.new_url()])
+        site.nodes = [node.start(wait=False)]
+        until(lambda: ask(node, "GET", "/healthz")[0] == 200, site.nodes)
+        for path in ("/collections", "/collections/books/exists", "/aliases", "/v1/tenants"):
+            assert node.call("GET", path)[0] == 503
+        status, answer = node.call("POST", "/collections/books/points/delete", {"points": [1]})
+        assert status == 503 and "has not reached its cluster" in str(answer)
+        node.kill()
 
 
 def test_a_new_disk_without_a_name_is_refilled_and_kills_nobody(tmp_path):

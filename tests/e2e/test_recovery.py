@@ -126,10 +126,13 @@ def test_a_shard_begins_empty_only_for_who_has_seen_the_plan(site):
     # The lost node was only away. Its points stay on its disk, and it serves none.
     shards = sorted((c.data / "shards").iterdir())
     c.start(wait=False)
-    until(lambda: c.times_logged("recovered without this node"), [c])
+    until(lambda: c.times_logged("this node is out of service"), [c])
     assert sorted((c.data / "shards").iterdir()) == shards
     assert ask(c, "GET", "/readyz")[0] != 200
-    c.kill()
+    # It remembers that when it reaches nobody, also without a server.
+    for node in site.nodes:
+        node.kill()
+    assert "recovered without this node" in cli(c.data, "collection", "list", code=1)
 
 
 def test_the_second_of_two_nodes_recovers_after_its_restart(tmp_path):
@@ -157,4 +160,5 @@ def test_a_directory_recovers_without_a_server(site):
         node.kill()
     last = site.nodes[2].data
     assert "Recovered" in cli(last, "cluster", "recover", "--yes")
+    assert "2 short of copies" in cli(last, "status")
     assert cli(last, "export", "books").count('"id"') == len(BOOKS)

@@ -303,5 +303,6 @@ pub unsafe extern "C" fn raft_node_status(node: *const Node, out: *mut CStatus) 
         is_idle: node.quiescence.has_offer(),
         is_quiescent: node.quiescence.is_quiescent(),
         relies_on_link: node.quiescence.relies_on_link(),
+        has_diverged: node.has_diverged,
     };
 }

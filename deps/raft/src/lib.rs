@@ -114,6 +114,7 @@ pub struct CStatus {
     is_idle: bool,
     is_quiescent: bool,
     relies_on_link: bool,
+    has_diverged: bool,
 }
 
 pub struct Node {
@@ -143,6 +144,7 @@ pub struct Node {
     /// Entries up to it were handed out as committed.
     committed: u64,
     applied: u64,
+    has_diverged: bool,
 }
 
 impl Node {
@@ -182,6 +184,7 @@ impl Node {
             greeted: 0,
             committed: c.applied,
             applied: c.applied,
+            has_diverged: false,
         };
         node.pin_timeout();
         Some(node)
@@ -326,6 +329,9 @@ impl Node {
         if screen::is_fenced(&self.raw, &message) {
             return true;
         }
+        self.has_diverged |= screen::contradicts(&self.raw, &message);
+        let objection = screen::objection(&self.raw, &message);
+        self.raw.raft.msgs.extend(objection);
         if !self.fits(&message) {
             self.wake(0);
             return false;

@@ -75,6 +75,38 @@ pub fn fits(raw: &RawNode<Mirror>, log_is_synced: bool, m: &Message) -> bool {
     }
 }
 
+/// Whether a leader's log differs from what was committed here. Raft rules that out, unless a
+/// member that has elected it was started from an older copy of its disk.
+pub fn contradicts(raw: &RawNode<Mirror>, m: &Message) -> bool {
+    let log = &raw.raft.raft_log;
+    let differs = |index: u64, term: u64| {
+        (log.first_index()..=log.committed).contains(&index)
+            && log.term(index).is_ok_and(|known| known != term)
+    };
+    m.msg_type == MessageType::MsgAppend as i32
+        && m.to == raw.raft.id
+        && m.term >= raw.raft.term
+        && (differs(m.index, m.log_term) || m.entries.iter().any(|e| differs(e.index, e.term)))
+}
+
+/// A leader's answer to a member that has committed entries behind the end of its log: it has no
+/// term there. That contradicts the member's log even if both have used the same terms.
+pub fn objection(raw: &RawNode<Mirror>, m: &Message) -> Option<Message> {
+    let raft = &raw.raft;
+    let is_ahead = m.msg_type == MessageType::MsgAppendResponse as i32
+        && !m.reject
+        && m.index > raft.raft_log.last_index();
+    let is_follower = m.to == raft.id && m.from != raft.id && raw.store().members().has(m.from);
+    (is_ahead && is_follower && raft.leader_id == raft.id && m.term == raft.term).then(|| Message {
+        msg_type: MessageType::MsgAppend as i32,
+        from: raft.id,
+        to: m.from,
+        term: raft.term,
+        index: m.index,
+        ..Message::default()
+    })
+}
+
 /// Of a committed entry, with data that begins with the index of its members.
 fn snapshot_fits(raw: &RawNode<Mirror>, m: &Message) -> bool {
     let log = &raw.raft.raft_log;

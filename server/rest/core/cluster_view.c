@@ -39,7 +39,9 @@ struct cluster_copies cluster_view_copies(const struct cluster_view *v,
 {
     struct catalog_health health;
     catalog_shard_health(v->map, shard, &health);
-    struct cluster_copies copies = { .wanted = health.wanted };
+    /* A small cluster wants no more copies than it has nodes, unless a recovery made it small. */
+    const bool is_reduced = v->map->expelled_len > 0 && shard->wanted > health.wanted;
+    struct cluster_copies copies = { .wanted = is_reduced ? shard->wanted : health.wanted };
     for (size_t i = 0; i < shard->replicas_len; i++) {
         const struct catalog_replica *r = &shard->replicas[i];
         copies.there += !r->comes && !r->is_gone && answers(v, r->node);

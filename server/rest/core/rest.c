@@ -368,6 +368,14 @@ enum shoal_err rest_run(struct rest_call *call)
     if (rc != SHOAL_OK) {
         goto done;
     }
+    /* A change waits for the catalog by itself. */
+    if ((call->route->flags & ROUTE_LISTS) != 0 ||
+        (collection.len > 0 && route_reads(call->route))) {
+        rc = gateway_check_map(call->gateway, &call->why);
+        if (rc != SHOAL_OK) {
+            goto done;
+        }
+    }
     if (collection.len > 0 && (call->args.latest || call->route->need == NEEDS_WRITE)) {
         rc = gateway_confirm_alias(call->gateway, collection, call->ctx.deadline_ns, &call->why);
         if (rc != SHOAL_OK) {
