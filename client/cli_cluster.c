@@ -78,8 +78,11 @@ static void put_short(struct cli_table *t, struct json_value v)
 {
     table_put(t, SLICE_LIT("short"));
     put_shard(t, v);
-    table_printf(t, "%.0f of %.0f copies", cli_number(v, "copies"), cli_number(v, "wanted"));
-    table_put(t, SLICE_LIT(""));
+    const double copies = cli_number(v, "copies");
+    const double wanted = cli_number(v, "wanted");
+    table_printf(t, "%.0f of %.0f copies", copies, wanted);
+    table_printf(t, "%s",
+                 2 * copies < wanted ? "if the others are lost: shoal cluster recover" : "");
 }
 
 static int print_status(struct json_value result)

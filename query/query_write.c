@@ -383,9 +383,13 @@ static enum shoal_err write_op(const struct collection *c, const struct query_co
 /* Points that a shard left as they are, since they are others'. An id that is named twice is
  * changed once. */
 static enum shoal_err check_owner(const struct query_context *ctx, const struct op *op,
-                                  uint64_t changed, struct errbuf *why)
+                                  bool is_guarded, uint64_t changed, struct errbuf *why)
 {
     size_t len = op->points_len;
+    /* A repeat of a document may blank more old points than the write whose outcome it gets. */
+    for (size_t i = 0; is_guarded && op->payloads != NULL && i < op->points_len; i++) {
+        changed += op->payloads[i].len == 0;
+    }
     if (changed >= len) {
         return SHOAL_OK;
     }
@@ -461,7 +465,9 @@ static enum shoal_err write_owned(const struct collection *c, const struct query
         const enum shoal_err missing = tell_missing(c, ctx, op, why);
         return missing != SHOAL_OK ? missing : rc;
     }
-    return rc == SHOAL_OK && must_change ? check_owner(ctx, op, out->changed, why) : rc;
+    return rc == SHOAL_OK && must_change
+               ? check_owner(ctx, op, terms.guards_len > 0, out->changed, why)
+               : rc;
 }
 
 enum shoal_err query_write(const struct collection *c, const struct query_context *ctx,

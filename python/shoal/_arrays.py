@@ -70,6 +70,8 @@ def _plain(value: Any) -> Any:
         return None
     if type(value).__module__ == "numpy" and value.dtype.kind in "mM":
         return list(value) if value.ndim > 0 else _plain_time(value[()])
+    if type(value).__name__ in ("longdouble", "float128"):  # Its tolist() returns itself.
+        return float(value)
     if hasattr(value, "tolist"):
         return value.tolist()
     if hasattr(value, "to_list"):  # of polars

@@ -107,6 +107,10 @@ class ShoalVectorStore(VectorStore):
             raise InvalidRequest(
                 f"documents are deleted by ids or filter, not by {', '.join(more)}"
             )
+        if ids is None and filter is not None and not filter:
+            raise InvalidRequest("the filter is empty; delete() without one removes all documents")
+        if isinstance(ids, str):
+            ids = [ids]
         if ids is None or filter:
             bounds = [] if ids is None else [_stores.with_ids(ids)]
             bounds += [dict(_filter(self.collection, filter) or {})]

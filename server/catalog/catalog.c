@@ -400,6 +400,13 @@ uint64_t catalog_leader(struct catalog *c)
     return s.stopped == SHOAL_OK ? s.leader : 0;
 }
 
+bool catalog_has_diverged(struct catalog *c)
+{
+    struct rlog_status s;
+    rlog_status(c->log, &s);
+    return s.has_diverged;
+}
+
 uint64_t catalog_leads(struct catalog *c)
 {
     struct rlog_status s;

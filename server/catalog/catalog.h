@@ -314,7 +314,9 @@ SHOAL_MUST_CHECK enum shoal_err catalog_read(struct catalog *c, uint64_t deadlin
 /* Between the copies: */
 uint64_t catalog_member(const struct catalog *c); /* this one */
 uint64_t catalog_leader(struct catalog *c);       /* member; 0: none is known */
-uint64_t catalog_leads(struct catalog *c);        /* raft's term; 0: another one leads, or none */
+/* Returns whether the other copies went on without commands that this one has applied. */
+bool catalog_has_diverged(struct catalog *c);
+uint64_t catalog_leads(struct catalog *c); /* raft's term; 0: another one leads, or none */
 /* As rlog_receive and rlog_set_members. */
 void catalog_receive(struct catalog *c, struct slice message);
 SHOAL_MUST_CHECK enum shoal_err catalog_set_members(struct catalog *c, const uint64_t *members,

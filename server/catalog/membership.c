@@ -63,8 +63,9 @@ static enum membership_step join_anew(struct membership *ms, const struct catalo
     if (namesake == NULL) {
         return join_as(ms, ms->name, command);
     }
-    if (answers(ms, namesake)) {
-        ms->silent_ns = 0;
+    /* One that has answered once is no lost disk, whenever it restarts. */
+    ms->has_namesake = ms->has_namesake || answers(ms, namesake);
+    if (ms->has_namesake) {
         (void)err_set(why, SHOAL_ECONFLICT,
                       "another node is called \"%s\"; give this one a --name of its own, or take "
                       "that one out by `shoal cluster remove`",

@@ -30,6 +30,7 @@ struct membership {
     /* These begin as 0. */
     uint64_t silent_ns; /* since when the node with its name has not answered */
     uint64_t rename_ns; /* it does not ask for its name again before */
+    bool has_namesake;  /* A node with its name has answered. */
     bool is_refilling;  /* it has replaced a node, and shards still lack copies that can be made */
 };
 

@@ -55,7 +55,7 @@ struct node_config {
 bool node_has_shards(const struct disk *disk, const char *dir);
 /* Returns the id of the cluster that a data directory was last used with, or 0. */
 uint64_t node_read_cluster(const struct disk *disk, const char *dir);
-/* Returns SHOAL_ECONFLICT for a data directory that has learned that a recovery expelled it. */
+/* Returns SHOAL_ECONFLICT for a data directory that has learned that it is expelled. */
 SHOAL_MUST_CHECK enum shoal_err node_check_expelled(const struct disk *disk, const char *dir,
                                                     struct errbuf *why);
 

@@ -2,13 +2,15 @@
  *
  * Every cluster numbers its shards from the same id on, so the files of another one would be taken
  * for replicas. And two processes with copies of one directory would be one member of each group,
- * which could vote twice. Both are refused before the node joins. A node that a recovery has
- * expelled keeps a file that says so, or it could go on with other expelled ones after a restart.
- */
+ * which could vote twice. Both are refused before the node joins.
+ *
+ * A node is expelled by a recovery, or when the catalog has gone back behind what it knows. It
+ * keeps a file that says so, since nobody may be able to tell it again after a restart. */
 #include "base/log.h"
 #include "server/node/node_private.h"
 #include "server/node/node_wire.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* For the process at this node's former address. */
@@ -99,8 +101,8 @@ enum shoal_err node_check_expelled(const struct disk *disk, const char *dir, str
         return SHOAL_OK;
     }
     return err_set(why, SHOAL_ECONFLICT,
-                   "the cluster was recovered without this node; join with an empty --data. To "
-                   "read its data where it reaches no other node, delete %s",
+                   "the cluster has gone on without this node; join with an empty --data. %s says "
+                   "why, and can be deleted to read the data where no other node is reached",
                    path);
 }
 
@@ -118,6 +120,53 @@ void node__expel(struct node *n, const struct errbuf *why)
                   LOG_ERR(rc, &why_not));
     }
     node__refuse(n, why);
+}
+
+/* --- a catalog that went back ----------------------------------------------------------------- */
+
+static bool has_diverged(struct directory *d)
+{
+    struct catalog *c = directory_borrow(d);
+    if (c == NULL) {
+        return false;
+    }
+    const bool is_so = catalog_has_diverged(c);
+    directory_give_back(d);
+    return is_so;
+}
+
+static bool note_highest(void *arg, const char *name)
+{
+    uint64_t *highest = arg;
+    const uint64_t id = strtoull(name, NULL, 10);
+    *highest = id > *highest ? id : *highest;
+    return true;
+}
+
+static bool lacks_shard(const struct node *n, uint64_t id)
+{
+    struct catalog_map *m = directory_map(n->config.directory);
+    const bool lacks = m->group.cluster == 0 && id >= m->next_shard &&
+                       catalog_map_identity(m, n->config.identity) != NULL;
+    catalog_map_unref(m);
+    return lacks;
+}
+
+/* The only copy of a catalog, in another process, has not given out a number that a shard here has.
+ * It would give it to another collection, which would then have this shard's points. */
+static bool has_later_shard(const struct node *n, const struct catalog_map *m)
+{
+    const struct disk *disk = n->config.disk;
+    char path[DISK_PATH_MAX];
+    uint64_t highest = 0;
+    return m->group.cluster == 0 && directory_knows_others(n->config.directory) &&
+           disk_join(path, sizeof(path), n->config.dir, "shards") == SHOAL_OK &&
+           disk->list_dir(disk->arg, path, note_highest, &highest, NULL) == SHOAL_OK &&
+           lacks_shard(n, highest) &&
+           directory_confirm(n->config.directory,
+                             clock_mono_ns(n->config.clock) + ASK_MS * UINT64_C(1000000),
+                             NULL) == SHOAL_OK &&
+           lacks_shard(n, highest);
 }
 
 /* ---------------------------------------------------------------------------------------------- */
@@ -154,11 +203,17 @@ static enum shoal_err check_by(const struct node *n, const struct catalog_map *m
 enum shoal_err node__check_claim(struct node *n, struct errbuf *why)
 {
     struct catalog_map *m = directory_map(n->config.directory);
-    const enum shoal_err rc = check_by(n, m, why);
-    catalog_map_unref(m);
+    enum shoal_err rc = check_by(n, m, why);
     if (rc == SHOAL_ECONFLICT) {
         node__refuse(n, why);
+    } else if (rc == SHOAL_OK && (has_diverged(n->config.directory) || has_later_shard(n, m))) {
+        rc = err_set(why, SHOAL_ECONFLICT,
+                     "the catalog has lost changes that this node has: another node was started "
+                     "from an older copy of its data. The files here stay as they are; join with "
+                     "an empty --data");
+        node__expel(n, why);
     }
+    catalog_map_unref(m);
     return rc;
 }
 

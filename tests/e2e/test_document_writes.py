@@ -96,6 +96,16 @@ def test_a_repeated_request_undoes_no_later_one(gateways):
     assert texts(a) == ["new 1"]
 
 
+def test_a_tenant_repeats_a_version_that_is_shorter_than_the_present_one(gateways):
+    a, _ = gateways
+    ada = tenant(a, "ada")
+    storing = {**ada, "Idempotency-Key": "1"}
+    put(a, version("old", 1), headers=storing)
+    put(a, version("new", 3), headers=ada)
+    put(a, version("old", 1), headers=storing)
+    assert len(points(a, headers=ada)) == 3
+
+
 def test_of_two_uploads_in_parts_the_later_one_stays(gateways):
     a, b = gateways
     put(a, version("first", 1, part=0, hash="1"))

@@ -5,7 +5,7 @@ import pathlib
 import re
 import shutil
 
-from machines import Site, ask, create, metric, put, turns, until
+from machines import Site, ask, cli, create, metric, put, turns, until
 
 PACKAGING = pathlib.Path(__file__).parents[2] / "packaging"
 
@@ -31,28 +31,43 @@ def test_a_wiped_first_node_takes_nothing_of_the_old_cluster(tmp_path):
         assert len(foreign.ok("GET", "/v1/cluster")["nodes"]) == 1
 
 
-def test_a_replica_whose_writes_the_others_have_forgotten_is_put_aside(tmp_path):
+def test_a_node_whose_writes_the_others_have_forgotten_goes_out_of_service(tmp_path):
     with Site(tmp_path) as site:
         a, b, c = site.start(3)
-        create(a, "books", shard_number=1)
-        site.await_level("books", 3, [0])
         b.kill()
         c.kill()
         shutil.copytree(b.data, tmp_path / "older")
         b.start()
-        for i in range(1, 40):
-            until(lambda i=i: put(a, "books", [i]), site.running())
+        for i in range(20):
+            until(lambda i=i: ask(a, "PUT", f"/v1/tenants/t{i}", {})[0] == 200, site.running())
         a.kill()
         site.wipe(1)
         (tmp_path / "older").rename(b.data)
         b.start(wait=False)
         c.start()
         b.wait_ready()
-        until(lambda: put(b, "books", [100]), site.running())
+        until(lambda: ask(b, "PUT", "/v1/tenants/other", {})[0] == 200, site.running())
+        a.start(wait=False)
+        until(lambda: a.times_logged("from an older copy of its data"), site.nodes)
+        assert ask(a, "GET", "/readyz")[0] != 200
+        a.kill()
+
+
+def test_a_catalog_that_went_back_gives_no_shard_to_another_collection(tmp_path):
+    with Site(tmp_path) as site:
+        a, b = site.start(2)
+        a.kill()
+        shutil.copytree(a.data, tmp_path / "older")
+        create(a.start(), "later")
+        until(lambda: put(b, "later", range(20)), site.nodes)
+        shards = sorted((b.data / "shards").iterdir())
+        site.wipe(0)
+        (tmp_path / "older").rename(a.data)
         a.start()
-        until(lambda: a.times_logged("writes that the other replicas have lost"), site.nodes)
-        until(lambda: set(turns(a, "books") or []) == {0, 100}, site.nodes)
-        assert list((a.data / "damaged").iterdir())
+        until(lambda: b.times_logged("from an older copy of its data"), site.nodes)
+        b.kill()
+        assert shards and sorted((b.data / "shards").iterdir()) == shards
+        assert "gone on without this node" in cli(b.data, "collection", "list", code=1)
 
 
 def test_a_disk_that_was_not_mounted_replaces_its_stand_in(tmp_path):

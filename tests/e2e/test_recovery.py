@@ -132,7 +132,7 @@ def test_a_shard_begins_empty_only_for_who_has_seen_the_plan(site):
     # It remembers that when it reaches nobody, also without a server.
     for node in site.nodes:
         node.kill()
-    assert "recovered without this node" in cli(c.data, "collection", "list", code=1)
+    assert "gone on without this node" in cli(c.data, "collection", "list", code=1)
 
 
 def test_the_second_of_two_nodes_recovers_after_its_restart(tmp_path):

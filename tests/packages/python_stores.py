@@ -43,7 +43,9 @@ def test_langchain(db):
     assert [d.page_content for d in store.get_by_ids(["museum", "nothing"])] == [TEXTS[2]]
     answer = RunnableLambda(store.collection.ask).invoke(QUESTION)
     assert "six" in answer.text and answer.citations[0].document == "harbour"
-    assert store.delete(["museum"]) and not store.get_by_ids(["museum"])
+    with pytest.raises(shoal.InvalidRequest, match="filter is empty"):
+        store.delete(filter={})
+    assert store.delete("museum") and not store.get_by_ids(["museum"])
     assert asyncio.run(store.asimilarity_search("bread", k=1))[0].metadata["about"] == "bread"
 
 

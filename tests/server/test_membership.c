@@ -56,12 +56,13 @@ static void test_a_namesake_elsewhere_has_time_to_answer(void **state)
     struct membership ms = newcomer("n1", "tcp://other:1");
     const uint64_t silent_ns = MEMBERSHIP_SILENT_MS * UINT64_C(1000000);
     assert_int_equal(step(f, &ms, SECOND), MEMBERSHIP_WAIT);
+    struct membership refused = ms;
     others_answer = true;
-    assert_int_equal(step(f, &ms, 100 * SECOND), MEMBERSHIP_WAIT);
-    assert_non_null(strstr(f->why.text, "give this one a --name"));
+    assert_int_equal(step(f, &refused, SECOND), MEMBERSHIP_WAIT);
     others_answer = false;
-    assert_int_equal(step(f, &ms, 101 * SECOND), MEMBERSHIP_WAIT);
-    assert_int_equal(step(f, &ms, 101 * SECOND + silent_ns), MEMBERSHIP_JOIN);
+    assert_int_equal(step(f, &refused, 100 * SECOND), MEMBERSHIP_WAIT);
+    assert_non_null(strstr(f->why.text, "give this one a --name"));
+    assert_int_equal(step(f, &ms, SECOND + silent_ns), MEMBERSHIP_JOIN);
 }
 
 static void test_a_known_node_at_the_address_of_another_replaces_nobody(void **state)
