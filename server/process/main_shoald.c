@@ -163,31 +163,33 @@ static void tell_jump(const struct clock *clock, int64_t *boot_ms)
     }
 }
 
-static enum signals_wish await_wish(const struct clock *clock, int64_t *boot_ms)
+/* Until the process is told to end, or its node is refused: the others would count that one's
+ * replicas for as long as it answers. `reloaded` are the caller's, since `p` uses them. */
+static enum shoal_err serve(const struct program *program, const struct clock *clock,
+                            struct process *p, struct options *reloaded, struct errbuf *why)
 {
-    enum signals_wish wish;
-    while ((wish = signals_await(WATCH_MS)) == SIGNALS_NONE) {
-        tell_jump(clock, boot_ms);
-    }
-    return wish;
-}
-
-/* Until the process is told to end. `reloaded` are the caller's, since `p` uses them. */
-static void serve(const struct program *program, const struct clock *clock, struct process *p,
-                  struct options *reloaded)
-{
+    const bool has_node = (program->options->roles & ROLE_NODE) != 0;
     int64_t boot_ms = boot_time_ms(clock);
+    enum signals_wish wish = SIGNALS_NONE;
     supervisor_tell("READY=1");
-    while (await_wish(clock, &boot_ms) == SIGNALS_RELOAD) {
-        char state[64];
-        (void)snprintf(state, sizeof(state), "RELOADING=1\nMONOTONIC_USEC=%" PRIu64,
-                       clock_mono_ns(clock) / 1000);
-        supervisor_tell(state);
-        reload(program, p, reloaded);
-        supervisor_tell("READY=1");
+    while (wish == SIGNALS_NONE || wish == SIGNALS_RELOAD) {
+        if (wish == SIGNALS_RELOAD) {
+            char state[64];
+            (void)snprintf(state, sizeof(state), "RELOADING=1\nMONOTONIC_USEC=%" PRIu64,
+                           clock_mono_ns(clock) / 1000);
+            supervisor_tell(state);
+            reload(program, p, reloaded);
+            supervisor_tell("READY=1");
+        }
+        tell_jump(clock, &boot_ms);
+        if (has_node && process_wait_ready(p, clock_mono_ns(clock), why) == SHOAL_ECONFLICT) {
+            return SHOAL_ECONFLICT;
+        }
+        wish = signals_await(WATCH_MS);
     }
     supervisor_tell("STOPPING=1");
     drain(p, clock);
+    return SHOAL_OK;
 }
 
 static int run_server(const struct program *program)
@@ -216,7 +218,7 @@ static int run_server(const struct program *program)
     rc = await_ready(p, clock, &why);
     if (rc == SHOAL_OK) {
         tell_ready(p, clock_mono_ms(clock) - start_ms);
-        serve(program, clock, p, &reloaded);
+        rc = serve(program, clock, p, &reloaded, &why);
     }
     log_info("ending", LOG_STR("name", process_name(p)));
     process_close(p);

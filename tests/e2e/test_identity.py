@@ -31,7 +31,7 @@ def test_a_wiped_first_node_takes_nothing_of_the_old_cluster(tmp_path):
         assert len(foreign.ok("GET", "/v1/cluster")["nodes"]) == 1
 
 
-def test_a_node_whose_writes_the_others_have_forgotten_goes_out_of_service(tmp_path):
+def test_a_node_whose_writes_the_others_have_forgotten_ends(tmp_path):
     with Site(tmp_path) as site:
         a, b, c = site.start(3)
         b.kill()
@@ -49,7 +49,7 @@ def test_a_node_whose_writes_the_others_have_forgotten_goes_out_of_service(tmp_p
         until(lambda: ask(b, "PUT", "/v1/tenants/other", {})[0] == 200, site.running())
         a.start(wait=False)
         until(lambda: a.times_logged("from an older copy of its data"), site.nodes)
-        assert ask(a, "GET", "/readyz")[0] != 200
+        assert until(a.process.poll, site.nodes) == 1
         a.kill()
 
 
@@ -64,7 +64,8 @@ def test_a_catalog_that_went_back_gives_no_shard_to_another_collection(tmp_path)
         site.wipe(0)
         (tmp_path / "older").rename(a.data)
         a.start()
-        until(lambda: b.times_logged("from an older copy of its data"), site.nodes)
+        assert until(b.process.poll, site.nodes) == 1
+        assert b.times_logged("from an older copy of its data")
         b.kill()
         assert shards and sorted((b.data / "shards").iterdir()) == shards
         assert "gone on without this node" in cli(b.data, "collection", "list", code=1)
