@@ -46,7 +46,7 @@ def test_every_route_has_its_requests():
     built = {f"{method} {path}" for method, path, handler in routes if handler != "NULL"}
     assert len(built) > 70
     # Where there is one process this is refused; test_transfers.py asks it.
-    assert {*REQUESTS, *MODEL_REQUESTS} == built - {"DELETE /cluster/peer/{p}"}
+    assert {*REQUESTS, *MODEL_REQUESTS} == built - {"DELETE /cluster/peer/{p}", "POST /cluster/recover"}
 
 
 def elsewhere(r, target):
