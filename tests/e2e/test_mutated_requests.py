@@ -45,8 +45,9 @@ def test_every_route_has_its_requests():
     routes = re.findall(r'\{ HTTP_(\w+), "([^"]+)",\s*(\w+)', ROUTES.read_text())
     built = {f"{method} {path}" for method, path, handler in routes if handler != "NULL"}
     assert len(built) > 70
-    # Where there is one process this is refused; test_transfers.py asks it.
-    assert {*REQUESTS, *MODEL_REQUESTS} == built - {"DELETE /cluster/peer/{p}", "POST /cluster/recover"}
+    # Where there is one process these are refused; test_transfers.py and test_recovery.py ask them.
+    of_clusters = {"DELETE /cluster/peer/{p}", "POST /cluster/recover"}
+    assert {*REQUESTS, *MODEL_REQUESTS} == built - of_clusters
 
 
 def elsewhere(r, target):
