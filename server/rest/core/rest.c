@@ -368,9 +368,7 @@ enum shoal_err rest_run(struct rest_call *call)
     if (rc != SHOAL_OK) {
         goto done;
     }
-    /* A change waits for the catalog by itself. */
-    if ((call->route->flags & ROUTE_LISTS) != 0 ||
-        (collection.len > 0 && route_reads(call->route))) {
+    if ((call->route->flags & ROUTE_LISTS) != 0) {
         rc = gateway_check_map(call->gateway, &call->why);
         if (rc != SHOAL_OK) {
             goto done;
@@ -387,6 +385,10 @@ enum shoal_err rest_run(struct rest_call *call)
     do {
         rc = call->route->handle(call);
     } while (begins_again(call, rc));
+    if (rc == SHOAL_ENOTFOUND && collection.len > 0 &&
+        gateway_check_map(call->gateway, &call->why) != SHOAL_OK) {
+        rc = SHOAL_EUNAVAILABLE;
+    }
     route_tallies_add_stages(call->rest->by_route, call->route, call->stage_ns);
     const bool is_file = call->res != NULL && call->res->has_file;
     if (rc == SHOAL_OK && !call->events_begun && !is_file) {

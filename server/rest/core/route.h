@@ -23,7 +23,7 @@ enum route_flag {
     ROUTE_INLINE = 1,   /* answered at once, whatever the load: never blocks, is never limited */
     ROUTE_SLOW = 2,     /* may take seconds: models, and writes that are held back */
     ROUTE_FREE = 4,     /* not counted against anybody's limits */
-    ROUTE_LISTS = 8,    /* It lists a part of the map, and is refused while there is none. */
+    ROUTE_LISTS = 8,    /* It tells what the map has, and is refused while there is none. */
     ROUTE_READ = 16,    /* changes nothing, though its method and arguments do not show it */
     ROUTE_UPLOAD = 32,  /* its body is a file in a form, which goes to disk (upload.h) */
     ROUTE_WAITS = 64,   /* for the catalog or for every shard, which may be away: kept from holding
