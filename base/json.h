@@ -72,8 +72,12 @@ size_t json_depth(struct json_value v);
 size_t json_len(struct json_value v);
 /* False when absent or when v is no object. O(members). */
 bool json_get(struct json_value v, const char *key, struct json_value *out);
-/* A whole number. False: the member is missing, or is none. */
+/* These return false, and leave *out untouched, if the member is missing or has another kind. */
+bool json_get_bool(struct json_value v, const char *key, bool *out);
 bool json_get_u64(struct json_value v, const char *key, uint64_t *out);
+bool json_get_string(struct json_value v, const char *key, struct slice *out);
+/* Returns whether the member is there and is the boolean true. */
+bool json_is_true(struct json_value v, const char *key);
 bool json_get_slice(struct json_value v, struct slice key, struct json_value *out);
 
 /* for (it = json_iter(v); json_next(&it, &key, &member);) goes through an object or an array. `key`

@@ -365,10 +365,28 @@ bool json_get(struct json_value v, const char *key, struct json_value *out)
     return json_get_slice(v, slice_from_str(key), out);
 }
 
+bool json_get_bool(struct json_value v, const char *key, bool *out)
+{
+    struct json_value member;
+    return json_get(v, key, &member) && json_bool(member, out);
+}
+
 bool json_get_u64(struct json_value v, const char *key, uint64_t *out)
 {
     struct json_value member;
     return json_get(v, key, &member) && json_u64(member, out);
+}
+
+bool json_get_string(struct json_value v, const char *key, struct slice *out)
+{
+    struct json_value member;
+    return json_get(v, key, &member) && json_string(member, out);
+}
+
+bool json_is_true(struct json_value v, const char *key)
+{
+    bool value = false;
+    return json_get_bool(v, key, &value) && value;
 }
 
 struct json_iter json_iter(struct json_value v)

@@ -13,13 +13,6 @@ static struct json_value list_of(struct json_value plan, const char *key)
     return list;
 }
 
-static bool is_set(struct json_value plan, const char *key)
-{
-    struct json_value member;
-    bool is_so = false;
-    return json_get(plan, key, &member) && json_bool(member, &is_so) && is_so;
-}
-
 static void print_nodes(const char *label, struct json_value names)
 {
     struct json_value v;
@@ -55,17 +48,16 @@ static void print_plan(struct json_value plan)
     struct json_value shard;
     print_nodes("Nodes that answer: ", list_of(plan, "survivors"));
     print_nodes("Nodes that do not: ", list_of(plan, "lost"));
-    if (!is_set(plan, "needed")) {
+    if (!json_is_true(plan, "needed")) {
         puts("Nothing has lost its majority, so there is nothing to recover.");
         if (json_len(list_of(plan, "lost")) > 0) {
             puts("`shoal cluster remove NODE` takes out a node that is gone for good.");
         }
         return;
     }
-    if (is_set(plan, "catalog_begins_anew")) {
+    if (json_is_true(plan, "catalog_begins_anew")) {
         puts("The catalog has no majority. It goes on from the last state that a survivor knows, "
-             "and "
-             "may lack the latest changes of collections, aliases, tenants and keys.");
+             "and may lack the latest changes of collections, aliases, tenants and keys.");
     }
     for (struct json_iter it = json_iter(list_of(plan, "shards")); json_next(&it, NULL, &shard);) {
         print_shard(shard);
@@ -126,7 +118,7 @@ int cli_recover(struct cli *cli)
     if (code != CLI_OK) {
         return code;
     }
-    const bool acts = is_set(plan, "needed") && !config_bool(cli->options, "dry-run");
+    const bool acts = json_is_true(plan, "needed") && !config_bool(cli->options, "dry-run");
     const bool is_confirmed = config_bool(cli->options, "yes");
     if (!as_json) {
         print_plan(plan);

@@ -25,13 +25,6 @@ static const char *print_body(const char *name, const char *flag, struct buf *ou
     return buf_cstr(out);
 }
 
-static bool is_true(struct json_value object, const char *key)
-{
-    struct json_value v;
-    bool is = false;
-    return json_get(object, key, &v) && json_bool(v, &is) && is;
-}
-
 static void put_note(struct slice note)
 {
     fputs("note: ", stdout);
@@ -41,13 +34,13 @@ static void put_note(struct slice note)
 
 static const char *state_of(struct json_value backup)
 {
-    if (!is_true(backup, "whole")) {
+    if (!json_is_true(backup, "whole")) {
         return "  (not whole)";
     }
-    if (is_true(backup, "detached")) {
+    if (json_is_true(backup, "detached")) {
         return "  (detached)";
     }
-    return is_true(backup, "latest") ? "  (latest)" : "";
+    return json_is_true(backup, "latest") ? "  (latest)" : "";
 }
 
 static const struct table_column columns[] = { { NULL, TABLE_WHOLE },

@@ -6,13 +6,6 @@
 
 #define STATUS_BYTES_MAX (4u << 20)
 
-static bool is_set(struct json_value v, const char *key)
-{
-    struct json_value member;
-    bool set = false;
-    return json_get(v, key, &member) && json_bool(member, &set) && set;
-}
-
 static void print_server(struct json_value result)
 {
     struct slice version = cli_text(result, "version", "?");
@@ -20,7 +13,7 @@ static void print_server(struct json_value result)
     struct slice roles = cli_text(result, "roles", "");
     printf("shoald %.*s, %.*s (%.*s): %s\n", (int)version.len, version.data, (int)name.len,
            name.data, (int)roles.len, roles.data,
-           is_set(result, "ready") ? "ready" : "not ready yet");
+           json_is_true(result, "ready") ? "ready" : "not ready yet");
 }
 
 /* Every row begins with what it tells of, so that scripts find it. */
@@ -69,8 +62,9 @@ static void put_model(struct cli_table *t, struct json_value v)
     table_printf(t, "%.0f tokens", cli_number(v, "context"));
     const struct slice kind = cli_text(v, "kind", "?");
     const struct slice fetch = cli_text(v, "fetch", "");
-    table_printf(t, "%.*s%s%s%.*s", (int)kind.len, kind.data, is_set(v, "asleep") ? ", asleep" : "",
-                 fetch.len > 0 ? ", not here: " : "", (int)fetch.len, fetch.data);
+    table_printf(t, "%.*s%s%s%.*s", (int)kind.len, kind.data,
+                 json_is_true(v, "asleep") ? ", asleep" : "", fetch.len > 0 ? ", not here: " : "",
+                 (int)fetch.len, fetch.data);
 }
 
 static size_t put_each(struct cli_table *t, struct json_value result, const char *key,

@@ -1,5 +1,6 @@
 #include "server/backup/backup_parts.h"
 
+#include "base/disk.h"
 #include "base/json.h"
 #include "base/mem.h"
 #include "server/snapshot/archive.h"
@@ -239,7 +240,7 @@ done:
 enum shoal_err backup_parts_fetch(const struct backup_parts *parts, struct backup_store *store,
                                   const char *path, const atomic_bool *cancel, struct errbuf *why)
 {
-    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, DISK_FILE_MODE);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "wb");
     if (file == NULL) {
         const enum shoal_err failure = err_errno(why, errno, "%s", path);

@@ -76,12 +76,10 @@ void address_book_merge(struct address_book *b, struct json_value object, uint64
         return;
     }
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &entry);) {
-        struct json_value member;
         struct slice text;
         uint64_t left_ms = 0;
-        if (json_get(entry, "address", &member) && json_string(member, &text) &&
-            text.len < ADDRESS_MAX && json_get_u64(entry, "left_ms", &left_ms) &&
-            left_ms <= ADDRESS_BOOK_KEEP_MS) {
+        if (json_get_string(entry, "address", &text) && text.len < ADDRESS_MAX &&
+            json_get_u64(entry, "left_ms", &left_ms) && left_ms <= ADDRESS_BOOK_KEEP_MS) {
             struct address address = { .text = "" };
             memcpy(address.text, text.data, text.len);
             /* The way here took time. Without the discount, an echo would renew an entry. */

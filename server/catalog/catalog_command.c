@@ -185,12 +185,6 @@ done:
 
 /* --- applying ------------------------------------------------------------------------------- */
 
-static bool get_string(struct json_value v, const char *key, struct slice *out)
-{
-    struct json_value member;
-    return json_get(v, key, &member) && json_string(member, out);
-}
-
 static uint32_t get_u32(struct json_value v, const char *key)
 {
     struct json_value member;
@@ -300,7 +294,7 @@ static enum shoal_err apply_create(struct catalog_map *m, struct json_value v, b
     struct catalog_create c = { .shards_len = get_u32(v, "shards"), .restored = restored };
     struct json_value keyed;
     c.replicas_len = get_u32(v, "replicas"); /* earlier versions leave out a single one */
-    if (!get_string(v, "name", &c.name) || !json_get(v, "keyed", &keyed) ||
+    if (!json_get_string(v, "name", &c.name) || !json_get(v, "keyed", &keyed) ||
         !json_bool(keyed, &c.keyed)) {
         return err_set(why, SHOAL_EPROTO, "the create command lacks its name or \"keyed\"");
     }
@@ -358,7 +352,7 @@ static enum shoal_err apply_update(struct catalog_map *m, struct json_value v, u
 {
     struct catalog_update u = { .replicas_len = get_u32(v, "replicas") };
     struct json_value revision;
-    if (!get_string(v, "name", &u.name) || !json_get(v, "revision", &revision) ||
+    if (!json_get_string(v, "name", &u.name) || !json_get(v, "revision", &revision) ||
         !json_u64(revision, &u.revision)) {
         return err_set(why, SHOAL_EPROTO, "the update command lacks its name or revision");
     }
@@ -383,7 +377,7 @@ done:
 static enum shoal_err apply_delete(struct catalog_map *m, struct json_value v, struct errbuf *why)
 {
     struct slice name;
-    if (!get_string(v, "name", &name)) {
+    if (!json_get_string(v, "name", &name)) {
         return err_set(why, SHOAL_EPROTO, "the delete command lacks its name");
     }
     struct json_value member;
@@ -407,7 +401,7 @@ static enum shoal_err apply_install(struct catalog_map *m, struct json_value v, 
     struct slice name;
     struct json_value member;
     uint64_t replaces = 0;
-    if (!get_string(v, "pending", &pending) || !get_string(v, "name", &name) ||
+    if (!json_get_string(v, "pending", &pending) || !json_get_string(v, "name", &name) ||
         !json_get(v, "replaces", &member) || !json_u64(member, &replaces)) {
         return err_set(why, SHOAL_EPROTO, "the install command lacks its names");
     }
@@ -513,7 +507,7 @@ enum shoal_err catalog_command_apply(struct catalog_map *m, struct slice command
         json_free(doc);
         return SHOAL_OK; /* it was applied, and whoever asked did not hear of it */
     }
-    (void)get_string(v, "do", &what);
+    (void)json_get_string(v, "do", &what);
     if (catalog_ledger_is_command(what)) {
         rc = catalog_ledger_apply(m, v, why);
         json_free(doc);

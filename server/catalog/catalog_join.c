@@ -53,20 +53,7 @@ struct join {
     bool stays;
 };
 
-static bool get_string(struct json_value v, const char *key, struct slice *out)
-{
-    struct json_value member;
-    return json_get(v, key, &member) && json_string(member, out);
-}
-
-static bool is_set(struct json_value v, const char *key)
-{
-    struct json_value member;
-    bool is_so = false;
-    return json_get(v, key, &member) && json_bool(member, &is_so) && is_so;
-}
-
-static enum shoal_err refuse_name(struct slice name, struct errbuf *why)
+enum shoal_err catalog_join_refuse_name(struct slice name, struct errbuf *why)
 {
     return err_set(why, SHOAL_ECONFLICT,
                    "another node is called \"%.*s\"; give this one a --name of its own, or "
@@ -79,7 +66,7 @@ static enum shoal_err rename_node(struct catalog_map *m, size_t at, struct slice
 {
     for (size_t i = 0; i < m->nodes_len; i++) {
         if (i != at && slice_is(name, m->nodes[i].name)) {
-            return refuse_name(name, why);
+            return catalog_join_refuse_name(name, why);
         }
     }
     char *copy = mem_strndup(name.data, name.len);
@@ -110,7 +97,7 @@ static enum shoal_err admit(struct catalog_map *m, const struct join *j, uint64_
             return come_back(m, i, j, why);
         }
         if (slice_is(j->name, m->nodes[i].name)) {
-            return refuse_name(j->name, why);
+            return catalog_join_refuse_name(j->name, why);
         }
     }
     if (m->nodes_len == CATALOG_NODES_MAX) {
@@ -127,12 +114,12 @@ static enum shoal_err admit(struct catalog_map *m, const struct join *j, uint64_
 enum shoal_err catalog_join_apply(struct catalog_map *m, struct json_value command, uint64_t *value,
                                   struct errbuf *why)
 {
-    struct join j = { .can_seat = is_set(command, "can_seat"),
-                      .renames = is_set(command, "renames"),
-                      .stays = is_set(command, "stays") };
-    if (!get_string(command, "name", &j.name) || j.name.len == 0 || j.name.len > CATALOG_NAME_MAX ||
-        !get_string(command, "identity", &j.identity) || j.identity.len == 0 ||
-        !get_string(command, "url", &j.url)) {
+    struct join j = { .can_seat = json_is_true(command, "can_seat"),
+                      .renames = json_is_true(command, "renames"),
+                      .stays = json_is_true(command, "stays") };
+    if (!json_get_string(command, "name", &j.name) || j.name.len == 0 ||
+        j.name.len > CATALOG_NAME_MAX || !json_get_string(command, "identity", &j.identity) ||
+        j.identity.len == 0 || !json_get_string(command, "url", &j.url)) {
         return err_set(why, SHOAL_EPROTO, "the join command lacks its name, identity or address");
     }
     const enum shoal_err rc = admit(m, &j, value, why);

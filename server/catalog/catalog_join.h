@@ -8,5 +8,7 @@
 /* *value is the node's id. */
 enum shoal_err catalog_join_apply(struct catalog_map *m, struct json_value command, uint64_t *value,
                                   struct errbuf *why);
+/* Returns SHOAL_ECONFLICT, with advice for a node whose name another one has. */
+enum shoal_err catalog_join_refuse_name(struct slice name, struct errbuf *why);
 
 #endif

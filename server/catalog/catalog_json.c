@@ -281,18 +281,6 @@ static bool get_u64(struct json_value v, const char *key, uint64_t max, uint64_t
     return json_get(v, key, &member) && json_u64(member, out) && *out <= max;
 }
 
-static bool get_bool(struct json_value v, const char *key, bool *out)
-{
-    struct json_value member;
-    return json_get(v, key, &member) && json_bool(member, out);
-}
-
-static bool get_string(struct json_value v, const char *key, struct slice *out)
-{
-    struct json_value member;
-    return json_get(v, key, &member) && json_string(member, out);
-}
-
 bool catalog_replicas_parse(struct json_value shard, struct catalog_shard *out)
 {
     struct json_value list;
@@ -313,12 +301,12 @@ bool catalog_replicas_parse(struct json_value shard, struct catalog_shard *out)
         if (out->replicas_len == CATALOG_REPLICAS_MAX || !get_u64(v, "node", UINT64_MAX, &r.node) ||
             !get_u64(v, "member", out->members, &r.member) || r.member == 0 ||
             (!is_short &&
-             (!get_bool(v, "joined", &r.joined) || !get_bool(v, "leaves", &r.leaves))) ||
+             (!json_get_bool(v, "joined", &r.joined) || !json_get_bool(v, "leaves", &r.leaves))) ||
             catalog_shard_on(out, r.node) != NULL) {
             return false;
         }
-        (void)get_bool(v, "comes", &r.comes); /* came later than the others, as the next */
-        (void)get_bool(v, "is_gone", &r.is_gone);
+        (void)json_get_bool(v, "comes", &r.comes); /* came later than the others, as the next */
+        (void)json_get_bool(v, "is_gone", &r.is_gone);
         out->replicas[out->replicas_len++] = r;
     }
     return out->replicas_len > 0;
@@ -333,7 +321,7 @@ static bool parse_shards(struct json_value list, struct catalog_shard *shards, s
     for (struct json_iter it = json_iter(list); i < len && json_next(&it, NULL, &v); i++) {
         if (!get_u64(v, "id", UINT64_MAX, &shards[i].id) ||
             !catalog_replicas_parse(v, &shards[i]) ||
-            !get_bool(v, "restored", &shards[i].restored) ||
+            !json_get_bool(v, "restored", &shards[i].restored) ||
             (json_get(v, "key", &key) && catalog_key_read(key, &shards[i].key, NULL) != SHOAL_OK)) {
             return false;
         }
@@ -351,9 +339,10 @@ static enum shoal_err parse_collection(struct json_value v, struct catalog_map *
     struct catalog_create create = { 0 };
     uint64_t revision = 0;
     struct json_value shards;
-    if (!get_string(v, "name", &create.name) || !get_u64(v, "revision", UINT64_MAX, &revision) ||
+    if (!json_get_string(v, "name", &create.name) ||
+        !get_u64(v, "revision", UINT64_MAX, &revision) ||
         !catalog_parse_shape(v, &create.schema, &create.options) ||
-        !json_get(v, "shards", &shards) || !get_bool(v, "keyed", &create.keyed)) {
+        !json_get(v, "shards", &shards) || !json_get_bool(v, "keyed", &create.keyed)) {
         return SHOAL_ECORRUPT;
     }
     create.shards_len = json_len(shards);
@@ -383,15 +372,15 @@ static enum shoal_err parse_node(struct json_value v, struct catalog_map *m)
     struct slice name;
     struct slice identity;
     struct slice url;
-    if (!get_u64(v, "id", UINT64_MAX, &id) || !get_string(v, "name", &name) ||
-        !get_string(v, "identity", &identity) || !get_string(v, "url", &url) ||
+    if (!get_u64(v, "id", UINT64_MAX, &id) || !json_get_string(v, "name", &name) ||
+        !json_get_string(v, "identity", &identity) || !json_get_string(v, "url", &url) ||
         catalog_map_node(m, id) != NULL) {
         return SHOAL_ECORRUPT;
     }
     const enum shoal_err rc = catalog_map_add_node(m, id, name, identity, url);
     if (rc == SHOAL_OK) {
-        (void)get_bool(v, "leaves", &m->nodes[m->nodes_len - 1].leaves);
-        (void)get_bool(v, "can_seat", &m->nodes[m->nodes_len - 1].can_seat);
+        (void)json_get_bool(v, "leaves", &m->nodes[m->nodes_len - 1].leaves);
+        (void)json_get_bool(v, "can_seat", &m->nodes[m->nodes_len - 1].can_seat);
         catalog_plan_parse_marks(v, &m->nodes[m->nodes_len - 1]);
     }
     return rc;
@@ -428,7 +417,7 @@ static enum shoal_err parse_record(struct slice text, struct catalog_map *m, str
     if (rc != SHOAL_OK) {
         goto done;
     }
-    const bool named = get_string(json_root(doc), "name", &name);
+    const bool named = json_get_string(json_root(doc), "name", &name);
     assert(named && "parse_collection has found it");
     (void)named;
     struct catalog_collection *c = m->collections[catalog_map_place(m, name)];
@@ -473,7 +462,7 @@ static enum shoal_err parse_tenants(struct json_value root, struct catalog_map *
 static enum shoal_err parse_group(struct json_value root, struct catalog_map *m)
 {
     struct json_value v;
-    (void)get_bool(root, "can_grow", &m->can_grow);
+    (void)json_get_bool(root, "can_grow", &m->can_grow);
     const enum shoal_err rc = json_get(root, "catalog", &v) ? catalog_group_parse(v, &m->group)
                                                             : SHOAL_OK;
     (void)get_u64(root, "cluster", UINT64_MAX, &m->cluster);

@@ -13,7 +13,7 @@
 #define SHARD_JUMP (UINT64_C(1) << 16)
 #define MEMBER_JUMP 100u
 
-static bool is_lost(const struct catalog_recovery *r, uint64_t node)
+bool catalog_recovery_is_lost(const struct catalog_recovery *r, uint64_t node)
 {
     bool found = false;
     for (size_t i = 0; i < r->lost_len && !found; i++) {
@@ -26,7 +26,7 @@ static bool is_touched(const struct catalog_recovery *r, const struct catalog_sh
 {
     bool found = false;
     for (size_t i = 0; i < shard->replicas_len && !found; i++) {
-        found = is_lost(r, shard->replicas[i].node);
+        found = catalog_recovery_is_lost(r, shard->replicas[i].node);
     }
     return found;
 }
@@ -47,7 +47,7 @@ static struct quorum count(const struct catalog_recovery *r, const struct catalo
         const struct catalog_replica *replica = &shard->replicas[i];
         const bool votes = after ? !replica->leaves : !replica->comes;
         q.voters += votes;
-        q.survivors += votes && !replica->is_gone && !is_lost(r, replica->node);
+        q.survivors += votes && !replica->is_gone && !catalog_recovery_is_lost(r, replica->node);
     }
     return q;
 }
@@ -71,7 +71,7 @@ static enum shoal_err plan_shard(const struct catalog_recovery *r,
     for (size_t i = 0; i < shard->replicas_len && *is_stuck; i++) {
         const struct catalog_replica *replica = &shard->replicas[i];
         struct replica_position position = { 0 };
-        if (replica->is_gone || is_lost(r, replica->node)) {
+        if (replica->is_gone || catalog_recovery_is_lost(r, replica->node)) {
             continue;
         }
         const enum shoal_err rc = ask(arg, replica->node, shard->id, &position, why);
@@ -232,7 +232,7 @@ static bool keep_heir(struct catalog_shard *shard, const struct catalog_recovery
     for (size_t i = 0; i < shard->replicas_len; i++) {
         struct catalog_replica *replica = &shard->replicas[i];
         const bool is_heir = replica->member == heir && !replica->is_gone &&
-                             !is_lost(r, replica->node);
+                             !catalog_recovery_is_lost(r, replica->node);
         replica->comes = false;
         replica->leaves = !is_heir;
         replica->is_gone = !is_heir;
@@ -315,7 +315,7 @@ static enum shoal_err found_group(struct catalog_map *m, const struct catalog_re
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "the last map came from an earlier version, and does not name its cluster");
     }
-    if (catalog_map_node(m, r->founder) == NULL || is_lost(r, r->founder)) {
+    if (catalog_map_node(m, r->founder) == NULL || catalog_recovery_is_lost(r, r->founder)) {
         return refuse_changed(why);
     }
     const uint64_t member = m->group.seats.members + MEMBER_JUMP;
@@ -337,7 +337,7 @@ static bool expel_lost(struct catalog_map *m, const struct catalog_recovery *r)
     bool some_stay = false;
     for (size_t i = 0; i < m->nodes_len; i++) {
         struct catalog_node *n = &m->nodes[i];
-        if (is_lost(r, n->id)) {
+        if (catalog_recovery_is_lost(r, n->id)) {
             n->leaves = true;
             n->is_lost = true;
             expel(m, n->identity);

@@ -51,6 +51,8 @@ struct catalog_recovery {
     struct recovery_shard *shards; /* those that have lost their majority */
 };
 
+bool catalog_recovery_is_lost(const struct catalog_recovery *r, uint64_t node);
+
 /* Asks a surviving node about its replica. An error ends the planning. */
 typedef enum shoal_err recovery_ask_fn(void *arg, uint64_t node, uint64_t shard,
                                        struct replica_position *out, struct errbuf *why);

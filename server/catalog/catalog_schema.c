@@ -39,12 +39,6 @@ static bool get_u32(struct json_value v, const char *key, uint32_t *out)
     return ok;
 }
 
-static bool get_string(struct json_value v, const char *key, struct slice *out)
-{
-    struct json_value member;
-    return json_get(v, key, &member) && json_string(member, out);
-}
-
 /* 0..1 */
 static bool get_share(struct json_value v, const char *key, float *out)
 {
@@ -55,22 +49,16 @@ static bool get_share(struct json_value v, const char *key, float *out)
     return ok;
 }
 
-static bool get_bool(struct json_value v, const char *key, bool *out)
-{
-    struct json_value member;
-    return json_get(v, key, &member) && json_bool(member, out);
-}
-
 static bool parse_options(struct json_value v, struct space_options *o)
 {
     struct slice kind;
     struct slice codec;
-    return get_string(v, "index", &kind) && index_kind_parse(kind, &o->index) == SHOAL_OK &&
-           get_string(v, "codec", &codec) && index_codec_parse(codec, &o->codec) == SHOAL_OK &&
+    return json_get_string(v, "index", &kind) && index_kind_parse(kind, &o->index) == SHOAL_OK &&
+           json_get_string(v, "codec", &codec) && index_codec_parse(codec, &o->codec) == SHOAL_OK &&
            get_u32(v, "m", &o->m) && get_u32(v, "ef_construction", &o->ef_construction) &&
            get_u32(v, "tenant_m", &o->tenant_m) && get_u32(v, "nlist", &o->nlist) &&
            get_u32(v, "ef", &o->ef) && get_u32(v, "nprobe", &o->nprobe) &&
-           get_share(v, "recall_target", &o->recall_target) && get_bool(v, "idf", &o->idf);
+           get_share(v, "recall_target", &o->recall_target) && json_get_bool(v, "idf", &o->idf);
 }
 
 bool catalog_parse_shape(struct json_value v, struct schema *schema, struct shard_options *options)

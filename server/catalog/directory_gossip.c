@@ -52,12 +52,11 @@ enum shoal_err directory__print_gossip(struct directory *d, struct buf *out)
 static enum shoal_err read_gossip(struct directory *d, struct slice json, struct partner *from)
 {
     struct json_doc *doc = NULL;
-    struct json_value member;
     if (json_parse(json, &doc, NULL) != SHOAL_OK) {
         return SHOAL_EPROTO;
     }
     (void)json_get_u64(json_root(doc), "epoch", &from->epoch);
-    (void)(json_get(json_root(doc), "is_blank", &member) && json_bool(member, &from->is_blank));
+    (void)json_get_bool(json_root(doc), "is_blank", &from->is_blank);
     mutex_lock(&d->mutex);
     address_book_merge(&d->book, json_root(doc), clock_mono_ns(d->config.clock));
     mutex_unlock(&d->mutex);

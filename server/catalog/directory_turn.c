@@ -49,13 +49,6 @@ bool directory__is_turn(struct slice command)
            memmem(command.data, command.len, mark, strlen(mark)) != NULL;
 }
 
-static bool is_set(struct json_value v, const char *key)
-{
-    struct json_value member;
-    bool set = false;
-    return json_get(v, key, &member) && json_bool(member, &set) && set;
-}
-
 enum shoal_err directory__give_turn(struct directory *d, struct catalog *c, struct slice command,
                                     uint64_t *value, struct errbuf *why)
 {
@@ -65,7 +58,8 @@ enum shoal_err directory__give_turn(struct directory *d, struct catalog *c, stru
         return rc;
     }
     const struct json_value v = json_root(doc);
-    struct turn_request request = { .has_it = is_set(v, "has_it"), .ends = is_set(v, "ends") };
+    struct turn_request request = { .has_it = json_is_true(v, "has_it"),
+                                    .ends = json_is_true(v, "ends") };
     const bool is_whole = json_get_u64(v, "what", &request.what) &&
                           json_get_u64(v, "who", &request.who);
     json_free(doc);

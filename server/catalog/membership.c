@@ -1,6 +1,7 @@
 #include "server/catalog/membership.h"
 
 #include "server/catalog/catalog_group.h"
+#include "server/catalog/catalog_join.h"
 #include "server/catalog/catalog_mend.h"
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
@@ -66,10 +67,7 @@ static enum membership_step join_anew(struct membership *ms, const struct catalo
     /* One that has answered once is no lost disk, whenever it restarts. */
     ms->has_namesake = ms->has_namesake || answers(ms, namesake);
     if (ms->has_namesake) {
-        (void)err_set(why, SHOAL_ECONFLICT,
-                      "another node is called \"%s\"; give this one a --name of its own, or take "
-                      "that one out by `shoal cluster remove`",
-                      ms->name);
+        (void)catalog_join_refuse_name(slice_from_str(ms->name), why);
         return MEMBERSHIP_WAIT;
     }
     ms->silent_ns = ms->silent_ns == 0 ? now_ns : ms->silent_ns;

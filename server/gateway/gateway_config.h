@@ -9,9 +9,9 @@
 
 #include <stdatomic.h>
 
-/* All outlive the gateway. */
 struct catalog_seat;
 
+/* All outlive the gateway. */
 struct gateway_config {
     struct catalog_seat *seat; /* NULL: this process has no data */
     struct directory *directory;

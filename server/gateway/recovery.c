@@ -37,15 +37,6 @@ static struct address address_of(struct directory *d, const struct catalog_node 
 
 /* --- the plan --------------------------------------------------------------------------------- */
 
-bool recovery_is_lost(const struct recovery *r, uint64_t node)
-{
-    bool found = false;
-    for (size_t i = 0; i < r->plan.lost_len && !found; i++) {
-        found = r->plan.lost[i] == node;
-    }
-    return found;
-}
-
 static void find_lost(struct gateway *g, const struct query_context *ctx, struct recovery *r)
 {
     bool is_heard[CATALOG_NODES_MAX] = { false };
@@ -73,7 +64,7 @@ static bool may_elect(const struct recovery *r)
     const struct catalog_shard *seats = &r->map->group.seats;
     size_t lost = 0;
     for (size_t i = 0; i < seats->replicas_len; i++) {
-        lost += recovery_is_lost(r, seats->replicas[i].node);
+        lost += catalog_recovery_is_lost(&r->plan, seats->replicas[i].node);
     }
     return lost * 2 <= seats->replicas_len;
 }
@@ -84,7 +75,8 @@ static uint64_t choose_founder(struct directory *d, const struct recovery *r)
     uint64_t founder = 0;
     for (size_t i = 0; i < r->map->nodes_len; i++) {
         const struct catalog_node *n = &r->map->nodes[i];
-        if (!recovery_is_lost(r, n->id) && (founder == 0 || directory_is_self(d, n))) {
+        if (!catalog_recovery_is_lost(&r->plan, n->id) &&
+            (founder == 0 || directory_is_self(d, n))) {
             founder = n->id;
         }
     }
@@ -94,10 +86,8 @@ static uint64_t choose_founder(struct directory *d, const struct recovery *r)
 static enum shoal_err check_catalog(struct directory *d, const struct query_context *ctx,
                                     struct recovery *r, struct errbuf *why)
 {
-    const uint64_t until_ns = clock_mono_ns(ctx->clock) +
-                              (may_elect(r) ? ELECTION_MS : NO_ELECTION_MS) * NS_PER_MS;
-    if (directory_confirm(d, until_ns < ctx->deadline_ns ? until_ns : ctx->deadline_ns, NULL) ==
-        SHOAL_OK) {
+    const uint64_t until_ns = within(ctx, may_elect(r) ? ELECTION_MS : NO_ELECTION_MS);
+    if (directory_confirm(d, until_ns, NULL) == SHOAL_OK) {
         return SHOAL_OK;
     }
     if (clock_mono_ns(ctx->clock) >= ctx->deadline_ns) {

@@ -29,7 +29,6 @@ void recovery_release(struct recovery *r);
 bool recovery_is_needed(const struct recovery *r);
 /* Returns the first shard that has no survivor, or NULL. */
 const struct recovery_shard *recovery_find_empty(const struct recovery *r);
-bool recovery_is_lost(const struct recovery *r, uint64_t node);
 
 /* Returns when each recovered shard takes writes. After SHOAL_ETIMEOUT it goes on by itself. */
 SHOAL_MUST_CHECK enum shoal_err recovery_run(struct gateway *g, const struct query_context *ctx,

@@ -63,12 +63,10 @@ enum shoal_err node_position_answer(struct node *n, struct slice argument, uint6
 static bool read_position(struct slice json, struct replica_position *out)
 {
     struct json_doc *doc = NULL;
-    struct json_value member;
     const bool is_read = json_parse(json, &doc, NULL) == SHOAL_OK &&
                          json_get_u64(json_root(doc), "term", &out->term) &&
                          json_get_u64(json_root(doc), "index", &out->index) &&
-                         json_get(json_root(doc), "is_led", &member) &&
-                         json_bool(member, &out->is_led);
+                         json_get_bool(json_root(doc), "is_led", &out->is_led);
     json_free(doc);
     return is_read;
 }

@@ -174,17 +174,11 @@ static bool get_u32(struct json_value v, const char *key, uint32_t *out)
     return fits;
 }
 
-static bool get_string(struct json_value v, const char *key, struct slice *out)
-{
-    struct json_value member;
-    return json_get(v, key, &member) && json_string(member, out);
-}
-
 static bool get_kind(struct json_value v, enum vector_kind *out)
 {
     struct slice name;
     int kind = 0;
-    if (!get_string(v, "kind", &name)) {
+    if (!json_get_string(v, "kind", &name)) {
         return false;
     }
     while (kind < VECTOR_KINDS && !slice_is(name, kind_names[kind])) {
@@ -219,11 +213,11 @@ bool space_parse(struct json_value v, struct space *out)
     struct json_value gone;
     bool is_gone = false;
     *out = (struct space){ .dim = 0 };
-    if (!get_string(v, "name", &name) || name.len > SPACE_NAME_MAX ||
+    if (!json_get_string(v, "name", &name) || name.len > SPACE_NAME_MAX ||
         memchr(name.data, '\0', name.len) != NULL || !get_kind(v, &out->kind) ||
         !get_element(v, &out->element) || !get_since(v, &out->since) ||
         !get_u32(v, "dim", &out->dim) || out->dim == 0 || out->dim > VECTOR_DIM_MAX ||
-        !get_string(v, "distance", &distance) ||
+        !json_get_string(v, "distance", &distance) ||
         distance_parse(distance, &out->distance) != SHOAL_OK || !json_get(v, "gone", &gone) ||
         !json_bool(gone, &is_gone)) {
         return false;

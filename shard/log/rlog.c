@@ -260,6 +260,22 @@ static bool disk_hangs(struct rlog *log)
     return hangs;
 }
 
+/* Waits for the answer to a request, and lets go of `w`. `begun` is what handing the request over
+ * returned. */
+static enum shoal_err await_answer(struct rlog *log, struct waiting *w, enum shoal_err begun,
+                                   uint64_t deadline_ns, uint64_t *index,
+                                   struct rlog_result *result, struct errbuf *why)
+{
+    enum shoal_err rc = begun;
+    if (rc != SHOAL_OK) {
+        waiting_leave(w); /* There is no callback to do so. */
+    } else {
+        rc = waiting_result(w, log->clock, deadline_ns, index, result, why);
+    }
+    waiting_leave(w);
+    return rc;
+}
+
 enum shoal_err rlog_propose_wait(struct rlog *log, struct slice data, enum rlog_until until,
                                  uint64_t deadline_ns, uint64_t *index, struct rlog_result *result,
                                  struct errbuf *why)
@@ -271,12 +287,7 @@ enum shoal_err rlog_propose_wait(struct rlog *log, struct slice data, enum rlog_
         return SHOAL_ENOMEM;
     }
     enum shoal_err rc = propose(log, data, until, waiting_answer, w, &w->committed);
-    if (rc != SHOAL_OK) {
-        waiting_leave(w); /* there is no callback to do so */
-    } else {
-        rc = waiting_result(w, log->clock, deadline_ns, index, result, why);
-    }
-    waiting_leave(w);
+    rc = await_answer(log, w, rc, deadline_ns, index, result, why);
     if (rc == SHOAL_EBUSY && disk_hangs(log)) {
         return err_set(why, rc, "the disk of the log has not answered for %u s; repeat later",
                        RLOG_HANG_MS / 1000);
@@ -308,16 +319,10 @@ enum shoal_err rlog_read_wait(struct rlog *log, uint64_t deadline_ns, struct err
     if (w == NULL) {
         return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = rlog_read(log, waiting_answer, w);
-    if (rc != SHOAL_OK) {
-        waiting_leave(w); /* there is no callback to do so */
-    } else {
-        uint64_t index = 0;
-        struct rlog_result result = { .rc = SHOAL_OK };
-        rc = waiting_result(w, log->clock, deadline_ns, &index, &result, why);
-    }
-    waiting_leave(w);
-    return rc;
+    uint64_t index = 0;
+    struct rlog_result result = { .rc = SHOAL_OK };
+    const enum shoal_err rc = rlog_read(log, waiting_answer, w);
+    return await_answer(log, w, rc, deadline_ns, &index, &result, why);
 }
 
 enum shoal_err rlog_set_members(struct rlog *log, const uint64_t *voters, size_t voters_len,
@@ -370,15 +375,10 @@ enum shoal_err rlog_force_alone(struct rlog *log, uint64_t former_max, uint64_t 
     if (w == NULL) {
         return SHOAL_ENOMEM;
     }
+    uint64_t index = 0;
+    struct rlog_result result = { .rc = SHOAL_OK };
     enum shoal_err rc = begin_force(log, former_max, w);
-    if (rc != SHOAL_OK) {
-        waiting_leave(w); /* there is no callback to do so */
-    } else {
-        uint64_t index = 0;
-        struct rlog_result result = { .rc = SHOAL_OK };
-        rc = waiting_result(w, log->clock, deadline_ns, &index, &result, why);
-    }
-    waiting_leave(w);
+    rc = await_answer(log, w, rc, deadline_ns, &index, &result, why);
     return rc == SHOAL_OK ? rc
                           : err_set(why, rc, "group %" PRIu64 " does not go on alone yet: %s",
                                     log->config.group, err_text(rc));

@@ -210,6 +210,24 @@ static void test_numbers_are_strict_by_kind(void **state)
     json_free(doc);
 }
 
+static void test_members_are_read_by_their_kind(void **state)
+{
+    (void)state;
+    struct json_doc *doc = parse("{\"yes\":true,\"no\":false,\"one\":1,\"text\":\"true\"}");
+    const struct json_value root = json_root(doc);
+    struct slice text = { 0 };
+    bool flag = true;
+    assert_false(json_get_bool(root, "one", &flag) || json_get_bool(root, "absent", &flag));
+    assert_true(flag);
+    assert_true(json_get_bool(root, "no", &flag) && !flag);
+    assert_false(json_get_string(root, "yes", &text) || json_get_string(root, "absent", &text));
+    assert_true(json_get_string(root, "text", &text) && slice_equal(text, SLICE_LIT("true")));
+    assert_true(json_is_true(root, "yes"));
+    assert_false(json_is_true(root, "no") || json_is_true(root, "one") ||
+                 json_is_true(root, "text") || json_is_true(root, "absent"));
+    json_free(doc);
+}
+
 static void test_members_are_found_and_walked(void **state)
 {
     (void)state;
@@ -348,6 +366,7 @@ int main(void)
         cmocka_unit_test(test_nesting_is_bounded),
         cmocka_unit_test(test_what_was_read_fits_into_what_is_written),
         cmocka_unit_test(test_numbers_are_strict_by_kind),
+        cmocka_unit_test(test_members_are_read_by_their_kind),
         cmocka_unit_test(test_members_are_found_and_walked),
         cmocka_unit_test(test_float_arrays),
         cmocka_unit_test(test_floats_print_shortest_and_read_back),

@@ -8,6 +8,7 @@ import tarfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import machines
 import pytest
 from s3 import Bucket
 from shoald import BIN, Shoald, processes, scaled, wait_for_copies
@@ -24,10 +25,7 @@ def shoal(server, *words):
 
 
 def until(server, holds):
-    deadline = time.monotonic() + scaled(60)
-    while not holds():
-        assert time.monotonic() < deadline, server.tail()
-        time.sleep(0.02)  # polls what the server does by itself
+    machines.until(holds, [server], seconds=60)
 
 
 def create(server, name, points=0, **settings):

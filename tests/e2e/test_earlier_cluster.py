@@ -8,7 +8,8 @@ import socket
 import tarfile
 import time
 
-from shoald import MODELS, SLOWDOWN, Shoald, scaled, wait_for_copies
+from machines import until
+from shoald import MODELS, SLOWDOWN, Shoald, wait_for_copies
 from test_clock_jumps import FAKETIME
 from test_earlier import differs
 
@@ -21,13 +22,6 @@ CAN_SET_CLOCK = FAKETIME is not None and SLOWDOWN == 1  # A sanitizer wants to b
 def unpack(name, folder):
     with tarfile.open(CLUSTERS / f"{name}.tar.xz") as archive:
         archive.extractall(folder, filter="data")
-
-
-def wait(condition, nodes):
-    deadline = time.monotonic() + scaled(60)
-    while not condition():
-        assert time.monotonic() < deadline, "\n\n".join(n.tail() for n in nodes)
-        time.sleep(0.05)  # polls the progress of other processes
 
 
 @contextlib.contextmanager
@@ -103,7 +97,7 @@ def test_a_cluster_opens_whole_and_goes_on(tmp_path):
     with opened(tmp_path, generator=",generator", env=env) as nodes:
         a, b, c = nodes
         for node in nodes:
-            wait(lambda node=node: is_whole(node, ["a", "b", "c"]), nodes)
+            until(lambda node=node: is_whole(node, ["a", "b", "c"]), nodes, seconds=60)
             check_answers(node, kept)
         check_rights(b, kept["keys"])
         info = c.ok("GET", "/collections/books")
@@ -139,7 +133,7 @@ def test_a_catalog_that_crashed_its_processes_opens_and_heals(tmp_path):
     names = ["a", "b", "c-new"]
     with opened(tmp_path, names) as nodes:
         a, b, c = nodes
-        wait(lambda: is_whole(c, names), nodes)
+        until(lambda: is_whole(c, names), nodes, seconds=60)
         assert [n["shards"] for n in c.ok("GET", "/v1/cluster")["nodes"]] == [2, 2, 2]
         assert ids(c) == list(range(100))
         wait_for_copies(nodes)

@@ -10,13 +10,13 @@ import functools
 import http.client
 import os
 import threading
-import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
-from shoald import BIN, MODELS, Beside, Shoald, scaled, wait_for_copies
+from machines import until
+from shoald import BIN, MODELS, Beside, Shoald, wait_for_copies
 from workload import Client, Documents, Points, Repeats
 
 PRESENT = str(BIN / "shoald")
@@ -32,10 +32,7 @@ needs_earlier = pytest.mark.skipif(IS_SHORT, reason="scripts/test_upgrade.sh run
 
 
 def wait(condition: Callable[[], Any], nodes: list[Shoald]) -> None:
-    deadline = time.monotonic() + scaled(120)
-    while not condition():
-        assert time.monotonic() < deadline, "\n\n".join(n.tail() for n in nodes)
-        time.sleep(0.05)  # polls the progress of other processes
+    until(condition, nodes, seconds=120)
 
 
 class Cluster:

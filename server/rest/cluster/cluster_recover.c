@@ -22,7 +22,7 @@ static void put_nodes(struct json_writer *w, const char *key, const struct recov
     const char *names[CATALOG_NODES_MAX];
     size_t len = 0;
     for (size_t i = 0; i < r->map->nodes_len; i++) {
-        if (recovery_is_lost(r, r->map->nodes[i].id) == lost) {
+        if (catalog_recovery_is_lost(&r->plan, r->map->nodes[i].id) == lost) {
             names[len++] = r->map->nodes[i].name;
         }
     }
@@ -79,7 +79,7 @@ static enum shoal_err check_named(const struct recovery *r, struct json_value na
 {
     for (size_t i = 0; i < r->map->nodes_len; i++) {
         const struct catalog_node *n = &r->map->nodes[i];
-        const bool is_lost = recovery_is_lost(r, n->id);
+        const bool is_lost = catalog_recovery_is_lost(&r->plan, n->id);
         if (is_lost != is_named(names, n->name)) {
             return err_set(why, SHOAL_ECONFLICT,
                            "node \"%s\" %s; nothing was changed. Look at the plan again", n->name,
@@ -153,7 +153,8 @@ static enum shoal_err recover_without(struct rest_call *call, uint64_t node, boo
 {
     struct recovery r;
     enum shoal_err rc = recovery_plan(call->gateway, &call->ctx, &r, &call->why);
-    *is_done = rc == SHOAL_OK && recovery_is_needed(&r) && recovery_is_lost(&r, node) &&
+    *is_done = rc == SHOAL_OK && recovery_is_needed(&r) &&
+               catalog_recovery_is_lost(&r.plan, node) &&
                (r.plan.founder != 0 || recovery_find_empty(&r) == NULL);
     if (*is_done) {
         rc = recover(call, &r, NULL);
