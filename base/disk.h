@@ -51,8 +51,8 @@ struct disk {
     void *arg;
 };
 
-/* The real file system. What it makes is its owner's alone, and make_dir calls disk_restrict for a
- * directory that exists. Static, thread-safe. */
+/* The real file system. Only the owner may use the files and directories that it creates, and
+ * make_dir calls disk_restrict for a directory that exists. Static, thread-safe. */
 const struct disk *disk_real(void);
 /* The real file system for what other users may read, such as models: the umask decides. */
 const struct disk *disk_shared(void);

@@ -273,8 +273,8 @@ static enum shoal_err open_parts(struct engine *e, const struct engine_config *c
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (config->transport !=
-        NULL) { /* Handshakes fail until its cluster is known, if it has one. */
+    /* Handshakes fail until the process knows its cluster, if it has one. */
+    if (config->transport != NULL) {
         atomic_store(&config->transport->node, identity_number(e->identity));
     }
     if ((config->roles & ENGINE_NODE) == 0) {
@@ -328,7 +328,7 @@ void engine_stop(struct engine *e)
     }
 }
 
-/* True: a handover is under way. */
+/* Returns whether a handover is under way. */
 static bool resign_once(struct engine *e)
 {
     bool is_under_way = e->node != NULL && node_resign(e->node);

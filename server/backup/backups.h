@@ -25,7 +25,7 @@
 struct backups;
 
 #define BACKUP_NAME_MAX 40
-/* What the operator of a cluster is told whose backups are detached. */
+/* An operator gets this advice while the cluster's backups are detached. */
 #define BACKUP_DETACHED_ADVICE                                                                    \
     "the store has the backups of another cluster, which stay \"latest\" and are not pruned. Go " \
     "on from them by `shoal snapshot restore latest`, take the store over by `shoal snapshot "    \
@@ -85,8 +85,8 @@ SHOAL_MUST_CHECK enum shoal_err backups_new(const struct backups_config *config,
 void backups_stop(struct backups *b);
 void backups_free(struct backups *b); /* NULL is fine */
 
-/* Waits for another one that is being made, anywhere. What it answers lies in the arena; *sent:
- * bytes that the store did not have. */
+/* Makes a backup, after waiting for one that any process is making. *out lies in the arena, and
+ * *sent counts the bytes that the store did not have. */
 SHOAL_MUST_CHECK enum shoal_err backups_create(struct backups *b,
                                                const struct backup_request *request,
                                                struct arena *arena, struct backup *out,

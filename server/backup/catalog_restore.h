@@ -14,7 +14,7 @@
 struct catalog_restore {
     struct directory *directory;
     const struct catalog_map *saved;
-    /* Of a later backup; NULL: there is none. A key that its tenant lacks there was revoked. */
+    /* The catalog of a later backup, or NULL. A key that its tenant lacks there was revoked. */
     const struct catalog_map *later;
     uint64_t deadline_ns;
     struct backup_report *report;
@@ -29,7 +29,7 @@ SHOAL_MUST_CHECK enum shoal_err catalog_restore_aliases(const struct catalog_res
 SHOAL_MUST_CHECK enum shoal_err catalog_restore_tenants(const struct catalog_restore *r,
                                                         struct errbuf *why);
 /* Looks at the saved keys that the cluster's tenants lack. With `adds` it gives them these keys,
- * which is safe only in a cluster that never had them. What stays out is noted in the report. */
+ * which is safe only in a cluster that never had them. The report notes the keys left out. */
 SHOAL_MUST_CHECK enum shoal_err catalog_restore_keys(const struct catalog_restore *r, bool adds,
                                                      struct errbuf *why);
 

@@ -23,7 +23,7 @@ static size_t find_oldest(const struct address_book *b)
     return oldest;
 }
 
-/* Of two statements about one process the later one counts. */
+/* If the book has an entry for the process already, the later of the two wins. */
 static void put(struct address_book *b, const struct address *address, uint64_t until_ns)
 {
     const uint64_t node = address_node(address->text);

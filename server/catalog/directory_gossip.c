@@ -129,7 +129,7 @@ static void hear_partner(struct directory *d, struct partner *p)
                                             : wire_read_json(transport_reply_bytes(reply), &arena,
                                                              &json, NULL);
     p->has_refused = rc == SHOAL_EPROTO;
-    /* What cannot be read counts as silence. */
+    /* An unreadable reply counts as silence. */
     p->has_answered = rc == SHOAL_OK && read_gossip(d, json, p) == SHOAL_OK;
     arena_release(&arena);
     transport_reply_free(reply);

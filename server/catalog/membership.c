@@ -64,7 +64,7 @@ static enum membership_step join_anew(struct membership *ms, const struct catalo
     if (namesake == NULL) {
         return join_as(ms, ms->name, command);
     }
-    /* One that has answered once is no lost disk, whenever it restarts. */
+    /* A namesake that has answered once is never taken for a lost disk, even while it restarts. */
     ms->has_namesake = ms->has_namesake || answers(ms, namesake);
     if (ms->has_namesake) {
         (void)catalog_join_refuse_name(slice_from_str(ms->name), why);

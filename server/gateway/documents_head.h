@@ -53,7 +53,7 @@ struct point_id documents_chunk_id(const uint64_t id[2]);
  * first, which becomes `head`. */
 void documents_place_ids(const struct collection *c, struct point_id head, struct point_id *ids,
                          size_t len);
-/* What versions up to commit 60f6744 made of such an id. */
+/* Returns the owner's id that versions up to commit 60f6744 made from such an id. */
 struct point_id documents_former_id(const struct collection *c, struct point_id id);
 
 struct documents_head {
@@ -81,7 +81,7 @@ SHOAL_MUST_CHECK enum shoal_err documents_head_fetch(const struct collection *c,
                                                      const struct slice *keys, size_t len,
                                                      struct documents_head *out,
                                                      struct errbuf *why);
-/* The same for a writer. Of two heads of a document, the one at its place hides the other. */
+/* Fetches heads for a writer. If a document has two heads, the one at `place` hides the other. */
 SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_at(
     const struct collection *c, enum documents_head_place place, const struct query_context *ctx,
     const struct slice *keys, size_t len, struct documents_head *out, struct errbuf *why);

@@ -9,7 +9,7 @@
 
 /* --- looking ---------------------------------------------------------------------------------- */
 
-/* Of all that is stored of a part, but its vectors. */
+/* Hashes all that is stored of a part, except its vectors. */
 static void hash_part(struct document_in *d)
 {
     struct hash64_stream h;

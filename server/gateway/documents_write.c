@@ -10,7 +10,7 @@
 
 /* When the same guards fail so often, the head that they name is hidden from the caller. */
 #define REFUSALS_MAX 16u
-/* Of a chunk in an op, beside its texts and its vector. */
+/* A chunk takes about so many bytes in an op, beside its texts and its vector. */
 #define CHUNK_BYTES 512u
 
 void documents_writer_init(struct documents_writer *w, const struct documents_batch *b,

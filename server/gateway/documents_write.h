@@ -73,7 +73,7 @@ size_t documents_bytes(const struct documents_batch *b, const struct document_in
 SHOAL_MUST_CHECK enum shoal_err documents_begin(struct documents_writer *w,
                                                 const struct document_unit *units, size_t len,
                                                 bool *is_done, struct errbuf *why);
-/* The same for deleting. Units that need several ops are only marked as unfinished. */
+/* Deletes the units by one op. Those that need several ops are only marked as unfinished. */
 SHOAL_MUST_CHECK enum shoal_err documents_begin_delete(struct documents_writer *w,
                                                        const struct document_unit *units,
                                                        size_t len, bool *is_done,

@@ -3,8 +3,8 @@
  *
  * What the map does not have is no leftover by that alone: it may be of a catalog that was lost,
  * and then it is all that is left of a collection. So the data directory remembers the cluster by
- * its id. Of the same cluster the map tells for certain: ids of shards are never given twice, so
- * one below the next that it does not have was deleted. A catalog with one copy may have been lost
+ * its id. A map of that cluster is reliable: shard ids are never given twice, so a shard that the
+ * map lacks, with an id below the next one, was deleted. A catalog with one copy may have been lost
  * and begun anew under the same id, so by that one nothing is removed. */
 #include "base/log.h"
 #include "server/node/node_private.h"

@@ -11,7 +11,7 @@ enum replica_opening replica_rule_open(const struct catalog_shard *shard, uint64
                                        const struct replica_files *files)
 {
     const struct catalog_replica *own = catalog_shard_on(shard, node);
-    /* One that came from another node has had a log since. Of the others only log.mdb tells. */
+    /* A replica that came from another node must have had a log. For others only log.mdb tells. */
     const bool had_log = !own->comes &&
                          ((own->joined && !own->leaves) || shard->id < files->lost_below);
     if (shard->replicas_len == 1) {

@@ -340,8 +340,8 @@ static bool is_pulled(const struct listed_model *file, struct listed_model *out)
     return has_file;
 }
 
-/* One try. What has come stays, and the next one goes on there. `is_new`: the store did not have
- * the model at the start, so a file that it has now was fetched by another process and will do. */
+/* Tries the download once; the next try resumes it. With `is_new` the store did not have the model
+ * at the start, so a file that it has now was fetched by another process and will do. */
 static enum shoal_err pull(struct shelf *s, struct shelf_model *m, bool is_new)
 {
     char dir[DISK_PATH_MAX];

@@ -30,7 +30,7 @@ static bool may_inherit(const struct rlog_core *c, uint64_t id)
     return id != c->config.node && raft_ids_have(&c->members.voters, id);
 }
 
-/* Of those that answer, the one with the most entries; 0: there is none. */
+/* Returns the answering member with the most entries, or 0 if there is none. */
 static uint64_t choose_heir(const struct rlog_core *c)
 {
     const struct rlog_handover *h = &c->handover;

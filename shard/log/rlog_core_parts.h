@@ -85,7 +85,7 @@ void rlog__answer(struct rlog_core *c, struct rlog_proposal *p, enum shoal_err r
 void rlog__answer_all(struct rlog_core *c, struct rlog_list *l, enum shoal_err rc);
 void rlog__tell(struct rlog_core *c, enum rlog_news news, enum shoal_err rc,
                 const struct errbuf *why);
-/* What a proposal is refused with now; SHOAL_OK: it is not. */
+/* Returns the error that a proposal would be refused with now, or SHOAL_OK. */
 enum shoal_err rlog__refusal(const struct rlog_core *c, const struct raft_node_status *s);
 /* The group does nothing more. */
 void rlog__fail(struct rlog_core *c, enum shoal_err rc, const struct errbuf *why);
@@ -107,7 +107,7 @@ void rlog__write_after_cut(struct rlog_core *c, bool was_cut, uint64_t now_ns);
 
 /* What a worker does next, or a fetch. False: nothing. */
 bool rlog__next_work(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out);
-/* What a worker does next. False: nothing. */
+/* Gives a worker its next task, or returns false if there is none. */
 bool rlog__next_of_worker(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out);
 
 /* --- rlog_core_members.c ---------------------------------------------------------------------- */

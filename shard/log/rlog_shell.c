@@ -501,7 +501,7 @@ void rlog__rest(struct rlog *log)
     if (log->working && pool_withdraw(log->workers, &log->worker)) {
         log->working = false;
     }
-    /* What the machine has not been told yet would never end. */
+    /* Work that the state machine has not been given yet would never end, so it is dropped. */
     log->describing = log->describing && !log->to_describe;
     log->to_describe = false;
     log->fetching = log->fetching && log->fetch_data == NULL;
