@@ -42,7 +42,12 @@ static enum shoal_err ask_leader(struct shard *s, bool latest, uint64_t deadline
     const uint64_t most_ns = (latest ? LATEST_MS : LEADER_MS) * NS_PER_MS;
     const uint64_t wait_ns = s->config.group == NULL ? left : least(left / 2, most_ns);
     const uint64_t until_ns = clock_mono_ns(s->config.clock) + wait_ns;
-    if (s->rlog == NULL || rlog_read_wait(s->rlog, until_ns, why) != SHOAL_OK) {
+    const enum shoal_err rc = s->rlog == NULL ? SHOAL_ENOTLEADER
+                                              : rlog_read_wait(s->rlog, until_ns, why);
+    if (rc == SHOAL_ETIMEOUT && s->config.group == NULL) { /* There is no other replica to ask. */
+        return err_set(why, rc, "the deadline passed while earlier writes were applied");
+    }
+    if (rc != SHOAL_OK) {
         return err_set(why, SHOAL_ENOTLEADER, "this replica has not caught up with the others yet");
     }
     atomic_store(&s->has_caught_up, true);

@@ -147,6 +147,33 @@ static void test_a_write_that_is_too_slow_leaves_no_entry(void **state)
     assert_int_equal(last_index(r), before + 1);
 }
 
+/* Runs while the state is locked, so the entry that it commits cannot be applied. */
+static enum shoal_err write_behind_an_entry(void *arg, struct store_txn *txn, struct errbuf *why)
+{
+    struct rig *r = arg;
+    struct shard_answer a;
+    struct rlog_result result;
+    struct buf entry;
+    uint64_t index = 0;
+    (void)txn;
+    const struct op heavy = rig_filter_op(OP_DELETE, heavy_filter(), NULL);
+    const struct op light = rig_filter_op(OP_DELETE, "{}", NULL);
+    buf_init(&entry, RLOG_ENTRY_MAX);
+    assert_int_equal(op_encode(&entry, &light), SHOAL_OK);
+    const enum shoal_err rc = rlog_propose_wait(r->shard->rlog, buf_slice(&entry), RLOG_COMMITTED,
+                                                rig_deadline(), &index, &result, why);
+    buf_release(&entry);
+    return rc == SHOAL_OK ? write_by(r, &heavy, PAST_NS, NULL, &a) : rc;
+}
+
+static void test_a_shard_without_replicas_times_out_behind_its_log(void **state)
+{
+    struct rig *r = *state;
+    rig_upsert(r, point_id_num(1), 1, "");
+    assert_int_equal(store_write(state_store(r->shard->state), write_behind_an_entry, r, NULL),
+                     SHOAL_ETIMEOUT);
+}
+
 /* The filter of the last entry that has one. */
 static void expect_logged(struct rig *r, const char *filter)
 {
@@ -295,6 +322,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_RIG(test_each_kind_of_costly_filter_meets_the_deadline),
         WITH_RIG(test_a_write_that_is_too_slow_leaves_no_entry),
+        WITH_RIG(test_a_shard_without_replicas_times_out_behind_its_log),
         WITH_RIG(test_the_log_gets_the_ids_that_a_heavy_filter_finds),
         WITH_RIG(test_a_point_that_changes_during_the_survey_is_asked_again),
         WITH_RIG(test_an_edit_out_of_proportion_is_refused_before_the_log),
