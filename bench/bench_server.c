@@ -13,7 +13,7 @@
  * is `name key=value ...`. */
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "bench/times.h"

@@ -3,12 +3,12 @@
 # shoal                  the command line, over both
 #
 # Which file goes where is said by its name: network_*.c only into the first, embedded.c and
-# embedded_*.c only into what carries the engine (network_*.c answers for them in the first), cli_*.c
-# and main_shoal.c only into the command line, everything else into the room's library.
+# embedded_*.c only into what carries the engine (network_*.c answers for them in the first), cli/
+# only into the command line, everything else into the room's library.
 
 file(GLOB network CONFIGURE_DEPENDS network_*.c)
 file(GLOB embedded CONFIGURE_DEPENDS embedded.c embedded_*.c)
-file(GLOB cli CONFIGURE_DEPENDS cli_*.c)
+file(GLOB cli CONFIGURE_DEPENDS cli/*.c)
 
 shoal_room(client
     DEPENDS extract wire base
@@ -54,12 +54,12 @@ include(ShoalPackage)
 
 set(parquet Shoal::parquet_face)
 if(SHOAL_PARQUET)
-    list(REMOVE_ITEM cli "${CMAKE_CURRENT_SOURCE_DIR}/cli_no_parquet.c")
+    list(REMOVE_ITEM cli "${CMAKE_CURRENT_SOURCE_DIR}/cli/no_parquet.c")
 else()
     set(parquet)
 endif()
 shoal_program(shoal
-    SOURCES main_shoal.c ${cli}
+    SOURCES ${cli}
     ROOMS client extract
     LINKS ${parquet})
 shoal_install(shoal "${CMAKE_INSTALL_BINDIR}")

@@ -21,9 +21,9 @@
 #include "server/backup/backups.h"
 #include "server/collection/strict_hold.h"
 #include "server/engine.h"
-#include "server/gateway/generators.h"
-#include "server/rest/core/rest.h"
-#include "server/rest/routes.h"
+#include "server/front/http/rest.h"
+#include "server/front/routes.h"
+#include "server/models/generators.h"
 #include "wire/transport.h"
 
 #include <pthread.h>

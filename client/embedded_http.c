@@ -3,7 +3,7 @@
  *
  * A connection is kept from one call to the next. Calls at the same time open more of them, of
  * which one is kept. */
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "client/handle.h"
 #include "client/hits.h"

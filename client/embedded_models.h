@@ -11,8 +11,8 @@
 
 #include "client/backend.h"
 #include "server/engine.h"
-#include "server/gateway/generators.h"
-#include "server/nng/front_nng.h"
+#include "server/front/nng/front_nng.h"
+#include "server/models/generators.h"
 
 struct embedded_models;
 

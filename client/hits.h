@@ -4,8 +4,8 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "base/json.h"
-#include "base/point_id.h"
+#include "base/json/json.h"
+#include "base/point/point_id.h"
 #include "client/shoal.h"
 
 /* The public struct first, so that one pointer serves for both. */

@@ -1,5 +1,5 @@
 /* Asking the server's limiter for others: two routes, with structs around them. */
-#include "base/json.h"
+#include "base/json/json.h"
 #include "client/handle.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef SHOAL_CLIENT_SHARD_KEY_H
 #define SHOAL_CLIENT_SHARD_KEY_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 
 /* "shard_key", unless the key is NULL or empty; a whole number is one, all else a text. */
 void shard_key_put(struct json_writer *w, const char *key);

@@ -1,5 +1,5 @@
 # PDFium. From deps/pdfium.sh: a shared library, which is installed beside shoal-extract. Its header
-# is our own (extract/pdfium.h).
+# is our own (extract/pdf/pdfium.h).
 include(FindPackageHandleStandardArgs)
 find_library(ShoalPdfium_LIBRARY NAMES pdfium HINTS "${SHOAL_PDFIUM_DIR}" PATH_SUFFIXES lib)
 find_package_handle_standard_args(ShoalPdfium REQUIRED_VARS ShoalPdfium_LIBRARY)

@@ -4,7 +4,7 @@
 # So no bug of a converter or its libraries is ever in the process that asks.
 
 set(caller extract.c pipe.c)
-file(GLOB converters CONFIGURE_DEPENDS *.c)
+file(GLOB_RECURSE converters CONFIGURE_DEPENDS *.c)
 list(TRANSFORM caller PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/")
 list(REMOVE_ITEM converters ${caller} "${CMAKE_CURRENT_SOURCE_DIR}/main_extract.c")
 

@@ -1,6 +1,6 @@
 #include "extract/encoding.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "extract/encoding_face.h"
 
 #include <ctype.h>

@@ -1,4 +1,4 @@
-/* Plain text, Markdown and HTML: what slm/document.h reads itself. */
+/* Plain text, Markdown and HTML: what text/document.h reads itself. */
 #include "extract/kind.h"
 
 #include <string.h>

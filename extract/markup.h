@@ -1,7 +1,7 @@
 /* Markup: the HTML that converters write, and where it is cut into parts.
  *
  * Texts are given as they are and escaped here. A newline in one is a line break that the author
- * made; lines that only wrap are joined by the converter. The reader of it (slm/document.h) knows
+ * made; lines that only wrap are joined by the converter. The reader of it (text/document.h) knows
  * besides the usual elements:
  *     <title>, <meta name="author|date|keywords|description|language" content="..">
  *     data-page="3", data-line="120" on any element: where in the file it stands, from there on;

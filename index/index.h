@@ -15,7 +15,7 @@
  *     index_open(config, mapped vectors, mapped bytes) -> struct index
  *     index_add_codes(index, config, mapped codes)
  *
- * An index is built from floats; packed_open (base/element.h) makes them of stored vectors.
+ * An index is built from floats; packed_open (base/point/element.h) makes them of stored vectors.
  * Searches read the vectors as they are stored.
  *
  * With codes, a search compares codes first, and then the best rows again by their vectors (it
@@ -34,8 +34,8 @@
 #ifndef SHOAL_INDEX_INDEX_H
 #define SHOAL_INDEX_INDEX_H
 
-#include "base/element.h"
 #include "base/err.h"
+#include "base/point/element.h"
 #include "base/slice.h"
 
 #include <stdatomic.h>
@@ -144,7 +144,7 @@ struct index_query {
 
 struct index_hit {
     uint32_t row; /* 0..rows-1 in stored order */
-    float score;  /* as base/distance.h defines it (euclid: the root is taken) */
+    float score;  /* as base/point/distance.h defines it (euclid: the root is taken) */
 };
 
 struct index;

@@ -6,7 +6,7 @@
 #ifndef SHOAL_INDEX_MAX_SIM_H
 #define SHOAL_INDEX_MAX_SIM_H
 
-#include "base/element.h"
+#include "base/point/element.h"
 
 /* Of query_len x dim floats and the first doc_len of `doc`, at least one each; those of cosine that
  * can be are normalised. */

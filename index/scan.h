@@ -8,8 +8,8 @@
 #ifndef SHOAL_INDEX_SCAN_H
 #define SHOAL_INDEX_SCAN_H
 
-#include "base/element.h"
 #include "base/err.h"
+#include "base/point/element.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -35,7 +35,7 @@ float topk_bound(const struct topk *t);
 /* Sorts the hits: best first, equal scores by row. Nothing may be pushed afterwards. */
 void topk_finish(struct topk *t);
 
-/* The score of the first of `rows`, as base/distance.h defines it. */
+/* The score of the first of `rows`, as base/point/distance.h defines it. */
 float scan_score(enum distance d, const float *query, struct packed rows);
 
 /* The similarity of the first of `rows`, which is higher when better: the dot product for cosine

@@ -17,7 +17,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "base/point_id.h"
+#include "base/point/point_id.h"
 #include "base/pool.h"
 #include "query/channel.h"
 #include "shard/field/schema.h"

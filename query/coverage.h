@@ -5,7 +5,7 @@
 #ifndef SHOAL_QUERY_COVERAGE_H
 #define SHOAL_QUERY_COVERAGE_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "query/collection.h"
 
 #include <stdbool.h>

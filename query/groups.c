@@ -1,6 +1,6 @@
 #include "query/groups.h"
 
-#include "query/plan_run.h"
+#include "query/plan/plan_run.h"
 #include "query/query_read.h"
 
 #include <assert.h>

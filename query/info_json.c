@@ -1,6 +1,6 @@
 #include "query/info_json.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 
 #include <stddef.h>
 

@@ -5,7 +5,7 @@
 #ifndef SHOAL_QUERY_MERGE_H
 #define SHOAL_QUERY_MERGE_H
 
-#include "base/distance.h"
+#include "base/point/distance.h"
 #include "shard/shard.h"
 
 #include <stddef.h>

@@ -1,6 +1,6 @@
 #include "query/own.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "query/own_id.h"
 #include "shard/field/json_path.h"

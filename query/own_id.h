@@ -15,7 +15,7 @@
 #ifndef SHOAL_QUERY_OWN_ID_H
 #define SHOAL_QUERY_OWN_ID_H
 
-#include "base/point_id.h"
+#include "base/point/point_id.h"
 #include "base/slice.h"
 
 #include <stdbool.h>

@@ -22,7 +22,7 @@
 #include "base/err.h"
 #include "query/collection.h"
 #include "query/coverage.h"
-#include "query/plan.h"
+#include "query/plan/plan.h"
 #include "shard/state/op.h"
 #include "wire/session.h"
 
@@ -60,7 +60,7 @@ struct query_context {
 /* A search by one vector, the simplest of plans. */
 struct query_search {
     uint32_t space;      /* number */
-    const float *vector; /* base/vectors.h */
+    const float *vector; /* base/point/vectors.h */
     uint32_t vector_len; /* its words, where the kind of the space leaves them open; else 0 */
     uint32_t k;          /* 1.. ; k + offset <= SEARCH_K_MAX */
     uint32_t offset;
@@ -203,7 +203,7 @@ SHOAL_MUST_CHECK enum shoal_err query_write(const struct collection *c,
                                             enum shard_until until, struct query_written *out,
                                             struct errbuf *why);
 /* As query_write with SHARD_VISIBLE. Each guard holds back the part of the shard that has its point
- * (base/shard_request.h). SHOAL_EEXISTS: a guard does not hold. */
+ * (base/point/shard_request.h). SHOAL_EEXISTS: a guard does not hold. */
 SHOAL_MUST_CHECK enum shoal_err query_write_guarded(const struct collection *c,
                                                     const struct query_context *ctx,
                                                     const struct op *op,

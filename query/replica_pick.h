@@ -16,8 +16,8 @@
 #ifndef SHOAL_QUERY_REPLICA_PICK_H
 #define SHOAL_QUERY_REPLICA_PICK_H
 
+#include "base/point/shard_request.h"
 #include "base/rand.h"
-#include "base/shard_request.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 #include "query/segments.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "query/fanout.h"
 
 static enum shoal_err keep(const struct query_context *ctx, const struct fanout *f,

@@ -1,6 +1,6 @@
 #include "query/shard_calls.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "query/info_json.h"
 #include "query/segments.h"
 

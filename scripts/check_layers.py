@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Refuses an #include or a call that goes against the direction of dependencies between the rooms.
 
-    base <- index <- shard <- query <- server;  wire, limit, slm, extract stand on base;
+    base <- index <- shard <- query <- server;  wire, limit, text, extract stand on base;
+    slm stands on text;
     client stands on wire, extract and slm, and in its embedded*.c on server as well
 
 Within server/ and shard/ the directories are ordered in the same way. A third-party header belongs
@@ -22,18 +23,19 @@ ALLOWED = {
     "limit": {"base"},
     "shard": {"index", "base"},
     "query": {"shard", "index", "wire", "base"},
-    "slm": {"wire", "base"},
+    "text": {"base"},
+    "slm": {"text", "base"},
     "extract": {"base"},
-    "server": {"query", "limit", "slm", "extract", "shard", "index", "wire", "base"},
+    "server": {"query", "limit", "slm", "text", "extract", "shard", "index", "wire", "base"},
     "client": {"wire", "extract", "slm", "base"},
 }
 # The directories of a room; each may see those before it. "" is the room's own.
 DIRECTORIES = {
     "shard": ("store", "log", "field", "segment", "state", "filter", "upkeep", ""),
-    "server": ("http", "catalog", "collection", "node", "gateway", "snapshot", "backup", "", "nng",
-               "rest/core", "rest/backups", "rest/qdrant", "rest/documents", "rest/openai",
-               "rest/cluster", "rest/access", "rest",
-               "process"),
+    "server": ("catalog", "directory", "collection", "node", "gateway", "cluster", "auth", "limits",
+               "models", "rag/retrieve", "rag/ingest", "rag/answer", "snapshot", "backup", "",
+               "service", "front/nng", "front/http", "front/qdrant", "front/v1", "front/openai",
+               "front", "process"),
 }
 EMBEDDED_CLIENT = {"server", "extract", "query", "shard", "index", "wire", "base"}
 
@@ -53,15 +55,15 @@ THIRD_PARTY = {
     "llama": "slm",
     "ggml": "slm",
     "gguf": "slm",
-    "utf8proc.h": ("shard", "slm"),
-    "libstemmer.h": ("shard", "slm"),
+    "utf8proc.h": ("shard", "text", "slm"),
+    "libstemmer.h": ("shard", "text"),
     "curl/": ("limit", "slm", "client", "server"),
     "microhttpd.h": "server",
     "gnutls/": "server",
     "libdeflate.h": ("server", "extract"),
     "zstd.h": "server",
-    "cmark": "slm",
-    "gumbo": "slm",
+    "cmark": "text",
+    "gumbo": "text",
     "expat.h": "extract",
     "unzip.h": "extract",
     "nettle/": "base",

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Refuses a member of a request to a shard, or of its answer, that is not sent to other processes.
 
-base/shard_request.h has the structs, and the tables of wire/message.c say what messages carry. A
-member without a row works in one process and is silently lost between two.
+base/point/shard_request.h has the structs, and the tables of wire/message.c say what messages
+carry. A member without a row works in one process and is silently lost between two.
 """
 
 import re
@@ -11,9 +11,9 @@ from pathlib import Path
 
 import tree
 
-REQUESTS = Path("base/shard_request.h")
+REQUESTS = Path("base/point/shard_request.h")
 # Other headers with structs that are members there.
-HEADERS = (Path("base/scalar.h"), REQUESTS)
+HEADERS = (Path("base/point/scalar.h"), REQUESTS)
 MESSAGES = Path("wire/message.c")
 INFO = Path("query/info_json.c")
 

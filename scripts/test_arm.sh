@@ -9,6 +9,6 @@ mapfile -t sources < <(find index -name '*.c' -not -path 'index/sparse/*')
 # What the test does not call is left out, and with it FAISS and all other libraries.
 aarch64-linux-gnu-gcc -std=c17 -O2 -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror \
     -D_GNU_SOURCE -I. -ffunction-sections -fdata-sections -Wl,--gc-sections -static \
-    tests/arm/kernels.c "${sources[@]}" base/element.c base/distance.c base/rand.c -lm \
+    tests/arm/kernels.c "${sources[@]}" base/point/element.c base/point/distance.c base/rand.c -lm \
     -o build/arm/kernels
 exec qemu-aarch64 build/arm/kernels

@@ -8,7 +8,7 @@ import tempfile
 from pathlib import Path
 
 SCRIPTS = Path(__file__).resolve().parent
-REQUESTS = "base/shard_request.h"
+REQUESTS = "base/point/shard_request.h"
 
 
 def ours(name: str) -> str:
@@ -20,16 +20,16 @@ def ours(name: str) -> str:
 # A tree that all checks accept. Every case below changes one file of it.
 CLEAN = {
     **{name: ours(name)
-       for name in (REQUESTS, "base/scalar.h", "wire/message.c", "query/info_json.c")},
+       for name in (REQUESTS, "base/point/scalar.h", "wire/message.c", "query/info_json.c")},
     "base/err.h": "int err_set(int code);\nint err__pack(int code);\n",
     "base/err.c": '#include "base/err.h"\n\nint err_set(int code)\n{\n    return code;\n}\n',
     "base/mem.c": "#include <stdlib.h>\n\nvoid mem_free(void *p)\n{\n    free(p);\n}\n",
     "index/flat.c": '#include "base/err.h"\n#include <faiss/c_api/Index_c.h>\n',
-    "query/plan.h": "struct plan;\n",
+    "query/plan/plan.h": "struct plan;\n",
     "shard/shard.h": "struct shard;\n",
     "client/embedded_open.c": '#include "shard/shard.h"\n',
-    "server/rest/core/rest.h": "struct rest;\n",
-    "server/rest/openai/chat.h": "struct chat;\n",
+    "server/front/http/rest.h": "struct rest;\n",
+    "server/front/openai/chat.h": "struct chat;\n",
     "tests/base/test_err.c": "#include <cmocka.h>\n",
 }
 
@@ -39,15 +39,16 @@ MESSAGES = "check_messages.py"
 LONG_FUNCTION = "int f(void)\n{\n" + "    g();\n" * 71 + "}\n"
 # (check that must speak, file, its text, a part of what must be said)
 CASES = [
-    (LAYERS, "base/err.c", '#include "query/plan.h"\n', "base/err.c:1: base/ may not see query/"),
+    (LAYERS, "base/err.c", '#include "query/plan/plan.h"\n',
+     "base/err.c:1: base/ may not see query/"),
     (LAYERS, "client/open.c", '\n#include "shard/shard.h"\n', "client/open.c:2: client/ may not"),
     (LAYERS, "index/flat.c", '#include "flat.h"\n', "write it from the root"),
     (LAYERS, "shard/shard.c", "#include <faiss/Index.h>\n", "belongs to index/"),
-    (LAYERS, "server/rest/core/rest.c", "#  include <lmdb.h>\n", "belongs to shard/"),
-    (LAYERS, "server/node/node.c", '#include "server/rest/core/rest.h"\n',
-     "may not see server/rest"),
-    (LAYERS, "server/rest/qdrant/take.c", '#include "server/rest/openai/chat.h"\n',
-     "may not see server/rest/openai"),
+    (LAYERS, "server/front/http/rest.c", "#  include <lmdb.h>\n", "belongs to shard/"),
+    (LAYERS, "server/node/node.c", '#include "server/front/http/rest.h"\n',
+     "may not see server/front"),
+    (LAYERS, "server/front/qdrant/take.c", '#include "server/front/openai/chat.h"\n',
+     "may not see server/front/openai"),
     (LAYERS, "index/flat.c", "int f(void)\n{\n    return err__pack(1);\n}\n", "base/'s own"),
     (STYLE, "base/err.c", "int f(char *a)\n{\n    return atoi(a);\n}\n", "base/err.c:3: atoi()"),
     (STYLE, "index/flat.c", "void f(void)\n{\n    free(0);\n}\n", "outside base/mem.c"),

@@ -13,8 +13,8 @@
 
 #include "base/err.h"
 #include "base/metrics.h"
-#include "server/catalog/catalog_seat.h"
-#include "server/catalog/directory.h"
+#include "server/directory/catalog_seat.h"
+#include "server/directory/directory.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/peers.h"
 #include "server/node/node.h"

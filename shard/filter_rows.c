@@ -1,6 +1,6 @@
 #include "shard/filter_rows.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/work.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/shard_view.h"

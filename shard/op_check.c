@@ -2,7 +2,7 @@
  */
 #include "shard/state/op.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "shard/field/field.h"
 #include "shard/filter/filter.h"
 #include "shard/log/rlog.h"

@@ -9,7 +9,7 @@
 #ifndef SHOAL_SHARD_SCORER_H
 #define SHOAL_SHARD_SCORER_H
 
-#include "base/shard_request.h"
+#include "base/point/shard_request.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 #include "shard/shard_copy.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "shard/shard_private.h"
 

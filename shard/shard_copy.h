@@ -13,7 +13,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "base/shard_request.h"
+#include "base/point/shard_request.h"
 #include "shard/shard.h"
 
 /* Operations that wait to be copied, at most: writes are held back while there are more. Shortly

@@ -10,7 +10,7 @@
  *
  * A text over FIELD_TEXT_MAX bytes is cut in its posting. It is then read from the payload of one
  * of its points. */
-#include "base/json.h"
+#include "base/json/json.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter_rows.h"
 #include "shard/shard_view.h"

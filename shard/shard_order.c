@@ -9,7 +9,7 @@
  *
  * Integers from 2^53 on may share a code. For rows with such a code the payload is read, and a row
  * is listed once for each of its integers. */
-#include "base/json.h"
+#include "base/json/json.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter_rows.h"
 #include "shard/shard_view.h"

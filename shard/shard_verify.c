@@ -3,7 +3,7 @@
  * Both read the state in one transaction, beside the generation of the same applied index. Writers
  * go on meanwhile, and state.mdb may grow. */
 #include "base/hash.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "shard/shard_private.h"
 #include "shard/state/field_index.h"
 

@@ -1,7 +1,7 @@
 /* Views of a shard, and the checks that all reads make. */
 #include "shard/shard_view.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "shard/filter/filter_audit.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/shard_private.h"

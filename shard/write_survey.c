@@ -1,6 +1,6 @@
 #include "shard/write_survey.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/work.h"
 #include "shard/filter_walk.h"
 #include "shard/shard_view.h"

@@ -1,7 +1,6 @@
 shoal_room(slm
-    DEPENDS base
-    LINKS Shoal::llama Shoal::utf8proc Shoal::stemmer Shoal::gumbo
-        Shoal::cmark_extensions Shoal::cmark Shoal::curl)
+    DEPENDS text base
+    LINKS Shoal::llama Shoal::utf8proc Shoal::curl)
 
 if(SHOAL_QUICK) # converting a model goes through all its weights
     file(GLOB hub hub/*.c)

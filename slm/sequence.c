@@ -1,7 +1,7 @@
 #include "slm/sequence.h"
 
 #include "base/mem.h"
-#include "slm/utf8.h"
+#include "text/utf8.h"
 
 #include <assert.h>
 #include <string.h>
@@ -26,7 +26,7 @@ static enum shoal_err copy_stops(const struct generator_request *request, struct
     }
     for (size_t i = 0; i < request->stops_len; i++) {
         struct slice stop = request->stops[i];
-        if (stop.len == 0 || stop.len > GENERATOR_STOP_BYTES_MAX || !utf8__valid(stop)) {
+        if (stop.len == 0 || stop.len > GENERATOR_STOP_BYTES_MAX || !utf8_valid(stop)) {
             return err_set(why, SHOAL_EINVAL, "stop %zu: from 1 to %d bytes of UTF-8", i,
                            GENERATOR_STOP_BYTES_MAX);
         }

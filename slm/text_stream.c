@@ -1,6 +1,6 @@
 #include "slm/text_stream.h"
 
-#include "slm/utf8.h"
+#include "text/utf8.h"
 
 #include <assert.h>
 #include <string.h>
@@ -32,7 +32,7 @@ static enum shoal_err take_chars(struct text_stream *ts, struct slice bytes)
             ts->partial[ts->partial_len++] = bytes.data[i];
             at = slice_make(ts->partial, ts->partial_len);
         }
-        struct utf8_step step = utf8__step(at.data, at.len);
+        struct utf8_step step = utf8_step(at.data, at.len);
         if (step.kind == UTF8_INCOMPLETE) {
             if (!joining) {
                 memcpy(ts->partial, at.data, at.len);

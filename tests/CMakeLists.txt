@@ -1,4 +1,4 @@
-# tests/<room>/test_<subject>.c       a cmocka program and ctest test test_<room>_<subject>, label unit, linked
+# tests/<room>/**/test_<subject>.c    a cmocka program and ctest test test_<room>_<subject>, label unit, linked
 #                                      to its room (which brings what the room stands on)
 # tests/sim/test_<subject>.c           the same over every room, label sim: many nodes in one process
 # tests/e2e/test_<subject>.py or .sh   real processes, label e2e, one at a time
@@ -6,7 +6,7 @@
 #                                      fuzz-smoke
 # tests/support/*.c is linked into all of them.
 
-set(SHOAL_ROOMS client server slm extract_kinds extract query shard limit wire index base)
+set(SHOAL_ROOMS client server slm text extract_kinds extract query shard limit wire index base)
 
 file(GLOB support CONFIGURE_DEPENDS support/*.c)
 set(SHOAL_TEST_SUPPORT)
@@ -60,7 +60,7 @@ function(shoal_test name)
 endfunction()
 
 foreach(room IN LISTS SHOAL_ROOMS)
-    file(GLOB tests CONFIGURE_DEPENDS ${room}/test_*.c)
+    file(GLOB_RECURSE tests CONFIGURE_DEPENDS ${room}/test_*.c)
     foreach(source IN LISTS tests)
         if(TARGET shoal_${room})
             get_filename_component(name "${source}" NAME_WE)

@@ -1,7 +1,7 @@
 #include "wire/frame.h"
 
 #include "base/bytes.h"
-#include "base/msgpack.h"
+#include "base/json/msgpack.h"
 #include "wire/frame_builder.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* The tables of all messages (message_table.h). Rows are in the order in which they are sent. */
-#include "base/distance.h"
+#include "base/point/distance.h"
 #include "wire/message_table.h"
 
 #include <assert.h>

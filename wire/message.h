@@ -9,7 +9,7 @@
 #define SHOAL_WIRE_MESSAGE_H
 
 #include "base/arena.h"
-#include "base/shard_request.h"
+#include "base/point/shard_request.h"
 #include "wire/frame.h"
 #include "wire/session.h"
 
@@ -80,7 +80,8 @@ struct wire_search {
     struct slice credential;
 };
 
-/* --- requests to a shard (base/shard_request.h) ----------------------------------------------- */
+/* --- requests to a shard (base/point/shard_request.h)
+ * ----------------------------------------------- */
 /* All but those that are calls (query/shard_calls.h). */
 
 /* A whole frame; q->shard must be set. */

@@ -1,8 +1,8 @@
 #include "wire/message_table.h"
 
 #include "base/bytes.h"
+#include "base/json/msgpack.h"
 #include "base/mem.h"
-#include "base/msgpack.h"
 #include "wire/frame_builder.h"
 
 #include <stdarg.h>

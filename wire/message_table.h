@@ -21,7 +21,7 @@
 #ifndef SHOAL_WIRE_MESSAGE_TABLE_H
 #define SHOAL_WIRE_MESSAGE_TABLE_H
 
-#include "base/point_id.h"
+#include "base/point/point_id.h"
 #include "wire/message.h"
 
 enum row_kind {

@@ -12,7 +12,7 @@
 #ifndef SHOAL_INDEX_KERNEL_H
 #define SHOAL_INDEX_KERNEL_H
 
-#include "base/element.h"
+#include "base/point/element.h"
 
 #include <math.h>
 #include <stddef.h>

@@ -15,7 +15,7 @@
 #ifndef SHOAL_INDEX_CODE_KERNEL_H
 #define SHOAL_INDEX_CODE_KERNEL_H
 
-#include "base/distance.h"
+#include "base/point/distance.h"
 
 #include <stdbool.h>
 #include <stddef.h>

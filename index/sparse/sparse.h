@@ -43,8 +43,8 @@
 #define SHOAL_INDEX_SPARSE_H
 
 #include "base/clock.h"
-#include "base/distance.h"
 #include "base/err.h"
+#include "base/point/distance.h"
 #include "base/slice.h"
 #include "index/index.h"
 
@@ -61,7 +61,7 @@ struct sparse_vector {
     size_t len;
 };
 
-/* From the words of base/vectors.h. */
+/* From the words of base/point/vectors.h. */
 static inline struct sparse_vector sparse_of_words(const float *words, uint32_t len)
 {
     return (struct sparse_vector){ .indices = (const uint32_t *)(const void *)words,
@@ -145,7 +145,7 @@ static inline struct sparse_vector sparse_rows_get(const struct sparse_rows *row
                                    .len = len };
 }
 
-/* Row i as words (base/vectors.h); *len is their number. */
+/* Row i as words (base/point/vectors.h); *len is their number. */
 static inline const float *sparse_rows_words(const struct sparse_rows *rows, size_t i,
                                              uint32_t *len)
 {

@@ -1,6 +1,6 @@
 #include "server/backup/backup_index.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 
 #include <inttypes.h>
 #include <stdio.h>

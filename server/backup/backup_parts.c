@@ -1,7 +1,7 @@
 #include "server/backup/backup_parts.h"
 
 #include "base/disk.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "server/snapshot/archive.h"
 

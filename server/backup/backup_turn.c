@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
-#include "server/catalog/turns.h"
+#include "server/directory/turns.h"
 
 #include <assert.h>
 #include <string.h>

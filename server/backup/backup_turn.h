@@ -1,5 +1,5 @@
 /* Backup turn: the store of the backups, which one process of the cluster at a time may write to
- * (server/catalog/turns.h). It is a store around the real one: reading is always possible, and
+ * (server/directory/turns.h). It is a store around the real one: reading is always possible, and
  * writing fails outside of the turn, also when the turn was lost on the way.
  *
  * A process that stands still between the look at its turn and the write may still write late, for
@@ -12,7 +12,7 @@
 
 #include "base/rand.h"
 #include "server/backup/backup_store.h"
-#include "server/catalog/directory.h"
+#include "server/directory/directory.h"
 
 struct backup_turn;
 

@@ -2,7 +2,7 @@
 
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
-#include "server/catalog/tenant_change.h"
+#include "server/directory/tenant_change.h"
 
 #include <string.h>
 

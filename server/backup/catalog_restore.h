@@ -9,7 +9,7 @@
 #define SHOAL_SERVER_CATALOG_RESTORE_H
 
 #include "server/backup/backup_report.h"
-#include "server/catalog/directory.h"
+#include "server/directory/directory.h"
 
 struct catalog_restore {
     struct directory *directory;

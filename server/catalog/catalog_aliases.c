@@ -1,6 +1,6 @@
 #include "server/catalog/catalog_aliases.h"
 
-#include "base/json_read.h"
+#include "base/json/json_read.h"
 #include "base/mem.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/refusals.h"

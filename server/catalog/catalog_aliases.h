@@ -7,7 +7,7 @@
 #ifndef SHOAL_SERVER_CATALOG_ALIASES_H
 #define SHOAL_SERVER_CATALOG_ALIASES_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "server/catalog/catalog.h"
 
 #define CATALOG_ALIASES_MAX 10000

@@ -3,7 +3,7 @@
  * so that the log alone determines the map. */
 #include "server/catalog/catalog_command.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "query/collection.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_check.h"

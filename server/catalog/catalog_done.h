@@ -10,7 +10,7 @@
 #ifndef SHOAL_SERVER_CATALOG_DONE_H
 #define SHOAL_SERVER_CATALOG_DONE_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "server/catalog/catalog.h"
 
 /* More than can be under way between two tries of one. */

@@ -9,7 +9,7 @@
 #ifndef SHOAL_SERVER_CATALOG_GROUP_H
 #define SHOAL_SERVER_CATALOG_GROUP_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "server/catalog/catalog.h"
 
 /* Of the process that began with the catalog. */

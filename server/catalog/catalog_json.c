@@ -5,7 +5,7 @@
  * changes. */
 #include "server/catalog/catalog_map.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "query/collection.h"
 #include "server/catalog/catalog_aliases.h"

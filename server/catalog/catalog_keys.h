@@ -8,7 +8,7 @@
 #ifndef SHOAL_SERVER_CATALOG_KEYS_H
 #define SHOAL_SERVER_CATALOG_KEYS_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "server/catalog/catalog.h"
 
 /* Of a text. */

@@ -9,7 +9,7 @@
 #ifndef SHOAL_SERVER_CATALOG_LEDGER_H
 #define SHOAL_SERVER_CATALOG_LEDGER_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "limit/ledger.h"
 #include "server/catalog/catalog.h"
 

@@ -2,7 +2,7 @@
 #ifndef SHOAL_SERVER_CATALOG_MAP_H
 #define SHOAL_SERVER_CATALOG_MAP_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "server/catalog/catalog.h"
 
 /* Where the collection stands or would stand in the sorted list. */

@@ -6,7 +6,7 @@
 #ifndef SHOAL_SERVER_CATALOG_PLAN_H
 #define SHOAL_SERVER_CATALOG_PLAN_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "server/catalog/catalog.h"
 
 #define CATALOG_STEPS_MAX 1000

@@ -19,7 +19,7 @@
 #ifndef SHOAL_SERVER_CATALOG_RECOVERY_H
 #define SHOAL_SERVER_CATALOG_RECOVERY_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "server/catalog/catalog.h"
 
 /* How far the log of a surviving replica reaches. */

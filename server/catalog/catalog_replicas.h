@@ -13,7 +13,7 @@
 #ifndef SHOAL_SERVER_CATALOG_REPLICAS_H
 #define SHOAL_SERVER_CATALOG_REPLICAS_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "server/catalog/catalog.h"
 
 struct catalog_move {

@@ -3,7 +3,7 @@
 #ifndef SHOAL_SERVER_CATALOG_SCHEMA_H
 #define SHOAL_SERVER_CATALOG_SCHEMA_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "shard/shard.h"
 
 /* Members of the object under way: the schema's version, its spaces with their options, and the

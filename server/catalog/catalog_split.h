@@ -13,7 +13,7 @@
 #ifndef SHOAL_SERVER_CATALOG_SPLIT_H
 #define SHOAL_SERVER_CATALOG_SPLIT_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "server/catalog/catalog.h"
 
 /* The first and the one behind the last slot of a shard. */

@@ -13,7 +13,7 @@
 #define SHOAL_SERVER_CATALOG_TENANTS_H
 
 #include "base/digest.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "limit/limit.h"
 #include "server/catalog/catalog.h"
 

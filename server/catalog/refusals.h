@@ -2,7 +2,7 @@
  * than its collection allows.
  *
  * Clients know these sentences to the letter from Qdrant's API, so they stand with the rest of it
- * (server/rest/qdrant/refusals.c), whichever front the request came by. Each function records one
+ * (server/front/qdrant/refusals.c), whichever front the request came by. Each function records one
  * and returns its code.
  *
  * Threads: any. */

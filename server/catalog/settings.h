@@ -1,18 +1,18 @@
 /* Settings: what a collection is asked to be, as its makers said it, in Shoal's own terms.
  *
  * The catalog keeps settings as a text (settings_print), and every process reads them from there.
- * The HTTP API has a form of its own for them, which it translates (server/rest/qdrant/settings.h).
- * What follows for vectors and indexes is worked out from them by settings_resolve
- * (server/collection/resolve.h).
+ * The HTTP API has a form of its own for them, which it translates
+ * (server/front/qdrant/settings.h). What follows for vectors and indexes is worked out from them by
+ * settings_resolve (server/collection/resolve.h).
  *
- * Settings are records (base/json_record.h): they know what was given, and in which order, so that
- * clients see what they asked for. Some have no effect here; they are checked, kept and shown.
+ * Settings are records (base/json/json_record.h): they know what was given, and in which order, so
+ * that clients see what they asked for. Some have no effect here; they are checked, kept and shown.
  *
  * Threads: immutable but for who made them. They live in the arena that they were read into. */
 #ifndef SHOAL_SERVER_SETTINGS_H
 #define SHOAL_SERVER_SETTINGS_H
 
-#include "base/json_record.h"
+#include "base/json/json_record.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -215,7 +215,7 @@ SHOAL_MUST_CHECK enum shoal_err settings_parse(struct slice text, struct arena *
 
 /* Versions before the present one kept what the HTTP API was given. They read nothing else, neither
  * from the file nor from another process of their cluster. These are defined where that form is
- * known (server/rest/qdrant/settings.c). */
+ * known (server/front/qdrant/settings.c). */
 SHOAL_MUST_CHECK enum shoal_err settings_parse_earlier(struct json_value v, struct arena *arena,
                                                        struct collection_settings *out,
                                                        struct errbuf *why);

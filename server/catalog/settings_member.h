@@ -8,7 +8,7 @@
 #ifndef SHOAL_SERVER_SETTINGS_MEMBER_H
 #define SHOAL_SERVER_SETTINGS_MEMBER_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 
 /* Nesting of what the HTTP API is given. The map, commands and snapshots lay some levels around it
  * and are read again, where no more than JSON_DEPTH_MAX are taken. */

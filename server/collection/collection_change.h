@@ -9,8 +9,8 @@
 #ifndef SHOAL_SERVER_COLLECTION_CHANGE_H
 #define SHOAL_SERVER_COLLECTION_CHANGE_H
 
-#include "server/catalog/directory.h"
 #include "server/catalog/settings.h"
+#include "server/directory/directory.h"
 
 /* Makes the present settings the new ones. What it adds lives in the arena. May be called more than
  * once, each time with the settings of that moment. */

@@ -10,7 +10,7 @@
 
 #include "query/query.h"
 #include "server/catalog/catalog_keys.h"
-#include "server/catalog/directory.h"
+#include "server/directory/directory.h"
 
 /* shards_len 0: as many as the collection's settings say. SHOAL_EEXISTS: it is there already;
  * SHOAL_ENOTFOUND, SHOAL_EINVAL, SHOAL_EFULL. */

@@ -12,7 +12,7 @@
 #ifndef SHOAL_SERVER_STRICT_HOLD_H
 #define SHOAL_SERVER_STRICT_HOLD_H
 
-#include "query/plan.h"
+#include "query/plan/plan.h"
 #include "query/query.h"
 #include "shard/state/op.h"
 

@@ -10,7 +10,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/metrics.h"
 #include "base/rand.h"
 #include "base/slice.h"
@@ -20,8 +20,8 @@
 #include "server/catalog/catalog.h"
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_replicas.h"
-#include "server/catalog/tenant_change.h"
 #include "server/collection/collection_change.h"
+#include "server/directory/tenant_change.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -2,7 +2,7 @@
 #ifndef SHOAL_SERVER_GATEWAY_CONFIG_H
 #define SHOAL_SERVER_GATEWAY_CONFIG_H
 
-#include "server/catalog/directory.h"
+#include "server/directory/directory.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/peers.h"
 #include "server/node/node.h"

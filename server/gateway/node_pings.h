@@ -4,7 +4,7 @@
 #ifndef SHOAL_SERVER_NODE_PINGS_H
 #define SHOAL_SERVER_NODE_PINGS_H
 
-#include "server/catalog/directory.h"
+#include "server/directory/directory.h"
 #include "server/gateway/peers.h"
 
 /* For all together. */

@@ -17,7 +17,7 @@
 #include "base/metrics.h"
 #include "base/pool.h"
 #include "base/rand.h"
-#include "server/catalog/directory.h"
+#include "server/directory/directory.h"
 #include "shard/log/log_store.h"
 #include "shard/shard.h"
 #include "wire/transport.h"

@@ -1,4 +1,4 @@
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "server/node/node_pictures.h"
 #include "server/node/node_restores.h"

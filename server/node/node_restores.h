@@ -13,7 +13,7 @@
 #ifndef SHOAL_SERVER_NODE_RESTORES_H
 #define SHOAL_SERVER_NODE_RESTORES_H
 
-#include "server/catalog/directory.h"
+#include "server/directory/directory.h"
 #include "shard/snapshot.h"
 
 struct node_restores;

@@ -12,7 +12,7 @@
 #ifndef SHOAL_SERVER_NODE_WIRE_H
 #define SHOAL_SERVER_NODE_WIRE_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "server/node/node.h"
 #include "shard/snapshot.h"
 #include "wire/message.h"

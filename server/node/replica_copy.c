@@ -1,6 +1,6 @@
 #include "server/node/replica_copy.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"

@@ -13,7 +13,7 @@
 #ifndef SHOAL_SERVER_REPLICA_COPY_H
 #define SHOAL_SERVER_REPLICA_COPY_H
 
-#include "server/catalog/directory.h"
+#include "server/directory/directory.h"
 #include "server/node/node_pictures.h"
 #include "shard/shard.h"
 

@@ -1,6 +1,6 @@
 #include "server/node/shard_files.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "server/node/node_pictures.h"
 #include "server/node/node_restores.h"

@@ -36,7 +36,7 @@
 #ifndef SHOAL_SERVER_SHARD_SPLIT_H
 #define SHOAL_SERVER_SHARD_SPLIT_H
 
-#include "server/catalog/directory.h"
+#include "server/directory/directory.h"
 #include "server/node/node.h"
 
 struct shard_split;

@@ -1,7 +1,7 @@
 #include "server/process/options.h"
 
 #include "base/mem.h"
-#include "server/http/http_origin.h"
+#include "server/front/http/http_origin.h"
 #include "wire/transport.h"
 
 #include <stdio.h>

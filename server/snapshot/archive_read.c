@@ -3,7 +3,7 @@
  * must list, in its own order and with names that follow from that order, exactly what the headers
  * say. So nothing is ever looked up by a name from the file. */
 #include "base/hash.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "query/collection.h"
 #include "server/catalog/catalog.h"

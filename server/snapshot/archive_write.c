@@ -1,5 +1,5 @@
 #include "base/hash.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "server/snapshot/archive.h"
 #include "server/snapshot/archive_format.h"

@@ -24,7 +24,7 @@
 #include "base/digest.h"
 #include "base/disk.h"
 #include "base/rand.h"
-#include "server/catalog/directory.h"
+#include "server/directory/directory.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/peers.h"
 #include "server/node/node.h"

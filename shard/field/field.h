@@ -12,7 +12,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "shard/field/json_path.h"
 #include "shard/field/text_rules.h"
 

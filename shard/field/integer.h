@@ -2,7 +2,7 @@
 #ifndef SHOAL_SHARD_INTEGER_H
 #define SHOAL_SHARD_INTEGER_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 
 /* Negative ones come first; among equals in sign the bits order as the values. */
 struct integer {

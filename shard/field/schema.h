@@ -1,4 +1,4 @@
-/* Schema: the spaces of a collection, which are its named vectors (base/vectors.h).
+/* Schema: the spaces of a collection, which are its named vectors (base/point/vectors.h).
  *
  * A point has at most one vector in each space, and may have none. Shards use the number of a
  * space, its place in the schema; names are for people.
@@ -13,11 +13,11 @@
 #define SHOAL_SHARD_SCHEMA_H
 
 #include "base/arena.h"
-#include "base/element.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json/json.h"
+#include "base/point/element.h"
+#include "base/point/vectors.h"
 #include "base/slice.h"
-#include "base/vectors.h"
 
 #include <stdbool.h>
 #include <stdint.h>

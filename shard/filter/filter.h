@@ -22,9 +22,9 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "base/json.h"
-#include "base/point_id.h"
-#include "base/scalar.h"
+#include "base/json/json.h"
+#include "base/point/point_id.h"
+#include "base/point/scalar.h"
 #include "base/slice.h"
 #include "shard/field/schema.h"
 

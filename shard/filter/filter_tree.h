@@ -11,7 +11,7 @@
 #ifndef SHOAL_SHARD_FILTER_TREE_H
 #define SHOAL_SHARD_FILTER_TREE_H
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "shard/field/field.h"
 #include "shard/field/integer.h"
 #include "shard/field/json_path.h"

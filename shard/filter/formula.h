@@ -22,7 +22,7 @@
 #define SHOAL_SHARD_FORMULA_H
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "shard/filter/filter.h"
 
 #include <stdbool.h>

@@ -8,7 +8,7 @@
 #define SHOAL_SHARD_CHUNK_H
 
 #include "base/arena.h"
-#include "base/point_id.h"
+#include "base/point/point_id.h"
 #include "index/screen.h"
 #include "shard/field/schema.h"
 

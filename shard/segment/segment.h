@@ -21,7 +21,7 @@
 
 #include "base/disk.h"
 #include "base/err.h"
-#include "base/point_id.h"
+#include "base/point/point_id.h"
 #include "base/slice.h"
 #include "index/index.h"
 #include "index/sparse/sparse.h"

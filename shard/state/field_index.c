@@ -1,7 +1,7 @@
 #include "shard/state/field_index.h"
 
 #include "base/hash.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "shard/state/field_keys.h"
 
 #include <assert.h>

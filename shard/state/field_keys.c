@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
-#include "base/point_id.h"
+#include "base/point/point_id.h"
 #include "shard/field/datetime.h"
 #include "shard/field/geo_cells.h"
 #include "shard/field/word_counts.h"

@@ -19,7 +19,7 @@
 #ifndef SHOAL_SHARD_FIELD_KEYS_H
 #define SHOAL_SHARD_FIELD_KEYS_H
 
-#include "base/scalar.h"
+#include "base/point/scalar.h"
 #include "shard/field/field.h"
 #include "shard/field/geo.h"
 #include "shard/field/integer.h"

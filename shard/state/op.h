@@ -15,7 +15,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/point_id.h"
+#include "base/point/point_id.h"
 #include "base/slice.h"
 #include "shard/field/schema.h"
 

@@ -1,6 +1,6 @@
 #include "shard/state/payload.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/work.h"
 
 #include <assert.h>

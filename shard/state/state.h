@@ -31,7 +31,7 @@
 #define SHOAL_SHARD_STATE_H
 
 #include "base/err.h"
-#include "base/point_id.h"
+#include "base/point/point_id.h"
 #include "shard/field/schema.h"
 #include "shard/log/rlog.h"
 #include "shard/segment/generation.h"

@@ -6,7 +6,7 @@
 #define SHOAL_SLM_HUB_FAMILY_H
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "slm/engine.h"
 
 #include <gguf.h>

@@ -6,7 +6,7 @@
 #define SHOAL_SLM_HUB_GIVEN_H
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json/json.h"
 
 #include <stdbool.h>
 

@@ -3,7 +3,7 @@
 #include "slm/hub/pull.h"
 
 #include "base/digest.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 #include "slm/embedder.h"
 #include "slm/generator.h"

@@ -1,7 +1,7 @@
 #include "slm/hub/safetensors.h"
 
 #include "base/disk.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
 
 #include <assert.h>

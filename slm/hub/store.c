@@ -1,6 +1,6 @@
 #include "slm/hub/store.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/log.h"
 #include "base/mem.h"
 

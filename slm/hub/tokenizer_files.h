@@ -8,7 +8,7 @@
 #define SHOAL_SLM_HUB_TOKENIZER_FILES_H
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json/json.h"
 
 /* An empty object when `dir` has neither. The caller frees *out. SHOAL_ECORRUPT, SHOAL_EIO,
  * SHOAL_ENOMEM. */

@@ -11,7 +11,7 @@
 #define SHOAL_SLM_HUB_VOCABULARY_H
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json/json.h"
 
 #include <gguf.h>
 #include <stdbool.h>

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "base/distance.h"
+#include "base/point/distance.h"
 
 #include <float.h>
 #include <math.h>

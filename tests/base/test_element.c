@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "base/element.h"
+#include "base/point/element.h"
 
 #include <string.h>
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/rand.h"
 #include "tests/support/heap.h"
 #include "tests/support/seed.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "base/json_read.h"
+#include "base/json/json_read.h"
 #include "base/mem.h"
 
 #include <string.h>

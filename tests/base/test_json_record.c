@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "base/json_record.h"
+#include "base/json/json_record.h"
 
 #include <string.h>
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "base/msgpack.h"
+#include "base/json/msgpack.h"
 
 #include <string.h>
 

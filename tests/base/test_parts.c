@@ -10,7 +10,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/point_id.h"
+#include "base/point/point_id.h"
 #include "base/rand.h"
 #include "base/thread.h"
 #include "tests/support/heap.h"

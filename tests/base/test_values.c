@@ -1,8 +1,8 @@
 /* Values of payloads as keys and as orders: what compares how, and what comes back. */
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/mem.h"
-#include "base/order_value.h"
-#include "base/scalar.h"
+#include "base/point/order_value.h"
+#include "base/point/scalar.h"
 #include "base/secret.h"
 
 #include <setjmp.h>

@@ -143,7 +143,7 @@ FORM = ('--line\r\nContent-Disposition: form-data; name="snapshot"; filename="s"
 
 C = "/collections/victim"
 SHARD = "/collections/single/shards/0"
-# By method and path as in server/rest/routes.c: the target, and bodies (None: without one;
+# By method and path as in server/front/routes.c: the target, and bodies (None: without one;
 # text: a form). $NAME is a snapshot of the collection, in $FOLDER; $FILE is its bytes; $SINGLE and
 # $ITS_FILE are the same of a collection of one shard; $WHOLE is one of all;
 # $BACKUP is a backup; $KEY a key of the tenant "ada"; $LOAN

@@ -1,5 +1,5 @@
 """A loopback port without a key is closed to the web pages of others. Which names are foreign is
-in tests/server/test_http_origin.c."""
+in tests/server/front/test_http_origin.c."""
 
 import subprocess
 

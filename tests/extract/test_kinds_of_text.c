@@ -1,6 +1,6 @@
 /* Whatever people and programs did to a file: each kind of text gives UTF-8 in parts that keep
  * their bound, or an error that says why. */
-#include "base/json.h"
+#include "base/json/json.h"
 #include "base/rand.h"
 #include "tests/extract/convert.h"
 #include "tests/support/seed.h"

@@ -1,8 +1,8 @@
 /* The first byte picks format and budget, the rest is the document: what is accepted is UTF-8 in
  * sections that do not overlap, and its chunks keep their budget and lie within it. */
-#include "slm/chunk.h"
-#include "slm/document.h"
-#include "slm/utf8.h"
+#include "text/chunk.h"
+#include "text/document.h"
+#include "text/utf8.h"
 
 #include <stdint.h>
 #include <stdlib.h>
@@ -24,11 +24,11 @@ static void check(const struct document *d, uint32_t words_max, struct arena *ar
     struct text_chunk *chunks = NULL;
     size_t chunks_len = 0;
     size_t end = 0;
-    require(utf8__valid(d->text) && utf8__valid(d->title));
+    require(utf8_valid(d->text) && utf8_valid(d->title));
     for (size_t i = 0; i < d->sections_len; i++) {
         const struct section *s = &d->sections[i];
         require(s->begin >= end && s->begin < s->end && s->end <= d->text.len);
-        require(s->heading.len <= DOCUMENT_HEADING_BYTES_MAX && utf8__valid(s->heading));
+        require(s->heading.len <= DOCUMENT_HEADING_BYTES_MAX && utf8_valid(s->heading));
         end = s->end;
     }
     require(chunk_document(d, &config, arena, &chunks, &chunks_len, NULL) == SHOAL_OK);
@@ -36,7 +36,7 @@ static void check(const struct document *d, uint32_t words_max, struct arena *ar
     for (size_t i = 0; i < chunks_len; i++) {
         require(chunks[i].begin < chunks[i].end && chunks[i].end <= d->text.len);
         require(chunks[i].words >= 1 && chunks[i].words <= words_max);
-        require(utf8__valid(chunks[i].text));
+        require(utf8_valid(chunks[i].text));
     }
 }
 

@@ -5,7 +5,7 @@
 #include "extract/extract.h"
 #include "extract/kind.h"
 #include "extract/markup.h"
-#include "slm/utf8.h"
+#include "text/utf8.h"
 
 #include <stdint.h>
 #include <stdlib.h>
@@ -31,7 +31,7 @@ static enum shoal_err take(void *arg, const struct markup_part *part)
 {
     struct seen *seen = arg;
     require(!seen->had_last && part->number == seen->parts);
-    require(part->text.len <= EXTRACT_PART_BYTES_MAX && utf8__valid(part->text));
+    require(part->text.len <= EXTRACT_PART_BYTES_MAX && utf8_valid(part->text));
     require(seen->type == NULL || strcmp(seen->type, part->type) == 0);
     seen->type = part->type;
     seen->had_last = part->is_last;

@@ -1,10 +1,10 @@
 /* A line of text as a request's target and the lines after it as its header fields: nothing may
  * crash; what is understood is text in which an encoded slash has not become one between segments;
  * and a body that is said to be coded is decoded within its bound or refused. */
-#include "server/http/http_coding.h"
-#include "server/http/http_request.h"
+#include "server/front/http/http_coding.h"
+#include "server/front/http/http_request.h"
 
-#include "base/json.h"
+#include "base/json/json.h"
 
 #include <stdint.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * with the right signature: nothing may crash, and whoever is found by them may do no more than
  * they say. */
 #include "base/digest.h"
-#include "server/gateway/caller.h"
+#include "server/auth/caller.h"
 
 #include <stdint.h>
 #include <stdlib.h>

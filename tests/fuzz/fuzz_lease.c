@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "limit/algorithm.h"
-#include "server/gateway/lease_text.h"
+#include "server/limits/lease_text.h"
 
 #include <stdint.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Any text as a body of the HTTP API, for every parser: none may crash; a refusal has a code of
- * server/rest/qdrant/parse.h and a text; and what a parser lets through, a shard accepts. */
-#include "server/rest/qdrant/parse.h"
+ * server/front/qdrant/parse.h and a text; and what a parser lets through, a shard accepts. */
+#include "server/front/qdrant/parse.h"
 #include "shard/log/rlog.h"
 
 #include <stdint.h>

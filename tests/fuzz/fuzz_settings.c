@@ -1,7 +1,7 @@
 /* Any text as the settings of a collection: in the catalog's own form, in the API's, and as a
  * change. None may crash, and what is understood is shown as it was given after it was kept. */
 #include "server/collection/resolve.h"
-#include "server/rest/qdrant/settings.h"
+#include "server/front/qdrant/settings.h"
 
 #include <stdint.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "tests/shard/test_shard_support.h"
 
 #include "base/buf.h"
-#include "base/json.h"
+#include "base/json/json.h"
 #include "shard/filter/filter_bind.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/state/field_index.h"

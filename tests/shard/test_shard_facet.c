@@ -2,7 +2,7 @@
  * filters, pages of every size, rows that are growing, sealed and dead; and what is refused. */
 #include "tests/shard/test_shard_rig.h"
 
-#include "base/scalar.h"
+#include "base/point/scalar.h"
 
 #define POINTS 240u
 #define KINDS 9u /* values of the texts */

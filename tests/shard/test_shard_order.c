@@ -2,7 +2,7 @@
  * and without indexes, rows that are growing, sealed and merged; and what is refused. */
 #include "tests/shard/test_shard_rig.h"
 
-#include "base/order_value.h"
+#include "base/point/order_value.h"
 
 #define POINTS 300u
 #define VALUES_MAX 3u

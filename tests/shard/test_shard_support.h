@@ -6,7 +6,7 @@
 #include "tests/shard/test_store_support.h"
 #include "tests/support/seed.h"
 
-#include "base/distance.h"
+#include "base/point/distance.h"
 #include "base/rand.h"
 
 #include <inttypes.h>

@@ -11,7 +11,7 @@
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_watch.h"
-#include "server/catalog/seat_rule.h"
+#include "server/directory/seat_rule.h"
 #include "server/node/replica_rule.h"
 
 #define LOOK_NS (100 * MS)

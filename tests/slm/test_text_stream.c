@@ -1,7 +1,7 @@
 /* Text stream: whole characters only, nothing of a stop string, whatever the pieces. */
 #include "slm/text_stream.h"
-#include "slm/utf8.h"
 #include "tests/support/heap.h"
+#include "text/utf8.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -23,7 +23,7 @@ static void check(const char *text, size_t n, const struct slice *stops, size_t 
     for (size_t at = 0; at < len; at += n) {
         struct slice piece = slice_make(text + at, len - at < n ? len - at : n);
         assert_int_equal(text_stream__push(&ts, piece, &out), SHOAL_OK);
-        assert_true(utf8__valid(buf_slice(&out)));
+        assert_true(utf8_valid(buf_slice(&out)));
     }
     assert_int_equal(text_stream__end(&ts, &out), SHOAL_OK);
     assert_int_equal(out.len, strlen(expected));

@@ -1,7 +1,7 @@
 /* Frames as processes of other versions write them: each is read as what it says, and what is
  * written now can be read by them, too. frames.h holds the bytes. */
+#include "base/json/msgpack.h"
 #include "base/mem.h"
-#include "base/msgpack.h"
 #include "tests/wire/frames.h"
 #include "tests/wire/messages.h"
 

@@ -1,7 +1,7 @@
 /* Messages: what is encoded is read back, and nothing else is. */
 #include "base/bytes.h"
+#include "base/json/msgpack.h"
 #include "base/mem.h"
-#include "base/msgpack.h"
 #include "base/rand.h"
 #include "tests/support/heap.h"
 #include "tests/support/seed.h"

@@ -1,0 +1,176 @@
+/* JSON read: reads the members of a JSON object into a struct, by a table of the object's keys. A
+ * refusal says what is wrong and where.
+ *
+ *     static const struct json_key keys[] = {
+ *         { JSON_TO_U32("limit", struct page, limit, 1, PAGE_MAX) },
+ *         { JSON_TO_TEXT("name", struct page, name), .required = true },
+ *         { JSON_BY("offset", take_offset) },
+ *     };
+ *     rc = JSON_READ(r, v, keys, &page);
+ *
+ * Each value is read by a taker. JSON_TO_.. entries have one that fills the member they name; the
+ * taker of a JSON_BY entry is given the whole struct. A taker says what is wrong with its value,
+ * and its caller adds the place of the value, so that the place grows from the inside: first "id:
+ * value -1 ..", then "[3]: id: value -1 ..", then "points[3]: id: value -1 ..".
+ *
+ * A null counts as not given: clients send nulls for everything they do not use.
+ *
+ * Threads: a reader belongs to one thread. */
+#ifndef SHOAL_BASE_JSON_JSON_READ_H
+#define SHOAL_BASE_JSON_JSON_READ_H
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "base/json/json.h"
+#include "base/warning.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Keys of one table. */
+#define JSON_KEYS_MAX 64
+/* At most so many bytes of a client's own words are repeated in an error text. */
+#define JSON_QUOTE_MAX 80
+
+/* How refusals are worded and how strict the reader is. Clients rely on both to the letter. */
+enum json_manner {
+    /* Requests about points: a value of the wrong type is SHOAL_EPARSE, "must be a string, not
+     * integer"; a key that is given twice is refused. */
+    JSON_OF_POINTS,
+    /* Settings, chats and documents: a value of the wrong type is SHOAL_EINVAL, "must be a string";
+     * of a key that is given twice the last value counts. */
+    JSON_OF_SETTINGS
+};
+
+struct json_key;
+
+struct json_reader {
+    struct arena *arena; /* gets what outlives the document; NULL when nothing does */
+    struct errbuf *why;
+    enum json_manner manner;
+    struct slice *ignored;      /* gets the first unknown key; may be NULL */
+    struct warning *warning;    /* names the first unknown key; may be NULL */
+    const void *context;        /* whatever the takers need besides */
+    const struct json_key *key; /* whose value is being read, until another object is begun */
+    const char *object;         /* what a warning calls the next object; NULL: by its key */
+};
+
+/* Reads a value into `out`, the member that the key names, or the whole struct. */
+typedef enum shoal_err json_take_fn(struct json_reader *r, struct json_value v, void *out);
+/* Prints a member: the opposite of a taker. */
+typedef void json_put_fn(struct json_writer *w, const struct json_key *key, const void *member);
+
+struct json_key {
+    const char *name;
+    json_take_fn *take; /* NULL: the API has the key, we do not (SHOAL_EUNSUPPORTED) */
+    size_t at;          /* offset of the member in the struct */
+    uint64_t min, max;  /* bounds of a whole number */
+    bool required;
+    bool alias; /* another name for the key of the entry before */
+    /* Of records (base/json/json_record.h): */
+    json_put_fn *put; /* NULL: the member is not kept */
+    size_t size;      /* of the member */
+    const void *of;   /* the words of a word, the table of a record */
+};
+
+/* The member's offset. Does not compile when the member is of another type. */
+#define JSON_PLACE(type, s, member) (offsetof(s, member) + _Generic(((s *)0)->member, type : 0u))
+
+/* A whole number from `least` to `most`. */
+#define JSON_TO_U32(key, s, member, least, most)                                                 \
+    .name = (key), .take = json_take_u32, .at = JSON_PLACE(uint32_t, s, member), .min = (least), \
+    .max = (most)
+#define JSON_TO_U64(key, s, member, least, most)                                                 \
+    .name = (key), .take = json_take_u64, .at = JSON_PLACE(uint64_t, s, member), .min = (least), \
+    .max = (most)
+#define JSON_TO_BOOL(key, s, member) \
+    .name = (key), .take = json_take_bool, .at = JSON_PLACE(bool, s, member)
+/* A string, as a struct slice that lives as long as the document. */
+#define JSON_TO_TEXT(key, s, member) \
+    .name = (key), .take = json_take_text, .at = JSON_PLACE(struct slice, s, member)
+/* A number; SHOAL_EVALIDATION when it does not fit a float. */
+#define JSON_TO_F32(key, s, member) \
+    .name = (key), .take = json_take_f32, .at = JSON_PLACE(float, s, member)
+/* Any value, by a taker that is given the whole struct. */
+#define JSON_BY(key, taker) .name = (key), .take = (taker)
+/* Any value, by a taker that fills a member of this type. */
+#define JSON_TO(type, key, s, member, taker) \
+    .name = (key), .take = (taker), .at = JSON_PLACE(type, s, member)
+
+/* Reads every member of the object. SHOAL_EPARSE or SHOAL_EINVAL, depending on the manner: `v` is
+ * no object, or a required key is missing. Otherwise what a taker returned. */
+SHOAL_MUST_CHECK enum shoal_err json_read(struct json_reader *r, struct json_value v,
+                                          const struct json_key *keys, size_t keys_len, void *out);
+#define JSON_READ(r, v, keys, out) \
+    json_read((r), (v), (keys), sizeof(keys) / sizeof((keys)[0]), (out))
+/* As json_read, but unknown keys are refused, unless they are null. */
+SHOAL_MUST_CHECK enum shoal_err json_read_closed(struct json_reader *r, struct json_value v,
+                                                 const struct json_key *keys, size_t keys_len,
+                                                 void *out);
+#define JSON_READ_CLOSED(r, v, keys, out) \
+    json_read_closed((r), (v), (keys), sizeof(keys) / sizeof((keys)[0]), (out))
+
+/* The entry of the table with this name, or NULL. */
+const struct json_key *json_find_key(const struct json_key *keys, size_t keys_len,
+                                     struct slice name);
+
+/* Allocates zeroed room for the elements of an array, `size` bytes each. SHOAL_ETOOBIG "<len>
+ * <nouns> in one request; send at most <max> at a time"; SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err json_room(struct json_reader *r, struct json_value v,
+                                          const char *nouns, size_t max, size_t size, void **out,
+                                          size_t *len);
+struct json_list {
+    const char *nouns; /* what the elements are called */
+    size_t max;        /* so many are allowed */
+    size_t size;       /* of the struct that an element is read into */
+    json_take_fn *take;
+};
+/* Reads an array into an array of structs in the arena. */
+SHOAL_MUST_CHECK enum shoal_err json_read_list(struct json_reader *r, struct json_value v,
+                                               const struct json_list *list, void **out,
+                                               size_t *len);
+
+/* Finds the value of a key. False when the key is absent or its value is null. */
+bool json_given(struct json_value v, const char *key, struct json_value *out);
+/* The member of an object that must have exactly one. */
+SHOAL_MUST_CHECK enum shoal_err json_only_member(struct json_reader *r, struct json_value v,
+                                                 struct slice *key, struct json_value *member);
+/* Prints the value into the arena. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err json_keep(struct json_reader *r, struct json_value v,
+                                          struct slice *out);
+
+/* --- refusals --------------------------------------------------------------------------------- */
+
+/* "must be <wanted>", and for requests about points ", not <type of v>". */
+enum shoal_err json_wrong(struct json_reader *r, struct json_value v, const char *wanted);
+/* "unknown key \"..\"". */
+enum shoal_err json_unknown_key(struct json_reader *r, struct slice key);
+/* Add a key or an index to the place that the error's text begins with, if the error is about a
+ * value of the request. Return rc. */
+enum shoal_err json_at(struct json_reader *r, enum shoal_err rc, struct slice name);
+enum shoal_err json_at_index(struct json_reader *r, enum shoal_err rc, size_t index);
+
+/* --- values -----------------------------------------------------------------------------------*/
+
+/* A whole number. SHOAL_EVALIDATION "value 0 invalid, must be 1 or larger". */
+SHOAL_MUST_CHECK enum shoal_err json_u64_within(struct json_reader *r, struct json_value v,
+                                                uint64_t min, uint64_t max, uint64_t *out);
+SHOAL_MUST_CHECK enum shoal_err json_u32_within(struct json_reader *r, struct json_value v,
+                                                uint32_t min, uint32_t max, uint32_t *out);
+
+/* --- takers ----------------------------------------------------------------------------------- */
+
+json_take_fn json_take_bool; /* a bool */
+json_take_fn json_take_u32;  /* a uint32_t within the key's bounds */
+json_take_fn json_take_u64;  /* the same in a uint64_t */
+json_take_fn json_take_f32;  /* a float */
+json_take_fn json_take_text; /* a struct slice */
+
+/* These store nothing. json_take_seen takes any value, which another step reads; hints change no
+ * result, so only their type is checked. */
+json_take_fn json_take_seen;
+json_take_fn json_take_bool_hint;
+json_take_fn json_take_object_hint;
+
+#endif

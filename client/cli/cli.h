@@ -1,0 +1,87 @@
+/* The `shoal` command line: what its commands share. Private to the program.
+ *
+ * A command returns the program's exit code: 0 success, 1 the request failed, 2 the words on the
+ * command line are wrong. What people asked for goes to standard output, progress and errors to
+ * standard error. */
+#ifndef SHOAL_CLIENT_CLI_CLI_H
+#define SHOAL_CLIENT_CLI_CLI_H
+
+#include "base/clock.h"
+#include "base/config.h"
+#include "base/json/json.h"
+#include "client/shoal.h"
+
+struct cli {
+    struct shoal *db;
+    const struct clock *clock;
+    const struct config *options;
+    const char *const *words; /* after the command's name */
+    size_t words_len;
+    bool latest; /* --consistency */
+};
+
+/* Room for a route's path. */
+#define CLI_PATH_MAX 1024
+
+#define CLI_OK 0
+#define CLI_FAILED 1
+#define CLI_USAGE 2
+
+int cli_collection(struct cli *cli);
+int cli_ingest(struct cli *cli);
+int cli_documents(struct cli *cli);
+int cli_export(struct cli *cli);
+int cli_import(struct cli *cli);
+int cli_search(struct cli *cli);
+int cli_ask(struct cli *cli);
+int cli_snapshot(struct cli *cli);
+int cli_status(struct cli *cli);
+int cli_cluster(struct cli *cli);
+int cli_limits(struct cli *cli);
+int cli_tenant(struct cli *cli);
+int cli_key(struct cli *cli);
+int cli_model(struct cli *cli);
+/* Waits for the models that the engine of a directory is fetching: that would end with the program.
+ */
+void cli_finish_fetch(const struct cli *cli);
+
+/* "/v1/tenants/<tenant><rest>"; false: no tenant has such a name, as the next call tells. */
+bool cli_tenant_path(char out[CLI_PATH_MAX], const char *tenant, size_t len, const char *rest);
+int cli_refuse_tenant_name(void);
+
+/* Prints "shoal: <why>" and gives CLI_FAILED. */
+int cli_fail(const char *why);
+/* Prints how the command is used and gives CLI_USAGE. */
+int cli_usage(const char *usage);
+/* The access key for the server of --url; NULL: none. */
+const char *cli_api_key(const struct config *options);
+/* Calls a route and parses its answer; *result is its "result". On failure says why. */
+int cli_call(struct cli *cli, const char *method, const char *path, const char *body,
+             struct json_doc **doc, struct json_value *result);
+/* "/<prefix>/collections/<name><rest>" with the name percent-encoded; false when too long. */
+bool cli_path(char *out, size_t out_len, const char *prefix, const char *name, const char *rest);
+/* The member as text, or `fallback`; borrowed from the document. */
+struct slice cli_text(struct json_value v, const char *key, const char *fallback);
+double cli_number(struct json_value v, const char *key);
+
+/* Texts may be anybody's, and control characters would move the cursor, or worse: they show as
+ * blanks. As it stands, with its lines; or on one line, with one blank between words. */
+void cli_put(struct slice text);
+void cli_put_line(struct slice text);
+/* Appends what cli_put_line() prints. Returns out->failed. */
+enum shoal_err cli_append_line(struct buf *out, struct slice text);
+/* Takes the first character off a text that is not empty. A byte that begins none is one. */
+struct slice cli_take_char(struct slice *text);
+/* To standard error, each character as it stands, but in one line. */
+void cli_put_error(struct slice text);
+
+/* "shard_key": that of --shard-key, where it is given; a whole number is one, all else a text. */
+void cli_put_shard_key(struct json_writer *w, const struct cli *cli);
+
+/* --distance, as the server spells it. */
+const char *cli_distance(const struct cli *cli);
+
+/* The value as one line of JSON. Gives the exit code. */
+int cli_print_json(struct json_value v, size_t bytes_max);
+
+#endif

@@ -1,0 +1,209 @@
+/* shoal collection ... */
+#include "client/cli/cli.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define BODY_MAX 4096
+#define INFO_BYTES_MAX (1u << 20)
+
+/* A collection of vectors when a dimension was given, else one of documents. */
+static const char *print_create(struct cli *cli, uint64_t dim, struct buf *out)
+{
+    struct json_writer w;
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    if (dim != 0) {
+        json_key(&w, "vectors");
+        json_begin_object(&w);
+        json_member_u64(&w, "size", dim);
+        json_member_str(&w, "distance", cli_distance(cli));
+        json_member_str(&w, "datatype", config_string(cli->options, "datatype"));
+        json_end_object(&w);
+    }
+    json_member_u64(&w, "shard_number", config_u64(cli->options, "shards"));
+    json_end_object(&w);
+    return buf_cstr(out);
+}
+
+static int create(struct cli *cli, const char *name)
+{
+    char path[CLI_PATH_MAX];
+    uint64_t dim = config_u64(cli->options, "dim");
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    if (!cli_path(path, sizeof(path), dim == 0 ? "/v1" : "", name, "")) {
+        return cli_fail("the name is too long");
+    }
+    struct buf body;
+    buf_init(&body, BODY_MAX);
+    const char *text = print_create(cli, dim, &body);
+    int code = text == NULL ? cli_fail(err_text(body.failed))
+                            : cli_call(cli, "PUT", path, text, &doc, &result);
+    json_free(doc);
+    buf_release(&body);
+    if (code == CLI_OK) {
+        printf("created %s\n", name);
+    }
+    return code;
+}
+
+static int list(struct cli *cli)
+{
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    struct json_value collections;
+    struct json_value c;
+    int code = cli_call(cli, "GET", "/collections", NULL, &doc, &result);
+    if (code == CLI_OK && config_bool(cli->options, "json")) {
+        code = cli_print_json(result, INFO_BYTES_MAX);
+    } else if (code == CLI_OK && json_get(result, "collections", &collections)) {
+        for (struct json_iter it = json_iter(collections); json_next(&it, NULL, &c);) {
+            struct slice name = cli_text(c, "name", "?");
+            printf("%.*s\n", (int)name.len, name.data);
+        }
+    }
+    json_free(doc);
+    return code;
+}
+
+/* What the builders have to do, and what they wait for. */
+static void print_pending(struct json_value result)
+{
+    struct json_value shoal;
+    struct json_value optimizer;
+    if (json_get(result, "shoal", &shoal)) {
+        const double rows = cli_number(shoal, "pending_rows");
+        const double segments = cli_number(shoal, "pending_segments");
+        const double indexes = cli_number(shoal, "pending_indexes");
+        if (rows + segments + indexes > 0) {
+            printf("to do: %.0f rows to seal, %.0f segments to merge, %.0f indexes to build anew\n",
+                   rows, segments, indexes);
+        }
+    }
+    if (json_get(result, "optimizer_status", &optimizer) && json_kind(optimizer) == JSON_OBJECT) {
+        const struct slice why = cli_text(optimizer, "error", "?");
+        printf("%.*s\n", (int)why.len, why.data);
+    }
+}
+
+/* Which indexes answer, and why where they were chosen by trial. */
+static void print_indexes(struct json_value result)
+{
+    struct json_value shoal;
+    struct json_value by;
+    struct json_value trial;
+    if (!json_get(result, "shoal", &shoal) || !json_get(shoal, "vectors_by_index", &by)) {
+        return;
+    }
+    const double graph = cli_number(by, "hnsw");
+    const double lists = cli_number(by, "ivf_flat");
+    if (graph + lists > 0) {
+        printf("vectors by index: %.0f hnsw, %.0f ivf_flat, %.0f scanned\n", graph, lists,
+               cli_number(by, "flat"));
+    }
+    if (json_get(shoal, "index_trial", &trial) && json_kind(trial) == JSON_OBJECT) {
+        printf("chosen by trial: a search of a sample took %.1f us by hnsw, %.1f us by ivf_flat\n",
+               cli_number(trial, "hnsw_us"), cli_number(trial, "ivf_flat_us"));
+    }
+}
+
+static int info(struct cli *cli, const char *name)
+{
+    char path[CLI_PATH_MAX];
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    if (!cli_path(path, sizeof(path), "", name, "")) {
+        return cli_fail("the name is too long");
+    }
+    int code = cli_call(cli, "GET", path, NULL, &doc, &result);
+    if (code == CLI_OK) {
+        if (config_bool(cli->options, "json")) {
+            code = cli_print_json(result, INFO_BYTES_MAX);
+        } else {
+            struct slice status = cli_text(result, "status", "?");
+            printf("%s: %.*s, %.0f points, %.0f indexed, %.0f segments\n", name, (int)status.len,
+                   status.data, cli_number(result, "points_count"),
+                   cli_number(result, "indexed_vectors_count"),
+                   cli_number(result, "segments_count"));
+            print_indexes(result);
+            print_pending(result);
+        }
+    }
+    json_free(doc);
+    return code;
+}
+
+/* `settings` is the body of PATCH /collections/{c}: {"hnsw_config": {"m": 32}, ..}. */
+static int update(struct cli *cli, const char *name, const char *settings)
+{
+    char path[CLI_PATH_MAX];
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    if (!cli_path(path, sizeof(path), "", name, "")) {
+        return cli_fail("the name is too long");
+    }
+    int code = cli_call(cli, "PATCH", path, settings, &doc, &result);
+    json_free(doc);
+    if (code == CLI_OK) {
+        printf("updated %s\n", name);
+    }
+    return code;
+}
+
+static int delete_one(struct cli *cli, const char *name)
+{
+    char why[SHOAL_WHY_MAX];
+    if (shoal_collection_delete(cli->db, name, why) != SHOAL_E_OK) {
+        return cli_fail(why);
+    }
+    printf("deleted %s\n", name);
+    return CLI_OK;
+}
+
+static int maintain(struct cli *cli, const char *verb, const char *name)
+{
+    char path[CLI_PATH_MAX];
+    char last[16];
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    (void)snprintf(last, sizeof(last), "/%s", verb);
+    if (!cli_path(path, sizeof(path), "/v1", name, last)) {
+        return cli_fail("the name is too long");
+    }
+    int code = cli_call(cli, "POST", path, NULL, &doc, &result);
+    if (code == CLI_OK) {
+        printf("%s: %s\n", name,
+               strcmp(verb, "verify") == 0 ? "all that is stored is sound"
+                                           : "nothing is left to optimize");
+    }
+    json_free(doc);
+    return code;
+}
+
+int cli_collection(struct cli *cli)
+{
+    const char *verb = cli->words_len > 0 ? cli->words[0] : "";
+    const char *name = cli->words_len == 2 ? cli->words[1] : NULL;
+    if (strcmp(verb, "update") == 0 && cli->words_len == 3) {
+        return update(cli, cli->words[1], cli->words[2]);
+    }
+    if (strcmp(verb, "list") == 0 && cli->words_len == 1) {
+        return list(cli);
+    }
+    if (strcmp(verb, "create") == 0 && name != NULL) {
+        return create(cli, name);
+    }
+    if (strcmp(verb, "info") == 0 && name != NULL) {
+        return info(cli, name);
+    }
+    if (strcmp(verb, "delete") == 0 && name != NULL) {
+        return delete_one(cli, name);
+    }
+    if ((strcmp(verb, "optimize") == 0 || strcmp(verb, "verify") == 0) && name != NULL) {
+        return maintain(cli, verb, name);
+    }
+    return cli_usage("collection create|info|optimize|verify|delete NAME, shoal collection update "
+                     "NAME SETTINGS, or shoal collection list");
+}

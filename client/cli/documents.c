@@ -1,0 +1,418 @@
+/* shoal documents: what is stored in a collection of documents: the list, one of them, and taking
+ * some away.
+ *
+ * On the command line a document may be called by its id or, where its file is still there, by any
+ * path that leads to the file. */
+#include "base/mem.h"
+#include "client/address.h"
+#include "client/cli/cli.h"
+#include "client/cli/table.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BODY_MAX (1u << 20)
+#define ANSWER_BYTES_MAX (512u << 20)
+#define PAGE 1000
+
+/* --- requests ------------------------------------------------------------------------------- */
+
+static void begin(struct json_writer *w, struct buf *body)
+{
+    buf_init(body, BODY_MAX);
+    json_writer_init(w, body);
+    json_begin_object(w);
+}
+
+/* Ends the body, sends it, and releases it. */
+static int send(struct cli *cli, const char *route, struct json_writer *w, struct buf *body,
+                struct json_doc **doc, struct json_value *result)
+{
+    char path[CLI_PATH_MAX];
+    cli_put_shard_key(w, cli);
+    json_end_object(w);
+    const char *text = buf_cstr(body);
+    int code = text == NULL ? cli_fail(err_text(body->failed)) : CLI_OK;
+    if (code == CLI_OK && !cli_path(path, sizeof(path), "/v1", cli->words[0], route)) {
+        code = cli_fail("the collection's name is too long");
+    }
+    code = code == CLI_OK ? cli_call(cli, "POST", path, text, doc, result) : code;
+    buf_release(body);
+    return code;
+}
+
+/* --- the list ------------------------------------------------------------------------------- */
+
+struct document_list {
+    struct json_doc **pages;
+    size_t pages_len;
+    struct json_value *documents; /* of all pages */
+    size_t len;
+};
+
+static void list_release(struct document_list *l)
+{
+    for (size_t i = 0; i < l->pages_len; i++) {
+        json_free(l->pages[i]);
+    }
+    mem_free(l->pages);
+    mem_free(l->documents);
+}
+
+/* Takes the page over. */
+static bool list_add(struct document_list *l, struct json_doc *page, struct json_value documents)
+{
+    struct json_value v;
+    struct json_doc **pages = mem_realloc(l->pages, (l->pages_len + 1) * sizeof(*pages));
+    if (pages == NULL) {
+        json_free(page);
+        return false;
+    }
+    l->pages = pages;
+    l->pages[l->pages_len++] = page;
+    struct json_value *all = mem_realloc(l->documents,
+                                         (l->len + json_len(documents) + 1) * sizeof(*all));
+    if (all == NULL) {
+        return false;
+    }
+    l->documents = all;
+    for (struct json_iter it = json_iter(documents); json_next(&it, NULL, &v);) {
+        all[l->len++] = v;
+    }
+    return true;
+}
+
+static int fetch_all(struct cli *cli, struct document_list *out)
+{
+    struct slice offset = { NULL, 0 };
+    do {
+        struct buf body;
+        struct json_writer w;
+        struct json_doc *doc = NULL;
+        struct json_value result;
+        struct json_value documents;
+        begin(&w, &body);
+        json_key(&w, "limit");
+        json_put_u64(&w, PAGE);
+        if (offset.len > 0) {
+            json_key(&w, "offset");
+            json_put_string(&w, offset);
+        }
+        const int code = send(cli, "/documents/list", &w, &body, &doc, &result);
+        if (code != CLI_OK) {
+            return code;
+        }
+        offset = cli_text(result, "next_offset", ""); /* lives as long as its page */
+        if (!json_get(result, "documents", &documents) || !list_add(out, doc, documents)) {
+            return cli_fail("out of memory");
+        }
+    } while (offset.len > 0);
+    return CLI_OK;
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+    return slice_compare(cli_text(*(const struct json_value *)a, "id", ""),
+                         cli_text(*(const struct json_value *)b, "id", ""));
+}
+
+static void put_size(struct cli_table *t, struct json_value document)
+{
+    const char *const units[] = { "B", "KB", "MB", "GB" };
+    double n = cli_number(document, "size");
+    size_t unit = 0;
+    for (; n >= 1000 && unit < 3; unit++) {
+        n /= 1000;
+    }
+    if (n <= 0) {
+        table_put(t, SLICE_LIT(""));
+    } else {
+        table_printf(t, "%.*f %s", unit == 0 || n >= 100 ? 0 : 1, n, units[unit]);
+    }
+}
+
+static void put_number(struct cli_table *t, struct json_value document, const char *key)
+{
+    const double n = cli_number(document, key);
+    if (n <= 0) {
+        table_put(t, SLICE_LIT(""));
+    } else {
+        table_printf(t, "%.0f", n);
+    }
+}
+
+static bool is_whole(struct json_value document)
+{
+    struct json_value v;
+    bool whole = true;
+    return !json_get(document, "whole", &v) || !json_bool(v, &whole) || whole;
+}
+
+static int print_table(const struct document_list *l)
+{
+    static const struct table_column columns[] = {
+        { "DOCUMENT", TABLE_WHOLE }, { "TITLE", TABLE_CUT_END }, { "SIZE", TABLE_WHOLE },
+        { "PAGES", TABLE_WHOLE },    { "CHUNKS", TABLE_WHOLE },  { "STORED", TABLE_WHOLE }
+    };
+    struct cli_table t;
+    if (l->len == 0) {
+        printf("No documents.\n");
+        return CLI_OK;
+    }
+    table_init(&t, columns, 6);
+    for (size_t i = 0; i < l->len; i++) {
+        const struct json_value d = l->documents[i];
+        table_put(&t, cli_text(d, "id", ""));
+        table_put(&t, cli_text(d, "title", ""));
+        put_size(&t, d);
+        put_number(&t, d, "pages");
+        put_number(&t, d, "chunks");
+        table_put(&t, is_whole(d) ? cli_text(d, "stored", "")
+                                  : SLICE_LIT("not whole; ingest it again"));
+    }
+    return table_print(&t);
+}
+
+static int print_json(const struct document_list *l)
+{
+    struct buf text;
+    struct json_writer w;
+    buf_init(&text, ANSWER_BYTES_MAX);
+    json_writer_init(&w, &text);
+    json_begin_object(&w);
+    json_key(&w, "documents");
+    json_begin_array(&w);
+    for (size_t i = 0; i < l->len; i++) {
+        json_put_value(&w, l->documents[i]);
+    }
+    json_end_array(&w);
+    json_end_object(&w);
+    enum shoal_err rc = text.failed;
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    fwrite(text.data, 1, text.len, stdout);
+    printf("\n");
+done:
+    buf_release(&text);
+    return rc == SHOAL_OK ? CLI_OK : cli_fail(err_text(rc));
+}
+
+static int list_documents(struct cli *cli)
+{
+    struct document_list l = { .len = 0 };
+    int code = fetch_all(cli, &l);
+    if (code == CLI_OK) {
+        if (l.len > 0) {
+            qsort(l.documents, l.len, sizeof(*l.documents), compare_ids);
+        }
+        if (config_bool(cli->options, "json")) {
+            code = print_json(&l);
+        } else {
+            code = print_table(&l);
+        }
+    }
+    list_release(&l);
+    return code;
+}
+
+/* --- which one ------------------------------------------------------------------------------ */
+
+static void put_condition(struct json_writer *w, const char *key, const char *value)
+{
+    json_begin_object(w);
+    json_key(w, "key");
+    json_put_str(w, key);
+    json_key(w, "match");
+    json_begin_object(w);
+    json_key(w, "value");
+    json_put_str(w, value);
+    json_end_object(w);
+    json_end_object(w);
+}
+
+/* The id of the document that a word means, by mem_alloc. */
+static int find_id(struct cli *cli, const char *word, char **id)
+{
+    char text[SHOAL_WHY_MAX];
+    char *address = address_of(word);
+    struct buf body;
+    struct json_writer w;
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    struct json_value list;
+    struct json_value document;
+    begin(&w, &body);
+    json_key(&w, "filter");
+    json_begin_object(&w);
+    json_key(&w, "should");
+    json_begin_array(&w);
+    put_condition(&w, "document", word);
+    if (address != NULL) {
+        put_condition(&w, "source", address);
+    }
+    json_end_array(&w);
+    json_end_object(&w);
+    mem_free(address);
+    int code = send(cli, "/documents/list", &w, &body, &doc, &result);
+    if (code != CLI_OK) {
+        return code;
+    }
+    struct slice found = { NULL, 0 };
+    if (json_get(result, "documents", &list)) {
+        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &document);) {
+            const struct slice its = cli_text(document, "id", "");
+            found = found.len == 0 || slice_is(its, word) ? its : found;
+        }
+    }
+    *id = found.len == 0 ? NULL : mem_strndup(found.data, found.len);
+    json_free(doc);
+    (void)snprintf(text, sizeof(text), "no document \"%s\" is stored; `documents %s` lists them",
+                   word, cli->words[0]);
+    return *id != NULL ? CLI_OK : cli_fail(text);
+}
+
+/* --- one document --------------------------------------------------------------------------- */
+
+static void print_line(const char *name, struct slice value)
+{
+    if (value.len > 0) {
+        printf("%-8s", name);
+        cli_put_line(value);
+        printf("\n");
+    }
+}
+
+struct shown {
+    uint64_t end; /* of the text that was printed */
+    uint64_t page;
+    char section[1024];
+};
+
+/* A passage may begin with lines that introduce it, and then with the last sentence of the one
+ * before: what was printed is left out. Its own text is that from `begin` to `end`. */
+static void print_passage(struct shown *s, struct json_value v)
+{
+    const struct slice section = cli_text(v, "section", "");
+    const uint64_t begin = (uint64_t)cli_number(v, "begin");
+    const uint64_t end = (uint64_t)cli_number(v, "end");
+    const uint64_t page = (uint64_t)cli_number(v, "page");
+    const uint64_t from = begin < s->end ? s->end : begin;
+    const uint64_t own = end > from ? end - from : 0;
+    struct slice text = cli_text(v, "text", "");
+    if (own < text.len) {
+        text = slice_make(text.data + (text.len - own), own);
+    }
+    if (page != s->page) {
+        printf("\n--- page %" PRIu64 "\n", page);
+    }
+    if (!slice_is(section, s->section)) {
+        printf("\n[");
+        cli_put_line(section);
+        printf("]\n");
+    }
+    cli_put(text);
+    printf("\n");
+    s->page = page;
+    s->end = end;
+    (void)snprintf(s->section, sizeof(s->section), "%.*s", (int)section.len, section.data);
+}
+
+static void print_part(struct shown *s, struct json_value result, bool is_first)
+{
+    struct json_value list;
+    struct json_value v;
+    if (is_first) {
+        print_line("id", cli_text(result, "id", ""));
+        print_line("title", cli_text(result, "title", ""));
+        print_line("source", cli_text(result, "source", ""));
+        print_line("stored", cli_text(result, "stored", ""));
+    }
+    if (json_get(result, "passages", &list)) {
+        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+            print_passage(s, v);
+        }
+    }
+}
+
+static int show_document(struct cli *cli, const char *id)
+{
+    struct shown shown = { .end = 0 };
+    const bool as_json = config_bool(cli->options, "json");
+    uint64_t part = 0;
+    for (bool more = true; more;) {
+        struct buf body;
+        struct json_writer w;
+        struct json_doc *doc = NULL;
+        struct json_value result;
+        struct json_value next;
+        begin(&w, &body);
+        json_key(&w, "document");
+        json_put_str(&w, id);
+        json_key(&w, "offset");
+        json_put_u64(&w, part);
+        int code = send(cli, "/documents/show", &w, &body, &doc, &result);
+        if (code == CLI_OK && as_json) {
+            code = cli_print_json(result, ANSWER_BYTES_MAX);
+        } else if (code == CLI_OK) {
+            print_part(&shown, result, part == 0);
+        }
+        more = code == CLI_OK && json_get(result, "next_offset", &next) && json_u64(next, &part);
+        json_free(doc);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    return CLI_OK;
+}
+
+static int delete_document(struct cli *cli, const char *id)
+{
+    struct buf body;
+    struct json_writer w;
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    begin(&w, &body);
+    json_key(&w, "documents");
+    json_begin_array(&w);
+    json_put_str(&w, id);
+    json_end_array(&w);
+    const int code = send(cli, "/documents/delete", &w, &body, &doc, &result);
+    if (code == CLI_OK) {
+        printf("deleted ");
+        cli_put_line(slice_from_str(id));
+        printf("\n");
+    }
+    json_free(doc);
+    return code;
+}
+
+/* Each of the words by itself; one that is wrong costs no other. */
+static int for_each(struct cli *cli, int (*what)(struct cli *cli, const char *id))
+{
+    int worst = CLI_OK;
+    for (size_t i = 2; i < cli->words_len; i++) {
+        char *id = NULL;
+        int code = find_id(cli, cli->words[i], &id);
+        code = code == CLI_OK ? what(cli, id) : code;
+        worst = code > worst ? code : worst;
+        mem_free(id);
+    }
+    return worst;
+}
+
+int cli_documents(struct cli *cli)
+{
+    if (cli->words_len == 1) {
+        return list_documents(cli);
+    }
+    if (cli->words_len > 2 && strcmp(cli->words[1], "show") == 0) {
+        return for_each(cli, show_document);
+    }
+    if (cli->words_len > 2 && strcmp(cli->words[1], "delete") == 0) {
+        return for_each(cli, delete_document);
+    }
+    return cli_usage("documents NAME [show ID... | delete ID...]");
+}

@@ -1,0 +1,310 @@
+#include "client/cli/help.h"
+
+#include "client/cli/cli.h"
+
+#include <string.h>
+#include <unistd.h>
+
+/* Of --help: where the second column begins, and how long a line may be. */
+#define HELP_COLUMN 34
+#define HELP_WIDTH 80
+#define HELP_BYTES_MAX (64u << 10)
+/* Whoever presses a key does not wait for a server that is slow. */
+#define COMPLETE_TIMEOUT_MS 500
+
+/* Words in small letters stand for themselves, and "..." says that a word can be repeated. */
+static const struct usage {
+    const char *words;
+    const char *help;
+} usages[] = {
+    { "collection create NAME", "makes a collection (of documents, or of vectors: --dim)" },
+    { "collection list", "names all collections" },
+    { "collection info NAME", "shows one" },
+    { "collection update NAME JSON", "changes settings: '{\"hnsw_config\": {\"m\": 32}}'" },
+    { "collection optimize NAME", "seals and merges segments until nothing is left to do" },
+    { "collection verify NAME", "reads all that is stored and checks it" },
+    { "collection delete NAME", "removes one with all its points" },
+    { "ingest NAME PATH...",
+      "stores files and folders as documents; a second run skips what has not changed" },
+    { "documents NAME", "lists the documents of a collection" },
+    { "documents NAME show ID...", "shows what is stored of one" },
+    { "documents NAME delete ID...", "removes them" },
+    { "export NAME [FILE]", "writes all points: .jsonl has everything (standard output, too), "
+                            ".parquet vectors and payloads, .npy and .fvecs vectors" },
+    { "import NAME [FILE]", "stores the points of such a file, or of standard input; makes the "
+                            "collection when it is not there" },
+    { "search NAME TEXT", "finds the passages nearest in meaning" },
+    { "search NAME --vector JSON", "finds the points nearest to a vector" },
+    { "ask NAME QUESTION", "answers from the documents, with citations" },
+    { "snapshot create [NAME]", "backs up a collection, or all, where the server keeps backups" },
+    { "snapshot list", "names the backups" },
+    { "snapshot restore ID [NAME]", "brings back a collection, or all, as they were" },
+    { "snapshot restore-tenants ID", "brings back the tenants that are missing, with their keys" },
+    { "snapshot delete ID", "removes one" },
+    { "snapshot adopt", "takes over a store that has another cluster's backups, and makes one" },
+    { "model list", "names the models on this machine" },
+    { "model pull ORG/NAME", "fetches one from huggingface.co; needs no server" },
+    { "model remove NAME", "deletes one that was pulled" },
+    { "status", "tells how the server is" },
+    { "cluster status", "tells of the nodes, and of the shards that move between them" },
+    { "cluster plan", "shows what would move so that all nodes hold about as much" },
+    { "cluster rebalance", "moves it" },
+    { "cluster move NAME/SHARD FROM TO", "moves one copy of a shard to another node" },
+    { "cluster split NAME/SHARD [PARTS]",
+      "divides a shard into 2 new ones, or more, while it serves" },
+    { "cluster drain NODE", "moves all shards off a node, which stays and takes no others" },
+    { "cluster remove NODE", "takes a node out of the cluster; its shards move to the others" },
+    { "cluster recover",
+      "after most nodes are lost for good: says what may be missing, and goes on with the rest" },
+    { "cluster cancel", "gives up all that is planned; nodes that were drained take shards again" },
+    { "limits [TENANT]", "shows who has used most of what the rate limits hold" },
+    { "tenant create NAME", "begins a tenant: who has keys, limits and points of its own" },
+    { "tenant update NAME", "changes its --limits, --parent or --weight" },
+    { "tenant list", "names all tenants" },
+    { "tenant delete NAME", "ends its keys; its points stay" },
+    { "key create TENANT", "prints a new access key, this once" },
+    { "key list [TENANT]", "shows which keys there are" },
+    { "key rotate TENANT/KEY", "prints a key in the place of another, which goes on for a while" },
+    { "key revoke TENANT/KEY", "ends one at once" },
+};
+#define USAGES_LEN (sizeof(usages) / sizeof(usages[0]))
+
+/* --- help ----------------------------------------------------------------------------------- */
+
+static void print_usage(FILE *to, const struct usage *u)
+{
+    const bool fits = strlen(u->words) + 4 <= HELP_COLUMN; /* two blanks before each column */
+    fprintf(to, "  %s%s%*s", u->words, fits ? "" : "\n",
+            (int)(fits ? HELP_COLUMN - 2 - strlen(u->words) : HELP_COLUMN), "");
+    size_t column = HELP_COLUMN;
+    for (const char *at = u->help; *at != '\0';) {
+        const size_t len = strcspn(at, " ");
+        if (column > HELP_COLUMN && column + 1 + len > HELP_WIDTH) {
+            fprintf(to, "\n%*s", HELP_COLUMN, "");
+            column = HELP_COLUMN;
+        } else if (column > HELP_COLUMN) {
+            fputc(' ', to);
+            column++;
+        }
+        column += (size_t)fprintf(to, "%.*s", (int)len, at);
+        at += len + strspn(at + len, " ");
+    }
+    fputc('\n', to);
+}
+
+void help_print_commands(FILE *to)
+{
+    fputs("Usage: shoal [OPTIONS] COMMAND\n\n"
+          "The command line of Shoal, a vector database that answers questions from documents. It\n"
+          "asks a running shoald, or opens a directory of data that none uses.\n\n"
+          "Commands:\n",
+          to);
+    for (size_t i = 0; i < USAGES_LEN; i++) {
+        print_usage(to, &usages[i]);
+    }
+    fputc('\n', to);
+}
+
+/* The next word of a usage; empty at its end. */
+static struct slice next_word(const char **at)
+{
+    const struct slice word = slice_make(*at, strcspn(*at, " "));
+    *at += word.len + strspn(*at + word.len, " ");
+    return word;
+}
+
+static bool is_literal(struct slice word)
+{
+    return word.len > 0 && ((word.data[0] >= 'a' && word.data[0] <= 'z') || word.data[0] == '-');
+}
+
+/* How many of the words, two at most, name a command: "key create" of "key create ada". */
+static size_t topic_length(const char *const *words, size_t words_len)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < USAGES_LEN; i++) {
+        const char *at = usages[i].words;
+        size_t n = 0;
+        for (struct slice w = next_word(&at);
+             n < words_len && n < 2 && is_literal(w) && slice_is(w, words[n]); w = next_word(&at)) {
+            n++;
+        }
+        len = n > len ? n : len;
+    }
+    return len;
+}
+
+/* Whether the text, up to `end`, begins with the topic's words, as far as both have any. */
+static bool is_about(const char *text, const char *end, const char *const *topic, size_t topic_len)
+{
+    for (size_t i = 0; i < topic_len && text < end; i++) {
+        const size_t len = strcspn(text, " ,:");
+        if (!slice_is(slice_make(text, len), topic[i])) {
+            return false;
+        }
+        text += len + (text[len] == ' ');
+    }
+    return true;
+}
+
+/* The help of an option begins with the commands that take it: "search, ask: how many ..". */
+static bool takes_option(const char *help, const char *const *topic, size_t topic_len)
+{
+    const char *colon = strchr(help, ':');
+    while (colon != NULL && help < colon) {
+        const size_t len = strcspn(help, ",:");
+        if (is_about(help, help + len, topic, topic_len)) {
+            return true;
+        }
+        help += len + strspn(help + len, ", ");
+    }
+    return false;
+}
+
+bool help_print_topic(FILE *to, const struct config *c, const struct config_option *options,
+                      size_t options_len, const char *const *words, size_t words_len)
+{
+    struct buf text;
+    const size_t topic_len = topic_length(words, words_len);
+    if (topic_len == 0) {
+        return false;
+    }
+    fputs("Usage: shoal [OPTIONS] COMMAND\n\nCommands:\n", to);
+    for (size_t i = 0; i < USAGES_LEN; i++) {
+        const char *u = usages[i].words;
+        if (is_about(u, u + strlen(u), words, topic_len)) {
+            print_usage(to, &usages[i]);
+        }
+    }
+    buf_init(&text, HELP_BYTES_MAX);
+    for (size_t i = 0; i < options_len; i++) {
+        if (takes_option(options[i].help, words, topic_len)) {
+            config_print_option(c, i, &text);
+        }
+    }
+    if (text.len > 0) {
+        fprintf(to, "\nOptions:\n%.*s", (int)text.len, text.data);
+    }
+    fputs("\n`shoal --help` has the options of all commands, as --url, --key and --json.\n", to);
+    buf_release(&text);
+    return true;
+}
+
+/* --- completion ----------------------------------------------------------------------------- */
+
+/* What the usage has behind these words; empty when it is another one, or has ended. *rest is what
+ * comes then. */
+static struct slice word_behind(const struct usage *u, const char *const *words, size_t words_len,
+                                const char **rest)
+{
+    *rest = u->words;
+    struct slice word = next_word(rest);
+    for (size_t i = 0; i < words_len && word.len > 0; i++) {
+        if (is_literal(word) && !slice_is(word, words[i])) {
+            return (struct slice){ 0 };
+        }
+        const bool repeats = word.data[word.len - 1] == '.';
+        word = repeats ? word : next_word(rest);
+    }
+    return word;
+}
+
+static void print_collections(const struct config *c)
+{
+    const char *url = config_string(c, "url");
+    char why[SHOAL_WHY_MAX];
+    char *json = NULL;
+    struct shoal *db = NULL;
+    struct json_doc *doc = NULL;
+    struct json_value v;
+    struct json_value list;
+    const struct shoal_options options = { .timeout_ms = COMPLETE_TIMEOUT_MS,
+                                           .api_key = cli_api_key(c) };
+    if (strncmp(url, "file:", 5) == 0 || shoal_open(url, &options, &db, why) != SHOAL_E_OK) {
+        return; /* opening a data directory would keep others out of it */
+    }
+    if (shoal_collection_list(db, &json, why) == SHOAL_E_OK &&
+        json_parse(slice_from_str(json), &doc, NULL) == SHOAL_OK &&
+        json_get(json_root(doc), "result", &v) && json_get(v, "collections", &list)) {
+        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+            cli_put_line(cli_text(v, "name", ""));
+            putchar('\n');
+        }
+    }
+    json_free(doc);
+    shoal_text_free(json);
+    shoal_close(db);
+}
+
+static void print_words(const struct config *c, const char *const *words, size_t words_len)
+{
+    struct slice last = { 0 };
+    for (size_t i = 0; i < USAGES_LEN; i++) {
+        const char *rest;
+        const struct slice word = word_behind(&usages[i], words, words_len, &rest);
+        if (word.len == 0 || slice_equal(word, last)) {
+            continue;
+        }
+        last = word;
+        if (slice_is(word, "NAME") && !(words_len > 0 && strcmp(words[0], "model") == 0)) {
+            print_collections(c);
+        } else if (is_literal(word)) { /* of several commands the first word has no help */
+            const bool is_group = *rest >= 'a' && *rest <= 'z';
+            printf("%.*s%s%s\n", (int)word.len, word.data, is_group ? "" : "\t",
+                   is_group ? "" : usages[i].help);
+        }
+    }
+}
+
+/* Whether the option is of all commands, as --url is. */
+static bool is_general(const char *help)
+{
+    for (size_t i = 0; i < USAGES_LEN; i++) {
+        const char *at = usages[i].words;
+        char name[32];
+        const struct slice word = next_word(&at);
+        const char *topic = name;
+        (void)snprintf(name, sizeof(name), "%.*s", (int)word.len, word.data);
+        if (takes_option(help, &topic, 1)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+int help_complete(const struct config_option *options, size_t options_len, const char *env_prefix,
+                  int words_len, char *const *words)
+{
+    struct config *c = NULL;
+    const char *const *before = NULL;
+    if (words_len > 0 && words[words_len - 1][0] == '-') {
+        const char *const *topic = (const char *const *)words;
+        const size_t topic_len = topic_length(topic, (size_t)words_len - 1);
+        for (size_t i = 0; i < options_len; i++) {
+            if (topic_len == 0 || takes_option(options[i].help, topic, topic_len) ||
+                is_general(options[i].help)) {
+                printf("--%s\t%s\n", options[i].key, options[i].help);
+            }
+        }
+        return CLI_OK;
+    }
+    enum shoal_err rc = config_new(options, options_len, env_prefix, &c);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = config_load_env(c, environ, NULL);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    if (words_len > 0) { /* words[-1] is the command's own name */
+        rc = config_load_args(c, words_len, words - 1, NULL);
+        if (rc != SHOAL_OK) {
+            goto done; /* an option waits for its value */
+        }
+    }
+    const size_t before_len = config_args(c, &before);
+    print_words(c, before, before_len);
+done:
+    config_free(c);
+    return CLI_OK;
+}

@@ -1,0 +1,246 @@
+/* shoal ingest: files and folders into a collection of documents (ingest.h), with the progress and
+ * what went wrong on standard error, and the sums on standard output. --watch makes another pass
+ * whenever something in the folders has changed (ingest_watch.h). */
+#include "client/ingest/ingest.h"
+#include "base/mem.h"
+#include "client/address.h"
+#include "client/cli/cli.h"
+#include "client/cli/ingest_watch.h"
+#include "client/cli/progress.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+/* Names of a list: a folder may have thousands of photos. */
+#define LIST_NAMED 20
+
+/* What was said in a pass. */
+struct said {
+    const struct clock *clock;
+    struct progress progress;
+    size_t left_out;
+    size_t gone;
+};
+
+/* --- telling -------------------------------------------------------------------------------- */
+
+static void print_left(char out[32], double seconds)
+{
+    if (seconds < 90) {
+        (void)snprintf(out, 32, ", %.0f s left", seconds);
+    } else if (seconds < 5400) {
+        (void)snprintf(out, 32, ", %.0f min left", seconds / 60);
+    } else {
+        (void)snprintf(out, 32, ", %.1f h left", seconds / 3600);
+    }
+}
+
+/* What is left takes as long, byte by byte of text, as what is done. */
+static void show(struct said *said, const struct shoal_ingest_event *e)
+{
+    char left[32] = "";
+    const bool last = e->files_done == e->files_total;
+    if (e->files_done == 0 && e->text_done == 0) {
+        progress_begin(&said->progress, said->clock);
+        return;
+    }
+    const double seconds = progress_seconds(&said->progress);
+    if (!last && e->text_done > 0 && e->text_left > 0) {
+        print_left(left, seconds * (double)e->text_left / (double)e->text_done);
+    }
+    progress_show(&said->progress, last ? 1 : e->text_done, last ? 1 : e->text_done + e->text_left,
+                  last, "%" PRIu64 "/%" PRIu64 " files, %.1f MB of text, %.1f chunks/s%s",
+                  e->files_done, e->files_total, (double)e->text_done / 1e6,
+                  (double)e->so_far.chunks / seconds, left);
+}
+
+/* The first `len` bytes of the text. */
+static void tell(const char *path, const char *text, size_t len)
+{
+    char line[SHOAL_WHY_MAX + 4200];
+    (void)snprintf(line, sizeof(line), "%s%s%.*s", path == NULL ? "" : path,
+                   path == NULL ? "" : ": ", (int)len, text);
+    (void)cli_fail(line);
+}
+
+static bool on_event(void *arg, const struct shoal_ingest_event *e)
+{
+    struct said *said = arg;
+    switch (e->kind) {
+    case SHOAL_INGEST_PROGRESS: show(said, e); break;
+    case SHOAL_INGEST_LEFT_OUT:
+        if (said->left_out++ < LIST_NAMED) {
+            /* The first time the whole, with all the kinds that are read; then what it is. */
+            tell(e->path, e->text, said->left_out == 1 ? strlen(e->text) : strcspn(e->text, ";"));
+        }
+        break;
+    case SHOAL_INGEST_GONE:
+        if (said->gone++ < LIST_NAMED) {
+            tell(e->path, e->text, strlen(e->text));
+        }
+        break;
+    case SHOAL_INGEST_FAILED:
+    case SHOAL_INGEST_NOTE: tell(e->path, e->text, strlen(e->text)); break;
+    }
+    return true;
+}
+
+static void tell_gone(const struct said *said, const char *collection)
+{
+    if (said->gone > LIST_NAMED) {
+        fprintf(stderr, "shoal: and %zu more\n", said->gone - LIST_NAMED);
+    }
+    if (said->gone > 0) {
+        fprintf(stderr,
+                "shoal: `ingest --sync` removes what is gone from a folder, `documents %s delete "
+                "ID` a single document\n",
+                collection);
+    }
+}
+
+/* Gives the exit code. */
+static int tell_sums(const struct said *said, const struct shoal_ingested *sums)
+{
+    if (said->left_out > LIST_NAMED) {
+        fprintf(stderr, "shoal: and %zu more files of other kinds\n", said->left_out - LIST_NAMED);
+    }
+    printf("%" PRIu64 " documents stored in %" PRIu64 " chunks, %" PRIu64 " unchanged, %" PRIu64
+           " files of other kinds left out",
+           sums->stored, sums->chunks, sums->unchanged, sums->left_out);
+    const struct {
+        uint64_t n;
+        const char *what;
+    } more[] = { { sums->empty, "without text" },
+                 { sums->removed, "removed" },
+                 { sums->failed, "failed" } };
+    for (size_t i = 0; i < sizeof(more) / sizeof(more[0]); i++) {
+        if (more[i].n > 0) {
+            printf(", %" PRIu64 " %s", more[i].n, more[i].what);
+        }
+    }
+    printf("\n");
+    return sums->failed > 0 ? CLI_FAILED : CLI_OK;
+}
+
+/* --- the command ---------------------------------------------------------------------------- */
+
+static int pass(struct ingest *in, const struct said *said)
+{
+    struct errbuf why = { 0 };
+    const enum shoal_err rc = ingest_pass(in, &why);
+    tell_gone(said, in->target.collection);
+    return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
+}
+
+/* The sums are told when there are any, whatever ended the pass. */
+static int run(struct ingest *in, const struct said *said)
+{
+    const int code = pass(in, said);
+    const struct shoal_ingested sums = report_sums(&in->report);
+    const int told = code == CLI_OK || sums.stored > 0 ? tell_sums(said, &sums) : CLI_OK;
+    return code != CLI_OK ? code : told;
+}
+
+static bool has_news(const struct shoal_ingested *sums)
+{
+    return sums->stored + sums->empty + sums->removed + sums->failed + sums->left_out > 0;
+}
+
+/* Goes on until it is ended from outside. A pass that failed, since the server is away, is tried
+ * again. */
+static int follow(struct ingest *in, struct said *said)
+{
+    struct watch watch;
+    struct errbuf why = { 0 };
+    enum shoal_err rc = watch_open(&watch, said->clock, &why);
+    if (rc != SHOAL_OK) {
+        return cli_fail(err_why(&why, rc));
+    }
+    in->files.on_folder = watch_folder;
+    in->files.on_folder_arg = &watch;
+    for (bool is_first = true;; is_first = false) {
+        const int code = pass(in, said);
+        const struct shoal_ingested sums = report_sums(&in->report);
+        if (code == CLI_OK && (is_first || has_news(&sums))) {
+            (void)tell_sums(said, &sums);
+        }
+        fflush(stdout);
+        ingest_turn(in);
+        *said = (struct said){ .clock = said->clock };
+        watch_wait(&watch, code != CLI_OK);
+    }
+}
+
+/* Whether one of the paths is this file or folder, lies in it, or holds it. */
+static bool is_among_paths(const struct cli *cli, const char *name)
+{
+    char *address = address_of(name);
+    bool found = false;
+    for (size_t i = 1; address != NULL && !found && i < cli->words_len; i++) {
+        char *path = address_of(cli->words[i]);
+        found = path != NULL && (strcmp(path, address) == 0 ||
+                                 address_is_below(slice_from_str(path), slice_from_str(address)) ||
+                                 address_is_below(slice_from_str(address), slice_from_str(path)));
+        mem_free(path);
+    }
+    mem_free(address);
+    return found;
+}
+
+/* `shoal ingest *.txt` has the first file where the collection's name belongs. That is refused if
+ * it would make a collection with a file's ending. Other names of files may be meant: they get a
+ * warning. */
+static int check_name(const struct cli *cli)
+{
+    const char *name = cli->words[0];
+    struct stat st;
+    char *info = NULL;
+    if (stat(name, &st) != 0 || is_among_paths(cli, name)) {
+        return CLI_OK;
+    }
+    const bool is_mistake = !S_ISDIR(st.st_mode) && strchr(name, '.') != NULL &&
+                            shoal_collection_info(cli->db, name, &info, NULL) == SHOAL_E_NOT_FOUND;
+    shoal_text_free(info);
+    if (is_mistake) {
+        fprintf(stderr, "shoal: %s is a file, but the collection's name comes first\n", name);
+        return cli_usage("ingest NAME PATH...");
+    }
+    fprintf(stderr, "shoal: %s is taken as the collection's name; the %s %s is not stored\n", name,
+            S_ISDIR(st.st_mode) ? "folder" : "file", name);
+    return CLI_OK;
+}
+
+int cli_ingest(struct cli *cli)
+{
+    if (cli->words_len < 2) {
+        return cli_usage("ingest NAME PATH...");
+    }
+    const bool watches = config_bool(cli->options, "watch");
+    for (size_t i = 1; watches && i < cli->words_len; i++) {
+        if (strcmp(cli->words[i], "-") == 0) {
+            return cli_usage("ingest --watch NAME PATH...: standard input cannot be watched");
+        }
+    }
+    const int checked = check_name(cli);
+    if (checked != CLI_OK) {
+        return checked;
+    }
+    const struct shoal_ingest what = {
+        .paths = cli->words + 1,
+        .paths_len = cli->words_len - 1,
+        .sync = watches || config_bool(cli->options, "sync"),
+        .shard_key = config_is_set(cli->options, "shard-key")
+                         ? config_string(cli->options, "shard-key")
+                         : NULL,
+        .shards = (uint32_t)config_u64(cli->options, "shards"),
+    };
+    struct ingest in;
+    struct said said = { .clock = cli->clock };
+    ingest_init(&in, cli->db, cli->words[0], &what, on_event, &said);
+    in.input_name = config_string(cli->options, "name");
+    const int code = watches ? follow(&in, &said) : run(&in, &said);
+    ingest_release(&in);
+    return code;
+}

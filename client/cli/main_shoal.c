@@ -1,0 +1,566 @@
+/* The `shoal` program: options, then one command. */
+#include "base/flows.h"
+#include "base/mem.h"
+#include "base/typo.h"
+#include "client/cli/cli.h"
+#include "client/cli/help.h"
+#include "client/shard_key.h"
+
+#include <errno.h>
+#include <locale.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#define ENV_PREFIX "SHOALC_"
+#define TEXT_BYTES_MAX (1u << 20)
+
+static const struct config_option table[] = {
+    { .key = "help",
+      .kind = CONFIG_BOOL,
+      .fallback = "false",
+      .section = "Options",
+      .help = "Prints this text." },
+    { .key = "version",
+      .kind = CONFIG_BOOL,
+      .fallback = "false",
+      .section = "Options",
+      .help = "Prints the version." },
+    { .key = "url",
+      .kind = CONFIG_STRING,
+      .fallback = "shoal://127.0.0.1:6334",
+      .value = "URL",
+      .section = "Options",
+      .help = "The server: shoal://HOST:PORT of its --nng address, or http://HOST:PORT; or "
+              "file:///DIR, "
+              "a data directory that no server uses." },
+    { .key = "key",
+      .kind = CONFIG_STRING,
+      .value = "KEY",
+      .section = "Options",
+      .help =
+          "The access key that the server wants. Better in SHOALC_KEY than on the command line." },
+    { .key = "api-key",
+      .kind = CONFIG_STRING,
+      .value = "KEY",
+      .section = "Options",
+      .help = "The same for an http:// address alone." },
+    { .key = "timeout",
+      .kind = CONFIG_DURATION_MS,
+      .fallback = "60s",
+      .value = "TIME",
+      .section = "Options",
+      .min = 1,
+      .max = 3600000,
+      .help =
+          "How long one request may take (ingest: 1h unless given, since texts are embedded)." },
+    { .key = "vector",
+      .kind = CONFIG_STRING,
+      .value = "JSON",
+      .section = "Options",
+      .help = "search: numbers to search by, in the place of a text: 0.2,0.8." },
+    { .key = "rerank",
+      .kind = CONFIG_BOOL,
+      .section = "Options",
+      .help = "search: has a model read the ten best passages, or none; where in doubt unless "
+              "given." },
+    { .key = "consistency",
+      .kind = CONFIG_STRING,
+      .fallback = "one",
+      .value = "NAME",
+      .section = "Options",
+      .help = "search, ask: one takes the answer of any replica; majority and leader have it show "
+              "all that anybody was told is written." },
+    { .key = "json",
+      .kind = CONFIG_BOOL,
+      .fallback = "false",
+      .section = "Options",
+      .help = "Prints answers as JSON." },
+    { .key = "dry-run",
+      .kind = CONFIG_BOOL,
+      .fallback = "false",
+      .section = "Options",
+      .help = "cluster: shows what would happen, and changes nothing." },
+    { .key = "yes",
+      .kind = CONFIG_BOOL,
+      .fallback = "false",
+      .section = "Options",
+      .help = "cluster recover: does not ask first." },
+    { .key = "limit",
+      .kind = CONFIG_U64,
+      .fallback = "5",
+      .value = "N",
+      .section = "Options",
+      .min = 1,
+      .max = 1000,
+      .help = "search, ask: how many results or passages." },
+    { .key = "shards",
+      .kind = CONFIG_U64,
+      .fallback = "1",
+      .value = "N",
+      .section = "Options",
+      .min = 1,
+      .max = 256,
+      .help = "collection create, ingest, import: shards of a new collection." },
+    { .key = "dim",
+      .kind = CONFIG_U64,
+      .value = "N",
+      .fallback = "0",
+      .section = "Options",
+      .help = "collection create: components of a vector; without it the collection takes "
+              "documents, embedded by the server." },
+    { .key = "distance",
+      .kind = CONFIG_STRING,
+      .fallback = "Cosine",
+      .value = "NAME",
+      .section = "Options",
+      .help = "collection create, import: Cosine, Dot, Euclid or Manhattan." },
+    { .key = "format",
+      .kind = CONFIG_STRING,
+      .value = "NAME",
+      .section = "Options",
+      .help = "export, import: jsonl, parquet, npy or fvecs, where the file's name does not say." },
+    { .key = "filter",
+      .kind = CONFIG_STRING,
+      .value = "JSON",
+      .section = "Options",
+      .help = "export: only the points that it lets through." },
+    { .key = "vector-name",
+      .kind = CONFIG_STRING,
+      .value = "NAME",
+      .section = "Options",
+      .help = "export, import: which one, of several vectors a point." },
+    { .key = "ids",
+      .kind = CONFIG_STRING,
+      .value = "FILE",
+      .section = "Options",
+      .help = "export, import of .npy and .fvecs: a .npy list with the ids of the vectors. Without "
+              "it a vector's id is its row's number, from 0." },
+    { .key = "resume",
+      .kind = CONFIG_BOOL,
+      .fallback = "false",
+      .section = "Options",
+      .help = "export to .jsonl: goes on with what an export left that was broken off." },
+    { .key = "skip",
+      .kind = CONFIG_U64,
+      .fallback = "0",
+      .value = "N",
+      .section = "Options",
+      .help = "import: begins behind so many lines or rows." },
+    { .key = "shard-key",
+      .kind = CONFIG_STRING,
+      .value = "KEY",
+      .section = "Options",
+      .help = "ingest, search, ask: only the documents of this shard key, as of one tenant, region "
+              "or month. ingest makes it when it is not there, in a collection that has such keys "
+              "(\"sharding_method\": \"custom\") or is new." },
+    { .key = "sync",
+      .kind = CONFIG_BOOL,
+      .fallback = "false",
+      .section = "Options",
+      .help =
+          "ingest: removes the documents whose files are gone from the folders that are named." },
+    { .key = "watch",
+      .kind = CONFIG_BOOL,
+      .fallback = "false",
+      .section = "Options",
+      .help = "ingest: goes on, as with --sync, whenever something in the folders changes." },
+    { .key = "name",
+      .kind = CONFIG_STRING,
+      .fallback = "stdin",
+      .value = "NAME",
+      .section = "Options",
+      .help = "ingest: the id of a document that comes from standard input (\"-\")." },
+    { .key = "datatype",
+      .kind = CONFIG_STRING,
+      .fallback = "float32",
+      .value = "NAME",
+      .section = "Options",
+      .help = "collection create: as what vectors are kept: float32, float16 (half the room) or "
+              "uint8 (a quarter, for whole numbers from 0 to 255)." },
+    { .key = "limits",
+      .kind = CONFIG_STRING,
+      .value = "RULES",
+      .section = "Options",
+      .help = "tenant, key create: how much it may use, as `shoald --limits` takes it: "
+              "search=requests:100/s." },
+    { .key = "parent",
+      .kind = CONFIG_STRING,
+      .value = "TENANT",
+      .section = "Options",
+      .help = "tenant: another tenant, whose limits it shares with others." },
+    { .key = "weight",
+      .kind = CONFIG_U64,
+      .fallback = "1",
+      .value = "N",
+      .section = "Options",
+      .min = 1,
+      .max = FLOW_WEIGHT_MAX,
+      .help = "tenant: how many of its requests begin in one turn, where requests wait." },
+    { .key = "read",
+      .kind = CONFIG_BOOL,
+      .fallback = "false",
+      .section = "Options",
+      .help = "key create: the key changes nothing." },
+    { .key = "manage",
+      .kind = CONFIG_BOOL,
+      .fallback = "false",
+      .section = "Options",
+      .help = "key create: the key also makes, changes and deletes collections." },
+    { .key = "collections",
+      .kind = CONFIG_STRING,
+      .value = "NAMES",
+      .section = "Options",
+      .help = "key create: which ones the key is for, with commas; '*' stands for any text: "
+              "'notes*,docs'. All unless given." },
+    { .key = "all-points",
+      .kind = CONFIG_BOOL,
+      .fallback = "false",
+      .section = "Options",
+      .help = "key create: for all points of these collections, and not only the tenant's own." },
+    { .key = "expires",
+      .kind = CONFIG_DURATION_MS,
+      .value = "TIME",
+      .section = "Options",
+      .min = 1000,
+      .help = "key create: how long the key is good: 90d. For ever unless given." },
+    { .key = "grace",
+      .kind = CONFIG_DURATION_MS,
+      .value = "TIME",
+      .section = "Options",
+      .help = "key rotate: how long the former key goes on; 7d unless given, 0s ends it at once." },
+    { .key = "models",
+      .kind = CONFIG_STRING,
+      .value = "DIR",
+      .section = "Options",
+      .help = "model: another directory than your own, ~/.local/share/shoal/models." },
+    { .key = "sha256",
+      .kind = CONFIG_STRING,
+      .value = "HEX",
+      .section = "Options",
+      .help = "model pull: refuses weights (model.safetensors or a GGUF file) with another sum." },
+};
+
+struct command {
+    const char *name;
+    int (*run)(struct cli *cli);
+    uint32_t timeout_ms; /* unless another is given; 0: the option's own default */
+    size_t name_at;      /* which word is a collection's name; 0: none */
+    bool takes_text;     /* behind the name; it needs no quotation marks */
+};
+
+static const struct command commands[] = {
+    { "collection", cli_collection, 600000, 2, false },
+    { "ingest", cli_ingest, 3600000, 1, false },
+    { "documents", cli_documents, 0, 1, false },
+    { "export", cli_export, 0, 1, false },
+    { "import", cli_import, 0, 1, false },
+    { "search", cli_search, 0, 1, true },
+    { "ask", cli_ask, 0, 1, true },
+    { "snapshot", cli_snapshot, 3600000, 0, false },
+    { "status", cli_status, 0, 0, false },
+    { "cluster", cli_cluster, 0, 0, false },
+    { "limits", cli_limits, 0, 0, false },
+    { "tenant", cli_tenant, 0, 0, false },
+    { "key", cli_key, 0, 0, false },
+    { "model", cli_model, 0, 0, false },
+};
+
+int cli_fail(const char *why)
+{
+    /* On a terminal a line of progress may stand there, which has not ended. */
+    fprintf(stderr, "%sshoal: ", isatty(STDERR_FILENO) == 1 ? "\r\033[K" : "");
+    cli_put_error(slice_from_str(why));
+    fputc('\n', stderr);
+    return CLI_FAILED;
+}
+
+int cli_usage(const char *usage)
+{
+    fprintf(stderr, "usage: shoal %s\n(`shoal help %.*s` tells more)\n", usage,
+            (int)strcspn(usage, " "), usage);
+    return CLI_USAGE;
+}
+
+int cli_call(struct cli *cli, const char *method, const char *path, const char *body,
+             struct json_doc **doc, struct json_value *result)
+{
+    char why[SHOAL_WHY_MAX];
+    char *json = NULL;
+    *doc = NULL;
+    if (shoal_call(cli->db, method, path, body, &json, why) != SHOAL_E_OK) {
+        return cli_fail(why);
+    }
+    struct errbuf err = { 0 };
+    enum shoal_err rc = json_parse(slice_from_str(json), doc, &err);
+    shoal_text_free(json);
+    if (rc == SHOAL_OK && !json_get(json_root(*doc), "result", result)) {
+        rc = err_set(&err, SHOAL_EPROTO, "the server's answer has no result");
+    }
+    if (rc != SHOAL_OK) {
+        json_free(*doc);
+        *doc = NULL;
+        return cli_fail(err_why(&err, rc));
+    }
+    return CLI_OK;
+}
+
+bool cli_path(char *out, size_t out_len, const char *prefix, const char *name, const char *rest)
+{
+    int n = snprintf(out, out_len, "%s/collections/", prefix);
+    size_t at = (size_t)n;
+    for (const unsigned char *c = (const unsigned char *)name; *c != '\0'; c++) {
+        bool plain = (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') ||
+                     (*c >= '0' && *c <= '9') || strchr("-_.~", *c) != NULL;
+        if (at + 4 >= out_len) {
+            return false;
+        }
+        at += (size_t)snprintf(out + at, out_len - at, plain ? "%c" : "%%%02X", *c);
+    }
+    n = snprintf(out + at, out_len - at, "%s", rest);
+    return at + (size_t)n < out_len;
+}
+
+struct slice cli_text(struct json_value v, const char *key, const char *fallback)
+{
+    struct json_value member;
+    struct slice s = slice_from_str(fallback);
+    if (json_get(v, key, &member)) {
+        (void)json_string(member, &s);
+    }
+    return s;
+}
+
+void cli_put_shard_key(struct json_writer *w, const struct cli *cli)
+{
+    shard_key_put(w, config_string(cli->options, "shard-key"));
+}
+
+const char *cli_distance(const struct cli *cli)
+{
+    static const char *const names[] = { "Cosine", "Dot", "Euclid", "Manhattan" };
+    const char *given = config_string(cli->options, "distance");
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (strcasecmp(given, names[i]) == 0) {
+            return names[i];
+        }
+    }
+    return given; /* the server says what there is */
+}
+
+double cli_number(struct json_value v, const char *key)
+{
+    struct json_value member;
+    double d = 0;
+    if (json_get(v, key, &member)) {
+        (void)json_f64(member, &d);
+    }
+    return d;
+}
+
+static const struct command *find_command(const char *name)
+{
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        if (strcmp(name, commands[i].name) == 0) {
+            return &commands[i];
+        }
+    }
+    return NULL;
+}
+
+static int refuse_command(const char *name)
+{
+    const char *nearest = NULL;
+    size_t best = TYPO_NONE;
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        const size_t distance = typo_distance(slice_from_str(name), commands[i].name);
+        if (distance < best) {
+            best = distance;
+            nearest = commands[i].name;
+        }
+    }
+    if (nearest == NULL) {
+        fprintf(stderr, "shoal: unknown command \"%s\"; see --help\n", name);
+    } else {
+        fprintf(stderr, "shoal: unknown command \"%s\"; did you mean \"%s\"?\n", name, nearest);
+    }
+    return CLI_USAGE;
+}
+
+/* "ask notes When does it open" is the same as with quotation marks. */
+static enum shoal_err join_text(struct cli *cli, struct buf *text, const char *joined[2])
+{
+    for (size_t i = 1; i < cli->words_len; i++) {
+        (void)buf_append_str(text, i > 1 ? " " : "");
+        (void)buf_append_str(text, cli->words[i]);
+    }
+    joined[0] = cli->words[0];
+    joined[1] = buf_cstr(text);
+    cli->words = joined;
+    cli->words_len = 2;
+    return text->failed;
+}
+
+/* What reads would find an empty database in any directory whose name is mistyped. */
+static bool begins_database(const struct cli *cli, const struct command *command)
+{
+    return command->run == cli_import || command->run == cli_ingest ||
+           (command->run == cli_collection && cli->words_len > 0 &&
+            strcmp(cli->words[0], "create") == 0);
+}
+
+/* Whether it is a server's address, or a directory in which an engine has once begun. */
+static bool has_database(const char *url)
+{
+    char path[DISK_PATH_MAX];
+    return strncmp(url, "file:///", strlen("file:///")) != 0 ||
+           disk_join(path, sizeof(path), url + strlen("file://"), "identity") != SHOAL_OK ||
+           access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
+}
+
+static bool take_consistency(struct cli *cli)
+{
+    const char *name = config_string(cli->options, "consistency");
+    cli->latest = strcmp(name, "majority") == 0 || strcmp(name, "leader") == 0;
+    return cli->latest || strcmp(name, "one") == 0;
+}
+
+/* --api-key was there before the port of shoal:// knew keys, and is still not sent to it. */
+const char *cli_api_key(const struct config *options)
+{
+    const char *url = config_string(options, "url");
+    const char *key = config_string(options, "key");
+    if (strncmp(url, "file:", 5) == 0) {
+        return NULL;
+    }
+    return key != NULL || strncmp(url, "http", 4) != 0 ? key : config_string(options, "api-key");
+}
+
+static int run_command(const struct config *options)
+{
+    const char *const *words = NULL;
+    size_t n = config_args(options, &words);
+    if (n == 0) {
+        help_print_commands(stderr);
+        return CLI_USAGE;
+    }
+    const struct command *command = find_command(words[0]);
+    if (command == NULL) {
+        return refuse_command(words[0]);
+    }
+    if (command->name_at > 0 && n > command->name_at && words[command->name_at][0] == '\0') {
+        fputs("shoal: the collection's name is empty\n", stderr);
+        return CLI_USAGE;
+    }
+    const char *url = config_string(options, "url");
+    struct shoal_options settings = { .timeout_ms = (uint32_t)config_u64(options, "timeout"),
+                                      .api_key = cli_api_key(options) };
+    if (command->timeout_ms != 0 && !config_is_set(options, "timeout")) {
+        settings.timeout_ms = command->timeout_ms;
+    }
+    struct cli cli = {
+        .clock = clock_real(), .options = options, .words = words + 1, .words_len = n - 1
+    };
+    if (command->run == cli_model) { /* files, and no server */
+        return command->run(&cli);
+    }
+    if (!take_consistency(&cli)) {
+        return cli_fail("--consistency: one, majority or leader");
+    }
+    char why[SHOAL_WHY_MAX];
+    if (!begins_database(&cli, command) && !has_database(url)) {
+        (void)snprintf(
+            why, sizeof(why),
+            "%s: no database is there; `collection create`, `ingest` and `import` make one", url);
+        return cli_fail(why);
+    }
+    if (shoal_open(url, &settings, &cli.db, why) != SHOAL_E_OK) {
+        return cli_fail(why);
+    }
+    shoal_read_latest(cli.db, cli.latest);
+    const char *joined[2];
+    struct buf text;
+    buf_init(&text, TEXT_BYTES_MAX);
+    const enum shoal_err rc = command->takes_text && cli.words_len > 2
+                                  ? join_text(&cli, &text, joined)
+                                  : SHOAL_OK;
+    const int code = rc == SHOAL_OK ? command->run(&cli) : cli_fail(err_text(rc));
+    buf_release(&text);
+    if (strncmp(url, "file://", strlen("file://")) == 0) {
+        cli_finish_fetch(&cli);
+    }
+    shoal_close(cli.db);
+    return code;
+}
+
+static int print_help(const struct config *options)
+{
+    struct buf text;
+    const char *const *words = NULL;
+    size_t n = config_args(options, &words);
+    if (n > 0 && strcmp(words[0], "help") == 0) {
+        words++;
+        n--;
+    }
+    if (n > 0) {
+        return help_print_topic(stdout, options, table, sizeof(table) / sizeof(table[0]), words, n)
+                   ? CLI_OK
+                   : refuse_command(words[0]);
+    }
+    buf_init(&text, 64u << 10);
+    enum shoal_err rc = config_print_help(options, &text);
+    help_print_commands(stdout);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    fwrite(text.data, 1, text.len, stdout);
+done:
+    buf_release(&text);
+    return rc == SHOAL_OK ? CLI_OK : CLI_FAILED;
+}
+
+/* "shoal help", or "shoal help key". */
+static bool asks_for_help(const struct config *options)
+{
+    const char *const *words = NULL;
+    return config_args(options, &words) > 0 && strcmp(words[0], "help") == 0;
+}
+
+int main(int argc, char **argv)
+{
+    const size_t table_len = sizeof(table) / sizeof(table[0]);
+    struct config *options = NULL;
+    struct errbuf why = { 0 };
+    (void)setlocale(LC_CTYPE, "C.UTF-8"); /* for the widths of characters in tables */
+    if (argc > 1 && strcmp(argv[1], "complete") == 0) {
+        return help_complete(table, table_len, ENV_PREFIX, argc - 2, argv + 2);
+    }
+    int code = CLI_OK;
+    enum shoal_err rc = config_new(table, table_len, ENV_PREFIX, &options);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = config_load_env(options, environ, &why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = config_load_args(options, argc, argv, &why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    if (config_bool(options, "help") || asks_for_help(options)) {
+        code = print_help(options);
+    } else if (config_bool(options, "version")) {
+        puts(shoal_version());
+    } else {
+        code = run_command(options);
+    }
+    config_free(options);
+    return code;
+fail:
+    (void)cli_fail(err_why(&why, rc));
+    config_free(options);
+    return CLI_USAGE;
+}

@@ -1,0 +1,226 @@
+/* shoal model: the models on this machine. No server is asked: they are files. Also the end of
+ * their first download, for commands on a directory. */
+#include "client/cli/cli.h"
+
+#include "base/mem.h"
+#include "client/cli/progress.h"
+#include "client/cli/table.h"
+#include "slm/hub/pull.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define LIST_BYTES_MAX (1u << 20)
+#define FETCH_LOOK_NS UINT64_C(250000000)
+
+static enum shoal_err own_dir(const struct cli *cli, char out[DISK_PATH_MAX], struct errbuf *why)
+{
+    const char *given = config_string(cli->options, "models");
+    if (given == NULL || given[0] == '\0') {
+        return store_own_dir(out, why);
+    }
+    const int n = snprintf(out, DISK_PATH_MAX, "%s", given);
+    return n < DISK_PATH_MAX ? SHOAL_OK : err_set(why, SHOAL_ETOOBIG, "--models: it is too long");
+}
+
+/* --- list ------------------------------------------------------------------------------------- */
+
+static uint64_t megabytes(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 ? ((uint64_t)st.st_size + 999999) / 1000000 : 0;
+}
+
+static int print_models(const struct models *m)
+{
+    static const struct table_column columns[] = {
+        { NULL, TABLE_WHOLE }, { NULL, TABLE_WHOLE }, { NULL, TABLE_WHOLE }, { NULL, TABLE_CUT_END }
+    };
+    struct cli_table t;
+    table_init(&t, columns, 4);
+    for (size_t i = 0; i < m->len; i++) {
+        const struct listed_model *f = &m->files[i];
+        table_put(&t, slice_from_str(f->name));
+        table_put(&t, slice_from_str(model_kind_word(f->kind)));
+        if (f->path[0] == '\0') {
+            table_put(&t, SLICE_LIT("to be fetched"));
+        } else {
+            table_printf(&t, "%" PRIu64 " MB", megabytes(f->path));
+        }
+        table_put(&t, slice_from_str(f->source));
+    }
+    return table_print(&t);
+}
+
+static int print_models_json(const struct models *m)
+{
+    struct buf text;
+    struct json_writer w;
+    buf_init(&text, LIST_BYTES_MAX);
+    json_writer_init(&w, &text);
+    json_begin_array(&w);
+    for (size_t i = 0; i < m->len; i++) {
+        const struct listed_model *f = &m->files[i];
+        json_begin_object(&w);
+        json_key(&w, "name");
+        json_put_str(&w, f->name);
+        json_key(&w, "kind");
+        json_put_str(&w, model_kind_word(f->kind));
+        json_key(&w, "path");
+        json_put_str(&w, f->path);
+        json_key(&w, "source");
+        json_put_str(&w, f->source);
+        json_end_object(&w);
+    }
+    json_end_array(&w);
+    const bool written = text.failed == SHOAL_OK;
+    if (written) {
+        printf("%.*s\n", (int)text.len, text.data);
+    }
+    buf_release(&text);
+    return written ? CLI_OK : cli_fail("out of memory");
+}
+
+static int list(const struct cli *cli)
+{
+    char dir[DISK_PATH_MAX];
+    struct errbuf why = { 0 };
+    struct models *m = mem_calloc(1, sizeof(*m));
+    if (m == NULL) {
+        return cli_fail("out of memory");
+    }
+    enum shoal_err rc = store_read_beside_program(m, &why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = own_dir(cli, dir, &why);
+    rc = rc == SHOAL_OK ? store_read(dir, m, &why) : rc;
+    if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) { /* who has no directory has no models in it */
+        goto fail;
+    }
+    const int code = config_bool(cli->options, "json") ? print_models_json(m) : print_models(m);
+    mem_free(m);
+    return code;
+fail:
+    mem_free(m);
+    return cli_fail(err_why(&why, rc));
+}
+
+/* --- pull and remove -------------------------------------------------------------------------- */
+
+static bool on_progress(void *arg, const char *step, uint64_t done, uint64_t total)
+{
+    if (total == 0) {
+        progress_show(arg, 0, 0, false, "%s", step);
+    } else {
+        progress_show(arg, done, total, false, "%s, %" PRIu64 " of %" PRIu64 " MB", step,
+                      done / 1000000, total / 1000000);
+    }
+    return true;
+}
+
+static int pull(const struct cli *cli)
+{
+    char dir[DISK_PATH_MAX];
+    struct errbuf why = { 0 };
+    struct progress progress;
+    const struct pull_config config = { .reference = cli->words[1],
+                                        .dir = dir,
+                                        .sha256 = config_string(cli->options, "sha256"),
+                                        .progress = on_progress,
+                                        .arg = &progress,
+                                        .clock = cli->clock };
+    struct listed_model model;
+    progress_begin(&progress, cli->clock);
+    enum shoal_err rc = own_dir(cli, dir, &why);
+    if (rc != SHOAL_OK) {
+        return cli_fail(err_why(&why, rc));
+    }
+    rc = pull_model(&config, &model, &why);
+    if (rc != SHOAL_OK) {
+        return cli_fail(err_why(&why, rc));
+    }
+    /* A running server has learnt of the model by the time that this command ends. */
+    clock_pause_until(cli->clock, clock_mono_ns(cli->clock) + STORE_LOOK_MS * UINT64_C(3000000));
+    progress_show(&progress, 1, 1, true, "%s", "done");
+    printf("%s: %s, %" PRIu64 " MB\n", model.name, model_kind_word(model.kind),
+           megabytes(model.path));
+    return CLI_OK;
+}
+
+static int remove_model(const struct cli *cli)
+{
+    char dir[DISK_PATH_MAX];
+    struct errbuf why = { 0 };
+    enum shoal_err rc = own_dir(cli, dir, &why);
+    if (rc != SHOAL_OK) {
+        return cli_fail(err_why(&why, rc));
+    }
+    rc = store_remove(dir, cli->words[1], &why);
+    return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
+}
+
+/* --- the first download ----------------------------------------------------------------------- */
+
+/* Shows the model that is being fetched. False when none is, and none waits for its turn. */
+static bool show_fetch(const struct cli *cli, struct progress *progress)
+{
+    char *json = NULL;
+    struct json_doc *doc = NULL;
+    struct json_value models;
+    struct json_value v;
+    bool is_coming = false;
+    if (shoal_call(cli->db, "GET", "/v1/status", NULL, &json, NULL) != SHOAL_E_OK ||
+        json_parse(slice_from_str(json), &doc, NULL) != SHOAL_OK ||
+        !json_get(json_root(doc), "result", &v) || !json_get(v, "models", &models)) {
+        goto done;
+    }
+    for (struct json_iter it = json_iter(models); json_next(&it, NULL, &v);) {
+        const struct slice name = cli_text(v, "name", "");
+        const struct slice state = cli_text(v, "fetch", "");
+        if (state.len == 0 || slice_is(state, PULL_GIVEN_UP)) {
+            continue;
+        }
+        is_coming = true;
+        if (!slice_is(state, PULL_WAITING)) {
+            progress_show(progress, 0, 0, false, "%.*s: %.*s (Ctrl-C leaves it for the next time)",
+                          (int)name.len, name.data, (int)state.len, state.data);
+        }
+    }
+done:
+    json_free(doc);
+    shoal_text_free(json);
+    return is_coming;
+}
+
+void cli_finish_fetch(const struct cli *cli)
+{
+    struct progress progress;
+    bool waited = false;
+    (void)fflush(stdout);
+    progress_begin(&progress, cli->clock);
+    while (show_fetch(cli, &progress)) {
+        waited = true;
+        clock_pause_until(cli->clock, clock_mono_ns(cli->clock) + FETCH_LOOK_NS);
+    }
+    if (waited) {
+        progress_show(&progress, 0, 0, true, "%s", "the download has ended");
+    }
+}
+
+int cli_model(struct cli *cli)
+{
+    const char *verb = cli->words_len == 0 ? "" : cli->words[0];
+    if (strcmp(verb, "list") == 0 && cli->words_len == 1) {
+        return list(cli);
+    }
+    if (strcmp(verb, "pull") == 0 && cli->words_len == 2) {
+        return pull(cli);
+    }
+    if (strcmp(verb, "remove") == 0 && cli->words_len == 2) {
+        return remove_model(cli);
+    }
+    return cli_usage("model list | pull ORG/NAME | remove NAME");
+}

@@ -1,0 +1,54 @@
+#include "client/cli/progress.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define BAR 30
+#define TTY_EVERY_NS 100000000u
+/* Elsewhere the next line takes half as long again as the one before, up to this. */
+#define LOG_FIRST_NS 2000000000u
+#define LOG_MOST_NS 60000000000u
+
+void progress_begin(struct progress *p, const struct clock *clock)
+{
+    const uint64_t now = clock_mono_ns(clock);
+    const bool tty = isatty(STDERR_FILENO) == 1;
+    *p = (struct progress){ .clock = clock,
+                            .begun_ns = now,
+                            .shown_ns = now,
+                            .every_ns = tty ? TTY_EVERY_NS : LOG_FIRST_NS,
+                            .tty = tty };
+}
+
+double progress_seconds(const struct progress *p)
+{
+    return (double)(clock_mono_ns(p->clock) - p->begun_ns + 1) / 1e9;
+}
+
+void progress_show(struct progress *p, uint64_t done, uint64_t total, bool last, const char *fmt,
+                   ...)
+{
+    const uint64_t now = clock_mono_ns(p->clock);
+    if (!last && now - p->shown_ns < p->every_ns) {
+        return;
+    }
+    if (!p->tty) {
+        p->every_ns = p->every_ns * 3 / 2 < LOG_MOST_NS ? p->every_ns * 3 / 2 : LOG_MOST_NS;
+    }
+    p->shown_ns = now;
+    fputs(p->tty ? "\r" : "", stderr);
+    if (total > 0) {
+        char bar[BAR + 1] = { 0 };
+        const uint64_t filled = done < total ? BAR * done / total : BAR;
+        memset(bar, '.', BAR);
+        memset(bar, '#', filled);
+        fprintf(stderr, "[%s] ", bar);
+    }
+    va_list args;
+    va_start(args, fmt);
+    vfprintf(stderr, fmt, args);
+    va_end(args);
+    fputs(p->tty && !last ? "\033[K" : p->tty ? "\033[K\n" : "\n", stderr);
+}

@@ -1,0 +1,203 @@
+/* shoal search: passages of documents by a text, or points by a vector. */
+#include "client/cli/cite.h"
+#include "client/cli/cli.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define BODY_MAX (4u << 20)
+#define ANSWER_BYTES_MAX (64u << 20)
+
+static void put_limit(struct json_writer *w, struct cli *cli)
+{
+    json_member_u64(w, "limit", config_u64(cli->options, "limit"));
+}
+
+/* {"text": "<text>", "limit": n, "rerank"?: bool, "shard_key"?: key} */
+static void print_text_query(struct cli *cli, struct json_writer *w)
+{
+    json_begin_object(w);
+    json_member_str(w, "text", cli->words[1]);
+    put_limit(w, cli);
+    if (config_is_set(cli->options, "rerank")) {
+        json_member_bool(w, "rerank", config_bool(cli->options, "rerank"));
+    }
+    cli_put_shard_key(w, cli);
+    json_end_object(w);
+}
+
+/* "[0.2, 0.8]", or the same without brackets. */
+static enum shoal_err parse_vector(const char *text, struct json_doc **doc, struct errbuf *why)
+{
+    struct buf json;
+    const bool is_bare = strchr(text, '[') == NULL && strchr(text, ',') != NULL;
+    buf_init(&json, BODY_MAX);
+    (void)buf_append_str(&json, is_bare ? "[" : "");
+    (void)buf_append_str(&json, text);
+    (void)buf_append_str(&json, is_bare ? "]" : "");
+    const enum shoal_err rc = json.failed != SHOAL_OK ? json.failed
+                                                      : json_parse(buf_slice(&json), doc, why);
+    buf_release(&json);
+    return rc;
+}
+
+/* {"query": [..], "limit": n, "with_payload": true, "shard_key"?: key}. False when the vector is no
+ * array of numbers: then it was told. */
+static bool print_vector_query(struct cli *cli, struct json_writer *w)
+{
+    struct json_doc *doc = NULL;
+    struct errbuf why = { 0 };
+    enum shoal_err rc = parse_vector(config_string(cli->options, "vector"), &doc, &why);
+    if (rc == SHOAL_OK && json_kind(json_root(doc)) != JSON_ARRAY) {
+        rc = err_set(&why, SHOAL_EPARSE, "it is not a JSON array of numbers");
+    }
+    if (rc != SHOAL_OK) {
+        (void)err_prefix(&why, rc, "--vector");
+        (void)cli_fail(err_why(&why, rc));
+        json_free(doc);
+        return false;
+    }
+    json_begin_object(w);
+    json_member_value(w, "query", json_root(doc));
+    put_limit(w, cli);
+    json_member_bool(w, "with_payload", true);
+    cli_put_shard_key(w, cli);
+    json_end_object(w);
+    json_free(doc);
+    return true;
+}
+
+static int print_passages(struct json_value list)
+{
+    static const struct table_column columns[] = { { "FITS", TABLE_WHOLE },
+                                                   { "DOCUMENT", TABLE_CUT_BEGINNING },
+                                                   { "SECTION", TABLE_CUT_END },
+                                                   { "TEXT", TABLE_CUT_END } };
+    struct json_value v;
+    struct cli_table t;
+    struct buf address;
+    table_init(&t, columns, 4);
+    buf_init(&address, ANSWER_BYTES_MAX);
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        /* How likely it answers, in the place of a score that means something to experts. */
+        table_printf(&t, "%3.0f %%", 100 * cli_number(v, "relevance"));
+        cite_cell(v, &t);
+        table_put(&t, cli_text(v, "section", ""));
+        buf_reset(&address);
+        cite_append_address(v, &address);
+        table_put_with(&t, cli_text(v, "text", ""), buf_slice(&address));
+    }
+    buf_release(&address);
+    return table_print(&t);
+}
+
+static void put_id(struct cli_table *t, struct json_value point)
+{
+    struct json_value id;
+    uint64_t number;
+    if (json_get(point, "id", &id) && json_u64(id, &number)) {
+        table_printf(t, "%" PRIu64, number);
+    } else {
+        table_put(t, cli_text(point, "id", "?"));
+    }
+}
+
+static int print_points(struct json_value list)
+{
+    static const struct table_column columns[] = { { "SCORE", TABLE_WHOLE },
+                                                   { "ID", TABLE_WHOLE },
+                                                   { "PAYLOAD", TABLE_CUT_END } };
+    struct json_value v;
+    struct json_value payload;
+    struct cli_table t;
+    struct buf text;
+    table_init(&t, columns, 3);
+    buf_init(&text, ANSWER_BYTES_MAX);
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        table_printf(&t, "%.4f", cli_number(v, "score"));
+        put_id(&t, v);
+        buf_reset(&text);
+        if (json_get(v, "payload", &payload) && json_kind(payload) == JSON_OBJECT) {
+            (void)json_print(payload, &text);
+        }
+        table_put(&t, buf_slice(&text));
+    }
+    buf_release(&text);
+    return table_print(&t);
+}
+
+static int print_answer(struct cli *cli, struct json_value result)
+{
+    struct json_value list;
+    if (config_bool(cli->options, "json")) {
+        return cli_print_json(result, ANSWER_BYTES_MAX);
+    }
+    const bool has_passages = json_get(result, "passages", &list);
+    if (!has_passages && !json_get(result, "points", &list)) {
+        return cli_fail("the server's answer has neither passages nor points");
+    }
+    if (json_len(list) == 0) {
+        printf("Nothing found.\n");
+        return CLI_OK;
+    }
+    return has_passages ? print_passages(list) : print_points(list);
+}
+
+/* What a node that is away has would be missed without a word otherwise. */
+static void tell_missing(struct json_value answer)
+{
+    struct json_value coverage = { { 0 } };
+    if (!json_get(answer, "coverage", &coverage)) {
+        return;
+    }
+    const double asked = cli_number(coverage, "shards_asked");
+    const double missing = asked - cli_number(coverage, "shards_answered");
+    if (missing > 0) {
+        fprintf(stderr, "shoal: %.0f of %.0f shards did not answer: what they have is not in it\n",
+                missing, asked);
+    }
+}
+
+static bool make_path(const struct cli *cli, bool by_vector, char path[CLI_PATH_MAX])
+{
+    char route[64];
+    (void)snprintf(route, sizeof(route), "%s%s", by_vector ? "/points/query" : "/search",
+                   cli->latest ? "?consistency=majority" : "");
+    return cli_path(path, CLI_PATH_MAX, by_vector ? "" : "/v1", cli->words[0], route);
+}
+
+int cli_search(struct cli *cli)
+{
+    char path[CLI_PATH_MAX];
+    bool by_vector = config_is_set(cli->options, "vector");
+    if (cli->words_len != (by_vector ? 1 : 2)) {
+        return cli_usage("search NAME TEXT, or shoal search NAME --vector JSON");
+    }
+    if (!make_path(cli, by_vector, path)) {
+        return cli_fail("the collection's name is too long");
+    }
+    struct buf body;
+    struct json_writer w;
+    buf_init(&body, BODY_MAX);
+    json_writer_init(&w, &body);
+    if (by_vector && !print_vector_query(cli, &w)) {
+        buf_release(&body);
+        return CLI_USAGE;
+    }
+    if (!by_vector) {
+        print_text_query(cli, &w);
+    }
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    const char *text = buf_cstr(&body);
+    int code = text == NULL ? cli_fail(err_text(body.failed))
+                            : cli_call(cli, "POST", path, text, &doc, &result);
+    if (code == CLI_OK) {
+        code = print_answer(cli, result);
+        tell_missing(json_root(doc));
+    }
+    json_free(doc);
+    buf_release(&body);
+    return code;
+}

@@ -1,0 +1,222 @@
+/* shoal snapshot ...: backups in the server's store. */
+#include "client/cli/cli.h"
+#include "client/cli/table.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define BODY_MAX 4096
+#define LIST_BYTES_MAX (16u << 20)
+
+/* {"collection": NAME}, or {} for all; `flag` is a member that is true, or NULL. */
+static const char *print_body(const char *name, const char *flag, struct buf *out)
+{
+    struct json_writer w;
+    buf_init(out, BODY_MAX);
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    if (name != NULL) {
+        json_member_str(&w, "collection", name);
+    }
+    if (flag != NULL) {
+        json_member_bool(&w, flag, true);
+    }
+    json_end_object(&w);
+    return buf_cstr(out);
+}
+
+static void put_note(struct slice note)
+{
+    fputs("note: ", stdout);
+    cli_put_line(note);
+    putchar('\n');
+}
+
+static const char *state_of(struct json_value backup)
+{
+    if (!json_is_true(backup, "whole")) {
+        return "  (not whole)";
+    }
+    if (json_is_true(backup, "detached")) {
+        return "  (detached)";
+    }
+    return json_is_true(backup, "latest") ? "  (latest)" : "";
+}
+
+static const struct table_column columns[] = { { NULL, TABLE_WHOLE },
+                                               { NULL, TABLE_WHOLE },
+                                               { NULL, TABLE_CUT_END } };
+
+static void put_line(struct cli_table *t, struct json_value backup)
+{
+    struct json_value v;
+    struct json_value item;
+    struct buf names;
+    table_put(t, cli_text(backup, "name", "?"));
+    table_put_bytes(t, cli_number(backup, "bytes"));
+    buf_init(&names, LIST_BYTES_MAX);
+    if (json_get(backup, "collections", &v)) {
+        for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
+            struct slice text;
+            if (json_string(item, &text)) {
+                (void)buf_append_str(&names, names.len > 0 ? " " : "");
+                (void)buf_append_slice(&names, text);
+            }
+        }
+    }
+    table_put_with(t, buf_slice(&names), slice_from_str(state_of(backup)));
+    buf_release(&names);
+}
+
+static int create(struct cli *cli, const char *name, const char *flag)
+{
+    struct buf body;
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    const char *text = print_body(name, flag, &body);
+    int code = text == NULL ? cli_fail(err_text(body.failed))
+                            : cli_call(cli, "POST", "/v1/snapshots", text, &doc, &result);
+    buf_release(&body);
+    if (code == CLI_OK && config_bool(cli->options, "json")) {
+        code = cli_print_json(result, LIST_BYTES_MAX);
+    } else if (code == CLI_OK) {
+        struct cli_table t;
+        table_init(&t, columns, 3);
+        put_line(&t, result);
+        code = table_print(&t);
+        if (cli_text(result, "note", "").len > 0) {
+            put_note(cli_text(result, "note", ""));
+        }
+    }
+    json_free(doc);
+    return code;
+}
+
+static int list(struct cli *cli)
+{
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    struct json_value backup;
+    int code = cli_call(cli, "GET", "/v1/snapshots", NULL, &doc, &result);
+    if (code == CLI_OK && config_bool(cli->options, "json")) {
+        code = cli_print_json(result, LIST_BYTES_MAX);
+    } else if (code == CLI_OK) {
+        struct cli_table t;
+        table_init(&t, columns, 3);
+        for (struct json_iter it = json_iter(result); json_next(&it, NULL, &backup);) {
+            put_line(&t, backup);
+        }
+        code = table_print(&t);
+    }
+    json_free(doc);
+    return code;
+}
+
+/* Names are of digits, letters and '-': they need no escapes. The caller frees *doc. */
+static int change(struct cli *cli, const char *method, const char *snapshot, const char *rest,
+                  const char *body, struct json_doc **doc)
+{
+    char path[CLI_PATH_MAX];
+    struct json_value result;
+    const int len = snprintf(path, sizeof(path), "/v1/snapshots/%s%s", snapshot, rest);
+    if (len < 0 || len >= (int)sizeof(path) || strpbrk(snapshot, "/?#% ") != NULL) {
+        return cli_fail("no snapshot has such a name; see `shoal snapshot list`");
+    }
+    return cli_call(cli, method, path, body, doc, &result);
+}
+
+static void put_count(double count, const char *one, const char *many, const char *behind)
+{
+    printf("%.0f %s%s", count, count == 1 ? one : many, behind);
+}
+
+static void put_report(struct json_value report)
+{
+    struct json_value list;
+    struct json_value item;
+    struct slice note;
+    const size_t collections = json_get(report, "collections", &list) ? json_len(list) : 0;
+    const double short_of_copies = cli_number(report, "shards_short_of_copies");
+    fputs("restored from ", stdout);
+    cli_put_line(cli_text(report, "backup", "?"));
+    fputs(": ", stdout);
+    put_count((double)collections, "collection", "collections", ", ");
+    put_count(cli_number(report, "aliases"), "alias", "aliases", ", ");
+    put_count(cli_number(report, "tenants"), "tenant", "tenants", ", ");
+    put_count(cli_number(report, "keys"), "key", "keys", "\n");
+    if (short_of_copies > 0) {
+        put_count(short_of_copies, "shard is", "shards are",
+                  " still short of copies; `shoal cluster status` tells when they are there\n");
+    } else if (collections > 0) {
+        puts("all copies are there");
+    }
+    if (!json_get(report, "notes", &list)) {
+        return;
+    }
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &item);) {
+        if (json_string(item, &note)) {
+            put_note(note);
+        }
+    }
+}
+
+static int restore(struct cli *cli, const char *snapshot, const char *collection, const char *flag)
+{
+    struct buf body;
+    struct json_doc *doc = NULL;
+    struct json_value report;
+    const char *text = print_body(collection, flag, &body);
+    int code = text == NULL ? cli_fail(err_text(body.failed))
+                            : change(cli, "POST", snapshot, "/restore", text, &doc);
+    buf_release(&body);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (!json_get(json_root(doc), "restored", &report)) { /* The server is an earlier one. */
+        printf("restored %s\n", collection != NULL ? collection : "all collections of it");
+    } else if (config_bool(cli->options, "json")) {
+        code = cli_print_json(report, LIST_BYTES_MAX);
+    } else {
+        put_report(report);
+    }
+    json_free(doc);
+    return code;
+}
+
+static int remove_backup(struct cli *cli, const char *snapshot)
+{
+    struct json_doc *doc = NULL;
+    const int code = change(cli, "DELETE", snapshot, "", "{}", &doc);
+    if (code == CLI_OK) {
+        printf("deleted %s\n", snapshot);
+    }
+    json_free(doc);
+    return code;
+}
+
+int cli_snapshot(struct cli *cli)
+{
+    const char *const *words = cli->words;
+    const size_t n = cli->words_len;
+    const char *what = n > 0 ? words[0] : "";
+    if (strcmp(what, "create") == 0 && n <= 2) {
+        return create(cli, n == 2 ? words[1] : NULL, NULL);
+    }
+    if (strcmp(what, "adopt") == 0 && n == 1) {
+        return create(cli, NULL, "adopt");
+    }
+    if (strcmp(what, "list") == 0 && n == 1) {
+        return list(cli);
+    }
+    if (strcmp(what, "restore") == 0 && (n == 2 || n == 3)) {
+        return restore(cli, words[1], n == 3 ? words[2] : NULL, NULL);
+    }
+    if (strcmp(what, "restore-tenants") == 0 && n == 2) {
+        return restore(cli, words[1], NULL, "tenants_only");
+    }
+    if (strcmp(what, "delete") == 0 && n == 2) {
+        return remove_backup(cli, words[1]);
+    }
+    return cli_usage("snapshot create [NAME] | list | restore ID [NAME] | restore-tenants ID | "
+                     "delete ID | adopt");
+}

@@ -1,0 +1,118 @@
+/* shoal status: the server, its nodes, its models and its collections. */
+#include "client/cli/cli.h"
+#include "client/cli/table.h"
+
+#include <stdio.h>
+
+#define STATUS_BYTES_MAX (4u << 20)
+
+static void print_server(struct json_value result)
+{
+    struct slice version = cli_text(result, "version", "?");
+    struct slice name = cli_text(result, "name", "?");
+    struct slice roles = cli_text(result, "roles", "");
+    printf("shoald %.*s, %.*s (%.*s): %s\n", (int)version.len, version.data, (int)name.len,
+           name.data, (int)roles.len, roles.data,
+           json_is_true(result, "ready") ? "ready" : "not ready yet");
+}
+
+/* Every row begins with what it tells of, so that scripts find it. */
+static void begin_row(struct cli_table *t, const char *what, struct json_value v)
+{
+    table_put(t, slice_from_str(what));
+    table_put(t, cli_text(v, "name", "?"));
+}
+
+static void put_node(struct cli_table *t, struct json_value v)
+{
+    begin_row(t, "node", v);
+    const struct slice state = cli_text(v, "state", "up"); /* a server of before tells none */
+    const struct slice url = cli_text(v, "url", "");
+    table_printf(t, "%.0f shards", cli_number(v, "shards"));
+    if (slice_is(state, "up")) {
+        table_put(t, url);
+    } else {
+        table_printf(t, "%.*s: %.*s", (int)state.len, state.data, (int)url.len, url.data);
+    }
+}
+
+static void put_collection(struct cli_table *t, struct json_value v)
+{
+    const struct slice status = cli_text(v, "status", "?");
+    const struct slice trouble = cli_text(v, "trouble", "");
+    struct buf text;
+    begin_row(t, "collection", v);
+    table_printf(t, "%.0f points", cli_number(v, "points"));
+    buf_init(&text, STATUS_BYTES_MAX);
+    (void)buf_printf(&text, "%.*s %.0f of %.0f shards", (int)status.len, status.data,
+                     cli_number(v, "shards_answered"), cli_number(v, "shards_asked"));
+    if (cli_number(v, "shards_short_of_copies") > 0) {
+        (void)buf_printf(&text, ", %.0f short of copies", cli_number(v, "shards_short_of_copies"));
+    }
+    if (trouble.len > 0) {
+        (void)buf_printf(&text, ": %.*s", (int)trouble.len, trouble.data);
+    }
+    table_put(t, buf_slice(&text));
+    buf_release(&text);
+}
+
+static void put_model(struct cli_table *t, struct json_value v)
+{
+    begin_row(t, "model", v);
+    table_printf(t, "%.0f tokens", cli_number(v, "context"));
+    const struct slice kind = cli_text(v, "kind", "?");
+    const struct slice fetch = cli_text(v, "fetch", "");
+    table_printf(t, "%.*s%s%s%.*s", (int)kind.len, kind.data,
+                 json_is_true(v, "asleep") ? ", asleep" : "", fetch.len > 0 ? ", not here: " : "",
+                 (int)fetch.len, fetch.data);
+}
+
+static size_t put_each(struct cli_table *t, struct json_value result, const char *key,
+                       void (*put)(struct cli_table *t, struct json_value v))
+{
+    struct json_value list;
+    struct json_value v;
+    if (!json_get(result, key, &list)) {
+        return 0;
+    }
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        put(t, v);
+    }
+    return json_len(list);
+}
+
+static int print_status(struct json_value result)
+{
+    static const struct table_column columns[] = { { NULL, TABLE_WHOLE },
+                                                   { NULL, TABLE_CUT_END },
+                                                   { NULL, TABLE_WHOLE },
+                                                   { NULL, TABLE_CUT_END } };
+    struct cli_table t;
+    print_server(result);
+    table_init(&t, columns, 4);
+    (void)put_each(&t, result, "nodes", put_node);
+    (void)put_each(&t, result, "collections", put_collection);
+    const size_t models = put_each(&t, result, "models", put_model);
+    const int code = table_print(&t);
+    if (models == 0) {
+        printf("no generator: texts are neither embedded nor generated\n");
+    }
+    return code;
+}
+
+int cli_status(struct cli *cli)
+{
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    if (cli->words_len != 0) {
+        return cli_usage("status");
+    }
+    int code = cli_call(cli, "GET", "/v1/status", NULL, &doc, &result);
+    if (code == CLI_OK && config_bool(cli->options, "json")) {
+        code = cli_print_json(result, STATUS_BYTES_MAX);
+    } else if (code == CLI_OK) {
+        code = print_status(result);
+    }
+    json_free(doc);
+    return code;
+}

@@ -1,0 +1,67 @@
+/* Ingest files: what an ingest is to read, found from the paths that were given.
+ *
+ * A folder is read with all that is in it, but for hidden files. In a folder a link to another one
+ * is not followed: it may lead round in circles, or to all of the disk. One that was given is.
+ * A file that several paths or links lead to is one file.
+ *
+ * Threads: one. */
+#ifndef SHOAL_CLIENT_INGEST_INGEST_FILES_H
+#define SHOAL_CLIENT_INGEST_INGEST_FILES_H
+
+#include "client/ingest/ingest_report.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+struct ingest_file {
+    char *path;    /* as it was given, without "./" before it */
+    char *address; /* file://, by which it is the same whatever way leads to it */
+    FILE *copy;    /* of what came through a pipe and has no address; else NULL */
+    uint64_t bytes;
+    int64_t changed_ns; /* when anything about it changed */
+    bool is_named;      /* it was given, not just found in a folder */
+    bool is_settled;    /* nothing is left to do for it as it is */
+    char *id;           /* of its document; NULL: not chosen yet */
+    char hash[17];      /* of its bytes; empty: not known yet */
+    /* of the sender */
+    uint64_t bytes_sent; /* as far as they count for the progress */
+    size_t chunks;       /* so far */
+    bool is_refused;
+};
+
+struct ingest_folder {
+    char *path;
+    char *address;
+};
+
+struct ingest_files {
+    struct ingest_report *report; /* borrowed; is told what cannot be read */
+    /* Is told of each folder before it is read; NULL: nobody is. */
+    void (*on_folder)(void *arg, const char *path);
+    void *on_folder_arg;
+    struct ingest_file *list; /* by address, after files_settle() */
+    size_t len, cap;
+    struct ingest_folder *folders; /* that were given */
+    size_t folders_len;
+    /* private */
+    const char *dir;
+    unsigned depth;
+};
+
+/* When anything about the file changed, as in changed_ns. */
+int64_t files_changed_ns(const struct stat *st);
+/* Adds what a path names: a file, a folder, or a pipe, which is read to its end. False: out of
+ * memory. */
+bool files_add(struct ingest_files *f, const char *path);
+/* Adds standard input, read to its end, as a file of this name. */
+bool files_add_input(struct ingest_files *f, const char *name);
+/* Puts them in order, and each once. */
+void files_settle(struct ingest_files *f);
+/* The file with this address; NULL: none. */
+struct ingest_file *files_find(const struct ingest_files *f, const char *address);
+void files_release(struct ingest_files *f);
+
+#endif

@@ -1,0 +1,171 @@
+#include "client/ingest/ingest_read.h"
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "extract/extract.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define BLOCK_BYTES (256u << 10)
+/* For reading one file. */
+#define EXTRACT_NS (600 * UINT64_C(1000000000))
+/* The hash of what changed until the end: the next run takes the file anew. */
+#define HASH_CHANGING "changing"
+
+static int open_file(const struct ingest_file *file)
+{
+    return file->copy != NULL ? dup(fileno(file->copy))
+                              : open(file->path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+}
+
+/* --- hashing -------------------------------------------------------------------------------- */
+
+static enum shoal_err hash_file(int fd, char hash[17], struct errbuf *why)
+{
+    struct hash64_stream h;
+    char *block = mem_alloc(BLOCK_BYTES);
+    off_t at = 0;
+    ssize_t n = 0;
+    hash64_init(&h);
+    while (block != NULL && (n = pread(fd, block, BLOCK_BYTES, at)) > 0) {
+        hash64_update(&h, block, (size_t)n);
+        at += n;
+    }
+    const int problem = errno;
+    mem_free(block);
+    (void)snprintf(hash, 17, "%016" PRIx64, hash64_value(&h));
+    return block == NULL ? SHOAL_ENOMEM
+           : n < 0       ? err_errno(why, problem, "cannot read it")
+                         : SHOAL_OK;
+}
+
+bool read_hash(struct ingest_file *file, struct ingest_report *report)
+{
+    struct errbuf why = { 0 };
+    const int fd = open_file(file);
+    if (fd < 0) {
+        report_errno(report, file->path, errno);
+        return false;
+    }
+    enum shoal_err rc = hash_file(fd, file->hash, &why);
+    (void)close(fd);
+    if (rc != SHOAL_OK) {
+        report_failed(report, file->path, err_why(&why, rc));
+    }
+    return rc == SHOAL_OK;
+}
+
+/* --- sending -------------------------------------------------------------------------------- */
+
+struct file_reading {
+    struct sender *sender;
+    struct ingest_file *file;
+    const struct stat *before;
+    int fd;
+    uint32_t part; /* number of the next one */
+    size_t chunks; /* of those that are stored */
+    bool has_sent; /* some of the file */
+    bool is_stopped;
+};
+
+static bool has_changed(const struct file_reading *r)
+{
+    struct stat now;
+    return fstat(r->fd, &now) != 0 || now.st_size != r->before->st_size ||
+           now.st_mtim.tv_sec != r->before->st_mtim.tv_sec ||
+           now.st_mtim.tv_nsec != r->before->st_mtim.tv_nsec;
+}
+
+/* Parts are stored one after the other, and one without text takes no number. */
+static bool await_part(struct file_reading *r)
+{
+    if (!sender_flush(r->sender) || r->file->is_refused) {
+        return false;
+    }
+    r->part += r->file->chunks > r->chunks;
+    r->chunks = r->file->chunks;
+    return true;
+}
+
+static enum shoal_err on_part(void *arg, const struct extract_part *part, struct errbuf *why)
+{
+    struct file_reading *r = arg;
+    (void)why;
+    if (part->number > 0 && !await_part(r)) {
+        r->is_stopped = true;
+        return SHOAL_ECANCELED;
+    }
+    if (part->is_last && has_changed(r)) {
+        (void)snprintf(r->file->hash, sizeof(r->file->hash), HASH_CHANGING);
+        report_note(r->sender->to->report, r->file->path,
+                    "it changed while it was read; the next run reads it again");
+    }
+    const struct send_text text = { .file = r->file,
+                                    .type = part->type,
+                                    .line = part->line,
+                                    .is_part = part->number > 0 || !part->is_last,
+                                    .part = r->part,
+                                    .is_last = part->is_last };
+    r->has_sent = true;
+    r->is_stopped = !sender_add(r->sender, &text, part->text);
+    return r->is_stopped ? SHOAL_ECANCELED : SHOAL_OK;
+}
+
+static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
+{
+    const struct clock *clock = r->sender->to->db->clock;
+    const char *slash = strrchr(r->file->path, '/');
+    const struct extract_source source = { .fd = r->fd,
+                                           .name = slash == NULL ? r->file->path : slash + 1 };
+    enum shoal_err rc = SHOAL_OK;
+    const bool is_older = r->file->copy == NULL &&
+                          r->file->changed_ns != files_changed_ns(r->before);
+    if (r->file->hash[0] == '\0' || is_older) {
+        rc = hash_file(r->fd, r->file->hash, why);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (lseek(r->fd, 0, SEEK_SET) != 0) {
+        return err_errno(why, errno, "reading it from its beginning");
+    }
+    return extract_file(&source, clock, clock_mono_ns(clock) + EXTRACT_NS, on_part, r, why);
+}
+
+/* Of a folder's files those of other kinds are left out; what was asked for by name is missing. */
+static void tell(struct file_reading *r, enum shoal_err rc, const struct errbuf *why)
+{
+    struct ingest_report *report = r->sender->to->report;
+    if (rc == SHOAL_EUNSUPPORTED && !r->file->is_named) {
+        report_left_out(report, r->file->path, err_why(why, rc));
+    } else {
+        report_failed(report, r->file->path, err_why(why, rc));
+    }
+    r->file->is_settled = true; /* as long as it is as it is */
+    sender_skip(r->sender, r->file);
+}
+
+bool read_and_send(struct sender *s, struct ingest_file *file)
+{
+    struct errbuf why = { 0 };
+    struct stat before;
+    struct file_reading r = { .sender = s, .file = file, .before = &before, .fd = open_file(file) };
+    enum shoal_err rc = r.fd < 0 || fstat(r.fd, &before) != 0
+                            ? err_errno(&why, errno, "cannot read it")
+                            : send_file(&r, &why);
+    if (r.fd >= 0) {
+        (void)close(r.fd);
+    }
+    if (rc != SHOAL_OK && !r.is_stopped) {
+        r.is_stopped = r.has_sent && !sender_flush(s); /* nobody else speaks of the file then */
+        if (!file->is_refused) {
+            tell(&r, rc, &why);
+        }
+    }
+    return !r.is_stopped || file->is_refused;
+}

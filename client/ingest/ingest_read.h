@@ -1,0 +1,18 @@
+/* Ingest read: one file to the texts that are sent of it.
+ *
+ * A small file becomes one text. A large one comes in parts, of which one is read while the one
+ * before is embedded; nobody ever has it whole in memory.
+ *
+ * Threads: the one that fills the sender. */
+#ifndef SHOAL_CLIENT_INGEST_INGEST_READ_H
+#define SHOAL_CLIENT_INGEST_INGEST_READ_H
+
+#include "client/ingest/ingest_send.h"
+
+/* Fills in file->hash. False: it cannot be read, which was told. */
+bool read_hash(struct ingest_file *file, struct ingest_report *report);
+/* Sends the file, which has its id. What is wrong with it is told. False: nothing can be stored any
+ * more, whatever the file. */
+bool read_and_send(struct sender *s, struct ingest_file *file);
+
+#endif

@@ -1,0 +1,127 @@
+#include "client/ingest/ingest_report.h"
+
+#include <errno.h>
+#include <string.h>
+
+void report_init(struct ingest_report *r,
+                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg)
+{
+    *r = (struct ingest_report){ .event = event, .arg = arg };
+    mutex_init(&r->telling);
+    mutex_init(&r->mutex);
+}
+
+void report_release(struct ingest_report *r)
+{
+    mutex_release(&r->mutex);
+    mutex_release(&r->telling);
+}
+
+struct shoal_ingested report_sums(struct ingest_report *r)
+{
+    mutex_lock(&r->mutex);
+    const struct shoal_ingested sums = r->sums;
+    mutex_unlock(&r->mutex);
+    return sums;
+}
+
+void report_restart(struct ingest_report *r)
+{
+    mutex_lock(&r->mutex);
+    r->sums = (struct shoal_ingested){ .stored = 0 };
+    mutex_unlock(&r->mutex);
+}
+
+bool report_is_canceled(struct ingest_report *r)
+{
+    mutex_lock(&r->mutex);
+    const bool is_canceled = r->is_canceled;
+    mutex_unlock(&r->mutex);
+    return is_canceled;
+}
+
+/* --- telling -------------------------------------------------------------------------------- */
+
+static void tell(struct ingest_report *r, struct shoal_ingest_event *event)
+{
+    if (r->event == NULL) {
+        return;
+    }
+    mutex_lock(&r->telling);
+    event->so_far = report_sums(r);
+    const bool goes_on = r->event(r->arg, event);
+    mutex_unlock(&r->telling);
+    if (!goes_on) {
+        mutex_lock(&r->mutex);
+        r->is_canceled = true;
+        mutex_unlock(&r->mutex);
+    }
+}
+
+static void tell_of(struct ingest_report *r, enum shoal_ingest_kind kind, const char *path,
+                    const char *text)
+{
+    tell(r, &(struct shoal_ingest_event){ .kind = kind, .path = path, .text = text });
+}
+
+/* Adds to one of the sums. */
+static void count(struct ingest_report *r, uint64_t *sum, size_t n)
+{
+    mutex_lock(&r->mutex);
+    *sum += n;
+    mutex_unlock(&r->mutex);
+}
+
+/* --- what there is to tell ------------------------------------------------------------------ */
+
+void report_failed(struct ingest_report *r, const char *path, const char *why)
+{
+    count(r, &r->sums.failed, 1);
+    tell_of(r, SHOAL_INGEST_FAILED, path, why);
+}
+
+void report_errno(struct ingest_report *r, const char *path, int problem)
+{
+    struct errbuf why = { 0 };
+    enum shoal_err rc = err_errno(&why, problem, "cannot read it");
+    report_failed(r, path, problem == ENOENT ? "cannot find it" : err_why(&why, rc));
+}
+
+void report_left_out(struct ingest_report *r, const char *path, const char *why)
+{
+    count(r, &r->sums.left_out, 1);
+    tell_of(r, SHOAL_INGEST_LEFT_OUT, path, why);
+}
+
+void report_gone(struct ingest_report *r, const char *id)
+{
+    count(r, &r->sums.gone, 1);
+    tell_of(r, SHOAL_INGEST_GONE, id, "the file is gone, and is still stored");
+}
+
+void report_note(struct ingest_report *r, const char *path, const char *text)
+{
+    tell_of(r, SHOAL_INGEST_NOTE, path, text);
+}
+
+void report_progress(struct ingest_report *r, struct shoal_ingest_event *event)
+{
+    event->kind = SHOAL_INGEST_PROGRESS;
+    tell(r, event);
+}
+
+void report_stored(struct ingest_report *r, size_t chunks)
+{
+    count(r, chunks > 0 ? &r->sums.stored : &r->sums.empty, 1);
+    count(r, &r->sums.chunks, chunks);
+}
+
+void report_unchanged(struct ingest_report *r)
+{
+    count(r, &r->sums.unchanged, 1);
+}
+
+void report_removed(struct ingest_report *r, size_t len)
+{
+    count(r, &r->sums.removed, len);
+}

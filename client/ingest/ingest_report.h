@@ -1,0 +1,51 @@
+/* Ingest report: what became of each file, told to whoever listens at once and summed up.
+ *
+ * Threads: any. */
+#ifndef SHOAL_CLIENT_INGEST_INGEST_REPORT_H
+#define SHOAL_CLIENT_INGEST_INGEST_REPORT_H
+
+#include "base/thread.h"
+#include "client/shoal.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct ingest_report {
+    /* immutable */
+    bool (*event)(void *arg, const struct shoal_ingest_event *event); /* NULL: nobody listens */
+    void *arg;
+
+    struct mutex telling; /* held while `event` runs: one call at a time */
+    struct mutex mutex;   /* never held while it runs */
+    /* guarded by mutex */
+    struct shoal_ingested sums;
+    bool is_canceled;
+};
+
+void report_init(struct ingest_report *r,
+                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg);
+void report_release(struct ingest_report *r);
+
+/* A file that was asked for and is not stored. */
+void report_failed(struct ingest_report *r, const char *path, const char *why);
+/* The same for an errno value. */
+void report_errno(struct ingest_report *r, const char *path, int problem);
+/* One that happened to lie in a folder. */
+void report_left_out(struct ingest_report *r, const char *path, const char *why);
+/* A document whose file is not there any more. */
+void report_gone(struct ingest_report *r, const char *id);
+/* Anything else; `path` may be NULL. */
+void report_note(struct ingest_report *r, const char *path, const char *text);
+void report_stored(struct ingest_report *r, size_t chunks);
+void report_unchanged(struct ingest_report *r);
+void report_removed(struct ingest_report *r, size_t len);
+/* Of the event only what belongs to SHOAL_INGEST_PROGRESS has to be set. */
+void report_progress(struct ingest_report *r, struct shoal_ingest_event *event);
+
+/* The sums begin anew. */
+void report_restart(struct ingest_report *r);
+struct shoal_ingested report_sums(struct ingest_report *r);
+/* Whether the listener wants it to end. */
+bool report_is_canceled(struct ingest_report *r);
+
+#endif

@@ -1,0 +1,80 @@
+/* Ingest send: texts on their way to the collection.
+ *
+ * There are two batches. While a thread has the server embed and store one, the other is filled, so
+ * that the embedder does not wait for files to be read. Batches are bounded by bytes.
+ *
+ * A document that the server refuses is told of and costs no other. A server that is busy or away
+ * for a while is asked again. Only what no file could pass ends it all.
+ *
+ * Threads: the one that fills; the other is inside. */
+#ifndef SHOAL_CLIENT_INGEST_INGEST_SEND_H
+#define SHOAL_CLIENT_INGEST_INGEST_SEND_H
+
+#include "client/ingest/ingest_estimate.h"
+#include "client/ingest/ingest_files.h"
+#include "client/ingest/ingest_target.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* About 30,000 tokens: some seconds of embedding, so that progress shows and no request lasts. */
+#define SEND_BYTES_MAX (128u << 10)
+#define SEND_TEXTS_MAX 64
+
+/* A document, or a part of a large one. */
+struct send_text {
+    struct ingest_file *file; /* outlives the sender, which tells there how it went */
+    const char *type;         /* static */
+    struct buf text;
+    uint32_t line; /* of the file, with which it begins; 0: not known */
+    bool is_part;
+    uint32_t part;
+    bool is_last;
+};
+
+struct send_batch {
+    struct send_text texts[SEND_TEXTS_MAX];
+    size_t len;
+    size_t bytes;
+};
+
+struct sender {
+    /* immutable */
+    const struct ingest_target *to;
+    char path[HANDLE_PATH_MAX];
+    uint64_t files_total;
+
+    struct send_batch batches[2];
+    struct send_batch *filling; /* the caller's */
+    struct thread thread;
+    struct mutex mutex;
+    struct cond changed;
+    /* guarded by mutex */
+    struct send_batch *sending; /* the thread's; NULL: it waits */
+    bool is_ending;
+    enum shoal_err rc; /* not SHOAL_OK: nothing can be stored any more */
+    struct errbuf why;
+    uint64_t files_done;
+    struct estimate estimate;
+    /* the thread's */
+    bool has_collection;
+    bool has_stored;
+    unsigned refused; /* documents, before the first that was stored */
+};
+
+/* The target outlives it. Of the files those will be sent that are not settled. SHOAL_EINVAL the
+ * collection's name; SHOAL_ENOMEM, SHOAL_EBUSY no thread. */
+SHOAL_MUST_CHECK enum shoal_err sender_start(struct sender *s, const struct ingest_target *to,
+                                             const struct ingest_files *files, struct errbuf *why);
+/* Copies the text. `text->text` is not looked at. False: nothing can be stored any more. */
+bool sender_add(struct sender *s, const struct send_text *text, struct slice bytes);
+/* Waits until all that was added is stored or refused. False: nothing can be stored any more. */
+bool sender_flush(struct sender *s);
+/* A file of which nothing more will be sent. */
+void sender_skip(struct sender *s, struct ingest_file *file);
+/* Flushes and ends it. Not SHOAL_OK: something could not be stored for a reason that is no file's.
+ * SHOAL_ECANCELED: the report's listener wanted it. */
+SHOAL_MUST_CHECK enum shoal_err sender_end(struct sender *s, struct errbuf *why);
+
+#endif

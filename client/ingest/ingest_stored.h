@@ -1,0 +1,49 @@
+/* Ingest stored: which documents the collection has already, as far as the files at hand and the
+ * folders they lie in are concerned.
+ *
+ * Documents of an earlier program have no address. Theirs is taken to be where their id leads from
+ * here, as it did when they were stored.
+ *
+ * Threads: one. */
+#ifndef SHOAL_CLIENT_INGEST_INGEST_STORED_H
+#define SHOAL_CLIENT_INGEST_INGEST_STORED_H
+
+#include "client/ingest/ingest_files.h"
+#include "client/ingest/ingest_target.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct stored_document {
+    char *id;
+    char *address;     /* empty: none */
+    char *hash;        /* empty: it is not whole */
+    bool has_file;     /* one of the files at hand */
+    bool is_in_folder; /* of those that were given */
+    bool is_copied;    /* a new file has the same bytes: it may have been moved */
+};
+
+struct stored {
+    struct stored_document *list;
+    size_t len, cap;
+    size_t sorted;      /* so many are in the order of their ids, and can be found */
+    size_t *by_address; /* their places in the list */
+};
+
+/* Asks the collection for them. */
+SHOAL_MUST_CHECK enum shoal_err stored_load(struct stored *s, const struct ingest_target *from,
+                                            const struct ingest_files *files, struct errbuf *why);
+/* Adds those with the bytes of a file that is not settled, whose hashes are known. They are marked,
+ * and the documents that were there before may have moved in the list. */
+SHOAL_MUST_CHECK enum shoal_err stored_load_copied(struct stored *s,
+                                                   const struct ingest_target *from,
+                                                   const struct ingest_files *files,
+                                                   struct errbuf *why);
+/* NULL: none. */
+struct stored_document *stored_by_id(const struct stored *s, const char *id);
+struct stored_document *stored_by_address(const struct stored *s, const char *address);
+/* Whether the file that the document was made from is not there any more. */
+bool stored_is_gone(const struct stored_document *d);
+void stored_release(struct stored *s);
+
+#endif

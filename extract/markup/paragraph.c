@@ -1,0 +1,63 @@
+#include "extract/markup/paragraph.h"
+
+#include "extract/lines.h"
+
+#include <stdio.h>
+
+void paragraph__init(struct paragraph *p, struct markup *out,
+                     void (*clean)(struct slice text, struct buf *out))
+{
+    *p = (struct paragraph){ .out = out, .clean = clean };
+    buf_init(&p->text, PARAGRAPH_BYTES_MAX);
+    buf_init(&p->shown, 2 * PARAGRAPH_BYTES_MAX);
+}
+
+void paragraph__release(struct paragraph *p)
+{
+    buf_release(&p->text);
+    buf_release(&p->shown);
+}
+
+void paragraph__item(struct paragraph *p, unsigned depth, struct slice marker)
+{
+    p->depth = depth;
+    snprintf(p->marker, sizeof(p->marker), "%.*s", (int)marker.len, marker.data);
+}
+
+void paragraph__add(struct paragraph *p, struct slice line, uint32_t number)
+{
+    line = line_trim(line);
+    if (p->text.len == 0) {
+        p->line = number;
+    }
+    if (p->text.len + line.len >= PARAGRAPH_BYTES_MAX) { /* no paragraph is that long */
+        paragraph__end(p);
+    }
+    buf_append_str(&p->text, p->text.len > 0 ? " " : "");
+    buf_append_slice(&p->text, line);
+}
+
+void paragraph__end(struct paragraph *p)
+{
+    p->shown.len = 0;
+    p->clean(buf_slice(&p->text), &p->shown);
+    if (!line_is_blank(buf_slice(&p->shown))) {
+        markup_line(p->out, p->line);
+        if (p->depth > 0) {
+            markup_item(p->out, p->depth, slice_from_str(p->marker), buf_slice(&p->shown));
+        } else {
+            markup_paragraph(p->out, buf_slice(&p->shown));
+        }
+    }
+    p->text.len = 0;
+    p->depth = 0;
+}
+
+void paragraph__heading(struct paragraph *p, unsigned level, struct slice text, uint32_t line)
+{
+    paragraph__end(p);
+    p->shown.len = 0;
+    p->clean(text, &p->shown);
+    markup_line(p->out, line);
+    markup_heading(p->out, level, buf_slice(&p->shown));
+}

@@ -1,0 +1,40 @@
+/* Paragraph: one, or an item of a list while its lines are gathered, for markup languages
+ * whose lines only wrap. Private to the room. Threads: one. */
+#ifndef SHOAL_EXTRACT_MARKUP_PARAGRAPH_H
+#define SHOAL_EXTRACT_MARKUP_PARAGRAPH_H
+
+#include "base/buf.h"
+#include "base/slice.h"
+#include "extract/markup.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define PARAGRAPH_BYTES_MAX (16u << 20)
+#define PARAGRAPH_MARKER_BYTES 16
+
+struct paragraph {
+    struct markup *out;
+    /* Appends what a reader sees of a text with its signs for emphasis, links and the like. */
+    void (*clean)(struct slice text, struct buf *out);
+    struct buf text;
+    struct buf shown;
+    uint32_t line;                       /* with which it began */
+    unsigned depth;                      /* of the list whose item it is; 0: a paragraph */
+    char marker[PARAGRAPH_MARKER_BYTES]; /* of the item */
+};
+
+void paragraph__init(struct paragraph *p, struct markup *out,
+                     void (*clean)(struct slice text, struct buf *out));
+void paragraph__release(struct paragraph *p);
+
+/* The next paragraph is an item. After paragraph__end(). */
+void paragraph__item(struct paragraph *p, unsigned depth, struct slice marker);
+void paragraph__add(struct paragraph *p, struct slice line, uint32_t number);
+/* Writes it, if it has text, and begins a paragraph. */
+void paragraph__end(struct paragraph *p);
+/* Writes a heading. Its text is cleaned as well. */
+void paragraph__heading(struct paragraph *p, unsigned level, struct slice text, uint32_t line);
+
+#endif

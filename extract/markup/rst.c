@@ -1,0 +1,364 @@
+/* reStructuredText. A region is the lines with at least some indent; what stands in a list, a note
+ * or a definition is a region of its own, read by the same function. A title is a line that is
+ * underlined (perhaps overlined, too); the order in which the styles appear gives their levels. */
+#include "extract/kind.h"
+#include "extract/lines.h"
+#include "extract/markup/paragraph.h"
+#include "extract/markup/rst_table.h"
+
+#include <ctype.h>
+
+#define STYLES_MAX 16
+#define DEPTH_MAX 24
+#define LEVELS 6
+#define MARKED_BYTES_MAX 2000 /* between two signs for emphasis */
+
+struct rst {
+    struct paragraph paragraph;
+    struct text_lines lines;
+    char styles[STYLES_MAX][2]; /* of titles, in order: the sign, and 'o' if it is above, too */
+    unsigned styles_len;
+    unsigned depth; /* of regions */
+};
+
+/* --- inline ----------------------------------------------------------------------------------- */
+
+/* `text <target>` shows its text, and the target if that is an address. */
+static void append_link(struct slice text, struct buf *out)
+{
+    const char *angle = text.len > 0 && text.data[text.len - 1] == '>'
+                            ? memrchr(text.data, '<', text.len)
+                            : NULL;
+    if (angle == NULL) {
+        text = text.len > 0 && (text.data[0] == '~' || text.data[0] == '!') ? line_from(text, 1)
+                                                                            : text;
+        buf_append_slice(out, text);
+        return;
+    }
+    struct slice shown = line_trim(slice_make(text.data, (size_t)(angle - text.data)));
+    struct slice target = slice_make(angle + 1, (size_t)(text.data + text.len - angle) - 2);
+    buf_append_slice(out, shown.len > 0 ? shown : target);
+    if (shown.len > 0 && memmem(target.data, target.len, "://", 3) != NULL) {
+        buf_append_str(out, " (");
+        buf_append_slice(out, target);
+        buf_append_char(out, ')');
+    }
+}
+
+/* Bytes of ":role:" before a backquote; else 0. */
+static size_t role_len(struct slice text)
+{
+    size_t len = 1;
+    while (len < text.len &&
+           (isalnum((unsigned char)text.data[len]) ||
+            (text.data[len] != '\0' && strchr("-_+.:", text.data[len]) != NULL))) {
+        len++;
+    }
+    return text.data[0] == ':' && len > 2 && text.data[len - 1] == ':' && len < text.len &&
+                   text.data[len] == '`'
+               ? len
+               : 0;
+}
+
+/* Goes past what stands between `mark` and the next one like it; 0 when there is no such. */
+static size_t marked_len(struct slice text, const char *mark)
+{
+    size_t len = strlen(mark);
+    if (text.len <= 2 * len || memcmp(text.data, mark, len) != 0 || line_has_blank(text, len)) {
+        return 0;
+    }
+    size_t limit = text.len - len < MARKED_BYTES_MAX ? text.len - len : MARKED_BYTES_MAX;
+    const char *end = memmem(text.data + len, limit, mark, len);
+    return end == NULL || end == text.data + len ? 0 : (size_t)(end - text.data) + len;
+}
+
+static void clean(struct slice text, struct buf *out)
+{
+    static const char *const marks[] = { "``", "**", "*" };
+    for (size_t at = 0; at < text.len;) {
+        struct slice rest = line_from(text, at);
+        at += role_len(rest);
+        rest = line_from(text, at);
+        size_t len = 0;
+        for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]) && len == 0; i++) {
+            size_t mark = strlen(marks[i]);
+            len = marked_len(rest, marks[i]);
+            if (len > 0) {
+                buf_append(out, rest.data + mark, len - 2 * mark);
+            }
+        }
+        if (len == 0 && (len = marked_len(rest, "`")) > 0) {
+            append_link(slice_make(rest.data + 1, len - 2), out);
+            while (len < rest.len && rest.data[len] == '_') {
+                len++;
+            }
+        }
+        if (len == 0 && rest.len > 1 && memcmp(rest.data, "]_", 2) == 0) { /* [1]_ */
+            buf_append_char(out, ']');
+            len = 2;
+        }
+        if (len == 0) {
+            bool is_escape = rest.data[0] == '\\' && rest.len > 1;
+            if (!is_escape || !line_has_blank(rest, 1)) {
+                buf_append_char(out, rest.data[is_escape]);
+            }
+            len = 1 + (size_t)is_escape;
+        }
+        at += len;
+    }
+}
+
+/* --- titles ----------------------------------------------------------------------------------- */
+
+/* A line of one sign: under or over a title, or between two passages. */
+static bool is_rule(struct slice line)
+{
+    line = line_trim(line);
+    return line.len >= 3 && ispunct((unsigned char)line.data[0]) && line_run(line) == line.len;
+}
+
+static unsigned level_of(struct rst *r, char sign, bool has_overline)
+{
+    char over = has_overline ? 'o' : ' ';
+    unsigned i = 0;
+    while (i < r->styles_len && (r->styles[i][0] != sign || r->styles[i][1] != over)) {
+        i++;
+    }
+    if (i == r->styles_len && i < STYLES_MAX) {
+        r->styles[i][0] = sign;
+        r->styles[i][1] = over;
+        r->styles_len++;
+    }
+    return i + 1 < LEVELS ? i + 1 : LEVELS;
+}
+
+/* Reads a title that begins with the line just read. */
+static bool read_title(struct rst *r)
+{
+    struct text_lines ahead = r->lines;
+    struct slice line = r->lines.line;
+    bool has_overline = is_rule(line);
+    uint32_t number = r->lines.number + has_overline;
+    if (has_overline) {
+        char sign = line_trim(line).data[0];
+        if (!lines_next(&ahead) || line_is_blank(ahead.line) || !is_rule(lines_peek(&ahead)) ||
+            line_trim(lines_peek(&ahead)).data[0] != sign) {
+            return false;
+        }
+        line = ahead.line;
+    }
+    struct slice under = lines_peek(&ahead);
+    bool is_long = line_trim(under).len + 3 >= line_trim(line).len / 2;
+    if (!is_rule(under) || line_has_blank(under, 0) || !is_long) {
+        return false;
+    }
+    (void)lines_next(&ahead);
+    r->lines = ahead;
+    paragraph__heading(&r->paragraph, level_of(r, under.data[0], has_overline), line_trim(line),
+                       number);
+    return true;
+}
+
+/* --- regions ---------------------------------------------------------------------------------- */
+
+/* Reads on to the end of the lines with at least this indent and returns them as they stand. */
+static struct slice read_region(struct rst *r, size_t indent)
+{
+    const char *begin = r->lines.rest.data;
+    const char *end = begin;
+    for (struct text_lines next = r->lines; lines_next(&next);) {
+        bool is_blank = line_is_blank(next.line);
+        if (!is_blank && line_indent(next.line) < indent) {
+            break;
+        }
+        if (!is_blank) {
+            end = next.rest.data;
+            r->lines = next;
+        }
+    }
+    return slice_make(begin, (size_t)(end - begin));
+}
+
+static void put_literal(struct rst *r, size_t indent)
+{
+    struct text_lines before = r->lines;
+    while (line_is_blank(lines_peek(&before)) && lines_next(&before)) {
+        r->lines = before;
+    }
+    uint32_t number = r->lines.number + 1;
+    struct slice text = read_region(r, indent + 1);
+    markup_line(r->paragraph.out, number);
+    markup_lines(r->paragraph.out, text);
+}
+
+static void put_region(struct rst *r, size_t indent, unsigned lists);
+
+/* ".. note:: text", ".. code-block:: c", ".. _label:", ".. [1] footnote", and comments. */
+static void put_explicit(struct rst *r, size_t indent, unsigned lists)
+{
+    static const char codes[] = "code code-block sourcecode literalinclude parsed-literal math "
+                                "csv-table doctest productionlist prompt";
+    static const char unseen[] = "toctree include contents index raw meta only highlight "
+                                 "currentmodule default-role image";
+    struct slice text = line_from(line_trim(r->lines.line), 2);
+    uint32_t number = r->lines.number;
+    text = line_trim(text);
+    const char *colons = memmem(text.data, text.len, "::", 2);
+    size_t name_len = colons == NULL ? 0 : (size_t)(colons - text.data);
+    struct slice name = slice_make(text.data, name_len);
+    paragraph__end(&r->paragraph);
+    if (text.len > 0 && text.data[0] == '[') { /* a footnote */
+        paragraph__add(&r->paragraph, text, number);
+        put_region(r, indent + 1, lists);
+        return;
+    }
+    if (colons == NULL || memchr(name.data, ' ', name.len) != NULL ||
+        line_is_one_of(name, unseen)) {
+        (void)read_region(r, indent + 1);
+        return;
+    }
+    struct slice argument = line_trim(line_from(text, name_len + 2));
+    while (line_trim(lines_peek(&r->lines)).len > 1 &&
+           line_trim(lines_peek(&r->lines)).data[0] == ':' &&
+           line_indent(lines_peek(&r->lines)) > indent) {
+        (void)lines_next(&r->lines); /* its options */
+    }
+    if (line_is_one_of(name, codes)) {
+        put_literal(r, indent);
+        return;
+    }
+    if (!slice_is(name, "figure")) {
+        paragraph__add(&r->paragraph, argument, number);
+    }
+    put_region(r, indent + 1, lists);
+}
+
+/* Bytes of "- ", "12. ", "#. " or "(a) " with the blanks behind; 0 when no item begins. */
+static size_t marker_len(struct slice line, struct slice *marker)
+{
+    size_t len = 0;
+    *marker = slice_make("", 0);
+    if (line.len > 1 && strchr("-*+", line.data[0]) != NULL && line_has_blank(line, 1)) {
+        len = 1;
+    } else {
+        size_t begin = line.len > 0 && line.data[0] == '(';
+        len = begin;
+        while (len < line.len && len < 5 && isdigit((unsigned char)line.data[len])) {
+            len++;
+        }
+        len += len == begin && len < line.len &&
+               (line.data[len] == '#' || isalpha((unsigned char)line.data[len]));
+        if (len == begin || len + 1 >= line.len || line.data[len] == '\0' ||
+            strchr(begin > 0 ? ")" : ".)", line.data[len]) == NULL ||
+            !line_has_blank(line, len + 1)) {
+            return 0;
+        }
+        len++;
+        *marker = line.data[begin] == '#' ? *marker : slice_make(line.data, len);
+    }
+    while (len < line.len && line_has_blank(line, len)) {
+        len++;
+    }
+    return len;
+}
+
+/* Bytes of ":name:", which begins a field; else 0. */
+static size_t field_len(struct slice line)
+{
+    const char *end = line.len > 2 ? memchr(line.data + 1, ':', line.len - 1) : NULL;
+    size_t len = end == NULL ? 0 : (size_t)(end - line.data) + 1;
+    bool is_field = line.data[0] == ':' && len > 2 &&
+                    (len == line.len || line_has_blank(line, len)) && !line_has_blank(line, 1);
+    return is_field ? len : 0;
+}
+
+/* Adds the lines of a paragraph. "::" at its end announces lines that stand as they are; an indent
+ * right below a line, the definition of a term. */
+static void put_paragraph(struct rst *r, struct slice first, size_t indent, unsigned lists)
+{
+    struct slice last = first;
+    paragraph__add(&r->paragraph, first, r->lines.number);
+    struct slice below = lines_peek(&r->lines);
+    if (!line_is_blank(below) && line_indent(below) > indent && r->depth < DEPTH_MAX) {
+        bool has_colon = memmem(first.data, first.len, ": ", 2) != NULL ||
+                         (first.len > 0 && first.data[first.len - 1] == ':');
+        buf_append_str(&r->paragraph.text, has_colon ? "" : ":");
+        put_region(r, indent + 1, lists);
+        return;
+    }
+    while (!line_is_blank(lines_peek(&r->lines)) && line_indent(lines_peek(&r->lines)) == indent &&
+           field_len(line_trim(lines_peek(&r->lines))) == 0) {
+        (void)lines_next(&r->lines);
+        last = line_trim(r->lines.line);
+        paragraph__add(&r->paragraph, last, r->lines.number);
+    }
+    bool is_literal = last.len >= 2 && memcmp(last.data + last.len - 2, "::", 2) == 0;
+    if (is_literal) {
+        r->paragraph.text.len -= slice_is(last, "::") ? 2 : 1;
+    }
+    paragraph__end(&r->paragraph);
+    if (is_literal) {
+        put_literal(r, indent);
+    }
+}
+
+/* A block that begins with the line just read. */
+static void put_block(struct rst *r, size_t indent, unsigned lists)
+{
+    struct slice line = line_trim(r->lines.line);
+    struct slice marker;
+    if (rst_table__begins(line)) {
+        rst_table__put(&r->lines, &r->paragraph);
+    } else if ((indent == 0 && read_title(r)) || is_rule(line)) {
+        return;
+    } else if (line_begins(line, ".. ") || slice_is(line, "..")) {
+        put_explicit(r, indent, lists);
+    } else if (line_begins(line, ">>> ")) {
+        uint32_t number = r->lines.number;
+        const char *begin = r->lines.line.data;
+        while (!line_is_blank(lines_peek(&r->lines))) {
+            (void)lines_next(&r->lines);
+        }
+        markup_line(r->paragraph.out, number);
+        markup_lines(r->paragraph.out, slice_make(begin, (size_t)(r->lines.rest.data - begin)));
+    } else if (marker_len(line, &marker) > 0) {
+        size_t len = marker_len(line, &marker);
+        paragraph__end(&r->paragraph);
+        paragraph__item(&r->paragraph, lists + 1, marker);
+        put_paragraph(r, line_from(line, len), indent + len, lists + 1);
+        put_region(r, indent + 1, lists + 1);
+    } else {
+        size_t name = field_len(line);
+        line = line_begins(line, "| ") ? line_from(line, 2) : line;
+        put_paragraph(r, name > 0 ? line_from(line, 1) : line, indent, lists);
+    }
+}
+
+static void put_region(struct rst *r, size_t indent, unsigned lists)
+{
+    if (++r->depth > DEPTH_MAX) {
+        markup_lines(r->paragraph.out, read_region(r, indent));
+    }
+    for (struct text_lines next = r->lines; lines_next(&next); next = r->lines) {
+        size_t own = line_indent(next.line);
+        if (own < next.line.len && own < indent) {
+            break;
+        }
+        r->lines = next;
+        if (own < next.line.len) {
+            put_block(r, own, lists);
+        }
+    }
+    paragraph__end(&r->paragraph);
+    r->depth--;
+}
+
+enum shoal_err kind__rst(struct slice bytes, struct markup *out, struct errbuf *why)
+{
+    (void)why;
+    struct rst r = { .lines = lines_of(bytes) };
+    paragraph__init(&r.paragraph, out, clean);
+    put_region(&r, 0, 0);
+    paragraph__release(&r.paragraph);
+    return SHOAL_OK;
+}

@@ -1,0 +1,191 @@
+/* A grid is drawn with "+", "-" and "|"; in a simple table "=" underline the columns. In both a
+ * border says where the columns stand, counted in characters, and a second "=" border that the rows
+ * above it are names. A cell may have several lines. */
+#include "extract/markup/rst_table.h"
+
+#include <assert.h>
+
+#define COLUMNS_MAX 64
+#define CELL_BYTES_MAX (1u << 20)
+
+struct rst_table {
+    size_t begins[COLUMNS_MAX]; /* of the columns, in characters */
+    size_t ends[COLUMNS_MAX];
+    size_t len;
+    struct buf cells[COLUMNS_MAX]; /* of the row under way */
+    struct buf shown[COLUMNS_MAX];
+    uint32_t line; /* with which the row begins; 0: it has not */
+    bool is_grid;
+    bool has_begun; /* the table in the output */
+    struct paragraph *paragraph;
+};
+
+static bool has_only(struct slice line, const char *chars)
+{
+    for (size_t i = 0; i < line.len; i++) {
+        if (line.data[i] == '\0' || strchr(chars, line.data[i]) == NULL) {
+            return false;
+        }
+    }
+    return line.len > 0;
+}
+
+bool rst_table__begins(struct slice line)
+{
+    line = line_trim(line);
+    if (line.len > 4 && line.data[0] == '+') {
+        return line.data[line.len - 1] == '+' && has_only(line, "+-=");
+    }
+    return has_only(line, "= ") && memchr(line.data, ' ', line.len) != NULL;
+}
+
+/* The bytes of some characters; `begin` and `end` count these. */
+static struct slice cut(struct slice line, size_t begin, size_t end)
+{
+    size_t at = 0;
+    size_t from = line.len;
+    for (size_t i = 0; i < line.len; i++) {
+        if (((unsigned char)line.data[i] & 0xC0) == 0x80) {
+            continue;
+        }
+        from = at == begin ? i : from;
+        if (at == end) {
+            return slice_make(line.data + from, i - from);
+        }
+        at++;
+    }
+    return line_from(line, from);
+}
+
+static void read_border(struct rst_table *t, struct slice line)
+{
+    char gap = t->is_grid ? '+' : ' ';
+    size_t at = line_indent(line) + t->is_grid;
+    t->len = 0;
+    while (at < line.len && t->len < COLUMNS_MAX) {
+        size_t end = at;
+        while (end < line.len && line.data[end] != gap) {
+            end++;
+        }
+        if (end > at) {
+            t->begins[t->len] = at;
+            t->ends[t->len++] = end;
+        }
+        at = end + 1;
+    }
+    if (!t->is_grid && t->len > 0) {
+        t->ends[t->len - 1] = SIZE_MAX; /* the text of the last column may be longer */
+    }
+}
+
+static void add_line(struct rst_table *t, struct slice line)
+{
+    for (size_t i = 0; i < t->len; i++) {
+        size_t begin = t->begins[i];
+        size_t end = t->ends[i];
+        while (t->is_grid && i + 1 < t->len && !slice_is(cut(line, end, end + 1), "|")) {
+            end = t->ends[++i]; /* a cell over several columns */
+        }
+        struct slice text = line_trim(cut(line, begin, end));
+        size_t first = i;
+        while (t->begins[first] != begin) {
+            first--;
+        }
+        assert(first <= i && i < t->len);
+        if (text.len > 0 && !has_only(text, "+-")) { /* else a border within the row */
+            buf_append_str(&t->cells[first], t->cells[first].len > 0 ? "\n" : "");
+            buf_append_slice(&t->cells[first], text);
+        }
+    }
+}
+
+static void end_row(struct rst_table *t, bool are_names)
+{
+    struct slice cells[COLUMNS_MAX];
+    struct markup *out = t->paragraph->out;
+    size_t filled = 0;
+    for (size_t i = 0; i < t->len; i++) {
+        t->shown[i].len = 0;
+        t->paragraph->clean(buf_slice(&t->cells[i]), &t->shown[i]);
+        cells[i] = buf_slice(&t->shown[i]);
+        t->cells[i].len = 0;
+        filled += cells[i].len > 0;
+    }
+    if (filled == 0) {
+        return;
+    }
+    markup_line(out, t->line);
+    t->line = 0;
+    if (!t->has_begun) {
+        markup_table_begin(out, slice_make("", 0), cells, are_names ? t->len : 0);
+        t->has_begun = true;
+        if (are_names) {
+            return;
+        }
+    }
+    markup_row(out, cells, t->len);
+}
+
+/* Are the rows below this border, up to the next one of "=", the body, and those above the names?
+ */
+static bool has_names(struct text_lines lines, bool is_grid)
+{
+    size_t borders = 1;
+    while (lines_next(&lines)) {
+        struct slice line = line_trim(lines.line);
+        if (line.len == 0 && is_grid) {
+            break;
+        }
+        if (is_grid && has_only(line, "+=")) {
+            return true;
+        }
+        if (!is_grid && has_only(line, "= ")) {
+            borders++;
+            if (line_is_blank(lines_peek(&lines))) {
+                break;
+            }
+        }
+    }
+    return borders > 2;
+}
+
+void rst_table__put(struct text_lines *lines, struct paragraph *p)
+{
+    struct rst_table t = { .is_grid = line_trim(lines->line).data[0] == '+', .paragraph = p };
+    bool are_names = has_names(*lines, t.is_grid);
+    for (size_t i = 0; i < COLUMNS_MAX; i++) {
+        buf_init(&t.cells[i], CELL_BYTES_MAX);
+        buf_init(&t.shown[i], 2 * CELL_BYTES_MAX);
+    }
+    read_border(&t, lines->line);
+    for (struct text_lines next = *lines; lines_next(&next); *lines = next) {
+        struct slice line = line_trim(next.line);
+        bool is_border = has_only(line, t.is_grid ? "+-=" : "= ");
+        if (line.len == 0 && t.is_grid) {
+            break;
+        }
+        if (is_border) {
+            end_row(&t, are_names);
+            are_names = false;
+            if (!t.is_grid && line_is_blank(lines_peek(&next))) {
+                *lines = next;
+                break;
+            }
+            continue;
+        }
+        bool goes_on = t.is_grid || line_is_blank(cut(next.line, t.begins[0], t.ends[0]));
+        if (!goes_on && !are_names) {
+            end_row(&t, false);
+        }
+        t.line = t.line == 0 ? next.number : t.line;
+        add_line(&t, next.line);
+    }
+    end_row(&t, are_names);
+    if (t.has_begun) {
+        markup_table_end(p->out);
+    }
+    for (size_t i = 0; i < COLUMNS_MAX; i++) {
+        buf_release(&t.cells[i]);
+        buf_release(&t.shown[i]);
+    }
+}

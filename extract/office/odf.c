@@ -1,0 +1,485 @@
+/* OpenDocument (.odt, .ods, .odp): all text is in content.xml.
+ *
+ * Paragraphs may lie in one another: text boxes and notes hang in a line of text. A note is kept
+ * until its paragraph is written. Tables within tables become text of their cell. */
+#include "extract/office/odf.h"
+
+#include "base/mem.h"
+#include "extract/grid.h"
+#include "extract/kind.h"
+#include "extract/lines.h"
+#include "extract/office/odf_text.h"
+#include "extract/office/office.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ARENA_BYTES_MAX (256u << 20)
+#define TEXT_BYTES_MAX (64u << 20)
+#define PARAGRAPHS_MAX 8 /* in one another */
+#define LISTS_MAX 10
+
+struct odf_paragraph {
+    struct odf_text text;
+    unsigned heading; /* level; 0: none */
+    bool is_code;
+};
+
+struct odf_list {
+    struct odf_style style;
+    unsigned number; /* of the last item */
+    bool is_new;     /* no paragraph of the item was written */
+};
+
+struct odf {
+    struct markup *out;
+    struct arena arena;
+    struct odf_styles styles;
+    struct odf_paragraph paragraphs[PARAGRAPHS_MAX];
+    size_t depth;
+    struct odf_list lists[LISTS_MAX];
+    size_t lists_len;
+    struct buf notes; /* those of the paragraph, each a line */
+    unsigned notes_len;
+    size_t in_notes; /* depth of paragraphs where the open note began; 0: none is open */
+    struct buf code;
+    size_t tables;
+    struct grid grid;
+    size_t header_rows;
+    bool in_header;
+    long covered; /* cells that the last one covers on its right */
+    struct buf cell;
+    struct buf titles; /* of slides, a line each; read before the rest */
+    size_t next_title;
+    bool has_slides;
+    bool in_title;
+    uint32_t page; /* 0: not known */
+    enum shoal_err rc;
+};
+
+/* --- paragraphs ------------------------------------------------------------------------------- */
+
+static void end_code(struct odf *o)
+{
+    if (o->code.len > 0) {
+        markup_lines(o->out, buf_slice(&o->code));
+        buf_reset(&o->code);
+    }
+}
+
+static void write_notes(struct odf *o)
+{
+    struct text_lines notes = lines_of(buf_slice(&o->notes));
+    while (lines_next(&notes)) {
+        markup_paragraph(o->out, notes.line);
+    }
+    buf_reset(&o->notes);
+}
+
+static void write_item(struct odf *o, struct slice text)
+{
+    assert(o->lists_len > 0);
+    struct odf_list *list = &o->lists[o->lists_len - 1];
+    char marker[16] = "";
+    if (!list->is_new) { /* the second paragraph of an item */
+        markup_paragraph(o->out, text);
+        return;
+    }
+    if ((list->style.numbered & 1u << o->lists_len) != 0) {
+        snprintf(marker, sizeof(marker), "%u.", list->number);
+    }
+    markup_item(o->out, (unsigned)o->lists_len, slice_from_str(marker), text);
+    list->is_new = false;
+}
+
+static void write_paragraph(struct odf *o, const struct odf_paragraph *p)
+{
+    struct slice text = buf_slice(&p->text.text);
+    if (p->is_code) {
+        buf_append_slice(&o->code, text);
+        buf_append_char(&o->code, '\n');
+        return;
+    }
+    if (text.len == 0) {
+        return;
+    }
+    end_code(o);
+    if (p->heading > 0) {
+        markup_heading(o->out, p->heading < 6 ? p->heading : 6, text);
+    } else if (o->lists_len > 0) {
+        write_item(o, text);
+    } else {
+        markup_paragraph(o->out, text);
+    }
+}
+
+static void append_line(struct buf *to, struct slice text, char between)
+{
+    if (to->len > 0 && strchr(" \n", to->data[to->len - 1]) == NULL && text.len > 0) {
+        buf_append_char(to, between);
+    }
+    buf_append_slice(to, text);
+}
+
+static void end_paragraph(struct odf *o)
+{
+    assert(o->depth > 0);
+    const struct odf_paragraph *p = &o->paragraphs[--o->depth];
+    if (o->in_notes > 0) {
+        append_line(&o->notes, buf_slice(&p->text.text), ' ');
+    } else if (o->tables > 0) {
+        append_line(&o->cell, buf_slice(&p->text.text), '\n');
+    } else {
+        write_paragraph(o, p);
+        if (o->depth == 0) {
+            write_notes(o);
+        }
+    }
+}
+
+static void begin_paragraph(struct odf *o, struct xml *xml, bool is_heading)
+{
+    if (o->depth == PARAGRAPHS_MAX) {
+        xml__skip(xml);
+        return;
+    }
+    struct odf_paragraph *p = &o->paragraphs[o->depth++];
+    struct odf_style style = odf_styles__find(&o->styles, xml__get(xml, "text:style-name"));
+    const char *level = is_heading ? xml__get(xml, "text:outline-level") : NULL;
+    long n = level == NULL ? 1 : strtol(level, NULL, 10);
+    odf_text__reset(&p->text);
+    p->heading = is_heading ? (unsigned)(n > 0 && n < 100 ? n : 1) : style.is_title;
+    p->is_code = style.is_code;
+}
+
+/* The number stands in the text, the note behind the paragraph. */
+static void begin_note(struct odf *o, struct xml *xml)
+{
+    if (o->depth == 0 || o->in_notes > 0) {
+        xml__skip(xml);
+        return;
+    }
+    o->notes_len++;
+    buf_printf(&o->paragraphs[o->depth - 1].text.text, "[%u]", o->notes_len);
+    buf_printf(&o->notes, "[%u] ", o->notes_len);
+    o->in_notes = o->depth;
+}
+
+/* --- lists ------------------------------------------------------------------------------------ */
+
+static void begin_list(struct odf *o, struct xml *xml)
+{
+    const char *name = xml__get(xml, "text:style-name");
+    if (o->lists_len == LISTS_MAX) {
+        xml__skip(xml);
+        return;
+    }
+    struct odf_list *list = &o->lists[o->lists_len++];
+    *list = (struct odf_list){ .number = 0 };
+    list->style = name == NULL && o->lists_len > 1 ? list[-1].style
+                                                   : odf_styles__find(&o->styles, name);
+}
+
+static void open_in_list(struct odf *o, struct xml *xml, const char *name)
+{
+    if (strcmp(name, "text:list") == 0) {
+        begin_list(o, xml);
+    } else if (strcmp(name, "text:list-item") == 0 && o->lists_len > 0) {
+        o->lists[o->lists_len - 1].number++;
+        o->lists[o->lists_len - 1].is_new = true;
+    }
+}
+
+/* --- tables ----------------------------------------------------------------------------------- */
+
+static void open_in_table(struct odf *o, struct xml *xml, const char *name)
+{
+    if (strcmp(name, "table:table") == 0) {
+        o->tables++;
+        o->header_rows = o->tables == 1 ? 0 : o->header_rows;
+        end_code(o);
+    } else if (o->tables != 1) {
+        return;
+    } else if (strcmp(name, "table:table-header-rows") == 0) {
+        o->in_header = true;
+    } else if (strcmp(name, "table:table-row") == 0) {
+        grid__row(&o->grid);
+        o->header_rows += o->in_header;
+    } else if (strcmp(name, "table:table-cell") == 0) {
+        const char *columns = xml__get(xml, "table:number-columns-spanned");
+        o->covered = columns == NULL ? 0 : strtol(columns, NULL, 10) - 1;
+        buf_reset(&o->cell);
+    } else if (strcmp(name, "table:covered-table-cell") == 0) {
+        grid__cell(&o->grid, o->covered > 0 ? GRID_LEFT : GRID_ABOVE, slice_make(NULL, 0));
+        o->covered -= o->covered > 0;
+        xml__skip(xml);
+    }
+}
+
+static void close_in_table(struct odf *o, const char *name)
+{
+    if (strcmp(name, "table:table") == 0 && o->tables > 0) {
+        o->tables--;
+        if (o->tables == 0 && o->rc == SHOAL_OK) {
+            o->rc = grid__write(&o->grid, o->out, slice_make(NULL, 0),
+                                o->header_rows > 0 ? o->header_rows : GRID_LOOK);
+            write_notes(o);
+        }
+    } else if (strcmp(name, "table:table-header-rows") == 0) {
+        o->in_header = false;
+    } else if (strcmp(name, "table:table-cell") == 0) {
+        if (o->tables > 1) {
+            buf_append_str(&o->cell, " | ");
+        } else {
+            grid__cell(&o->grid, GRID_TEXT, buf_slice(&o->cell));
+        }
+    } else if (strcmp(name, "table:table-row") == 0 && o->tables > 1) {
+        buf_append_char(&o->cell, '\n');
+    }
+}
+
+/* --- slides ----------------------------------------------------------------------------------- */
+
+static bool is_title(struct xml *xml)
+{
+    const char *class = xml__get(xml, "presentation:class");
+    return class != NULL && strcmp(class, "title") == 0;
+}
+
+static void open_for_titles(void *arg, struct xml *xml, const char *name)
+{
+    struct odf *o = arg;
+    if (strcmp(name, "draw:page") == 0) {
+        buf_append_char(&o->titles, '\n');
+    } else if (strcmp(name, "draw:frame") == 0) {
+        o->in_title = is_title(xml);
+    } else if (strcmp(name, "presentation:notes") == 0) {
+        xml__skip(xml);
+    } else if (o->in_title && (strcmp(name, "text:s") == 0 || strcmp(name, "text:p") == 0 ||
+                               strcmp(name, "text:line-break") == 0)) {
+        buf_append_char(&o->titles, ' ');
+    }
+}
+
+static void read_for_titles(void *arg, struct slice text)
+{
+    struct odf *o = arg;
+    for (size_t i = 0; i < text.len && o->in_title; i++) {
+        buf_append_char(&o->titles, text.data[i] == '\n' ? ' ' : text.data[i]);
+    }
+}
+
+static void close_for_titles(void *arg, const char *name)
+{
+    struct odf *o = arg;
+    o->in_title = o->in_title && strcmp(name, "draw:frame") != 0;
+}
+
+/* Under its title, or its number if it has none. */
+static void begin_slide(struct odf *o)
+{
+    assert(o->next_title < o->titles.len);
+    char number[32];
+    const char *title = o->titles.data + o->next_title + 1;
+    const char *end = memchr(title, '\n', (size_t)(o->titles.data + o->titles.len - title));
+    size_t len = (size_t)((end == NULL ? o->titles.data + o->titles.len : end) - title);
+    o->next_title += len + 1;
+    snprintf(number, sizeof(number), "Slide %u", ++o->page);
+    markup_page(o->out, o->page);
+    struct slice text = slice_make(title, len);
+    markup_heading(o->out, 1, line_is_blank(text) ? slice_from_str(number) : text);
+}
+
+static void open_in_slide(struct odf *o, struct xml *xml, const char *name)
+{
+    static const char *const same[] = { "title", "page-number", "header", "footer", "date-time" };
+    if (strcmp(name, "draw:page") == 0 && o->next_title < o->titles.len) {
+        begin_slide(o);
+    } else if (strcmp(name, "draw:frame") == 0) {
+        const char *class = xml__get(xml, "presentation:class");
+        for (size_t i = 0; i < sizeof(same) / sizeof(same[0]) && class != NULL; i++) {
+            if (strcmp(class, same[i]) == 0) {
+                xml__skip(xml);
+            }
+        }
+    }
+}
+
+/* --- the text --------------------------------------------------------------------------------- */
+
+static bool is_left_out(const char *name)
+{
+    static const char *const names[] = {
+        "text:tracked-changes",
+        "office:annotation",
+        "text:table-of-content",
+        "text:note-citation",
+        "text:alphabetical-index",
+        "text:illustration-index",
+        "text:table-index",
+        "text:ruby-text",
+        "presentation:date-time",
+        "text:sequence-decls",
+        "presentation:footer-decl",
+        "presentation:date-time-decl",
+        "svg:title",
+        "svg:desc",
+        "presentation:header-decl",
+    };
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (strcmp(name, names[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void open_element(void *arg, struct xml *xml, const char *name)
+{
+    struct odf *o = arg;
+    if (is_left_out(name)) {
+        xml__skip(xml);
+    } else if (o->rc != SHOAL_OK || !markup_is_wanted(o->out)) {
+        xml__stop(xml, o->rc);
+    } else if (strcmp(name, "text:p") == 0 || strcmp(name, "text:h") == 0) {
+        begin_paragraph(o, xml, name[5] == 'h');
+    } else if (strcmp(name, "text:note") == 0) {
+        begin_note(o, xml);
+    } else if (o->depth > 0 && odf_text__open(&o->paragraphs[o->depth - 1].text, xml, name)) {
+        return;
+    } else {
+        open_in_list(o, xml, name);
+        open_in_table(o, xml, name);
+        open_in_slide(o, xml, name);
+        odf_styles__open(&o->styles, xml, name);
+    }
+}
+
+static void read_text(void *arg, struct slice text)
+{
+    struct odf *o = arg;
+    if (o->depth > 0) {
+        odf_text__append(&o->paragraphs[o->depth - 1].text, text);
+    }
+}
+
+static void close_element(void *arg, const char *name)
+{
+    struct odf *o = arg;
+    if (o->depth > 0) {
+        odf_text__close(&o->paragraphs[o->depth - 1].text, name);
+    }
+    if ((strcmp(name, "text:p") == 0 || strcmp(name, "text:h") == 0) && o->depth > 0) {
+        end_paragraph(o);
+    } else if (strcmp(name, "text:note") == 0 && o->in_notes > 0) {
+        buf_append_char(&o->notes, '\n');
+        o->in_notes = 0;
+    } else if (strcmp(name, "text:list") == 0 && o->lists_len > 0) {
+        o->lists_len--;
+    }
+    close_in_table(o, name);
+}
+
+/* --- the file --------------------------------------------------------------------------------- */
+
+static void open_styles(void *arg, struct xml *xml, const char *name)
+{
+    odf_styles__open(arg, xml, name);
+}
+
+/* What the archive says it is: "application/vnd.oasis.opendocument.text". */
+static enum shoal_err find_type(struct zip *zip, bool *has_sheets, bool *has_slides,
+                                struct errbuf *why)
+{
+    struct buf type;
+    buf_init(&type, 4096);
+    enum shoal_err rc = zip__read(zip, "mimetype", &type, why);
+    const char *text = rc == SHOAL_OK ? buf_cstr(&type) : NULL;
+    *has_sheets = text != NULL && strstr(text, "spreadsheet") != NULL;
+    *has_slides = text != NULL && strstr(text, "presentation") != NULL;
+    buf_release(&type);
+    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+}
+
+static enum shoal_err read_content(struct odf *o, struct zip *zip, struct errbuf *why)
+{
+    const struct xml_reader reader = {
+        .open = open_element, .text = read_text, .close = close_element, .arg = o
+    };
+    const struct xml_reader titles = {
+        .open = open_for_titles, .text = read_for_titles, .close = close_for_titles, .arg = o
+    };
+    enum shoal_err rc = SHOAL_OK;
+    if (o->has_slides) {
+        rc = xml__read(zip, "content.xml", &titles, why);
+        if (rc != SHOAL_OK) {
+            goto done;
+        }
+    }
+    rc = xml__read(zip, "content.xml", &reader, why);
+done:
+    end_code(o);
+    return rc != SHOAL_OK ? rc : o->rc;
+}
+
+static enum shoal_err read_parts(struct odf *o, struct zip *zip, struct errbuf *why)
+{
+    const struct xml_reader styles = { .open = open_styles, .arg = &o->styles };
+    bool has_sheets = false;
+    enum shoal_err rc = find_type(zip, &has_sheets, &o->has_slides, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = office__about(zip, o->out, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = zip__has(zip, "styles.xml") ? xml__read(zip, "styles.xml", &styles, why) : SHOAL_OK;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return has_sheets ? odf_sheets__read(zip, &o->styles, o->out, why) : read_content(o, zip, why);
+}
+
+bool kind__is_odf(struct slice bytes)
+{
+    static const char mark[] = "mimetypeapplication/vnd.oasis.opendocument.";
+    return bytes.len > 100 && memmem(bytes.data, 100, mark, sizeof(mark) - 1) != NULL;
+}
+
+enum shoal_err kind__odf(struct slice bytes, struct markup *out, struct errbuf *why)
+{
+    struct zip *zip = NULL;
+    struct odf *o = mem_calloc(1, sizeof(*o));
+    if (o == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    o->out = out;
+    arena_init(&o->arena, ARENA_BYTES_MAX);
+    odf_styles__init(&o->styles, &o->arena);
+    for (size_t i = 0; i < PARAGRAPHS_MAX; i++) {
+        odf_text__init(&o->paragraphs[i].text);
+    }
+    buf_init(&o->notes, TEXT_BYTES_MAX);
+    buf_init(&o->code, TEXT_BYTES_MAX);
+    buf_init(&o->cell, TEXT_BYTES_MAX);
+    buf_init(&o->titles, TEXT_BYTES_MAX);
+    grid__init(&o->grid);
+    enum shoal_err rc = zip__open(bytes, &zip, why);
+    rc = rc == SHOAL_OK ? read_parts(o, zip, why) : rc;
+    zip__close(zip);
+    for (size_t i = 0; i < PARAGRAPHS_MAX; i++) {
+        odf_text__release(&o->paragraphs[i].text);
+    }
+    buf_release(&o->notes);
+    buf_release(&o->code);
+    buf_release(&o->cell);
+    buf_release(&o->titles);
+    grid__release(&o->grid);
+    odf_styles__release(&o->styles);
+    arena_release(&o->arena);
+    mem_free(o);
+    return rc;
+}

@@ -1,0 +1,37 @@
+/* The styles of an OpenDocument file, as far as they say what a paragraph, a list, a cell or a
+ * sheet is.
+ *
+ * Private to kind_odf*.c. */
+#ifndef SHOAL_EXTRACT_OFFICE_ODF_STYLE_H
+#define SHOAL_EXTRACT_OFFICE_ODF_STYLE_H
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "extract/xml.h"
+
+#include <stdbool.h>
+
+struct odf_style {
+    const char *name;
+    unsigned numbered; /* of a list: a bit for each level that has numbers, not bullets */
+    bool is_code;
+    bool is_title;
+    bool is_bold;
+    bool is_hidden;
+};
+
+struct odf_styles {
+    struct arena *arena;
+    struct buf styles; /* of struct odf_style; by name once they are looked up */
+    bool is_sorted;
+    bool is_open; /* a style: what follows belongs to the last one */
+};
+
+void odf_styles__init(struct odf_styles *styles, struct arena *arena);
+void odf_styles__release(struct odf_styles *styles);
+/* For open() of an xml_reader: notes what the element says about a style. */
+void odf_styles__open(struct odf_styles *styles, struct xml *xml, const char *name);
+/* Of one that is not known, or NULL, nothing holds. */
+struct odf_style odf_styles__find(struct odf_styles *styles, const char *name);
+
+#endif

@@ -1,0 +1,82 @@
+#include "extract/office/odf_text.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TEXT_BYTES_MAX (64u << 20)
+#define BLANKS_MAX 200
+
+void odf_text__init(struct odf_text *t)
+{
+    buf_init(&t->text, TEXT_BYTES_MAX);
+    buf_init(&t->link, TEXT_BYTES_MAX);
+}
+
+void odf_text__release(struct odf_text *t)
+{
+    buf_release(&t->text);
+    buf_release(&t->link);
+}
+
+void odf_text__reset(struct odf_text *t)
+{
+    buf_reset(&t->text);
+    buf_reset(&t->link);
+}
+
+bool odf_text__open(struct odf_text *t, struct xml *xml, const char *name)
+{
+    if (strcmp(name, "text:s") == 0) {
+        const char *count = xml__get(xml, "text:c");
+        long n = count == NULL ? 1 : strtol(count, NULL, 10);
+        for (long i = 0; i < n && i < BLANKS_MAX; i++) {
+            buf_append_char(&t->text, ' ');
+        }
+    } else if (strcmp(name, "text:tab") == 0) {
+        buf_append_char(&t->text, '\t');
+    } else if (strcmp(name, "text:line-break") == 0) {
+        buf_append_char(&t->text, '\n');
+    } else if (strcmp(name, "text:a") == 0) {
+        const char *address = xml__get(xml, "xlink:href");
+        buf_reset(&t->link);
+        if (address != NULL && strstr(address, ":") != NULL) { /* not within the file */
+            buf_append_str(&t->link, address + (strncmp(address, "mailto:", 7) == 0 ? 7 : 0));
+        }
+        t->link_begin = t->text.len;
+    } else {
+        return false;
+    }
+    return true;
+}
+
+void odf_text__close(struct odf_text *t, const char *name)
+{
+    if (strcmp(name, "text:a") != 0 || t->link.len == 0) {
+        return;
+    }
+    assert(t->link_begin <= t->text.len);
+    size_t len = t->text.len - t->link_begin;
+    if (len > 0 && memmem(t->text.data + t->link_begin, len, t->link.data, t->link.len) == NULL) {
+        buf_printf(&t->text, " (%.*s)", (int)t->link.len, t->link.data);
+    }
+    buf_reset(&t->link);
+}
+
+void odf_text__append(struct odf_text *t, struct slice text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        bool is_blank = (unsigned char)text.data[i] <= ' ';
+        bool after_blank = t->text.len == 0 || t->text.data[t->text.len - 1] == ' ';
+        if (!is_blank) {
+            size_t end = i + 1;
+            while (end < text.len && (unsigned char)text.data[end] > ' ') {
+                end++;
+            }
+            buf_append(&t->text, text.data + i, end - i);
+            i = end - 1;
+        } else if (!after_blank) {
+            buf_append_char(&t->text, ' ');
+        }
+    }
+}

@@ -1,0 +1,222 @@
+/* PDF. The work is divided so:
+ *     pdf_word.c     letters at places become words,
+ *     pdf_page.c     words become rows, with the addresses of their links
+ *     pdf_margin.c   headers and footers are told from the text
+ *     pdf_layout.c   columns and tables, so the order of reading
+ *     pdf_flow.c     lines become paragraphs, headings and lists,
+ *     pdf_font.c     with the sizes of the fonts
+ *     pdf_outline.c  the outline
+ *     pdf_vocabulary.c and the words of the file
+ * Five pages are in memory at a time, whatever the file's length. */
+#include "base/mem.h"
+#include "extract/about.h"
+#include "extract/kind.h"
+#include "extract/letter.h"
+#include "extract/pdf/pdf_layout.h"
+#include "extract/pdf/pdf_margin.h"
+
+#include <string.h>
+
+/* Readers accept some bytes before the file's mark; so did Acrobat. */
+#define MARK_WITHIN_BYTES 1024
+#define FIRST_LOOK_PAGES 20 /* for the sizes of the fonts */
+#define WINDOW (2 * PDF_MARGIN_PAGES + 1)
+#define ABOUT_BYTES_MAX 8192
+#define ARENA_BYTES_MAX (64u << 20)
+
+struct pdf {
+    FPDF_DOCUMENT document;
+    struct markup *out;
+    struct arena arena;
+    struct pdf_file file;
+    struct pdf_page *window[WINDOW]; /* the page that is read is in the middle */
+    uint32_t damaged;
+    uint32_t pictures;   /* pages of them without text */
+    uint32_t unreadable; /* pages whose fonts do not tell their letters */
+    bool has_text;
+};
+
+bool kind__is_pdf(struct slice bytes)
+{
+    size_t len = bytes.len < MARK_WITHIN_BYTES ? bytes.len : MARK_WITHIN_BYTES;
+    return len > 0 && memmem(bytes.data, len, "%PDF-", 5) != NULL;
+}
+
+static enum shoal_err open_document(struct slice bytes, FPDF_DOCUMENT *out, struct errbuf *why)
+{
+    static bool is_ready;
+    if (!is_ready) {
+        FPDF_InitLibrary();
+        is_ready = true;
+    }
+    *out = FPDF_LoadMemDocument64(bytes.data, bytes.len, NULL);
+    if (*out != NULL) {
+        return SHOAL_OK;
+    }
+    switch (FPDF_GetLastError()) {
+    case FPDF_ERR_PASSWORD:
+        return err_set(why, SHOAL_EDENIED, "it needs a password: save a copy without one");
+    case FPDF_ERR_SECURITY:
+        return err_set(why, SHOAL_EDENIED,
+                       "it is encrypted in a way that only its own program "
+                       "knows: print it to a new PDF file");
+    default:
+        return err_set(why, SHOAL_EPARSE,
+                       "damaged: this PDF file has no readable table of its "
+                       "parts; it may be cut off");
+    }
+}
+
+static void tell_about(struct pdf *pdf, const char *tag,
+                       void (*tell)(struct markup *out, struct slice text))
+{
+    char utf16[ABOUT_BYTES_MAX] = { 0 };
+    unsigned long need = FPDF_GetMetaText(pdf->document, tag, utf16, sizeof(utf16));
+    if (need <= 2 || need > sizeof(utf16)) {
+        return;
+    }
+    struct buf text;
+    buf_init(&text, 2 * sizeof(utf16));
+    letter__append_utf16(&text, slice_make(utf16, sizeof(utf16)));
+    tell(pdf->out, buf_slice(&text));
+    buf_release(&text);
+}
+
+/* NULL in *out for a page that is damaged: the others may be fine. */
+static enum shoal_err read_page(const struct pdf *pdf, uint32_t number, struct pdf_page **out,
+                                struct errbuf *why)
+{
+    *out = NULL;
+    if (number > pdf->file.pages) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = pdf_page__read(pdf->document, number, out, why);
+    return rc == SHOAL_EPARSE ? SHOAL_OK : rc;
+}
+
+static enum shoal_err look_at_pages(struct pdf *pdf, struct errbuf *why)
+{
+    uint32_t step = pdf->file.pages / FIRST_LOOK_PAGES + 1;
+    for (uint32_t number = 1; number <= pdf->file.pages; number += step) {
+        struct pdf_page *page;
+        enum shoal_err rc = read_page(pdf, number, &page, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        if (page != NULL) {
+            pdf_fonts__add(&pdf->file.fonts, page);
+            pdf_vocabulary__add(&pdf->file.vocabulary, page);
+        }
+        pdf_page__free(page);
+    }
+    pdf_fonts__finish(&pdf->file.fonts);
+    return SHOAL_OK;
+}
+
+static enum shoal_err write_page(struct pdf *pdf, struct pdf_layout *layout)
+{
+    struct pdf_page *page = pdf->window[PDF_MARGIN_PAGES];
+    if (page == NULL) {
+        pdf->damaged++;
+        return SHOAL_OK;
+    }
+    pdf->pictures += page->has_picture;
+    if (!page->is_readable) {
+        pdf->unreadable++;
+        return SHOAL_OK;
+    }
+    pdf->has_text = pdf->has_text || page->rows_len > 0;
+    pdf_margin__find(pdf->window, WINDOW, PDF_MARGIN_PAGES);
+    return pdf_layout__read(layout, page);
+}
+
+static enum shoal_err write_pages(struct pdf *pdf, struct errbuf *why)
+{
+    struct pdf_flow flow;
+    struct pdf_layout layout;
+    pdf_flow__init(&flow, pdf->out, &pdf->file);
+    pdf_layout__init(&layout, &flow);
+    enum shoal_err rc = SHOAL_OK;
+    for (uint32_t next = 1; next <= pdf->file.pages + PDF_MARGIN_PAGES; next++) {
+        pdf_page__free(pdf->window[0]);
+        memmove(pdf->window, pdf->window + 1, sizeof(pdf->window) - sizeof(pdf->window[0]));
+        rc = read_page(pdf, next, &pdf->window[WINDOW - 1], why);
+        if (pdf->window[WINDOW - 1] != NULL) {
+            pdf_vocabulary__add(&pdf->file.vocabulary, pdf->window[WINDOW - 1]);
+        }
+        if (rc == SHOAL_OK && next > PDF_MARGIN_PAGES) {
+            rc = write_page(pdf, &layout);
+        }
+        if (rc != SHOAL_OK || !markup_is_wanted(pdf->out)) {
+            break;
+        }
+    }
+    enum shoal_err ended = pdf_layout__end(&layout);
+    pdf_layout__release(&layout);
+    pdf_flow__release(&flow);
+    return rc != SHOAL_OK ? rc : ended;
+}
+
+static enum shoal_err name_lack_of_text(const struct pdf *pdf, struct errbuf *why)
+{
+    if (pdf->file.pages == 0 || pdf->damaged == pdf->file.pages) {
+        return err_set(why, SHOAL_EPARSE, "damaged: none of its pages can be read");
+    }
+    if (pdf->unreadable > 0) {
+        return err_set(why, SHOAL_EPARSE,
+                       "its fonts do not tell which letters they draw: run text recognition (OCR) "
+                       "over it first");
+    }
+    if (pdf->pictures > 0) {
+        return err_set(why, SHOAL_EPARSE,
+                       "%u %s of pictures without text: run text recognition (OCR) over it first",
+                       pdf->pictures, pdf->pictures == 1 ? "page" : "pages");
+    }
+    return err_set(why, SHOAL_EPARSE, "its pages are empty");
+}
+
+static enum shoal_err convert(struct pdf *pdf, struct errbuf *why)
+{
+    tell_about(pdf, "Title", about__title);
+    tell_about(pdf, "Author", about__author);
+    tell_about(pdf, "CreationDate", about__date);
+    tell_about(pdf, "Keywords", about__keywords);
+    enum shoal_err rc = look_at_pages(pdf, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = pdf_outline__read(pdf->document, &pdf->arena, &pdf->file.outline);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = write_pages(pdf, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return pdf->has_text ? SHOAL_OK : name_lack_of_text(pdf, why);
+}
+
+enum shoal_err kind__pdf(struct slice bytes, struct markup *out, struct errbuf *why)
+{
+    struct pdf *pdf = mem_calloc(1, sizeof(*pdf));
+    if (pdf == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    arena_init(&pdf->arena, ARENA_BYTES_MAX);
+    pdf->out = out;
+    enum shoal_err rc = open_document(bytes, &pdf->document, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    int pages = FPDF_GetPageCount(pdf->document);
+    pdf->file.pages = pages > 0 ? (uint32_t)pages : 0;
+    rc = convert(pdf, why);
+    for (size_t i = 0; i < WINDOW; i++) {
+        pdf_page__free(pdf->window[i]);
+    }
+    FPDF_CloseDocument(pdf->document);
+done:
+    arena_release(&pdf->arena);
+    mem_free(pdf);
+    return rc;
+}

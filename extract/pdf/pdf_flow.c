@@ -1,0 +1,397 @@
+#include "extract/pdf/pdf_flow.h"
+
+#include "extract/letter.h"
+
+#include <assert.h>
+#include <math.h>
+
+#define TEXT_BYTES_MAX (64u << 20)
+#define SAME_SIZE 0.08f       /* of the size: fonts that differ less are one */
+#define NEXT_LINE 1.35f       /* usual distances between lines: a paragraph ends at more */
+#define INDENT 0.9f           /* sizes */
+#define HEADING_BYTES_MAX 250 /* in a larger font */
+#define BOLD_HEADING_BYTES_MAX 120
+#define LOWER_HEADING_BYTES_MAX 30 /* that begins with a small letter: "set terminal" */
+#define DOTS_OF_CONTENTS 4
+
+void pdf_flow__init(struct pdf_flow *flow, struct markup *out, const struct pdf_file *file)
+{
+    *flow = (struct pdf_flow){ .out = out, .file = file };
+    buf_init(&flow->text, TEXT_BYTES_MAX);
+    buf_init(&flow->heading, TEXT_BYTES_MAX);
+}
+
+void pdf_flow__release(struct pdf_flow *flow)
+{
+    buf_release(&flow->text);
+    buf_release(&flow->heading);
+}
+
+/* --- what a line looks like ------------------------------------------------------------------- */
+
+static bool ends_sentence(struct slice text)
+{
+    while (text.len > 0 && strchr("\"')]", text.data[text.len - 1]) != NULL) {
+        text.len--;
+    }
+    uint32_t last = letter__last(text);
+    if (last == 0x201D || last == 0x2019) { /* closing quotes */
+        text.len -= 3;
+        last = letter__last(text);
+    }
+    return last == '.' || last == '!' || last == '?' || last == ':' || last == ';' ||
+           last == 0x3002 || last == 0xFF1F || last == 0xFF01;
+}
+
+bool pdf_flow__is_of_contents(struct slice text)
+{
+    size_t end = text.len;
+    while (end > 0 && (letter__is_digit((unsigned char)text.data[end - 1]) ||
+                       strchr("ivxlc", text.data[end - 1]) != NULL)) {
+        end--;
+    }
+    bool has_number = end < text.len; /* else it is a line of a form */
+    size_t dots = 0;
+    while (end > 0 && (text.data[end - 1] == '.' || text.data[end - 1] == ' ')) {
+        dots += text.data[--end] == '.';
+    }
+    return has_number && dots >= DOTS_OF_CONTENTS;
+}
+
+/* Bytes of "- ", "12. ", "b) ", "(iv) " at the beginning; 0: there is no marker. */
+static size_t find_marker(struct slice text, bool *is_number)
+{
+    struct slice rest = text;
+    uint32_t first = letter__take(&rest);
+    *is_number = false;
+    if (rest.len > 1 && rest.data[0] == ' ' &&
+        (first == LETTER_BULLET || first == '-' || first == '*' || first == 0x2013 ||
+         first == 0x2023 || first == 0x2043 || (first >= 0x25A0 && first < 0x2600) ||
+         first == 0xB7 || first == 0x2217)) {
+        return text.len - rest.len + 1;
+    }
+    *is_number = true;
+    size_t at = first == '(';
+    size_t begin = at;
+    while (at < text.len && letter__is_digit((unsigned char)text.data[at])) {
+        at++;
+    }
+    bool has_digits = at > begin;
+    while (!has_digits && at < text.len && strchr("ivx", text.data[at]) != NULL) {
+        at++;
+    }
+    at += at == begin && at < text.len && (text.data[at] | 0x20) >= 'a' &&
+          (text.data[at] | 0x20) <= 'z';
+    bool is_marker = at > begin && at - begin <= 3 && at + 2 < text.len &&
+                     (text.data[at] == ')' || (text.data[at] == '.' && begin == 0)) &&
+                     text.data[at + 1] == ' ';
+    return is_marker ? at + 2 : 0;
+}
+
+/* Had the first word of this line had room on the last one? Then the author broke the line. */
+static bool is_broken_by_hand(const struct pdf_line *last, const struct pdf_line *line)
+{
+    const char *blank = memchr(line->text.data, ' ', line->text.len);
+    size_t word = blank == NULL ? line->text.len : (size_t)(blank - line->text.data);
+    float width = (line->x1 - line->x0) * (float)word / (float)line->text.len;
+    float room = last->is_right_to_left ? last->x0 - last->column_left
+                                        : last->column_right - last->x1;
+    return room > width + line->size;
+}
+
+/* --- writing a block -------------------------------------------------------------------------- */
+
+/* "3.2.1 Scope" is on the third level; "4. Scope" may as well be an item of a list. */
+static unsigned numbered_level(struct slice text)
+{
+    unsigned level = 0;
+    size_t at = 0;
+    while (at < text.len && letter__is_digit((unsigned char)text.data[at])) {
+        while (at < text.len && letter__is_digit((unsigned char)text.data[at])) {
+            at++;
+        }
+        level++;
+        at += at < text.len && text.data[at] == '.';
+    }
+    return at < text.len && text.data[at] == ' ' && level > 1 ? level : 0;
+}
+
+static unsigned heading_level(const struct pdf_flow *f, struct slice text)
+{
+    if (text.len > HEADING_BYTES_MAX || f->lines > 4) {
+        return 0;
+    }
+    unsigned level = pdf_outline__level(&f->file->outline, f->text_page, text);
+    if (level > 0) {
+        return level;
+    }
+    bool says_something = false;
+    for (size_t i = 0; i < text.len && !says_something; i++) {
+        unsigned char c = (unsigned char)text.data[i];
+        says_something = (c | 0x20) >= 'a' || c >= 0x80;
+    }
+    struct slice rest = text;
+    if (letter__is_lower(letter__take(&rest)) && text.len > LOWER_HEADING_BYTES_MAX) {
+        return 0; /* the middle of a sentence */
+    }
+    unsigned number = numbered_level(text);
+    level = pdf_fonts__level(&f->file->fonts, f->last.size);
+    if (!says_something || level > 0) {
+        return !says_something ? 0 : number > 0 ? number : level;
+    }
+    bool is_bold_heading = f->is_bold && f->lines <= 2 && text.len <= BOLD_HEADING_BYTES_MAX &&
+                           f->last.size > (1 - SAME_SIZE) * f->file->fonts.size &&
+                           strchr(".,;:", text.data[text.len - 1]) == NULL;
+    if (!is_bold_heading) {
+        return 0;
+    }
+    return number > 0 ? number : (unsigned)f->file->fonts.headings_len + 1;
+}
+
+/* Lists that stand farther to the right lie in those before them. */
+static unsigned item_depth(struct pdf_flow *f)
+{
+    float near = INDENT * f->last.size;
+    while (f->depths_len > 0 && f->depths[f->depths_len - 1] > f->item_x + near / 2) {
+        f->depths_len--;
+    }
+    bool is_deeper = f->depths_len == 0 || f->depths[f->depths_len - 1] < f->item_x - near / 2;
+    if (is_deeper && f->depths_len < PDF_FLOW_DEPTH) {
+        f->depths[f->depths_len++] = f->item_x;
+    }
+    assert(f->depths_len > 0);
+    return (unsigned)f->depths_len;
+}
+
+static void write_item(struct pdf_flow *f, struct slice text)
+{
+    assert(f->marker_len > 0 && f->marker_len < text.len);
+    struct slice marker = slice_make(text.data, f->marker_len - 1);
+    struct slice rest = slice_make(text.data + f->marker_len, text.len - f->marker_len);
+    bool is_bullet = marker.len == 1 || (unsigned char)marker.data[0] >= 0x80;
+    markup_item(f->out, item_depth(f), is_bullet ? SLICE_LIT("") : marker, rest);
+}
+
+/* Takes away the blanks that all lines begin with. */
+static void write_code(struct pdf_flow *f)
+{
+    struct buf out;
+    buf_init(&out, TEXT_BYTES_MAX);
+    size_t common = SIZE_MAX;
+    for (int pass = 0; pass < 2; pass++) {
+        struct slice rest = buf_slice(&f->text);
+        while (rest.len > 0) {
+            const char *end = memchr(rest.data, '\n', rest.len);
+            size_t len = end == NULL ? rest.len : (size_t)(end - rest.data) + 1;
+            size_t blanks = 0;
+            while (blanks < len && rest.data[blanks] == ' ') {
+                blanks++;
+            }
+            if (pass == 0 && rest.data[0] != '\n') {
+                common = blanks < common ? blanks : common;
+            } else if (pass == 1) {
+                size_t cut = common < blanks ? common : blanks;
+                buf_append(&out, rest.data + cut, len - cut);
+            }
+            rest = slice_make(rest.data + len, rest.len - len);
+        }
+    }
+    markup_lines(f->out, buf_slice(&out));
+    buf_release(&out);
+}
+
+static void tell_page(struct pdf_flow *f, uint32_t page)
+{
+    if (page != f->page_told) {
+        markup_page(f->out, page);
+        f->page_told = page;
+    }
+}
+
+static void write_heading(struct pdf_flow *f)
+{
+    if (f->heading_level > 0) {
+        tell_page(f, f->heading_page);
+        markup_heading(f->out, f->heading_level < 6 ? f->heading_level : 6, buf_slice(&f->heading));
+        f->heading_level = 0;
+        buf_reset(&f->heading);
+    }
+}
+
+/* Keeps the heading until the next block: "Chapter 3" is one with the larger "Storage" below it. */
+static void keep_heading(struct pdf_flow *f, unsigned level, struct slice text)
+{
+    if (f->heading_level <= level || f->heading_page != f->text_page) {
+        write_heading(f);
+    } else {
+        buf_append_char(&f->heading, ' ');
+    }
+    for (size_t i = 0; i < text.len; i++) {
+        buf_append_char(&f->heading, text.data[i] == '\n' ? ' ' : text.data[i]);
+    }
+    f->heading_level = level;
+    f->heading_page = f->text_page;
+    f->depths_len = 0;
+}
+
+static void write_block(struct pdf_flow *f)
+{
+    if (letter__last(buf_slice(&f->text)) == LETTER_SOFT_HYPHEN) {
+        f->text.len -= 2;
+        buf_append_char(&f->text, '-');
+    }
+    struct slice text = buf_slice(&f->text);
+    unsigned level = f->last.advance > 0 ? 0 : heading_level(f, text);
+    if (level > 0) {
+        keep_heading(f, level, text);
+        return;
+    }
+    write_heading(f);
+    tell_page(f, f->text_page);
+    if (f->last.advance > 0) {
+        write_code(f);
+    } else if (f->marker_len > 0 && text.len > f->marker_len) {
+        write_item(f, text);
+    } else {
+        markup_paragraph(f->out, text);
+    }
+}
+
+static void close_block(struct pdf_flow *f)
+{
+    if (f->lines > 0) {
+        write_block(f);
+        buf_reset(&f->text);
+        f->lines = 0;
+    }
+}
+
+void pdf_flow__end_block(struct pdf_flow *f)
+{
+    close_block(f);
+    write_heading(f);
+}
+
+void pdf_flow__begin_table(struct pdf_flow *f)
+{
+    pdf_flow__end_block(f);
+    tell_page(f, f->page);
+}
+
+/* --- lines to blocks -------------------------------------------------------------------------- */
+
+/* How wide a letter of this line is if the line is code; else 0. */
+static float code_advance(const struct pdf_flow *f, const struct pdf_line *line)
+{
+    bool is_next = f->lines > 0 && line->y > f->last.y &&
+                   line->y - f->last.y < NEXT_LINE * f->file->fonts.pitch * line->size;
+    if (is_next && f->last.advance > 0 && line->text.len <= 3) {
+        return f->last.advance; /* a bracket alone */
+    }
+    bool wraps = is_next && f->last.advance == 0 && !ends_sentence(buf_slice(&f->text)) &&
+                 !is_broken_by_hand(&f->last, line);
+    return wraps || pdf_fonts__level(&f->file->fonts, line->size) > 0 ? 0 : line->advance;
+}
+
+/* Behind the end of a column or page. */
+static bool goes_on(const struct pdf_flow *f, const struct pdf_line *line)
+{
+    struct slice before = buf_slice(&f->text);
+    struct slice text = line->text;
+    uint32_t first = letter__take(&text);
+    uint32_t last = letter__last(before);
+    return last == LETTER_SOFT_HYPHEN || (!ends_sentence(before) && letter__is_lower(first)) ||
+           last == ',' || (letter__is_unspaced(first) && !ends_sentence(before));
+}
+
+static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *line)
+{
+    const struct pdf_line *last = &f->last;
+    bool is_number = false;
+    float distance = (line->y - last->y) / line->size;
+    if (fabsf(line->size - last->size) > SAME_SIZE * last->size ||
+        (line->advance > 0) != (last->advance > 0)) {
+        return false;
+    }
+    if (line->advance > 0) {
+        return distance > 0 && distance < 3 * f->file->fonts.pitch;
+    }
+    struct slice before = buf_slice(&f->text);
+    bool is_broken = is_broken_by_hand(last, line);
+    if (line->is_bold != last->is_bold && (is_broken || ends_sentence(before))) {
+        return false;
+    }
+    size_t marker = find_marker(line->text, &is_number);
+    if (marker > 0 && (!is_number || ends_sentence(before) || is_broken)) {
+        return false;
+    }
+    if (distance <= 0 || distance > 10) {
+        return !is_broken && goes_on(f, line);
+    }
+    if (distance > NEXT_LINE * f->file->fonts.pitch) {
+        return false;
+    }
+    bool is_centered = fabsf(line->x0 + line->x1 - last->x0 - last->x1) < line->size;
+    if (f->lines > 1 && line->x0 > last->x0 + INDENT * line->size && !is_centered) {
+        return false;
+    }
+    return !(ends_sentence(before) && is_broken);
+}
+
+static void append_code(struct pdf_flow *f, const struct pdf_line *line)
+{
+    if (f->lines > 0) {
+        bool has_gap = line->y - f->last.y > 1.6f * f->file->fonts.pitch * line->size;
+        buf_append_str(&f->text, has_gap ? "\n\n" : "\n");
+    }
+    float blanks = (line->x0 - line->column_left) / line->advance + 0.5f;
+    for (int i = 0; i < (int)fminf(blanks, 200); i++) {
+        buf_append_char(&f->text, ' ');
+    }
+    buf_append_slice(&f->text, line->text);
+}
+
+static void append_text(struct pdf_flow *f, const struct pdf_line *line)
+{
+    struct slice text = line->text;
+    uint32_t last = letter__last(buf_slice(&f->text));
+    uint32_t first = letter__take(&text);
+    if (last == LETTER_SOFT_HYPHEN) {
+        f->text.len -= 2;
+        if (!letter__is_lower(first) || /* "US-ASCII", "2019-2023" */
+            pdf_vocabulary__keeps_hyphen(&f->file->vocabulary, buf_slice(&f->text), line->text)) {
+            buf_append_char(&f->text, '-');
+        }
+    } else if (f->lines > 0 && last != '/' &&
+               !(letter__is_unspaced(last) && letter__is_unspaced(first))) {
+        buf_append_char(&f->text, is_broken_by_hand(&f->last, line) ? '\n' : ' ');
+    }
+    buf_append_slice(&f->text, line->text);
+}
+
+void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
+{
+    struct pdf_line line = *next;
+    if (line.text.len == 0) {
+        return;
+    }
+    line.advance = code_advance(f, &line);
+    if (f->lines > 0 && !belongs_to_block(f, &line)) {
+        close_block(f);
+    }
+    if (f->lines == 0) {
+        bool is_number;
+        f->text_page = f->page;
+        f->marker_len = line.advance > 0 ? 0 : find_marker(line.text, &is_number);
+        f->item_x = line.x0;
+    }
+    if (line.advance > 0) {
+        append_code(f, &line);
+    } else {
+        append_text(f, &line);
+    }
+    f->is_bold = line.is_bold && (f->lines == 0 || f->is_bold);
+    f->lines++;
+    f->last = line;
+    f->last.text = slice_make(NULL, 0); /* the page's */
+}

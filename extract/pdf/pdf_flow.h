@@ -1,0 +1,74 @@
+/* The flow of a PDF file's text: lines in reading order become paragraphs, headings, items of lists
+ * and listings of code.
+ *
+ * A page only shows lines. Those of a paragraph stand at the usual distance, in one font, and break
+ * where the next word had no room; all else is the author's break.
+ *
+ * Private to kind_pdf*.c. */
+#ifndef SHOAL_EXTRACT_PDF_PDF_FLOW_H
+#define SHOAL_EXTRACT_PDF_PDF_FLOW_H
+
+#include "base/buf.h"
+#include "extract/markup.h"
+#include "extract/pdf/pdf_font.h"
+#include "extract/pdf/pdf_outline.h"
+#include "extract/pdf/pdf_vocabulary.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define PDF_FLOW_DEPTH 6 /* of lists */
+
+struct pdf_line {
+    struct slice text;
+    float x0;
+    float x1;
+    float y;
+    float size;
+    float advance;      /* see struct pdf_piece */
+    float column_left;  /* where the lines around it begin */
+    float column_right; /* and end at most */
+    bool is_bold;
+    bool is_right_to_left;
+};
+
+/* What is known of the whole file. */
+struct pdf_file {
+    uint32_t pages;
+    struct pdf_fonts fonts;
+    struct pdf_outline outline;
+    struct pdf_vocabulary vocabulary;
+};
+
+struct pdf_flow {
+    struct markup *out;
+    const struct pdf_file *file;
+    uint32_t page;      /* of the lines that come */
+    uint32_t page_told; /* to `out` */
+    /* The block under way. */
+    struct buf text;
+    uint32_t text_page; /* on which it began */
+    size_t lines;       /* 0: there is none */
+    bool is_bold;       /* all of them */
+    struct pdf_line last;
+    size_t marker_len; /* of an item: "1." and the blank behind it */
+    float item_x;
+    float depths[PDF_FLOW_DEPTH]; /* where the markers stand, of the lists that are open */
+    size_t depths_len;
+    /* A heading that may be the first line of the next one: "Chapter 3". */
+    struct buf heading;
+    unsigned heading_level; /* 0: there is none */
+    uint32_t heading_page;
+};
+
+void pdf_flow__init(struct pdf_flow *flow, struct markup *out, const struct pdf_file *file);
+void pdf_flow__release(struct pdf_flow *flow);
+/* "2.1 Scope . . . . . . 12" */
+bool pdf_flow__is_of_contents(struct slice text);
+void pdf_flow__line(struct pdf_flow *flow, const struct pdf_line *next);
+/* Writes the block under way: at the end. */
+void pdf_flow__end_block(struct pdf_flow *flow);
+/* The same, and tells the page, for a block that the caller writes itself. */
+void pdf_flow__begin_table(struct pdf_flow *flow);
+
+#endif

@@ -1,0 +1,136 @@
+#include "extract/pdf/pdf_outline.h"
+
+#include "base/buf.h"
+#include "extract/letter.h"
+
+#include <assert.h>
+#include <stdbool.h>
+#include <stdlib.h>
+
+#define TITLE_BYTES_MAX 512
+
+/* Letters and digits: blanks, dots, hyphens and quotes differ between an outline and its page.
+ * Returns the length, or `size` when there are more. */
+static size_t squeeze(struct slice text, char *out, size_t size)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        unsigned char c = (unsigned char)text.data[i];
+        if (c == 0xE2 && i + 2 < text.len && ((unsigned char)text.data[i + 1] & 0xFE) == 0x80) {
+            i += 2; /* U+2000 to U+207F: punctuation */
+            continue;
+        }
+        bool is_upper = c >= 'A' && c <= 'Z';
+        if (is_upper || (c >= 'a' && c <= 'z') || letter__is_digit(c) || c >= 0x80) {
+            if (len == size) {
+                return size;
+            }
+            out[len++] = (char)(is_upper ? c | 0x20 : c);
+        }
+    }
+    return len;
+}
+
+static enum shoal_err add_entry(FPDF_DOCUMENT document, FPDF_BOOKMARK bookmark, unsigned level,
+                                struct arena *arena, struct pdf_outline *out)
+{
+    char utf16[2 * TITLE_BYTES_MAX] = { 0 };
+    char title[TITLE_BYTES_MAX];
+    FPDF_DEST place = FPDFBookmark_GetDest(document, bookmark);
+    int page = place == NULL ? -1 : FPDFDest_GetDestPageIndex(document, place);
+    unsigned long need = FPDFBookmark_GetTitle(bookmark, utf16, sizeof(utf16));
+    if (page < 0 || need > sizeof(utf16)) {
+        return SHOAL_OK;
+    }
+    struct buf text;
+    buf_init(&text, 2 * sizeof(utf16));
+    letter__append_utf16(&text, slice_make(utf16, sizeof(utf16)));
+    size_t len = squeeze(buf_slice(&text), title, sizeof(title));
+    buf_release(&text);
+    if (len == 0 || len == sizeof(title)) {
+        return SHOAL_OK;
+    }
+    const char *copy = arena_strndup(arena, title, len);
+    if (copy == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    assert(out->len < PDF_OUTLINE_MAX);
+    out->entries[out->len++] = (struct pdf_outline_entry){ .page = (uint32_t)page + 1,
+                                                           .level = level,
+                                                           .title = slice_make(copy, len) };
+    return SHOAL_OK;
+}
+
+static int compare_pages(const void *a, const void *b)
+{
+    const struct pdf_outline_entry *p = a;
+    const struct pdf_outline_entry *q = b;
+    return (p->page > q->page) - (p->page < q->page);
+}
+
+/* Walks without recursion, and for so many steps only: a damaged outline may run in circles. */
+enum shoal_err pdf_outline__read(FPDF_DOCUMENT document, struct arena *arena,
+                                 struct pdf_outline *out)
+{
+    FPDF_BOOKMARK parents[PDF_OUTLINE_LEVELS];
+    size_t depth = 0;
+    out->len = 0;
+    out->entries = arena_array(arena, PDF_OUTLINE_MAX, sizeof(*out->entries));
+    if (out->entries == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    FPDF_BOOKMARK at = FPDFBookmark_GetFirstChild(document, NULL);
+    for (size_t steps = 0; at != NULL && steps < PDF_OUTLINE_MAX; steps++) {
+        enum shoal_err rc = add_entry(document, at, (unsigned)depth + 1, arena, out);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        FPDF_BOOKMARK child = depth + 1 < PDF_OUTLINE_LEVELS
+                                  ? FPDFBookmark_GetFirstChild(document, at)
+                                  : NULL;
+        if (child != NULL) {
+            assert(depth < PDF_OUTLINE_LEVELS);
+            parents[depth++] = at;
+            at = child;
+            continue;
+        }
+        at = FPDFBookmark_GetNextSibling(document, at);
+        while (at == NULL && depth > 0) {
+            at = FPDFBookmark_GetNextSibling(document, parents[--depth]);
+        }
+    }
+    qsort(out->entries, out->len, sizeof(*out->entries), compare_pages);
+    return SHOAL_OK;
+}
+
+static size_t first_of_page(const struct pdf_outline *outline, uint32_t page)
+{
+    size_t begin = 0;
+    size_t end = outline->len;
+    while (begin < end) {
+        size_t middle = begin + (end - begin) / 2;
+        if (outline->entries[middle].page < page) {
+            begin = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    return begin;
+}
+
+/* The page may have a number before the title ("3.1 Scope"), or "Chapter 3." */
+unsigned pdf_outline__level(const struct pdf_outline *outline, uint32_t page, struct slice text)
+{
+    char squeezed[TITLE_BYTES_MAX];
+    size_t len = squeeze(text, squeezed, sizeof(squeezed));
+    for (size_t i = first_of_page(outline, page);
+         i < outline->len && outline->entries[i].page == page; i++) {
+        struct slice title = outline->entries[i].title;
+        size_t before = len - title.len;
+        if (title.len <= len && before <= 12 && (before == 0 || title.len > 2) &&
+            memcmp(squeezed + before, title.data, title.len) == 0) {
+            return outline->entries[i].level;
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,188 @@
+#include "server/auth/jwt.h"
+
+#include "base/base64.h"
+#include "base/digest.h"
+#include "base/json/json_read.h"
+#include "base/secret.h"
+
+#include <string.h>
+
+struct jwt_parts {
+    struct slice header, claims, signature;
+    struct slice is_signed; /* the first two with the dot between them */
+};
+
+static bool split(struct slice token, struct jwt_parts *out)
+{
+    const char *end = token.data + token.len;
+    const char *first = token.len == 0 ? NULL : memchr(token.data, '.', token.len);
+    const char *second = first == NULL ? NULL : memchr(first + 1, '.', (size_t)(end - first) - 1);
+    if (second == NULL || memchr(second + 1, '.', (size_t)(end - second) - 1) != NULL) {
+        return false;
+    }
+    *out = (struct jwt_parts){
+        .header = slice_make(token.data, (size_t)(first - token.data)),
+        .claims = slice_make(first + 1, (size_t)(second - first) - 1),
+        .signature = slice_make(second + 1, (size_t)(end - second) - 1),
+        .is_signed = slice_make(token.data, (size_t)(second - token.data)),
+    };
+    return true;
+}
+
+bool jwt_is(struct slice text)
+{
+    struct jwt_parts p;
+    return text.len > 2 && memcmp(text.data, "ey", 2) == 0 && split(text, &p); /* {" */
+}
+
+static enum shoal_err refuse(struct errbuf *why)
+{
+    return err_set(why, SHOAL_ENOKEY, "Invalid API key or JWT");
+}
+
+/* The document of a part; NULL: it is none. */
+static struct json_doc *parse(struct slice part, struct arena *arena)
+{
+    struct slice text;
+    struct json_doc *doc = NULL;
+    if (base64url_decode(part, arena, &text) != SHOAL_OK ||
+        json_parse(text, &doc, NULL) != SHOAL_OK) {
+        return NULL;
+    }
+    if (json_kind(json_root(doc)) != JSON_OBJECT) {
+        json_free(doc);
+        return NULL;
+    }
+    return doc;
+}
+
+/* "crit" names extensions that must be understood, and none is. */
+static bool is_our_kind(struct slice header, struct arena *arena)
+{
+    struct json_value v;
+    struct slice alg = { 0 };
+    struct json_doc *doc = parse(header, arena);
+    const bool is = doc != NULL && json_get(json_root(doc), "alg", &v) && json_string(v, &alg) &&
+                    slice_is(alg, "HS256") && !json_get(json_root(doc), "crit", &v);
+    json_free(doc);
+    return is;
+}
+
+static bool is_signature(const struct jwt_parts *p, struct slice secret, struct arena *arena)
+{
+    uint8_t sum[DIGEST_LEN];
+    struct slice given;
+    if (base64url_decode(p->signature, arena, &given) != SHOAL_OK) {
+        return false;
+    }
+    digest_keyed(secret, p->is_signed, sum);
+    return secret_matches(slice_make(sum, sizeof(sum)), given);
+}
+
+static bool is_text(struct json_value v)
+{
+    struct slice text;
+    return json_string(v, &text) && text.len > 0 && memchr(text.data, '\0', text.len) == NULL;
+}
+
+static bool is_audience(struct json_value v)
+{
+    struct json_value one;
+    bool fits = json_kind(v) == JSON_STRING || json_kind(v) == JSON_ARRAY;
+    for (struct json_iter it = json_iter(v); fits && json_next(&it, NULL, &one);) {
+        fits = json_kind(one) == JSON_STRING;
+    }
+    return fits;
+}
+
+/* The registered claims have the types of RFC 7519, section 4.1. No claim is null: that is what a
+ * service signs when it has failed to look something up, and a missing claim restricts nothing. */
+static bool has_its_type(struct slice name, struct json_value v)
+{
+    double seconds;
+    if (slice_is(name, "exp") || slice_is(name, "nbf") || slice_is(name, "iat")) {
+        return json_f64(v, &seconds);
+    }
+    if (slice_is(name, "iss") || slice_is(name, "jti")) {
+        return json_kind(v) == JSON_STRING;
+    }
+    if (slice_is(name, "sub")) {
+        return is_text(v);
+    }
+    return slice_is(name, "aud") ? is_audience(v) : json_kind(v) != JSON_NULL;
+}
+
+static bool is_twice(struct json_value object, struct slice name)
+{
+    struct slice key;
+    struct json_value v;
+    size_t count = 0;
+    for (struct json_iter it = json_iter(object); json_next(&it, &key, &v);) {
+        count += slice_equal(key, name);
+    }
+    return count > 1;
+}
+
+/* Readers differ in which of two members of one name they take. */
+static bool has_doubles(struct json_value v)
+{
+    struct slice key;
+    struct json_value member;
+    for (struct json_iter it = json_iter(v); json_next(&it, &key, &member);) {
+        if ((json_kind(v) == JSON_OBJECT && is_twice(v, key)) || has_doubles(member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum shoal_err check_claims(struct json_value claims, struct errbuf *why)
+{
+    struct slice name;
+    struct json_value v;
+    for (struct json_iter it = json_iter(claims); json_next(&it, &name, &v);) {
+        if (!has_its_type(name, v)) {
+            return err_set(why, SHOAL_ENOKEY, "the JWT's claim \"%.*s\" cannot be this %s",
+                           (int)name.len, name.data, json_kind_name(json_kind(v)));
+        }
+    }
+    return has_doubles(claims) ? err_set(why, SHOAL_ENOKEY, "the JWT has a name twice") : SHOAL_OK;
+}
+
+static enum shoal_err check_times(struct json_value claims, double now, struct errbuf *why)
+{
+    struct json_value v;
+    double seconds = 0;
+    if (json_get(claims, "exp", &v) && json_f64(v, &seconds) && now > seconds + JWT_LEEWAY_S) {
+        return err_set(why, SHOAL_ENOKEY, "this JWT is expired");
+    }
+    if (json_get(claims, "nbf", &v) && json_f64(v, &seconds) && now + JWT_LEEWAY_S < seconds) {
+        return err_set(why, SHOAL_ENOKEY, "this JWT is not good yet");
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err jwt_read(struct slice token, struct slice secret, uint64_t now_s,
+                        struct arena *arena, struct json_doc **claims, struct errbuf *why)
+{
+    struct jwt_parts p;
+    *claims = NULL;
+    if (secret.len == 0 || token.len > JWT_BYTES_MAX || !split(token, &p) ||
+        !is_our_kind(p.header, arena) || !is_signature(&p, secret, arena)) {
+        return refuse(why);
+    }
+    struct json_doc *doc = parse(p.claims, arena);
+    if (doc == NULL) {
+        return refuse(why);
+    }
+    enum shoal_err rc = check_claims(json_root(doc), why);
+    if (rc == SHOAL_OK) {
+        rc = check_times(json_root(doc), (double)now_s, why);
+    }
+    if (rc != SHOAL_OK) {
+        json_free(doc);
+        return rc;
+    }
+    *claims = doc;
+    return SHOAL_OK;
+}

@@ -1,0 +1,37 @@
+/* Recovery: makes a working cluster of the nodes that answer, after the others are lost for good.
+ * catalog_recovery.h says what becomes of the map. Here the plan is made, so that an operator can
+ * see first what may be missing, and is carried out.
+ *
+ * Threads: any; the calls block. */
+#ifndef SHOAL_SERVER_CLUSTER_RECOVERY_H
+#define SHOAL_SERVER_CLUSTER_RECOVERY_H
+
+#include "query/query.h"
+#include "server/catalog/catalog_recovery.h"
+
+/* The call that has another node found the catalog; its argument is the command. */
+#define RECOVERY_CALL_FOUND "catalog.found"
+
+struct gateway;
+
+struct recovery {
+    struct catalog_map *map; /* a reference to the newest one that a survivor has */
+    struct catalog_recovery plan;
+};
+
+/* Asks all nodes, for some seconds if they are silent. Changes nothing. The plan is in the
+ * context's arena. *out is to be released, also after a failure. */
+SHOAL_MUST_CHECK enum shoal_err recovery_plan(struct gateway *g, const struct query_context *ctx,
+                                              struct recovery *out, struct errbuf *why);
+void recovery_release(struct recovery *r);
+
+/* Returns whether the catalog or a shard has lost its majority. */
+bool recovery_is_needed(const struct recovery *r);
+/* Returns the first shard that has no survivor, or NULL. */
+const struct recovery_shard *recovery_find_empty(const struct recovery *r);
+
+/* Returns when each recovered shard takes writes. After SHOAL_ETIMEOUT it goes on by itself. */
+SHOAL_MUST_CHECK enum shoal_err recovery_run(struct gateway *g, const struct query_context *ctx,
+                                             const struct recovery *r, struct errbuf *why);
+
+#endif

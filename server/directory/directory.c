@@ -1,0 +1,514 @@
+/* One map, one condition, and a thread that follows the catalog: the copy here by its listener, or
+ * another process by a watch. It is also the clock that ends overdue watches of others, which are
+ * parked here. It blocks in no call, so whichever source has news is heard at once. */
+#include "base/log.h"
+#include "base/mem.h"
+#include "server/catalog/catalog_map.h"
+#include "server/directory/directory_private.h"
+#include "wire/message.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Between two looks at what nobody tells of: a leader that is missed, watches that are overdue. */
+#define LOOK_MS 500u
+
+uint64_t directory__after_ms(const struct directory *d, uint64_t ms)
+{
+    return clock_mono_ns(d->config.clock) + ms * 1000000u;
+}
+
+/* --- maps ----------------------------------------------------------------------------------- */
+
+/* Mutex held. */
+static void belong_to(struct directory *d, uint64_t cluster)
+{
+    d->cluster = cluster;
+    if (d->config.transport != NULL) {
+        atomic_store(&d->config.transport->cluster, cluster);
+    }
+}
+
+/* Mutex held. Takes over the reference. */
+static void take_map(struct directory *d, struct catalog_map *m)
+{
+    assert(mutex_is_held(&d->mutex));
+    catalog_map_unref(d->map);
+    d->map = m;
+    if (m->cluster != 0) {
+        belong_to(d, m->cluster);
+    }
+    cond_broadcast(&d->changed);
+}
+
+enum catalog_news directory__offer(struct directory *d, struct catalog_map *m)
+{
+    const enum catalog_news news = catalog_news(d->cluster, d->map, m);
+    if (news == CATALOG_NEWER) {
+        take_map(d, m);
+    } else {
+        catalog_map_unref(m);
+    }
+    return news;
+}
+
+bool directory__is_blank(const struct directory *d)
+{
+    assert(mutex_is_held(&d->mutex));
+    return d->cluster == 0 && d->map->epoch == 0 && !d->had_members;
+}
+
+/* Mutex held, and given away meanwhile. Whoever has a copy by the map is asked from now on. */
+static void follow_members(struct directory *d)
+{
+    assert(mutex_is_held(&d->mutex));
+    if (catalog_route_follow(&d->route, d->map, d->config.identity, &d->seeds, &d->book,
+                             clock_mono_ns(d->config.clock))) {
+        mutex_unlock(&d->mutex);
+        directory__keep_route(d);
+        mutex_lock(&d->mutex);
+    }
+}
+
+/* --- the copy here -------------------------------------------------------------------------- */
+
+static void on_catalog_changed(void *arg)
+{
+    struct directory *d = arg;
+    mutex_lock(&d->mutex);
+    d->dirty = true;
+    cond_broadcast(&d->changed);
+    mutex_unlock(&d->mutex);
+}
+
+/* Mutex held. Takes over the map of the copy here, and says whether that is the present one. */
+static bool offer_own(struct directory *d, struct catalog_map *m)
+{
+    const bool is_alone = m->group.seats.replicas_len <= 1;
+    /* At a start, --join may have led to another cluster, whose map would remove this copy. */
+    if (m->cluster != 0 && m->cluster != d->cluster) {
+        catalog_map_ref(m);
+        take_map(d, m);
+    }
+    const enum catalog_news news = directory__offer(d, m);
+    const bool is_present = news == CATALOG_NEWER || news == CATALOG_KNOWN;
+    if (atomic_exchange(&d->is_sole, is_present && is_alone) && is_present) {
+        directory__note_current(d, clock_mono_ns(d->config.clock));
+    }
+    return is_present;
+}
+
+struct catalog *directory_borrow(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    struct catalog *c = d->catalog;
+    d->catalog_users += c != NULL;
+    mutex_unlock(&d->mutex);
+    return c;
+}
+
+void directory_give_back(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    assert(d->catalog_users > 0);
+    d->catalog_users--;
+    cond_broadcast(&d->changed);
+    mutex_unlock(&d->mutex);
+}
+
+void directory_seat(struct directory *d, struct catalog *catalog)
+{
+    mutex_lock(&d->mutex);
+    struct catalog *former = d->catalog;
+    assert(former == NULL || catalog == NULL);
+    d->catalog = NULL;
+    while (d->catalog_users > 0) {
+        cond_wait(&d->changed, &d->mutex);
+    }
+    atomic_store(&d->is_sole, false);
+    mutex_unlock(&d->mutex);
+    if (former != NULL) {
+        catalog_listen(former, NULL, NULL);
+    }
+    if (catalog == NULL) {
+        return;
+    }
+    catalog_listen(catalog, on_catalog_changed, d);
+    mutex_lock(&d->mutex);
+    d->catalog = catalog;
+    struct catalog_map *m = catalog_map_get(catalog); /* after it listens, or a change is missed */
+    if (m->cluster != 0 && d->map->cluster != 0 && m->cluster != d->map->cluster) {
+        log_warn("--join names a process of another cluster; this one stays with its own");
+    }
+    (void)offer_own(d, m);
+    cond_broadcast(&d->changed);
+    mutex_unlock(&d->mutex);
+}
+
+/* Mutex held, and given away meanwhile. True: the copy here has the present map, and hears of the
+ * next. */
+static bool follow_own(struct directory *d)
+{
+    assert(mutex_is_held(&d->mutex));
+    struct catalog *c = d->catalog;
+    if (c == NULL) {
+        return false;
+    }
+    d->catalog_users++;
+    d->dirty = false;
+    mutex_unlock(&d->mutex);
+    struct catalog_map *m = catalog_map_get(c);
+    const bool hears = catalog_leader(c) != 0;
+    const uint64_t term = catalog_leads(c);
+    mutex_lock(&d->mutex);
+    directory__lead_turns(d, term);
+    const bool is_present = offer_own(d, m);
+    d->catalog_users--;
+    cond_broadcast(&d->changed);
+    return hears && is_present;
+}
+
+/* --- the copy of another process -------------------------------------------------------------- */
+
+static void on_watched(void *arg, enum shoal_err rc, struct transport_reply *reply)
+{
+    struct directory *d = arg;
+    mutex_lock(&d->mutex);
+    assert(d->watch == WATCH_ASKED);
+    d->watch = WATCH_ANSWERED;
+    d->watch_rc = rc;
+    d->watch_reply = reply;
+    cond_broadcast(&d->changed);
+    mutex_unlock(&d->mutex);
+}
+
+enum shoal_err directory__print_watch(struct buf *out, uint64_t epoch, uint32_t timeout_ms)
+{
+    char text[48];
+    const int n = snprintf(text, sizeof(text), "{\"epoch\":%llu,\"settings\":1}",
+                           (unsigned long long)epoch);
+    const struct wire_meta meta = { .timeout_ms = timeout_ms };
+    const struct wire_call call = { .op = SLICE_LIT("catalog.watch"),
+                                    .json = slice_make(text, (size_t)n) };
+    return wire_encode_call(out, WIRE_CALL, &meta, &call);
+}
+
+static enum shoal_err call_watch(struct directory *d, uint64_t epoch)
+{
+    struct buf out;
+    buf_init(&out, WIRE_MESSAGE_MAX);
+    enum shoal_err rc = directory__print_watch(&out, epoch, 2 * DIRECTORY_WATCH_MS);
+    if (rc == SHOAL_OK) {
+        rc = transport_call(d->line->peer, buf_slice(&out), 2 * DIRECTORY_WATCH_MS, on_watched, d);
+    }
+    buf_release(&out);
+    return rc;
+}
+
+/* Mutex held, and given away meanwhile. */
+static void ask(struct directory *d)
+{
+    assert(mutex_is_held(&d->mutex) && d->watch == WATCH_NONE);
+    const uint64_t now_ns = clock_mono_ns(d->config.clock);
+    const char *url = catalog_route_now(&d->route, now_ns);
+    const uint64_t epoch = d->map->epoch;
+    if (url == NULL) {
+        return;
+    }
+    d->watch = WATCH_ASKED;
+    mutex_unlock(&d->mutex);
+    d->line = directory__line(d, url); /* the route is this thread's to change */
+    const enum shoal_err rc = d->line == NULL ? SHOAL_ENOMEM : call_watch(d, epoch);
+    mutex_lock(&d->mutex);
+    if (rc != SHOAL_OK) {
+        d->watch = WATCH_ANSWERED;
+        d->watch_rc = rc;
+    }
+}
+
+enum shoal_err directory__read_map(struct directory *d, struct transport_reply *reply,
+                                   struct catalog_map **out, struct errbuf *why)
+{
+    struct arena arena;
+    struct slice json;
+    arena_init(&arena, WIRE_MESSAGE_MAX);
+    enum shoal_err rc = wire_read_json(transport_reply_bytes(reply), &arena, &json, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = catalog_map_parse(json, out, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    struct catalog_map *last = directory_map(d);
+    catalog_map_share(*out, last);
+    catalog_map_unref(last);
+done:
+    arena_release(&arena);
+    return rc;
+}
+
+/* Mutex held. */
+static void note_answer(struct directory *d, enum shoal_err rc, enum catalog_news news,
+                        const struct errbuf *why)
+{
+    const bool is_foreign = rc == SHOAL_OK && news == CATALOG_FOREIGN;
+    if (rc == SHOAL_OK && (news == CATALOG_NEWER || news == CATALOG_KNOWN)) {
+        catalog_route_answered(&d->route);
+    } else {
+        catalog_route_failed(&d->route, clock_mono_ns(d->config.clock));
+    }
+    if (is_foreign && !d->is_told) {
+        log_warn("a process of another cluster has the address of one with the catalog",
+                 LOG_STR("url", d->line->peer->url));
+    }
+    d->is_told = is_foreign;
+    const bool is_away = rc != SHOAL_OK && (d->is_away || d->route.failed >= d->route.len);
+    if (is_away && !d->is_away && rc != SHOAL_ECANCELED) {
+        log_warn("catalog cannot be reached; going on with the last map", LOG_ERR(rc, why));
+    } else if (d->is_away && !is_away) {
+        log_info("catalog answers again");
+    }
+    d->is_away = is_away;
+}
+
+/* Mutex held, and given away meanwhile. */
+static void hear(struct directory *d)
+{
+    assert(mutex_is_held(&d->mutex) && d->watch == WATCH_ANSWERED);
+    struct transport_reply *reply = d->watch_reply;
+    struct catalog_map *m = NULL;
+    struct errbuf why = { 0 };
+    enum shoal_err rc = d->watch_rc;
+    enum catalog_news news = CATALOG_OLDER;
+    d->watch_reply = NULL;
+    mutex_unlock(&d->mutex);
+    if (rc == SHOAL_OK) {
+        rc = directory__read_map(d, reply, &m, &why);
+    }
+    transport_reply_free(reply);
+    mutex_lock(&d->mutex);
+    if (rc == SHOAL_OK) {
+        news = directory__offer(d, m);
+    }
+    note_answer(d, rc, news, &why);
+    struct directory_line *line = d->line;
+    d->line = NULL;
+    d->watch = WATCH_NONE;
+    mutex_unlock(&d->mutex);
+    directory__hang_up(d, line);
+    mutex_lock(&d->mutex);
+}
+
+/* --- following ------------------------------------------------------------------------------ */
+
+static void follow(void *arg)
+{
+    struct directory *d = arg;
+    mutex_lock(&d->mutex);
+    while (!d->stopping) {
+        const bool is_fed = follow_own(d);
+        if (d->watch == WATCH_ANSWERED) {
+            hear(d);
+        }
+        follow_members(d);
+        if (d->watch == WATCH_NONE && !is_fed && !d->stopping) {
+            ask(d);
+        }
+        mutex_unlock(&d->mutex);
+        directory__answer_due(d);
+        mutex_lock(&d->mutex);
+        if (!d->stopping && !d->dirty && d->watch != WATCH_ANSWERED) {
+            uint64_t until_ns = directory__after_ms(d, LOOK_MS);
+            if (d->watch == WATCH_NONE && !is_fed && d->route.due_ns > 0 &&
+                d->route.due_ns < until_ns) {
+                until_ns = d->route.due_ns;
+            }
+            (void)clock_wait_until(d->config.clock, &d->changed, &d->mutex, until_ns);
+        }
+    }
+    mutex_unlock(&d->mutex);
+    directory__answer_due(d);
+}
+
+/* --- life ----------------------------------------------------------------------------------- */
+
+static enum shoal_err copy_text(const char **text)
+{
+    *text = *text == NULL ? NULL : mem_strdup(*text);
+    return *text == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+static enum shoal_err copy_config(struct directory *d, const struct directory_config *config)
+{
+    d->config = *config;
+    d->config.join = NULL; /* The seeds have it. */
+    const char **const texts[] = { &d->config.identity, &d->config.url, &d->config.dir };
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        if (*texts[i] != NULL && copy_text(texts[i]) != SHOAL_OK) {
+            rc = SHOAL_ENOMEM;
+        }
+    }
+    return rc;
+}
+
+enum shoal_err directory_open(const struct directory_config *config, struct directory **out,
+                              struct errbuf *why)
+{
+    *out = NULL;
+    struct directory *d = mem_calloc(1, sizeof(*d));
+    if (d == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    mutex_init(&d->mutex);
+    mutex_init(&d->file_mutex);
+    cond_init(&d->changed);
+    enum shoal_err rc = copy_config(d, config);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = catalog_map_new(&d->map);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = catalog_seeds_parse(config->join, config->url, &d->seeds, why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    belong_to(d, config->cluster);
+    rc = directory__load_route(d);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = thread_start(&d->follower, "directory", follow, d, why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = thread_start(&d->heartbeat, "heartbeat", directory__run_heartbeat, d, why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    *out = d;
+    return SHOAL_OK;
+fail:
+    directory_close(d);
+    return rc;
+}
+
+void directory_stop(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    d->stopping = true;
+    cond_broadcast(&d->changed);
+    for (struct directory_line *l = d->lines; l != NULL; l = l->next) {
+        l->users++; /* it stays in the list meanwhile */
+        mutex_unlock(&d->mutex);
+        transport_peer_close(l->peer); /* ends the calls under way */
+        mutex_lock(&d->mutex);
+        l->users--;
+    }
+    mutex_unlock(&d->mutex);
+}
+
+void directory_close(struct directory *d)
+{
+    if (d == NULL) {
+        return;
+    }
+    directory_stop(d);
+    thread_join(&d->heartbeat);
+    thread_join(&d->follower);
+    assert(d->watches_len == 0 && d->catalog == NULL);
+    directory__free_lines(d);
+    transport_reply_free(d->watch_reply);
+    catalog_route_release(&d->route);
+    catalog_map_unref(d->map);
+    cond_release(&d->changed);
+    mutex_release(&d->file_mutex);
+    mutex_release(&d->mutex);
+    mem_free((char *)d->config.identity);
+    mem_free((char *)d->config.url);
+    mem_free((char *)d->config.dir);
+    mem_free(d);
+}
+
+/* --- use ------------------------------------------------------------------------------------ */
+
+bool directory_knows_others(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    const bool knows = d->route.len > 0;
+    mutex_unlock(&d->mutex);
+    return knows;
+}
+
+bool directory_is_first_seed(const struct directory *d)
+{
+    return d->seeds.is_first;
+}
+
+bool directory_may_begin(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    const bool may = d->seeds.is_first && d->seeds_are_blank && directory__is_blank(d);
+    mutex_unlock(&d->mutex);
+    return may;
+}
+
+void directory_announce(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    d->announces = d->config.identity != NULL && d->config.url != NULL &&
+                   catalog_url_is_open(d->config.url);
+    mutex_unlock(&d->mutex);
+}
+
+struct address directory_address(struct directory *d, const char *url, const char *identity)
+{
+    mutex_lock(&d->mutex);
+    const struct address address = address_book_find(&d->book, url, identity,
+                                                     clock_mono_ns(d->config.clock));
+    mutex_unlock(&d->mutex);
+    return address;
+}
+
+uint64_t directory_cluster(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    const uint64_t cluster = d->cluster;
+    mutex_unlock(&d->mutex);
+    return cluster;
+}
+
+bool directory_is_self(const struct directory *d, const struct catalog_node *n)
+{
+    return d->config.identity != NULL && strcmp(n->identity, d->config.identity) == 0;
+}
+
+struct catalog_map *directory_map(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    struct catalog_map *m = d->map;
+    catalog_map_ref(m);
+    mutex_unlock(&d->mutex);
+    return m;
+}
+
+enum shoal_err directory_wait(struct directory *d, uint64_t epoch, uint64_t deadline_ns)
+{
+    bool in_time = true;
+    mutex_lock(&d->mutex);
+    while (d->map->epoch <= epoch && !d->stopping && in_time) {
+        in_time = clock_wait_until(d->config.clock, &d->changed, &d->mutex, deadline_ns);
+    }
+    enum shoal_err rc = SHOAL_OK;
+    if (d->stopping) {
+        rc = SHOAL_ECANCELED;
+    } else if (d->map->epoch <= epoch) {
+        rc = SHOAL_ETIMEOUT;
+    }
+    mutex_unlock(&d->mutex);
+    return rc;
+}

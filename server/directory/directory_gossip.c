@@ -1,0 +1,261 @@
+/* What processes tell each other without the catalog's help. In the call "catalog.gossip" both
+ * sides send the same object:
+ *
+ *     {"epoch": of the sender's map, "is_blank": it has never been of a cluster, "addresses": [..]}
+ *
+ * So the copies of the catalog find each other after their addresses have changed (address_book.h),
+ * a process whose own way to the catalog is cut gets the map from another one, nodes that a
+ * recovery has expelled learn of it, and the first of several seeds learns whether it may begin a
+ * cluster. Earlier versions refuse the call, and are known by that. */
+#include "base/mem.h"
+#include "server/catalog/catalog_group.h"
+#include "server/directory/directory_private.h"
+#include "wire/message.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define GOSSIP_MS 500u
+#define FETCH_MS 5000u
+#define GOSSIP_BYTES_MAX (64u << 10)
+#define PARTNERS_MAX (CATALOG_NODES_MAX + 1 + CATALOG_SEEDS_MAX)
+
+struct partner {
+    struct address address;
+    bool is_seed;
+    struct directory_line *line; /* NULL: the call has not begun */
+    struct transport_pending call;
+    uint64_t epoch;
+    bool is_blank;
+    bool has_answered;
+    bool has_refused;
+};
+
+enum shoal_err directory__print_gossip(struct directory *d, struct buf *out)
+{
+    struct json_writer w;
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    mutex_lock(&d->mutex);
+    const uint64_t now_ns = clock_mono_ns(d->config.clock);
+    if (d->announces) {
+        address_book_note(&d->book, d->config.url, d->config.identity, now_ns);
+    }
+    json_member_u64(&w, "epoch", d->map->epoch);
+    json_member_bool(&w, "is_blank", directory__is_blank(d));
+    address_book_print(&d->book, now_ns, &w);
+    mutex_unlock(&d->mutex);
+    json_end_object(&w);
+    return out->failed;
+}
+
+static enum shoal_err read_gossip(struct directory *d, struct slice json, struct partner *from)
+{
+    struct json_doc *doc = NULL;
+    if (json_parse(json, &doc, NULL) != SHOAL_OK) {
+        return SHOAL_EPROTO;
+    }
+    (void)json_get_u64(json_root(doc), "epoch", &from->epoch);
+    (void)json_get_bool(json_root(doc), "is_blank", &from->is_blank);
+    mutex_lock(&d->mutex);
+    address_book_merge(&d->book, json_root(doc), clock_mono_ns(d->config.clock));
+    mutex_unlock(&d->mutex);
+    json_free(doc);
+    return SHOAL_OK;
+}
+
+enum shoal_err directory__take_gossip(struct directory *d, struct slice json)
+{
+    struct partner from = { .epoch = 0 };
+    return read_gossip(d, json, &from);
+}
+
+/* --- asking ----------------------------------------------------------------------------------- */
+
+/* Lists the other nodes, the process that began the catalog, and the seeds. */
+static size_t list_partners(struct directory *d, struct partner *out)
+{
+    size_t len = 0;
+    mutex_lock(&d->mutex);
+    const struct catalog_map *m = d->map;
+    const uint64_t now_ns = clock_mono_ns(d->config.clock);
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        const struct catalog_node *n = &m->nodes[i];
+        if (!directory_is_self(d, n)) {
+            out[len++].address = address_book_find(&d->book, n->url, n->identity, now_ns);
+        }
+    }
+    const struct catalog_node home = { .identity = m->group.home_identity };
+    if (home.identity != NULL && !directory_is_self(d, &home)) {
+        out[len++].address = address_book_find(&d->book, m->group.home_url, home.identity, now_ns);
+    }
+    for (size_t i = 0; i < d->seeds.len; i++) {
+        out[len].address = d->seeds.list[i];
+        out[len++].is_seed = true;
+    }
+    mutex_unlock(&d->mutex);
+    return len;
+}
+
+static void begin_call(struct directory *d, struct partner *p, struct slice message,
+                       uint32_t timeout_ms)
+{
+    p->line = directory__line(d, p->address.text);
+    if (p->line != NULL &&
+        transport_call_begin(p->line->peer, message, timeout_ms, &p->call, NULL) != SHOAL_OK) {
+        directory__hang_up(d, p->line);
+        p->line = NULL;
+    }
+}
+
+/* Returns NULL if no reply came. */
+static struct transport_reply *end_call(struct directory *d, struct partner *p)
+{
+    struct transport_reply *reply = NULL;
+    if (p->line != NULL) {
+        (void)transport_call_end(&p->call, &reply, NULL);
+        directory__hang_up(d, p->line);
+    }
+    return reply;
+}
+
+static void hear_partner(struct directory *d, struct partner *p)
+{
+    struct transport_reply *reply = end_call(d, p);
+    struct arena arena;
+    struct slice json;
+    arena_init(&arena, GOSSIP_BYTES_MAX);
+    const enum shoal_err rc = reply == NULL ? SHOAL_EUNAVAILABLE
+                                            : wire_read_json(transport_reply_bytes(reply), &arena,
+                                                             &json, NULL);
+    p->has_refused = rc == SHOAL_EPROTO;
+    /* An unreadable reply counts as silence. */
+    p->has_answered = rc == SHOAL_OK && read_gossip(d, json, p) == SHOAL_OK;
+    arena_release(&arena);
+    transport_reply_free(reply);
+}
+
+/* A watch of another epoch than the partner's is answered at once. */
+static void fetch_map(struct directory *d, struct partner *p)
+{
+    struct buf message;
+    struct catalog_map *m = NULL;
+    buf_init(&message, GOSSIP_BYTES_MAX);
+    p->line = NULL;
+    if (directory__print_watch(&message, 0, FETCH_MS) == SHOAL_OK) {
+        begin_call(d, p, buf_slice(&message), FETCH_MS);
+    }
+    buf_release(&message);
+    struct transport_reply *reply = end_call(d, p);
+    if (reply != NULL && directory__read_map(d, reply, &m, NULL) == SHOAL_OK) {
+        mutex_lock(&d->mutex);
+        if (catalog_is_worth_fetching(d->map, m->epoch)) {
+            (void)directory__offer(d, m);
+        } else {
+            catalog_map_unref(m);
+        }
+        mutex_unlock(&d->mutex);
+    }
+    transport_reply_free(reply);
+}
+
+static void draw_conclusions(struct directory *d, struct partner *partners, size_t len, bool is_all)
+{
+    struct partner *newest = &partners[0];
+    bool seeds_are_blank = is_all;
+    for (size_t i = 0; i < len; i++) {
+        newest = partners[i].epoch > newest->epoch ? &partners[i] : newest;
+        seeds_are_blank = seeds_are_blank && (!partners[i].is_seed || partners[i].is_blank);
+    }
+    mutex_lock(&d->mutex);
+    d->seeds_are_blank = seeds_are_blank;
+    const bool is_behind = catalog_is_worth_fetching(d->map, newest->epoch);
+    mutex_unlock(&d->mutex);
+    if (is_behind) {
+        fetch_map(d, newest);
+    }
+}
+
+/* Mutex held. */
+static bool was_earlier(const struct directory *d, uint64_t node)
+{
+    for (size_t i = 0; i < d->earlier_len; i++) {
+        if (d->earlier[i] == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* `all` has every partner, asked or not, so a node that has left the cluster is forgotten. */
+static void note_versions(struct directory *d, const struct partner *all, size_t len, bool is_all)
+{
+    uint64_t earlier[CATALOG_NODES_MAX + 1];
+    size_t earlier_len = 0;
+    mutex_lock(&d->mutex);
+    for (size_t i = 0; i < len && !all[i].is_seed; i++) {
+        const uint64_t node = address_node(all[i].address.text);
+        if (all[i].has_refused || (!all[i].has_answered && was_earlier(d, node))) {
+            earlier[earlier_len++] = node;
+        }
+    }
+    memcpy(d->earlier, earlier, earlier_len * sizeof(*earlier));
+    d->earlier_len = earlier_len;
+    d->has_asked_all = d->has_asked_all || (is_all && !all[0].is_seed);
+    mutex_unlock(&d->mutex);
+}
+
+void directory__gossip(struct directory *d, size_t turn)
+{
+    struct partner *all = mem_calloc(PARTNERS_MAX, sizeof(*all));
+    const size_t all_len = all == NULL ? 0 : list_partners(d, all);
+    if (all_len == 0) {
+        mem_free(all);
+        return;
+    }
+    /* All processes should learn at the same time that an upgrade is over. */
+    mutex_lock(&d->mutex);
+    turn = d->earlier_len > 0 ? GOSSIP_WITH_ALL : turn;
+    mutex_unlock(&d->mutex);
+    struct partner *partners = turn == GOSSIP_WITH_ALL ? all : &all[turn % all_len];
+    const size_t len = turn == GOSSIP_WITH_ALL ? all_len : 1;
+    struct buf json;
+    struct buf message;
+    buf_init(&json, GOSSIP_BYTES_MAX);
+    buf_init(&message, 2 * GOSSIP_BYTES_MAX);
+    const enum shoal_err rc = directory__print_gossip(d, &json);
+    const struct wire_meta meta = { .timeout_ms = GOSSIP_MS };
+    const struct wire_call call = { .op = SLICE_LIT("catalog.gossip"), .json = buf_slice(&json) };
+    if (rc == SHOAL_OK && wire_encode_call(&message, WIRE_CALL, &meta, &call) == SHOAL_OK) {
+        for (size_t i = 0; i < len; i++) {
+            begin_call(d, &partners[i], buf_slice(&message), GOSSIP_MS);
+        }
+        for (size_t i = 0; i < len; i++) {
+            hear_partner(d, &partners[i]);
+        }
+        note_versions(d, all, all_len, turn == GOSSIP_WITH_ALL);
+        draw_conclusions(d, partners, len, turn == GOSSIP_WITH_ALL);
+    }
+    buf_release(&message);
+    buf_release(&json);
+    mem_free(all);
+}
+
+void directory_gossip(struct directory *d)
+{
+    directory__gossip(d, GOSSIP_WITH_ALL);
+}
+
+bool directory_has_earlier_nodes(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    const bool knows = d->has_asked_all || (d->catalog != NULL && d->map->nodes_len < 2);
+    mutex_unlock(&d->mutex);
+    if (!knows) {
+        directory_gossip(d);
+    }
+    mutex_lock(&d->mutex);
+    const bool has_some = d->earlier_len > 0;
+    mutex_unlock(&d->mutex);
+    return has_some;
+}

@@ -1,0 +1,154 @@
+/* The directory's connections to other processes, which all who call one share. */
+#include "base/mem.h"
+#include "server/directory/directory_private.h"
+#include "wire/message.h"
+
+#include <assert.h>
+#include <string.h>
+
+/* A process has so long to say that it is there. */
+#define PING_MS 500u
+
+static void free_line(struct directory_line *l)
+{
+    if (l != NULL) {
+        transport_peer_free(l->peer);
+        mem_free(l->url);
+        mem_free(l);
+    }
+}
+
+/* Mutex held. Takes one out that nobody uses, when there are many. */
+static struct directory_line *take_idle(struct directory *d)
+{
+    struct directory_line **at = &d->lines;
+    while (*at != NULL && (*at)->users > 0) {
+        at = &(*at)->next;
+    }
+    struct directory_line *found = d->lines_len > DIRECTORY_LINES_MAX ? *at : NULL;
+    if (found != NULL) {
+        *at = found->next;
+        d->lines_len--;
+    }
+    return found;
+}
+
+struct directory_line *directory__line(struct directory *d, const char *url)
+{
+    mutex_lock(&d->mutex);
+    struct directory_line *l = d->lines;
+    while (l != NULL && strcmp(l->url, url) != 0) {
+        l = l->next;
+    }
+    if (l != NULL || d->stopping) {
+        goto done;
+    }
+    l = mem_calloc(1, sizeof(*l));
+    if (l == NULL) {
+        goto done;
+    }
+    l->url = mem_strdup(url);
+    if (l->url == NULL || transport_dial(d->config.transport, url, &l->peer, NULL) != SHOAL_OK) {
+        free_line(l);
+        l = NULL;
+        goto done;
+    }
+    l->next = d->lines;
+    d->lines = l;
+    d->lines_len++;
+done:
+    if (l != NULL) {
+        l->users++;
+    }
+    mutex_unlock(&d->mutex);
+    return l;
+}
+
+void directory__hang_up(struct directory *d, struct directory_line *line)
+{
+    if (line == NULL) {
+        return;
+    }
+    mutex_lock(&d->mutex);
+    assert(line->users > 0);
+    line->users--;
+    struct directory_line *idle = take_idle(d);
+    mutex_unlock(&d->mutex);
+    free_line(idle);
+}
+
+void directory__free_lines(struct directory *d)
+{
+    while (d->lines != NULL) {
+        struct directory_line *l = d->lines;
+        d->lines = l->next;
+        free_line(l);
+    }
+}
+
+/* --- calls ------------------------------------------------------------------------------------ */
+
+static enum shoal_err send(struct directory *d, const char *address, const struct buf *message,
+                           uint32_t timeout_ms, struct transport_reply **reply, struct errbuf *why)
+{
+    *reply = NULL;
+    struct directory_line *line = directory__line(d, address);
+    if (line == NULL) {
+        return err_set(why, SHOAL_EUNAVAILABLE, "no connection to %s can be made",
+                       address_url(address).text);
+    }
+    const enum shoal_err rc = transport_call_wait(line->peer, buf_slice(message), timeout_ms, reply,
+                                                  why);
+    directory__hang_up(d, line);
+    return rc;
+}
+
+enum shoal_err directory_call(struct directory *d, const char *address, const char *op,
+                              struct slice json, uint64_t deadline_ns, struct buf *result,
+                              struct errbuf *why)
+{
+    const uint64_t now_ns = clock_mono_ns(d->config.clock);
+    if (now_ns >= deadline_ns) {
+        return err_set(why, SHOAL_ETIMEOUT, "the deadline has passed");
+    }
+    const struct wire_meta meta = { .timeout_ms = (uint32_t)((deadline_ns - now_ns) / 1000000 +
+                                                             1) };
+    const struct wire_call call = { .op = slice_from_str(op), .json = json };
+    struct transport_reply *reply = NULL;
+    struct buf message;
+    struct arena arena;
+    struct slice answer;
+    buf_init(&message, WIRE_MESSAGE_MAX);
+    arena_init(&arena, WIRE_MESSAGE_MAX);
+    enum shoal_err rc = wire_encode_call(&message, WIRE_CALL, &meta, &call);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = send(d, address, &message, meta.timeout_ms, &reply, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = wire_read_json(transport_reply_bytes(reply), &arena, &answer, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = buf_append_slice(result, answer);
+done:
+    transport_reply_free(reply);
+    arena_release(&arena);
+    buf_release(&message);
+    return rc;
+}
+
+bool directory_reaches(struct directory *d, const char *address)
+{
+    const struct frame ping = { .kind = WIRE_PING, .timeout_ms = PING_MS };
+    struct transport_reply *reply = NULL;
+    struct buf message;
+    buf_init(&message, WIRE_FRAME_HEADER_LEN);
+    const bool answers = frame_encode(&message, &ping) == SHOAL_OK &&
+                         send(d, address, &message, PING_MS, &reply, NULL) == SHOAL_OK;
+    transport_reply_free(reply);
+    buf_release(&message);
+    return answers;
+}

@@ -1,0 +1,155 @@
+/* The inside of a directory (directory.h lists its files). */
+#ifndef SHOAL_SERVER_DIRECTORY_DIRECTORY_PRIVATE_H
+#define SHOAL_SERVER_DIRECTORY_DIRECTORY_PRIVATE_H
+
+#include "base/arena.h"
+#include "base/thread.h"
+#include "limit/ledger.h"
+#include "server/catalog/catalog_group.h"
+#include "server/directory/catalog_route.h"
+#include "server/directory/directory.h"
+#include "server/directory/turns.h"
+
+/* Parked watches; one per process of the cluster is what is needed. */
+#define DIRECTORY_WATCHES_MAX 256
+/* A watch is answered with the unchanged map after this, so that a lost peer is noticed. */
+#define DIRECTORY_WATCH_MS 10000u
+/* Connections that nobody uses, beyond which they are closed. */
+#define DIRECTORY_LINES_MAX 8
+
+/* Goes the way of changes, and asks for nothing but the present epoch. */
+#define DIRECTORY_READ SLICE_LIT("{\"do\":\"read\"}")
+
+struct parked_watch {
+    struct transport_exchange *exchange;
+    uint64_t epoch;
+    bool earlier; /* it knows only settings of the earlier form */
+    uint64_t trace_id;
+    uint64_t until_ns;
+};
+
+/* A connection to another process, shared by all who call it. */
+struct directory_line {
+    char *url;
+    struct transport_peer *peer;
+    unsigned users;
+    struct directory_line *next;
+};
+
+/* What became of a change. */
+struct directory_answer {
+    uint64_t value; /* the command's own */
+    uint64_t epoch; /* of the map that shows it */
+    size_t grants_len;
+    struct ledger_grant grants[LEDGER_ASKS_MAX]; /* of directory_lend */
+};
+
+enum watch_state { WATCH_NONE, WATCH_ASKED, WATCH_ANSWERED };
+
+struct directory {
+    struct directory_config config; /* strings owned */
+    struct catalog_seeds seeds;
+    bool had_members; /* addresses were kept from before the start */
+    struct thread follower;
+    struct thread heartbeat;
+    atomic_bool is_sole; /* the only copy is here, so the map is always current */
+    _Atomic uint64_t current_until_ns;
+    struct mutex file_mutex; /* held while the last map is written */
+    struct mutex mutex;
+    struct cond changed;
+    /* guarded by mutex */
+    struct catalog_map *map;
+    uint64_t cluster;
+    struct address_book book;
+    bool announces;
+    bool seeds_are_blank;
+    bool has_asked_all; /* it has gossiped with all nodes of a map */
+    /* The data directories whose processes have refused the last gossip that reached them. */
+    uint64_t earlier[CATALOG_NODES_MAX + 1];
+    size_t earlier_len;
+    uint64_t reader;         /* the member that answered the last read; 0: none */
+    struct catalog *catalog; /* the copy here; NULL: none */
+    unsigned catalog_users;
+    bool dirty; /* the copy here has a newer map */
+    bool stopping;
+    uint64_t leader; /* the member that took the last change; 0: not known */
+    struct directory_line *lines;
+    size_t lines_len;
+    struct parked_watch watches[DIRECTORY_WATCHES_MAX];
+    size_t watches_len;
+    /* The watch of another process: */
+    struct catalog_route route;
+    struct directory_line *line; /* under way to */
+    enum watch_state watch;
+    enum shoal_err watch_rc;
+    struct transport_reply *watch_reply;
+    struct turns turns; /* while the copy here leads */
+    bool is_away;       /* nobody answers */
+    bool is_told;       /* that another cluster did */
+};
+
+uint64_t directory__after_ms(const struct directory *d, uint64_t ms);
+/* Mutex held. Takes over the reference. */
+enum catalog_news directory__offer(struct directory *d, struct catalog_map *m);
+/* Mutex held. Returns whether this process has never been of a cluster. */
+bool directory__is_blank(const struct directory *d);
+enum shoal_err directory__print_watch(struct buf *out, uint64_t epoch, uint32_t timeout_ms);
+enum shoal_err directory__read_map(struct directory *d, struct transport_reply *reply,
+                                   struct catalog_map **out, struct errbuf *why);
+
+/* directory_files.c: */
+enum shoal_err directory__load_route(struct directory *d);
+/* By the follower, which alone changes the route. */
+void directory__keep_route(const struct directory *d);
+void directory__recall_map(struct directory *d);
+void directory__forget_map(const struct directory *d);
+
+/* directory_gossip.c: */
+#define GOSSIP_WITH_ALL SIZE_MAX
+/* Gossips with the process whose turn it is, or with all. Blocks. */
+void directory__gossip(struct directory *d, size_t turn);
+enum shoal_err directory__print_gossip(struct directory *d, struct buf *out);
+enum shoal_err directory__take_gossip(struct directory *d, struct slice json);
+
+/* directory_heartbeat.c: */
+void directory__run_heartbeat(void *arg);
+/* The map has all that the catalog had at this time. */
+void directory__note_current(struct directory *d, uint64_t asked_ns);
+
+/* directory_answer.c: */
+/* Answers the watches that are due: those that know another map than the present one, and the
+ * overdue. */
+void directory__answer_due(struct directory *d);
+
+/* directory_turn.c: */
+/* Mutex held. */
+void directory__lead_turns(struct directory *d, uint64_t term);
+/* Whether it asks for a turn, and is no change. */
+bool directory__is_turn(struct slice command);
+/* Of the copy here, which is borrowed. *value: 1 when the asker has the turn. SHOAL_ENOTLEADER,
+ * SHOAL_EPROTO. */
+enum shoal_err directory__give_turn(struct directory *d, struct catalog *c, struct slice command,
+                                    uint64_t *value, struct errbuf *why);
+
+/* directory_ledger.c: */
+bool directory__is_lend(struct slice command);
+/* By the copy here, which is borrowed. SHOAL_ENOTLEADER, SHOAL_EPROTO, SHOAL_EFULL. */
+enum shoal_err directory__lend(struct directory *d, struct catalog *c, struct slice command,
+                               uint64_t deadline_ns, struct directory_answer *out,
+                               struct errbuf *why);
+
+/* directory_lines.c: */
+/* A connection to be given back; NULL: out of memory, or it is no address. */
+struct directory_line *directory__line(struct directory *d, const char *url);
+void directory__hang_up(struct directory *d, struct directory_line *line);
+void directory__free_lines(struct directory *d); /* nobody uses any */
+
+/* directory_propose.c: */
+/* By the copy here. SHOAL_ENOTLEADER: there is none, or it does not lead. */
+enum shoal_err directory__append(struct directory *d, struct slice command, uint64_t deadline_ns,
+                                 struct directory_answer *out, struct errbuf *why);
+/* directory_propose without the wait for the map. */
+enum shoal_err directory__change(struct directory *d, struct slice command, uint64_t deadline_ns,
+                                 struct directory_answer *out, struct errbuf *why);
+
+#endif

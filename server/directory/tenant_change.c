@@ -1,0 +1,57 @@
+#include "server/directory/tenant_change.h"
+
+#include "base/mem.h"
+#include "server/catalog/catalog_command.h"
+
+#include <string.h>
+
+static enum shoal_err change_once(struct directory *d, const struct catalog_map *m,
+                                  struct slice name, tenant_edit_fn *edit, void *arg,
+                                  uint64_t deadline_ns, struct errbuf *why)
+{
+    const struct catalog_tenant *now = catalog_tenants_find(m, name);
+    if (now == NULL) {
+        return catalog_tenants_refuse(why, name);
+    }
+    struct buf command;
+    uint64_t value = 0;
+    struct access_key *keys = mem_calloc(ACCESS_KEYS_MAX, sizeof(*keys));
+    if (keys == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    struct catalog_tenant next = { .revision = now->revision,
+                                   .name = now->name,
+                                   .parent = now->parent,
+                                   .limits = now->limits,
+                                   .weight = now->weight,
+                                   .keys_len = now->keys_len,
+                                   .keys = keys };
+    memcpy(keys, now->keys, now->keys_len * sizeof(*keys));
+    enum shoal_err rc = edit(arg, &next, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_tenant(&command, &next);
+    rc = directory_propose_printed(d, &command, deadline_ns, &value, why);
+done:
+    mem_free(keys);
+    return rc;
+}
+
+enum shoal_err tenant_change(struct directory *d, struct slice name, tenant_edit_fn *edit,
+                             void *arg, uint64_t deadline_ns, struct errbuf *why)
+{
+    enum shoal_err rc;
+    do {
+        struct catalog_map *m = directory_map(d);
+        const uint64_t epoch = m->epoch;
+        rc = change_once(d, m, name, edit, arg, deadline_ns, why);
+        catalog_map_unref(m);
+        if (rc == SHOAL_ECONFLICT && directory_wait(d, epoch, deadline_ns) != SHOAL_OK) {
+            return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE, "%s",
+                                 err_why(why, rc)); /* it says to repeat */
+        }
+    } while (rc == SHOAL_ECONFLICT);
+    return rc;
+}

@@ -1,0 +1,113 @@
+#include "server/front/http/error.h"
+
+#include "base/json/json.h"
+
+struct error_form {
+    enum shoal_err code;
+    unsigned status;
+    const char *before;
+    const char *after;
+};
+
+/* A code that is not listed is a fault of ours: 500. */
+static const struct error_form kinds[] = {
+    { SHOAL_EINVAL, 400, "Wrong input: ", "" },
+    { SHOAL_EPARSE, 400, "Format error in JSON body: ", "" },
+    { SHOAL_EVALIDATION, 422, "Validation error in JSON body: [", "]" },
+    { SHOAL_ENOKEY, 401, "", "" },
+    { SHOAL_EDENIED, 403, "Forbidden: ", "" },
+    { SHOAL_ENOTFOUND, 404, "Not found: ", "" },
+    { SHOAL_ETIMEOUT, 408, "Timeout: ", "" },
+    { SHOAL_EEXISTS, 409, "Wrong input: ", "" },
+    { SHOAL_ECONFLICT, 409, "Conflict: ", "" },
+    { SHOAL_ESESSION, 409, "Conflict: ", "" },
+    { SHOAL_ETOOBIG, 413, "Payload too large: ", "" },
+    { SHOAL_ELIMITED, 429, "Rate limiting exceeded: ", "" },
+    { SHOAL_EUNSUPPORTED, 501, "Not supported: ", "" },
+    { SHOAL_EBUSY, 503, "Service overloaded: ", "" },
+    { SHOAL_ENOMEM, 503, "Out of memory: ", "" },
+    { SHOAL_ECANCELED, 503, "Service stopping: ", "" },
+    { SHOAL_EUNAVAILABLE, 503, "Shard temporarily unavailable: ", "" },
+    { SHOAL_ENOTLEADER, 503, "Shard temporarily unavailable: ", "" },
+    { SHOAL_EFULL, 507, "Insufficient storage: ", "" },
+};
+
+static const struct error_form *kind_of(enum shoal_err code)
+{
+    static const struct error_form internal = { SHOAL_EIO, 500, "Service internal error: ", "" };
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if (kinds[i].code == code) {
+            return &kinds[i];
+        }
+    }
+    return &internal;
+}
+
+unsigned rest_error_status(enum shoal_err code)
+{
+    return kind_of(code)->status;
+}
+
+/* The place as clients know paths: "points[1]: vector: " as "points[1].vector". */
+static void print_place(struct buf *out, const struct errbuf *why)
+{
+    for (size_t i = 0; i + 2 < why->at_len; i++) {
+        if (why->text[i] == ':' && why->text[i + 1] == ' ') {
+            (void)buf_append_str(out, ".");
+            i++;
+        } else {
+            (void)buf_append(out, &why->text[i], 1);
+        }
+    }
+}
+
+/* The text with its kind. */
+static void print_text(struct buf *out, enum shoal_err code, const struct errbuf *why)
+{
+    const struct error_form *k = kind_of(code);
+    const char *text = err_why(why, code);
+    if (why->about == ERR_ABOUT_REQUEST) {
+        (void)buf_append_str(out, text);
+        return;
+    }
+    (void)buf_append_str(out, k->before);
+    if (why->about == ERR_ABOUT_SENTENCE) {
+        (void)buf_append_str(out, text + why->at_len);
+    } else if (code == SHOAL_EVALIDATION && why->at_len > 0) {
+        print_place(out, why);
+        (void)buf_printf(out, ": %s", text + why->at_len);
+    } else {
+        (void)buf_append_str(out, text);
+    }
+    (void)buf_append_str(out, k->after);
+}
+
+enum shoal_err rest_error_print(struct buf *out, enum shoal_err code, const struct errbuf *why,
+                                double seconds)
+{
+    struct buf text;
+    struct buf place;
+    struct json_writer w;
+    buf_init(&text, 4 * ERRBUF_TEXT_MAX);
+    buf_init(&place, ERRBUF_TEXT_MAX);
+    print_text(&text, code, why);
+    if (why->about == ERR_ABOUT_SENTENCE) {
+        print_place(&place, why);
+    }
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    json_key(&w, "status");
+    json_begin_object(&w);
+    json_member_string(&w, "error", buf_slice(&text));
+    json_member_str(&w, "code", err_word(code));
+    if (place.len > 0) {
+        json_member_string(&w, "at", buf_slice(&place));
+    }
+    json_end_object(&w);
+    json_member_f64(&w, "time", seconds);
+    json_end_object(&w);
+    const enum shoal_err rc = text.failed != SHOAL_OK ? text.failed : place.failed;
+    buf_release(&place);
+    buf_release(&text);
+    return rc != SHOAL_OK ? rc : out->failed;
+}

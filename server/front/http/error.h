@@ -1,0 +1,20 @@
+/* Errors of the HTTP API: which status and which words an error becomes.
+ *
+ * The form is {"status": {"error": "<kind>: <text>", "code": "<stable word>"}, "time": 0.0}.
+ * Clients of the API look at the status and sometimes at the kind; `code` is base/err.h's word. Of
+ * a sentence that they know word by word (ERR_ABOUT_SENTENCE), the place in the request
+ * ("points[1].vector") is not a part, but stands beside it as `at`.
+ *
+ * Threads: pure functions. */
+#ifndef SHOAL_SERVER_FRONT_HTTP_ERROR_H
+#define SHOAL_SERVER_FRONT_HTTP_ERROR_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+unsigned rest_error_status(enum shoal_err code);
+/* Appends the body. Without a text in `why`, the code's own is told. */
+enum shoal_err rest_error_print(struct buf *out, enum shoal_err code, const struct errbuf *why,
+                                double seconds);
+
+#endif

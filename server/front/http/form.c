@@ -1,0 +1,234 @@
+/* The forms of the APIs: what stands around an answer, errors, and the fields that tell of limits.
+ */
+#include "server/front/http/error.h"
+#include "server/front/http/run.h"
+#include "server/front/http/trace.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+/* Values of the limits' fields. */
+#define FIELD_MAX 4096
+
+void rest_print_time(uint64_t since_1970_s, char out[REST_TIME_MAX])
+{
+    const time_t t = (time_t)since_1970_s;
+    struct tm utc;
+    out[0] = '\0';
+    if (gmtime_r(&t, &utc) != NULL) {
+        (void)strftime(out, REST_TIME_MAX, "%Y-%m-%dT%H:%M:%SZ", &utc);
+    }
+}
+
+/* --- answers -------------------------------------------------------------------------------- */
+
+void rest_form_begin(struct rest_call *call)
+{
+    json_writer_init(&call->w, call->body);
+    if (call->route->form == ROUTE_RESULT) {
+        json_begin_object(&call->w);
+        json_key(&call->w, "result");
+    }
+}
+
+void rest_form_end(struct rest_call *call, double seconds)
+{
+    struct json_writer *w = &call->w;
+    if (call->route->form == ROUTE_RESULT) {
+        assert(!w->after_key && "the handler wrote its value");
+        if (call->coverage.asked > 0) {
+            coverage_print(&call->coverage, w);
+        }
+        if (call->ignored.data != NULL) {
+            json_member_string(w, "ignored", call->ignored);
+        }
+        rest_trace_put(call);
+        json_member_str(w, "status", call->accepted ? "accepted" : "ok");
+        json_member_f64(w, "time", seconds);
+        json_end_object(w);
+    }
+    assert(w->depth == 0);
+}
+
+/* --- errors --------------------------------------------------------------------------------- */
+
+unsigned rest_form_status(enum route_form form, enum shoal_err code)
+{
+    const bool is_of_request = code == SHOAL_EVALIDATION || code == SHOAL_ETOOBIG;
+    return form == ROUTE_OPENAI && is_of_request ? 400 : rest_error_status(code);
+}
+
+/* The `type` that OpenAI's clients know for a status. */
+static const char *openai_type(unsigned status)
+{
+    switch (status) {
+    case 429: return "rate_limit_error";
+    case 401: return "authentication_error";
+    case 403: return "permission_error";
+    default: return status < 500 ? "invalid_request_error" : "server_error";
+    }
+}
+
+/* Clients that shorten a chat when it has become too long for its model look for the second. */
+static const char *openai_code(enum shoal_err code)
+{
+    switch (code) {
+    case SHOAL_ENOKEY: return "invalid_api_key";
+    case SHOAL_ETOOBIG: return "context_length_exceeded";
+    case SHOAL_ENOTFOUND: return "model_not_found";
+    case SHOAL_ELIMITED: return "rate_limit_exceeded";
+    default: return err_word(code);
+    }
+}
+
+/* The text of an unsupported feature is its name. */
+static void put_message(struct json_writer *w, enum shoal_err code, const struct errbuf *why)
+{
+    char text[ERRBUF_TEXT_MAX + 16];
+    (void)snprintf(text, sizeof(text), "%s%s", code == SHOAL_EUNSUPPORTED ? "Not supported: " : "",
+                   err_why(why, code));
+    json_member_str(w, "message", text);
+}
+
+static enum shoal_err openai_error(struct buf *out, enum shoal_err code, const struct errbuf *why)
+{
+    struct json_writer w;
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    json_key(&w, "error");
+    json_begin_object(&w);
+    put_message(&w, code, why);
+    json_member_str(&w, "type", openai_type(rest_form_status(ROUTE_OPENAI, code)));
+    json_key(&w, "param");
+    json_put_null(&w);
+    json_member_str(&w, "code", openai_code(code));
+    json_end_object(&w);
+    json_end_object(&w);
+    return out->failed;
+}
+
+enum shoal_err rest_form_error(enum route_form form, struct buf *out, enum shoal_err code,
+                               const struct errbuf *why, double seconds)
+{
+    return form == ROUTE_OPENAI ? openai_error(out, code, why)
+                                : rest_error_print(out, code, why, seconds);
+}
+
+enum shoal_err rest_form_event(enum route_form form, struct buf *out, enum shoal_err code,
+                               const struct errbuf *why)
+{
+    struct json_writer w;
+    if (form == ROUTE_OPENAI) {
+        return openai_error(out, code, why);
+    }
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    json_member_str(&w, "type", "error");
+    json_member_str(&w, "code", err_word(code));
+    put_message(&w, code, why);
+    json_end_object(&w);
+    return out->failed;
+}
+
+/* --- limits --------------------------------------------------------------------------------- */
+
+/* Adds what `print` says as a field; one that does not fit is left out. */
+static void add_field(struct http_response *res, struct arena *arena, const char *name,
+                      const struct limit_decision *told,
+                      enum shoal_err (*print)(const struct limit_decision *d, struct buf *out))
+{
+    struct buf value;
+    buf_init(&value, FIELD_MAX);
+    const char *text = print(told, &value) == SHOAL_OK && value.len > 0
+                           ? arena_strndup(arena, value.data, value.len)
+                           : NULL;
+    if (text != NULL) {
+        http_response_field(res, name, text);
+    }
+    buf_release(&value);
+}
+
+static void add_number(struct http_response *res, struct arena *arena, const char *name,
+                       uint64_t value, const char *unit)
+{
+    char text[48];
+    (void)snprintf(text, sizeof(text), "%" PRIu64 "%s", value, unit);
+    const char *kept = arena_strndup(arena, text, strlen(text));
+    if (kept != NULL) {
+        http_response_field(res, name, kept);
+    }
+}
+
+/* When a refused request may come again, or that it need not. */
+static void add_retry(struct http_response *res, struct arena *arena, enum route_form form,
+                      const struct limit_decision *d)
+{
+    if (d->retry_after_ms == LIMIT_NEVER) {
+        if (form == ROUTE_OPENAI) { /* its clients repeat whatever fails with 429 */
+            http_response_field(res, "X-Should-Retry", "false");
+        }
+        return;
+    }
+    add_number(res, arena, "Retry-After", limit_retry_after_s(d), "");
+    if (form == ROUTE_OPENAI) {
+        add_number(res, arena, "Retry-After-Ms", d->retry_after_ms, "");
+    }
+}
+
+static bool is_of_tokens(const struct limit_rule *rule)
+{
+    return rule->unit == LIMIT_GENERATED_TOKENS || rule->unit == LIMIT_PROMPT_TOKENS ||
+           rule->unit == LIMIT_EMBEDDED_TOKENS || rule->unit == LIMIT_TOKENS;
+}
+
+/* The enforced rule over requests, or over tokens, that has the least left. */
+static const struct limit_status *find_nearest(const struct limit_decision *told, bool tokens)
+{
+    const struct limit_status *nearest = NULL;
+    for (size_t i = 0; i < told->statuses_len; i++) {
+        const struct limit_status *s = &told->statuses[i];
+        const bool fits = tokens ? is_of_tokens(s->rule) : s->rule->unit == LIMIT_REQUESTS;
+        if (fits && !s->rule->dry_run && (nearest == NULL || s->remaining < nearest->remaining)) {
+            nearest = s;
+        }
+    }
+    return nearest;
+}
+
+/* As OpenAI's server tells of a limit: what it holds, what is left, and when it is full again. */
+static void add_openai_fields(struct http_response *res, struct arena *arena,
+                              const struct limit_decision *told)
+{
+    static const char *const names[2][3] = {
+        { "x-ratelimit-limit-requests", "x-ratelimit-remaining-requests",
+          "x-ratelimit-reset-requests" },
+        { "x-ratelimit-limit-tokens", "x-ratelimit-remaining-tokens", "x-ratelimit-reset-tokens" },
+    };
+    for (int i = 0; i < 2; i++) {
+        const struct limit_status *s = find_nearest(told, i == 1);
+        if (s != NULL) {
+            add_number(res, arena, names[i][0], s->rule->burst, "");
+            add_number(res, arena, names[i][1], s->remaining, "");
+            add_number(res, arena, names[i][2], s->reset_after_ms, "ms");
+        }
+    }
+}
+
+void rest_add_limit_fields(struct http_response *res, struct arena *arena, enum route_form form,
+                           const struct limit_decision *told)
+{
+    if (told == NULL) {
+        return;
+    }
+    add_field(res, arena, "RateLimit-Policy", told, limit_print_policy);
+    add_field(res, arena, "RateLimit", told, limit_print_state);
+    if (form == ROUTE_OPENAI) {
+        add_openai_fields(res, arena, told);
+    }
+    if (!told->allowed) {
+        add_retry(res, arena, form, told);
+    }
+}

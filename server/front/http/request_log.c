@@ -1,0 +1,238 @@
+#include "server/front/http/request_log.h"
+
+#include "base/disk.h"
+#include "base/json/json.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/thread.h"
+#include "server/front/http/run.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <unistd.h>
+
+/* Of a path so much is written down. */
+#define PATH_BYTES_MAX 1000u
+#define LINE_BYTES_MAX 8192u
+
+/* The number of an open file stays the same, whatever file it stands for: writers need no lock. */
+struct request_file {
+    const char *path; /* NULL: none */
+    int fd;
+    atomic_bool is_broken;
+};
+
+struct request_log {
+    struct request_log_config config;
+    struct request_file audit, requests;
+    struct mutex mutex; /* guards what follows */
+    uint64_t second;    /* of the refusals that were written last */
+    uint64_t refused;   /* in that second */
+    uint64_t left_out;  /* since a line told of them */
+};
+
+static int open_file(const char *path)
+{
+    disk_restrict(path);
+    return open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, DISK_FILE_MODE);
+}
+
+static enum shoal_err file_begin(struct request_file *f, const char *path, struct errbuf *why)
+{
+    *f = (struct request_file){ .path = path, .fd = -1 };
+    if (path == NULL) {
+        return SHOAL_OK;
+    }
+    f->fd = open_file(path);
+    return f->fd >= 0 ? SHOAL_OK : err_errno(why, errno, "%s", path);
+}
+
+static void file_reopen(struct request_file *f)
+{
+    if (f->path == NULL) {
+        return;
+    }
+    const int fd = open_file(f->path);
+    if (fd < 0 || dup3(fd, f->fd, O_CLOEXEC) < 0) {
+        struct errbuf why = { 0 };
+        const enum shoal_err rc = err_errno(&why, errno, "%s", f->path);
+        log_error("requests are logged to the same file as before", LOG_ERR(rc, &why));
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+}
+
+static void file_end(struct request_file *f)
+{
+    if (f->fd >= 0) {
+        (void)close(f->fd);
+    }
+}
+
+static void file_add(struct request_file *f, struct slice line)
+{
+    const ssize_t written = write(f->fd, line.data, line.len);
+    const bool failed = written != (ssize_t)line.len;
+    if (failed && !atomic_exchange(&f->is_broken, true)) {
+        struct errbuf why = { 0 };
+        const enum shoal_err rc = err_errno(&why, written < 0 ? errno : ENOSPC, "%s", f->path);
+        log_error("requests cannot be logged", LOG_ERR(rc, &why));
+    } else if (!failed && atomic_load_explicit(&f->is_broken, memory_order_relaxed)) {
+        atomic_store(&f->is_broken, false);
+    }
+}
+
+/* --- lines ------------------------------------------------------------------------------------ */
+
+/* A path over NNG has letters as they are, and a refused one has anything. */
+static struct slice escape_path(struct slice target, char out[3 * PATH_BYTES_MAX])
+{
+    static const char digits[] = "0123456789ABCDEF";
+    size_t len = 0;
+    for (size_t i = 0; i < target.len && i < PATH_BYTES_MAX && target.data[i] != '?'; i++) {
+        const unsigned char c = (unsigned char)target.data[i];
+        if (c > ' ' && c < 0x7f) {
+            out[len++] = (char)c;
+        } else {
+            out[len++] = '%';
+            out[len++] = digits[c >> 4];
+            out[len++] = digits[c & 15];
+        }
+    }
+    return slice_make(out, len);
+}
+
+static void put_tokens(struct json_writer *w, const struct limit_cost *used)
+{
+    static const struct {
+        enum limit_unit unit;
+        const char *name;
+    } units[] = { { LIMIT_EMBEDDED_TOKENS, "embedded_tokens" },
+                  { LIMIT_PROMPT_TOKENS, "prompt_tokens" },
+                  { LIMIT_GENERATED_TOKENS, "generated_tokens" } };
+    for (size_t i = 0; used != NULL && i < sizeof(units) / sizeof(units[0]); i++) {
+        if (used->amount[units[i].unit] > 0) {
+            json_member_u64(w, units[i].name, used->amount[units[i].unit]);
+        }
+    }
+}
+
+static void put_line(struct buf *out, const struct request_note *n, uint64_t now_s,
+                     uint64_t left_out)
+{
+    char time[REST_TIME_MAX];
+    char path[3 * PATH_BYTES_MAX];
+    struct json_writer w;
+    rest_print_time(now_s, time);
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    json_member_str(&w, "time", time);
+    json_member_str(&w, "who", n->who[0] == '\0' ? "unknown" : n->who);
+    json_member_str(&w, "from", n->from);
+    json_member_str(&w, "method", n->method);
+    json_member_string(&w, "path", escape_path(n->target, path));
+    json_member_u64(&w, "status", n->status);
+    json_member_f64(&w, "ms", (double)(n->took_ns / 1000) / 1000);
+    put_tokens(&w, n->used);
+    if (left_out > 0) {
+        json_member_u64(&w, "left_out", left_out);
+    }
+    json_end_object(&w);
+    (void)buf_append_char(out, '\n');
+}
+
+/* --- what is written -------------------------------------------------------------------------- */
+
+/* Whether there is room for a refusal, and how many had none before. */
+static bool take_room(struct request_log *l, uint64_t now_s, uint64_t *left_out)
+{
+    mutex_lock(&l->mutex);
+    if (l->second != now_s) {
+        l->second = now_s;
+        l->refused = 0;
+    }
+    const bool has_room = l->refused < REQUEST_LOG_REFUSED_MAX;
+    if (has_room) {
+        l->refused++;
+        *left_out = l->left_out;
+        l->left_out = 0;
+    } else {
+        l->left_out++;
+    }
+    mutex_unlock(&l->mutex);
+    return has_room;
+}
+
+void request_log_add(struct request_log *l, const struct request_note *note)
+{
+    if (l == NULL) {
+        return;
+    }
+    const uint64_t now_s = clock_wall_ns(l->config.clock) / 1000000000u;
+    const bool refused = note->status == 401 || note->status == 403 || note->status == 429;
+    uint64_t left_out = 0;
+    const bool audited = l->audit.path != NULL && (note->rules || refused) &&
+                         (!refused || take_room(l, now_s, &left_out));
+    const bool sampled = l->requests.path != NULL && !note->is_probe &&
+                         (l->config.every == 1 || rand_u64(l->config.rand) % l->config.every == 0);
+    if (!audited && !sampled) {
+        return;
+    }
+    struct buf line;
+    buf_init(&line, LINE_BYTES_MAX);
+    if (audited) {
+        put_line(&line, note, now_s, left_out);
+        file_add(&l->audit, buf_slice(&line));
+        buf_reset(&line);
+    }
+    if (sampled) {
+        put_line(&line, note, now_s, 0);
+        file_add(&l->requests, buf_slice(&line));
+    }
+    buf_release(&line);
+}
+
+/* --- life ------------------------------------------------------------------------------------- */
+
+enum shoal_err request_log_new(const struct request_log_config *config, struct request_log **out,
+                               struct errbuf *why)
+{
+    *out = NULL;
+    assert(config->every > 0);
+    struct request_log *l = mem_calloc(1, sizeof(*l));
+    if (l == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    l->config = *config;
+    l->requests.fd = -1;
+    mutex_init(&l->mutex);
+    enum shoal_err rc = file_begin(&l->audit, config->audit, why);
+    if (rc == SHOAL_OK) {
+        rc = file_begin(&l->requests, config->requests, why);
+    }
+    if (rc != SHOAL_OK) {
+        request_log_free(l);
+        return rc;
+    }
+    *out = l;
+    return SHOAL_OK;
+}
+
+void request_log_reopen(struct request_log *l)
+{
+    file_reopen(&l->audit);
+    file_reopen(&l->requests);
+}
+
+void request_log_free(struct request_log *l)
+{
+    if (l != NULL) {
+        file_end(&l->audit);
+        file_end(&l->requests);
+        mutex_release(&l->mutex);
+        mem_free(l);
+    }
+}

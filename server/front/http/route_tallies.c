@@ -1,0 +1,165 @@
+#include "server/front/http/route_tallies.h"
+
+#include "base/mem.h"
+#include "server/front/http/call.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+
+/* Statuses with a counter at hand; others are looked up each time. */
+static const unsigned statuses[] = { 200, 202, 400, 401, 403, 404, 405, 408,
+                                     409, 413, 422, 429, 500, 501, 503, 507 };
+#define STATUSES_LEN (sizeof(statuses) / sizeof(statuses[0]))
+
+/* What by_status does not tell. Relaxed atomics: what is read of them together may be one request
+ * apart. */
+struct tally {
+    atomic_uint_fast64_t total_us, last_s;
+};
+
+/* Metrics are made when first needed, so that /metrics tells of routes that are used. */
+struct route_stats {
+    struct tally tallies[STATUSES_LEN];
+    struct metric_counter *_Atomic by_status[STATUSES_LEN];
+    struct metric_histogram *_Atomic seconds;
+    struct metric_histogram *_Atomic stages[REST_STAGES_LEN];
+};
+
+struct route_tallies {
+    const struct route *routes;
+    size_t routes_len;
+    struct metrics *metrics;
+    const struct clock *clock;
+    struct route_stats stats[]; /* one a route, and one for what has none */
+};
+
+enum shoal_err route_tallies_new(const struct route *routes, size_t len, struct metrics *metrics,
+                                 const struct clock *clock, struct route_tallies **out)
+{
+    struct route_tallies *t = mem_calloc(1, sizeof(*t) + (len + 1) * sizeof(t->stats[0]));
+    *out = t;
+    if (t == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    t->routes = routes;
+    t->routes_len = len;
+    t->metrics = metrics;
+    t->clock = clock;
+    return SHOAL_OK;
+}
+
+void route_tallies_free(struct route_tallies *t)
+{
+    mem_free(t);
+}
+
+static struct metric_counter *make_counter(struct route_tallies *t, const struct route *route,
+                                           unsigned status)
+{
+    char text[16];
+    snprintf(text, sizeof(text), "%u", status);
+    const struct metric_label labels[] = {
+        { "method", route == NULL ? "any" : http_method_name(route->method) },
+        { "route", route == NULL ? "none" : route->pattern },
+        { "status", text },
+    };
+    const struct metric_desc desc = { .name = "shoal_rest_requests_total",
+                                      .help = "Requests of the HTTP API, by any carrier.",
+                                      .labels = labels,
+                                      .labels_len = 3 };
+    struct metric_counter *counter = NULL;
+    (void)metrics_counter(t->metrics, &desc, &counter);
+    return counter;
+}
+
+/* Of the whole request, or of a stage of its handler. */
+static struct metric_histogram *make_seconds(struct route_tallies *t, const struct route *route,
+                                             const char *stage)
+{
+    const struct metric_label labels[] = {
+        { "method", route == NULL ? "any" : http_method_name(route->method) },
+        { "route", route == NULL ? "none" : route->pattern },
+        { "stage", stage },
+    };
+    const struct metric_desc whole = { .name = "shoal_rest_request_seconds",
+                                       .help = "Time from a request's first line to its answer.",
+                                       .labels = labels,
+                                       .labels_len = 2 };
+    const struct metric_desc part = { .name = "shoal_rest_stage_seconds",
+                                      .help = "Time of a request's handler by what it was spent "
+                                              "on.",
+                                      .labels = labels,
+                                      .labels_len = 3 };
+    struct metric_histogram *seconds = NULL;
+    (void)metrics_seconds(t->metrics, stage == NULL ? &whole : &part, &seconds);
+    return seconds;
+}
+
+void route_tallies_add(struct route_tallies *t, const struct route *route, unsigned status,
+                       uint64_t took_ns)
+{
+    struct route_stats *stats =
+        &t->stats[route == NULL ? t->routes_len : (size_t)(route - t->routes)];
+    size_t i = 0;
+    while (i < STATUSES_LEN && statuses[i] != status) {
+        i++;
+    }
+    /* Two threads may both make a series: the registry gives both the same. */
+    struct metric_counter *counter = i < STATUSES_LEN ? stats->by_status[i] : NULL;
+    if (counter == NULL) {
+        counter = make_counter(t, route, status);
+        if (i < STATUSES_LEN) {
+            stats->by_status[i] = counter;
+        }
+    }
+    struct metric_histogram *seconds = stats->seconds;
+    if (seconds == NULL) {
+        seconds = make_seconds(t, route, NULL);
+        stats->seconds = seconds;
+    }
+    metric_add(counter, 1);
+    metric_observe(seconds, (double)took_ns / 1e9);
+    if (i < STATUSES_LEN) {
+        struct tally *tally = &stats->tallies[i];
+        atomic_fetch_add_explicit(&tally->total_us, took_ns / 1000, memory_order_relaxed);
+        atomic_store_explicit(&tally->last_s, clock_wall_ns(t->clock) / 1000000000u,
+                              memory_order_relaxed);
+    }
+}
+
+void route_tallies_add_stages(struct route_tallies *t, const struct route *route,
+                              const uint64_t *stage_ns)
+{
+    static const char *const names[] = { "parse", "plan", "embed", "shards", "merge", "write" };
+    struct route_stats *stats = &t->stats[route - t->routes];
+    for (size_t i = 0; i < REST_STAGES_LEN; i++) {
+        if (stage_ns[i] == 0) {
+            continue;
+        }
+        struct metric_histogram *seconds = stats->stages[i];
+        if (seconds == NULL) {
+            seconds = make_seconds(t, route, names[i]);
+            stats->stages[i] = seconds;
+        }
+        metric_observe(seconds, (double)stage_ns[i] / 1e9);
+    }
+}
+
+void route_tallies_each(const struct route_tallies *t, route_tally_fn *each, void *arg)
+{
+    for (size_t i = 0; i < t->routes_len * STATUSES_LEN; i++) {
+        const struct route_stats *stats = &t->stats[i / STATUSES_LEN];
+        const struct tally *tally = &stats->tallies[i % STATUSES_LEN];
+        const struct metric_counter *counter = stats->by_status[i % STATUSES_LEN];
+        const struct route_tally told = {
+            .route = &t->routes[i / STATUSES_LEN],
+            .status = statuses[i % STATUSES_LEN],
+            .count = metric_counter_value(counter),
+            .total_us = atomic_load_explicit(&tally->total_us, memory_order_relaxed),
+            .last_s = atomic_load_explicit(&tally->last_s, memory_order_relaxed),
+        };
+        if (told.count > 0) {
+            each(arg, &told);
+        }
+    }
+}

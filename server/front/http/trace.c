@@ -1,0 +1,59 @@
+#include "server/front/http/trace.h"
+
+#include "server/rag/retrieve/passages.h"
+
+/* Of one search: 256 shards have less. */
+#define TRACE_BYTES_MAX (1u << 20)
+
+struct rest_trace {
+    struct slice json;
+    struct rest_trace *next;
+};
+
+enum shoal_err rest_trace_add(struct rest_call *call, const struct query_answer *answer)
+{
+    struct buf text;
+    struct json_writer w;
+    const struct passages timings = { .coverage = answer->coverage,
+                                      .shards = answer->shards,
+                                      .search_ns = answer->search_ns,
+                                      .merge_ns = answer->merge_ns,
+                                      .fetch_ns = answer->fetch_ns };
+    if (!call->args.trace) {
+        return SHOAL_OK;
+    }
+    buf_init(&text, TRACE_BYTES_MAX);
+    json_writer_init(&w, &text);
+    json_begin_object(&w);
+    passages_print_timings(&w, &timings);
+    json_end_object(&w);
+    struct rest_trace *t = arena_alloc(call->arena, sizeof(*t));
+    const char *copy = text.failed == SHOAL_OK ? arena_strndup(call->arena, text.data, text.len)
+                                               : NULL;
+    const size_t len = text.len;
+    buf_release(&text);
+    if (t == NULL || copy == NULL) {
+        return err_set(&call->why, SHOAL_ENOMEM, "out of memory for the trace of a search");
+    }
+    *t = (struct rest_trace){ .json = slice_make(copy, len) };
+    if (call->last_trace == NULL) {
+        call->traces = t;
+    } else {
+        call->last_trace->next = t;
+    }
+    call->last_trace = t;
+    return SHOAL_OK;
+}
+
+void rest_trace_put(struct rest_call *call)
+{
+    if (call->traces == NULL) {
+        return;
+    }
+    json_key(&call->w, "trace");
+    json_begin_array(&call->w);
+    for (const struct rest_trace *t = call->traces; t != NULL; t = t->next) {
+        json_put_raw(&call->w, t->json);
+    }
+    json_end_array(&call->w);
+}

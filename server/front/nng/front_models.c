@@ -1,0 +1,134 @@
+#include "server/front/nng/front_models.h"
+
+#include "base/json/json.h"
+#include "base/mem.h"
+
+#include <string.h>
+
+#define PIECE_MAX (1u << 20)
+
+enum shoal_err front_models_embed(struct generators *own, const struct frame *f,
+                                  uint64_t deadline_ns, struct arena *arena, struct buf *reply,
+                                  struct errbuf *why)
+{
+    struct wire_embed msg;
+    struct wire_embed_reply out = { .dim = 0 };
+    enum shoal_err rc = wire_decode_embed(f, arena, &msg, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    out.texts_len = msg.texts_len;
+    const struct generator_wait wait = { deadline_ns, msg.flow };
+    rc = generators_embed(own, msg.model, msg.texts, msg.texts_len, wait, arena, &out.vectors,
+                          &out.dim, &out.tokens, why);
+    return rc == SHOAL_OK ? wire_reply_embed_reply(reply, f->kind, f->trace_id, &out) : rc;
+}
+
+/* --- generating ------------------------------------------------------------------------------- */
+
+struct passing {
+    struct pool_job job;
+    struct generators *own;
+    struct stream *stream;
+    uint64_t deadline_ns;
+    size_t len;
+    char json[];
+};
+
+static bool push(struct stream *stream, const struct buf *json)
+{
+    return json->failed == SHOAL_OK && stream_push(stream, buf_slice(json));
+}
+
+static bool on_piece(void *arg, struct slice text)
+{
+    const struct passing *p = arg;
+    struct buf json;
+    struct json_writer w;
+    buf_init(&json, PIECE_MAX);
+    json_writer_init(&w, &json);
+    json_begin_object(&w);
+    json_member_string(&w, "text", text);
+    json_end_object(&w);
+    const bool going = push(p->stream, &json);
+    buf_release(&json);
+    return going;
+}
+
+static bool is_gone(void *arg)
+{
+    const struct passing *p = arg;
+    return stream_is_canceled(p->stream);
+}
+
+static void tell_end(const struct passing *p, const struct generate_stats *stats, enum shoal_err rc,
+                     const struct errbuf *why)
+{
+    struct buf json;
+    struct json_writer w;
+    buf_init(&json, PIECE_MAX);
+    json_writer_init(&w, &json);
+    json_begin_object(&w);
+    json_member_str(&w, "finish", rc == SHOAL_OK ? stats->finish : "failed");
+    json_member_u64(&w, "prompt_tokens", stats->prompt_tokens);
+    json_member_u64(&w, "generated_tokens", stats->generated_tokens);
+    if (rc != SHOAL_OK) {
+        json_member_u64(&w, "code", (uint64_t)rc);
+        json_member_str(&w, "error", err_why(why, rc));
+    }
+    json_end_object(&w);
+    (void)push(p->stream, &json); /* a cancelled stream hears nothing more */
+    buf_release(&json);
+}
+
+static void run(void *arg)
+{
+    struct passing *p = arg;
+    struct json_doc *doc = NULL;
+    struct json_value model;
+    struct generate_stats stats = { 0 };
+    struct errbuf why = { 0 };
+    const struct generate_listener listener = { .piece = on_piece, .is_gone = is_gone, .arg = p };
+    struct generate_request request = { .json = slice_make(p->json, p->len),
+                                        .deadline_ns = p->deadline_ns };
+    enum shoal_err rc = json_parse(request.json, &doc, &why);
+    if (rc == SHOAL_OK) {
+        if (json_get(json_root(doc), "model", &model)) {
+            (void)json_string(model, &request.model);
+        }
+        rc = generators_generate(p->own, &request, &listener, &stats, &why);
+    }
+    tell_end(p, &stats, rc, &why);
+    stream_finish(p->stream);
+    json_free(doc);
+    mem_free(p);
+}
+
+enum shoal_err front_models_generate(struct generators *own, struct slice json,
+                                     struct generator_wait wait, struct streams *streams,
+                                     struct pool *pool, uint64_t *id, struct errbuf *why)
+{
+    struct passing *p = mem_alloc(sizeof(*p) + json.len);
+    if (p == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *p = (struct passing){ .job = { .turn.flow = wait.flow, .run = run, .arg = p },
+                           .own = own,
+                           .deadline_ns = wait.deadline_ns,
+                           .len = json.len };
+    memcpy(p->json, json.data, json.len);
+    enum shoal_err rc = json.len > 2 ? stream_open(streams, &p->stream, id)
+                                     : err_set(why, SHOAL_EPROTO, "generate: no request");
+    if (rc != SHOAL_OK) {
+        mem_free(p);
+        return rc;
+    }
+    rc = pool_submit(pool, &p->job);
+    if (rc != SHOAL_OK) {
+        (void)streams_cancel(streams, *id);
+        stream_finish(p->stream);
+        mem_free(p);
+        return err_set(why, rc, "too many answers are under way; repeat later");
+    }
+    return SHOAL_OK;
+}

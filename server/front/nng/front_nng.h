@@ -1,0 +1,99 @@
+/* NNG front: takes frames from clients, other processes and generators, and hands each to whom it
+ * is for. A search is answered by the thread that brought it, while the transport can spare one:
+ * waking another costs as much as a small search. All else is queued for pools of the front's own;
+ * tenants take turns there, and when a queue is full the answer is SHOAL_EBUSY at once.
+ *
+ * Where the processes of the cluster have a secret (transport_nng_set_secret), others can ask for
+ * the last three alone, and need a key as over HTTP.
+ *
+ * Its address is known before the parts it hands frames to are open, because a node tells the
+ * catalog where it can be reached; until front_nng_serve() the answer is SHOAL_EUNAVAILABLE.
+ *
+ *     SHARD_*, "shard.*"        the node
+ *     "catalog.*"               the directory
+ *     "generator.*"             the generators' list
+ *     "limits.*"                the courier
+ *     EMBED, "read", "rank",    the generators of this gateway, for another one (front_models.h)
+ *     "generate"
+ *     UPSERT, SEARCH            collections, through the gateway
+ *     CALL "METHOD /path"       any route of the HTTP API
+ *     STREAM_*                  answers that come in pieces
+ *
+ * Threads: open and close from one thread. */
+#ifndef SHOAL_SERVER_FRONT_NNG_FRONT_NNG_H
+#define SHOAL_SERVER_FRONT_NNG_FRONT_NNG_H
+
+#include "base/err.h"
+#include "server/auth/caller.h"
+#include "server/engine.h"
+#include "server/limits/courier.h"
+#include "server/models/generators.h"
+#include "wire/session.h"
+#include "wire/streams.h"
+#include "wire/transport.h"
+
+struct front_nng;
+
+struct front_nng_config {
+    struct transport *transport; /* outlives the front */
+    const char *url;             /* to listen on; borrowed during the call */
+    unsigned threads_len;        /* of each pool */
+    size_t queue_len_max;        /* of each pool */
+    const struct clock *clock;
+};
+
+/* Whom frames are for. All outlive the front. */
+struct front_nng_parts {
+    struct engine *engine;
+    struct generators *generators; /* NULL: generators cannot register here */
+    const char *name;              /* of this process, and where others reach it; with generators */
+    const char *url;
+    struct streams *streams;
+    /* Serves "METHOD /path" calls, streams included; NULL: not offered. */
+    const struct front_routes *routes;
+    struct courier *courier; /* NULL: this process owns no limits */
+};
+
+struct front_request {
+    struct slice method, path, body;
+    struct slice credential; /* an access key; may be empty */
+    bool is_stranger;        /* false: who asks without a key is trusted */
+    struct session *session; /* goes on with what the request sees and writes; NULL: none */
+};
+
+/* A request that came as a message of its own, for the log of requests. */
+struct front_note {
+    const char *who; /* as a caller's name */
+    const char *method;
+    struct slice path; /* of the route that does the same */
+    enum shoal_err rc;
+    uint64_t took_ns;
+};
+
+/* How calls by route reach the HTTP API's handlers without HTTP. */
+struct front_routes {
+    /* Appends the JSON answer. A failure's text goes to `why`. */
+    enum shoal_err (*call)(void *arg, const struct front_request *request, uint64_t deadline_ns,
+                           struct buf *json, struct errbuf *why);
+    /* Starts an answer that comes in pieces; pushes them to the stream from a thread of its own
+     * and finishes it. On failure the stream stays the caller's. */
+    enum shoal_err (*open)(void *arg, const struct front_request *request, struct stream *stream,
+                           struct errbuf *why);
+    /* As caller_identify. */
+    enum shoal_err (*identify)(void *arg, struct slice credential, struct arena *arena,
+                               struct caller *out, struct errbuf *why);
+    /* NULL: nobody wants to know. */
+    void (*note)(void *arg, const struct front_note *note);
+    void *arg;
+};
+
+SHOAL_MUST_CHECK enum shoal_err front_nng_open(const struct front_nng_config *config,
+                                               struct front_nng **out, struct errbuf *why);
+/* The address it listens on, with the real port. */
+const char *front_nng_url(const struct front_nng *f);
+/* From now on frames are handed on. Once. */
+void front_nng_serve(struct front_nng *f, const struct front_nng_parts *parts);
+/* Answers what it has accepted, then frees. NULL is fine. */
+void front_nng_close(struct front_nng *f);
+
+#endif

@@ -1,0 +1,13 @@
+/* The handlers of the routes of OpenAI's API. */
+#ifndef SHOAL_SERVER_FRONT_OPENAI_HANDLERS_H
+#define SHOAL_SERVER_FRONT_OPENAI_HANDLERS_H
+
+#include "server/front/http/route.h"
+
+/* openai.c, embeddings.c */
+route_fn rest_chat;
+route_fn rest_embeddings;
+route_fn rest_get_models;
+route_fn rest_get_model;
+
+#endif

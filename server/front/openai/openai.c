@@ -1,0 +1,106 @@
+/* POST /v1/chat/completions: a chat is answered by a language model, or from the documents of a
+ * collection, whose name stands in the place of the model's then. */
+#include "server/front/openai/openai.h"
+
+#include "server/front/openai/chat_answer.h"
+#include "server/front/openai/handlers.h"
+#include "server/models/metered.h"
+#include "slm/generator.h"
+
+static bool on_piece(void *arg, struct slice text)
+{
+    return chat_answer_add(arg, text);
+}
+
+static bool is_gone(void *arg)
+{
+    return chat_answer_is_unwanted(arg);
+}
+
+static void print_request(struct rest_call *call, const struct chat_request *r, struct buf *out)
+{
+    struct json_writer w;
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    json_member_raw(&w, "messages", r->messages);
+    if (r->stops.len > 0) {
+        json_member_raw(&w, "stop", r->stops);
+    }
+    json_member_u64(&w, "max_tokens", r->max_tokens);
+    if (r->has_temperature) {
+        json_member_f32(&w, "temperature", r->temperature);
+    }
+    if (r->has_temperature || r->has_top_p) {
+        json_member_f32(&w, "top_p", r->top_p);
+    }
+    if (r->top_k > 0) {
+        json_member_u64(&w, "top_k", r->top_k);
+    }
+    json_member_u64(&w, "seed",
+                    r->has_seed ? r->seed : rand_below(gateway_rand(call->gateway), UINT32_MAX));
+    json_end_object(&w);
+}
+
+static enum shoal_err generate(struct chat_answer *a, struct generate_stats *stats)
+{
+    struct rest_call *call = a->call;
+    struct buf json;
+    buf_init(&json, 4 * GENERATOR_PROMPT_BYTES_MAX);
+    print_request(call, a->request, &json);
+    enum shoal_err rc = json.failed;
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    const struct generate_request request = { .model = slice_from_str(a->model),
+                                              .json = buf_slice(&json),
+                                              .deadline_ns = call->ctx.deadline_ns };
+    const struct generate_listener l = { .piece = on_piece, .is_gone = is_gone, .arg = a };
+    rc = metered_generate(gateway_generators(call->gateway), &call->ctx, &request, &l, stats,
+                          &call->why);
+done:
+    buf_release(&json);
+    return rc;
+}
+
+static enum shoal_err answer_by_model(struct rest_call *call, struct chat_request *request,
+                                      const struct generator_model *model)
+{
+    struct chat_answer a;
+    struct generate_stats stats = { 0 };
+    enum shoal_err rc = rest_reserve_tokens(call, request->max_tokens, &request->max_tokens);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    chat_answer_init(&a, call, request, model->name);
+    rc = generate(&a, &stats);
+    rest_settle_tokens(call, stats.generated_tokens);
+    const struct chat_end end = { .finish = stats.finish,
+                                  .prompt_tokens = stats.prompt_tokens,
+                                  .generated_tokens = stats.generated_tokens };
+    rc = chat_answer_end(&a, rc, &end);
+    chat_answer_release(&a);
+    return rc;
+}
+
+enum shoal_err rest_chat(struct rest_call *call)
+{
+    struct json_value body;
+    struct chat_request request;
+    struct generator_model model;
+    enum shoal_err rc = rest_body(call, &body);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = chat_parse(body, call->arena, &request, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = openai_find_model(call, MODEL_GENERATOR, request.model, &model);
+    if (rc == SHOAL_OK) {
+        return answer_by_model(call, &request, &model);
+    }
+    const bool named = request.model.len > 0 &&
+                       rest_collection_named(call, request.model, &call->collection, NULL) ==
+                           SHOAL_OK;
+    return named ? openai_answer_from_documents(call, &request) : rc;
+}

@@ -1,0 +1,359 @@
+/* Routes of collections. */
+#include "base/clock.h"
+#include "server/catalog/refusals.h"
+#include "server/front/http/run.h"
+#include "server/front/qdrant/handlers.h"
+#include "server/front/qdrant/points.h"
+#include "server/front/qdrant/settings.h"
+#include "server/front/qdrant/status.h"
+
+#include <math.h>
+
+/* What a collection's state waits for shards that do not answer: a shard that is away is itself the
+ * news, and clients give a request 5 s unless they are told otherwise. */
+#define INFO_WAIT_NS UINT64_C(3000000000)
+
+/* --- names ---------------------------------------------------------------------------------- */
+
+enum shoal_err rest_list_collections(struct rest_call *call)
+{
+    struct json_writer *w = &call->w;
+    struct catalog_map *map = gateway_map(call->gateway);
+    json_begin_object(w);
+    json_key(w, "collections");
+    json_begin_array(w);
+    for (size_t i = 0; i < map->collections_len; i++) {
+        if (catalog_is_pending(map->collections[i]) ||
+            !caller_covers(call->caller, slice_from_str(map->collections[i]->name))) {
+            continue;
+        }
+        json_begin_object(w);
+        json_member_str(w, "name", map->collections[i]->name);
+        json_end_object(w);
+    }
+    json_end_array(w);
+    json_end_object(w);
+    catalog_map_unref(map);
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_collection_exists(struct rest_call *call)
+{
+    struct catalog_map *map = gateway_map(call->gateway);
+    bool exists = catalog_map_resolve(map, rest_param(call, 0)) != NULL;
+    catalog_map_unref(map);
+    json_begin_object(&call->w);
+    json_member_bool(&call->w, "exists", exists);
+    json_end_object(&call->w);
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_create_collection(struct rest_call *call)
+{
+    struct json_value body;
+    struct collection_settings settings;
+    enum shoal_err rc = rest_body(call, &body);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_settings_read(body, call->arena, &settings, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = gateway_create_collection(call->gateway, rest_param(call, 0), &settings,
+                                   call->ctx.deadline_ns, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_put_bool(&call->w, true);
+    return SHOAL_OK;
+}
+
+struct settings_patch {
+    struct json_value body;
+    bool of_vectors; /* every shard has to know of it: a distance, or a datatype */
+};
+
+static bool changes_vectors(const struct collection_settings *changes)
+{
+    for (size_t i = 0; i < changes->vectors.len; i++) {
+        const struct vector_settings *v = changes->vectors.list[i].settings;
+        if (json_record_has(v, offsetof(struct vector_settings, distance)) ||
+            json_record_has(v, offsetof(struct vector_settings, element))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A collection_change_fn. */
+static enum shoal_err apply_change(void *arg, struct collection_settings *s, struct arena *arena,
+                                   struct errbuf *why)
+{
+    struct settings_patch *change = arg;
+    struct collection_settings changes;
+    const enum shoal_err rc = rest_settings_read_changes(change->body, s, arena, &changes, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    change->of_vectors = changes_vectors(&changes);
+    return settings_change(s, &changes, arena, why);
+}
+
+enum shoal_err rest_update_collection(struct rest_call *call)
+{
+    struct settings_patch change = { .of_vectors = false };
+    enum shoal_err rc = rest_body_or_empty(call, &change.body);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = gateway_change_collection(call->gateway, rest_param(call, 0), apply_change, &change,
+                                   call->ctx.deadline_ns, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (change.of_vectors) {
+        rc = rest_tell_vectors(call, SHARD_IN_TIME, &(struct query_written){ 0 });
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    json_put_bool(&call->w, true);
+    return SHOAL_OK;
+}
+
+/* One that is not there is no error: the answer is false. */
+enum shoal_err rest_delete_collection(struct rest_call *call)
+{
+    enum shoal_err rc = gateway_delete_collection(call->gateway, rest_param(call, 0),
+                                                  call->ctx.deadline_ns, &call->why);
+    if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
+        return rc;
+    }
+    json_put_bool(&call->w, rc == SHOAL_OK);
+    return SHOAL_OK;
+}
+
+/* --- maintenance ------------------------------------------------------------------------------ */
+
+static enum shoal_err maintain(struct rest_call *call, enum query_maintenance what)
+{
+    enum shoal_err rc = rest_collection(call, &call->collection);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = query_maintain(call->collection, &call->ctx, what, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_put_bool(&call->w, true);
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_optimize_collection(struct rest_call *call)
+{
+    return maintain(call, QUERY_OPTIMIZE);
+}
+
+enum shoal_err rest_verify_collection(struct rest_call *call)
+{
+    return maintain(call, QUERY_VERIFY);
+}
+
+/* --- info ----------------------------------------------------------------------------------- */
+
+const char *rest_status_name(enum shard_status status)
+{
+    switch (status) {
+    case SHARD_GREEN: return "green";
+    case SHARD_YELLOW: return "yellow";
+    case SHARD_GREY: return "grey";
+    case SHARD_RED: break;
+    }
+    return "red";
+}
+
+/* How many vectors are searched by which index; and where the index was chosen by trial, what a
+ * search of a sample took either way. */
+static void put_indexes(struct json_writer *w, const struct shard_indexes *all)
+{
+    json_key(w, "vectors_by_index");
+    json_begin_object(w);
+    json_member_u64(w, "hnsw", all->graph_vectors);
+    json_member_u64(w, "ivf_flat", all->lists_vectors);
+    json_member_u64(w, "flat", all->scanned_vectors);
+    json_end_object(w);
+    json_key(w, "index_trial");
+    if (all->tried_vectors == 0) {
+        json_put_null(w);
+        return;
+    }
+    const double per_us = (double)all->tried_vectors * 1e3;
+    json_begin_object(w);
+    json_member_f64(w, "hnsw_us", round((double)all->tried_graph_ns / per_us * 10) / 10);
+    json_member_f64(w, "ivf_flat_us", round((double)all->tried_lists_ns / per_us * 10) / 10);
+    json_end_object(w);
+}
+
+/* Beyond Qdrant's fields: what the builders have to do, and what the shards hold. */
+static void put_pending(struct json_writer *w, const struct shard_info *info)
+{
+    const struct {
+        const char *key;
+        uint64_t value;
+    } numbers[] = {
+        { "pending_rows", info->pending_rows },
+        { "pending_segments", info->pending_segments },
+        { "pending_indexes", info->pending_indexes },
+        { "growing_rows", info->growing_rows },
+        { "dead_rows", info->dead_rows },
+        { "disk_bytes", info->disk_bytes },
+        { "writes_held_back_ms", info->paced_ms },
+    };
+    json_key(w, "shoal");
+    json_begin_object(w);
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+        json_member_u64(w, numbers[i].key, numbers[i].value);
+    }
+    put_indexes(w, &info->indexes);
+    json_end_object(w);
+}
+
+void rest_put_optimizer_status(struct json_writer *w, const char *trouble)
+{
+    if (trouble[0] == '\0') {
+        json_put_str(w, "ok");
+        return;
+    }
+    json_begin_object(w);
+    json_member_str(w, "error", trouble);
+    json_end_object(w);
+}
+
+static void put_state(struct json_writer *w, const struct shard_info *info)
+{
+    json_member_str(w, "status", rest_status_name(info->status));
+    json_key(w, "optimizer_status");
+    rest_put_optimizer_status(w, info->trouble);
+    json_member_u64(w, "points_count", info->points);
+    json_member_u64(w, "indexed_vectors_count", info->indexed);
+    json_member_u64(w, "segments_count", info->segments);
+    json_key(w, "update_queue");
+    json_begin_object(w);
+    json_member_u64(w, "length", info->pending_ops);
+    json_end_object(w);
+}
+
+/* "params" only where the definition came as an object. */
+static void put_fields(struct json_writer *w, const struct query_info *info)
+{
+    json_begin_object(w);
+    for (size_t i = 0; i < info->fields_len; i++) {
+        const struct shard_field *f = &info->fields[i];
+        json_key_slice(w, f->name);
+        json_begin_object(w);
+        json_member_str(w, "data_type", f->type);
+        if (f->schema.len > 0 && f->schema.data[0] == '{') {
+            json_member_raw(w, "params", f->schema);
+        }
+        json_member_u64(w, "points", f->points);
+        json_end_object(w);
+    }
+    json_end_object(w);
+}
+
+static void put_warnings(struct json_writer *w, const struct warning *warning)
+{
+    if (warning->text[0] == '\0') {
+        return;
+    }
+    json_key(w, "warnings");
+    json_begin_array(w);
+    json_begin_object(w);
+    json_member_str(w, "message", warning->text);
+    json_end_object(w);
+    json_end_array(w);
+}
+
+static void put_info(struct json_writer *w, const struct query_info *info,
+                     const struct collection_settings *settings, const struct warning *warning)
+{
+    json_begin_object(w);
+    put_state(w, &info->sum);
+    put_warnings(w, warning);
+    put_pending(w, &info->sum);
+    json_key(w, "config");
+    rest_put_config(w, settings);
+    json_key(w, "payload_schema");
+    put_fields(w, info);
+    json_end_object(w);
+}
+
+/* And how many replicas each shard has. */
+static enum shoal_err read_settings(struct rest_call *call, struct collection_settings *out,
+                                    size_t *replicas)
+{
+    struct catalog_map *map = gateway_map(call->gateway);
+    struct slice name = rest_param(call, 0);
+    const struct catalog_collection *c = catalog_map_resolve(map, name);
+    enum shoal_err rc = c == NULL ? refuse_no_collection(&call->why, name)
+                                  : rest_settings_of(c, call->arena, out, &call->why);
+    *replicas = c == NULL ? 0 : c->shards[0].replicas_len;
+    catalog_map_unref(map);
+    return rc;
+}
+
+/* A tenant is told of its own points: how many others have shows nowhere. */
+static enum shoal_err hide_others(struct rest_call *call, struct query_info *info)
+{
+    struct collection *own = NULL;
+    uint64_t points = 0;
+    enum shoal_err rc = rest_collection(call, &own);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = query_count(own, &call->ctx, NULL, &points, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    info->sum =
+        (struct shard_info){ .status = info->sum.status, .points = points, .indexed = points };
+    for (size_t i = 0; i < info->fields_len; i++) {
+        info->fields[i].points = 0;
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_get_collection(struct rest_call *call)
+{
+    struct query_info info;
+    struct collection_settings settings;
+    struct warning warning;
+    size_t replicas = 0;
+    enum shoal_err rc = read_settings(call, &settings, &replicas);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_settings_warn(&settings, replicas, call->arena, &warning);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    uint64_t deadline_ns = clock_mono_ns(call->ctx.clock) + INFO_WAIT_NS;
+    if (deadline_ns > call->ctx.deadline_ns) {
+        deadline_ns = call->ctx.deadline_ns;
+    }
+    rc = gateway_collection_info(call->gateway, rest_param(call, 0), deadline_ns, call->arena,
+                                 &info, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (caller_shares(call->caller, rest_param(call, 0))) {
+        rc = hide_others(call, &info);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    put_info(&call->w, &info, &settings, &warning);
+    call->coverage = info.coverage;
+    return SHOAL_OK;
+}

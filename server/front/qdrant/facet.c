@@ -1,0 +1,61 @@
+/* The route of facets: the most frequent values of a field. */
+#include "server/collection/strict_hold.h"
+#include "server/front/qdrant/handlers.h"
+#include "server/front/qdrant/points.h"
+#include "server/front/qdrant/take.h"
+
+struct facet_body {
+    struct query_facet q; /* first: its keys are taken by their place in it */
+    bool exact;           /* asked for; it always is */
+};
+
+static void put_facets(struct json_writer *w, const struct query_facets *facets)
+{
+    json_begin_object(w);
+    json_key(w, "hits");
+    json_begin_array(w);
+    for (size_t i = 0; i < facets->len; i++) {
+        json_begin_object(w);
+        json_key(w, "value");
+        scalar_put(w, &facets->hits[i].value);
+        json_member_u64(w, "count", facets->hits[i].count);
+        json_end_object(w);
+    }
+    json_end_array(w);
+    json_end_object(w);
+}
+
+enum shoal_err rest_facet(struct rest_call *call)
+{
+    static const struct json_key keys[] = {
+        { REST_TO_PATH("key", struct query_facet, key), .required = true },
+        { REST_TO_LIMIT("limit", struct query_facet, limit) },
+        { REST_TO_FILTER("filter", struct query_facet, filter) },
+        { JSON_TO_BOOL("exact", struct facet_body, exact) },
+        { REST_SHARD_KEY },
+    };
+    struct rest_points points;
+    struct facet_body body = { .q = { .limit = REST_LIMIT_DEFAULT } };
+    struct query_facets facets;
+    enum shoal_err rc = rest_points_begin(call, &points);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = JSON_READ(&points.reader, points.body, keys, &body);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct strict_read read = {
+        .limit = body.q.limit, .exact = body.exact, .filter = body.q.filter, .cost = 1
+    };
+    rc = strict_hold_read(rest_strict(call), &read);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = query_facet(points.collection, &call->ctx, &body.q, &facets, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    put_facets(&call->w, &facets);
+    return SHOAL_OK;
+}

@@ -1,0 +1,108 @@
+/* Routes of hits by groups: points/query/groups, and the older points/search/groups and
+ * points/recommend/groups. */
+#include "query/groups.h"
+#include "server/collection/strict_hold.h"
+#include "server/front/qdrant/embed.h"
+#include "server/front/qdrant/handlers.h"
+#include "server/front/qdrant/points.h"
+
+static enum shoal_err put_group(struct rest_call *call, const struct collection *c,
+                                const struct query_group *group, const struct rest_groups *g)
+{
+    struct json_writer *w = &call->w;
+    json_begin_object(w);
+    json_key(w, "hits");
+    json_begin_array(w);
+    for (size_t i = 0; i < group->len; i++) {
+        const enum shoal_err rc = rest_put_hit(call, c, group->hits[i], &g->query.payload);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    json_end_array(w);
+    json_key(w, "id");
+    scalar_put(w, &group->id);
+    if (group->found != NULL) {
+        json_key(w, "lookup");
+        const enum shoal_err rc = rest_put_record(call, g->lookup, group->found, NULL,
+                                                  &g->lookup_payload);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    json_end_object(w);
+    return SHOAL_OK;
+}
+
+static enum shoal_err answer(struct rest_call *call, const struct collection *c,
+                             const struct rest_groups *g)
+{
+    const struct query_groups q = {
+        .plan = g->query.plan,
+        .key = g->key,
+        .size = g->size,
+        .lookup = g->lookup,
+        .lookup_what = rest_points_fetch(&g->lookup_payload, g->lookup_spaces),
+    };
+    struct json_writer *w = &call->w;
+    struct query_grouped found;
+    enum shoal_err rc = query_group(c, &call->ctx, &q, &found, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    call->coverage = found.coverage;
+    json_begin_object(w);
+    json_key(w, "groups");
+    json_begin_array(w);
+    for (size_t i = 0; i < found.len; i++) {
+        rc = put_group(call, c, &found.groups[i], g);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    json_end_array(w);
+    json_end_object(w);
+    return SHOAL_OK;
+}
+
+static enum shoal_err run(struct rest_call *call, rest_parse_groups_fn *parse)
+{
+    struct rest_points points;
+    struct rest_groups g;
+    enum shoal_err rc = rest_points_begin(call, &points);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = parse(&points.reader, points.body, &g);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_embed_here(call, &points.documents);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = strict_hold_groups(rest_strict(call), &g.query.plan.root, g.key, g.size);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_embed(call, &points.documents);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return answer(call, points.collection, &g);
+}
+
+enum shoal_err rest_query_groups(struct rest_call *call)
+{
+    return run(call, rest_parse_query_groups);
+}
+
+enum shoal_err rest_search_groups(struct rest_call *call)
+{
+    return run(call, rest_parse_search_groups);
+}
+
+enum shoal_err rest_recommend_groups(struct rest_call *call)
+{
+    return run(call, rest_parse_recommend_groups);
+}

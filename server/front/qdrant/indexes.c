@@ -1,0 +1,78 @@
+/* Routes of payload indexes. The field and its definition are checked by every shard alike
+ * (shard/field/field.h), before anything is written. */
+#include "server/collection/strict_hold.h"
+#include "server/front/qdrant/handlers.h"
+#include "server/front/qdrant/points.h"
+#include "server/front/qdrant/take.h"
+#include "shard/field/field.h"
+
+/* Definitions are at most FIELD_SCHEMA_MAX long; the shards say so. */
+#define BODY_MAX (4u * FIELD_SCHEMA_MAX)
+
+struct index_body {
+    struct slice name;
+    bool has_schema;
+    struct json_value schema;
+};
+
+static enum shoal_err take_schema(struct json_reader *r, struct json_value v, void *out)
+{
+    struct index_body *b = out;
+    (void)r;
+    b->schema = v;
+    b->has_schema = true;
+    return SHOAL_OK;
+}
+
+static const struct json_key keys[] = {
+    { JSON_TO_TEXT("field_name", struct index_body, name), .required = true },
+    { JSON_BY("field_schema", take_schema), .required = true },
+    { JSON_BY("field_type", take_schema), .alias = true },
+};
+
+/* The operation on all shards. */
+static enum shoal_err write_index(struct rest_call *call, enum op_kind kind,
+                                  const struct index_body *b)
+{
+    struct buf text;
+    struct json_writer w;
+    buf_init(&text, BODY_MAX);
+    json_writer_init(&w, &text);
+    json_begin_object(&w);
+    json_member_string(&w, "field_name", b->name);
+    if (b->has_schema) {
+        json_member_value(&w, "field_schema", b->schema);
+    }
+    json_end_object(&w);
+    enum shoal_err rc = text.failed;
+    if (rc == SHOAL_OK) {
+        rc = rest_write_payload(call, kind, buf_slice(&text));
+    }
+    buf_release(&text);
+    return rc;
+}
+
+enum shoal_err rest_create_index(struct rest_call *call)
+{
+    struct rest_points points;
+    struct index_body b = { .has_schema = false };
+    enum shoal_err rc = rest_points_begin(call, &points);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = JSON_READ(&points.reader, points.body, keys, &b);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = strict_hold_index(rest_strict(call), b.name);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return write_index(call, OP_CREATE_INDEX, &b);
+}
+
+enum shoal_err rest_delete_index(struct rest_call *call)
+{
+    const struct index_body b = { .name = rest_param(call, 1) };
+    return write_index(call, OP_DELETE_INDEX, &b);
+}

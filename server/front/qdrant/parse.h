@@ -1,0 +1,199 @@
+/* From JSON to structs: bodies of the HTTP API.
+ *
+ * Every parser checks all there is to check without asking a shard, copies what it keeps into the
+ * arena, and says on failure where the trouble is ("points[3]: id: ..."):
+ *     SHOAL_EPARSE       the JSON does not have the form
+ *     SHOAL_EINVAL       the form is right, the content does not fit the collection
+ *     SHOAL_EVALIDATION  a number is out of its range, a vector is not fit to be stored
+ *     SHOAL_EUNSUPPORTED something of the API that is not built; the text names it
+ *     SHOAL_ETOOBIG      more points than one request may carry
+ *     SHOAL_ENOMEM       the arena is full
+ * A key that is not known is refused, so that nothing a client says is lost without a word; a null
+ * counts as not given, since clients send nulls for everything they do not use.
+ *
+ * Threads: pure functions. */
+#ifndef SHOAL_SERVER_FRONT_QDRANT_PARSE_H
+#define SHOAL_SERVER_FRONT_QDRANT_PARSE_H
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "base/json/json_read.h"
+#include "base/point/order_value.h"
+#include "base/point/point_id.h"
+#include "query/plan/plan.h"
+#include "server/front/qdrant/select.h"
+#include "shard/state/op.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Searches in one batch, operations in one batch. */
+#define REST_BATCH_MAX 16384
+#define REST_LIMIT_DEFAULT 10
+
+/* A text that is to become a vector by a model, when the body is understood (embed.h). */
+struct rest_document {
+    struct slice text;
+    struct slice model;
+    uint32_t space; /* number */
+    float *row;     /* room for its vector */
+    struct rest_document *next;
+};
+
+struct rest_documents {
+    struct rest_document *first, *last;
+    size_t len;
+};
+
+/* Finds another collection by its name, and keeps it until the request has ended.
+ * SHOAL_ENOTFOUND. */
+typedef enum shoal_err rest_lookup_fn(void *arg, struct slice name, const struct collection **out,
+                                      struct errbuf *why);
+
+/* What a body is understood by: the context of its reader. */
+struct rest_scope {
+    const struct schema *schema;         /* the collection's */
+    const struct collection *collection; /* whose keys "shard_key" may name; NULL: none */
+    struct rest_documents *documents;    /* gets those of the body; NULL: refuses them */
+    rest_lookup_fn *lookup;              /* NULL: there are no other collections */
+    void *lookup_arg;
+};
+
+static inline const struct rest_scope *rest_scope(const struct json_reader *r)
+{
+    return r->context;
+}
+
+/* The part of the scope's collection that "shard_key" of a body chooses; all of it without one. It
+ * lives in the arena. SHOAL_EINVAL and SHOAL_ENOTFOUND as collection_choose. */
+SHOAL_MUST_CHECK enum shoal_err rest_take_part(struct json_reader *r, struct json_value body,
+                                               const struct collection **out);
+
+/* --- queries -------------------------------------------------------------------------------- */
+
+/* A question by which a model orders the points that were found, going by a text in their payload.
+ */
+struct rest_rerank {
+    struct slice question; /* empty: none */
+    struct slice field;    /* a path */
+    uint32_t limit;        /* of the answer; the plan's is how many are read */
+};
+/* `plan` comes first, and its root first in it: what fills a node fills the root of a query too. */
+struct rest_query {
+    struct query_plan plan;
+    struct rest_select payload;
+    struct rest_rerank rerank;
+};
+
+struct rest_queries {
+    const struct rest_query *list;
+    const struct collection *const *among; /* for each: what rest_take_part says */
+    size_t len;                            /* 0..REST_BATCH_MAX */
+};
+
+/* The body of points/query. */
+SHOAL_MUST_CHECK enum shoal_err rest_parse_query(struct json_reader *r, struct json_value body,
+                                                 struct rest_query *out);
+/* Of the older points/search, points/recommend and points/discover. */
+SHOAL_MUST_CHECK enum shoal_err rest_parse_search(struct json_reader *r, struct json_value body,
+                                                  struct rest_query *out);
+SHOAL_MUST_CHECK enum shoal_err rest_parse_recommend(struct json_reader *r, struct json_value body,
+                                                     struct rest_query *out);
+SHOAL_MUST_CHECK enum shoal_err rest_parse_discover(struct json_reader *r, struct json_value body,
+                                                    struct rest_query *out);
+/* Hits by groups. `query` comes first, as the plan does in it. */
+struct rest_groups {
+    struct rest_query query; /* its limit is that of the groups */
+    struct slice key;        /* a path */
+    uint32_t size;           /* hits of a group */
+    /* Where the groups' values are looked up as ids; NULL: nowhere. */
+    const struct collection *lookup;
+    struct rest_select lookup_payload;
+    uint32_t lookup_spaces; /* whose vectors to answer: a bit each, by that collection's schema */
+};
+/* The bodies of points/query/groups, points/search/groups, points/recommend/groups. */
+typedef enum shoal_err rest_parse_groups_fn(struct json_reader *r, struct json_value body,
+                                            struct rest_groups *out);
+rest_parse_groups_fn rest_parse_query_groups;
+rest_parse_groups_fn rest_parse_search_groups;
+rest_parse_groups_fn rest_parse_recommend_groups;
+
+/* {"searches": [..]}, each as `parse` reads it. */
+typedef enum shoal_err rest_parse_query_fn(struct json_reader *r, struct json_value body,
+                                           struct rest_query *out);
+SHOAL_MUST_CHECK enum shoal_err rest_parse_batch(struct json_reader *r, struct json_value body,
+                                                 rest_parse_query_fn *parse,
+                                                 struct rest_queries *out);
+
+/* --- reads ---------------------------------------------------------------------------------- */
+
+struct rest_ids {
+    const struct point_id *list;
+    size_t len;
+};
+
+struct rest_retrieve {
+    struct rest_ids ids;
+    struct rest_select payload;
+    uint32_t spaces; /* whose vectors to answer: a bit each */
+};
+SHOAL_MUST_CHECK enum shoal_err rest_parse_retrieve(struct json_reader *r, struct json_value body,
+                                                    struct rest_retrieve *out);
+
+struct rest_order {
+    bool set;
+    struct slice key; /* a path */
+    bool descending;
+    bool has_start;
+    struct order_value start; /* a date is its microseconds since 1970 */
+};
+
+struct rest_scroll {
+    bool has_offset;
+    struct point_id offset;
+    struct rest_order order;     /* never with an offset */
+    uint32_t limit;              /* 1.. */
+    const struct filter *filter; /* NULL: none */
+    struct rest_select payload;
+    uint32_t spaces; /* whose vectors to answer: a bit each */
+};
+SHOAL_MUST_CHECK enum shoal_err rest_parse_scroll(struct json_reader *r, struct json_value body,
+                                                  struct rest_scroll *out);
+
+struct rest_count {
+    const struct filter *filter; /* NULL: none */
+    bool exact;                  /* asked for; it always is */
+};
+SHOAL_MUST_CHECK enum shoal_err rest_parse_count(struct json_reader *r, struct json_value body,
+                                                 struct rest_count *out);
+
+/* --- updates -------------------------------------------------------------------------------- */
+
+/* One write without its operation id. An op without points and filter changes nothing. When an id
+ * comes twice in an upsert, the later one counts. */
+struct rest_updates {
+    struct op *ops;
+    const struct collection *const *among; /* as in struct rest_queries */
+    size_t len;                            /* 0..REST_BATCH_MAX */
+};
+
+SHOAL_MUST_CHECK enum shoal_err rest_parse_upsert(struct json_reader *r, struct json_value body,
+                                                  struct op *out);
+SHOAL_MUST_CHECK enum shoal_err rest_parse_delete(struct json_reader *r, struct json_value body,
+                                                  struct op *out);
+/* `kind` is OP_SET_PAYLOAD or OP_OVERWRITE_PAYLOAD. */
+SHOAL_MUST_CHECK enum shoal_err rest_parse_payload(struct json_reader *r, struct json_value body,
+                                                   enum op_kind kind, struct op *out);
+SHOAL_MUST_CHECK enum shoal_err rest_parse_delete_payload(struct json_reader *r,
+                                                          struct json_value body, struct op *out);
+SHOAL_MUST_CHECK enum shoal_err rest_parse_clear_payload(struct json_reader *r,
+                                                         struct json_value body, struct op *out);
+SHOAL_MUST_CHECK enum shoal_err rest_parse_update_vectors(struct json_reader *r,
+                                                          struct json_value body, struct op *out);
+SHOAL_MUST_CHECK enum shoal_err rest_parse_delete_vectors(struct json_reader *r,
+                                                          struct json_value body, struct op *out);
+SHOAL_MUST_CHECK enum shoal_err rest_parse_update_batch(struct json_reader *r,
+                                                        struct json_value body,
+                                                        struct rest_updates *out);
+
+#endif

@@ -1,0 +1,92 @@
+/* Bodies that ask for groups of hits: a query, and by what its hits are grouped. */
+#include "server/front/qdrant/parse_query.h"
+
+#define GROUP_SIZE_DEFAULT 3
+
+/* --- the lookup ------------------------------------------------------------------------------- */
+
+static enum shoal_err find(struct json_reader *r, struct json_value v, struct rest_groups *g)
+{
+    const struct rest_scope *scope = rest_scope(r);
+    struct slice name;
+    if (!json_string(v, &name)) {
+        return json_wrong(r, v, "the name of a collection");
+    }
+    return scope->lookup != NULL
+               ? scope->lookup(scope->lookup_arg, name, &g->lookup, r->why)
+               : err_set(r->why, SHOAL_ENOTFOUND, "there are no other collections");
+}
+
+/* A name, or {"collection", "with_payload", "with_vectors"}. */
+static enum shoal_err take_lookup(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("collection", json_take_seen), .required = true },
+        { REST_TO_SELECT("with_payload", struct rest_groups, lookup_payload) },
+        { REST_TO_SPACES("with_vectors", struct rest_groups, lookup_spaces) },
+        { REST_TO_SPACES("with_vector", struct rest_groups, lookup_spaces), .alias = true },
+    };
+    struct rest_groups *g = out;
+    struct json_value name;
+    g->lookup_payload.kind = REST_SELECT_ALL;
+    if (json_kind(v) != JSON_OBJECT) {
+        return find(r, v, g);
+    }
+    if (json_given(v, "collection", &name)) {
+        enum shoal_err rc = find(r, name, g);
+        if (rc != SHOAL_OK) {
+            return json_at(r, rc, SLICE_LIT("collection"));
+        }
+    }
+    struct rest_scope scope = *rest_scope(r);
+    struct json_reader there = *r;
+    scope.schema = g->lookup != NULL ? &g->lookup->schema : scope.schema;
+    there.context = &scope;
+    return JSON_READ(&there, v, keys, out);
+}
+
+/* --- bodies ----------------------------------------------------------------------------------- */
+
+#define GROUP_KEYS(size_required)                                                             \
+    { REST_TO_PATH("group_by", struct rest_groups, key), .required = true },                  \
+        { REST_TO_LIMIT("group_size", struct rest_groups, size), .required = size_required }, \
+    {                                                                                         \
+        JSON_BY("with_lookup", take_lookup)                                                   \
+    }
+/* What was there before points/query has no defaults. */
+#define OLDER_KEYS                                                              \
+    { REST_TO_FILTER("filter", struct query_node, filter) },                    \
+        { REST_TO_PARAMS("params", struct query_node, params) },                \
+        { REST_TO_LIMIT("limit", struct query_node, limit), .required = true }, \
+        { JSON_BY("score_threshold", rest_node_threshold) }, REST_ANSWER_KEYS, GROUP_KEYS(true)
+
+enum shoal_err rest_parse_query_groups(struct json_reader *r, struct json_value body,
+                                       struct rest_groups *out)
+{
+    static const struct json_key keys[] = { REST_NODE_KEYS, REST_ANSWER_KEYS, GROUP_KEYS(false) };
+    *out = (struct rest_groups){ .size = GROUP_SIZE_DEFAULT };
+    return REST_READ_QUERY(r, body, keys, NULL, &out->query);
+}
+
+enum shoal_err rest_parse_search_groups(struct json_reader *r, struct json_value body,
+                                        struct rest_groups *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("vector", rest_search_vector), .required = true },
+        OLDER_KEYS,
+    };
+    *out = (struct rest_groups){ .size = GROUP_SIZE_DEFAULT };
+    return REST_READ_QUERY(r, body, keys, NULL, &out->query);
+}
+
+enum shoal_err rest_parse_recommend_groups(struct json_reader *r, struct json_value body,
+                                           struct rest_groups *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("positive", json_take_seen) },    { JSON_BY("negative", json_take_seen) },
+        { JSON_BY("strategy", json_take_seen) },    { JSON_BY("using", json_take_seen) },
+        { JSON_BY("lookup_from", json_take_seen) }, OLDER_KEYS,
+    };
+    *out = (struct rest_groups){ .size = GROUP_SIZE_DEFAULT };
+    return REST_READ_QUERY(r, body, keys, rest_take_recommend, &out->query);
+}

@@ -1,0 +1,360 @@
+/* The value of "query": what is asked. */
+#include "server/front/qdrant/parse_query.h"
+
+#include "server/front/qdrant/order.h"
+#include "shard/filter/formula.h"
+
+/* --- nearest ---------------------------------------------------------------------------------- */
+
+static enum shoal_err take_diversity(struct json_reader *r, struct json_value v, void *out)
+{
+    struct query_mmr *mmr = out;
+    enum shoal_err rc = json_take_f32(r, v, &mmr->diversity);
+    return rc != SHOAL_OK || (mmr->diversity >= 0 && mmr->diversity <= 1)
+               ? rc
+               : err_set(r->why, SHOAL_EVALIDATION, "value %g invalid, must be from 0.0 to 1.0",
+                         (double)mmr->diversity);
+}
+
+static enum shoal_err take_mmr(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("diversity", take_diversity) },
+        { JSON_TO_U32("candidates_limit", struct query_mmr, candidates, 0, SEARCH_K_MAX) },
+    };
+    struct query_node *node = out;
+    node->mmr = (struct query_mmr){ .asked = true,
+                                    .diversity = 0.5f,
+                                    .candidates = QUERY_CANDIDATES_DEFAULT };
+    return JSON_READ(r, v, keys, &node->mmr);
+}
+
+static enum shoal_err take_nearest(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("nearest", rest_take_one_input), .required = true },
+        { JSON_BY("mmr", take_mmr) },
+    };
+    return JSON_READ(r, v, keys, out);
+}
+
+/* --- by several examples ---------------------------------------------------------------------- */
+
+static enum shoal_err take_recommend(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("positive", json_take_seen) },
+        { JSON_BY("negative", json_take_seen) },
+        { JSON_BY("strategy", json_take_seen) },
+    };
+    enum shoal_err rc = JSON_READ(r, v, keys, out);
+    return rc == SHOAL_OK ? rest_take_recommend(r, v, out) : rc;
+}
+
+static enum shoal_err take_discover(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("target", json_take_seen), .required = true },
+        { JSON_BY("context", json_take_seen) },
+    };
+    enum shoal_err rc = JSON_READ(r, v, keys, out);
+    return rc == SHOAL_OK ? rest_take_discover(r, v, out) : rc;
+}
+
+static enum shoal_err take_context(struct json_reader *r, struct json_value v, void *out)
+{
+    struct query_node *node = out;
+    struct rest_inputs in = { .node = node };
+    node->kind = QUERY_CONTEXT;
+    enum shoal_err rc = rest_add_pairs(r, v, &in);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rest_give_inputs(&in);
+    return in.len > 0 ? SHOAL_OK
+                      : err_refuse(r->why, "target and/or context_pairs must be specified");
+}
+
+/* --- relevance feedback ----------------------------------------------------------------------- */
+
+struct feedback {
+    struct rest_inputs in;
+    float *scores; /* of the examples */
+    size_t scores_len;
+    struct query_node *node;
+};
+
+struct feedback_item {
+    struct rest_inputs *in;
+    float score;
+};
+
+static enum shoal_err item_example(struct json_reader *r, struct json_value v, void *out)
+{
+    struct feedback_item *item = out;
+    return rest_add_input(r, v, item->in);
+}
+
+static enum shoal_err take_feedback_items(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("example", item_example), .required = true },
+        { JSON_TO_F32("score", struct feedback_item, score), .required = true },
+    };
+    struct feedback *f = out;
+    void *room = NULL;
+    size_t len = 0;
+    enum shoal_err rc = json_room(r, v, "examples", SCORER_EXAMPLES_MAX - 1, sizeof(float), &room,
+                                  &len);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (len == 0) {
+        return err_set(r->why, SHOAL_EVALIDATION, "feedback elements must be non-empty");
+    }
+    f->scores = room;
+    struct json_value item;
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
+        struct feedback_item i = { .in = &f->in };
+        rc = JSON_READ(r, item, keys, &i);
+        if (rc != SHOAL_OK) {
+            return json_at_index(r, rc, f->scores_len);
+        }
+        f->scores[f->scores_len++] = i.score;
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_b(struct json_reader *r, struct json_value v, void *out)
+{
+    struct query_node *node = out;
+    enum shoal_err rc = json_take_f32(r, v, &node->b);
+    return rc == SHOAL_OK && !(node->b >= 0)
+               ? err_set(r->why, SHOAL_EVALIDATION, "value %g invalid, must be 0.0 or larger",
+                         (double)node->b)
+               : rc;
+}
+
+static enum shoal_err take_naive(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_TO_F32("a", struct query_node, a), .required = true },
+        { JSON_BY("b", take_b), .required = true },
+        { JSON_TO_F32("c", struct query_node, c), .required = true },
+    };
+    return JSON_READ(r, v, keys, out);
+}
+
+static enum shoal_err take_feedback_strategy(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("naive", take_naive), .required = true },
+    };
+    struct feedback *f = out;
+    return JSON_READ(r, v, keys, f->node);
+}
+
+static enum shoal_err take_relevance_feedback(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("target", json_take_seen), .required = true },
+        { JSON_BY("feedback", take_feedback_items), .required = true },
+        { JSON_BY("strategy", take_feedback_strategy), .required = true },
+    };
+    struct query_node *node = out;
+    struct feedback f = { .in = { .node = node }, .node = node };
+    struct json_value target;
+    node->kind = QUERY_FEEDBACK;
+    if (json_given(v, "target", &target)) { /* the first of the inputs */
+        enum shoal_err rc = rest_add_input(r, target, &f.in);
+        if (rc != SHOAL_OK) {
+            return json_at(r, rc, SLICE_LIT("target"));
+        }
+    }
+    enum shoal_err rc = JSON_READ(r, v, keys, &f);
+    rest_give_inputs(&f.in);
+    node->feedback = f.scores;
+    return rc;
+}
+
+/* --- without vectors -------------------------------------------------------------------------- */
+
+static enum shoal_err take_fusion(struct json_reader *r, struct json_value v, void *out)
+{
+    struct query_node *node = out;
+    struct slice name;
+    if (!json_string(v, &name) || !(slice_is(name, "rrf") || slice_is(name, "dbsf"))) {
+        return err_set(r->why, SHOAL_EPARSE, "must be \"rrf\" or \"dbsf\"");
+    }
+    node->kind = slice_is(name, "rrf") ? QUERY_RRF : QUERY_DBSF;
+    node->rrf_k = QUERY_RRF_K_DEFAULT;
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_weights(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_list weights = {
+        .nouns = "weights", .max = QUERY_NODES_MAX, .size = sizeof(float), .take = json_take_f32
+    };
+    struct query_node *node = out;
+    void *list = NULL;
+    enum shoal_err rc = json_read_list(r, v, &weights, &list, &node->weights_len);
+    node->weights = list;
+    return rc;
+}
+
+static enum shoal_err take_rrf(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { REST_TO_LIMIT("k", struct query_node, rrf_k) },
+        { JSON_BY("weights", take_weights) },
+    };
+    struct query_node *node = out;
+    node->kind = QUERY_RRF;
+    node->rrf_k = QUERY_RRF_K_DEFAULT;
+    return JSON_READ(r, v, keys, out);
+}
+
+static enum shoal_err text_number(struct json_reader *r, struct json_value v, double most,
+                                  float *out)
+{
+    enum shoal_err rc = json_take_f32(r, v, out);
+    return rc != SHOAL_OK || (*out >= 0 && (double)*out <= most)
+               ? rc
+               : err_set(r->why, SHOAL_EVALIDATION, "value %g invalid, must be from 0.0 to %g",
+                         (double)*out, most);
+}
+
+static enum shoal_err text_k(struct json_reader *r, struct json_value v, void *f32_out)
+{
+    return text_number(r, v, 1e6, f32_out);
+}
+
+static enum shoal_err text_b(struct json_reader *r, struct json_value v, void *f32_out)
+{
+    return text_number(r, v, 1, f32_out);
+}
+
+static enum shoal_err text_bm25(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_TO(float, "k", struct query_text, k, text_k) },
+        { JSON_TO(float, "b", struct query_text, b, text_b) },
+    };
+    return JSON_READ(r, v, keys, out);
+}
+
+static enum shoal_err text_scoring(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("bm25", text_bm25), .required = true },
+    };
+    return JSON_READ(r, v, keys, out);
+}
+
+/* "..", or {"query": "..", "scoring": {"bm25": {"k", "b"}}}; at the field that "using" names. */
+static enum shoal_err take_text(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_TO_TEXT("query", struct query_text, text), .required = true },
+        { JSON_BY("scoring", text_scoring) },
+    };
+    struct query_node *node = out;
+    node->kind = QUERY_TEXT;
+    node->text.k = QUERY_TEXT_K_DEFAULT;
+    node->text.b = QUERY_TEXT_B_DEFAULT;
+    if (node->text.key.len == 0) {
+        return err_refuse(r->why, "A text query needs the field that has the texts: name it "
+                                  "with 'using'.");
+    }
+    return json_kind(v) == JSON_OBJECT ? JSON_READ(r, v, keys, &node->text)
+                                       : json_take_text(r, v, &node->text.text);
+}
+
+static enum shoal_err take_order_by(struct json_reader *r, struct json_value v, void *out)
+{
+    struct query_node *node = out;
+    struct rest_order order = { .set = false };
+    enum shoal_err rc = rest_take_order_by(r, v, &order);
+    node->kind = QUERY_ORDER_BY;
+    node->order = (struct shard_order){ .key = order.key,
+                                        .descending = order.descending,
+                                        .has_start = order.has_start,
+                                        .start = order.start };
+    return rc;
+}
+
+static enum shoal_err take_sample(struct json_reader *r, struct json_value v, void *out)
+{
+    struct query_node *node = out;
+    struct slice name;
+    node->kind = QUERY_SAMPLE;
+    return json_string(v, &name) && slice_is(name, "random")
+               ? SHOAL_OK
+               : err_set(r->why, SHOAL_EPARSE, "must be \"random\"");
+}
+
+static enum shoal_err take_formula(struct json_reader *r, struct json_value v, void *out)
+{
+    struct query_node *node = out;
+    node->kind = QUERY_FORMULA;
+    return formula_parse(v, r->arena, &node->formula, r->why);
+}
+
+/* --- all -------------------------------------------------------------------------------------- */
+
+/* An object with one of these keys is a query of that kind. `whole` takes the object, the others
+ * the key's value. */
+static const struct query_key {
+    const char *key;
+    json_take_fn *take;
+    bool whole;
+} kinds[] = {
+    { "nearest", take_nearest, true },
+    { "recommend", take_recommend, false },
+    { "discover", take_discover, false },
+    { "context", take_context, false },
+    { "order_by", take_order_by, false },
+    { "fusion", take_fusion, false },
+    { "rrf", take_rrf, false },
+    { "formula", take_formula, true },
+    { "sample", take_sample, false },
+    { "text", take_text, false },
+    { "relevance_feedback", take_relevance_feedback, false },
+};
+
+static enum shoal_err take_kind(struct json_reader *r, struct json_value v,
+                                const struct query_key *kind, struct query_node *node)
+{
+    struct slice key;
+    struct json_value member;
+    if (kind->whole) {
+        return kind->take(r, v, node);
+    }
+    enum shoal_err rc = json_only_member(r, v, &key, &member);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = kind->take(r, member, node);
+    return rc == SHOAL_OK ? rc : json_at(r, rc, slice_from_str(kind->key));
+}
+
+bool rest_is_text_query(struct json_value v)
+{
+    struct json_value member;
+    return json_get(v, "text", &member) && !json_get(v, "model", &member);
+}
+
+enum shoal_err rest_take_kind(struct json_reader *r, struct json_value v, void *node_out)
+{
+    struct json_value member;
+    const bool document = json_get(v, "model", &member);
+    if (json_kind(v) == JSON_OBJECT && !document) {
+        for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+            if (json_get(v, kinds[i].key, &member)) {
+                return take_kind(r, v, &kinds[i], node_out);
+            }
+        }
+    }
+    return rest_take_one_input(r, v, node_out);
+}

@@ -1,0 +1,209 @@
+/* Bodies of points/query: nodes, that is the query itself and its prefetches, and what is answered
+ * of them; batches. */
+#include "server/front/qdrant/parse_query.h"
+
+#include <assert.h>
+
+/* --- keys of a node --------------------------------------------------------------------------- */
+
+enum shoal_err rest_node_threshold(struct json_reader *r, struct json_value v, void *out)
+{
+    struct query_node *node = out;
+    node->has_threshold = true;
+    return json_take_f32(r, v, &node->threshold);
+}
+
+static enum shoal_err take_prefetch(struct json_reader *r, struct json_value v, void *node_out)
+{
+    static const struct json_key keys[] = { REST_NODE_KEYS };
+    enum shoal_err rc = rest_node_begin(r, v, node_out);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = JSON_READ(r, v, keys, node_out);
+    return rc == SHOAL_OK ? rest_node_end(r, node_out) : rc;
+}
+
+/* One, or an array of them. They nest no deeper than JSON may. */
+enum shoal_err rest_node_prefetch(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_list prefetches = { .nouns = "prefetches",
+                                                 .max = QUERY_NODES_MAX,
+                                                 .size = sizeof(struct query_node),
+                                                 .take = take_prefetch };
+    struct query_node *node = out;
+    void *list = NULL;
+    enum shoal_err rc;
+    if (json_kind(v) == JSON_OBJECT) {
+        list = arena_array(r->arena, 1, sizeof(struct query_node));
+        node->prefetch_len = 1;
+        rc = list == NULL ? SHOAL_ENOMEM : take_prefetch(r, v, list);
+    } else {
+        rc = json_read_list(r, v, &prefetches, &list, &node->prefetch_len);
+    }
+    node->prefetch = list;
+    return rc;
+}
+
+/* --- what holds for a whole node -------------------------------------------------------------- */
+
+enum shoal_err rest_node_begin(struct json_reader *r, struct json_value v, struct query_node *node)
+{
+    struct json_value member;
+    struct json_value query;
+    const bool by_text = json_given(v, "query", &query) && rest_is_text_query(query);
+    *node = (struct query_node){ .space = REST_SPACE_NONE, .limit = REST_LIMIT_DEFAULT };
+    if (json_given(v, "using", &member)) {
+        enum shoal_err rc = by_text ? rest_take_path(r, member, &node->text.key)
+                                    : rest_take_using(r, member, &node->space);
+        if (rc != SHOAL_OK) {
+            return json_at(r, rc, SLICE_LIT("using"));
+        }
+    } else {
+        (void)schema_find(rest_scope(r)->schema, SLICE_LIT(""), &node->space);
+    }
+    if (json_given(v, "lookup_from", &member)) {
+        enum shoal_err rc = rest_take_lookup(r, member, node);
+        return rc == SHOAL_OK ? rc : json_at(r, rc, SLICE_LIT("lookup_from"));
+    }
+    return SHOAL_OK;
+}
+
+static bool is_fusion(const struct query_node *node)
+{
+    return node->kind == QUERY_RRF || node->kind == QUERY_DBSF;
+}
+
+static enum shoal_err check_kind(struct json_reader *r, const struct query_node *node)
+{
+    if (node->prefetch_len > 0 && node->kind == QUERY_BY_ID) {
+        return err_refuse(r->why, "A query is needed to merge the prefetches. Can't have "
+                                  "prefetches without defining a query.");
+    }
+    if (node->has_threshold && node->kind == QUERY_ORDER_BY) {
+        return err_refuse(r->why, "Can't use score_threshold with an order_by query.");
+    }
+    if (node->has_threshold && node->kind == QUERY_BY_ID) {
+        return err_refuse(r->why, "A query is needed to use the score_threshold. Can't have "
+                                  "score_threshold without defining a query.");
+    }
+    if (is_fusion(node) && node->space != REST_SPACE_NONE &&
+        rest_scope(r)->schema->spaces[node->space].name[0] != '\0') {
+        return err_refuse(r->why, "Fusion queries cannot be combined with the 'using' field.");
+    }
+    if (node->prefetch_len == 0 && (is_fusion(node) || node->kind == QUERY_FORMULA)) {
+        return err_set(r->why, SHOAL_EINVAL, "cannot apply %s without prefetches",
+                       is_fusion(node) ? "Fusion" : "Formula");
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_node_end(struct json_reader *r, struct query_node *node)
+{
+    enum shoal_err rc = check_kind(r, node);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (node->weights != NULL && node->weights_len != node->prefetch_len) {
+        return err_refuse(r->why,
+                          "Number of weights in RRF should match number of pre-fetches: got %zu, "
+                          "expected %zu",
+                          node->weights_len, node->prefetch_len);
+    }
+    if (node->mmr.asked && node->mmr.candidates == QUERY_CANDIDATES_DEFAULT) {
+        node->mmr.candidates = node->limit < SEARCH_K_MAX ? node->limit : SEARCH_K_MAX;
+    }
+    if (node->inputs_len == 0) {
+        node->space = 0; /* none is asked for, and there may be none without a name */
+    }
+    return SHOAL_OK;
+}
+
+/* --- whole queries ---------------------------------------------------------------------------- */
+
+enum shoal_err rest_read_query(struct json_reader *r, struct json_value body,
+                               const struct json_key *keys, size_t keys_len,
+                               rest_examples_fn *examples, struct rest_query *out)
+{
+    struct query_node *root = &out->plan.root;
+    *out = (struct rest_query){ .plan = { .offset = 0 } };
+    enum shoal_err rc = rest_node_begin(r, body, root);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = json_read(r, body, keys, keys_len, out);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = examples == NULL ? SHOAL_OK : examples(r, body, root);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    out->plan.what.with_payload = out->payload.kind != REST_SELECT_NONE;
+    return rest_node_end(r, root);
+}
+
+enum shoal_err rest_parse_query(struct json_reader *r, struct json_value body,
+                                struct rest_query *out)
+{
+    static const struct json_key keys[] = {
+        REST_NODE_KEYS,
+        REST_ANSWER_KEYS,
+        { JSON_TO_U32("offset", struct rest_query, plan.offset, 0, UINT32_MAX) },
+        { JSON_BY("rerank", rest_query_rerank) },
+    };
+    const enum shoal_err rc = REST_READ_QUERY(r, body, keys, NULL, out);
+    return rc == SHOAL_OK ? rest_rerank_end(r, out) : rc;
+}
+
+/* --- batches ---------------------------------------------------------------------------------- */
+
+struct query_list {
+    rest_parse_query_fn *parse;
+    struct rest_queries *out;
+};
+
+static enum shoal_err take_searches(struct json_reader *r, struct json_value v, void *out)
+{
+    const struct query_list *b = out;
+    void *room = NULL;
+    void *among = NULL;
+    size_t len = 0;
+    enum shoal_err rc = json_room(r, v, "searches", REST_BATCH_MAX, sizeof(struct rest_query),
+                                  &room, &len);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = json_room(r, v, "searches", REST_BATCH_MAX, sizeof(*b->out->among), &among, &len);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct rest_query *list = room;
+    const struct collection **parts = among;
+    struct json_value item;
+    size_t i = 0;
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item); i++) {
+        rc = b->parse(r, item, &list[i]);
+        if (rc != SHOAL_OK) {
+            return json_at_index(r, rc, i);
+        }
+        rc = rest_take_part(r, item, &parts[i]);
+        if (rc != SHOAL_OK) {
+            return json_at_index(r, rc, i);
+        }
+    }
+    assert(i == len);
+    *b->out = (struct rest_queries){ .list = list, .among = parts, .len = len };
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_parse_batch(struct json_reader *r, struct json_value body,
+                                rest_parse_query_fn *parse, struct rest_queries *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_BY("searches", take_searches), .required = true },
+    };
+    struct query_list b = { .parse = parse, .out = out };
+    *out = (struct rest_queries){ .len = 0 };
+    return JSON_READ(r, body, keys, &b);
+}

@@ -1,0 +1,121 @@
+/* Rest query: what the parsers of queries share: the keys that occur in several bodies, and what
+ * stands where a vector is wanted. For parse_*.c and for those whose bodies are a query
+ * and something more:
+ *
+ *     struct more { struct rest_query query; ...; };
+ *     static const struct json_key keys[] = { REST_NODE_KEYS, { JSON_BY("more", ..) } };
+ *     REST_READ_QUERY(p, body, keys, NULL, &more.query)
+ *
+ * A taker of a query's key fills the struct rest_query that `out` begins with; one of a node's key
+ * the struct query_node, which is there as well.
+ *
+ * Threads: pure functions. */
+#ifndef SHOAL_SERVER_FRONT_QDRANT_PARSE_QUERY_H
+#define SHOAL_SERVER_FRONT_QDRANT_PARSE_QUERY_H
+
+#include "server/front/qdrant/take.h"
+
+/* A node whose vector is not named, in a collection that has none without a name. */
+#define REST_SPACE_NONE UINT32_MAX
+
+/* --- parse_query.c: whole bodies --------------------------------------------------------- */
+
+/* Takes the keys of a node that mean something only together. */
+typedef enum shoal_err rest_examples_fn(struct json_reader *r, struct json_value v,
+                                        struct query_node *node);
+/* Reads a whole body: first what other keys are understood by (the vector asked for, and where
+ * points are looked up), then each key, then `examples` (NULL: none), and checks the whole. */
+SHOAL_MUST_CHECK enum shoal_err rest_read_query(struct json_reader *r, struct json_value body,
+                                                const struct json_key *keys, size_t keys_len,
+                                                rest_examples_fn *examples, struct rest_query *out);
+#define REST_READ_QUERY(r, body, keys, examples, out) \
+    rest_read_query((r), (body), (keys), sizeof(keys) / sizeof((keys)[0]), (examples), (out))
+
+/* Keys of a node: of the query and of a prefetch; and of what is answered. */
+#define REST_TO_PARAMS(key, s, member) \
+    JSON_TO(struct query_params, key, s, member, rest_take_params)
+#define REST_NODE_KEYS                                                                 \
+    { JSON_BY("prefetch", rest_node_prefetch) }, { JSON_BY("query", rest_take_kind) }, \
+        { JSON_BY("using", json_take_seen) },                                          \
+        { REST_TO_FILTER("filter", struct query_node, filter) },                       \
+        { REST_TO_PARAMS("params", struct query_node, params) },                       \
+        { REST_TO_LIMIT("limit", struct query_node, limit) },                          \
+        { JSON_BY("score_threshold", rest_node_threshold) },                           \
+    {                                                                                  \
+        JSON_BY("lookup_from", json_take_seen)                                         \
+    }
+#define REST_ANSWER_KEYS                                                                        \
+    { REST_TO_SELECT("with_payload", struct rest_query, payload) },                             \
+        { REST_TO_SPACES("with_vector", struct rest_query, plan.what.spaces) },                 \
+        { REST_TO_SPACES("with_vectors", struct rest_query, plan.what.spaces), .alias = true }, \
+    {                                                                                           \
+        REST_SHARD_KEY                                                                          \
+    }
+
+json_take_fn rest_node_prefetch;
+json_take_fn rest_node_threshold;
+
+/* What comes before points/query has as "vector": [..], or {"name": .., "vector": [..]}. */
+json_take_fn rest_search_vector;
+
+/* The start and the end of a node, for both. */
+SHOAL_MUST_CHECK enum shoal_err rest_node_begin(struct json_reader *r, struct json_value v,
+                                                struct query_node *node);
+SHOAL_MUST_CHECK enum shoal_err rest_node_end(struct json_reader *r, struct query_node *node);
+
+/* --- rerank.c ---------------------------------------------------------------------------- */
+
+/* {"question", "field", "candidates"?} */
+json_take_fn rest_query_rerank;
+/* To be called when the whole body is read. SHOAL_EVALIDATION. */
+SHOAL_MUST_CHECK enum shoal_err rest_rerank_end(struct json_reader *r, struct rest_query *query);
+
+/* --- parse_params.c ---------------------------------------------------------------------- */
+
+json_take_fn rest_take_params; /* a struct query_params */
+
+/* --- parse_kinds.c: what is asked -------------------------------------------------------- */
+
+/* Whether the value asks for a text at a field, which "using" then names: {"text"} without a model.
+ */
+bool rest_is_text_query(struct json_value v);
+/* The value of "query"; fills a struct query_node. */
+json_take_fn rest_take_kind;
+
+/* --- parse_inputs.c: what stands where a vector is wanted ---------------------------------
+ */
+
+/* A vector, the id of a point that has one, or a document. */
+SHOAL_MUST_CHECK enum shoal_err rest_take_input(struct json_reader *r, struct json_value v,
+                                                const struct query_node *node,
+                                                struct query_input *out);
+/* The one input of a search by nearness; fills a struct query_node. */
+json_take_fn rest_take_one_input;
+
+/* Inputs as they come, before their number is known: of two lists, or after a target. */
+struct rest_inputs {
+    struct query_node *node;
+    struct query_input *list;
+    size_t len, room;
+};
+/* Appends the elements of an array. SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err rest_add_inputs(struct json_reader *r, struct json_value v,
+                                                struct rest_inputs *in);
+/* Appends one, or the two of a pair {"positive", "negative"}. */
+SHOAL_MUST_CHECK enum shoal_err rest_add_input(struct json_reader *r, struct json_value v,
+                                               struct rest_inputs *in);
+/* A pair, an array of such, or null. */
+SHOAL_MUST_CHECK enum shoal_err rest_add_pairs(struct json_reader *r, struct json_value v,
+                                               struct rest_inputs *in);
+void rest_give_inputs(const struct rest_inputs *in);
+
+/* Where points are looked up: {"collection", "vector"}. The node's space is known. */
+SHOAL_MUST_CHECK enum shoal_err rest_take_lookup(struct json_reader *r, struct json_value v,
+                                                 struct query_node *node);
+
+/* The keys "positive", "negative" and "strategy"; "target" and "context". Nothing is said of other
+ * keys. */
+rest_examples_fn rest_take_recommend;
+rest_examples_fn rest_take_discover;
+
+#endif

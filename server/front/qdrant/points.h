@@ -1,0 +1,61 @@
+/* What the handlers of points share: how they begin, and how points look in an answer.
+ *
+ * Threads: as core/call.h. */
+#ifndef SHOAL_SERVER_FRONT_QDRANT_POINTS_H
+#define SHOAL_SERVER_FRONT_QDRANT_POINTS_H
+
+#include "server/front/http/call.h"
+#include "server/front/qdrant/parse.h"
+
+/* A request about a collection's points. */
+struct rest_points {
+    const struct collection *collection; /* the call's, or the part that the body names */
+    struct json_reader reader;           /* into the call's arena and text */
+    struct rest_scope scope;             /* its context */
+    struct rest_documents documents;     /* that the parser finds: see embed.h */
+    struct json_value body;
+};
+
+/* Finds the collection first, since a body is understood by its dimension. SHOAL_ENOTFOUND,
+ * SHOAL_EPARSE. */
+SHOAL_MUST_CHECK enum shoal_err rest_points_begin(struct rest_call *call, struct rest_points *out);
+/* "<place>[<index>]: " before the text of a part of a batch. Returns rc. */
+enum shoal_err rest_points_at(struct rest_call *call, enum shoal_err rc, const char *place,
+                              size_t index);
+
+/* What a select makes it necessary to fetch. */
+struct shard_fetch rest_points_fetch(const struct rest_select *payload, uint32_t spaces);
+/* SHOAL_ENOTFOUND "No point with id 3 found". */
+enum shoal_err rest_points_missing(struct rest_call *call, const struct point_id *id);
+
+/* {"id", "payload"?, "vector"?, "shard_key"?, "order_value"?} of a point of the collection; `order`
+ * may be NULL. SHOAL_ECORRUPT, SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err rest_put_record(struct rest_call *call, const struct collection *c,
+                                                const struct shard_record *r,
+                                                const struct order_value *order,
+                                                const struct rest_select *payload);
+/* {"id", "version", "score", "payload"?, "vector"?, "shard_key"?, "order_value"?} */
+SHOAL_MUST_CHECK enum shoal_err rest_put_hit(struct rest_call *call, const struct collection *c,
+                                             const struct query_hit *h,
+                                             const struct rest_select *payload);
+/* What comes between parsing and writing: texts among the operations become vectors, and all are
+ * held to the collection's limits. As rest_embed and strict_hold_updates. */
+SHOAL_MUST_CHECK enum shoal_err rest_admit_ops(struct rest_call *call,
+                                               const struct rest_documents *documents,
+                                               const struct op *ops, size_t len);
+/* Writes with an operation id of the request's own. `nth` tells the operations of one request
+ * apart, so that each is applied once when the request is repeated. As query_write; the call's
+ * arena is not used, that of its context is. */
+SHOAL_MUST_CHECK enum shoal_err rest_write_op(struct rest_call *call, const struct collection *c,
+                                              struct op *op, uint64_t nth,
+                                              struct query_written *out);
+/* What came of a write: {"operation_id", "status"}. */
+void rest_put_written(struct rest_call *call, const struct query_written *written);
+/* An operation on all shards that is one payload, and what came of it. */
+SHOAL_MUST_CHECK enum shoal_err rest_write_payload(struct rest_call *call, enum op_kind kind,
+                                                   struct slice payload);
+/* Has every shard take the collection's vectors as the catalog has them now. As query_write. */
+SHOAL_MUST_CHECK enum shoal_err rest_tell_vectors(struct rest_call *call, enum shard_until until,
+                                                  struct query_written *out);
+
+#endif

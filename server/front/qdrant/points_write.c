@@ -1,0 +1,110 @@
+/* Routes that change points. Each answers {"operation_id", "status"}: "completed" when every later
+ * read sees the change, "acknowledged" when it is durable and will be seen, "wait_timeout" when it
+ * is durable and the time given was too short to see it. */
+#include "server/collection/strict_hold.h"
+#include "server/front/qdrant/embed.h"
+#include "server/front/qdrant/handlers.h"
+#include "server/front/qdrant/points.h"
+
+#include <inttypes.h>
+
+enum shoal_err rest_write_op(struct rest_call *call, const struct collection *c, struct op *op,
+                             uint64_t nth, struct query_written *out)
+{
+    *out = (struct query_written){ .visible = true };
+    if (op->points_len == 0 && (op->filter == NULL || op_carries_vectors(op->kind))) {
+        return SHOAL_OK; /* an empty list of points: nothing to do */
+    }
+    rest_operation_id(call, op->id);
+    for (size_t i = 0; i < sizeof(nth); i++) {
+        op->id[i] ^= (uint8_t)(nth >> 8 * i);
+    }
+    enum shoal_err rc = query_write(c, &call->ctx, op, rest_until(call), out, &call->why);
+    rest_lap(call, REST_STAGE_SHARDS);
+    return rc;
+}
+
+enum shoal_err rest_admit_ops(struct rest_call *call, const struct rest_documents *documents,
+                              const struct op *ops, size_t len)
+{
+    const enum shoal_err rc = rest_embed(call, documents);
+    return rc == SHOAL_OK ? strict_hold_updates(rest_strict(call), ops, len) : rc;
+}
+
+typedef enum shoal_err parse_op(struct json_reader *r, struct json_value body, struct op *out);
+
+static enum shoal_err update(struct rest_call *call, parse_op *parse)
+{
+    struct rest_points points;
+    struct op op;
+    struct query_written written;
+    enum shoal_err rc = rest_points_begin(call, &points);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = parse(&points.reader, points.body, &op);
+    rest_lap(call, REST_STAGE_PLAN);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_admit_ops(call, &points.documents, &op, 1);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_write_op(call, points.collection, &op, 0, &written);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rest_put_written(call, &written);
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_upsert_points(struct rest_call *call)
+{
+    return update(call, rest_parse_upsert);
+}
+
+enum shoal_err rest_delete_points(struct rest_call *call)
+{
+    return update(call, rest_parse_delete);
+}
+
+static enum shoal_err parse_set(struct json_reader *r, struct json_value body, struct op *out)
+{
+    return rest_parse_payload(r, body, OP_SET_PAYLOAD, out);
+}
+
+static enum shoal_err parse_overwrite(struct json_reader *r, struct json_value body, struct op *out)
+{
+    return rest_parse_payload(r, body, OP_OVERWRITE_PAYLOAD, out);
+}
+
+enum shoal_err rest_set_payload(struct rest_call *call)
+{
+    return update(call, parse_set);
+}
+
+enum shoal_err rest_overwrite_payload(struct rest_call *call)
+{
+    return update(call, parse_overwrite);
+}
+
+enum shoal_err rest_delete_payload(struct rest_call *call)
+{
+    return update(call, rest_parse_delete_payload);
+}
+
+enum shoal_err rest_clear_payload(struct rest_call *call)
+{
+    return update(call, rest_parse_clear_payload);
+}
+
+enum shoal_err rest_update_vectors(struct rest_call *call)
+{
+    return update(call, rest_parse_update_vectors);
+}
+
+enum shoal_err rest_delete_vectors(struct rest_call *call)
+{
+    return update(call, rest_parse_delete_vectors);
+}

@@ -1,0 +1,283 @@
+/* Routes that search: points/query, the older points/search, points/recommend and points/discover,
+ * and the batches of all.
+ *
+ * What an answer covers stands beside the result: shards asked and answered, and for a batch those
+ * of its worst search. With ?trace=true how each search was done stands there, too. */
+#include "base/pool_each.h"
+#include "base/thread.h"
+#include "server/collection/strict_hold.h"
+#include "server/front/http/trace.h"
+#include "server/front/qdrant/embed.h"
+#include "server/front/qdrant/handlers.h"
+#include "server/front/qdrant/points.h"
+#include "server/front/qdrant/rerank.h"
+
+#include <stdatomic.h>
+
+static void cover(struct rest_call *call, struct query_coverage c)
+{
+    struct query_coverage *worst = &call->coverage;
+    if (worst->asked == 0 || c.answered < worst->answered) {
+        *worst = c;
+    }
+}
+
+/* Runs one query and puts its hits: in an object with "points", or alone as the older form has
+ * it. */
+static enum shoal_err answer(struct rest_call *call, const struct query_context *ctx,
+                             const struct collection *c, const struct rest_query *q, bool alone)
+{
+    struct query_answer found;
+    enum shoal_err rc = query_run(c, ctx, &q->plan, &found, &call->why);
+    rest_lap(call, REST_STAGE_SHARDS);
+    call->stage_ns[REST_STAGE_SHARDS] -= found.merge_ns;
+    call->stage_ns[REST_STAGE_MERGE] += found.merge_ns;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (q->rerank.question.len > 0) {
+        rc = rest_rerank(call, ctx, &q->rerank, &found);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    struct json_writer *w = &call->w;
+    cover(call, found.coverage);
+    rc = rest_trace_add(call, &found);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (!alone) {
+        json_begin_object(w);
+        json_key(w, "points");
+    }
+    json_begin_array(w);
+    for (size_t i = 0; i < found.len; i++) {
+        rc = rest_put_hit(call, c, &found.hits[i], &q->payload);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    json_end_array(w);
+    if (!alone) {
+        json_end_object(w);
+    }
+    rest_lap(call, REST_STAGE_WRITE);
+    return SHOAL_OK;
+}
+
+static enum shoal_err hold(struct rest_call *call, const struct rest_query *list, size_t len)
+{
+    const struct query_node **roots = arena_array(call->arena, len, sizeof(*roots));
+    if (roots == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        roots[i] = &list[i].plan.root;
+    }
+    return strict_hold_queries(rest_strict(call), roots, len);
+}
+
+static enum shoal_err run_one(struct rest_call *call, rest_parse_query_fn *parse, bool alone)
+{
+    struct rest_points points;
+    struct rest_query q;
+    enum shoal_err rc = rest_points_begin(call, &points);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = parse(&points.reader, points.body, &q);
+    rest_lap(call, REST_STAGE_PLAN);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_embed_here(call, &points.documents);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = hold(call, &q, 1);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_embed(call, &points.documents);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return answer(call, &call->ctx, points.collection, &q, alone);
+}
+
+/* --- batches ---------------------------------------------------------------------------------- */
+
+/* What came of one search, until those before it are answered. */
+struct searched {
+    struct buf text;
+    struct query_coverage coverage;
+    uint64_t stage_ns[REST_STAGES_LEN];
+    enum shoal_err rc;
+    struct errbuf why;
+};
+
+struct search_batch {
+    struct rest_call *call;
+    const struct rest_queries *queries;
+    bool alone;
+    struct searched *searched; /* one for each query */
+    struct arena *scratch;     /* of each thread: a batch needs no more than its largest searches */
+    atomic_size_t bytes;       /* of all texts */
+};
+
+/* Texts that do not fit one answer together are not gathered. */
+static enum shoal_err add_up(struct search_batch *b, const struct buf *text)
+{
+    const size_t bytes = atomic_fetch_add(&b->bytes, text->len) + text->len;
+    return bytes <= b->call->body->max ? text->failed : SHOAL_ETOOBIG;
+}
+
+/* On a call of its own, so that threads share nothing but what they read. Traces are the exception:
+ * with them there is one thread. */
+static bool search_part(void *arg, size_t i, unsigned worker)
+{
+    struct search_batch *b = arg;
+    struct searched *s = &b->searched[i];
+    struct rest_call own = *b->call;
+    own.ctx.arena = &b->scratch[worker];
+    own.why = (struct errbuf){ 0 };
+    own.coverage = (struct query_coverage){ 0 };
+    own.lap_ns = clock_mono_ns(own.ctx.clock);
+    memset(own.stage_ns, 0, sizeof(own.stage_ns));
+    json_writer_init(&own.w, &s->text);
+    s->rc = answer(&own, &own.ctx, b->queries->among[i], &b->queries->list[i], b->alone);
+    s->rc = s->rc == SHOAL_OK ? add_up(b, &s->text) : s->rc;
+    s->why = own.why;
+    s->coverage = own.coverage;
+    memcpy(s->stage_ns, own.stage_ns, sizeof(s->stage_ns));
+    arena_reset(&b->scratch[worker]);
+    if (own.args.trace) {
+        b->call->traces = own.traces;
+        b->call->last_trace = own.last_trace;
+    }
+    return s->rc == SHOAL_OK;
+}
+
+/* In the order of the queries; the first that failed is the batch's failure. */
+static enum shoal_err put_answers(struct rest_call *call, const struct search_batch *b)
+{
+    json_begin_array(&call->w);
+    for (size_t i = 0; i < b->queries->len; i++) {
+        struct searched *s = &b->searched[i];
+        if (s->rc != SHOAL_OK) {
+            call->why = s->why;
+            return rest_points_at(call, s->rc, "searches", i);
+        }
+        cover(call, s->coverage);
+        for (size_t k = 0; k < REST_STAGES_LEN; k++) {
+            call->stage_ns[k] += s->stage_ns[k];
+        }
+        json_put_raw(&call->w, buf_slice(&s->text));
+        buf_release(&s->text);
+    }
+    json_end_array(&call->w);
+    rest_lap(call, REST_STAGE_WRITE);
+    return SHOAL_OK;
+}
+
+/* Side by side on as many threads as there are cores, as far as others leave them. */
+static enum shoal_err answer_all(struct rest_call *call, const struct rest_queries *queries,
+                                 bool alone)
+{
+    const unsigned helpers = call->args.trace ? 0 : thread_cores() - 1;
+    struct search_batch b = {
+        .call = call,
+        .queries = queries,
+        .alone = alone,
+        .searched = arena_array(call->arena, queries->len, sizeof(*b.searched)),
+        .scratch = arena_array(call->arena, helpers + 1, sizeof(*b.scratch)),
+    };
+    if (b.searched == NULL || b.scratch == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < queries->len; i++) {
+        buf_init(&b.searched[i].text, call->body->max);
+    }
+    for (unsigned i = 0; i <= helpers; i++) {
+        arena_init(&b.scratch[i], call->arena->max);
+    }
+    pool_each(call->req->pool, helpers, queries->len, search_part, &b);
+    call->lap_ns = clock_mono_ns(call->ctx.clock); /* the searches know how long they took */
+    enum shoal_err rc = put_answers(call, &b);
+    for (unsigned i = 0; i <= helpers; i++) {
+        arena_release(&b.scratch[i]);
+    }
+    for (size_t i = 0; i < queries->len; i++) {
+        buf_release(&b.searched[i].text);
+    }
+    return rc;
+}
+
+static enum shoal_err run_batch(struct rest_call *call, rest_parse_query_fn *parse, bool alone)
+{
+    struct rest_points points;
+    struct rest_queries queries = { .len = 0 };
+    enum shoal_err rc = rest_points_begin(call, &points);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_parse_batch(&points.reader, points.body, parse, &queries);
+    rest_lap(call, REST_STAGE_PLAN);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_embed_here(call, &points.documents);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = hold(call, queries.list, queries.len);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_embed(call, &points.documents);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return answer_all(call, &queries, alone);
+}
+
+enum shoal_err rest_query_points(struct rest_call *call)
+{
+    return run_one(call, rest_parse_query, false);
+}
+
+enum shoal_err rest_query_points_batch(struct rest_call *call)
+{
+    return run_batch(call, rest_parse_query, false);
+}
+
+enum shoal_err rest_search_points(struct rest_call *call)
+{
+    return run_one(call, rest_parse_search, true);
+}
+
+enum shoal_err rest_search_points_batch(struct rest_call *call)
+{
+    return run_batch(call, rest_parse_search, true);
+}
+
+enum shoal_err rest_recommend_points(struct rest_call *call)
+{
+    return run_one(call, rest_parse_recommend, true);
+}
+
+enum shoal_err rest_recommend_points_batch(struct rest_call *call)
+{
+    return run_batch(call, rest_parse_recommend, true);
+}
+
+enum shoal_err rest_discover_points(struct rest_call *call)
+{
+    return run_one(call, rest_parse_discover, true);
+}
+
+enum shoal_err rest_discover_points_batch(struct rest_call *call)
+{
+    return run_batch(call, rest_parse_discover, true);
+}

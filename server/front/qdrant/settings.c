@@ -1,0 +1,534 @@
+#include "server/front/qdrant/settings_tables.h"
+
+#include "query/collection.h"
+#include "server/catalog/refusals.h"
+#include "shard/field/schema.h"
+#include "slm/engine.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* --- vectors ---------------------------------------------------------------------------------- */
+
+static enum shoal_err take_datatype(struct json_reader *r, struct json_value v, void *word_out)
+{
+    const unsigned *word = word_out;
+    const enum shoal_err rc = json_take_word(r, v, word_out);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (*word == SETTINGS_TURBO4) {
+        warning_set(
+            r->warning,
+            "%s: \"turbo4\": vectors are kept as \"float32\"; searches go by codes of a few "
+            "bits a component all the same",
+            r->key->name);
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_sparse_datatype(struct json_reader *r, struct json_value v,
+                                           void *word_out)
+{
+    const unsigned *word = word_out;
+    const enum shoal_err rc = json_take_word(r, v, word_out);
+    return rc != SHOAL_OK || *word == 0
+               ? rc
+               : err_set(r->why, SHOAL_EUNSUPPORTED,
+                         "sparse vectors do not support \"%s\": they are kept as \"float32\"",
+                         settings_elements.list[*word]);
+}
+
+#define DATATYPE(s, taker) \
+    JSON_KEEP(unsigned, "datatype", s, element, taker, json_put_kept_word), .of = &settings_elements
+
+static const char *const comparator_words[] = { "max_sim" };
+static const struct json_words comparators = JSON_WORDS(comparator_words, "\"max_sim\"");
+static const struct json_key multivector_keys[] = {
+    { JSON_KEEP_WORD("comparator", struct multivector_settings, comparator, comparators) },
+};
+static const struct json_table multivector_table = { JSON_TABLE(struct multivector_settings,
+                                                                multivector_keys) };
+
+#define DISTANCE                                                                         \
+    {                                                                                    \
+        JSON_KEEP_WORD("distance", struct vector_settings, distance, settings_distances) \
+    }
+#define VECTOR_HNSW                                                                           \
+    {                                                                                         \
+        JSON_KEEP_RECORD(struct graph_settings, "hnsw_config", struct vector_settings, graph, \
+                         rest_hnsw_table)                                                     \
+    }
+
+static const struct json_key dense_keys[] = {
+    { JSON_KEEP_U64("size", struct vector_settings, dim, 1, VECTOR_DIM_MAX) },
+    DISTANCE,
+    VECTOR_HNSW,
+    { REST_KEEP_CODES("quantization_config", struct vector_settings, rest_take_codes) },
+    { JSON_KEEP_BOOL("on_disk", struct vector_settings, on_disk) },
+    { REST_KEEP_STORAGE_MEMORY(struct vector_settings) },
+    { DATATYPE(struct vector_settings, take_datatype) },
+    { JSON_KEEP_RECORD(struct multivector_settings, "multivector_config", struct vector_settings,
+                       multivector, multivector_table) },
+};
+static const struct json_table dense_table = { JSON_TABLE(struct vector_settings, dense_keys) };
+/* What can be changed. */
+static const struct json_key dense_change_keys[] = {
+    DISTANCE,
+    { DATATYPE(struct vector_settings, take_datatype) },
+    VECTOR_HNSW,
+    { JSON_KEEP_BOOL("on_disk", struct vector_settings, on_disk) },
+    { REST_KEEP_CODES("quantization_config", struct vector_settings, rest_take_codes_or_none) },
+    { REST_KEEP_STORAGE_MEMORY(struct vector_settings) },
+};
+static const struct json_table dense_change_table = { JSON_TABLE(struct vector_settings,
+                                                                 dense_change_keys) };
+
+static const struct json_key sparse_index_keys[] = {
+    { JSON_KEEP_COUNT("full_scan_threshold", struct sparse_index_settings, scan_below) },
+    { JSON_KEEP_BOOL("on_disk", struct sparse_index_settings, on_disk) },
+    { REST_KEEP_MEMORY(struct sparse_index_settings) },
+    { DATATYPE(struct sparse_index_settings, take_sparse_datatype) },
+};
+static const struct json_table sparse_index_table = { JSON_TABLE(struct sparse_index_settings,
+                                                                 sparse_index_keys) };
+static const char *const modifier_words[] = { "idf", "none" };
+static const struct json_words modifiers = JSON_WORDS(modifier_words, "\"idf\" or \"none\"");
+static const struct json_key sparse_keys[] = {
+    { JSON_KEEP_RECORD(struct sparse_index_settings, "index", struct vector_settings, index,
+                       sparse_index_table) },
+    { JSON_KEEP_WORD("modifier", struct vector_settings, weights, modifiers) },
+};
+static const struct json_table sparse_table = { JSON_TABLE(struct vector_settings, sparse_keys) };
+
+/* What some takers know besides. */
+struct settings_reading {
+    const struct collection_settings *so_far;
+    bool is_change;  /* of vectors that are there */
+    size_t replicas; /* that each shard has; 0: not known */
+};
+
+static bool is_named(const struct vector_list *vectors, struct slice name)
+{
+    for (size_t i = 0; i < vectors->len; i++) {
+        if (slice_equal(vectors->list[i].name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Of a vector that is to be there, beside the others of the settings. */
+static enum shoal_err check_name(struct json_reader *r, struct slice name)
+{
+    const struct settings_reading *reading = r->context;
+    const struct collection_settings *s = reading->so_far;
+    if (name.len > SPACE_NAME_MAX || (name.len > 0 && memchr(name.data, '\0', name.len) != NULL)) {
+        return err_set(r->why, SHOAL_EVALIDATION,
+                       "a name of %zu bytes; names have up to %d, and no zero among them", name.len,
+                       SPACE_NAME_MAX);
+    }
+    if (is_named(&s->vectors, name) || is_named(&s->sparse_vectors, name)) {
+        return err_set_about(r->why, ERR_ABOUT_NAMED, SHOAL_EINVAL,
+                             "Dense and sparse vector names must be unique - duplicate found with "
+                             "'%.*s'",
+                             (int)name.len, name.data);
+    }
+    return s->vectors.len + s->sparse_vectors.len < SPACES_MAX
+               ? SHOAL_OK
+               : err_set(r->why, SHOAL_EUNSUPPORTED, "more than %d names are not supported",
+                         SPACES_MAX);
+}
+
+/* `object` is what the vector is called in the settings. */
+static enum shoal_err add_vector(struct json_reader *r, struct json_value v, const char *object,
+                                 struct slice name, const struct json_table *t,
+                                 struct vector_list *out)
+{
+    const struct settings_reading *reading = r->context;
+    enum shoal_err rc = reading->is_change ? SHOAL_OK : check_name(r, name);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (t == &sparse_table && name.len == 0) {
+        return err_set_about(r->why, ERR_ABOUT_NAMED, SHOAL_EINVAL,
+                             "Sparse vector name cannot be empty");
+    }
+    const struct named_vector vector = {
+        .name = slice_make(arena_strndup(r->arena, name.data, name.len), name.len),
+        .settings = arena_array(r->arena, 1, sizeof(*vector.settings)),
+    };
+    if (vector.name.data == NULL || vector.settings == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    r->object = object;
+    rc = json_read_record(r, v, t, vector.settings);
+    if (rc != SHOAL_OK) {
+        return name.len == 0 ? rc : json_at(r, rc, slice_from_str(strchr(object, '.')));
+    }
+    out->list[out->len++] = vector;
+    return SHOAL_OK;
+}
+
+/* An object of names. */
+static enum shoal_err add_vectors(struct json_reader *r, struct json_value v,
+                                  const struct json_table *t, struct vector_list *out)
+{
+    const char *key = r->key->name;
+    struct json_value member;
+    struct slice name;
+    if (json_kind(v) != JSON_OBJECT) {
+        return json_wrong(r, v, "an object");
+    }
+    out->list = arena_array(r->arena, json_len(v), sizeof(*out->list));
+    if (out->list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, &name, &member);) {
+        char object[SPACE_NAME_MAX + 24];
+        (void)snprintf(object, sizeof(object), "%s%s%.*s", key, name.len == 0 ? "" : ".",
+                       (int)name.len, name.data);
+        const enum shoal_err rc = add_vector(r, member, object, name, t, out);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err check_given(struct json_reader *r, struct json_value v,
+                                  const struct vector_list *vectors)
+{
+    for (size_t i = 0; i < vectors->len; i++) {
+        const struct vector_settings *s = vectors->list[i].settings;
+        const bool sized = json_record_has(s, offsetof(struct vector_settings, dim));
+        if (!sized || !json_record_has(s, offsetof(struct vector_settings, distance))) {
+            return json_at(r, json_wrong(r, v, "given"),
+                           sized ? SLICE_LIT(".distance") : SLICE_LIT(".size"));
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* One vector {"size": ..}, which has no name, or an object of names. */
+static enum shoal_err take_vectors(struct json_reader *r, struct json_value v, void *list_out)
+{
+    const struct settings_reading *reading = r->context;
+    struct vector_list *out = list_out;
+    struct json_value size;
+    if (reading->is_change) {
+        return add_vectors(r, v, &dense_change_table, out);
+    }
+    *out = (struct vector_list){ .single = json_get(v, "size", &size) &&
+                                           json_kind(size) != JSON_OBJECT };
+    enum shoal_err rc = SHOAL_ENOMEM;
+    if (!out->single) {
+        rc = add_vectors(r, v, &dense_table, out);
+    } else {
+        out->list = arena_array(r->arena, 1, sizeof(*out->list));
+        rc = out->list == NULL ? SHOAL_ENOMEM
+                               : add_vector(r, v, r->key->name, SLICE_LIT(""), &dense_table, out);
+    }
+    return rc == SHOAL_OK ? check_given(r, v, out) : rc;
+}
+
+static enum shoal_err take_sparse_vectors(struct json_reader *r, struct json_value v,
+                                          void *list_out)
+{
+    struct vector_list *out = list_out;
+    *out = (struct vector_list){ .len = 0 };
+    return add_vectors(r, v, &sparse_table, out);
+}
+
+/* --- the whole -------------------------------------------------------------------------------- */
+
+static enum shoal_err take_replicas(struct json_reader *r, struct json_value v, void *u64_out)
+{
+    const struct settings_reading *reading = r->context;
+    const uint64_t *n = u64_out;
+    const enum shoal_err rc = json_take_u64(r, v, u64_out);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (reading->replicas > 0 && *n > reading->replicas) {
+        warning_set(r->warning,
+                    "%s: each shard has %zu replica%s so far; it gets others when nodes join",
+                    r->key->name, reading->replicas, reading->replicas == 1 ? "" : "s");
+    }
+    return SHOAL_OK;
+}
+
+/* Whether there is such a model is known to those who use it. */
+static enum shoal_err take_embedder(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct slice name;
+    return json_string(v, &name) && name.len > 0 && name.len <= MODEL_NAME_MAX
+               ? json_take_kept_text(r, v, slice_out)
+               : json_wrong(r, v, "the name of a model");
+}
+
+static enum shoal_err take_unsupported(struct json_reader *r, struct json_value v, void *unused)
+{
+    (void)unused;
+    return json_kind(v) == JSON_OBJECT && json_len(v) == 0
+               ? SHOAL_OK
+               : err_set_about(r->why, ERR_ABOUT_NAMED, SHOAL_EUNSUPPORTED,
+                               "%s is not supported yet; leave it out", r->key->name);
+}
+
+static const char *const sharding_words[] = { "auto", "custom" };
+static const struct json_words sharding_methods = JSON_WORDS(sharding_words,
+                                                             "\"auto\" or \"custom\"");
+
+#define REPLICAS(name, member)                                                   \
+    JSON_KEEP(uint64_t, name, struct collection_settings, member, take_replicas, \
+              json_put_kept_u64),                                                \
+        .min = 1, .max = UINT32_MAX
+
+static const struct json_key keys[] = {
+    { SETTINGS_KEEP_VECTORS("vectors", struct collection_settings, vectors, take_vectors,
+                            dense_table) },
+    { SETTINGS_KEEP_VECTORS("sparse_vectors", struct collection_settings, sparse_vectors,
+                            take_sparse_vectors, sparse_table) },
+    { JSON_KEEP_U64("shard_number", struct collection_settings, shards, 1, COLLECTION_SHARDS_MAX) },
+    { JSON_KEEP_WORD("sharding_method", struct collection_settings, sharding, sharding_methods) },
+    { REPLICAS("replication_factor", replicas) },
+    { REPLICAS("write_consistency_factor", write_replicas) },
+    { JSON_KEEP_BOOL("on_disk_payload", struct collection_settings, payload_on_disk) },
+    { JSON_KEEP_COUNT("read_fan_out_factor", struct collection_settings, read_fan_out) },
+    { JSON_KEEP_COUNT("read_fan_out_delay_ms", struct collection_settings, read_fan_out_ms) },
+    { JSON_KEEP_RECORD(struct payload_settings, "payload", struct collection_settings, payload,
+                       rest_payload_table) },
+    { JSON_KEEP_RECORD(struct graph_settings, "hnsw_config", struct collection_settings, graph,
+                       rest_hnsw_table) },
+    { JSON_KEEP_RECORD(struct upkeep_settings, "optimizers_config", struct collection_settings,
+                       upkeep, rest_optimizers_table) },
+    { JSON_KEEP_RECORD(struct upkeep_settings, "optimizer_config", struct collection_settings,
+                       upkeep, rest_optimizers_table) },
+    { REST_KEEP_CODES("quantization_config", struct collection_settings, rest_take_codes_or_none) },
+    { REST_KEEP_CODES("quantization", struct collection_settings, rest_take_codes_or_none) },
+    { JSON_KEEP_RECORD(struct limit_settings, "strict_mode_config", struct collection_settings,
+                       limits, rest_strict_table) },
+    { JSON_KEEP_OBJECT("metadata", struct collection_settings, metadata) },
+    { JSON_KEEP_RECORD(struct tuning_settings, "shoal", struct collection_settings, tuning,
+                       rest_own_table) },
+    { JSON_KEEP_RECORD(struct log_settings, "wal_config", struct collection_settings, log,
+                       rest_wal_table) },
+    { JSON_KEEP(struct slice, "embedder", struct collection_settings, embedder, take_embedder,
+                json_put_kept_text) },
+    { JSON_BY("init_from", take_unsupported) },
+};
+const struct json_table rest_settings_table = { JSON_TABLE(struct collection_settings, keys) };
+
+/* A graph has only codes beside its links, and only of single vectors. */
+static void note_inline(const struct collection_settings *s, struct warning *warning)
+{
+    const size_t at = offsetof(struct graph_settings, inline_vectors);
+    for (size_t i = 0; i < s->vectors.len; i++) {
+        const struct vector_settings *v = s->vectors.list[i].settings;
+        const struct graph_settings *said = v->graph != NULL && json_record_has(v->graph, at)
+                                                ? v->graph
+                                                : s->graph;
+        const bool coded = v->codes != NULL || s->codes != NULL;
+        if (said != NULL && said->inline_vectors && (v->multivector != NULL || !coded)) {
+            warning_set(warning, "hnsw_config.inline_storage: has no effect %s",
+                        v->multivector != NULL ? "on multivectors" : "without quantization_config");
+        }
+    }
+}
+
+enum shoal_err rest_settings_read_again(struct json_value body, size_t replicas,
+                                        struct arena *arena, struct collection_settings *out,
+                                        struct warning *warning, struct errbuf *why)
+{
+    const struct settings_reading reading = { .so_far = out, .replicas = replicas };
+    struct json_reader r = { .arena = arena,
+                             .why = why,
+                             .manner = JSON_OF_SETTINGS,
+                             .warning = warning,
+                             .context = &reading };
+    *out = (struct collection_settings){ .shards = 0 };
+    if (json_kind(body) != JSON_OBJECT) {
+        return json_at(&r, json_wrong(&r, body, "an object"), SLICE_LIT("body"));
+    }
+    const enum shoal_err rc = json_read_record(&r, body, &rest_settings_table, out);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    note_inline(out, warning);
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_settings_read(struct json_value body, struct arena *arena,
+                                  struct collection_settings *out, struct errbuf *why)
+{
+    return rest_settings_read_again(body, 0, arena, out, NULL, why);
+}
+
+/* --- as earlier versions kept them ------------------------------------------------------------ */
+
+enum shoal_err settings_parse_earlier(struct json_value v, struct arena *arena,
+                                      struct collection_settings *out, struct errbuf *why)
+{
+    return rest_settings_read(v, arena, out, why);
+}
+
+void settings_put_earlier(struct json_writer *w, const struct collection_settings *s)
+{
+    json_put_record(w, &rest_settings_table, s);
+}
+
+/* --- changes ---------------------------------------------------------------------------------- */
+
+static const char *const changeable[] = {
+    "vectors",
+    "sparse_vectors",
+    "hnsw_config",
+    "optimizers_config",
+    "optimizer_config",
+    "quantization_config",
+    "quantization",
+    "metadata",
+    "strict_mode_config",
+    "shoal",
+    "params",
+    NULL,
+};
+static const char *const changeable_params[] = {
+    "replication_factor",
+    "write_consistency_factor",
+    "on_disk_payload",
+    "read_fan_out_factor",
+    "read_fan_out_delay_ms",
+    "payload",
+    NULL,
+};
+
+/* Nulls are refused as well where nothing has the name. */
+static enum shoal_err check_keys(struct json_reader *r, struct json_value v,
+                                 const char *const *known, const char *where)
+{
+    struct slice key;
+    struct json_value member;
+    if (json_kind(v) != JSON_OBJECT) {
+        return err_at(r->why, json_wrong(r, v, "an object"), "%s", where);
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, &key, &member);) {
+        size_t i = 0;
+        while (known[i] != NULL && !slice_is(key, known[i])) {
+            i++;
+        }
+        if (known[i] == NULL) {
+            return err_set(r->why, SHOAL_EINVAL, "%s: unknown key \"%.*s\"", where, (int)key.len,
+                           key.data);
+        }
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err check_vector_keys(struct slice name, struct json_value v,
+                                        const struct json_table *t, struct errbuf *why)
+{
+    struct slice key;
+    struct json_value member;
+    if (json_kind(v) != JSON_OBJECT) {
+        return err_set(why, SHOAL_EINVAL, "vectors.%.*s: must be an object", (int)name.len,
+                       name.data);
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, &key, &member);) {
+        if (json_find_key(t->keys, t->keys_len, key) == NULL) {
+            return err_set(why, SHOAL_EVALIDATION,
+                           "vectors.%.*s: \"%.*s\" is nothing that can be changed", (int)name.len,
+                           name.data, (int)key.len, key.data);
+        }
+        const bool group = slice_is(key, "hnsw_config") || slice_is(key, "index");
+        if (group && json_kind(member) != JSON_OBJECT && json_kind(member) != JSON_NULL) {
+            return err_set(why, SHOAL_EINVAL, "%.*s: must be an object", (int)key.len, key.data);
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* Whether all vectors are there that a change names, and each can be changed so. */
+static enum shoal_err check_vectors(struct json_reader *r, struct json_value changes,
+                                    const struct vector_list *now, const struct json_table *t)
+{
+    struct json_value v;
+    struct slice name;
+    for (struct json_iter it = json_iter(changes); json_next(&it, &name, &v);) {
+        if (!is_named(now, name)) {
+            return refuse_vector_name(r->why, name);
+        }
+    }
+    for (struct json_iter it = json_iter(changes); json_next(&it, &name, &v);) {
+        const enum shoal_err rc = check_vector_keys(name, v, t, r->why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err check_vector_changes(struct json_reader *r, struct json_value body,
+                                           const struct collection_settings *now)
+{
+    struct slice key;
+    struct json_value changes;
+    for (struct json_iter it = json_iter(body); json_next(&it, &key, &changes);) {
+        const bool sparse = slice_is(key, "sparse_vectors");
+        if ((!sparse && !slice_is(key, "vectors")) || json_kind(changes) == JSON_NULL) {
+            continue;
+        }
+        const size_t at = sparse ? offsetof(struct collection_settings, sparse_vectors)
+                                 : offsetof(struct collection_settings, vectors);
+        const bool given = json_record_lists(now, at);
+        if (!given || json_kind(changes) != JSON_OBJECT) {
+            const char *wanted = given ? "an object of names" : "of vectors that are there";
+            return err_at(r->why, json_wrong(r, changes, wanted), "%.*s", (int)key.len, key.data);
+        }
+        const enum shoal_err rc =
+            sparse ? check_vectors(r, changes, &now->sparse_vectors, &sparse_table)
+                   : check_vectors(r, changes, &now->vectors, &dense_change_table);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_settings_read_changes(struct json_value body,
+                                          const struct collection_settings *now,
+                                          struct arena *arena, struct collection_settings *out,
+                                          struct errbuf *why)
+{
+    const struct settings_reading reading = { .so_far = now, .is_change = true };
+    struct collection_settings params = { .shards = 0 };
+    struct json_reader r = {
+        .arena = arena, .why = why, .manner = JSON_OF_SETTINGS, .context = &reading
+    };
+    struct json_value v;
+    *out = (struct collection_settings){ .shards = 0 };
+    enum shoal_err rc = check_keys(&r, body, changeable, "body");
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const bool has_params = json_given(body, "params", &v);
+    if (has_params) {
+        rc = check_keys(&r, v, changeable_params, "params");
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    rc = check_vector_changes(&r, body, now);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = json_read_record(&r, body, &rest_settings_table, out);
+    if (rc != SHOAL_OK || !has_params) {
+        return rc;
+    }
+    r.key = NULL;
+    rc = json_read_record(&r, v, &rest_settings_table, &params);
+    return rc == SHOAL_OK ? json_record_change(&rest_settings_table, out, &params, false, arena)
+                          : rc;
+}

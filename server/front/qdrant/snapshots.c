@@ -1,0 +1,418 @@
+/* Routes of snapshots. Those of one collection and those of all differ in the pattern alone: a
+ * route without a part in braces is about all. Those of one shard are for a collection that has no
+ * other, and its own. */
+#include "server/snapshot/snapshots.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "server/catalog/refusals.h"
+#include "server/front/http/call.h"
+#include "server/front/http/upload.h"
+#include "server/front/qdrant/handlers.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+/* Of a request that does not say: a snapshot takes as long as it takes. */
+#define WAIT_NS (REST_TIMEOUT_S_MAX * UINT64_C(1000000000))
+
+static bool is_of_collection(const struct rest_call *call)
+{
+    return strncmp(call->route->pattern, "/collections/", 13) == 0;
+}
+
+/* Of an alias the collection that it stands for. A name that is neither stays as it is. */
+static struct slice collection_of(const struct rest_call *call)
+{
+    if (!is_of_collection(call)) {
+        return SLICE_LIT("");
+    }
+    struct slice name = rest_param(call, 0);
+    struct catalog_map *m = gateway_map(call->gateway);
+    const struct catalog_collection *c = catalog_map_resolve(m, name);
+    const char *copy = c == NULL ? NULL : arena_strndup(call->arena, c->name, strlen(c->name));
+    catalog_map_unref(m);
+    return copy == NULL ? name : slice_from_str(copy);
+}
+
+static bool is_of_shard(const struct rest_call *call)
+{
+    return strstr(call->route->pattern, "/shards/") != NULL;
+}
+
+static struct slice name_of(const struct rest_call *call)
+{
+    return rest_param(call, is_of_shard(call) ? 2 : is_of_collection(call) ? 1 : 0);
+}
+
+static enum shoal_err check_shard(struct rest_call *call)
+{
+    struct catalog_map *m = gateway_map(call->gateway);
+    const struct slice name = rest_param(call, 0);
+    const struct slice shard = rest_param(call, 1);
+    const struct catalog_collection *c = catalog_map_resolve(m, name);
+    enum shoal_err rc = SHOAL_OK;
+    if (c == NULL) {
+        rc = refuse_no_collection(&call->why, name);
+    } else if (catalog_serving_len(c) > 1) {
+        rc = err_set(&call->why, SHOAL_EUNSUPPORTED,
+                     "snapshots of one shard of several; take one of the collection");
+    } else if (!slice_is(shard, "0")) {
+        rc = err_set(&call->why, SHOAL_ENOTFOUND, "Shard %.*s not found", (int)shard.len,
+                     shard.data);
+    }
+    catalog_map_unref(m);
+    return rc;
+}
+
+static enum shoal_err get_snapshots(struct rest_call *call, struct snapshots **out)
+{
+    *out = call->config->snapshots;
+    if (*out == NULL) {
+        return err_set(&call->why, SHOAL_EUNSUPPORTED, "this process keeps no snapshots");
+    }
+    return is_of_shard(call) ? check_shard(call) : SHOAL_OK;
+}
+
+static void put_file(struct json_writer *w, const struct snapshot_file *f)
+{
+    char created[32] = "";
+    const time_t t = (time_t)f->created_s;
+    struct tm utc;
+    if (gmtime_r(&t, &utc) != NULL) {
+        (void)strftime(created, sizeof(created), "%Y-%m-%dT%H:%M:%S", &utc);
+    }
+    json_begin_object(w);
+    json_member_str(w, "name", f->name);
+    json_member_str(w, "creation_time", created);
+    json_member_u64(w, "size", f->bytes);
+    json_key(w, "checksum");
+    if (f->sha256[0] == '\0') {
+        json_put_null(w);
+    } else {
+        json_put_str(w, f->sha256);
+    }
+    json_end_object(w);
+}
+
+/* --- in the background ------------------------------------------------------------------------ */
+
+struct later {
+    struct snapshots_job base;
+    struct snapshots *snapshots;
+    const struct clock *clock;
+    char *collection;
+    char *path; /* to recover from; NULL: take one */
+    char sha256[DIGEST_HEX_LEN + 1];
+};
+
+static void later_free(struct later *l)
+{
+    if (l != NULL) {
+        mem_free(l->collection);
+        mem_free(l->path);
+        mem_free(l);
+    }
+}
+
+static void run_later(struct snapshots_job *job)
+{
+    struct later *l = (struct later *)job;
+    struct errbuf why = { 0 };
+    struct snapshot_file file;
+    const struct slice collection = slice_from_str(l->collection);
+    const uint64_t deadline_ns = clock_mono_ns(l->clock) + WAIT_NS;
+    const enum shoal_err rc = l->path == NULL
+                                  ? snapshots_create(l->snapshots, collection, deadline_ns, &file,
+                                                     &why)
+                                  : snapshots_recover(l->snapshots, collection, l->path,
+                                                      slice_from_str(l->sha256), deadline_ns, &why);
+    if (rc != SHOAL_OK) {
+        log_error("a snapshot's work in the background failed",
+                  LOG_STR("collection", l->collection), LOG_ERR(rc, &why));
+    }
+    later_free(l);
+}
+
+static enum shoal_err accept_later(struct rest_call *call, struct snapshots *s, const char *path,
+                                   struct slice sha256)
+{
+    const struct slice collection = collection_of(call);
+    struct later *l = mem_calloc(1, sizeof(*l));
+    if (l == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    l->base.run = run_later;
+    l->snapshots = s;
+    l->clock = call->ctx.clock;
+    l->collection = mem_strndup(collection.data, collection.len);
+    l->path = path == NULL ? NULL : mem_strdup(path);
+    (void)snprintf(l->sha256, sizeof(l->sha256), "%.*s", (int)sha256.len, sha256.data);
+    enum shoal_err rc = SHOAL_ENOMEM;
+    if (l->collection == NULL || (path != NULL && l->path == NULL)) {
+        goto fail;
+    }
+    rc = snapshots_submit(s, &l->base);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rest_accepted(call);
+    return SHOAL_OK;
+fail:
+    later_free(l);
+    return rc;
+}
+
+/* --- routes ----------------------------------------------------------------------------------- */
+
+enum shoal_err rest_create_snapshot(struct rest_call *call)
+{
+    struct snapshots *s;
+    struct snapshot_file file;
+    enum shoal_err rc = get_snapshots(call, &s);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (is_of_collection(call)) {
+        rc = rest_collection(call, &call->collection);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    if (call->args.no_wait) {
+        return accept_later(call, s, NULL, SLICE_LIT(""));
+    }
+    rc = snapshots_create(s, collection_of(call), rest_patient_deadline(call), &file, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    put_file(&call->w, &file);
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_list_snapshots(struct rest_call *call)
+{
+    struct snapshots *s;
+    struct snapshot_file *files = NULL;
+    size_t len = 0;
+    enum shoal_err rc = get_snapshots(call, &s);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = snapshots_list(s, collection_of(call), call->arena, &files, &len, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_begin_array(&call->w);
+    for (size_t i = 0; i < len; i++) {
+        put_file(&call->w, &files[i]);
+    }
+    json_end_array(&call->w);
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_delete_snapshot(struct rest_call *call)
+{
+    struct snapshots *s;
+    enum shoal_err rc = get_snapshots(call, &s);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = snapshots_delete(s, collection_of(call), name_of(call), &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (call->args.no_wait) { /* it is gone, but who does not wait expects this */
+        rest_accepted(call);
+    } else {
+        json_put_bool(&call->w, true);
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err answer_file(struct rest_call *call, const char *path, struct slice name)
+{
+    struct stat st;
+    char *disposition = arena_alloc(call->arena, SNAPSHOT_NAME_MAX + 40);
+    if (disposition == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (fd < 0 || fstat(fd, &st) != 0) {
+        const enum shoal_err rc = err_errno(&call->why, errno, "cannot open the snapshot");
+        if (fd >= 0) {
+            close(fd);
+        }
+        return rc;
+    }
+    (void)snprintf(disposition, SNAPSHOT_NAME_MAX + 40, "attachment; filename=\"%.*s\"",
+                   (int)name.len, name.data);
+    http_response_field(call->res, "Content-Disposition", disposition);
+    call->res->content_type = "application/x-tar";
+    http_response_file(call->res, fd, (uint64_t)st.st_size);
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_get_snapshot(struct rest_call *call)
+{
+    struct snapshots *s;
+    char path[DISK_PATH_MAX];
+    enum shoal_err rc = get_snapshots(call, &s);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (call->res == NULL) {
+        return err_set(&call->why, SHOAL_EUNSUPPORTED, "files are downloaded by HTTP");
+    }
+    rc = snapshots_find(s, collection_of(call), name_of(call), path, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return answer_file(call, path, name_of(call));
+}
+
+/* One that is made for this answer, and gone with it. */
+enum shoal_err rest_stream_snapshot(struct rest_call *call)
+{
+    struct snapshots *s;
+    struct snapshot_file file;
+    char path[DISK_PATH_MAX];
+    const struct slice collection = collection_of(call);
+    enum shoal_err rc = get_snapshots(call, &s);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (call->res == NULL) {
+        return err_set(&call->why, SHOAL_EUNSUPPORTED, "files are downloaded by HTTP");
+    }
+    rc = snapshots_create(s, collection, rest_patient_deadline(call), &file, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct slice name = slice_from_str(file.name);
+    rc = snapshots_find(s, collection, name, path, &call->why);
+    if (rc == SHOAL_OK) {
+        rc = answer_file(call, path, name);
+    }
+    const enum shoal_err deleted = snapshots_delete(s, collection, name, &call->why);
+    return rc == SHOAL_OK ? deleted : rc;
+}
+
+static enum shoal_err recover(struct rest_call *call, struct snapshots *s, const char *path,
+                              struct slice sha256)
+{
+    if (call->args.no_wait) {
+        return accept_later(call, s, path, sha256);
+    }
+    const struct slice collection = collection_of(call);
+    const uint64_t deadline_ns = rest_patient_deadline(call);
+    const enum shoal_err rc = snapshots_recover(s, collection, path, sha256, deadline_ns,
+                                                &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const size_t short_of_copies = snapshots_await_replicas(s, &collection, 1, deadline_ns);
+    json_put_bool(&call->w, true);
+    if (short_of_copies > 0) { /* beside the result */
+        json_member_u64(&call->w, "shards_short_of_copies", short_of_copies);
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err check_checksum(struct rest_call *call, struct slice sha256)
+{
+    return sha256.len == 0 || sha256.len == DIGEST_HEX_LEN
+               ? SHOAL_OK
+               : err_set(&call->why, SHOAL_EVALIDATION,
+                         "checksum: must be %d hex digits (invalid_sha256_hash)", DIGEST_HEX_LEN);
+}
+
+static enum shoal_err optional_text(struct rest_call *call, struct json_value body, const char *key,
+                                    struct slice *out)
+{
+    struct json_value v;
+    *out = SLICE_LIT("");
+    return !json_get(body, key, &v) || json_kind(v) == JSON_NULL || json_string(v, out)
+               ? SHOAL_OK
+               : err_refuse(&call->why, "%s: must be a string", key);
+}
+
+enum shoal_err rest_recover_snapshot(struct rest_call *call)
+{
+    struct snapshots *s;
+    struct json_value body;
+    struct slice location;
+    struct slice sha256;
+    struct slice priority;
+    char path[DISK_PATH_MAX];
+    enum shoal_err rc = get_snapshots(call, &s);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_body(call, &body);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = optional_text(call, body, "location", &location);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (location.len == 0) {
+        return err_refuse(&call->why, "location: a file:// URL is wanted");
+    }
+    rc = optional_text(call, body, "checksum", &sha256);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = check_checksum(call, sha256);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = optional_text(call, body, "priority", &priority);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (priority.len > 0 && !slice_is(priority, "no_sync") && !slice_is(priority, "snapshot") &&
+        !slice_is(priority, "replica")) {
+        return err_refuse(&call->why, "priority: must be no_sync, snapshot or replica");
+    }
+    rc = snapshots_locate(s, location, path, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return recover(call, s, path, sha256);
+}
+
+/* What cannot be recovered from is not kept, unless the client went on without waiting. */
+enum shoal_err rest_upload_snapshot(struct rest_call *call)
+{
+    struct snapshots *s;
+    char upload[DISK_PATH_MAX];
+    char path[DISK_PATH_MAX];
+    enum shoal_err rc = get_snapshots(call, &s);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = check_checksum(call, call->args.checksum);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = rest_upload_take(call->req, upload, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = snapshots_keep_upload(s, collection_of(call), upload, path, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = recover(call, s, path, call->args.checksum);
+    if (rc == SHOAL_EINVAL) {
+        (void)unlink(path);
+    }
+    return rc;
+}

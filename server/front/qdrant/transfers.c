@@ -1,0 +1,200 @@
+#include "server/front/qdrant/transfers.h"
+
+#include "base/json/json_read.h"
+#include "server/catalog/catalog_replicas.h"
+#include "server/catalog/refusals.h"
+
+#include <inttypes.h>
+
+/* --- those under way -------------------------------------------------------------------------- */
+
+/* Where a replica comes from: one that leaves for it, or else any. */
+static uint64_t source_of(const struct catalog_shard *shard)
+{
+    const struct catalog_replica *source = NULL;
+    for (size_t i = 0; i < shard->replicas_len; i++) {
+        const struct catalog_replica *r = &shard->replicas[i];
+        if (r->leaves) {
+            return r->node;
+        }
+        source = source == NULL && !r->comes ? r : source;
+    }
+    return source == NULL ? shard->replicas[0].node : source->node;
+}
+
+static void put_transfer(struct json_writer *w, size_t number, const struct catalog_shard *shard,
+                         const struct catalog_replica *to)
+{
+    const uint64_t from = source_of(shard);
+    json_begin_object(w);
+    json_member_u64(w, "shard_id", number);
+    json_member_u64(w, "from", from);
+    json_member_u64(w, "to", to->node);
+    json_member_bool(w, "sync", !catalog_shard_on(shard, from)->leaves);
+    json_end_object(w);
+}
+
+void rest_put_transfers(struct json_writer *w, const struct catalog_collection *c)
+{
+    json_key(w, "shard_transfers");
+    json_begin_array(w);
+    for (size_t i = 0; i < c->shards_len; i++) {
+        for (size_t r = 0; r < c->shards[i].replicas_len; r++) {
+            if (c->shards[i].replicas[r].comes) {
+                put_transfer(w, i, &c->shards[i], &c->shards[i].replicas[r]);
+            }
+        }
+    }
+    json_end_array(w);
+}
+
+/* --- operations ------------------------------------------------------------------------------- */
+
+struct transfer {
+    uint64_t shard; /* its number in the collection */
+    uint64_t from;
+    uint64_t to;
+};
+
+typedef enum shoal_err plan_fn(const struct transfer *t, const struct catalog_shard *shard,
+                               struct catalog_move *out, struct errbuf *why);
+
+static enum shoal_err plan_move(const struct transfer *t, const struct catalog_shard *shard,
+                                struct catalog_move *out, struct errbuf *why)
+{
+    (void)shard;
+    (void)why;
+    out->to = t->to;
+    out->from = t->from;
+    return SHOAL_OK;
+}
+
+static enum shoal_err plan_replicate(const struct transfer *t, const struct catalog_shard *shard,
+                                     struct catalog_move *out, struct errbuf *why)
+{
+    out->to = t->to;
+    return catalog_shard_on(shard, t->from) != NULL ? SHOAL_OK
+                                                    : refuse_no_replica(why, t->shard, t->from);
+}
+
+static enum shoal_err plan_drop(const struct transfer *t, const struct catalog_shard *shard,
+                                struct catalog_move *out, struct errbuf *why)
+{
+    (void)shard;
+    (void)why;
+    out->from = t->from;
+    return SHOAL_OK;
+}
+
+/* The way back. */
+static enum shoal_err plan_abort(const struct transfer *t, const struct catalog_shard *shard,
+                                 struct catalog_move *out, struct errbuf *why)
+{
+    const struct catalog_replica *to = catalog_shard_on(shard, t->to);
+    if (to == NULL || !to->comes || source_of(shard) != t->from) {
+        return err_set(why, SHOAL_ENOTFOUND,
+                       "Shard transfer %" PRIu64 " -> %" PRIu64 " for shard %" PRIu64
+                       " does not exist",
+                       t->from, t->to, t->shard);
+    }
+    out->to = catalog_shard_on(shard, t->from)->leaves ? t->from : 0;
+    out->from = t->to;
+    return SHOAL_OK;
+}
+
+/* Replicas are copied in one way, whatever is asked for. */
+static enum shoal_err take_method(struct json_reader *r, struct json_value v, void *unused)
+{
+    struct slice method;
+    (void)unused;
+    return json_string(v, &method) ? SHOAL_OK : json_wrong(r, v, "a text");
+}
+
+#define SHARD_ID                                                                         \
+    {                                                                                    \
+        JSON_TO_U64("shard_id", struct transfer, shard, 0, UINT64_MAX), .required = true \
+    }
+#define NODE_ID(key, member)                                                       \
+    {                                                                              \
+        JSON_TO_U64(key, struct transfer, member, 1, UINT64_MAX), .required = true \
+    }
+
+static enum shoal_err read_transfer(struct json_reader *r, struct json_value v,
+                                    struct transfer *out)
+{
+    static const struct json_key keys[] = {
+        SHARD_ID,
+        NODE_ID("from_peer_id", from),
+        NODE_ID("to_peer_id", to),
+        { .name = "to_shard_id" },
+        { JSON_BY("method", take_method) },
+    };
+    return JSON_READ(r, v, keys, out);
+}
+
+static enum shoal_err read_drop(struct json_reader *r, struct json_value v, struct transfer *out)
+{
+    static const struct json_key keys[] = { SHARD_ID, NODE_ID("peer_id", from) };
+    return JSON_READ(r, v, keys, out);
+}
+
+struct operation {
+    const char *name;
+    enum shoal_err (*read)(struct json_reader *r, struct json_value v, struct transfer *out);
+    plan_fn *plan;
+};
+
+static enum shoal_err run_operation(struct rest_call *call, const struct operation *o,
+                                    struct json_value v)
+{
+    struct transfer t = { 0 };
+    struct json_reader r = { .why = &call->why, .manner = JSON_OF_SETTINGS };
+    enum shoal_err rc = o->read(&r, v, &t);
+    if (rc != SHOAL_OK) {
+        return json_at(&r, rc, slice_from_str(o->name));
+    }
+    struct catalog_map *m = gateway_map(call->gateway);
+    const struct slice name = rest_param(call, 0);
+    const struct catalog_collection *c = catalog_map_resolve(m, name);
+    if (c == NULL) {
+        rc = refuse_no_collection(&call->why, name);
+        goto done;
+    }
+    if (t.shard >= catalog_serving_len(c)) {
+        rc = refuse_no_shard(&call->why, t.shard, c->name);
+        goto done;
+    }
+    struct catalog_move move = { .collection = slice_from_str(c->name),
+                                 .shard = c->shards[t.shard].id };
+    rc = o->plan(&t, &c->shards[t.shard], &move, &call->why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = gateway_move_replica(call->gateway, &move, call->ctx.deadline_ns, &call->why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    json_put_bool(&call->w, true);
+done:
+    catalog_map_unref(m);
+    return rc;
+}
+
+enum shoal_err rest_transfer(struct rest_call *call, struct json_value body)
+{
+    static const struct operation operations[] = {
+        { "move_shard", read_transfer, plan_move },
+        { "replicate_shard", read_transfer, plan_replicate },
+        { "drop_replica", read_drop, plan_drop },
+        { "abort_transfer", read_transfer, plan_abort },
+    };
+    struct json_value v;
+    for (size_t i = 0; i < sizeof(operations) / sizeof(operations[0]); i++) {
+        if (json_given(body, operations[i].name, &v)) {
+            return run_operation(call, &operations[i], v);
+        }
+    }
+    return err_set(&call->why, SHOAL_EUNSUPPORTED,
+                   "of the cluster's operations move_shard, replicate_shard, drop_replica, "
+                   "abort_transfer, create_sharding_key and drop_sharding_key are supported");
+}

@@ -1,0 +1,71 @@
+/* Routes of a collection's named vectors, which come and go while points are there.
+ *
+ * First the catalog has the change, then every shard takes it as an operation, and then it is
+ * answered: so a point with the new vector may be written at once. When this process dies between
+ * the two, the nodes bring it to their shards. The same goes for a change of what vectors are
+ * (PATCH /collections/{c}). */
+#include "server/front/qdrant/handlers.h"
+#include "server/front/qdrant/points.h"
+#include "server/front/qdrant/settings.h"
+
+enum shoal_err rest_tell_vectors(struct rest_call *call, enum shard_until until,
+                                 struct query_written *out)
+{
+    struct collection *c = NULL;
+    struct buf text;
+    struct json_writer w;
+    struct op op = { .kind = OP_SET_SCHEMA };
+    enum shoal_err rc = rest_collection(call, &c);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    buf_init(&text, SCHEMA_TEXT_MAX);
+    json_writer_init(&w, &text);
+    schema_print(&w, &c->schema);
+    rc = text.failed;
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    const struct slice payload = buf_slice(&text);
+    op.payloads = &payload;
+    rest_operation_id(call, op.id);
+    rc = query_write(c, &call->ctx, &op, until, out, &call->why);
+done:
+    buf_release(&text);
+    return rc == SHOAL_OK ? rc
+                          : err_prefix(&call->why, rc,
+                                       "the collection is changed, but not all of its shards know "
+                                       "it yet");
+}
+
+static enum shoal_err answer(struct rest_call *call)
+{
+    struct query_written written;
+    const enum shoal_err rc = rest_tell_vectors(call, rest_until(call), &written);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rest_put_written(call, &written);
+    return SHOAL_OK;
+}
+
+enum shoal_err rest_create_vector(struct rest_call *call)
+{
+    struct rest_vector wanted = { .name = rest_param(call, 1) };
+    enum shoal_err rc = rest_body(call, &wanted.body);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = gateway_change_collection(call->gateway, rest_param(call, 0), rest_add_vector, &wanted,
+                                   call->ctx.deadline_ns, &call->why);
+    return rc == SHOAL_OK ? answer(call) : rc;
+}
+
+enum shoal_err rest_delete_vector(struct rest_call *call)
+{
+    struct slice name = rest_param(call, 1);
+    const enum shoal_err rc = gateway_change_collection(call->gateway, rest_param(call, 0),
+                                                        rest_drop_vector, &name,
+                                                        call->ctx.deadline_ns, &call->why);
+    return rc == SHOAL_OK ? answer(call) : rc;
+}

@@ -1,0 +1,36 @@
+/* Usage: who uses what, in the whole cluster (limit/uses.h). No process knows all of it. A budget
+ * is known to its owner, a quota of a day or a month to the copies of the catalog, and what Redis
+ * owns or a dry run counts to the gateways that were asked for it lately. So all nodes are asked.
+ *
+ * Threads: any. */
+#ifndef SHOAL_SERVER_LIMITS_USAGE_H
+#define SHOAL_SERVER_LIMITS_USAGE_H
+
+#include "limit/lease.h"
+#include "limit/uses.h"
+#include "server/directory/directory.h"
+#include "server/gateway/peers.h"
+
+#define USAGE_CALL "limits.uses"
+#define USAGE_USES_MAX 1000u
+#define USAGE_WAIT_MS 1000u
+
+/* What this process has. All of it outlives the calls. */
+struct usage_sources {
+    struct limiter *limiter;
+    struct lease_owner *owner;
+    struct directory *directory;
+    struct peers *peers;
+    const struct clock *clock;
+};
+
+/* Fills the list, of at most USAGE_USES_MAX, and sorts it. Waits for other nodes, for USAGE_WAIT_MS
+ * at most. One that does not answer is left out: gateways go on without its budgets, too.
+ * SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err usage_gather(const struct usage_sources *u,
+                                             struct limit_uses *uses);
+/* The call USAGE_CALL of another process. SHOAL_EPARSE, SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err usage_answer(const struct usage_sources *u, struct slice json,
+                                             struct buf *out, struct errbuf *why);
+
+#endif

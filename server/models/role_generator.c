@@ -1,0 +1,598 @@
+#include "server/models/role_generator.h"
+
+#include "base/clock.h"
+#include "base/json/json.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/pool.h"
+#include "base/thread.h"
+#include "server/models/generation.h"
+#include "server/models/shelf.h"
+#include "slm/embedder.h"
+#include "slm/reader.h"
+#include "slm/reranker.h"
+#include "wire/message.h"
+#include "wire/streams.h"
+
+#include <math.h>
+
+/* Embedding calls that run, and that wait, at once: they block their thread. */
+#define CALL_THREADS 8
+#define CALL_QUEUE_MAX 256
+#define REGISTER_MS 1000
+#define DEFAULT_TIMEOUT_MS 60000
+#define ARENA_MAX (64u << 20)
+/* Models in the first list of a registration: as many as every gateway has room for. */
+#define GENERATOR_MODELS_FIRST_MAX 16
+
+struct role_generator {
+    const struct clock *clock;
+    struct transport *transport;
+    struct transport_listener *listener;
+    struct transport_peer *gateway;
+    const char *name;
+    const char *advertise; /* NULL: the listener's address */
+    struct shelf *shelf;
+    struct streams *streams;
+    struct pool *pool;
+    struct thread loads;     /* the first models, and ends */
+    struct thread registers; /* every second */
+    struct mutex mutex;
+    struct cond stop;
+    bool stopping; /* mutex */
+};
+
+struct generator_job {
+    struct pool_job base;
+    struct role_generator *role;
+    struct transport_exchange *exchange;
+    struct slice message;
+};
+
+static uint64_t deadline_of(const struct role_generator *r, const struct frame *f)
+{
+    const uint64_t timeout_ms = f->timeout_ms == 0 ? DEFAULT_TIMEOUT_MS : f->timeout_ms;
+    return clock_mono_ns(r->clock) + timeout_ms * 1000000u;
+}
+
+/* --- embed ---------------------------------------------------------------------------------- */
+
+static enum shoal_err embed(struct role_generator *r, const struct frame *f, struct arena *arena,
+                            struct buf *reply, struct errbuf *why)
+{
+    struct wire_embed msg;
+    enum shoal_err rc = wire_decode_embed(f, arena, &msg, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct shelf_loan loan;
+    const uint64_t deadline_ns = deadline_of(r, f);
+    rc = shelf_take(r->shelf, MODEL_EMBEDDER, msg.model, deadline_ns, &loan, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const uint32_t dim = embedder_info(loan.embedder)->dim;
+    float *vectors = arena_array(arena, (size_t)msg.texts_len * dim, sizeof(*vectors));
+    struct embedded_text *each = arena_array(arena, msg.texts_len, sizeof(*each));
+    rc = vectors == NULL || each == NULL ? SHOAL_ENOMEM
+                                         : embedder_embed(loan.embedder, msg.texts, msg.texts_len,
+                                                          deadline_ns, vectors, each, why);
+    shelf_return(r->shelf, &loan);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct wire_embed_reply out = { .texts_len = msg.texts_len, .dim = dim, .vectors = vectors };
+    for (uint32_t i = 0; i < msg.texts_len; i++) {
+        out.tokens += each[i].tokens;
+    }
+    return wire_reply_embed_reply(reply, f->kind, f->trace_id, &out);
+}
+
+/* --- calls ---------------------------------------------------------------------------------- */
+
+/* A call takes an object of JSON and prints another. */
+typedef enum shoal_err call_fn(struct role_generator *r, struct json_value arg,
+                               uint64_t deadline_ns, struct json_writer *out, struct errbuf *why);
+
+static bool take_text(struct json_value arg, const char *key, struct slice *out)
+{
+    struct json_value v;
+    return json_get(arg, key, &v) && json_string(v, out);
+}
+
+static enum shoal_err read_text(struct role_generator *r, struct json_value arg,
+                                uint64_t deadline_ns, struct json_writer *out, struct errbuf *why)
+{
+    struct slice model = { NULL, 0 };
+    struct slice question;
+    struct slice text;
+    struct shelf_loan loan;
+    struct reader_answer found;
+    if (!take_text(arg, "question", &question) || !take_text(arg, "text", &text)) {
+        return err_set(why, SHOAL_EPROTO, "read: wants a question and a text");
+    }
+    (void)take_text(arg, "model", &model);
+    enum shoal_err rc = shelf_take(r->shelf, MODEL_READER, model, deadline_ns, &loan, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = reader_find(loan.reader, question, text, deadline_ns, &found, why);
+    shelf_return(r->shelf, &loan);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_begin_object(out);
+    json_member_u64(out, "begin", found.begin);
+    json_member_u64(out, "end", found.end);
+    json_member_f32(out, "score", found.score);
+    json_end_object(out);
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_texts(struct json_value list, struct slice *texts, size_t *len,
+                                 struct errbuf *why)
+{
+    struct json_value v;
+    if (json_len(list) > RERANKER_TEXTS_MAX) {
+        return err_set(why, SHOAL_EPROTO, "rank: takes %d texts at most", RERANKER_TEXTS_MAX);
+    }
+    *len = 0;
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v); (*len)++) {
+        if (!json_string(v, &texts[*len])) {
+            return err_set(why, SHOAL_EPROTO, "rank: texts[%zu] is no string", *len);
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* {"question", "texts": [..], "within_ms"} -> {"scores": [..]}, null for a text that was not begun
+ * within that time. */
+static enum shoal_err rank_texts(struct role_generator *r, struct json_value arg,
+                                 uint64_t deadline_ns, struct json_writer *out, struct errbuf *why)
+{
+    const struct slice any = { NULL, 0 };
+    struct json_value v;
+    struct json_value list;
+    struct slice question;
+    struct slice texts[RERANKER_TEXTS_MAX];
+    float scores[RERANKER_TEXTS_MAX];
+    struct shelf_loan loan;
+    uint64_t within_ms = 0;
+    size_t len = 0;
+    if (!take_text(arg, "question", &question) || !json_get(arg, "texts", &list) ||
+        !json_get(arg, "within_ms", &v) || !json_u64(v, &within_ms) || within_ms > UINT32_MAX) {
+        return err_set(why, SHOAL_EPROTO, "rank: wants a question, texts and a time");
+    }
+    enum shoal_err rc = take_texts(list, texts, &len, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = shelf_take(r->shelf, MODEL_RERANKER, any, deadline_ns, &loan, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = reranker_score(loan.reranker, question, texts, len,
+                        clock_mono_ns(r->clock) + within_ms * 1000000u, scores, why);
+    shelf_return(r->shelf, &loan);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_begin_object(out);
+    json_key(out, "scores");
+    json_begin_array(out);
+    for (size_t i = 0; i < len; i++) {
+        if (isnan(scores[i])) {
+            json_put_null(out);
+        } else {
+            json_put_f32(out, scores[i]);
+        }
+    }
+    json_end_array(out);
+    json_end_object(out);
+    return SHOAL_OK;
+}
+
+static const struct {
+    const char *name;
+    call_fn *run;
+} calls[] = {
+    { "read", read_text },
+    { "rank", rank_texts },
+};
+
+static enum shoal_err run_call(struct role_generator *r, const struct frame *f, struct arena *arena,
+                               struct buf *reply, struct errbuf *why)
+{
+    struct wire_call call;
+    struct json_doc *doc = NULL;
+    struct buf text;
+    struct json_writer out;
+    enum shoal_err rc = wire_decode_call(f, arena, &call, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    size_t i = 0;
+    while (i < sizeof(calls) / sizeof(calls[0]) && !slice_is(call.op, calls[i].name)) {
+        i++;
+    }
+    if (i == sizeof(calls) / sizeof(calls[0])) {
+        return err_set(why, SHOAL_EPROTO, "unknown call \"%.*s\"", (int)call.op.len, call.op.data);
+    }
+    rc = json_parse(call.json, &doc, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    buf_init(&text, WIRE_MESSAGE_MAX);
+    json_writer_init(&out, &text);
+    rc = calls[i].run(r, json_root(doc), deadline_of(r, f), &out, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = text.failed;
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    const struct slice json = buf_slice(&text);
+    rc = wire_reply_json(reply, f->kind, f->trace_id, &json);
+done:
+    buf_release(&text);
+    json_free(doc);
+    return rc;
+}
+
+/* --- generate ------------------------------------------------------------------------------- */
+
+static enum shoal_err generate(struct role_generator *r, const struct frame *f, struct arena *arena,
+                               struct buf *reply, struct errbuf *why)
+{
+    struct wire_call call;
+    struct json_doc *doc = NULL;
+    uint64_t id = 0;
+    enum shoal_err rc = wire_decode_call(f, arena, &call, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (!slice_is(call.op, "generate")) {
+        return err_set(why, SHOAL_EPROTO, "unknown stream \"%.*s\"", (int)call.op.len,
+                       call.op.data);
+    }
+    rc = json_parse(call.json, &doc, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct generation_config config = { .shelf = r->shelf, .streams = r->streams };
+    const uint64_t deadline_ns = f->timeout_ms == 0 ? UINT64_MAX : deadline_of(r, f);
+    rc = generation_open(&config, json_root(doc), deadline_ns, arena, &id, why);
+    json_free(doc);
+    return rc != SHOAL_OK ? rc : wire_reply_stream_id(reply, f->kind, f->trace_id, &id);
+}
+
+/* --- dispatch ------------------------------------------------------------------------------- */
+
+static enum shoal_err do_request(struct role_generator *r, const struct frame *f,
+                                 struct arena *arena, struct buf *reply, struct errbuf *why)
+{
+    switch ((enum wire_kind)f->kind) {
+    case WIRE_EMBED: return embed(r, f, arena, reply, why);
+    case WIRE_CALL: return run_call(r, f, arena, reply, why);
+    case WIRE_STREAM_OPEN: return generate(r, f, arena, reply, why);
+    default: return err_set(why, SHOAL_EUNSUPPORTED, "a generator does not take such messages");
+    }
+}
+
+static void run_job(void *arg)
+{
+    struct generator_job *job = arg;
+    struct frame f = { 0 };
+    struct arena arena;
+    struct buf reply;
+    struct errbuf why = { 0 };
+    enum shoal_err rc = frame_decode(job->message, &f, &why);
+    if (rc == SHOAL_OK && (f.kind == WIRE_STREAM_NEXT || f.kind == WIRE_STREAM_CANCEL)) {
+        streams_answer(job->role->streams, job->exchange, &f);
+        mem_free(job);
+        return;
+    }
+    arena_init(&arena, ARENA_MAX);
+    buf_init(&reply, WIRE_MESSAGE_MAX);
+    if (rc == SHOAL_OK) {
+        rc = do_request(job->role, &f, &arena, &reply, &why);
+    }
+    if (rc != SHOAL_OK) {
+        buf_reset(&reply);
+        (void)frame_encode_error(&reply, f.kind, f.trace_id, rc, err_why(&why, rc));
+    }
+    transport_answer(job->exchange, buf_slice(&reply));
+    buf_release(&reply);
+    arena_release(&arena);
+    mem_free(job);
+}
+
+static void refuse(struct transport_exchange *x, enum shoal_err rc, const char *text)
+{
+    struct buf reply;
+    buf_init(&reply, 4096);
+    (void)frame_encode_error(&reply, 0, 0, rc, text);
+    transport_answer(x, buf_slice(&reply));
+    buf_release(&reply);
+}
+
+/* Of a message that cannot be read it is 0; run_job tells what is wrong. */
+static uint64_t flow_of(const struct frame *f)
+{
+    struct arena arena;
+    struct wire_sender sender;
+    arena_init(&arena, ARENA_MAX);
+    (void)wire_decode_sender(f, &arena, &sender);
+    arena_release(&arena);
+    return sender.flow;
+}
+
+static void on_request(void *arg, struct transport_exchange *x, struct slice message)
+{
+    struct role_generator *r = arg;
+    struct frame f;
+    (void)frame_decode(message, &f, NULL);
+    if (f.kind == WIRE_PING) {
+        transport_answer(x, message);
+        return;
+    }
+    if (x->is_stranger) {
+        refuse(x, SHOAL_EDENIED, "only processes of the cluster may ask a generator");
+        return;
+    }
+    struct generator_job *job = mem_alloc(sizeof(*job));
+    enum shoal_err rc = SHOAL_ENOMEM;
+    if (job != NULL) {
+        *job = (struct generator_job){
+            .base = { .turn.flow = flow_of(&f), .run = run_job, .arg = job },
+            .role = r,
+            .exchange = x,
+            .message = message
+        };
+        rc = pool_submit(r->pool, &job->base);
+    }
+    if (rc != SHOAL_OK) {
+        mem_free(job);
+        refuse(x, SHOAL_EBUSY, "the generator's queue is full");
+    }
+}
+
+/* --- registration --------------------------------------------------------------------------- */
+
+/* A gateway of before other kinds refuses a list that has one, and a longer list than it has room
+ * for. What it would refuse is in a second list, which it does not look at. */
+static bool is_known_to_all(const struct shelf_entry *m, size_t before)
+{
+    return m->kind <= MODEL_READER && before < GENERATOR_MODELS_FIRST_MAX;
+}
+
+static void put_model(struct json_writer *w, const struct shelf_entry *m)
+{
+    json_begin_object(w);
+    json_member_str(w, "name", m->name);
+    json_member_str(w, "kind", model_kind_word(m->kind));
+    json_member_u64(w, "dim", m->dim);
+    json_member_u64(w, "context", m->context_tokens);
+    json_member_u64(w, "parameters", m->parameters);
+    json_member_u64(w, "read_tokens_per_s", m->read_tokens_per_s);
+    json_member_bool(w, "asleep", m->asleep);
+    if (m->fetch[0] != '\0') {
+        json_member_str(w, "fetch", m->fetch);
+    }
+    json_end_object(w);
+}
+
+static void put_models(struct json_writer *w, const struct shelf_entry *models, size_t len,
+                       bool known_to_all)
+{
+    size_t known = 0;
+    json_begin_array(w);
+    for (size_t i = 0; i < len; i++) {
+        const bool usable = models[i].kind != MODEL_EMBEDDER || models[i].dim > 0;
+        const bool is_known = is_known_to_all(&models[i], known);
+        known += is_known;
+        if (usable && is_known == known_to_all) {
+            put_model(w, &models[i]);
+        }
+    }
+    json_end_array(w);
+}
+
+static void print_registration(struct role_generator *r, struct buf *out)
+{
+    struct shelf_entry models[MODELS_MAX];
+    const size_t len = shelf_list(r->shelf, models);
+    struct json_writer w;
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    json_member_str(&w, "name", r->name);
+    json_member_str(&w, "url",
+                    r->advertise != NULL ? r->advertise : transport_listener_url(r->listener));
+    json_key(&w, "models");
+    put_models(&w, models, len, true);
+    json_key(&w, "more_models");
+    put_models(&w, models, len, false);
+    json_end_object(&w);
+}
+
+static enum shoal_err register_once(struct role_generator *r, struct errbuf *why)
+{
+    struct buf registration;
+    struct buf message;
+    struct arena arena;
+    struct slice json;
+    struct transport_reply *reply = NULL;
+    buf_init(&registration, 1u << 16);
+    buf_init(&message, 1u << 20);
+    arena_init(&arena, 1u << 20);
+    print_registration(r, &registration);
+    const struct wire_meta meta = { .timeout_ms = REGISTER_MS };
+    const struct wire_call call = { .op = SLICE_LIT("generator.register"),
+                                    .json = buf_slice(&registration) };
+    enum shoal_err rc = registration.failed;
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = wire_encode_call(&message, WIRE_CALL, &meta, &call);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = transport_call_wait(r->gateway, buf_slice(&message), REGISTER_MS, &reply, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = wire_read_json(transport_reply_bytes(reply), &arena, &json, why);
+done:
+    transport_reply_free(reply);
+    arena_release(&arena);
+    buf_release(&message);
+    buf_release(&registration);
+    return rc;
+}
+
+/* Waits until the next registration is due, or the store has changed. False when it is to stop. */
+static bool await_registration(struct role_generator *r)
+{
+    bool stopping = false;
+    for (unsigned waited_ms = 0; waited_ms < REGISTER_MS && !stopping; waited_ms += STORE_LOOK_MS) {
+        const uint64_t until_ns = clock_mono_ns(r->clock) + STORE_LOOK_MS * UINT64_C(1000000);
+        mutex_lock(&r->mutex);
+        while (!r->stopping && clock_wait_until(r->clock, &r->stop, &r->mutex, until_ns)) {
+        }
+        stopping = r->stopping;
+        mutex_unlock(&r->mutex);
+        if (shelf_follow_store(r->shelf)) {
+            break;
+        }
+    }
+    return !stopping;
+}
+
+static void keep_registered(void *arg)
+{
+    struct role_generator *r = arg;
+    bool known = false;
+    bool told = false;
+    do {
+        struct errbuf why = { 0 };
+        enum shoal_err rc = register_once(r, &why);
+        if (rc == SHOAL_OK && !known) {
+            log_info("generator registered");
+        } else if (rc != SHOAL_OK && (known || !told)) {
+            log_warn("generator is not registered", LOG_ERR(rc, &why));
+            told = true;
+        }
+        known = rc == SHOAL_OK;
+        shelf_tidy(r->shelf);
+    } while (await_registration(r));
+}
+
+/* --- life ----------------------------------------------------------------------------------- */
+
+static void load_first_models(void *arg)
+{
+    const struct role_generator *r = arg;
+    shelf_load_defaults(r->shelf);
+}
+
+static enum shoal_err open_parts(struct role_generator *r,
+                                 const struct role_generator_config *config, struct errbuf *why)
+{
+    const struct pool_config pool = { .name = "generator",
+                                      .threads_len = CALL_THREADS,
+                                      .queue_len_max = CALL_QUEUE_MAX };
+    const struct shelf_config shelf = { .models = config->models,
+                                        .threads = config->threads,
+                                        .idle_ms = config->idle_ms,
+                                        .store = config->store,
+                                        .clock = config->clock };
+    enum shoal_err rc = shelf_open(&shelf, &r->shelf);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = streams_new(r->clock, config->rand, &r->streams, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = pool_new(&pool, &r->pool, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = transport_listen(config->transport, config->url, on_request, r, &r->listener, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = transport_dial(config->transport, config->join, &r->gateway, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = thread_start(&r->loads, "load", load_first_models, r, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return thread_start(&r->registers, "register", keep_registered, r, why);
+}
+
+enum shoal_err role_generator_open(const struct role_generator_config *config,
+                                   struct role_generator **out, struct errbuf *why)
+{
+    *out = NULL;
+    const struct slice any = { NULL, 0 };
+    if (store_find(config->models, MODEL_EMBEDDER, any) == NULL &&
+        store_find(config->models, MODEL_GENERATOR, any) == NULL) {
+        return err_set(why, SHOAL_EINVAL, "no model to load; name their directory by --models");
+    }
+    struct role_generator *r = mem_calloc(1, sizeof(*r));
+    if (r == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    r->clock = config->clock;
+    r->transport = config->transport;
+    r->name = config->name;
+    r->advertise = config->advertise;
+    mutex_init(&r->mutex);
+    cond_init(&r->stop);
+    enum shoal_err rc = open_parts(r, config, why);
+    if (rc != SHOAL_OK) {
+        role_generator_close(r);
+        return rc;
+    }
+    *out = r;
+    return SHOAL_OK;
+}
+
+const char *role_generator_url(const struct role_generator *r)
+{
+    return transport_listener_url(r->listener);
+}
+
+void role_generator_close(struct role_generator *r)
+{
+    if (r == NULL) {
+        return;
+    }
+    mutex_lock(&r->mutex);
+    r->stopping = true;
+    cond_broadcast(&r->stop);
+    mutex_unlock(&r->mutex);
+    if (r->shelf != NULL) {
+        shelf_stop(r->shelf);
+    }
+    transport_peer_close(r->gateway);
+    thread_join(&r->registers);
+    thread_join(&r->loads);
+    /* No call may reach the models while they close; their last callbacks finish the streams, and
+     * the listener waits for what is parked there. */
+    if (r->pool != NULL) {
+        pool_stop(r->pool);
+    }
+    shelf_close(r->shelf);
+    transport_peer_free(r->gateway);
+    streams_free(r->streams);
+    transport_listener_free(r->listener);
+    pool_free(r->pool);
+    cond_release(&r->stop);
+    mutex_release(&r->mutex);
+    mem_free(r);
+}

@@ -1,0 +1,17 @@
+/* Answer list: all things of a kind that the documents name.
+ *
+ * Mostly they stand in a list or a table, which may go on over many passages: then all of it is the
+ * answer, or the items that have what was asked for. Where there is none, the answer is the
+ * sentences of several passages that speak of the subject.
+ *
+ * Threads: any; blocks. */
+#ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_LIST_H
+#define SHOAL_SERVER_RAG_ANSWER_ANSWER_LIST_H
+
+#include "server/rag/answer/answer_points.h"
+
+/* No points: the documents name fewer than two. Errors as passages_find's. */
+SHOAL_MUST_CHECK enum shoal_err answer_list(const struct answer_search *s, struct passages *found,
+                                            struct answer_points *out, struct errbuf *why);
+
+#endif

@@ -1,0 +1,60 @@
+/* Answer points: what an answer consists of that says several things, each as a passage says it:
+ * the main points of a document, the sides of a comparison, the items of a list.
+ *
+ * Private to ask.c and answer_*.c. Threads: any. */
+#ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_POINTS_H
+#define SHOAL_SERVER_RAG_ANSWER_ANSWER_POINTS_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "query/query.h"
+#include "server/gateway/gateway.h"
+#include "server/rag/answer/ask_reply.h"
+#include "server/rag/answer/question.h"
+#include "server/rag/retrieve/passages.h"
+
+#include <stddef.h>
+
+#define ANSWER_POINTS_MAX 32
+
+struct answer_point {
+    size_t passage;     /* index in the list of passages; those that are cited stand first in it */
+    struct slice about; /* whom or what it tells of; empty: it says so itself */
+    struct slice quote; /* of the passage; empty: none says anything about it */
+};
+
+struct answer_points {
+    struct slice heading; /* stands above them; empty: none */
+    struct answer_point list[ANSWER_POINTS_MAX];
+    size_t len;
+    size_t cited_len;  /* passages */
+    struct slice note; /* what makes them less than they seem; empty: nothing */
+};
+
+/* What the points of a question are looked for in. */
+struct answer_search {
+    struct gateway *gateway;
+    const struct collection *collection;
+    const struct query_context *ctx;
+    struct slice text;           /* the question */
+    struct question question;    /* what it wants; answer_points_find() sets it */
+    const struct filter *filter; /* NULL: none */
+};
+
+/* Finds the points of a question that wants more than a fact (server/rag/answer/question.h), and
+ * puts the passages that they stand in first in *found. No points: it wants a fact, or may want
+ * one, or the documents have nothing of the kind; then it is answered as any other. Blocks.
+ * Everything lies in ctx->arena. Errors as passages_find's. */
+SHOAL_MUST_CHECK enum shoal_err answer_points_find(struct answer_search *s, struct passages *found,
+                                                   struct answer_points *out, struct errbuf *why);
+
+/* Puts the passage among those that are cited, once, and returns its index in found->list. */
+size_t answer_points_cite(struct answer_points *p, struct passages *found,
+                          const struct passage *passage);
+
+/* Appends the answer's text, with the number of its passage behind each point, and what of it is
+ * said on which ground: `said` has room for ANSWER_POINTS_MAX. */
+SHOAL_MUST_CHECK enum shoal_err answer_points_put(const struct answer_points *p, struct buf *out,
+                                                  struct ask_said *said, size_t *said_len);
+
+#endif

@@ -1,0 +1,69 @@
+/* Answer run: one answer in the making, and what may be said in it. ask.c finds the passages and
+ * chooses who answers: the passages themselves (ask_say.c), or a language model (ask_model.c).
+ *
+ * Private to these three. Threads: that of the answer. */
+#ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_RUN_H
+#define SHOAL_SERVER_RAG_ANSWER_ANSWER_RUN_H
+
+#include "server/models/generators.h"
+#include "server/rag/answer/answer_points.h"
+#include "server/rag/answer/ask.h"
+#include "server/rag/answer/ask_reply.h"
+#include "server/rag/answer/evidence.h"
+#include "server/rag/answer/prompt.h"
+#include "server/rag/retrieve/passages.h"
+
+#define ANSWER_BYTES_MAX (1u << 20)
+#define ANSWER_NOTES_MAX 4
+/* From here on a small model may say it in its own words. */
+#define MODEL_SURE_MIN 0.65f
+
+struct answer_run {
+    struct gateway *gateway;
+    const struct query_context *ctx;
+    const struct ask_request *request;
+    struct ask_reply events;
+    struct slice question; /* the request's, or with what was asked before it */
+    struct passages *passages;
+    struct evidence evidence;
+    bool is_found;               /* the evidence likely answers the question */
+    struct answer_points points; /* of a question that wants several things; else none */
+    struct prompt prompt;
+    bool is_single;   /* the model reads one passage, and says one sentence */
+    struct buf draft; /* what the model has said */
+    size_t judged;    /* bytes of it */
+    struct buf answer;
+    struct ask_said said[ASK_SAID_MAX];
+    size_t said_len;
+    struct slice notes[ANSWER_NOTES_MAX];
+    size_t notes_len;
+    bool abstained;
+    struct generate_stats stats;
+    uint64_t start_ns, prompt_ns, first_token_ns; /* the last from the request's beginning */
+};
+
+static inline uint64_t answer__now_ns(const struct answer_run *a)
+{
+    return clock_mono_ns(a->ctx->clock);
+}
+
+/* Is the answer less than the whole quote? */
+static inline bool answer__has_few_words(const struct answer_run *a)
+{
+    return a->evidence.words.len < a->evidence.quote.len;
+}
+
+/* Adds to the answer and hands it out. */
+SHOAL_MUST_CHECK enum shoal_err answer__say(struct answer_run *a, struct slice text);
+/* The same as a statement of its own, `before` between it and the one before, with its ground. */
+SHOAL_MUST_CHECK enum shoal_err answer__state(struct answer_run *a, struct slice text,
+                                              const char *before, const struct ask_said *ground);
+/* The part of the passage that has the answer. */
+SHOAL_MUST_CHECK enum shoal_err answer__say_quote(struct answer_run *a);
+/* The sentence that has the words; of a table or a list the words, and the row they stand in. */
+SHOAL_MUST_CHECK enum shoal_err answer__say_words(struct answer_run *a);
+/* Has a language model answer from the passages, if one runs and may, and says of it what the
+ * passages bear out. Nothing was said when a->said_len is 0. */
+SHOAL_MUST_CHECK enum shoal_err answer__try_model(struct answer_run *a, struct errbuf *why);
+
+#endif

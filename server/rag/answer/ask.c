@@ -1,0 +1,267 @@
+#include "server/rag/answer/ask.h"
+
+#include "server/rag/answer/answer_run.h"
+#include "server/rag/answer/quote.h"
+#include "server/rag/ingest/documents.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* With less the documents do not say it (bench/part_answers.py). The models have learnt prose: of
+ * rows, items and commands they are never as sure, and rarely sure of a wrong one. */
+#define PROSE_SURE_MIN 0.37f
+#define OTHER_SURE_MIN 0.15f
+/* From here on the sentence that has the words is the answer; with less it is only quoted. */
+#define WORDS_SURE_MIN 0.28f
+
+/* --- what the documents have ---------------------------------------------------------------- */
+
+/* What was asked before tells what the question is about, if it says too little by itself. */
+static enum shoal_err join_questions(struct answer_run *a)
+{
+    struct buf text;
+    buf_init(&text, ASK_QUESTION_MAX);
+    (void)buf_append_slice(&text, a->request->earlier);
+    (void)buf_append_char(&text, ' ');
+    (void)buf_append_slice(&text, a->request->question);
+    return buf_keep(&text, a->ctx->arena, &a->question);
+}
+
+static enum shoal_err find_once(struct answer_run *a, const struct collection *c,
+                                struct errbuf *why)
+{
+    const struct passages_query q = {
+        .text = a->question,
+        .limit = a->request->limit,
+        .filter = a->request->filter,
+        .rerank = PASSAGES_RERANK,
+    };
+    bool is_prose = false;
+    enum shoal_err rc = passages_find(a->gateway, c, a->ctx, &q, a->passages, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = evidence_find(a->gateway, a->ctx, a->question, a->passages, &a->evidence, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = quote_is_prose(a->evidence.quote, a->ctx->arena, &is_prose);
+    a->is_found = a->passages->len > 0 &&
+                  a->evidence.sure >= (is_prose ? PROSE_SURE_MIN : OTHER_SURE_MIN);
+    return rc;
+}
+
+static enum shoal_err find_evidence(struct answer_run *a, const struct collection *c,
+                                    struct errbuf *why)
+{
+    enum shoal_err rc = find_once(a, c, why);
+    const size_t earlier = a->request->earlier.len;
+    if (rc != SHOAL_OK || a->is_found || earlier == 0 ||
+        earlier + 1 + a->question.len > ASK_QUESTION_MAX) {
+        return rc;
+    }
+    rc = join_questions(a);
+    return rc == SHOAL_OK ? find_once(a, c, why) : rc;
+}
+
+/* A question that wants more than a fact gets points, if the documents have them. */
+static enum shoal_err find_points_or_evidence(struct answer_run *a, const struct collection *c,
+                                              struct errbuf *why)
+{
+    struct answer_search s = { .gateway = a->gateway,
+                               .collection = c,
+                               .ctx = a->ctx,
+                               .text = a->question,
+                               .filter = a->request->filter };
+    const enum shoal_err rc = answer_points_find(&s, a->passages, &a->points, why);
+    if (rc != SHOAL_OK || a->points.len == 0) {
+        return rc != SHOAL_OK ? rc : find_evidence(a, c, why);
+    }
+    a->evidence = (struct evidence){ .body = a->passages->list[0].text, .sure = 1 };
+    return SHOAL_OK;
+}
+
+static enum shoal_err abstain(struct answer_run *a)
+{
+    a->abstained = true;
+    return answer__say(a, SLICE_LIT(ASK_ABSTAIN_TEXT));
+}
+
+/* --- the answer ----------------------------------------------------------------------------- */
+
+/* Each point as its passage says it, unless a larger model has put them into its own words. */
+static enum shoal_err answer_points(struct answer_run *a, struct errbuf *why)
+{
+    struct buf text;
+    enum shoal_err rc = answer__try_model(a, why);
+    if (rc != SHOAL_OK || a->events.stopped || a->said_len > 0) {
+        return rc;
+    }
+    a->prompt.used_len = a->points.cited_len;
+    for (size_t i = 0; i < a->points.cited_len; i++) {
+        a->prompt.used[i] = (uint32_t)i;
+    }
+    buf_init(&text, ANSWER_BYTES_MAX);
+    rc = answer_points_put(&a->points, &text, a->said, &a->said_len);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = answer__say(a, buf_slice(&text));
+done:
+    buf_release(&text);
+    return rc;
+}
+
+/* A larger model is told to say so when it finds no answer. */
+static bool model_refuses(const struct answer_run *a)
+{
+    static const char refusal[] = "The documents do not say";
+    return !a->is_single && a->draft.len >= sizeof(refusal) - 1 &&
+           memcmp(a->draft.data, refusal, sizeof(refusal) - 1) == 0;
+}
+
+static enum shoal_err answer_fact(struct answer_run *a, struct errbuf *why)
+{
+    bool has_lines = false;
+    a->prompt.used_len = 1; /* the evidence's, unless a prompt has more */
+    enum shoal_err rc = quote_has_lines(a->evidence.quote, a->ctx->arena, &has_lines);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (!has_lines) {
+        rc = answer__try_model(a, why);
+    }
+    if (rc != SHOAL_OK || a->events.stopped || a->said_len > 0) {
+        return rc;
+    }
+    if (model_refuses(a) && a->evidence.words_sure < MODEL_SURE_MIN) {
+        return abstain(a);
+    }
+    return !has_lines && a->evidence.words_sure >= WORDS_SURE_MIN ? answer__say_words(a)
+                                                                  : answer__say_quote(a);
+}
+
+/* --- notes ---------------------------------------------------------------------------------- */
+
+static enum shoal_err note(struct answer_run *a, const char *text)
+{
+    char *copy = arena_strndup(a->ctx->arena, text, strlen(text));
+    if (copy == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    assert(a->notes_len < ANSWER_NOTES_MAX);
+    a->notes[a->notes_len++] = slice_make(copy, strlen(text));
+    const enum shoal_err rc = answer__say(a, SLICE_LIT("\n\n"));
+    return rc == SHOAL_OK ? answer__say(a, a->notes[a->notes_len - 1]) : rc;
+}
+
+static enum shoal_err add_notes(struct answer_run *a, const struct collection *c)
+{
+    const struct query_coverage *coverage = &a->passages->coverage;
+    uint64_t done = 0;
+    uint64_t total = 0;
+    char text[160];
+    enum shoal_err rc = a->points.note.len > 0 ? note(a, a->points.note.data) : SHOAL_OK;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (coverage->answered < coverage->asked) {
+        snprintf(text, sizeof(text),
+                 "(Only %u of %u parts of the collection could be searched; the answer may lie in "
+                 "another.)",
+                 coverage->answered, coverage->asked);
+        rc = note(a, text);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    if (documents_progress(a->gateway, c, &done, &total)) {
+        snprintf(text, sizeof(text),
+                 "(Documents are still being stored, %" PRIu64 " of %" PRIu64
+                 " files so far; ask again later.)",
+                 done, total);
+        rc = note(a, text);
+    }
+    return rc;
+}
+
+/* --- the whole ------------------------------------------------------------------------------ */
+
+static enum shoal_err finish(struct answer_run *a)
+{
+    const struct ask_outcome o = {
+        .passages = a->passages,
+        .cited = a->prompt.used,
+        .cited_len = a->abstained ? 0 : a->prompt.used_len,
+        .answer = buf_slice(&a->answer),
+        .said = a->said,
+        .said_len = a->said_len,
+        .notes = a->notes,
+        .notes_len = a->notes_len,
+        .evidence = a->evidence,
+        .abstained = a->abstained,
+        .stats = &a->stats,
+        .prompt_ns = a->prompt_ns,
+        .first_token_ns = a->first_token_ns,
+        .total_ns = answer__now_ns(a) - a->start_ns,
+    };
+    const enum shoal_err rc = ask_reply_citations(&a->events, &o);
+    return rc == SHOAL_OK ? ask_reply_done(&a->events, &o) : rc;
+}
+
+static enum shoal_err answer_question(struct answer_run *a, const struct collection *c, bool *begun,
+                                      struct errbuf *why)
+{
+    enum shoal_err rc = find_points_or_evidence(a, c, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    *begun = true;
+    rc = ask_reply_passages(&a->events, a->passages);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = a->points.len > 0 ? answer_points(a, why) : a->is_found ? answer_fact(a, why) : abstain(a);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = add_notes(a, c);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return finish(a);
+}
+
+enum shoal_err ask_run(struct gateway *g, const struct collection *c,
+                       const struct query_context *ctx, const struct ask_request *request,
+                       const struct ask_listener *listener, uint64_t *tokens_out,
+                       struct errbuf *why)
+{
+    struct answer_run *a = arena_array(ctx->arena, 1, sizeof(*a));
+    struct passages *passages = arena_array(ctx->arena, 1, sizeof(*passages));
+    bool begun = false;
+    if (a == NULL || passages == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *a = (struct answer_run){ .gateway = g,
+                              .ctx = ctx,
+                              .request = request,
+                              .events = { .listener = listener },
+                              .question = request->question,
+                              .passages = passages };
+    a->start_ns = answer__now_ns(a);
+    buf_init(&a->answer, ANSWER_BYTES_MAX);
+    buf_init(&a->draft, ANSWER_BYTES_MAX);
+    const enum shoal_err rc = answer_question(a, c, &begun, why);
+    if (rc != SHOAL_OK && begun) {
+        ask_reply_error(&a->events, rc, why);
+    }
+    if (tokens_out != NULL) {
+        *tokens_out = a->stats.generated_tokens;
+    }
+    buf_release(&a->draft);
+    buf_release(&a->answer);
+    return rc;
+}

@@ -1,0 +1,241 @@
+/* What a language model says, sentence by sentence as far as a passage bears it out. */
+#include "base/mem.h"
+#include "server/rag/answer/answer_match.h"
+#include "server/rag/answer/answer_run.h"
+#include "server/rag/answer/citation.h"
+#include "server/rag/answer/focus.h"
+#include "text/sentence.h"
+
+#include "server/models/metered.h"
+#include <string.h>
+
+#define REQUEST_MAX (8u << 20)
+#define CHECK_ARENA_MAX (16u << 20)
+#define MODEL_SUPPORT_MIN 0.8f
+/* A sentence of the passage up to this length is the answer as it stands: a small model would need
+ * two seconds to say the same, and be right as often. */
+#define PLAIN_BYTES_MAX 240
+
+static enum shoal_err list_sources(const struct answer_run *a, struct arena *arena,
+                                   struct citation_source **out)
+{
+    *out = arena_array(arena, a->prompt.used_len, sizeof(**out));
+    if (*out == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < a->prompt.used_len; i++) {
+        const struct passage *p = &a->passages->list[a->prompt.used[i]];
+        (*out)[i] = (struct citation_source){ .title = p->title,
+                                              .text = a->prompt.used[i] == 0 ? a->evidence.body
+                                                                             : p->text };
+    }
+    return SHOAL_OK;
+}
+
+/* Is it borne out by a passage, and has it the words that were found? */
+static enum shoal_err judge(const struct answer_run *a, struct slice sentence, struct arena *arena,
+                            struct ask_said *out, bool *holds, struct errbuf *why)
+{
+    struct citation_source *sources = NULL;
+    struct cited_sentence *checked = NULL;
+    size_t len = 0;
+    *holds = false;
+    if (memmem(sentence.data, sentence.len, " > ", 3) != NULL) {
+        return SHOAL_OK; /* it repeats the path of headings that its prompt had */
+    }
+    enum shoal_err rc = list_sources(a, arena, &sources);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct citation_config config = { .answer = sentence,
+                                            .question = a->question,
+                                            .sources = sources,
+                                            .sources_len = a->prompt.used_len };
+    rc = citation_check(&config, arena, &checked, &len, why);
+    const struct cited_sentence *s = checked;
+    if (rc != SHOAL_OK || len != 1 || !s->supported ||
+        (a->is_single && s->support < MODEL_SUPPORT_MIN)) {
+        return rc;
+    }
+    const struct slice text = sources[s->source].text;
+    *out = (struct ask_said){
+        .cited = s->source,
+        .supported = true,
+        .support = s->support,
+        .quote = slice_make(text.data + s->span_begin, s->span_end - s->span_begin),
+    };
+    *holds = true;
+    if (a->is_single && a->evidence.words.len > 0) {
+        struct answer_match match;
+        rc = answer_match(sentence, a->evidence.words, arena, &match);
+        *holds = rc == SHOAL_OK && match.contains;
+    }
+    return rc;
+}
+
+static enum shoal_err judge_sentence(struct answer_run *a, struct slice sentence,
+                                     struct errbuf *why)
+{
+    struct arena arena;
+    struct ask_said ground;
+    bool holds = false;
+    arena_init(&arena, CHECK_ARENA_MAX);
+    enum shoal_err rc = judge(a, sentence, &arena, &ground, &holds, why);
+    arena_release(&arena);
+    return rc == SHOAL_OK && holds ? answer__state(a, sentence, " ", &ground) : rc;
+}
+
+/* Says the sentences of the draft that hold. One is whole when another follows, or at the end. */
+static enum shoal_err judge_draft(struct answer_run *a, bool at_end, struct errbuf *why)
+{
+    for (;;) {
+        const struct slice rest = slice_make(a->draft.data + a->judged, a->draft.len - a->judged);
+        struct sentence_iter it = sentence_iter(rest);
+        struct sentence s;
+        struct sentence next;
+        if (!sentence_next(&it, &s) || (!at_end && !sentence_next(&it, &next))) {
+            return SHOAL_OK;
+        }
+        const struct slice sentence = slice_make(rest.data + s.begin, s.end - s.begin);
+        const enum shoal_err rc = judge_sentence(a, sentence, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        a->judged += s.end;
+    }
+}
+
+struct listening {
+    struct answer_run *ask;
+    enum shoal_err rc;
+    struct errbuf *why;
+};
+
+static bool on_piece(void *arg, struct slice piece)
+{
+    struct listening *l = arg;
+    l->rc = buf_append_slice(&l->ask->draft, piece);
+    if (l->rc == SHOAL_OK) {
+        l->rc = judge_draft(l->ask, false, l->why);
+    }
+    return l->rc == SHOAL_OK && !l->ask->events.stopped;
+}
+
+static bool is_gone(void *arg)
+{
+    struct answer_run *a = ((struct listening *)arg)->ask;
+    const struct ask_listener *listener = a->events.listener;
+    a->events.stopped = a->events.stopped || listener->is_gone(listener->arg);
+    return a->events.stopped;
+}
+
+static enum shoal_err build_prompt(struct answer_run *a, const struct generator_model *model,
+                                   struct errbuf *why)
+{
+    const size_t len = a->passages->len;
+    struct prompt_passage *list = arena_array(a->ctx->arena, len, sizeof(*list));
+    if (list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const struct prompt_model reader = { .parameters = model->parameters,
+                                         .context_tokens = model->context,
+                                         .read_tokens_per_s = model->read_tokens_per_s };
+    for (size_t i = 0; i < len; i++) {
+        struct passage *p = &a->passages->list[i];
+        list[i] = (struct prompt_passage){ .title = p->section.len > 0 ? p->section : p->title,
+                                           .text = p->text,
+                                           .score = p->score };
+        if (!a->is_single && i > 0) {
+            const enum shoal_err rc = focus_find(a->question, p->text, a->ctx->arena, &p->quote);
+            if (rc != SHOAL_OK) {
+                return rc;
+            }
+        }
+    }
+    if (a->is_single) { /* other sentences lead it astray */
+        list[0].text = a->evidence.quote;
+    }
+    const struct prompt_config config = {
+        .question = a->question,
+        .passages = list,
+        .passages_len = len,
+        .found = answer__has_few_words(a) ? a->evidence.words : (struct slice){ NULL, 0 },
+        .model = reader,
+        .answer_tokens_max = a->request->max_tokens,
+    };
+    return prompt_build(&config, a->ctx->arena, &a->prompt, why);
+}
+
+static void print_request(const struct answer_run *a, struct buf *out)
+{
+    struct json_writer w;
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    json_key(&w, "messages");
+    json_begin_array(&w);
+    for (size_t i = 0; i < a->prompt.messages_len; i++) {
+        json_begin_object(&w);
+        json_member_string(&w, "role", a->prompt.messages[i].role);
+        json_member_string(&w, "content", a->prompt.messages[i].content);
+        json_end_object(&w);
+    }
+    json_end_array(&w);
+    json_member_u64(&w, "messages_constant", a->prompt.messages_constant);
+    json_member_u64(&w, "max_tokens", a->prompt.max_tokens);
+    if (a->is_single) { /* what comes after its sentence is noise */
+        json_key(&w, "stop");
+        json_begin_array(&w);
+        json_put_str(&w, "\n");
+        json_end_array(&w);
+    }
+    json_member_f32(&w, "temperature", a->request->temperature);
+    json_member_u64(&w, "seed", a->request->seed);
+    json_end_object(&w);
+}
+
+/* Has the model answer from the passages, and says of it what holds. */
+static enum shoal_err say_what_model_says(struct answer_run *a, const struct generator_model *model,
+                                          struct errbuf *why)
+{
+    struct buf json;
+    const uint64_t begun_ns = answer__now_ns(a);
+    enum shoal_err rc = build_prompt(a, model, why);
+    a->prompt_ns = answer__now_ns(a) - begun_ns;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    buf_init(&json, REQUEST_MAX);
+    print_request(a, &json);
+    struct listening l = { .ask = a, .why = why };
+    const struct generate_listener listener = { .piece = on_piece, .is_gone = is_gone, .arg = &l };
+    const struct generate_request request = { .json = buf_slice(&json),
+                                              .deadline_ns = a->ctx->deadline_ns };
+    rc = json.failed;
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = metered_generate(gateway_generators(a->gateway), a->ctx, &request, &listener, &a->stats,
+                          why);
+done:
+    buf_release(&json);
+    if (l.rc != SHOAL_OK || rc != SHOAL_OK || a->events.stopped) {
+        return l.rc != SHOAL_OK ? l.rc : rc;
+    }
+    return judge_draft(a, true, why);
+}
+
+enum shoal_err answer__try_model(struct answer_run *a, struct errbuf *why)
+{
+    const struct slice any = { NULL, 0 };
+    struct generator_model model;
+    const enum shoal_err rc = generators_model(gateway_generators(a->gateway), MODEL_GENERATOR, any,
+                                               &model, why);
+    if (rc != SHOAL_OK) {
+        return rc == SHOAL_EUNAVAILABLE ? SHOAL_OK : rc; /* the passages speak for themselves */
+    }
+    const struct prompt_model reader = { .parameters = model.parameters };
+    a->is_single = prompt_style_for(reader) == PROMPT_SINGLE;
+    const bool is_plain = !answer__has_few_words(a) || a->evidence.quote.len <= PLAIN_BYTES_MAX ||
+                          a->evidence.words_sure < MODEL_SURE_MIN;
+    return a->is_single && is_plain ? SHOAL_OK : say_what_model_says(a, &model, why);
+}

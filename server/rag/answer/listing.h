@@ -1,0 +1,38 @@
+/* Listing: the lists and tables of a text, each with what introduces it.
+ *
+ * Pure. Threads: any. */
+#ifndef SHOAL_SERVER_RAG_ANSWER_LISTING_H
+#define SHOAL_SERVER_RAG_ANSWER_LISTING_H
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "base/slice.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Everything is a slice of the text. */
+struct listing {
+    struct slice above; /* the sentence or the heading that it stands under; empty: none */
+    struct slice whole; /* from the first item to the last */
+    struct slice *items;
+    size_t items_len;
+};
+
+/* At most `max` of them, in order. A single item is one too: the others may be in the text before
+ * or behind. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err listing_find(struct slice text, size_t max, struct arena *arena,
+                                             struct listing *out, size_t *len);
+
+/* How much of the subject a text has, 0 to 1. Of "file types" it is "file" alone, since a list of
+ * them may as well say "kinds of files". SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err listing_share(struct slice subject, struct slice text,
+                                              struct arena *arena, float *out);
+
+/* Which items of a list are wanted: of "countries in Oceania", under the heading "Countries", those
+ * with "Oceania". A word that no item has tells none apart. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err listing_narrow(struct slice subject, struct slice heading,
+                                               const struct slice *items, size_t len,
+                                               struct arena *arena, bool *is_wanted);
+
+#endif

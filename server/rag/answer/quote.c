@@ -1,0 +1,147 @@
+#include "server/rag/answer/quote.h"
+
+#include "text/clean.h"
+#include "text/parts.h"
+
+#include <string.h>
+
+#define PARTS_MAX 256
+
+/* "shoal --watch notes", "make test  # all of them": nobody writes so but to be typed. */
+static bool has_option(struct slice text)
+{
+    return memmem(text.data, text.len, " --", 3) != NULL ||
+           memmem(text.data, text.len, "  # ", 4) != NULL;
+}
+
+/* Is the block that begins with part i a command or a listing? Prose and lists are told by their
+ * ends and beginnings; what a colon introduces and is neither, is meant to be typed or copied. */
+static bool is_code(const struct parts *p, size_t i)
+{
+    const size_t above = p->list[i].above;
+    if ((above == PART_NONE || !p->list[above].introduces) && !has_option(parts_text(p, i))) {
+        return false;
+    }
+    for (size_t k = i; k < parts_block_end(p, i); k++) {
+        const struct slice text = parts_text(p, k);
+        if (p->list[k].is_separate || (text.len > 0 && strchr(".!?", text.data[text.len - 1]))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+enum shoal_err quote_has_lines(struct slice part, struct arena *arena, bool *out)
+{
+    struct parts p;
+    *out = false;
+    const enum shoal_err rc = parts_of(part, PARTS_MAX, arena, &p);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < p.len && !*out; i = parts_block_end(&p, i)) {
+        *out = is_code(&p, i) ||
+               (i + 1 < p.len && p.list[i].is_separate && p.list[i + 1].is_separate);
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err quote_has_code(struct slice part, struct arena *arena, bool *out)
+{
+    struct parts p;
+    *out = false;
+    const enum shoal_err rc = parts_of(part, PARTS_MAX, arena, &p);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < p.len && !*out; i = parts_block_end(&p, i)) {
+        *out = is_code(&p, i);
+    }
+    return SHOAL_OK;
+}
+
+/* Also the full stops of other scripts, which are longer. */
+static bool ends_sentence(struct slice text)
+{
+    static const char *const stops[] = {
+        ".",       "!", "?", ".\"", "\xe3\x80\x82", "\xef\xbc\x81", "\xef\xbc\x9f", "\xe0\xa5\xa4",
+        "\xd8\x9f"
+    };
+    for (size_t i = 0; i < sizeof(stops) / sizeof(stops[0]); i++) {
+        const size_t len = strlen(stops[i]);
+        if (text.len >= len && memcmp(text.data + text.len - len, stops[i], len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An item without its bullet. */
+static struct slice without_bullet(struct slice text)
+{
+    const bool has = text.len > 2 && strchr("-*+", text.data[0]) != NULL && text.data[1] == ' ';
+    return has ? slice_make(text.data + 2, text.len - 2) : text;
+}
+
+enum shoal_err quote_is_prose(struct slice part, struct arena *arena, bool *out)
+{
+    struct parts p;
+    *out = false;
+    const enum shoal_err rc = parts_of(part, PARTS_MAX, arena, &p);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    *out = p.len > 0;
+    for (size_t i = 0; i < p.len && *out; i++) {
+        const bool stands_alone = !p.list[i].is_separate || (p.len == 1 && !parts_is_row(part));
+        *out = stands_alone && ends_sentence(parts_text(&p, i));
+    }
+    return SHOAL_OK;
+}
+
+static void put_block(const struct parts *p, size_t first, struct buf *out)
+{
+    const size_t end = parts_block_end(p, first);
+    const struct slice block = slice_make(p->text.data + p->list[first].begin,
+                                          p->list[end - 1].end - p->list[first].begin);
+    if (is_code(p, first)) {
+        (void)buf_append_str(out, "```\n");
+        clean_lines(block, out);
+        (void)buf_append_str(out, "\n```");
+    } else if (p->list[first].is_separate) {
+        clean_lines(block, out);
+    } else {
+        clean_line(block, out);
+    }
+}
+
+void quote_put_line(struct slice part, struct buf *out)
+{
+    clean_line(without_bullet(part), out);
+}
+
+enum shoal_err quote_put(struct slice part, struct arena *arena, struct buf *out)
+{
+    struct parts p;
+    bool has_lines = false;
+    enum shoal_err rc = quote_has_lines(part, arena, &has_lines);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = parts_of(part, PARTS_MAX, arena, &p);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (!has_lines) {
+        (void)buf_append_str(out, "The documents say: \"");
+        clean_line(part, out);
+        (void)buf_append_char(out, '"');
+        return out->failed;
+    }
+    (void)buf_append_str(out, "The documents say:");
+    for (size_t i = 0; i < p.len; i = parts_block_end(&p, i)) {
+        (void)buf_append_str(out, "\n\n");
+        put_block(&p, i, out);
+    }
+    return out->failed;
+}

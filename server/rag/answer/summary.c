@@ -1,0 +1,255 @@
+#include "server/rag/answer/summary.h"
+
+#include "server/rag/answer/quote.h"
+#include "text/lines.h"
+#include "text/parts.h"
+#include "text/utf8.h"
+
+#include <assert.h>
+#include <math.h>
+#include <string.h>
+#include <strings.h>
+
+#define PARTS_MAX 256
+/* Shorter ones say little, longer ones are no main points. */
+#define SENTENCE_BYTES_MIN 25
+#define SENTENCE_BYTES_MAX 400
+/* What a place is worth beside a nearness of 0 to 1, and what it costs to say something again. */
+#define FIRST_OF_ALL 0.15f
+#define FIRST_OF_SECTION 0.08f
+#define SAID_BEFORE 0.7f
+#define SECTION_SAID_BEFORE 0.1f
+/* One point for so many sentences, beyond the least number of points. */
+#define SENTENCES_EACH 8
+#define CHOSEN_MIN 4
+
+/* A sentence that begins so speaks of the one before it. */
+static const char *const leaning[] = {
+    "it",    "that",   "they", "he",   "she",     "however", "but",   "and",
+    "so",    "also",   "then", "both", "these",   "such",    "thus",  "er",
+    "dabei", "jedoch", "aber", "und",  "dadurch", "dazu",    "daher", "elle",
+    "ils",   "elles",  "mais", "donc", "et",      "pero",    "y",     "adem\xC3\xA1s",
+};
+
+static bool leans(struct slice sentence)
+{
+    size_t len = 0;
+    while (len < sentence.len && strchr(" ,'", sentence.data[len]) == NULL) {
+        len++;
+    }
+    for (size_t i = 0; i < sizeof(leaning) / sizeof(leaning[0]); i++) {
+        if (strlen(leaning[i]) == len && strncasecmp(sentence.data, leaning[i], len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --- listing -------------------------------------------------------------------------------- */
+
+/* What is listed, and how many are enough: with fewer the next kind is tried. */
+enum sentence_source {
+    FIRST_SENTENCES, /* of paragraphs: they say what follows, and lean on nothing before them */
+    SENTENCES,
+    ROWS_TOO
+};
+static const size_t enough[] = { [FIRST_SENTENCES] = CHOSEN_MIN, [SENTENCES] = 2, [ROWS_TOO] = 0 };
+
+/* An item without its number: "2. The fee is due in May." */
+static struct slice without_number(struct slice item)
+{
+    size_t at = 0;
+    while (at < item.len && item.data[at] >= '0' && item.data[at] <= '9') {
+        at++;
+    }
+    const bool has = at > 0 && at + 2 < item.len && strchr(".)", item.data[at]) != NULL &&
+                     item.data[at + 1] == ' ';
+    return has ? slice_make(item.data + at + 2, item.len - at - 2) : item;
+}
+
+/* Not with a number or a sign, as output of programs does. */
+static bool begins_as_prose(struct slice text)
+{
+    const struct utf8_step step = utf8_step(text.data, text.len);
+    const bool is_letter = step.code >= 0x80 || (step.code >= 'A' && step.code <= 'Z');
+    return step.kind == UTF8_CHAR && is_letter && !text_lines_begins_lower(text);
+}
+
+static enum shoal_err stands_alone(const struct parts *p, size_t i, struct slice text,
+                                   enum sentence_source wanted, struct arena *arena, bool *out)
+{
+    const struct part *part = &p->list[i];
+    *out = false;
+    if (part->is_heading || part->introduces || text.len > SENTENCE_BYTES_MAX) {
+        return SHOAL_OK;
+    }
+    if (wanted == ROWS_TOO) {
+        *out = true;
+        return SHOAL_OK;
+    }
+    const bool is_first = i == 0 || p->list[i - 1].block != part->block;
+    const bool is_introduced = part->above != PART_NONE && p->list[part->above].introduces;
+    if (text.len < SENTENCE_BYTES_MIN || text.data[text.len - 1] == '?' || !begins_as_prose(text) ||
+        leans(text) || (wanted == FIRST_SENTENCES && (!is_first || is_introduced))) {
+        return SHOAL_OK;
+    }
+    return quote_is_prose(text, arena, out);
+}
+
+/* All sentences of all texts that stand alone. */
+struct sentence_list {
+    struct summary_sentence *list;
+    size_t len;
+    size_t most_before;
+};
+
+static enum shoal_err list_text(const struct summary_text *texts, size_t t,
+                                enum sentence_source wanted, struct arena *arena,
+                                struct sentence_list *l)
+{
+    struct parts parts;
+    const struct summary_sentence *last = l->len == 0 ? NULL : &l->list[l->len - 1];
+    const bool goes_on = last != NULL && slice_equal(texts[last->text].section, texts[t].section);
+    size_t before = goes_on ? last->before + 1 : 0;
+    enum shoal_err rc = parts_of(texts[t].text, PARTS_MAX, arena, &parts);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < parts.len; i++) {
+        const struct slice text = without_number(parts_text(&parts, i));
+        bool alone = false;
+        rc = stands_alone(&parts, i, text, wanted, arena, &alone);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        if (alone && parts.list[i].begin >= texts[t].context) {
+            l->most_before = before > l->most_before ? before : l->most_before;
+            l->list[l->len++] =
+                (struct summary_sentence){ .text = t, .sentence = text, .before = before++ };
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* Copies the sentences with fewest before them; of those with as many, some from everywhere. */
+static void keep_first(const struct sentence_list *l, struct summary_sentence *out, size_t *out_len)
+{
+    size_t room = SUMMARY_SENTENCES_MAX;
+    size_t level = 0; /* those with fewer before them have room, all of them */
+    size_t there = 0; /* at the level */
+    for (; level <= l->most_before; level++) {
+        there = 0;
+        for (size_t i = 0; i < l->len; i++) {
+            there += l->list[i].before == level;
+        }
+        if (there > room) {
+            break;
+        }
+        room -= there;
+    }
+    for (size_t i = 0, seen = 0; i < l->len; i++) {
+        const bool at_level = l->list[i].before == level;
+        const bool is_taken = at_level && seen * room / there < (seen + 1) * room / there;
+        seen += at_level;
+        if (l->list[i].before < level || is_taken) {
+            out[(*out_len)++] = l->list[i];
+        }
+    }
+    assert(*out_len <= SUMMARY_SENTENCES_MAX);
+}
+
+enum shoal_err summary_list(const struct summary_text *texts, size_t len, struct arena *arena,
+                            struct summary_sentence *out, size_t *out_len)
+{
+    struct sentence_list l = { .list = arena_array(arena, len * PARTS_MAX, sizeof(*l.list)) };
+    enum shoal_err rc = l.list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    *out_len = 0;
+    enum sentence_source w = FIRST_SENTENCES;
+    do {
+        l.len = l.most_before = 0;
+        for (size_t t = 0; t < len && rc == SHOAL_OK; t++) {
+            rc = list_text(texts, t, w, arena, &l);
+        }
+    } while (rc == SHOAL_OK && l.len < enough[w++]);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    keep_first(&l, out, out_len);
+    return SHOAL_OK;
+}
+
+/* --- choosing ------------------------------------------------------------------------------- */
+
+static float dot(const float *a, const float *b, size_t dim)
+{
+    float sum = 0;
+    for (size_t i = 0; i < dim; i++) {
+        sum += a[i] * b[i];
+    }
+    return sum;
+}
+
+/* Cosine of each sentence and the middle of all: that of a and b summed over all b, by the length
+ * of the sum. */
+static void measure_nearness(const float *vectors, size_t len, size_t dim, float *near)
+{
+    float length = 0;
+    for (size_t a = 0; a < len; a++) {
+        near[a] = 0;
+        for (size_t b = 0; b < len; b++) {
+            near[a] += dot(vectors + a * dim, vectors + b * dim, dim);
+        }
+        length += near[a];
+    }
+    for (size_t a = 0; a < len && length > 0; a++) {
+        near[a] /= sqrtf(length);
+    }
+}
+
+/* What choosing sentence i brings, beside those that are chosen. */
+static float worth(const struct summary_sentence *s, size_t i, float near, const float *vectors,
+                   size_t dim, const bool *is_chosen, size_t len)
+{
+    float like = 0;
+    bool same_section = false;
+    for (size_t k = 0; k < len; k++) {
+        if (is_chosen[k]) {
+            const float alike = dot(vectors + i * dim, vectors + k * dim, dim);
+            like = alike > like ? alike : like;
+            same_section = same_section || s[k].text == s[i].text;
+        }
+    }
+    return near + (i == 0 ? FIRST_OF_ALL : 0) + (s[i].before == 0 ? FIRST_OF_SECTION : 0) -
+           SAID_BEFORE * like - (same_section ? SECTION_SAID_BEFORE : 0);
+}
+
+void summary_choose(const struct summary_sentence *sentences, size_t len, const float *vectors,
+                    size_t dim, size_t *chosen, size_t *chosen_len)
+{
+    float near[SUMMARY_SENTENCES_MAX];
+    bool is_chosen[SUMMARY_SENTENCES_MAX] = { false };
+    assert(len <= SUMMARY_SENTENCES_MAX);
+    size_t wanted = CHOSEN_MIN + len / SENTENCES_EACH;
+    wanted = wanted < SUMMARY_CHOSEN_MAX ? wanted : SUMMARY_CHOSEN_MAX;
+    measure_nearness(vectors, len, dim, near);
+    for (size_t n = 0; n < wanted && n < len; n++) {
+        size_t best = len;
+        float most = 0;
+        for (size_t i = 0; i < len; i++) {
+            const float w = is_chosen[i]
+                                ? 0
+                                : worth(sentences, i, near[i], vectors, dim, is_chosen, len);
+            if (!is_chosen[i] && (best == len || w > most)) {
+                best = i;
+                most = w;
+            }
+        }
+        is_chosen[best] = true;
+    }
+    *chosen_len = 0;
+    for (size_t i = 0; i < len; i++) {
+        if (is_chosen[i]) {
+            chosen[(*chosen_len)++] = i;
+        }
+    }
+}

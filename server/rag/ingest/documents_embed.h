@@ -1,0 +1,17 @@
+/* Documents embed: the vectors of a batch's chunks, but of parts that are stored already.
+ *
+ * Of a new version of a document those chunks are embedded that the former one has not: the others'
+ * vectors are taken from the collection, if the same model made them. So the edit of a paragraph,
+ * or another title in the metadata, costs no more than it changes.
+ *
+ * Private to documents*.c. Threads: as the request; blocks for as long as the embedder takes. */
+#ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_EMBED_H
+#define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_EMBED_H
+
+#include "server/rag/ingest/documents_store.h"
+
+/* SHOAL_EINVAL: the embedder's vectors do not fit the collection; SHOAL_EUNAVAILABLE,
+ * SHOAL_ETIMEOUT, SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why);
+
+#endif

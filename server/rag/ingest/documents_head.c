@@ -1,0 +1,250 @@
+#include "server/rag/ingest/documents_head.h"
+
+#include "base/bytes.h"
+#include "base/hash.h"
+#include "query/own.h"
+#include "query/own_id.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* --- ids ------------------------------------------------------------------------------------ */
+
+/* Between a document's id and a part's number stands a byte that no text has. */
+#define PART_MARK "\xff"
+
+struct slice documents_key(struct slice document, uint32_t part, struct arena *arena)
+{
+    if (part == 0) {
+        return document;
+    }
+    const size_t room = document.len + sizeof(PART_MARK "4294967295");
+    char *key = arena_alloc(arena, room);
+    if (key == NULL) {
+        return (struct slice){ NULL, 0 };
+    }
+    memcpy(key, document.data, document.len);
+    const int n = snprintf(key + document.len, room - document.len, PART_MARK "%" PRIu32, part);
+    return slice_make(key, document.len + (size_t)n);
+}
+
+static struct point_id uuid_of(uint64_t high, uint64_t low)
+{
+    struct point_id id = { .kind = POINT_ID_UUID };
+    bytes_put_be64(id.value.uuid, high);
+    bytes_put_be64(id.value.uuid + 8, low);
+    id.value.uuid[6] = (uint8_t)((id.value.uuid[6] & 0x0f) | 0x80); /* version 8: our own making */
+    id.value.uuid[8] = (uint8_t)((id.value.uuid[8] & 0x3f) | 0x80);
+    return id;
+}
+
+struct point_id documents_former_id(const struct collection *c, struct point_id id)
+{
+    const struct slice owner = c == NULL ? (struct slice){ 0 } : collection_owner(c);
+    if (owner.len == 0) {
+        return id;
+    }
+    const uint64_t high = bytes_get_be64(id.value.uuid);
+    const uint64_t low = bytes_get_be64(id.value.uuid + 8);
+    return uuid_of(hash64_seeded(owner.data, owner.len, high),
+                   hash64_seeded(owner.data, owner.len, ~low));
+}
+
+struct point_id documents_head_id(const struct collection *c, struct slice key)
+{
+    if (c != NULL && collection_owner(c).len > 0) {
+        return own_id_make(collection_owner(c), key);
+    }
+    return uuid_of(hash64_seeded(key.data, key.len, 1), hash64_seeded(key.data, key.len, 2));
+}
+
+struct point_id documents_head_id_at(const struct collection *c, enum documents_head_place place,
+                                     struct slice key)
+{
+    return place == DOCUMENTS_HEAD_FORMER ? documents_former_id(c, documents_head_id(NULL, key))
+                                          : documents_head_id(c, key);
+}
+
+/* Tries all values of the last two bytes. One id in nine million has none that fits. */
+static bool move_to_slot(struct point_id *id, uint64_t slot)
+{
+    for (uint32_t n = 0; n <= UINT16_MAX; n++) {
+        bytes_put_le16(id->value.uuid + 14, (uint16_t)n);
+        if (point_id_hash(id) % COLLECTION_SLOTS == slot) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void documents_place_ids(const struct collection *c, struct point_id head, struct point_id *ids,
+                         size_t len)
+{
+    const struct slice owner = collection_owner(c);
+    const uint64_t slot = point_id_hash(&head) % COLLECTION_SLOTS;
+    for (size_t i = 0; i < len; i++) {
+        struct point_id seed = ids[i];
+        const struct slice name = slice_make(seed.value.uuid, sizeof(seed.value.uuid));
+        ids[i] = head;
+        for (bool fits = i == 0; !fits; seed.value.uuid[0]++) {
+            ids[i] = owner.len > 0 ? own_id_make(owner, name) : seed;
+            fits = move_to_slot(&ids[i], slot);
+        }
+    }
+}
+
+struct point_id documents_chunk_id(const uint64_t id[2])
+{
+    return uuid_of(id[0], id[1]);
+}
+
+/* --- reading -------------------------------------------------------------------------------- */
+
+static enum shoal_err keep_text(struct json_value payload, const char *key, struct arena *arena,
+                                struct slice *out)
+{
+    struct json_value v;
+    struct slice text;
+    if (!json_get(payload, key, &v) || !json_string(v, &text)) {
+        return SHOAL_OK;
+    }
+    *out = slice_make(arena_strndup(arena, text.data, text.len), text.len);
+    return out->data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+static void read_next(struct json_value payload, struct documents_head *out)
+{
+    struct json_value v;
+    if (json_get(payload, "next", &v)) {
+        struct json_iter it = json_iter(v);
+        uint64_t *const numbers[] = { &out->next_chunk, &out->next_begin };
+        for (size_t i = 0; i < 2 && json_next(&it, NULL, &v); i++) {
+            (void)json_u64(v, numbers[i]);
+        }
+    }
+}
+
+static enum shoal_err read_points(struct json_value payload, struct arena *arena,
+                                  struct documents_head *out)
+{
+    struct json_value list;
+    struct json_value v;
+    struct slice text;
+    if (!json_get(payload, "chunk_ids", &list)) {
+        return SHOAL_OK;
+    }
+    out->points = arena_array(arena, json_len(list), sizeof(*out->points));
+    if (out->points == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        out->points_len += json_string(v, &text) &&
+                           point_id_parse_uuid(text, &out->points[out->points_len]) == SHOAL_OK;
+    }
+    return SHOAL_OK;
+}
+
+/* A payload that cannot be read is that of somebody else's point. */
+static enum shoal_err read_head(struct slice payload, struct arena *arena,
+                                struct documents_head *out)
+{
+    struct json_doc *doc = NULL;
+    struct json_value v;
+    uint64_t parts = 0;
+    out->is_there = true;
+    enum shoal_err rc = payload.len == 0 ? SHOAL_EPARSE : json_parse(payload, &doc, NULL);
+    if (rc != SHOAL_OK) {
+        return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
+    }
+    const struct json_value root = json_root(doc);
+    if (json_get(root, "parts", &v) && json_u64(v, &parts) && parts > 1 && parts <= UINT32_MAX) {
+        out->parts = (uint32_t)parts;
+    }
+    read_next(root, out);
+    rc = read_points(root, arena, out);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    const struct {
+        const char *key;
+        struct slice *out;
+    } texts[] = { { "hash", &out->hash },         { "part_hash", &out->part_hash },
+                  { "embedder", &out->embedder }, { "revision", &out->revision },
+                  { "uploads", &out->uploads },   { "title", &out->title } };
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        rc = keep_text(root, texts[i].key, arena, texts[i].out);
+        if (rc != SHOAL_OK) {
+            goto done;
+        }
+    }
+    if (json_get(root, "metadata", &v)) {
+        struct buf text;
+        buf_init(&text, payload.len);
+        (void)json_print(v, &text);
+        rc = buf_keep(&text, arena, &out->metadata);
+    }
+done:
+    json_free(doc);
+    return rc;
+}
+
+/* Reads a head under its other id. The head that was read first, if there is one, hides it. */
+static enum shoal_err read_other(const struct shard_record *r, struct arena *arena,
+                                 struct documents_head *out)
+{
+    struct documents_head other = { .id = r->id, .version = r->version, .parts = 1 };
+    const enum shoal_err rc = read_head(r->payload, arena, &other);
+    if (!out->is_there) {
+        *out = other;
+        return rc;
+    }
+    out->hidden = other.points;
+    out->hidden_len = other.points_len;
+    out->parts = other.parts > out->parts ? other.parts : out->parts;
+    return rc;
+}
+
+enum shoal_err documents_head_fetch(const struct collection *c, const struct query_context *ctx,
+                                    const struct slice *keys, size_t len,
+                                    struct documents_head *out, struct errbuf *why)
+{
+    return documents_head_fetch_at(c, DOCUMENTS_HEAD_PRESENT, ctx, keys, len, out, why);
+}
+
+enum shoal_err documents_head_fetch_at(const struct collection *c, enum documents_head_place place,
+                                       const struct query_context *ctx, const struct slice *keys,
+                                       size_t len, struct documents_head *out, struct errbuf *why)
+{
+    const enum documents_head_place other = place == DOCUMENTS_HEAD_FORMER ? DOCUMENTS_HEAD_PRESENT
+                                                                           : DOCUMENTS_HEAD_FORMER;
+    const struct shard_fetch what = { .with_payload = true };
+    const size_t ids_len = collection_owner(c).len > 0 ? 2 * len : len;
+    struct query_records found = { 0 };
+    struct point_id *ids = arena_array(ctx->arena, ids_len, sizeof(*ids));
+    if (ids == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        ids[i] = documents_head_id_at(c, place, keys[i]);
+        out[i] = (struct documents_head){ .id = ids[i], .parts = 1 };
+    }
+    for (size_t i = len; i < ids_len; i++) {
+        ids[i] = documents_head_id_at(c, other, keys[i - len]);
+    }
+    enum shoal_err rc = len == 0 ? SHOAL_OK : query_fetch(c, ctx, ids, ids_len, &what, &found, why);
+    /* Found are those that are there, in the order asked; of a key that comes again, the first. */
+    for (size_t i = 0, f = 0; rc == SHOAL_OK && i < ids_len && f < found.len; i++) {
+        const struct shard_record *r = &found.records[f];
+        if (point_id_compare(&ids[i], &r->id) != 0) {
+            continue;
+        }
+        f++;
+        if (i < len) {
+            out[i].version = r->version;
+            rc = read_head(r->payload, ctx->arena, &out[i]);
+        } else {
+            rc = read_other(r, ctx->arena, &out[i - len]);
+        }
+    }
+    return rc;
+}

@@ -1,0 +1,89 @@
+/* Documents head: the points of a document, and the one that knows all others.
+ *
+ * A document's chunks are points of its collection. The first chunk's point has an id made from the
+ * document's own id. It is the document's head, and its payload has more than that of the others:
+ *
+ *     "chunk_ids"  the points of the document, its own among them
+ *     "hash"       of the file; there only while the document is whole
+ *     "stored"     when it became whole
+ *     "size"       bytes of the file
+ *     "pages"      of the file, where it has pages
+ *     "embedder"   the model that made the vectors
+ *     "original"   the object that the client gave under this name, if any
+ *     "revision"   names the write that has begun to replace or delete the document and has more to
+ *                  do; "chunk_ids" then has old points, too
+ *
+ * A large document comes in parts. The first chunk of each further part is that part's head, whose
+ * id is made from the document's id and the part's number. A part's head has the "chunk_ids" of the
+ * part alone, and the document's head says how many parts there may be ("parts"), so that no point
+ * is ever without a head that names it. Besides:
+ *
+ *     "part_hash"  of the part's text and all that is stored with it; there while the part is whole
+ *     "next"       [number, offset]: of the chunk, and in the text, with which the next part begins
+ *     "uploads"    in the document's head: 16 hex digits for the hash of each upload that was begun
+ *                  lately, the newest first. Parts of the others are refused
+ *
+ * Private to documents*.c. Threads: pure functions. */
+#ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_HEAD_H
+#define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_HEAD_H
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "base/json/json.h"
+#include "base/point/point_id.h"
+#include "query/query.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* What the ids of a part's points are made from: the document's id, and for part 1 and later the
+ * part's number. data NULL: out of memory. */
+struct slice documents_key(struct slice document, uint32_t part, struct arena *arena);
+struct point_id documents_head_id(const struct collection *c, struct slice key);
+/* Where an owner's head is written. Versions up to commit 60f6744 look for it under its former id
+ * alone, so it stays there while the cluster has such a node. */
+enum documents_head_place { DOCUMENTS_HEAD_PRESENT, DOCUMENTS_HEAD_FORMER };
+struct point_id documents_head_id_at(const struct collection *c, enum documents_head_place place,
+                                     struct slice key);
+/* Of another chunk than the first; `id` as struct text_chunk has it. */
+struct point_id documents_chunk_id(const uint64_t id[2]);
+/* Makes the ids of a document or part from those that were made without the collection (`c` NULL).
+ * Owners who share a collection get ids of their own (query/own_id.h). All ids get the slot of the
+ * first, which becomes `head`. */
+void documents_place_ids(const struct collection *c, struct point_id head, struct point_id *ids,
+                         size_t len);
+/* Returns the owner's id that versions up to commit 60f6744 made from such an id. */
+struct point_id documents_former_id(const struct collection *c, struct point_id id);
+
+struct documents_head {
+    bool is_there;
+    struct point_id id; /* where it lies, or would lie */
+    uint64_t version;   /* 0: it is not there */
+    struct slice revision, uploads;
+    struct slice hash; /* empty: not whole */
+    struct slice part_hash;
+    struct slice embedder; /* empty: not known */
+    struct slice title;
+    struct slice metadata; /* JSON object; empty: none */
+    uint32_t parts;        /* 1.. */
+    uint64_t next_chunk, next_begin;
+    struct point_id *points;
+    size_t points_len;
+    /* An owner's document may have a second head under its other id. These are its points. */
+    struct point_id *hidden;
+    size_t hidden_len;
+};
+
+/* Those of the keys, in their order. Everything lies in the context's arena. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_fetch(const struct collection *c,
+                                                     const struct query_context *ctx,
+                                                     const struct slice *keys, size_t len,
+                                                     struct documents_head *out,
+                                                     struct errbuf *why);
+/* Fetches heads for a writer. If a document has two heads, the one at `place` hides the other. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_at(
+    const struct collection *c, enum documents_head_place place, const struct query_context *ctx,
+    const struct slice *keys, size_t len, struct documents_head *out, struct errbuf *why);
+
+#endif

@@ -1,0 +1,148 @@
+#include "server/rag/ingest/documents_payload.h"
+
+#include "base/hash.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+/* "uploads" has so many hex digits for each of so many uploads. */
+#define UPLOAD_LEN 16u
+#define UPLOADS_MAX 8u
+
+/* --- uploads ---------------------------------------------------------------------------------- */
+
+static void name_upload(const struct document_in *d, char out[UPLOAD_LEN + 1])
+{
+    (void)snprintf(out, UPLOAD_LEN + 1, "%016" PRIx64, hash64(d->hash.data, d->hash.len));
+}
+
+void documents_put_uploads(struct json_writer *w, const struct document_in *d,
+                           const struct documents_head *former)
+{
+    char text[UPLOADS_MAX * UPLOAD_LEN + 1] = "";
+    size_t len = 0;
+    if (d->has_hash) { /* else nothing tells its parts from those of other uploads */
+        name_upload(d, text);
+        len = UPLOAD_LEN;
+    }
+    for (size_t at = 0; len > 0 && at + UPLOAD_LEN <= former->uploads.len; at += UPLOAD_LEN) {
+        const char *earlier = former->uploads.data + at;
+        if (len + UPLOAD_LEN < sizeof(text) && memcmp(earlier, text, UPLOAD_LEN) != 0) {
+            memcpy(text + len, earlier, UPLOAD_LEN);
+            len += UPLOAD_LEN;
+        }
+    }
+    json_member_string(w, "uploads", slice_make(text, len));
+}
+
+bool documents_is_displaced(const struct document_in *d, const struct documents_head *head)
+{
+    char name[UPLOAD_LEN + 1];
+    name_upload(d, name);
+    for (size_t at = UPLOAD_LEN; d->has_hash && at + UPLOAD_LEN <= head->uploads.len;
+         at += UPLOAD_LEN) {
+        if (memcmp(head->uploads.data + at, name, UPLOAD_LEN) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --- payloads --------------------------------------------------------------------------------- */
+
+static void put_ids(struct json_writer *w, const struct point_id *ids, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        char text[POINT_ID_TEXT_MAX];
+        json_put_string(w, slice_make(text, point_id_print(&ids[i], text)));
+    }
+}
+
+void documents_put_whole(struct json_writer *w, const struct documents_batch *b,
+                         const struct document_in *d)
+{
+    char stored[sizeof("2026-01-01T00:00:00Z")];
+    const time_t now = (time_t)(clock_wall_ns(gateway_clock(b->gateway)) / 1000000000u);
+    struct tm tm;
+    json_member_string(w, "hash", d->hash);
+    json_member_u64(w, "size", d->size);
+    if (d->chunks_len > 0 && d->chunks[d->chunks_len - 1].page > 0) {
+        json_member_u64(w, "pages", d->chunks[d->chunks_len - 1].page);
+    }
+    if (gmtime_r(&now, &tm) != NULL &&
+        strftime(stored, sizeof(stored), "%Y-%m-%dT%H:%M:%SZ", &tm) > 0) {
+        json_member_string(w, "stored", slice_from_str(stored));
+    }
+}
+
+static void put_head(struct json_writer *w, const struct documents_batch *b,
+                     const struct document_in *d, const struct head_state *head)
+{
+    if (head->is_whole && d->is_part) {
+        json_member_string(w, "part_hash", slice_from_str(d->part_hash));
+        json_key(w, "next");
+        json_begin_array(w);
+        json_put_u64(w, d->first_chunk + d->chunks_len);
+        json_put_u64(w, d->first_begin + d->text_len);
+        json_end_array(w);
+    }
+    if (head->is_whole && d->part == 0 && d->is_last) {
+        documents_put_whole(w, b, d);
+    } else if (d->part == 0 && head->former->parts > 1) {
+        json_member_u64(w, "parts", head->former->parts); /* they are still there */
+    }
+    if (d->part == 0 && (d->is_part || head->former->uploads.len > 0)) {
+        documents_put_uploads(w, d, head->former);
+    }
+    if (d->original.len > 0) {
+        json_member_raw(w, "original", d->original);
+    }
+    json_member_string(w, "embedder", b->embedder);
+    json_key(w, "chunk_ids");
+    json_begin_array(w);
+    put_ids(w, d->points, d->chunks_len);
+    put_ids(w, head->old[0], head->old_len[0]);
+    put_ids(w, head->old[1], head->old_len[1]);
+    json_end_array(w);
+    if (head->revision != NULL) {
+        json_member_str(w, "revision", head->revision);
+    }
+}
+
+enum shoal_err documents_payload(const struct documents_batch *b, const struct document_in *d,
+                                 size_t chunk, const struct head_state *head, struct arena *arena,
+                                 struct slice *out)
+{
+    const struct text_chunk *c = &d->chunks[chunk];
+    struct buf text;
+    struct json_writer w;
+    buf_init(&text, DOCUMENTS_PAYLOAD_MAX);
+    json_writer_init(&w, &text);
+    json_begin_object(&w);
+    json_member_string(&w, "document", d->id);
+    json_member_string(&w, "title", d->title);
+    json_member_string(&w, "section", c->heading);
+    json_member_string(&w, "text", c->text);
+    json_member_u64(&w, "chunk", d->first_chunk + chunk);
+    json_member_u64(&w, "chunks", d->first_chunk + d->chunks_len);
+    json_member_u64(&w, "begin", d->first_begin + c->begin);
+    json_member_u64(&w, "end", d->first_begin + c->end);
+    if (c->page > 0) {
+        json_member_u64(&w, "page", c->page);
+    }
+    if (c->line > 0) {
+        json_member_u64(&w, "line", c->line);
+    }
+    if (d->source.len > 0) {
+        json_member_string(&w, "source", d->source);
+    }
+    if (d->metadata.len > 0) {
+        json_member_raw(&w, "metadata", d->metadata);
+    }
+    if (chunk == 0) {
+        put_head(&w, b, d, head);
+    }
+    json_end_object(&w);
+    return buf_keep(&text, arena, out);
+}

@@ -1,0 +1,42 @@
+/* Documents store: puts documents in the place of their former versions, and takes them away.
+ *
+ * One entry of one shard's log replaces or deletes a document (documents_write.h), so the log
+ * orders all requests about it, through whichever gateway they come. No gateway holds a lock, and
+ * one that dies leaves the old version or the new one.
+ *
+ * Some changes need several entries: those of a document in parts (documents_parts.h), of one that
+ * is too large for an entry, and of one that an earlier version has spread over the shards. The
+ * first entry then takes the hash from the head, and the last one gives it back or deletes the
+ * head. In between the head names all points, and the next request takes over what is left to do.
+ *
+ * Private to documents*.c. Threads: as the request. */
+#ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_STORE_H
+#define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_STORE_H
+
+#include "server/collection/strict_hold.h"
+#include "server/gateway/gateway.h"
+#include "server/rag/ingest/documents_head.h"
+#include "server/rag/ingest/documents_parse.h"
+
+/* A request under way. */
+struct documents_batch {
+    struct gateway *gateway;
+    struct strict_request request;
+    const struct query_context *ctx; /* the request's, as is the collection */
+    const struct collection *collection;
+    const uint8_t *op_id; /* OP_ID_LEN bytes; the same when the request is repeated */
+    uint32_t space;       /* where documents have their vectors, and what it wants */
+    uint32_t dim;
+    enum documents_head_place place;
+    struct documents_in in;
+    struct slice embedder; /* name of the model */
+    uint64_t tokens;
+};
+
+/* Stores the batch, whose vectors are known. */
+SHOAL_MUST_CHECK enum shoal_err documents_store(struct documents_batch *b, struct errbuf *why);
+/* Takes away the documents of these ids with all their points. *deleted: how many were there. */
+SHOAL_MUST_CHECK enum shoal_err documents_remove(struct documents_batch *b, size_t *deleted,
+                                                 struct errbuf *why);
+
+#endif

@@ -1,0 +1,308 @@
+#include "server/rag/retrieve/passages.h"
+
+#include "base/log.h"
+#include "server/models/metered.h"
+#include "server/rag/retrieve/ranking.h"
+#include "server/rag/retrieve/word_index.h"
+
+#include <string.h>
+
+/* Found each way, so that the right one is among them: of 625 it was always among the first 8. */
+#define CANDIDATES_MIN 16
+#define CANDIDATES_MAX ((1 + WORD_INDEX_FIELDS) * PASSAGES_MAX)
+
+static void take(struct json_value payload, const char *key, struct slice *out)
+{
+    struct json_value v;
+    if (json_get(payload, key, &v)) {
+        (void)json_string(v, out);
+    }
+}
+
+static uint64_t take_number(struct json_value payload, const char *key)
+{
+    struct json_value v;
+    uint64_t n = 0;
+    return json_get(payload, key, &v) && json_u64(v, &n) ? n : 0;
+}
+
+static enum shoal_err copy(struct arena *arena, struct slice *s)
+{
+    char *text = arena_strndup(arena, s->data, s->len);
+    if (text == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    s->data = text;
+    return SHOAL_OK;
+}
+
+/* False when the hit is no chunk of a document. */
+static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
+                               struct passage *out, bool *is_passage)
+{
+    struct json_doc *doc = NULL;
+    *is_passage = false;
+    if (hit->payload.len == 0) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = json_parse(hit->payload, &doc, NULL);
+    if (rc != SHOAL_OK) {
+        return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
+    }
+    struct json_value payload = json_root(doc);
+    *out = (struct passage){ .id = hit->id, .score = hit->score };
+    take(payload, "document", &out->document);
+    take(payload, "title", &out->title);
+    take(payload, "section", &out->section);
+    take(payload, "text", &out->text);
+    take(payload, "source", &out->source);
+    out->begin = take_number(payload, "begin");
+    out->end = take_number(payload, "end");
+    out->page = take_number(payload, "page");
+    out->line = take_number(payload, "line");
+    *is_passage = out->text.len > 0;
+    struct slice *const texts[] = { &out->document, &out->title, &out->section, &out->text,
+                                    &out->source };
+    for (size_t i = 0; *is_passage && rc == SHOAL_OK && i < sizeof(texts) / sizeof(*texts); i++) {
+        rc = copy(arena, texts[i]);
+    }
+    json_free(doc);
+    const uint64_t own = out->end - out->begin;
+    if (out->end > out->begin && own < out->text.len) {
+        out->context = slice_make(out->text.data, out->text.len - (size_t)own);
+    }
+    return rc;
+}
+
+static enum shoal_err embed(struct gateway *g, const struct collection *c,
+                            const struct query_context *ctx, struct slice text, uint32_t want_dim,
+                            const float **vector, struct errbuf *why)
+{
+    uint32_t dim = 0;
+    uint64_t tokens = 0;
+    enum shoal_err rc = metered_embed(gateway_generators(g), ctx, slice_from_str(c->embedder),
+                                      &text, 1, vector, &dim, &tokens, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (dim != want_dim) {
+        return err_set(why, SHOAL_EINVAL,
+                       "the collection's vectors have %u components, the embedder's %u", want_dim,
+                       dim);
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err passages_space(const struct collection *c, uint32_t *space, struct errbuf *why)
+{
+    if (!schema_find(&c->schema, SLICE_LIT(""), space)) {
+        return err_set(why, SHOAL_EINVAL,
+                       "documents lie in a collection whose vector has no name; this one has "
+                       "named vectors alone");
+    }
+    const struct space *s = &c->schema.spaces[*space];
+    /* A score is taken for the cosine, and it is one: an embedder's vectors have unit length. */
+    if (s->kind != VECTOR_DENSE ||
+        (!distance_is_cosine(s->distance) && s->distance != DISTANCE_DOT)) {
+        return err_set(why, SHOAL_EINVAL,
+                       "documents lie in a collection with one vector a point and the distance "
+                       "Cosine or Dot; this one has others");
+    }
+    return SHOAL_OK;
+}
+
+/* By vectors and by words at the same time; what any of them finds is compared by its vector. */
+static enum shoal_err search(const struct collection *c, const struct query_context *ctx,
+                             const struct query_input *vector, uint32_t space, uint32_t each,
+                             const struct passages_query *q, struct query_answer *out,
+                             struct errbuf *why)
+{
+    struct query_node ways[1 + WORD_INDEX_FIELDS] = {
+        { .kind = QUERY_NEAREST, .space = space, .inputs = vector, .inputs_len = 1, .limit = each }
+    };
+    for (size_t i = 0; i < WORD_INDEX_FIELDS; i++) {
+        ways[1 + i] = (struct query_node){ .kind = QUERY_TEXT,
+                                           .text = { .key = word_index_fields[i],
+                                                     .text = q->text,
+                                                     .k = QUERY_TEXT_K_DEFAULT,
+                                                     .b = QUERY_TEXT_B_DEFAULT },
+                                           .limit = each };
+    }
+    struct query_plan plan = { .root = ways[0], .what = { .with_payload = true } };
+    plan.root.filter = q->filter;
+    plan.root.limit = (1 + WORD_INDEX_FIELDS) * each;
+    plan.root.prefetch = ways;
+    plan.root.prefetch_len = 1 + WORD_INDEX_FIELDS;
+    return query_run(c, ctx, &plan, out, why);
+}
+
+/* A collection without word indexes gets them, and is searched by vectors alone until then. */
+static enum shoal_err search_vectors(struct gateway *g, const struct collection *c,
+                                     const struct query_context *ctx,
+                                     const struct query_input *vector, uint32_t space,
+                                     uint32_t each, const struct passages_query *q,
+                                     struct query_answer *out, struct errbuf *why)
+{
+    const struct query_search search = { .space = space,
+                                         .vector = vector->vector,
+                                         .k = each,
+                                         .filter = q->filter,
+                                         .what = { .with_payload = true } };
+    const enum shoal_err rc = query_search(c, ctx, &search, out, why);
+    if (rc != SHOAL_OK || out->len == 0) {
+        return rc;
+    }
+    struct errbuf trouble = { 0 };
+    const enum shoal_err added = word_index_add(g, slice_from_str(c->name), ctx, &trouble);
+    if (added != SHOAL_OK) {
+        log_debug("no word index", LOG_STR("collection", c->name), LOG_ERR(added, &trouble));
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err find(struct gateway *g, const struct collection *c,
+                           const struct query_context *ctx, const struct passages_query *q,
+                           struct passages *out, struct errbuf *why)
+{
+    const struct clock *clock = gateway_clock(g);
+    const uint64_t start_ns = clock_mono_ns(clock);
+    struct query_input vector = { .kind = QUERY_INPUT_VECTOR };
+    uint32_t space = 0;
+    enum shoal_err rc = passages_space(c, &space, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = embed(g, c, ctx, q->text, c->schema.spaces[space].dim, &vector.vector, why);
+    out->embed_ns = clock_mono_ns(clock) - start_ns;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct query_answer answer;
+    const uint32_t each = q->limit < CANDIDATES_MIN ? CANDIDATES_MIN : q->limit;
+    rc = search(c, ctx, &vector, space, each, q, &answer, why);
+    if (rc == SHOAL_EINVAL) { /* there is no index, or the request is wrong for either */
+        err_clear(why);
+        rc = search_vectors(g, c, ctx, &vector, space, each, q, &answer, why);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    out->coverage = answer.coverage;
+    out->shards = answer.shards;
+    out->search_ns = answer.search_ns;
+    out->merge_ns = answer.merge_ns;
+    out->fetch_ns = answer.fetch_ns;
+    struct passage *list = arena_array(ctx->arena, CANDIDATES_MAX, sizeof(*list));
+    size_t len = 0;
+    if (list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < answer.len; i++) {
+        bool is_passage = false;
+        rc = read_hit(&answer.hits[i], ctx->arena, &list[len], &is_passage);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        len += is_passage;
+    }
+    const uint64_t found_ns = clock_mono_ns(clock);
+    rc = ranking_sort(g, ctx, q->text, q->rerank, list, len, why);
+    out->rank_ns = clock_mono_ns(clock) - found_ns;
+    out->len = len < q->limit ? len : q->limit;
+    memcpy(out->list, list, out->len * sizeof(*list));
+    return rc;
+}
+
+enum shoal_err passages_find(struct gateway *g, const struct collection *c,
+                             const struct query_context *ctx, const struct passages_query *q,
+                             struct passages *out, struct errbuf *why)
+{
+    out->len = 0;
+    if (q->limit == 0 || q->limit > PASSAGES_MAX) {
+        return err_set(why, SHOAL_EVALIDATION, "limit: value %u invalid, must be from 1 to %d",
+                       q->limit, PASSAGES_MAX);
+    }
+    if (q->text.len == 0) {
+        return err_set(why, SHOAL_EVALIDATION, "the text to look for is empty");
+    }
+    return find(g, c, ctx, q, out, why);
+}
+
+struct slice passage_heading(const struct passage *p, struct slice *above)
+{
+    static const char between[] = " > ";
+    const struct slice path = p->section.len > 0 ? p->section : p->title;
+    const char *end = path.data + path.len;
+    const char *last = path.data;
+    struct slice before = { NULL, 0 };
+    for (const char *at; (at = memmem(last, (size_t)(end - last), between, 3)) != NULL;) {
+        before = slice_make(last, (size_t)(at - last));
+        last = at + strlen(between);
+    }
+    if (above != NULL) {
+        *above = before;
+    }
+    return slice_make(last, (size_t)(end - last));
+}
+
+/* --- printing ------------------------------------------------------------------------------- */
+
+static void put_known(struct json_writer *w, const char *key, uint64_t number)
+{
+    if (number > 0) {
+        json_member_u64(w, key, number);
+    }
+}
+
+void passage_print(struct json_writer *w, const struct passage *p, size_t number, bool with_text)
+{
+    char id[POINT_ID_TEXT_MAX];
+    size_t len = point_id_print(&p->id, id);
+    json_begin_object(w);
+    json_member_u64(w, "number", number);
+    json_member_string(w, "document", p->document);
+    json_member_string(w, "title", p->title);
+    json_member_string(w, "section", p->section);
+    json_member_f32(w, "score", p->score);
+    json_member_f32(w, "relevance", p->relevance);
+    json_member_string(w, "id", slice_make(id, len));
+    json_member_u64(w, "begin", p->begin);
+    json_member_u64(w, "end", p->end);
+    if (p->source.len > 0) {
+        json_member_string(w, "source", p->source);
+    }
+    put_known(w, "page", p->page);
+    put_known(w, "line", p->line);
+    if (with_text) {
+        json_member_string(w, "text", p->text);
+    }
+    if (p->quote.len > 0) {
+        json_member_string(w, "quote", p->quote);
+    }
+    json_end_object(w);
+}
+
+static void put_ms(struct json_writer *w, const char *key, uint64_t ns)
+{
+    const uint64_t us = ns / 1000; /* digits below it are noise */
+    json_member_f64(w, key, (double)us / 1000.0);
+}
+
+void passages_print_timings(struct json_writer *w, const struct passages *p)
+{
+    put_ms(w, "embed_ms", p->embed_ns);
+    put_ms(w, "search_ms", p->search_ns);
+    put_ms(w, "merge_ms", p->merge_ns);
+    put_ms(w, "fetch_ms", p->fetch_ns);
+    put_ms(w, "rank_ms", p->rank_ns);
+    json_key(w, "shards");
+    json_begin_array(w);
+    for (size_t i = 0; i < p->coverage.asked; i++) {
+        json_begin_object(w);
+        json_member_u64(w, "shard", p->shards[i].shard);
+        put_ms(w, "ms", p->shards[i].took_ns);
+        json_member_string(w, "plan", slice_from_str(p->shards[i].plan));
+        json_end_object(w);
+    }
+    json_end_array(w);
+}

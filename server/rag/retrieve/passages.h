@@ -1,0 +1,75 @@
+/* Passages: what a text finds in a collection of documents: by meaning (vectors) and by words
+ * (word_index.h) at the same time, in the order of ranking.h.
+ *
+ * Threads: any; blocks. Everything lies in ctx->arena. */
+#ifndef SHOAL_SERVER_RAG_RETRIEVE_PASSAGES_H
+#define SHOAL_SERVER_RAG_RETRIEVE_PASSAGES_H
+
+#include "base/err.h"
+#include "base/json/json.h"
+#include "query/query.h"
+#include "server/gateway/gateway.h"
+#include "text/snippet.h"
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define PASSAGES_MAX 64
+
+struct passage {
+    struct point_id id;
+    float score;           /* cosine of its vector and the question's */
+    float relevance;       /* 0..1: how likely it answers the question; falls along the list */
+    struct slice document; /* the document's id */
+    struct slice title;
+    struct slice section;
+    struct slice text;
+    struct slice context; /* that the text begins with, and that stands before it in the document */
+    struct slice source;  /* the document's address; empty: not known */
+    uint64_t begin, end;  /* of the text, without its context, in the document's plain text */
+    uint64_t page, line;  /* of the source, from 1, where it begins; 0: not known */
+    struct snippet snippet; /* the part of the text that answers best; empty: it was not read */
+    struct slice quote;     /* of the text, what the question is about; empty: not looked for */
+};
+
+struct passages {
+    struct passage list[PASSAGES_MAX]; /* best first */
+    size_t len;
+    struct query_coverage coverage;
+    const struct query_shard_trace *shards;
+    uint64_t embed_ns, search_ns, merge_ns, fetch_ns, rank_ns;
+};
+
+/* Whether a reranking model reads the best ones. */
+enum passages_rerank {
+    PASSAGES_RERANK_IN_DOUBT, /* as many as it takes to be sure of the first */
+    PASSAGES_RERANK,          /* the ten that come first */
+    PASSAGES_RERANK_NOT
+};
+
+struct passages_query {
+    struct slice text;
+    uint32_t limit;              /* 1..PASSAGES_MAX */
+    const struct filter *filter; /* NULL: none */
+    enum passages_rerank rerank;
+};
+
+/* The space in which a collection's documents have their vectors. SHOAL_EINVAL. */
+SHOAL_MUST_CHECK enum shoal_err passages_space(const struct collection *c, uint32_t *space,
+                                               struct errbuf *why);
+/* Points that are no chunk of a document (no "text" in the payload) are left out. */
+SHOAL_MUST_CHECK enum shoal_err passages_find(struct gateway *g, const struct collection *c,
+                                              const struct query_context *ctx,
+                                              const struct passages_query *q, struct passages *out,
+                                              struct errbuf *why);
+/* The last of "Debian > Disks > Free space", or the title. *above (NULL: not wanted) is the one
+ * before it, or empty. */
+struct slice passage_heading(const struct passage *p, struct slice *above);
+/* {"number", "document", "title", "section", "score", "relevance", "id", "begin", "end"}, with
+ * "source", "page" and "line" where they are known, with the text when asked, and with its quote if
+ * there is one. `number` counts from 1. */
+void passage_print(struct json_writer *w, const struct passage *p, size_t number, bool with_text);
+/* The times, as members of an object that is open. */
+void passages_print_timings(struct json_writer *w, const struct passages *p);
+
+#endif

@@ -1,0 +1,69 @@
+#include "server/rag/retrieve/word_index.h"
+
+#include "server/collection/strict_hold.h"
+
+#include <stdio.h>
+
+const struct slice word_index_fields[WORD_INDEX_FIELDS] = {
+    { "text", 4 },
+    { "section", 7 },
+    { "title", 5 },
+};
+
+/* No stems and no stop words: a collection may be in any language, or in several. */
+#define DEFINITION                                                                \
+    "{\"type\": \"text\", \"tokenizer\": \"multilingual\", \"lowercase\": true, " \
+    "\"ascii_folding\": true, \"scoring\": true}"
+
+static bool has_index(const struct query_info *info, struct slice field)
+{
+    for (size_t i = 0; i < info->fields_len; i++) {
+        if (slice_equal(info->fields[i].name, field)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum shoal_err add_index(struct gateway *g, const struct collection *c,
+                                const struct query_context *ctx, struct slice field,
+                                struct errbuf *why)
+{
+    uint64_t retry_after_s = 0;
+    const struct strict_request request = {
+        .collection = c, .ctx = ctx, .retry_after_s = &retry_after_s, .why = why
+    };
+    const enum shoal_err rc = strict_hold_index(request, field);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    char text[256];
+    const int len = snprintf(text, sizeof(text),
+                             "{\"field_name\": \"%.*s\", \"field_schema\": " DEFINITION "}",
+                             (int)field.len, field.data);
+    const struct slice payload = slice_make(text, (size_t)len);
+    const struct rand_source *r = gateway_rand(g);
+    struct op op = { .kind = OP_CREATE_INDEX, .payloads = &payload };
+    struct query_written written;
+    r->fill(r->arg, op.id, sizeof(op.id));
+    return query_write(c, ctx, &op, SHARD_DURABLE, &written, why);
+}
+
+enum shoal_err word_index_add(struct gateway *g, struct slice collection,
+                              const struct query_context *ctx, struct errbuf *why)
+{
+    struct collection *c = NULL;
+    struct query_info info;
+    enum shoal_err rc = gateway_collection(g, collection, &c, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = query_info(c, ctx, &info, why);
+    for (size_t i = 0; i < WORD_INDEX_FIELDS && rc == SHOAL_OK; i++) {
+        if (!has_index(&info, word_index_fields[i])) {
+            rc = add_index(g, c, ctx, word_index_fields[i], why);
+        }
+    }
+    collection_unref(c);
+    return rc;
+}

@@ -1,0 +1,19 @@
+/* Operation ids: a shard applies a write once for each id, whoever sends it. So an id that a client
+ * has chosen must be bound to that client.
+ *
+ * Threads: any. */
+#ifndef SHOAL_SERVER_SERVICE_OPERATION_ID_H
+#define SHOAL_SERVER_SERVICE_OPERATION_ID_H
+
+#include "server/auth/caller.h"
+
+/* Replaces the id by one that no other tenant can make, nor the same tenant for another owner's
+ * points. `c` is what caller_collection gave. The operator's ids and the id of zeros stay. */
+void operation_id_bind(const struct caller *caller, const struct collection *c,
+                       uint8_t id[OP_ID_LEN]);
+/* Returns whether ids are made as versions up to commit 60f6744 make them. They are while the
+ * cluster has such a node, since a client may send a write there first, and repeat it here. */
+struct gateway;
+bool operation_ids_are_former(struct gateway *g);
+
+#endif

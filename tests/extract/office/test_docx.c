@@ -1,0 +1,214 @@
+/* Word files: what a reader of the printed page sees, and nothing that was deleted or hidden. */
+#include "tests/extract/office/office_files.h"
+
+#define WORD                                                                  \
+    "xmlns:w='http://schemas.openxmlformats.org/wordprocessingml/2006/main' " \
+    "xmlns:r='" RELATIONS "' "                                                \
+    "xmlns:mc='http://schemas.openxmlformats.org/markup-compatibility/2006' " \
+    "xmlns:m='http://schemas.openxmlformats.org/officeDocument/2006/math'"
+
+#define MAIN                                                                   \
+    {                                                                          \
+        "_rels/.rels", LINKS(LINK("a", "officeDocument", "word/document.xml")) \
+    }
+#define END        \
+    {              \
+        NULL, NULL \
+    }
+
+static void check_body(const char *body, const char *expected)
+{
+    const struct zip_file files[] = { MAIN, { "word/document.xml", body }, END };
+    check_archive("test.docx", files, expected);
+}
+
+static void test_styles_and_lists_are_told(void **state)
+{
+    (void)state;
+    static const struct zip_file files[] = {
+        MAIN,
+        { "word/_rels/document.xml.rels",
+          LINKS(LINK("s", "styles", "styles.xml") LINK("n", "numbering", "numbering.xml")) },
+        { "word/styles.xml",
+          "<w:styles " WORD "><w:style w:styleId='berschrift1'><w:name w:val='heading 1'/><w:pPr>"
+          "<w:numPr><w:numId w:val='1'/></w:numPr></w:pPr></w:style>"
+          "<w:style w:styleId='Mine'><w:basedOn w:val='berschrift2'/></w:style>"
+          "<w:style w:styleId='berschrift2'><w:name w:val='heading 2'/><w:pPr><w:numPr>"
+          "<w:ilvl w:val='1'/><w:numId w:val='1'/></w:numPr></w:pPr></w:style>"
+          "<w:style w:styleId='Code'><w:name w:val='HTML Preformatted'/></w:style>"
+          "<w:style w:styleId='V1'><w:name w:val='toc 1'/></w:style></w:styles>" },
+        { "word/numbering.xml",
+          "<w:numbering " WORD "><w:abstractNum w:abstractNumId='7'>"
+          "<w:lvl w:ilvl='0'><w:start w:val='1'/><w:numFmt w:val='decimal'/><w:lvlText w:val='%1'/>"
+          "</w:lvl><w:lvl w:ilvl='1'><w:start w:val='1'/><w:numFmt w:val='decimal'/>"
+          "<w:lvlText w:val='%1.%2'/></w:lvl></w:abstractNum>"
+          "<w:abstractNum w:abstractNumId='8'><w:lvl w:ilvl='0'><w:start w:val='1'/>"
+          "<w:numFmt w:val='lowerLetter'/><w:lvlText w:val='%1)'/></w:lvl><w:lvl w:ilvl='1'>"
+          "<w:numFmt w:val='bullet'/><w:lvlText w:val='o'/></w:lvl></w:abstractNum>"
+          "<w:num w:numId='1'><w:abstractNumId w:val='7'/></w:num>"
+          "<w:num w:numId='2'><w:abstractNumId w:val='8'/></w:num></w:numbering>" },
+        { "word/document.xml",
+          "<w:document " WORD "><w:body>"
+          "<w:p><w:pPr><w:pStyle w:val='V1'/></w:pPr><w:r><w:t>Pay 3</w:t></w:r></w:p>"
+          "<w:p><w:pPr><w:pStyle w:val='berschrift1'/></w:pPr><w:r><w:t>Pay</w:t></w:r></w:p>"
+          "<w:p><w:pPr><w:pStyle w:val='Mine'/></w:pPr><w:r><w:t>Extra</w:t></w:r></w:p>"
+          "<w:p><w:pPr><w:pStyle w:val='Mine'/></w:pPr><w:r><w:t>Travel</w:t></w:r></w:p>"
+          "<w:p><w:pPr><w:pStyle w:val='berschrift1'/></w:pPr><w:r><w:t>Leave</w:t></w:r></w:p>"
+          "<w:p><w:pPr><w:pStyle w:val='Mine'/></w:pPr><w:r><w:t>Sick</w:t></w:r></w:p>"
+          "<w:p><w:pPr><w:numPr><w:ilvl w:val='0'/><w:numId "
+          "w:val='2'/></w:numPr></w:pPr><w:r><w:t>call</w:t></w:r></w:p>"
+          "<w:p><w:pPr><w:numPr><w:ilvl w:val='1'/><w:numId "
+          "w:val='2'/></w:numPr></w:pPr><w:r><w:t>early</w:t></w:r></w:p>"
+          "<w:p><w:pPr><w:numPr><w:ilvl w:val='0'/><w:numId "
+          "w:val='2'/></w:numPr></w:pPr><w:r><w:t>rest</w:t></w:r></w:p>"
+          "<w:p><w:pPr><w:pStyle w:val='Code'/></w:pPr><w:r><w:t>if x:</w:t></w:r></w:p>"
+          "<w:p><w:pPr><w:pStyle w:val='Code'/></w:pPr><w:r><w:t>  rest()</w:t></w:r></w:p>"
+          "</w:body></w:document>" },
+        END
+    };
+    check_archive("test.docx", files,
+                  "<h1>1 Pay</h1>\n<h2>1.1 Extra</h2>\n<h2>1.2 Travel</h2>\n<h1>2 Leave</h1>\n"
+                  "<h2>2.1 Sick</h2>\n<ul><li>a) call</li>\n<ul><li>early</li>\n</ul>\n"
+                  "<li>b) rest</li>\n</ul>\n<pre>\nif x:\n  rest()</pre>\n");
+}
+
+static void test_only_what_stands_there_is_read(void **state)
+{
+    (void)state;
+    check_body(
+        "<w:document " WORD "><w:body>"
+        "<w:p><w:r><w:t>It costs </w:t></w:r>"
+        "<w:del><w:r><w:delText>90</w:delText></w:r></w:del>"
+        "<w:ins><w:r><w:t>95</w:t></w:r></w:ins><w:r><w:t> euros.</w:t></w:r>"
+        "<w:r><w:rPr><w:vanish/></w:rPr><w:t>secret</w:t></w:r></w:p>"
+        "<w:p><w:r><mc:AlternateContent><mc:Choice><w:p><w:r><w:t>In a box.</w:t></w:r></w:p>"
+        "</mc:Choice><mc:Fallback><w:p><w:r><w:t>In a box.</w:t></w:r></w:p>"
+        "</mc:Fallback></mc:AlternateContent></w:r><w:r><w:t>Around the box.</w:t></w:r></w:p>"
+        "<w:p><m:oMath><m:f><m:num><m:r><m:t>a</m:t></m:r></m:num>"
+        "<m:den><m:r><m:t>b</m:t></m:r></m:den></m:f></m:oMath>"
+        "<w:r><w:t> is a ratio.</w:t></w:r></w:p>"
+        "</w:body></w:document>",
+        "<p>It costs 95 euros.</p>\n<p>In a box.</p>\n<p>Around the box.</p>\n"
+        "<p>(a)/(b) is a ratio.</p>\n");
+}
+
+static void test_notes_and_links_stand_with_their_text(void **state)
+{
+    (void)state;
+    static const struct zip_file files[] = {
+        MAIN,
+        { "word/_rels/document.xml.rels",
+          LINKS(LINK("f", "footnotes", "footnotes.xml")
+                    LINK_OUTSIDE("h", "https://example.org/form")) },
+        { "word/footnotes.xml",
+          "<w:footnotes " WORD
+          "><w:footnote w:id='2'><w:p><w:r><w:t>Not on Sundays.</w:t></w:r></w:p>"
+          "</w:footnote></w:footnotes>" },
+        { "word/document.xml",
+          "<w:document " WORD "><w:body>"
+          "<w:p><w:r><w:t>We are open</w:t></w:r><w:r><w:footnoteReference "
+          "w:id='2'/></w:r><w:r><w:t>. Use </w:t></w:r><w:hyperlink r:id='h'><w:r><w:t>the "
+          "form</w:t></w:r></w:hyperlink><w:r><w:t>.</w:t></w:r></w:p>"
+          "<w:p><w:r><w:t>Next.</w:t></w:r></w:p>"
+          "</w:body></w:document>" },
+        END
+    };
+    check_archive("test.docx", files,
+                  "<p>We are open[1]. Use the form (https://example.org/form).</p>\n"
+                  "<p>[1] Not on Sundays.</p>\n<p>Next.</p>\n");
+}
+
+static void test_merged_cells_are_filled(void **state)
+{
+    (void)state;
+    check_body("<w:document " WORD "><w:body>"
+               "<w:tbl><w:tr><w:tc><w:tcPr></w:tcPr><w:p><w:r><w:t>Floor</w:t></w:r></w:p>"
+               "</w:tc>"
+               "<w:tc><w:tcPr></w:tcPr><w:p><w:r><w:t>Room</w:t></w:r></w:p>"
+               "</w:tc>"
+               "<w:tc><w:tcPr></w:tcPr><w:p><w:r><w:t>Key</w:t></w:r></w:p>"
+               "</w:tc>"
+               "</w:tr>"
+               "<w:tr><w:tc><w:tcPr><w:vMerge "
+               "w:val='restart'/></w:tcPr><w:p><w:r><w:t>First</w:t></w:r></w:p>"
+               "</w:tc>"
+               "<w:tc><w:tcPr></w:tcPr><w:p><w:r><w:t>Hall</w:t></w:r></w:p>"
+               "</w:tc>"
+               "<w:tc><w:tcPr></w:tcPr><w:p><w:r><w:t>A1</w:t></w:r></w:p>"
+               "</w:tc>"
+               "</w:tr>"
+               "<w:tr><w:tc><w:tcPr><w:vMerge/></w:tcPr><w:p><w:r><w:t></w:t></w:r></w:p>"
+               "</w:tc>"
+               "<w:tc><w:tcPr></w:tcPr><w:p><w:r><w:t>Kitchen</w:t></w:r></w:p>"
+               "</w:tc>"
+               "<w:tc><w:tcPr></w:tcPr><w:p><w:r><w:t>B7</w:t></w:r></w:p>"
+               "</w:tc>"
+               "</w:tr>"
+               "</w:tbl></w:body></w:document>",
+               "<table><thead><tr><th>Floor<th>Room<th>Key</thead>\n<tr><td>First<td>Hall<td>A1\n"
+               "<tr><td>First<td>Kitchen<td>B7\n</table>\n");
+}
+
+static void test_elements_astray_lose_no_text(void **state)
+{
+    (void)state;
+    check_body("<w:document " WORD "><w:body><w:p><w:r><w:t>Long before</w:t></w:r>"
+               "<w:hyperlink><w:r><w:t>a</w:t></w:r></w:hyperlink></w:p>"
+               "<w:p><w:r><w:hyperlink/><w:t>b.</w:t></w:r></w:p>"
+               "<w:tbl><w:tc><w:p><w:r><w:t>in no row</w:t></w:r></w:p></w:tc></w:tbl>"
+               "</w:body></w:document>",
+               "<p>Long beforea</p>\n<p>b.</p>\n<p>in no row</p>\n");
+}
+
+/* As many marks as there are pages but the first: then they tell the page. */
+static void test_pages_are_known_if_all_are_marked(void **state)
+{
+    (void)state;
+#define PAGES(n)                                                                      \
+    {                                                                                 \
+        "docProps/app.xml", "<Properties xmlns='x'><Pages>" n "</Pages></Properties>" \
+    }
+    static const char body[] = "<w:document " WORD "><w:body>"
+                               "<w:p><w:r><w:t>One.</w:t></w:r></w:p>"
+                               "<w:p><w:r><w:lastRenderedPageBreak/><w:t>Two.</w:t></w:r></w:p>"
+                               "</w:body></w:document>";
+    const struct zip_file all[] = { MAIN, PAGES("2"), { "word/document.xml", body }, END };
+    const struct zip_file some[] = { MAIN, PAGES("5"), { "word/document.xml", body }, END };
+    check_archive("test.docx", all, "<p data-page=\"1\">One.</p>\n<p data-page=\"2\">Two.</p>\n");
+    check_archive("test.docx", some, "<p>One.</p>\n<p>Two.</p>\n");
+}
+
+static void test_bad_files_are_refused_by_name(void **state)
+{
+    (void)state;
+    static const struct zip_file good[] = { MAIN,
+                                            { "word/document.xml", "<w:document " WORD "><w:body>"
+                                                                   "</w:body></w:document>" },
+                                            END };
+    static const struct zip_file cut[] = { MAIN, { "word/document.xml", "<a><b>" }, END };
+    static const struct zip_file empty[] = { { "word/other.xml", "<a/>" }, END };
+    static const struct zip_file bomb[] = {
+        MAIN,
+        { "word/document.xml", "<!DOCTYPE a [<!ENTITY b 'bbbbbbbb'><!ENTITY c '&b;&b;&b;'>]>"
+                               "<a>&c;</a>" },
+        END
+    };
+    check_archive_refused(good, 1, SHOAL_EDENIED, "needs a password");
+    check_archive_refused(cut, 0, SHOAL_EPARSE, "word/document.xml: damaged in line 1");
+    check_archive_refused(empty, 0, SHOAL_EPARSE, "its main part is missing");
+    check_archive_refused(bomb, 0, SHOAL_EPARSE, "it declares entities of its own");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_styles_and_lists_are_told),
+        cmocka_unit_test(test_only_what_stands_there_is_read),
+        cmocka_unit_test(test_notes_and_links_stand_with_their_text),
+        cmocka_unit_test(test_merged_cells_are_filled),
+        cmocka_unit_test(test_elements_astray_lose_no_text),
+        cmocka_unit_test(test_pages_are_known_if_all_are_marked),
+        cmocka_unit_test(test_bad_files_are_refused_by_name),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,210 @@
+/* The gateway's list of generators: who registers, and who is waited for. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/mem.h"
+#include "server/models/generators.h"
+#include "wire/transport.h"
+
+#include <string.h>
+
+#define START_NS UINT64_C(1000000000000)
+#define MODEL "\"models\":[{\"name\":\"t\",\"kind\":\"generator\"}]"
+
+struct fixture {
+    struct clock_manual clock; /* waits take no time, and end with what `comes` registers */
+    const char *comes;
+    struct transport *transport;
+    struct peers *peers;
+    struct generators *generators;
+    size_t live;
+};
+
+static int setup(void **state)
+{
+    struct fixture *f = test_calloc(1, sizeof(*f));
+    f->live = mem_live();
+    clock_manual_init(&f->clock, START_NS);
+    assert_int_equal(transport_nng_new(0, clock_real(), &f->transport, NULL), SHOAL_OK);
+    assert_int_equal(peers_new(f->transport, &f->peers), SHOAL_OK);
+    assert_int_equal(generators_new(f->peers, &f->clock.clock, &f->generators), SHOAL_OK);
+    *state = f;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *f = *state;
+    generators_free(f->generators);
+    peers_free(f->peers);
+    transport_free(f->transport);
+    const bool leaked = mem_live() != f->live;
+    test_free(f);
+    return leaked ? -1 : 0;
+}
+
+static enum shoal_err register_models(struct fixture *f, const char *lists)
+{
+    struct json_doc *doc = NULL;
+    struct buf text;
+    buf_init(&text, 1u << 16);
+    assert_int_equal(buf_printf(&text, "{\"name\":\"g\",\"url\":\"tcp://127.0.0.1:1\",%s}", lists),
+                     SHOAL_OK);
+    assert_int_equal(json_parse(buf_slice(&text), &doc, NULL), SHOAL_OK);
+    const enum shoal_err rc = generators_register(f->generators, json_root(doc), NULL);
+    json_free(doc);
+    buf_release(&text);
+    return rc;
+}
+
+static enum shoal_err find(struct fixture *f, enum model_kind kind, const char *name,
+                           struct generator_model *out)
+{
+    return generators_model(f->generators, kind, slice_from_str(name), out, NULL);
+}
+
+/* A gateway refuses a registration whose first list has what it does not know: so it was, and so
+ * those of before do. The second list is for that. */
+static void test_kinds_of_a_later_version_are_passed_over(void **state)
+{
+    struct fixture *f = *state;
+    struct generator_model m;
+    assert_int_equal(register_models(f, "\"models\":[{\"name\":\"p\",\"kind\":\"painter\"}]"),
+                     SHOAL_EPROTO);
+    assert_int_equal(register_models(f, "\"models\":[{\"name\":\"t\",\"kind\":\"generator\","
+                                        "\"parameters\":7,\"read_tokens_per_s\":300}],"
+                                        "\"more_models\":[{\"name\":\"p\",\"kind\":\"painter\"},"
+                                        "{\"name\":\"u\",\"kind\":\"generator\"}]"),
+                     SHOAL_OK);
+    assert_int_equal(find(f, MODEL_GENERATOR, "u", &m), SHOAL_OK);
+    assert_int_equal(m.read_tokens_per_s, 0); /* as of a generator of before, which tells none */
+    assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_OK);
+    assert_string_equal(m.name, "t");
+    assert_int_equal(m.read_tokens_per_s, 300);
+}
+
+/* Registers one of these names at an address of its own, with the model t. */
+static void register_sleeper(struct fixture *f, const char *name, int port, bool asleep)
+{
+    struct json_doc *doc = NULL;
+    struct buf text;
+    buf_init(&text, 1u << 16);
+    assert_int_equal(buf_printf(&text,
+                                "{\"name\":\"%s\",\"url\":\"tcp://127.0.0.1:%d\",\"models\":["
+                                "{\"name\":\"t\",\"kind\":\"generator\",\"asleep\":%s}]}",
+                                name, port, asleep ? "true" : "false"),
+                     SHOAL_OK);
+    assert_int_equal(json_parse(buf_slice(&text), &doc, NULL), SHOAL_OK);
+    assert_int_equal(generators_register(f->generators, json_root(doc), NULL), SHOAL_OK);
+    json_free(doc);
+    buf_release(&text);
+}
+
+static void test_a_model_that_is_awake_is_preferred(void **state)
+{
+    struct fixture *f = *state;
+    struct generator_model m;
+    register_sleeper(f, "a", 1, true);
+    assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_OK);
+    assert_true(m.asleep);
+    register_sleeper(f, "b", 2, false);
+    assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_OK);
+    assert_false(m.asleep);
+    assert_int_equal(generators_models(f->generators, &m, 1), 1); /* awake somewhere */
+    assert_false(m.asleep);
+    register_sleeper(f, "b", 2, true);
+    assert_int_equal(generators_models(f->generators, &m, 1), 1);
+    assert_true(m.asleep);
+}
+
+static void test_a_silent_generator_is_not_used(void **state)
+{
+    struct fixture *f = *state;
+    struct generator_model m;
+    assert_int_equal(register_models(f, MODEL), SHOAL_OK);
+    clock_manual_advance_ns(&f->clock, GENERATORS_STALE_MS * UINT64_C(1000000));
+    assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_OK);
+    assert_int_equal(generators_models(f->generators, &m, 1), 1);
+    clock_manual_advance_ns(&f->clock, 1);
+    assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_EUNAVAILABLE);
+    assert_int_equal(generators_models(f->generators, &m, 1), 0);
+    assert_int_equal(register_models(f, MODEL), SHOAL_OK);
+    assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_OK);
+}
+
+/* --- waiting -------------------------------------------------------------------------------- */
+
+static bool register_meanwhile(void *arg, uint64_t until_ns)
+{
+    struct fixture *f = arg;
+    (void)until_ns;
+    assert_int_equal(register_models(f, f->comes), SHOAL_OK);
+    return true;
+}
+
+static void test_an_expected_generator_is_waited_for(void **state)
+{
+    struct fixture *f = *state;
+    struct generator_model m;
+    assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_EUNAVAILABLE);
+    generators_expect(f->generators, "g");
+    f->comes = MODEL;
+    f->clock.meanwhile = register_meanwhile;
+    f->clock.arg = f;
+    assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_OK);
+    assert_string_equal(m.name, "t");
+    /* It is there: what it has not is not waited for. */
+    f->clock.meanwhile = NULL;
+    assert_int_equal(find(f, MODEL_EMBEDDER, "", &m), SHOAL_EUNAVAILABLE);
+    assert_int_equal(f->clock.now_ns, START_NS);
+}
+
+static void test_a_wait_ends_when_the_generator_does_not_come(void **state)
+{
+    struct fixture *f = *state;
+    struct generator_model m;
+    struct errbuf why = { 0 };
+    generators_expect(f->generators, "g");
+    assert_int_equal(generators_model(f->generators, MODEL_GENERATOR, slice_from_str(""), &m, &why),
+                     SHOAL_EUNAVAILABLE);
+    assert_non_null(strstr(why.text, "still starting"));
+    assert_int_equal(f->clock.now_ns, START_NS + GENERATORS_START_MS * UINT64_C(1000000));
+}
+
+static bool stop_meanwhile(void *arg, uint64_t until_ns)
+{
+    struct fixture *f = arg;
+    (void)until_ns;
+    generators_stop(f->generators);
+    return true;
+}
+
+static void test_a_stop_ends_the_waits(void **state)
+{
+    struct fixture *f = *state;
+    struct generator_model m;
+    generators_expect(f->generators, "g");
+    f->clock.meanwhile = stop_meanwhile;
+    f->clock.arg = f;
+    assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_EUNAVAILABLE);
+    assert_int_equal(f->clock.now_ns, START_NS);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_kinds_of_a_later_version_are_passed_over, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_model_that_is_awake_is_preferred, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_silent_generator_is_not_used, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_an_expected_generator_is_waited_for, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_wait_ends_when_the_generator_does_not_come, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_stop_ends_the_waits, setup, teardown),
+    };
+    return cmocka_run_group_tests_name("generators", tests, NULL, NULL);
+}

@@ -1,0 +1,93 @@
+/* Lists and tables of a text, and which of their items are wanted. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "server/rag/answer/listing.h"
+
+static void test_lists_are_found_with_what_introduces_them(void **state)
+{
+    (void)state;
+    static const char text[] = "Bring these:\n\n- a vest\n- shoes\n\nThe boats are red. Nobody "
+                               "swims.\n\nBoat: Pike | Day: 20\nBoat: Heron | Day: 90";
+    struct arena arena;
+    struct listing lists[4];
+    size_t len = 0;
+    arena_init(&arena, 1u << 20);
+    assert_int_equal(listing_find(SLICE_LIT(text), 4, &arena, lists, &len), SHOAL_OK);
+    assert_int_equal(len, 2);
+    assert_true(slice_is(lists[0].above, "Bring these:"));
+    assert_true(slice_is(lists[0].whole, "- a vest\n- shoes"));
+    assert_int_equal(lists[0].items_len, 2);
+    assert_true(slice_is(lists[0].items[1], "- shoes"));
+    assert_true(slice_is(lists[1].above, ""));
+    assert_true(slice_is(lists[1].items[1], "Boat: Heron | Day: 90"));
+    assert_int_equal(listing_find(SLICE_LIT(text), 1, &arena, lists, &len), SHOAL_OK);
+    assert_int_equal(len, 1);
+    assert_int_equal(listing_find(SLICE_LIT("Nobody swims."), 4, &arena, lists, &len), SHOAL_OK);
+    assert_int_equal(len, 0);
+    arena_release(&arena);
+}
+
+static float share(const char *subject, const char *text)
+{
+    struct arena arena;
+    float out = -1;
+    arena_init(&arena, 1u << 20);
+    assert_int_equal(listing_share(slice_from_str(subject), slice_from_str(text), &arena, &out),
+                     SHOAL_OK);
+    arena_release(&arena);
+    return out;
+}
+
+static void test_general_words_say_nothing_of_the_subject(void **state)
+{
+    (void)state;
+    assert_true(share("file types", "Kinds of files") == 1);
+    assert_true(share("countries in Oceania", "Countries") == 0.5f);
+    assert_true(share("types", "Types") == 0);
+    assert_true(share("", "Countries") == 0);
+}
+
+static void test_a_list_is_narrowed_by_words_that_tell_its_items_apart(void **state)
+{
+    (void)state;
+    const struct slice items[] = { SLICE_LIT("Name: Fiji | In: Oceania"),
+                                   SLICE_LIT("Name: Chad | In: Africa"),
+                                   SLICE_LIT("Name: Peru | In: South America") };
+    static const struct {
+        const char *subject;
+        bool wanted[3];
+    } list[] = {
+        { "countries in Oceania", { true, false, false } },
+        { "countries in South America", { false, false, true } },
+        { "countries", { true, true, true } },
+        { "names of countries", { true, true, true } },
+        { "countries in Atlantis", { true, true, true } },
+    };
+    for (size_t i = 0; i < sizeof(list) / sizeof(list[0]); i++) {
+        struct arena arena;
+        bool wanted[3] = { false };
+        arena_init(&arena, 1u << 20);
+        assert_int_equal(listing_narrow(slice_from_str(list[i].subject), SLICE_LIT("Countries"),
+                                        items, 3, &arena, wanted),
+                         SHOAL_OK);
+        for (size_t k = 0; k < 3; k++) {
+            assert_int_equal(wanted[k], list[i].wanted[k]);
+        }
+        arena_release(&arena);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_lists_are_found_with_what_introduces_them),
+        cmocka_unit_test(test_general_words_say_nothing_of_the_subject),
+        cmocka_unit_test(test_a_list_is_narrowed_by_words_that_tell_its_items_apart),
+    };
+    return cmocka_run_group_tests_name("listing", tests, NULL, NULL);
+}

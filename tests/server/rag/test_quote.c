@@ -1,0 +1,117 @@
+/* How an answer shows what it quotes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "server/rag/answer/quote.h"
+
+static void check(const char *part, const char *wanted)
+{
+    struct arena arena;
+    struct buf out;
+    arena_init(&arena, 1u << 20);
+    buf_init(&out, 1u << 16);
+    assert_int_equal(quote_put(slice_from_str(part), &arena, &out), SHOAL_OK);
+    assert_string_equal(buf_cstr(&out), wanted);
+    buf_release(&out);
+    arena_release(&arena);
+}
+
+static void test_prose_goes_on_one_line(void **state)
+{
+    (void)state;
+    check("The harbour opens\nat six.  It closes at ten.",
+          "The documents say: \"The harbour opens at six. It closes at ten.\"");
+    check("Where is it?\n\nOn the hill.", "The documents say: \"Where is it? On the hill.\"");
+}
+
+static void test_a_command_can_be_copied(void **state)
+{
+    (void)state;
+    check("It is in the official sources:\n\npacman -S larch",
+          "The documents say:\n\nIt is in the official sources:\n\n```\npacman -S larch\n```");
+    check("Run:\n\n./configure\nmake\n  make install",
+          "The documents say:\n\nRun:\n\n```\n./configure\nmake\n  make install\n```");
+    check("tool --all notes", "The documents say:\n\n```\ntool --all notes\n```");
+    check("make test   # all of them", "The documents say:\n\n```\nmake test   # all of them\n```");
+}
+
+static bool has_code(const char *part)
+{
+    struct arena arena;
+    bool found = false;
+    arena_init(&arena, 1u << 20);
+    assert_int_equal(quote_has_code(slice_from_str(part), &arena, &found), SHOAL_OK);
+    arena_release(&arena);
+    return found;
+}
+
+static void test_code_is_told_from_lists_and_prose(void **state)
+{
+    (void)state;
+    assert_true(has_code("Run:\n\nmake\nmake install"));
+    assert_true(has_code("tool --all notes"));
+    assert_false(has_code("Bring these:\n\n- a helmet\n- two ropes"));
+    assert_false(has_code("It opens at six."));
+}
+
+static void test_a_list_keeps_its_lines(void **state)
+{
+    (void)state;
+    check("Bring these:\n\n- a helmet\n- two ropes",
+          "The documents say:\n\nBring these:\n\n- a helmet\n- two ropes");
+    check("App: Chess | Size: 71.1 MB", "The documents say: \"App: Chess | Size: 71.1 MB\"");
+}
+
+static void test_a_note_behind_a_colon_is_no_command(void **state)
+{
+    (void)state;
+    check("Please note:\n\nThe office is closed on Monday.",
+          "The documents say: \"Please note: The office is closed on Monday.\"");
+}
+
+static void test_whole_sentences_can_stand_alone(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *part;
+        bool is_prose;
+        const char *line;
+    } rows[] = {
+        { "It opens at six.\nIt closes at ten.", true, "It opens at six. It closes at ten." },
+        { "- There is no TLS.", true, "There is no TLS." },
+        { "App: Chess | Note: It is large.", false, "App: Chess | Note: It is large." },
+        { "Opening hours", false, "Opening hours" },
+        { "- One rope.\n- Two shoes.", false, "One rope. - Two shoes." },
+    };
+    struct arena arena;
+    arena_init(&arena, 1u << 20);
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct buf out;
+        bool is_prose = false;
+        const struct slice part = slice_from_str(rows[i].part);
+        assert_int_equal(quote_is_prose(part, &arena, &is_prose), SHOAL_OK);
+        assert_int_equal(is_prose, rows[i].is_prose);
+        buf_init(&out, 1000);
+        quote_put_line(part, &out);
+        assert_string_equal(buf_cstr(&out), rows[i].line);
+        buf_release(&out);
+    }
+    arena_release(&arena);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_prose_goes_on_one_line),
+        cmocka_unit_test(test_a_command_can_be_copied),
+        cmocka_unit_test(test_code_is_told_from_lists_and_prose),
+        cmocka_unit_test(test_a_list_keeps_its_lines),
+        cmocka_unit_test(test_a_note_behind_a_colon_is_no_command),
+        cmocka_unit_test(test_whole_sentences_can_stand_alone),
+    };
+    return cmocka_run_group_tests_name("quote", tests, NULL, NULL);
+}

@@ -1,0 +1,58 @@
+/* For tests of what documents become: a table of sources and of what their sections say. */
+#ifndef SHOAL_TESTS_TEXT_DOCUMENT_ROWS_H
+#define SHOAL_TESTS_TEXT_DOCUMENT_ROWS_H
+
+#include "text/document.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define ARENA_MAX (256u << 20)
+
+struct row {
+    const char *source;
+    const char *expected; /* "[heading]text" for each section */
+};
+
+static inline void print_sections(const struct document *d, char *out, size_t size)
+{
+    size_t used = 0;
+    out[0] = '\0';
+    for (size_t i = 0; i < d->sections_len; i++) {
+        const struct section *s = &d->sections[i];
+        assert_true(s->begin < s->end && s->end <= d->text.len);
+        used += (size_t)snprintf(out + used, size - used, "[%.*s]%.*s", (int)s->heading.len,
+                                 s->heading.data, (int)(s->end - s->begin),
+                                 d->text.data + s->begin);
+    }
+}
+
+static inline void check_rows(enum document_format format, const struct row *rows, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        struct arena arena;
+        struct document d;
+        struct errbuf why = { 0 };
+        char got[2048];
+        arena_init(&arena, ARENA_MAX);
+        if (document_parse(slice_from_str(rows[i].source), format, &arena, &d, &why) != SHOAL_OK) {
+            fail_msg("row %zu: %s", i, why.text);
+        }
+        print_sections(&d, got, sizeof(got));
+        if (strcmp(got, rows[i].expected) != 0) {
+            fail_msg("row %zu: %s\n  gives %s\n  not   %s", i, rows[i].source, got,
+                     rows[i].expected);
+        }
+        arena_release(&arena);
+    }
+}
+
+#define CHECK(format, rows) check_rows(format, rows, sizeof(rows) / sizeof((rows)[0]))
+
+#endif

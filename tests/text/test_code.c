@@ -1,0 +1,40 @@
+/* Code: what a question calls by a number has to be that. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "text/code.h"
+
+static bool is_in(const char *question, const char *text)
+{
+    return code_is_in(slice_from_str(question), slice_from_str(text));
+}
+
+static void test_a_version_is_another_than_the_next(void **state)
+{
+    (void)state;
+    assert_true(is_in("When was 1.1.1 released?", "[1.1.1] - 2019-03-02"));
+    assert_false(is_in("When was 1.1.1 released?", "[1.1.0] - 2019-02-15"));
+    assert_true(is_in("What is X.25?", "X.25 is a protocol."));
+    assert_false(is_in("Is X.25 older than RFC-2616?", "X.25 is a protocol."));
+}
+
+static void test_words_and_numbers_are_no_codes(void **state)
+{
+    (void)state;
+    assert_false(is_in("When was it released?", "When was it released?"));
+    assert_false(is_in("What happened in 1901?", "It was built in 1901."));
+    assert_false(is_in("", ""));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_version_is_another_than_the_next),
+        cmocka_unit_test(test_words_and_numbers_are_no_codes),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,3 @@
+shoal_room(text
+    DEPENDS base
+    LINKS Shoal::utf8proc Shoal::stemmer Shoal::gumbo Shoal::cmark_extensions Shoal::cmark)

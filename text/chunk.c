@@ -1,0 +1,368 @@
+/* Each section is cut into units (unit.h), and these are packed from the front. A chunk is closed
+ * when the next unit does not fit, or earlier where a paragraph ends and most of the budget is
+ * used, unless the rest of the section fits too. Packing never looks at another section, so an edit
+ * moves no border elsewhere. */
+#include "text/chunk.h"
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "text/unit.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define WORDS_MIN 16
+/* Of the budget: a section up to this is small; a last sentence up to this is repeated; from this
+ * on a chunk may end with a paragraph. */
+#define SMALL(words_max) ((words_max) / 3)
+#define OVERLAP(words_max) ((words_max) / 3)
+#define NEARLY_FULL(words_max) ((words_max)*2 / 3)
+#define PATH_SEPARATOR " > "
+#define ID_SEED_HIGH 0x6368756e6b2d6869u
+#define ID_SEED_LOW 0x6368756e6b2d6c6fu
+
+struct cutter {
+    const struct document *document;
+    struct arena *arena;
+    struct slice text;
+    struct slice key;
+    uint32_t words_max;
+    struct unit_cutter units;
+    struct buf chunks; /* array of struct text_chunk, ids to come */
+};
+
+static struct slice part(const struct cutter *c, size_t begin, size_t end)
+{
+    return slice_make(c->text.data + begin, end - begin);
+}
+
+static uint32_t measure_part(const struct cutter *c, size_t begin, size_t end)
+{
+    return unit__words(unit__measure(part(c, begin, end)));
+}
+
+/* --- packing -------------------------------------------------------------------------------- */
+
+/* The lines of context and the chunk's own text, in the arena. NULL data: out of memory. */
+static struct slice with_context(struct cutter *c, const struct context *context, struct slice own)
+{
+    size_t len = own.len;
+    for (size_t i = 0; i < context->len; i++) {
+        len += context->lines[i].len + 1;
+    }
+    char *text = arena_alloc(c->arena, len + 1);
+    size_t at = 0;
+    if (text == NULL) {
+        return slice_make(NULL, 0);
+    }
+    for (size_t i = 0; i < context->len; i++) {
+        memcpy(text + at, context->lines[i].data, context->lines[i].len);
+        at += context->lines[i].len;
+        text[at++] = '\n';
+    }
+    memcpy(text + at, own.data, own.len);
+    return slice_make(text, len);
+}
+
+static void put_chunk(struct cutter *c, struct slice heading, size_t begin, size_t end,
+                      const struct context *context)
+{
+    struct place place = document_place(c->document, begin);
+    struct text_chunk made = {
+        .heading = heading,
+        .text = part(c, begin, end),
+        .begin = begin,
+        .end = end,
+        .page = place.page,
+        .line = place.line,
+    };
+    if (context != NULL && context->len > 0) {
+        made.text = with_context(c, context, made.text);
+        if (made.text.data == NULL) {
+            c->chunks.failed = SHOAL_ENOMEM;
+            return;
+        }
+    }
+    made.words = unit__words(unit__measure(made.text));
+    assert(begin < end && made.words <= c->words_max);
+    buf_append(&c->chunks, &made, sizeof(made));
+}
+
+/* Of units that follow one another, with what stands between them. */
+static struct measure add_unit(struct measure sum, const struct unit *next)
+{
+    return unit__sum(unit__sum(sum, next->gap), next->size);
+}
+
+static bool rest_fits(const struct unit *units, size_t len, size_t first, uint32_t words_max)
+{
+    struct measure sum = units[first].size;
+    size_t next = first + 1;
+    while (next < len && unit__words(sum) <= words_max) {
+        sum = add_unit(sum, &units[next++]);
+    }
+    return unit__words(sum) <= words_max;
+}
+
+/* How many of units[first..] make the next chunk. */
+static size_t take_units(const struct unit *units, size_t len, size_t first, uint32_t words_max)
+{
+    size_t next = first + 1;
+    struct measure sum = units[first].size;
+    if (rest_fits(units, len, first, words_max)) {
+        return len - first;
+    }
+    for (; next < len; next++) {
+        struct measure more = add_unit(sum, &units[next]);
+        bool ends_well = units[next].opens && unit__words(sum) >= NEARLY_FULL(words_max);
+        if (unit__words(more) > words_max || ends_well) {
+            break;
+        }
+        sum = more;
+    }
+    assert(next > first && next <= len);
+    size_t end = next; /* what introduces something goes with it */
+    while (end > first && units[end - 1].leads) {
+        end--;
+    }
+    return (end > first ? end : next) - first;
+}
+
+/* Is the last unit of a chunk to be the first of the next one? Not when that leaves too little room
+ * for what is new, nor where each line stands for itself. */
+static bool is_repeated(const struct cutter *c, const struct unit *last)
+{
+    uint32_t both = unit__words(add_unit(last[0].size, &last[1]));
+    bool stands_alone = last->is_grouped && !last[1].on_line;
+    return !last->is_piece && !stands_alone && both <= c->words_max &&
+           unit__words(last->size) <= OVERLAP(c->words_max);
+}
+
+static void pack_section(struct cutter *c, const struct section *section)
+{
+    unit__cut(&c->units, section);
+    const struct unit *units = (const void *)c->units.units.data;
+    size_t len = c->units.units.len / sizeof(*units);
+    for (size_t first = 0; first < len && c->units.units.failed == SHOAL_OK;) {
+        struct context context = unit__context(&c->units, section, &units[first]);
+        if (context.words + unit__words(units[first].size) > c->words_max) {
+            context = (struct context){ .len = 0 }; /* a sentence that begins before its group */
+        }
+        size_t taken = take_units(units, len, first, c->words_max - context.words);
+        size_t next = first + taken;
+        assert(taken > 0);
+        put_chunk(c, section->heading, units[first].begin, units[next - 1].end, &context);
+        bool repeat = next < len && taken > 1 && is_repeated(c, &units[next - 1]);
+        first = repeat ? next - 1 : next;
+    }
+}
+
+/* --- small sections ------------------------------------------------------------------------- */
+
+/* What two paths share, in whole headings. */
+static size_t shared_path(struct slice a, struct slice b)
+{
+    size_t sep = sizeof(PATH_SEPARATOR) - 1;
+    size_t shared = 0;
+    for (size_t i = 0; i <= a.len && i <= b.len; i++) {
+        bool a_ends = i == a.len ||
+                      (a.len - i >= sep && memcmp(a.data + i, PATH_SEPARATOR, sep) == 0);
+        bool b_ends = i == b.len ||
+                      (b.len - i >= sep && memcmp(b.data + i, PATH_SEPARATOR, sep) == 0);
+        shared = a_ends && b_ends ? i : shared;
+        if (i == a.len || i == b.len || a.data[i] != b.data[i]) {
+            break;
+        }
+    }
+    return shared;
+}
+
+/* Where the section's heading lines begin that the first `shared` bytes of its path do not say. */
+static size_t headings_begin(const struct cutter *c, const struct section *section, size_t shared)
+{
+    struct slice rest = slice_make(section->heading.data + shared, section->heading.len - shared);
+    size_t at = section->begin;
+    while (rest.len > 0 && at > section->head) {
+        const char *newline = at < 2 ? NULL : memrchr(c->text.data, '\n', at - 2);
+        const char *next = memmem(rest.data + 1, rest.len - 1, PATH_SEPARATOR, 3);
+        at = newline == NULL ? 0 : (size_t)(newline - c->text.data) + 1;
+        rest = next == NULL ? slice_make(NULL, 0)
+                            : slice_make(next, (size_t)(rest.data + rest.len - next));
+    }
+    return at;
+}
+
+static bool is_small(const struct cutter *c, const struct section *section)
+{
+    return section->end - section->begin <= (size_t)c->words_max * CHUNK_WORD_BYTES &&
+           measure_part(c, section->begin, section->end) <= SMALL(c->words_max);
+}
+
+/* Puts the sections from `first` on that share one chunk, if there are two or more, and returns how
+ * many they are. */
+static size_t share_chunk(struct cutter *c, size_t first)
+{
+    const struct section *sections = c->document->sections;
+    struct slice heading = sections[first].heading;
+    size_t begin = sections[first].begin;
+    size_t len = is_small(c, &sections[first]) ? 1 : 0;
+    while (len > 0 && first + len < c->document->sections_len) {
+        const struct section *next = &sections[first + len];
+        struct slice shared = slice_make(heading.data, shared_path(heading, next->heading));
+        size_t from = headings_begin(c, &sections[first], shared.len);
+        if (shared.len == 0 || !is_small(c, next) ||
+            measure_part(c, from, next->end) > c->words_max) {
+            break;
+        }
+        heading = shared;
+        begin = from;
+        len++;
+    }
+    if (len > 1) {
+        put_chunk(c, heading, begin, sections[first + len - 1].end, NULL);
+    }
+    return len > 1 ? len : 0;
+}
+
+/* --- ids ------------------------------------------------------------------------------------ */
+
+static uint64_t hash_chunk(const struct text_chunk *chunk, struct slice key, uint64_t seed)
+{
+    uint64_t h = hash64_seeded(key.data, key.len, seed);
+    h = hash64_seeded(chunk->heading.data, chunk->heading.len, h);
+    return hash64_seeded(chunk->text.data, chunk->text.len, h);
+}
+
+static bool same_id(const struct text_chunk *a, const struct text_chunk *b)
+{
+    return a->id[0] == b->id[0] && a->id[1] == b->id[1];
+}
+
+struct id_table {
+    uint32_t *slots; /* indexes + 1, by id */
+    uint32_t *last;  /* by the index of a chunk: the last one that repeats it */
+    size_t mask;
+};
+
+/* The n-th chunk that says the same under the same heading takes n into its id, so that no two ids
+ * of a document are equal. */
+static void give_id(struct text_chunk *chunks, size_t i, struct slice key, struct id_table *table)
+{
+    assert(i <= table->mask / 2); /* so many slots stay empty that a search ends */
+    struct text_chunk *chunk = &chunks[i];
+    chunk->id[0] = hash_chunk(chunk, key, ID_SEED_HIGH);
+    chunk->id[1] = hash_chunk(chunk, key, ID_SEED_LOW);
+    size_t first = i;
+    size_t at = chunk->id[1] & table->mask;
+    while (table->slots[at] != 0) {
+        size_t other = table->slots[at] - 1;
+        if (same_id(&chunks[other], chunk)) {
+            first = first == i ? other : first;
+            const struct text_chunk *last = &chunks[table->last[other]];
+            chunk->id[0] = hash64_seeded(last->id, sizeof(last->id), ID_SEED_HIGH);
+            const uint64_t half[2] = { chunk->id[0], last->id[1] };
+            chunk->id[1] = hash64_seeded(half, sizeof(half), ID_SEED_LOW);
+            at = chunk->id[1] & table->mask;
+        } else {
+            at = (at + 1) & table->mask;
+        }
+    }
+    table->slots[at] = (uint32_t)i + 1;
+    table->last[i] = (uint32_t)i;
+    table->last[first] = (uint32_t)i;
+}
+
+static enum shoal_err give_ids(const struct cutter *c, struct text_chunk *chunks, size_t len)
+{
+    size_t slots = 16;
+    while (slots < len * 2) {
+        slots *= 2;
+    }
+    struct id_table table = { .slots = mem_calloc(slots, sizeof(uint32_t)),
+                              .last = mem_calloc(len + 1, sizeof(uint32_t)),
+                              .mask = slots - 1 };
+    enum shoal_err rc = table.slots == NULL || table.last == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+        give_id(chunks, i, c->key, &table);
+    }
+    mem_free(table.slots);
+    mem_free(table.last);
+    return rc;
+}
+
+/* --- all ------------------------------------------------------------------------------------ */
+
+static enum shoal_err finish(const struct cutter *c, struct arena *arena, struct text_chunk **out,
+                             size_t *out_len, struct errbuf *why)
+{
+    enum shoal_err rc = c->chunks.failed != SHOAL_OK ? c->chunks.failed : c->units.units.failed;
+    if (rc == SHOAL_ETOOBIG) {
+        return err_set(why, rc, "the document makes more than %d chunks; split it", CHUNKS_MAX);
+    }
+    size_t len = c->chunks.len / sizeof(struct text_chunk);
+    struct text_chunk *chunks = rc == SHOAL_OK ? arena_array(arena, len, sizeof(*chunks)) : NULL;
+    if (chunks == NULL) {
+        return rc == SHOAL_OK ? SHOAL_ENOMEM : rc;
+    }
+    if (len > 0) {
+        memcpy(chunks, c->chunks.data, c->chunks.len);
+    }
+    rc = give_ids(c, chunks, len);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    *out = chunks;
+    *out_len = len;
+    return SHOAL_OK;
+}
+
+enum shoal_err chunk_document(const struct document *document, const struct chunk_config *config,
+                              struct arena *arena, struct text_chunk **out, size_t *out_len,
+                              struct errbuf *why)
+{
+    uint32_t words_max = config->words_max == 0 ? CHUNK_WORDS_DEFAULT : config->words_max;
+    *out = NULL;
+    *out_len = 0;
+    if (words_max < WORDS_MIN || words_max > CHUNK_WORDS_MAX) {
+        return err_set(why, SHOAL_EINVAL, "words_max %u is not in %d..%d", words_max, WORDS_MIN,
+                       CHUNK_WORDS_MAX);
+    }
+    struct cutter c = { .document = document,
+                        .arena = arena,
+                        .text = document->text,
+                        .key = config->key,
+                        .words_max = words_max };
+    unit__init(&c.units, document, words_max);
+    buf_init(&c.chunks, (size_t)CHUNKS_MAX * sizeof(struct text_chunk));
+    enum shoal_err failed = SHOAL_OK;
+    for (size_t i = 0; i < document->sections_len && failed == SHOAL_OK;) {
+        size_t shared = share_chunk(&c, i);
+        if (shared == 0) {
+            pack_section(&c, &document->sections[i]);
+        }
+        i += shared == 0 ? 1 : shared;
+        failed = c.units.units.failed != SHOAL_OK ? c.units.units.failed : c.chunks.failed;
+    }
+    enum shoal_err rc = finish(&c, arena, out, out_len, why);
+    unit__release(&c.units);
+    buf_release(&c.chunks);
+    return rc;
+}
+
+enum shoal_err chunk_put_embedded(const struct text_chunk *chunk, struct slice title,
+                                  struct buf *out)
+{
+    struct slice heading = chunk->heading;
+    bool has_title = heading.len >= title.len &&
+                     (title.len == 0 || memcmp(heading.data, title.data, title.len) == 0);
+    if (!has_title) {
+        buf_append_slice(out, title);
+        buf_append_str(out, heading.len > 0 ? PATH_SEPARATOR : "");
+    }
+    buf_append_slice(out, heading);
+    if (title.len > 0 || heading.len > 0) {
+        buf_append_str(out, "\n");
+    }
+    buf_append_slice(out, chunk->text);
+    return out->failed;
+}

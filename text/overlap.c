@@ -1,0 +1,363 @@
+/* A word is kept as a hash and as the set of its pairs of letters, 128 bits of which each pair sets
+ * one. Dice's coefficient of two sets (twice what they share, by the sum of their sizes) is how
+ * alike two words are. A bit may stand for two pairs, which for the ten or so of a word happens
+ * rarely and changes little.
+ *
+ * Chinese and Japanese set no blanks. There every character with the next one is a word. */
+#include "text/overlap.h"
+
+#include "base/hash.h"
+#include "text/sentence.h"
+#include "text/utf8.h"
+
+#include <assert.h>
+#include <math.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+#include <utf8proc.h>
+
+#define QUESTION_WORDS_MAX 64
+#define WORD_LETTERS_MAX 40
+/* Measured on 625 questions with and without a typing error: less alike are other words. */
+#define ALIKE_MIN 0.6f
+/* Shorter words have too few pairs to tell them by. */
+#define ALIKE_LETTERS_MIN 4
+#define ALIKE_LETTERS_APART 3
+/* Few texts say little about how common a word is: as if there were so many more, and so many of
+ * them had it. */
+#define SUPPOSED_TEXTS 4
+#define SUPPOSED_WITH_WORD 1
+/* Of a longer text the first are looked at. */
+#define SENTENCES_MAX 64
+
+struct compared_word {
+    uint64_t hash;
+    uint64_t pairs[2];
+    uint32_t letters;
+    bool exact; /* alike is not enough */
+};
+
+struct compared_words {
+    struct compared_word *list;
+    size_t len;
+    size_t cap;
+};
+
+struct overlap_question {
+    struct compared_words words; /* in `list` */
+    struct compared_word list[QUESTION_WORDS_MAX];
+    float weights[QUESTION_WORDS_MAX];
+};
+
+/* --- words ---------------------------------------------------------------------------------- */
+
+/* Reads a text a letter at a time. */
+struct word_reader {
+    struct compared_words *words;
+    uint32_t letters[WORD_LETTERS_MAX]; /* of the word under way */
+    size_t len;
+    bool has_digit;
+    uint32_t ideograph; /* the one before; 0: none */
+};
+
+static void set_pair(struct compared_word *w, uint32_t a, uint32_t b)
+{
+    const uint32_t pair[] = { a, b };
+    const uint64_t bit = hash64_seeded(pair, sizeof(pair), 0) % 128;
+    w->pairs[bit / 64] |= (uint64_t)1 << bit % 64;
+}
+
+static void add_word(struct compared_words *to, const uint32_t *letters, size_t len, bool exact)
+{
+    assert(len > 0 && len <= WORD_LETTERS_MAX);
+    if (to->len == to->cap) {
+        return; /* of a text as long as that the beginning says enough */
+    }
+    struct compared_word *w = &to->list[to->len++];
+    *w = (struct compared_word){ .hash = hash64_seeded(letters, len * sizeof(*letters), 0),
+                                 .letters = (uint32_t)len,
+                                 .exact = exact || len < ALIKE_LETTERS_MIN };
+    set_pair(w, 0, letters[0]);
+    for (size_t i = 1; i < len; i++) {
+        set_pair(w, letters[i - 1], letters[i]);
+    }
+    set_pair(w, letters[len - 1], 0);
+}
+
+static void end_word(struct word_reader *r)
+{
+    if (r->len > 0) {
+        add_word(r->words, r->letters, r->len, r->has_digit);
+    }
+    r->len = 0;
+    r->has_digit = false;
+}
+
+static bool is_letter(uint32_t code, bool *digit)
+{
+    *digit = false;
+    switch (utf8proc_category((utf8proc_int32_t)code)) {
+    case UTF8PROC_CATEGORY_LU:
+    case UTF8PROC_CATEGORY_LL:
+    case UTF8PROC_CATEGORY_LT:
+    case UTF8PROC_CATEGORY_LM:
+    case UTF8PROC_CATEGORY_LO:
+    case UTF8PROC_CATEGORY_MC: return true;
+    case UTF8PROC_CATEGORY_ND:
+    case UTF8PROC_CATEGORY_NL:
+    case UTF8PROC_CATEGORY_NO: *digit = true; return true;
+    default: return false;
+    }
+}
+
+static void take_ideograph(struct word_reader *r, uint32_t code)
+{
+    const uint32_t both[] = { r->ideograph, code };
+    end_word(r);
+    if (r->ideograph != 0) {
+        add_word(r->words, both, 2, true);
+    }
+    r->ideograph = code;
+}
+
+/* A point between digits belongs to the number, or to the version, that is around it. */
+static bool joins_digits(struct slice text, size_t at)
+{
+    return at > 0 && at + 1 < text.len && text.data[at] == '.' && text.data[at - 1] >= '0' &&
+           text.data[at - 1] <= '9' && text.data[at + 1] >= '0' && text.data[at + 1] <= '9';
+}
+
+static void read_words(struct slice text, struct compared_words *out)
+{
+    struct word_reader r = { .words = out };
+    for (size_t at = 0; at < text.len;) {
+        const struct utf8_step s = utf8_step(text.data + at, text.len - at);
+        const uint32_t code = s.kind == UTF8_CHAR ? s.code : ' ';
+        bool digit = false;
+        if (is_letter(code, &digit) && utf8_is_ideograph(code)) {
+            take_ideograph(&r, code);
+        } else if (is_letter(code, &digit) || joins_digits(text, at)) {
+            r.ideograph = 0;
+            r.has_digit |= digit;
+            if (r.len < WORD_LETTERS_MAX) {
+                r.letters[r.len++] = utf8_fold(code);
+            }
+        } else if (utf8proc_category((utf8proc_int32_t)code) != UTF8PROC_CATEGORY_MN) {
+            r.ideograph = 0;
+            end_word(&r);
+        }
+        at += s.len;
+    }
+    end_word(&r);
+}
+
+static size_t find_word(const struct compared_words *in, const struct compared_word *w)
+{
+    size_t i = 0;
+    while (i < in->len && in->list[i].hash != w->hash) {
+        i++;
+    }
+    return i;
+}
+
+/* Each word once. */
+static void drop_repeats(struct compared_words *w)
+{
+    const size_t len = w->len;
+    w->len = 0;
+    for (size_t i = 0; i < len; i++) {
+        const struct compared_word one = w->list[i];
+        if (find_word(w, &one) == w->len) {
+            w->list[w->len++] = one;
+        }
+    }
+}
+
+/* --- comparing ------------------------------------------------------------------------------ */
+
+static int count_pairs(const uint64_t pairs[2])
+{
+    return __builtin_popcountll(pairs[0]) + __builtin_popcountll(pairs[1]);
+}
+
+static float likeness(const struct compared_word *a, const struct compared_word *b)
+{
+    const uint32_t apart = a->letters > b->letters ? a->letters - b->letters
+                                                   : b->letters - a->letters;
+    if (a->hash == b->hash) {
+        return 1;
+    }
+    if (a->exact || b->exact || apart > ALIKE_LETTERS_APART) {
+        return 0;
+    }
+    const uint64_t both[] = { a->pairs[0] & b->pairs[0], a->pairs[1] & b->pairs[1] };
+    const float alike = 2 * (float)count_pairs(both) /
+                        (float)(count_pairs(a->pairs) + count_pairs(b->pairs));
+    return alike >= ALIKE_MIN ? alike : 0;
+}
+
+/* How alike the likest word of the text is. */
+static float look_for(const struct compared_word *w, const struct compared_words *text)
+{
+    float best = 0;
+    for (size_t i = 0; i < text->len && best < 1; i++) {
+        const float alike = likeness(w, &text->list[i]);
+        best = alike > best ? alike : best;
+    }
+    return best;
+}
+
+/* A word has a letter at least, and a text as many words as half its bytes at most. */
+static enum shoal_err make_room(struct compared_words *w, size_t bytes, struct arena *arena)
+{
+    w->cap = bytes / 2 + OVERLAP_PARTS;
+    w->list = arena_array(arena, w->cap, sizeof(*w->list));
+    return w->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+/* found[q * len + i]: how far text i has word q. */
+static enum shoal_err look_for_all(const struct compared_words *asked,
+                                   const struct overlap_text *texts, size_t len,
+                                   struct arena *arena, float *found)
+{
+    size_t most = 0;
+    for (size_t i = 0; i < len; i++) {
+        size_t bytes = 0;
+        for (size_t p = 0; p < OVERLAP_PARTS; p++) {
+            bytes += texts[i].parts[p].len;
+        }
+        most = bytes > most ? bytes : most;
+    }
+    struct compared_words words = { .len = 0 };
+    const enum shoal_err rc = make_room(&words, most, arena);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < len; i++) {
+        words.len = 0;
+        for (size_t p = 0; p < OVERLAP_PARTS; p++) {
+            read_words(texts[i].parts[p], &words);
+        }
+        for (size_t q = 0; q < asked->len; q++) {
+            found[q * len + i] = look_for(&asked->list[q], &words);
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* As BM25 weighs a word (Robertson and Zaragoza, 2009). */
+static float weigh(const float *found, size_t len)
+{
+    float with_word = SUPPOSED_WITH_WORD;
+    for (size_t i = 0; i < len; i++) {
+        with_word += found[i];
+    }
+    return logf(1 + ((float)len + SUPPOSED_TEXTS - with_word + 0.5f) / (with_word + 0.5f));
+}
+
+static void add_up(const struct overlap_question *asked, const float *found, size_t len, float *out)
+{
+    float all = 0;
+    memset(out, 0, len * sizeof(*out));
+    for (size_t q = 0; q < asked->words.len; q++) {
+        all += asked->weights[q];
+        for (size_t i = 0; i < len; i++) {
+            out[i] += asked->weights[q] * found[q * len + i];
+        }
+    }
+    for (size_t i = 0; i < len && all > 0; i++) {
+        out[i] /= all;
+    }
+}
+
+enum shoal_err overlap_measure(struct slice question, const struct overlap_text *texts, size_t len,
+                               struct arena *arena, float *out,
+                               const struct overlap_question **asked)
+{
+    struct overlap_question *q = arena_array(arena, 1, sizeof(*q));
+    if (q == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    q->words = (struct compared_words){ .list = q->list, .cap = QUESTION_WORDS_MAX };
+    read_words(question, &q->words);
+    drop_repeats(&q->words);
+    float *found = arena_array(arena, q->words.len * len, sizeof(*found));
+    if (found == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = look_for_all(&q->words, texts, len, arena, found);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < q->words.len; i++) {
+        q->weights[i] = weigh(&found[i * len], len);
+    }
+    add_up(q, found, len, out);
+    if (asked != NULL) {
+        *asked = q;
+    }
+    return SHOAL_OK;
+}
+
+/* --- windows -------------------------------------------------------------------------------- */
+
+/* Grows from the best sentence to the side of its better neighbour, as long as there is room. */
+static struct slice grow(struct slice text, const struct sentence *sentences, const float *overlap,
+                         size_t len, size_t bytes_max)
+{
+    assert(len > 0);
+    size_t first = 0;
+    for (size_t i = 1; i < len; i++) {
+        first = overlap[i] > overlap[first] ? i : first;
+    }
+    size_t last = first;
+    for (;;) {
+        const bool before = first > 0 &&
+                            sentences[last].end - sentences[first - 1].begin <= bytes_max;
+        const bool after = last + 1 < len &&
+                           sentences[last + 1].end - sentences[first].begin <= bytes_max;
+        if (before && (!after || overlap[first - 1] > overlap[last + 1])) {
+            first--;
+        } else if (after) {
+            last++;
+        } else {
+            break;
+        }
+    }
+    return slice_make(text.data + sentences[first].begin,
+                      sentences[last].end - sentences[first].begin);
+}
+
+enum shoal_err overlap_window(const struct overlap_question *asked, struct slice text,
+                              size_t bytes_max, struct arena *arena, struct slice *out)
+{
+    struct sentence sentences[SENTENCES_MAX];
+    struct overlap_text texts[SENTENCES_MAX];
+    float overlap[SENTENCES_MAX];
+    size_t len = 0;
+    *out = text;
+    if (text.len <= bytes_max) {
+        return SHOAL_OK;
+    }
+    for (struct sentence_iter it = sentence_iter(text);
+         len < SENTENCES_MAX && sentence_next(&it, &sentences[len]); len++) {
+        const struct sentence *s = &sentences[len];
+        texts[len] = (struct overlap_text){ .parts = { slice_make(text.data + s->begin,
+                                                                  s->end - s->begin) } };
+    }
+    if (len == 0) {
+        return SHOAL_OK;
+    }
+    float *found = arena_array(arena, asked->words.len * len, sizeof(*found));
+    if (found == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = look_for_all(&asked->words, texts, len, arena, found);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    add_up(asked, found, len, overlap);
+    *out = grow(text, sentences, overlap, len, bytes_max);
+    return SHOAL_OK;
+}

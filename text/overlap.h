@@ -1,0 +1,43 @@
+/* Overlap: how much of what a question names is found in each of several texts.
+ *
+ * A word counts by how few of the texts have it: what a question is asked with ("what does the")
+ * stands in most, whatever the language, and no list of such words is needed. Words need not be
+ * equal. They are held against each other by their pairs of letters, so that "harbour" is found by
+ * "harbours" and by "habrour"; but what has a digit in it is a name or a number, and has to be the
+ * same.
+ *
+ * Pure. Threads: any. */
+#ifndef SHOAL_TEXT_OVERLAP_H
+#define SHOAL_TEXT_OVERLAP_H
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "base/slice.h"
+
+#include <stddef.h>
+
+#define OVERLAP_PARTS 3
+
+/* The parts are read as one text. */
+struct overlap_text {
+    struct slice parts[OVERLAP_PARTS];
+};
+
+/* A question's words, and how much each counts. */
+struct overlap_question;
+
+/* out[i] is from 0 (no word of the question is in text i) to 1 (all are). *asked (NULL: not wanted)
+ * lives in the arena. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err overlap_measure(struct slice question,
+                                                const struct overlap_text *texts, size_t len,
+                                                struct arena *arena, float *out,
+                                                const struct overlap_question **asked);
+
+/* The sentences in a row, of bytes_max together or one that is longer, around the one that has the
+ * most of the question. Words count as they did among the texts that were measured. SHOAL_ENOMEM.
+ */
+SHOAL_MUST_CHECK enum shoal_err overlap_window(const struct overlap_question *asked,
+                                               struct slice text, size_t bytes_max,
+                                               struct arena *arena, struct slice *out);
+
+#endif

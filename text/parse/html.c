@@ -1,0 +1,233 @@
+#include "text/parse/html.h"
+
+#include <strings.h>
+
+/* Text cannot grow by more than this: an invalid byte becomes three, and there are markers. */
+#define RAW_BYTES_MAX (4 * (size_t)DOCUMENT_BYTES_MAX)
+
+struct html_job {
+    struct parse_heap *heap;
+    struct slice source;
+    GumboOutput *output;
+};
+
+static void *take_memory(void *heap, size_t size)
+{
+    return parse_heap__alloc(heap, size);
+}
+
+static void give_memory(void *heap, void *block)
+{
+    parse_heap__free(heap, block);
+}
+
+static void parse(void *arg)
+{
+    struct html_job *job = arg;
+    GumboOptions options = kGumboDefaultOptions;
+    options.allocator = take_memory;
+    options.deallocator = give_memory;
+    options.userdata = job->heap;
+    options.max_errors = 0;
+    job->output = gumbo_parse_with_options(&options, job->source.data, job->source.len);
+    html__flatten(job->heap, job->output->root);
+}
+
+/* What one look through the tree finds. */
+struct found {
+    const GumboNode *title;
+    const GumboNode *heading; /* the first of the top level */
+    const GumboNode *main;    /* the last one, and how many there are */
+    const GumboNode *body;    /* of an article, by schema.org's name, in the same way */
+    unsigned mains;
+    unsigned bodies;
+    bool is_markdown;
+    bool is_article;   /* says the page */
+    bool has_places;   /* it is a converter's, not a page of the web */
+    struct slice host; /* of the page's own address */
+    struct html_hosts hosts;
+};
+
+static const char *attribute(const GumboNode *element, const char *name)
+{
+    const GumboAttribute *a = gumbo_get_attribute(&element->v.element.attributes, name);
+    return a == NULL ? "" : a->value;
+}
+
+/* <meta name="author" content="Ada">, also by "property", "http-equiv" or "itemprop". */
+static void take_metadata(const GumboNode *node, struct metadata *to)
+{
+    static const char *const names[] = { "name", "property", "http-equiv", "itemprop" };
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        metadata__put(to, slice_from_str(attribute(node, names[i])),
+                      slice_from_str(attribute(node, "content")));
+    }
+}
+
+/* <link rel="canonical" href="..">, <base href="..">, <meta property="og:url" content="..">. */
+static void take_host(const GumboNode *node, struct found *found)
+{
+    const char *address = "";
+    if (strcasecmp(attribute(node, "property"), "og:type") == 0) {
+        found->is_article = strcasecmp(attribute(node, "content"), "article") == 0;
+    }
+    if (html__is(node, GUMBO_TAG_BASE) || strcasecmp(attribute(node, "rel"), "canonical") == 0) {
+        address = attribute(node, "href");
+    } else if (strcasecmp(attribute(node, "property"), "og:url") == 0) {
+        address = attribute(node, "content");
+    }
+    if (found->host.len == 0) {
+        found->host = html__host(slice_from_str(address));
+    }
+}
+
+static void look_at(const GumboNode *node, struct found *found, struct outline *o)
+{
+    switch (node->v.element.tag) {
+    case GUMBO_TAG_HTML:
+        metadata__put(&o->metadata, SLICE_LIT("lang"), slice_from_str(attribute(node, "lang")));
+        break;
+    case GUMBO_TAG_META: take_metadata(node, &o->metadata); /* fall through */
+    case GUMBO_TAG_LINK:                                    /* fall through */
+    case GUMBO_TAG_BASE: take_host(node, found); break;
+    case GUMBO_TAG_TITLE:
+        if (found->title == NULL && node->v.element.tag_namespace == GUMBO_NAMESPACE_HTML) {
+            found->title = node;
+        }
+        break;
+    case GUMBO_TAG_A: html__count_link(&found->hosts, node); break;
+    case GUMBO_TAG_H1:
+        if (found->heading == NULL && !html__is_left_out(node)) {
+            found->heading = node;
+        }
+        break;
+    default: break;
+    }
+    found->is_markdown = found->is_markdown || attribute(node, "data-sourcepos")[0] != '\0';
+    found->has_places = found->has_places || html__has_place(node);
+    if (strcasecmp(attribute(node, "itemprop"), "articleBody") == 0) {
+        found->bodies++;
+        found->body = node;
+    }
+    if (html__is_main(node) && !html__is_left_out(node)) {
+        found->mains++;
+        found->main = node;
+    }
+}
+
+static void look_through(const GumboNode *node, struct found *found, struct outline *o)
+{
+    if (node->type != GUMBO_NODE_ELEMENT) {
+        return;
+    }
+    look_at(node, found, o);
+    for (unsigned i = 0; i < html__children(node); i++) {
+        look_through(html__child(node, i), found, o);
+    }
+}
+
+/* Is "Brimwood" the title "Brimwood - Townwiki" without the name of the site? */
+static bool is_short_title(struct slice heading, struct slice title)
+{
+    static const char *const signs[] = { "-",           "|",        ":",  "/",
+                                         "\xC2\xB7",    "\xC2\xBB", "::", "\xE2\x80\x93",
+                                         "\xE2\x80\x94" }; /* dots, dashes */
+    if (heading.len == 0 || title.len < heading.len + 3 ||
+        memcmp(heading.data, title.data, heading.len) != 0 || title.data[heading.len] != ' ') {
+        return false;
+    }
+    const char *sign = title.data + heading.len + 1;
+    const char *end = memchr(sign, ' ', title.len - heading.len - 1);
+    for (size_t i = 0; end != NULL && i < sizeof(signs) / sizeof(signs[0]); i++) {
+        if (slice_is(slice_make(sign, (size_t)(end - sign)), signs[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void put_title(struct html_walk *w, const struct found *found)
+{
+    struct buf heading;
+    if (found->title == NULL) {
+        return;
+    }
+    buf_init(&heading, RAW_BYTES_MAX);
+    html__flat(w, found->title, &w->line);
+    if (found->heading != NULL) {
+        w->names++;
+        html__flat(w, found->heading, &heading);
+        w->names--;
+    }
+    bool is_short = is_short_title(buf_slice(&heading), buf_slice(&w->line));
+    outline__title(w->outline, is_short ? buf_slice(&heading) : buf_slice(&w->line));
+    html__keep_error(w, &heading);
+    buf_release(&heading);
+}
+
+static bool lies_in(const GumboNode *node, const GumboNode *outer)
+{
+    while (node != NULL && node != outer) {
+        node = node->parent;
+    }
+    return node != NULL;
+}
+
+static void put_content(struct html_walk *w, const GumboNode *root, const struct found *found)
+{
+    const GumboNode *content = found->bodies == 1  ? found->body
+                               : found->mains == 1 ? found->main
+                                                   : root;
+    if (found->heading != NULL && !lies_in(found->heading, content)) {
+        html__walk(w, found->heading);
+    }
+    html__walk(w, content);
+    html__flush(w);
+}
+
+static enum shoal_err walk(const GumboNode *root, const struct found *found, struct outline *o)
+{
+    struct html_walk w = { .outline = o,
+                           .is_placed = found->has_places,
+                           .is_markdown = found->is_markdown,
+                           .host = found->host,
+                           .hosts = &found->hosts };
+    struct buf *const bufs[] = { &w.raw, &w.label, &w.line, &w.caption };
+    for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
+        buf_init(bufs[i], RAW_BYTES_MAX);
+    }
+    put_title(&w, found);
+    put_content(&w, root, found);
+    for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
+        html__keep_error(&w, bufs[i]);
+        buf_release(bufs[i]);
+    }
+    html__grid_free(w.grid);
+    return w.failed;
+}
+
+enum shoal_err html__put(struct slice source, struct outline *o, struct errbuf *why)
+{
+    struct parse_heap heap;
+    struct found found = { .title = NULL };
+    struct html_job job = { .heap = &heap, .source = source };
+    parse_heap__init(&heap, source.len);
+    enum shoal_err rc = parse_heap__run(&heap, parse, &job);
+    if (rc == SHOAL_ETOOBIG) {
+        err_set(why, rc, "the HTML takes too much memory or time to parse; split it");
+    }
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    look_through(job.output->root, &found, o);
+    if (!found.has_places) {
+        rc = html__clear(job.output->root, found.mains == 1 && !found.is_article);
+        if (rc != SHOAL_OK) {
+            goto done;
+        }
+    }
+    rc = walk(job.output->root, &found, o);
+done:
+    parse_heap__release(&heap);
+    return rc;
+}

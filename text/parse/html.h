@@ -1,0 +1,139 @@
+/* HTML: a tree of elements to headings and blocks. Private to the room.
+ *
+ *   html.c          parses, and finds where the content is
+ *   html_flatten.c  bounds the depth of the tree
+ *   html_walk.c     goes through the content and puts blocks together
+ *   html_inline.c   links, pictures, raised text, words in angle brackets
+ *   html_formula.c  formulas
+ *   html_table.c    tables: rows of cells, or a page's layout
+ *   html_place.c    where in the source a node stands
+ *   html_skip.c     what is left out */
+#ifndef SHOAL_TEXT_PARSE_HTML_H
+#define SHOAL_TEXT_PARSE_HTML_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/slice.h"
+#include "text/parse/outline.h"
+#include "text/parse/parse_heap.h"
+
+#include <gumbo.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Puts what the source says into the outline. SHOAL_ENOMEM; SHOAL_ETOOBIG too large to parse. */
+SHOAL_MUST_CHECK enum shoal_err html__put(struct slice source, struct outline *o,
+                                          struct errbuf *why);
+
+#define HTML_HOSTS_MAX 64
+
+/* --- within these files --------------------------------------------------------------------- */
+
+struct html_grid; /* a table under way */
+
+/* The sites that a page links to, and how often; the first ones it names. */
+struct html_hosts {
+    struct {
+        struct slice name;
+        unsigned links;
+    } list[HTML_HOSTS_MAX];
+    size_t len;
+};
+
+struct html_walk {
+    struct outline *outline;
+    /* Emptied by setting len, so that a failure stays known. */
+    struct buf raw;   /* text of the block under way, not yet clean */
+    struct buf label; /* "Tip", "term": stands before the next block */
+    struct buf line;  /* scratch: a clean block */
+    size_t items;     /* lists the block lies in */
+    char marker[16];  /* of the item whose first block is to come; empty: none */
+    unsigned breaks;  /* <br> since the last text */
+    unsigned names;   /* > 0: the text becomes a name (heading, term, column): words alone */
+    unsigned links;   /* that the text lies in */
+    size_t blocks;    /* ended so far */
+    const struct html_hosts *hosts;
+    struct slice host;      /* of the page's own address; empty: unknown */
+    struct buf caption;     /* of the picture under way */
+    unsigned flat;          /* > 0: blocks are words of one line (heading, cell) */
+    unsigned cells;         /* > 0: line ends part the things in a cell */
+    unsigned pre;           /* > 0: white space stands */
+    bool is_placed;         /* elements say where they stand, not their position in the HTML */
+    bool is_markdown;       /* each <br> ends a line of the source */
+    struct place place;     /* of the text under way */
+    struct html_grid *grid; /* kept from table to table; NULL before the first */
+    enum shoal_err failed;  /* of buffers that are gone */
+};
+
+static inline void html__keep_error(struct html_walk *w, const struct buf *b)
+{
+    w->failed = w->failed != SHOAL_OK ? w->failed : b->failed;
+}
+
+/* Recursive: html__flatten() bounds the depth. */
+void html__walk(struct html_walk *w, const GumboNode *node);
+void html__walk_children(struct html_walk *w, const GumboNode *node);
+/* Ends the block under way and hands it to the outline. */
+void html__flush(struct html_walk *w);
+/* Appends the children's text to *out as one clean line. Only between blocks. */
+void html__flat(struct html_walk *w, const GumboNode *node, struct buf *out);
+
+/* The same for a cell of a table, which may hold several things. */
+void html__cell(struct html_walk *w, const GumboNode *cell, struct buf *out);
+
+/* Elements within a line. */
+void html__link(struct html_walk *w, const GumboNode *node);
+void html__image(struct html_walk *w, const GumboNode *node);
+void html__figure(struct html_walk *w, const GumboNode *node);
+void html__raised(struct html_walk *w, const GumboNode *node);
+/* Is it no element of HTML but a word in angle brackets, as manuals have them for what the reader
+ * is to fill in? */
+bool html__is_placeholder(const struct html_walk *w, const GumboNode *node);
+void html__placeholder(struct html_walk *w, const GumboNode *node);
+/* Puts the formula that the element is, in whatever form, and returns true; false: it is none. */
+bool html__formula(struct html_walk *w, const GumboNode *node);
+
+void html__count_link(struct html_hosts *hosts, const GumboNode *link);
+/* "example.org" of "https://www.example.org/a"; empty when there is none. */
+struct slice html__host(struct slice address);
+
+void html__table(struct html_walk *w, const GumboNode *table);
+void html__grid_free(struct html_grid *grid);
+
+/* Does the element say where in a file it stands (data-page, data-line, data-sourcepos)? */
+bool html__has_place(const GumboNode *element);
+/* The text to come begins with this node. */
+void html__place(struct html_walk *w, const GumboNode *node);
+
+/* Takes what is nested deeper than DOCUMENT_DEPTH_MAX out of what it lies in, so that all that
+ * comes later may recurse. Within parse_heap__run(). */
+void html__flatten(struct parse_heap *heap, GumboNode *root);
+
+/* Are there paragraphs, headings or code in it? */
+bool html__has_prose(const GumboNode *node);
+/* True for navigation, controls, and what a reader does not see. */
+bool html__is_left_out(const GumboNode *element);
+/* Does it begin and end lines? */
+bool html__is_block(const GumboNode *element);
+/* Empties the elements of a web page that stand beside its content. has_main: the page says where
+ * that is. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err html__clear(GumboNode *page, bool has_main);
+/* Is it the element that holds the page's own content? */
+bool html__is_main(const GumboNode *element);
+
+static inline bool html__is(const GumboNode *node, GumboTag tag)
+{
+    return node->type == GUMBO_NODE_ELEMENT && node->v.element.tag == tag;
+}
+
+static inline const GumboNode *html__child(const GumboNode *node, unsigned i)
+{
+    return node->v.element.children.data[i];
+}
+
+static inline unsigned html__children(const GumboNode *node)
+{
+    return node->type == GUMBO_NODE_ELEMENT ? node->v.element.children.length : 0;
+}
+
+#endif

@@ -1,0 +1,271 @@
+/* Where a page does not say which part is its own content, this looks for it.
+ *
+ * Content is prose: blocks long enough to be sentences, and not made of links. First those elements
+ * go whose class says that they stand beside the content (shares, comments, cookies), unless hardly
+ * any prose would be left: then the class meant something else. From the body the search then goes
+ * down as long as one child has nearly all the prose there is. What it passes by are headers, menus
+ * and teasers. Last, lists of links go that stand between the prose.
+ *
+ * A page with little prose, an index or a form, is left as it is. */
+#include "text/parse/html.h"
+
+#include "text/clean.h"
+
+#include <assert.h>
+#include <string.h>
+#include <strings.h>
+
+#define BLOCK_MIN 80  /* bytes of a block that may be sentences */
+#define PROSE_MIN 300 /* of a page whose content is looked for */
+#define MENU_MIN 3    /* links of a paragraph that is a menu */
+#define MOST(prose) ((prose) / 10 * 7)
+
+/* An element that is shown, before those in it. */
+struct content_node {
+    GumboNode *node;
+    size_t parent; /* index; SIZE_MAX: none */
+    size_t end;    /* index behind the last one in it */
+    size_t text;   /* bytes without blanks */
+    size_t links;  /* of these, in links */
+    size_t prose;
+    unsigned anchors; /* links in it */
+    bool is_beside;   /* by its class */
+};
+
+struct finder {
+    struct buf parts; /* array of struct content_node */
+    unsigned links;
+};
+
+/* Words of classes, cut at hyphens, underscores and capitals. The first kind stands beside the
+ * content only if it is made of links: a sidebar may hold facts, and a menu the dishes. */
+static const char *const places[] = { "banner",  "footer", "masthead", "menu",
+                                      "sidebar", "teaser", "toolbar",  "widget" };
+static const char *const beside[] = {
+    "ad",        "ads",       "advert",     "advertisement", "breadcrumb", "breadcrumbs",
+    "comment",   "comments",  "consent",    "cookie",        "cookies",    "disqus",
+    "gdpr",      "modal",     "nav",        "navbar",        "navigation", "newsletter",
+    "outbrain",  "pager",     "pagination", "popup",         "promo",      "recommended",
+    "related",   "share",     "sharing",    "signup",        "social",     "sponsor",
+    "sponsored", "subscribe", "taboola",    "trending",
+};
+
+struct class_words {
+    size_t all;
+    size_t places;
+    size_t beside;
+};
+
+static bool is_among(const char *const *list, size_t len, const char *word, size_t word_len)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (strlen(list[i]) == word_len && strncasecmp(list[i], word, word_len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct class_words count_words(const char *name)
+{
+    struct class_words words = { .all = 0 };
+    for (const char *p = name; *p != '\0';) {
+        size_t len = 0;
+        while ((p[len] | 0x20) >= 'a' && (p[len] | 0x20) <= 'z' &&
+               (len == 0 || p[len] >= 'a' || p[len - 1] < 'a')) {
+            len++;
+        }
+        words.all += len > 0;
+        words.places += is_among(places, sizeof(places) / sizeof(places[0]), p, len);
+        words.beside += is_among(beside, sizeof(beside) / sizeof(beside[0]), p, len);
+        p += len > 0 ? len : 1;
+    }
+    return words;
+}
+
+static const char *attribute(const GumboNode *element, const char *name)
+{
+    const GumboAttribute *a = gumbo_get_attribute(&element->v.element.attributes, name);
+    return a == NULL ? "" : a->value;
+}
+
+/* An id of many words, or of a section, is that of its heading. */
+static bool is_beside(const struct content_node *part)
+{
+    const char *class = attribute(part->node, "class");
+    GumboTag tag = part->node->v.element.tag;
+    switch (tag) {
+    case GUMBO_TAG_DIV:     /* fall through */
+    case GUMBO_TAG_SECTION: /* fall through */
+    case GUMBO_TAG_ASIDE:   /* fall through */
+    case GUMBO_TAG_HEADER:  /* fall through */
+    case GUMBO_TAG_UL:      /* fall through */
+    case GUMBO_TAG_OL:      /* fall through */
+    case GUMBO_TAG_DL:      /* fall through */
+    case GUMBO_TAG_TABLE:   /* fall through */
+    case GUMBO_TAG_TD:      /* fall through */
+    case GUMBO_TAG_P:       /* fall through */
+    case GUMBO_TAG_FORM: break;
+    default: return false;
+    }
+    bool is_section = tag == GUMBO_TAG_SECTION || strstr(class, "sect") != NULL;
+    struct class_words of_class = count_words(class);
+    struct class_words of_id = count_words(attribute(part->node, "id"));
+    if (is_section || of_id.all > 2) {
+        of_id = (struct class_words){ .all = 0 };
+    }
+    return of_class.beside + of_id.beside > 0 ||
+           (of_class.places + of_id.places > 0 && part->links * 3 >= part->text);
+}
+
+static size_t count_text(const char *text)
+{
+    size_t len = 0;
+    for (; *text != '\0'; text++) {
+        len += (unsigned char)*text > ' ';
+    }
+    return len;
+}
+
+/* Adds the element and what lies in it. *own: text of the block around it, not in links. */
+static size_t look_at(struct finder *f, GumboNode *node, size_t parent, size_t *own)
+{
+    size_t at = f->parts.len / sizeof(struct content_node);
+    bool is_link = html__is(node, GUMBO_TAG_A) && attribute(node, "href")[0] != '\0';
+    struct content_node part = { .node = node, .parent = parent, .anchors = is_link };
+    bool is_block = html__is_block(node);
+    size_t block = 0;
+    buf_append(&f->parts, &part, sizeof(part));
+    f->links += is_link;
+    for (unsigned i = 0; i < html__children(node) && f->parts.failed == SHOAL_OK; i++) {
+        GumboNode *child = node->v.element.children.data[i];
+        if (child->type == GUMBO_NODE_ELEMENT && !html__is_left_out(child)) {
+            size_t inner = look_at(f, child, at, is_block ? &block : own);
+            if (f->parts.failed != SHOAL_OK) {
+                break; /* there is no such part */
+            }
+            const struct content_node *of_child = &(
+                (const struct content_node *)(const void *)f->parts.data)[inner];
+            part.text += of_child->text;
+            part.links += of_child->links;
+            part.prose += of_child->prose;
+            part.anchors += of_child->anchors;
+        } else if (child->type == GUMBO_NODE_TEXT) {
+            size_t len = count_text(child->v.text.text);
+            part.text += len;
+            part.links += f->links > 0 ? len : 0;
+            *(is_block ? &block : own) += f->links > 0 ? 0 : len;
+        }
+    }
+    f->links -= is_link;
+    part.prose += block >= BLOCK_MIN ? block : 0;
+    part.end = f->parts.len / sizeof(part);
+    part.is_beside = is_beside(&part);
+    if (f->parts.failed == SHOAL_OK) {
+        ((struct content_node *)(void *)f->parts.data)[at] = part;
+    }
+    return at;
+}
+
+/* --- choices -------------------------------------------------------------------------------- */
+
+static void drop(struct content_node *parts, size_t at)
+{
+    const struct content_node gone = parts[at];
+    parts[at].node->v.element.children.length = 0;
+    for (size_t i = at; i != SIZE_MAX; i = parts[i].parent) {
+        assert(parts[i].text >= gone.text && parts[i].prose >= gone.prose);
+        parts[i].text -= gone.text;
+        parts[i].links -= gone.links;
+        parts[i].prose -= gone.prose;
+    }
+}
+
+static void drop_beside(struct content_node *parts, size_t len)
+{
+    size_t prose = 0;
+    for (size_t i = 0; i < len; i = parts[i].is_beside ? parts[i].end : i + 1) {
+        prose += parts[i].is_beside ? parts[i].prose : 0;
+    }
+    assert(parts[0].prose >= prose);
+    if (parts[0].prose - prose < PROSE_MIN) {
+        return;
+    }
+    for (size_t i = 0; i < len; i = parts[i].is_beside ? parts[i].end : i + 1) {
+        if (parts[i].is_beside) {
+            drop(parts, i);
+        }
+    }
+}
+
+/* Empties the element if most of its text are links, or else what is so in it; not where there is
+ * prose, nor a paragraph that only says where something is. */
+static void drop_links(struct content_node *parts, size_t at)
+{
+    bool is_paragraph = html__is(parts[at].node, GUMBO_TAG_P) && parts[at].anchors < MENU_MIN;
+    if (parts[at].prose > 0 || parts[at].text == 0 || is_paragraph) {
+        return;
+    }
+    if (parts[at].links * 2 >= parts[at].text) {
+        drop(parts, at);
+        return;
+    }
+    for (size_t child = at + 1; child < parts[at].end; child = parts[child].end) {
+        drop_links(parts, child);
+    }
+}
+
+/* Is it something that pages put their parts into? Where the prose stands in the page itself, all
+ * of it is content. */
+static bool is_container(const GumboNode *node)
+{
+    switch (node->v.element.tag) {
+    case GUMBO_TAG_P:   /* fall through */
+    case GUMBO_TAG_UL:  /* fall through */
+    case GUMBO_TAG_OL:  /* fall through */
+    case GUMBO_TAG_DL:  /* fall through */
+    case GUMBO_TAG_LI:  /* fall through */
+    case GUMBO_TAG_DD:  /* fall through */
+    case GUMBO_TAG_PRE: /* fall through */
+    case GUMBO_TAG_BLOCKQUOTE: return false;
+    default: return true;
+    }
+}
+
+/* Goes down to where the prose is, and clears what lies beside the way. */
+static void clear_way(struct content_node *parts)
+{
+    size_t total = parts[0].prose;
+    for (size_t at = 0; at != SIZE_MAX;) {
+        size_t next = SIZE_MAX;
+        for (size_t child = at + 1; child < parts[at].end; child = parts[child].end) {
+            bool has_most = parts[child].prose >= MOST(total) && is_container(parts[child].node);
+            next = has_most ? child : next;
+        }
+        for (size_t child = at + 1; next != SIZE_MAX && child < parts[at].end;
+             child = parts[child].end) {
+            if (child != next) {
+                drop_links(parts, child);
+            }
+        }
+        at = next;
+    }
+}
+
+enum shoal_err html__clear(GumboNode *page, bool has_main)
+{
+    struct finder f = { .links = 0 };
+    size_t own = 0;
+    buf_init(&f.parts, SIZE_MAX / 2);
+    look_at(&f, page, SIZE_MAX, &own);
+    struct content_node *parts = (void *)f.parts.data;
+    if (f.parts.failed == SHOAL_OK && parts[0].prose >= PROSE_MIN) {
+        drop_beside(parts, parts[0].end);
+        if (!has_main) {
+            clear_way(parts);
+        }
+    }
+    enum shoal_err rc = f.parts.failed;
+    buf_release(&f.parts);
+    return rc;
+}

@@ -1,0 +1,90 @@
+/* Converters write where in a file their HTML comes from: data-page="3", data-line="120", and for
+ * Markdown data-sourcepos="12:1-14:20". It holds from there on. Without any of these the position
+ * in the HTML itself counts. */
+#include "text/parse/html.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const char *const attributes[] = { "data-page", "data-line", "data-sourcepos" };
+
+static bool read_number(const GumboNode *element, const char *name, uint32_t *out)
+{
+    const GumboAttribute *a = gumbo_get_attribute(&element->v.element.attributes, name);
+    if (a == NULL || a->value[0] < '0' || a->value[0] > '9') {
+        return false;
+    }
+    unsigned long number = strtoul(a->value, NULL, 10);
+    *out = number < UINT32_MAX ? (uint32_t)number : 0;
+    return true;
+}
+
+bool html__has_place(const GumboNode *element)
+{
+    uint32_t number;
+    for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
+        if (read_number(element, attributes[i], &number)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Line ends before the first word. */
+static uint32_t lines_before(const char *text)
+{
+    uint32_t lines = 0;
+    for (; *text == ' ' || (*text >= '\t' && *text <= '\r'); text++) {
+        lines += *text == '\n';
+    }
+    return lines;
+}
+
+static size_t count_lines(const GumboNode *node)
+{
+    size_t lines = 0;
+    if (node->type != GUMBO_NODE_ELEMENT) {
+        for (const char *p = node->v.text.text; *p != '\0'; p++) {
+            lines += *p == '\n';
+        }
+    }
+    for (unsigned i = 0; i < html__children(node); i++) {
+        lines += count_lines(html__child(node, i));
+    }
+    return lines;
+}
+
+/* Markdown's code between fences is said to begin with the fence. */
+static uint32_t fences_before(const GumboNode *node)
+{
+    const GumboAttribute *a = gumbo_get_attribute(&node->v.element.attributes, "data-sourcepos");
+    const char *dash = a == NULL ? NULL : strchr(a->value, '-');
+    if (!html__is(node, GUMBO_TAG_PRE) || dash == NULL) {
+        return 0;
+    }
+    return strtoul(dash + 1, NULL, 10) - strtoul(a->value, NULL, 10) > count_lines(node);
+}
+
+void html__place(struct html_walk *w, const GumboNode *node)
+{
+    if (node->type != GUMBO_NODE_ELEMENT) {
+        if (!w->is_placed) {
+            w->place.line = node->v.text.start_pos.line + lines_before(node->v.text.text);
+        }
+        return;
+    }
+    if (!w->is_placed) {
+        w->place.line = node->v.element.start_pos.line;
+        return;
+    }
+    uint32_t number;
+    if (read_number(node, "data-page", &number)) {
+        w->place = (struct place){ .page = number };
+    }
+    if (read_number(node, "data-line", &number)) {
+        w->place.line = number;
+    }
+    if (read_number(node, "data-sourcepos", &number) && number > 0) {
+        w->place.line = number + fences_before(node);
+    }
+}

@@ -1,0 +1,406 @@
+/* Text gathers in `raw` until a block element begins or ends; then it is cleaned and becomes a
+ * block of the outline. Within a list the first block of an item carries the item's marker, the
+ * others are indented under it. A label (a term of a definition list, the name of a note) waits for
+ * the block it stands before. In flat mode no block ends: what would be one is a word's end. */
+#include "text/parse/html.h"
+
+#include "text/clean.h"
+#include "text/lines.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define INDENT 2
+#define BREAK '\x1E' /* stands for <br> in raw: a record's end in ASCII */
+#define LIST_START_MAX 1000000
+#define INDENTED_LISTS_MAX 8 /* deeper ones are not indented further */
+
+/* --- blocks --------------------------------------------------------------------------------- */
+
+static void put_indent(struct html_walk *w, struct buf *out)
+{
+    size_t lists = w->items < INDENTED_LISTS_MAX ? w->items : INDENTED_LISTS_MAX;
+    bool has_marker = w->marker[0] != '\0';
+    for (size_t i = has_marker ? 1 : 0; i < lists; i++) {
+        buf_append(out, "  ", INDENT);
+    }
+    if (has_marker) {
+        buf_append_str(out, w->marker);
+    }
+    w->marker[0] = '\0';
+}
+
+static void put_label(struct html_walk *w, struct buf *out)
+{
+    if (w->label.len > 0) {
+        buf_append_slice(out, buf_slice(&w->label));
+        buf_append_str(out, w->label.data[w->label.len - 1] == ':' ? " " : ": ");
+        w->label.len = 0;
+    }
+}
+
+/* Cleans the words into w->line; where <br> parts them there are lines then. */
+static void clean_words(struct html_walk *w, struct slice rest)
+{
+    w->line.len = 0;
+    while (rest.len > 0) {
+        const char *stop = memchr(rest.data, BREAK, rest.len);
+        size_t len = stop == NULL ? rest.len : (size_t)(stop - rest.data);
+        size_t line = w->line.len;
+        buf_append_str(&w->line, line > 0 ? "\n" : "");
+        size_t begin = w->line.len;
+        clean_line(slice_make(rest.data, len), &w->line);
+        w->line.len = w->line.len > begin ? w->line.len : line;
+        len += stop != NULL;
+        rest = slice_make(rest.data + len, rest.len - len);
+    }
+}
+
+/* Appends the lines of w->line: joined where they only were wrapped, else below one another. */
+static void put_lines(struct html_walk *w, struct buf *block)
+{
+    struct slice text = buf_slice(&w->line);
+    struct lines lines = text_lines_of(text);
+    lines.is_rendered = true;
+    struct slice before = slice_make(NULL, 0);
+    struct place place = w->place;
+    for (size_t at = 0; at < text.len;) {
+        const char *newline = memchr(text.data + at, '\n', text.len - at);
+        size_t end = newline == NULL ? text.len : (size_t)(newline - text.data);
+        struct slice line = slice_make(text.data + at, end - at);
+        if (before.len == 0) {
+            buf_append_slice(block, line);
+        } else if (text_lines_go_on(&lines, before, line)) {
+            clean_next_line(line, block);
+        } else {
+            buf_append_char(block, '\n');
+            put_indent(w, block);
+            buf_append_slice(block, line);
+        }
+        outline__place(w->outline, before.len == 0 ? 0 : block->len - line.len, place);
+        place.line += w->is_markdown && place.line > 0;
+        before = line;
+        at = end + 1;
+    }
+}
+
+static void flush_line(struct html_walk *w)
+{
+    clean_words(w, buf_slice(&w->raw));
+    if (!clean_says_something(buf_slice(&w->line))) {
+        return;
+    }
+    bool tight = w->marker[0] != '\0';
+    struct buf block;
+    buf_init(&block, w->raw.max);
+    put_indent(w, &block);
+    put_label(w, &block);
+    put_lines(w, &block);
+    html__keep_error(w, &block);
+    outline__block(w->outline, buf_slice(&block), tight);
+    buf_release(&block);
+}
+
+static void flush_lines(struct html_walk *w)
+{
+    w->line.len = 0;
+    clean_lines(buf_slice(&w->raw), &w->line);
+    outline__place(w->outline, 0, w->place);
+    outline__block(w->outline, buf_slice(&w->line), false);
+}
+
+void html__flush(struct html_walk *w)
+{
+    w->breaks = 0;
+    if (w->flat > 0) {
+        buf_append_char(&w->raw, w->cells > 0 ? BREAK : ' ');
+        return;
+    }
+    w->blocks++;
+    if (w->raw.len > 0) {
+        if (w->pre > 0) {
+            flush_lines(w);
+        } else {
+            flush_line(w);
+        }
+    }
+    w->raw.len = 0;
+}
+
+void html__flat(struct html_walk *w, const GumboNode *node, struct buf *out)
+{
+    size_t begin = w->raw.len;
+    w->flat++;
+    html__walk_children(w, node);
+    w->flat--;
+    assert(w->raw.len >= begin); /* within a line nothing is flushed */
+    if (w->raw.len > begin) {
+        clean_line(slice_make(w->raw.data + begin, w->raw.len - begin), out);
+    }
+    w->raw.len = begin;
+}
+
+/* Lines of a cell that do not go on with one another are things of their own: "Ada; Bo". */
+void html__cell(struct html_walk *w, const GumboNode *cell, struct buf *out)
+{
+    size_t begin = w->raw.len;
+    w->flat++;
+    w->cells++;
+    html__walk_children(w, cell);
+    w->cells--;
+    w->flat--;
+    assert(w->raw.len >= begin);
+    if (w->raw.len == begin) {
+        return;
+    }
+    clean_words(w, slice_make(w->raw.data + begin, w->raw.len - begin));
+    w->raw.len = begin;
+    struct slice rest = buf_slice(&w->line);
+    struct slice before = slice_make(NULL, 0);
+    struct lines lines = text_lines_of(rest);
+    lines.is_rendered = true;
+    while (rest.len > 0) {
+        const char *newline = memchr(rest.data, '\n', rest.len);
+        size_t len = newline == NULL ? rest.len : (size_t)(newline - rest.data);
+        struct slice line = slice_make(rest.data, len);
+        bool goes_on = before.len > 0 && (strchr(".,;:!?", before.data[before.len - 1]) != NULL ||
+                                          text_lines_go_on(&lines, before, line));
+        buf_append_str(out, before.len == 0 ? "" : goes_on ? " " : "; ");
+        buf_append_slice(out, line);
+        before = line;
+        len += newline != NULL;
+        rest = slice_make(rest.data + len, rest.len - len);
+    }
+}
+
+/* --- elements ------------------------------------------------------------------------------- */
+
+static void walk_block(struct html_walk *w, const GumboNode *node)
+{
+    html__flush(w);
+    html__walk_children(w, node);
+    html__flush(w);
+}
+
+static void walk_heading(struct html_walk *w, const GumboNode *node, unsigned level)
+{
+    static const char pilcrow[] = "\xC2\xB6"; /* of a link to the heading itself */
+    struct buf text;
+    html__flush(w);
+    if (w->flat > 0) {
+        html__walk_children(w, node);
+        html__flush(w);
+        return;
+    }
+    buf_init(&text, w->raw.max);
+    w->names++;
+    html__flat(w, node, &text);
+    w->names--;
+    while (text.len >= 2 && memcmp(text.data + text.len - 2, pilcrow, 2) == 0) {
+        text.len -= 2;
+        text.len -= text.len > 0 && text.data[text.len - 1] == ' ';
+    }
+    html__keep_error(w, &text);
+    html__place(w, node);
+    outline__place(w->outline, 0, w->place);
+    outline__heading(w->outline, level, buf_slice(&text));
+    buf_release(&text);
+}
+
+static void walk_pre(struct html_walk *w, const GumboNode *node)
+{
+    html__flush(w);
+    if (w->flat > 0) {
+        html__walk_children(w, node);
+        return;
+    }
+    outline__group_begin(w->outline, GROUP_CODE, false);
+    w->pre++;
+    html__walk_children(w, node);
+    html__flush(w);
+    w->pre--;
+    outline__group_end(w->outline, false);
+}
+
+static int list_start(const GumboNode *list)
+{
+    const GumboAttribute *start = gumbo_get_attribute(&list->v.element.attributes, "start");
+    long number = start == NULL ? 1 : strtol(start->value, NULL, 10);
+    return number >= 0 && number <= LIST_START_MAX ? (int)number : 1;
+}
+
+static void walk_list(struct html_walk *w, const GumboNode *list)
+{
+    bool ordered = list->v.element.tag == GUMBO_TAG_OL;
+    int number = ordered ? list_start(list) : 0;
+    w->items++;
+    for (unsigned i = 0; i < html__children(list); i++) {
+        const GumboNode *child = html__child(list, i);
+        bool item = html__is(child, GUMBO_TAG_LI) && !html__is_left_out(child);
+        if (item && ordered) {
+            snprintf(w->marker, sizeof(w->marker), "%d. ", number++);
+        } else if (item) {
+            snprintf(w->marker, sizeof(w->marker), "- ");
+        }
+        html__walk(w, child);
+        html__flush(w);
+    }
+    w->marker[0] = '\0';
+    w->items--;
+}
+
+static void walk_term(struct html_walk *w, const GumboNode *node)
+{
+    html__flush(w);
+    if (w->label.len > 0) {
+        buf_append_str(&w->label, ", ");
+    }
+    w->names++;
+    html__flat(w, node, &w->label);
+    w->names--;
+}
+
+static void walk_definitions(struct html_walk *w, const GumboNode *list)
+{
+    w->label.len = 0;
+    w->items++;
+    for (unsigned i = 0; i < html__children(list); i++) {
+        const GumboNode *child = html__child(list, i);
+        if (w->flat == 0 && html__is(child, GUMBO_TAG_DT) && !html__is_left_out(child)) {
+            walk_term(w, child);
+            snprintf(w->marker, sizeof(w->marker), "- ");
+        } else {
+            html__walk(w, child);
+            html__flush(w);
+        }
+    }
+    if (w->label.len > 0 && w->flat == 0) { /* a term without a definition */
+        buf_append_slice(&w->raw, buf_slice(&w->label));
+        w->label.len = 0;
+        html__flush(w);
+    }
+    w->marker[0] = '\0';
+    w->items--;
+}
+
+/* Lists within lists stay together. */
+static void walk_any_list(struct html_walk *w, const GumboNode *list)
+{
+    bool is_tight = w->items > 0;
+    html__flush(w);
+    if (w->flat == 0) {
+        outline__group_begin(w->outline, GROUP_LIST, is_tight);
+    }
+    if (list->v.element.tag == GUMBO_TAG_DL) {
+        walk_definitions(w, list);
+    } else {
+        walk_list(w, list);
+    }
+    if (w->flat == 0) {
+        outline__group_end(w->outline, is_tight);
+    }
+}
+
+/* Two breaks in a row are how some pages part paragraphs. */
+static void walk_break(struct html_walk *w)
+{
+    if (w->pre == 0 && w->flat == 0 && ++w->breaks > 1) {
+        html__flush(w);
+        return;
+    }
+    bool is_blank = w->flat > 0 && w->cells == 0;
+    buf_append_char(&w->raw, w->pre > 0 ? '\n' : is_blank ? ' ' : BREAK);
+}
+
+bool html__is_block(const GumboNode *element)
+{
+    static const GumboTag blocks[] = {
+        GUMBO_TAG_P,       GUMBO_TAG_DIV,        GUMBO_TAG_LI,      GUMBO_TAG_DD,
+        GUMBO_TAG_DT,      GUMBO_TAG_SECTION,    GUMBO_TAG_ARTICLE, GUMBO_TAG_BLOCKQUOTE,
+        GUMBO_TAG_ASIDE,   GUMBO_TAG_MAIN,       GUMBO_TAG_HEADER,  GUMBO_TAG_HGROUP,
+        GUMBO_TAG_ADDRESS, GUMBO_TAG_FIGCAPTION, GUMBO_TAG_DETAILS, GUMBO_TAG_SUMMARY,
+        GUMBO_TAG_CENTER,  GUMBO_TAG_HR,         GUMBO_TAG_FORM,    GUMBO_TAG_TR,
+        GUMBO_TAG_TD,      GUMBO_TAG_TH,         GUMBO_TAG_CAPTION, GUMBO_TAG_BODY,
+        GUMBO_TAG_HTML,    GUMBO_TAG_FIELDSET,   GUMBO_TAG_LEGEND,
+    };
+    for (size_t i = 0; i < sizeof(blocks) / sizeof(blocks[0]); i++) {
+        if (blocks[i] == element->v.element.tag) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void walk_element(struct html_walk *w, const GumboNode *node)
+{
+    GumboTag tag = node->v.element.tag;
+    switch (tag) {
+    case GUMBO_TAG_H1: /* fall through */
+    case GUMBO_TAG_H2: /* fall through */
+    case GUMBO_TAG_H3: /* fall through */
+    case GUMBO_TAG_H4: /* fall through */
+    case GUMBO_TAG_H5: /* fall through */
+    case GUMBO_TAG_H6: walk_heading(w, node, (unsigned)(tag - GUMBO_TAG_H1) + 1); break;
+    case GUMBO_TAG_PRE:     /* fall through */
+    case GUMBO_TAG_LISTING: /* fall through */
+    case GUMBO_TAG_XMP: walk_pre(w, node); break;
+    case GUMBO_TAG_UL: /* fall through */
+    case GUMBO_TAG_OL: /* fall through */
+    case GUMBO_TAG_DL: walk_any_list(w, node); break;
+    case GUMBO_TAG_TABLE: html__table(w, node); break;
+    case GUMBO_TAG_BR: walk_break(w); break;
+    case GUMBO_TAG_A: html__link(w, node); break;
+    case GUMBO_TAG_IMG: html__image(w, node); break;
+    case GUMBO_TAG_SUP: html__raised(w, node); break;
+    case GUMBO_TAG_FIGURE:
+        html__flush(w);
+        html__figure(w, node);
+        html__flush(w);
+        break;
+    default:
+        if (html__is_placeholder(w, node)) {
+            html__placeholder(w, node);
+        } else if (html__is_block(node)) {
+            walk_block(w, node);
+        } else {
+            html__walk_children(w, node);
+        }
+    }
+}
+
+void html__walk(struct html_walk *w, const GumboNode *node)
+{
+    switch (node->type) {
+    case GUMBO_NODE_TEXT: /* fall through */
+    case GUMBO_NODE_CDATA:
+        w->breaks = 0;
+        if (w->raw.len == 0 && w->flat == 0) {
+            html__place(w, node);
+        }
+        buf_append_str(&w->raw, node->v.text.text);
+        break;
+    case GUMBO_NODE_WHITESPACE:
+        if (w->raw.len > 0) {
+            buf_append_str(&w->raw, node->v.text.text);
+        }
+        break;
+    case GUMBO_NODE_ELEMENT:
+        if (!html__formula(w, node) && !html__is_left_out(node)) {
+            if (w->is_placed) {
+                html__place(w, node);
+            }
+            walk_element(w, node);
+        }
+        break;
+    default: break; /* comments, templates */
+    }
+}
+
+void html__walk_children(struct html_walk *w, const GumboNode *node)
+{
+    for (unsigned i = 0; i < html__children(node); i++) {
+        html__walk(w, html__child(node, i));
+    }
+}

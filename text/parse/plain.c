@@ -1,0 +1,335 @@
+/* Plain text is read a paragraph at a time, up to an empty line. Within it each list item is a
+ * block; of other lines those are joined that go on with one another (lines.h), and the rest stand
+ * as they are. Indented lines behind a colon are code.
+ *
+ * Three kinds of lines are headings. One is underlined from end to end, as in reStructuredText;
+ * which level it has is told by the order in which the kinds of underlines appear. The others stand
+ * alone: behind a number, "2.1. General rules", or to the left of what follows. A first line that
+ * stands alone is the title. */
+#include "text/parse/plain.h"
+
+#include "text/clean.h"
+#include "text/lines.h"
+#include "text/sentence.h"
+
+#include <string.h>
+
+#define RULE_COLUMNS_MIN 3
+#define TITLE_COLUMNS_MAX 120
+#define ALONE_COLUMNS_MAX 80 /* of a heading without a line below it */
+
+struct line {
+    struct slice text; /* without its end */
+    uint32_t number;   /* from 1 */
+};
+
+struct plain_reader {
+    struct outline *outline;
+    struct slice source;
+    size_t at;
+    uint32_t number;                /* of the line at `at` */
+    struct buf paragraph;           /* array of struct line */
+    struct buf block;               /* the text of the one under way */
+    size_t indents[OUTLINE_LEVELS]; /* of the headings above, by standing to the left */
+    unsigned depth;
+    char rules[OUTLINE_LEVELS + 1]; /* kinds of underlines, by level */
+    bool in_list;
+    size_t item_indent; /* of the last block */
+    bool in_code;
+    bool after_colon; /* the last block ends with one */
+};
+
+static bool is_blank(struct slice line)
+{
+    for (size_t i = 0; i < line.len; i++) {
+        if (line.data[i] != ' ' && (line.data[i] < '\t' || line.data[i] > '\r')) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_item(struct slice line)
+{
+    size_t at = text_lines_indent(line);
+    return line.data[at] != '#' && line.data[at] != '|' && sentence_block_begins(line, at);
+}
+
+/* Does the line belong to the item that began with `item`? */
+static bool is_of_item(struct slice item, struct slice line)
+{
+    return !is_item(line) &&
+           (text_lines_indent(line) > text_lines_indent(item) || text_lines_begins_lower(line));
+}
+
+/* Reads the lines up to an empty one. False at the end. */
+static bool read_paragraph(struct plain_reader *r)
+{
+    r->paragraph.len = 0;
+    while (r->at < r->source.len) {
+        const char *newline = memchr(r->source.data + r->at, '\n', r->source.len - r->at);
+        size_t end = newline == NULL ? r->source.len : (size_t)(newline - r->source.data);
+        struct line line = { .text = slice_make(r->source.data + r->at, end - r->at),
+                             .number = r->number };
+        if (is_blank(line.text) && r->paragraph.len > 0) {
+            return true;
+        }
+        r->at = end < r->source.len ? end + 1 : end;
+        r->number++;
+        if (!is_blank(line.text)) {
+            buf_append(&r->paragraph, &line, sizeof(line));
+        }
+    }
+    return r->paragraph.len > 0;
+}
+
+/* --- headings ------------------------------------------------------------------------------- */
+
+/* The character that the line repeats from end to end; 0: it does not. */
+static char rule_of(struct slice line)
+{
+    size_t len = line.len;
+    while (len > 0 && (unsigned char)line.data[len - 1] <= ' ') {
+        len--;
+    }
+    for (size_t i = 1; i < len; i++) {
+        if (line.data[i] != line.data[0]) {
+            return 0;
+        }
+    }
+    return len >= RULE_COLUMNS_MIN && strchr("=-~^\"'`#*+_:.", line.data[0]) != NULL ? line.data[0]
+                                                                                     : 0;
+}
+
+/* Leaves the clean line in r->block. */
+static bool is_title(struct plain_reader *r, struct slice line, struct slice rule)
+{
+    r->block.len = 0;
+    clean_line(line, &r->block);
+    size_t columns = text_lines_columns(buf_slice(&r->block));
+    char last = r->block.len == 0 ? '.' : r->block.data[r->block.len - 1];
+    return columns <= TITLE_COLUMNS_MAX && columns <= text_lines_columns(rule) + 1 && last != '.' &&
+           last != ',' && rule_of(line) == 0 && !text_lines_has_columns(line) && !is_item(line);
+}
+
+static unsigned level_of(struct plain_reader *r, char rule)
+{
+    const char *known = strchr(r->rules, rule);
+    size_t len = strlen(r->rules);
+    if (known != NULL) {
+        return (unsigned)(known - r->rules) + 1;
+    }
+    if (len < OUTLINE_LEVELS) {
+        r->rules[len++] = rule;
+    }
+    return (unsigned)len;
+}
+
+static void end_groups(struct plain_reader *r)
+{
+    if (r->in_list || r->in_code) {
+        outline__group_end(r->outline, false);
+    }
+    r->in_list = r->in_code = false;
+}
+
+/* How many numbers stand before the line's words: 2 for "2.1. General rules"; 0 when it cannot be a
+ * heading by them. */
+static unsigned count_numbers(struct slice line)
+{
+    unsigned numbers = 0;
+    size_t at = text_lines_indent(line);
+    bool dot = true;
+    while (at < line.len && line.data[at] >= '0' && line.data[at] <= '9' && dot) {
+        while (at < line.len && line.data[at] >= '0' && line.data[at] <= '9') {
+            at++;
+        }
+        numbers++;
+        dot = at < line.len && line.data[at] == '.';
+        at += dot;
+    }
+    bool parted = at < line.len && line.data[at] == ' ';
+    struct slice words = slice_make(line.data + at, line.len - at);
+    return parted && (dot || numbers > 1) && !text_lines_begins_lower(words) ? numbers : 0;
+}
+
+/* The next line that says something; empty at the end. */
+static struct slice peek(const struct plain_reader *r)
+{
+    for (size_t at = r->at; at < r->source.len;) {
+        const char *newline = memchr(r->source.data + at, '\n', r->source.len - at);
+        size_t end = newline == NULL ? r->source.len : (size_t)(newline - r->source.data);
+        struct slice line = slice_make(r->source.data + at, end - at);
+        if (!is_blank(line)) {
+            return line;
+        }
+        at = end + 1;
+    }
+    return slice_make(NULL, 0);
+}
+
+/* Is the line a paragraph that names what follows? Leaves it clean in r->block. */
+static bool stands_above(struct plain_reader *r, struct slice line)
+{
+    r->block.len = 0;
+    clean_line(line, &r->block);
+    return peek(r).len > 0 && r->block.len > 0 && !text_lines_has_columns(line) &&
+           text_lines_columns(buf_slice(&r->block)) <= ALONE_COLUMNS_MAX &&
+           strchr(".,;:!", r->block.data[r->block.len - 1]) == NULL;
+}
+
+/* An item of a list has others beside it. */
+static bool is_numbered_heading(const struct plain_reader *r, struct slice line, unsigned numbers)
+{
+    struct slice next = peek(r);
+    size_t indent = text_lines_indent(line);
+    bool is_followed = is_item(next) && text_lines_indent(next) <= indent &&
+                       count_numbers(next) < 2;
+    return numbers > 1 ||
+           (numbers == 1 && !is_followed && !(r->in_list && r->item_indent == indent));
+}
+
+/* Headings that stand further to the left are above this one. */
+static unsigned depth_of(struct plain_reader *r, size_t indent)
+{
+    while (r->depth > 0 && r->indents[r->depth - 1] >= indent) {
+        r->depth--;
+    }
+    r->depth = r->depth < OUTLINE_LEVELS ? r->depth + 1 : OUTLINE_LEVELS;
+    r->indents[r->depth - 1] = indent;
+    return r->depth;
+}
+
+/* A line that stands alone is a heading by its number, or by standing to the left of what follows.
+ */
+static bool take_alone(struct plain_reader *r, struct line line)
+{
+    unsigned numbers = count_numbers(line.text);
+    size_t indent = text_lines_indent(line.text);
+    if (!stands_above(r, line.text)) {
+        return false;
+    }
+    if (r->outline->text.len == 0 && numbers == 0) {
+        outline__title(r->outline, buf_slice(&r->block));
+    }
+    bool is_left = !is_item(line.text) && text_lines_indent(peek(r)) > indent;
+    if (!is_left && !is_numbered_heading(r, line.text, numbers)) {
+        return false;
+    }
+    size_t level = strlen(r->rules) + (numbers > 0 ? numbers : depth_of(r, indent));
+    end_groups(r);
+    outline__place(r->outline, 0, (struct place){ .line = line.number });
+    outline__heading(r->outline, level < OUTLINE_LEVELS ? (unsigned)level : OUTLINE_LEVELS,
+                     buf_slice(&r->block));
+    return true;
+}
+
+/* Takes the heading that the lines begin with, if they do, and returns how many it has. */
+static size_t take_heading(struct plain_reader *r, const struct line *lines, size_t len)
+{
+    size_t over = len > 2 && rule_of(lines[0].text) != 0 &&
+                  rule_of(lines[0].text) == rule_of(lines[2].text);
+    if (len < over + 2 || rule_of(lines[over + 1].text) == 0 ||
+        !is_title(r, lines[over].text, lines[over + 1].text)) {
+        return 0;
+    }
+    end_groups(r);
+    outline__place(r->outline, 0, (struct place){ .line = lines[over].number });
+    outline__heading(r->outline, level_of(r, rule_of(lines[over + 1].text)), buf_slice(&r->block));
+    return over + 2;
+}
+
+/* --- blocks --------------------------------------------------------------------------------- */
+
+/* Appends a line of its own: with its columns, and indented as far as it is beyond the others. */
+static void put_line(struct plain_reader *r, struct slice line, size_t indent)
+{
+    size_t own = text_lines_indent(line);
+    buf_append_str(&r->block, r->block.len > 0 ? "\n" : "");
+    if (text_lines_has_columns(line)) {
+        clean_lines(slice_make(line.data + indent, line.len - indent), &r->block);
+        return;
+    }
+    buf_append(&r->block, line.data + indent, own - indent);
+    clean_line(line, &r->block);
+}
+
+static void put_block(struct plain_reader *r, const struct line *lines, size_t len,
+                      bool is_item_block)
+{
+    struct slice last = lines[len - 1].text;
+    struct slice all = slice_make(lines[0].text.data,
+                                  (size_t)(last.data + last.len - lines[0].text.data));
+    struct lines shape = text_lines_of(all);
+    size_t indent = SIZE_MAX;
+    for (size_t i = 0; i < len; i++) {
+        size_t own = text_lines_indent(lines[i].text);
+        indent = own < indent ? own : indent;
+    }
+    r->block.len = 0;
+    for (size_t i = 0; i < len; i++) {
+        struct slice line = lines[i].text;
+        size_t begin = r->block.len;
+        if (i > 0 && (is_item_block || text_lines_go_on(&shape, lines[i - 1].text, line))) {
+            clean_next_line(line, &r->block);
+        } else {
+            put_line(r, line, indent);
+            begin += i > 0;
+        }
+        outline__place(r->outline, begin, (struct place){ .line = lines[i].number });
+    }
+    r->after_colon = r->block.len > 0 && r->block.data[r->block.len - 1] == ':';
+    outline__block(r->outline, buf_slice(&r->block), is_item_block);
+}
+
+/* Opens and closes the groups around a block. */
+static void put_around(struct plain_reader *r, struct slice first, bool item)
+{
+    bool indented = text_lines_indent(first) > 1;
+    if (item && !r->in_list) {
+        end_groups(r);
+        outline__group_begin(r->outline, GROUP_LIST, false);
+        r->in_list = true;
+    } else if (!item && !indented) {
+        end_groups(r);
+    } else if (!item && r->after_colon && !r->in_list && !r->in_code) {
+        outline__group_begin(r->outline, GROUP_CODE, false);
+        r->in_code = true;
+    }
+}
+
+static void put_paragraph(struct plain_reader *r, const struct line *lines, size_t len)
+{
+    size_t at = take_heading(r, lines, len);
+    if (len == 1 && take_alone(r, lines[0])) {
+        return;
+    }
+    while (at < len) {
+        bool item = is_item(lines[at].text);
+        size_t end = at + 1;
+        while (end < len &&
+               (item ? is_of_item(lines[at].text, lines[end].text) : !is_item(lines[end].text))) {
+            end++;
+        }
+        put_around(r, lines[at].text, item);
+        r->item_indent = text_lines_indent(lines[at].text);
+        put_block(r, lines + at, end - at, item);
+        at = end;
+    }
+    outline__break(r->outline);
+}
+
+enum shoal_err plain__put(struct slice source, struct outline *o)
+{
+    struct plain_reader r = { .outline = o, .source = source, .number = 1 };
+    buf_init(&r.paragraph, SIZE_MAX / 2);
+    buf_init(&r.block, o->text.max);
+    while (read_paragraph(&r) && r.paragraph.failed == SHOAL_OK && r.block.failed == SHOAL_OK) {
+        put_paragraph(&r, (const void *)r.paragraph.data, r.paragraph.len / sizeof(struct line));
+    }
+    end_groups(&r);
+    enum shoal_err rc = r.paragraph.failed != SHOAL_OK ? r.paragraph.failed : r.block.failed;
+    buf_release(&r.paragraph);
+    buf_release(&r.block);
+    return rc;
+}

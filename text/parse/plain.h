@@ -1,0 +1,12 @@
+/* Plain text to blocks. Private to the room. */
+#ifndef SHOAL_TEXT_PARSE_PLAIN_H
+#define SHOAL_TEXT_PARSE_PLAIN_H
+
+#include "base/err.h"
+#include "base/slice.h"
+#include "text/parse/outline.h"
+
+/* Puts what the source says into the outline. SHOAL_ENOMEM; SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err plain__put(struct slice source, struct outline *o);
+
+#endif
