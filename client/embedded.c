@@ -23,7 +23,7 @@
 #include "server/engine.h"
 #include "server/front/http/rest.h"
 #include "server/front/routes.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 #include "wire/transport.h"
 
 #include <pthread.h>
@@ -43,7 +43,7 @@ struct embedded {
     struct metrics *metrics;
     struct transport *transport;
     struct peers *peers;
-    struct generators *generators;
+    struct model_router *model_router;
     struct engine *engine;
     struct backups *backups;
     struct rest *rest;
@@ -306,8 +306,8 @@ done:
 static void embedded_close(struct backend *b)
 {
     struct embedded *e = (struct embedded *)b;
-    if (e->generators != NULL) {
-        generators_stop(e->generators);
+    if (e->model_router != NULL) {
+        model_router_stop(e->model_router);
     }
     if (e->backups != NULL) {
         backups_stop(e->backups);
@@ -322,7 +322,7 @@ static void embedded_close(struct backend *b)
     rest_free(e->rest);
     backups_free(e->backups);
     engine_close(e->engine);
-    generators_free(e->generators);
+    model_router_free(e->model_router);
     peers_free(e->peers);
     if (e->transport != NULL) {
         transport_free(e->transport);
@@ -354,7 +354,7 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = generators_new(e->peers, e->clock, &e->generators);
+    rc = model_router_new(e->peers, e->clock, &e->model_router);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -364,7 +364,7 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
         .url = "",
         .transport = e->transport,
         .peers = e->peers,
-        .generators = e->generators,
+        .model_router = e->model_router,
         .metrics = e->metrics,
         .clock = e->clock,
         .rand = rand_system(),
@@ -454,7 +454,7 @@ enum shoal_err backend_embedded_open(const char *dir, const struct clock *clock,
     const struct embedded_models_config config = { .dir = dir,
                                                    .transport = e->transport,
                                                    .engine = e->engine,
-                                                   .generators = e->generators,
+                                                   .model_router = e->model_router,
                                                    .clock = e->clock,
                                                    .routes = rest_front_routes(e->rest) };
     rc = embedded_models_new(&config, &e->models);

@@ -50,7 +50,7 @@ static enum shoal_err open_front(struct embedded_models *m, struct errbuf *why)
         return rc;
     }
     front_nng_serve(m->front, &(struct front_nng_parts){ .engine = m->config.engine,
-                                                         .generators = m->config.generators,
+                                                         .model_router = m->config.model_router,
                                                          .name = "",
                                                          .url = "",
                                                          .streams = m->streams,
@@ -72,7 +72,7 @@ static enum shoal_err start_generator(struct embedded_models *m, struct errbuf *
         url,     "--http",      "off",       "--name", GENERATOR_NAME,          "--advertise",
         "off",   "--log-level", "warn",      NULL,
     };
-    generators_expect(m->config.generators, GENERATOR_NAME);
+    model_router_expect(m->config.model_router, GENERATOR_NAME);
     return child_start("generator", program, argv, m->config.clock, &m->child, why);
 }
 
@@ -118,7 +118,7 @@ enum shoal_err embedded_models_new(const struct embedded_models_config *config,
     m->config = *config;
     (void)snprintf(m->dir, sizeof(m->dir), "%s", config->dir);
     mutex_init(&m->mutex);
-    generators_on_need(config->generators, start, m);
+    model_router_on_need(config->model_router, start, m);
     return SHOAL_OK;
 }
 

@@ -12,7 +12,7 @@
 #include "client/backend.h"
 #include "server/engine.h"
 #include "server/front/nng/front_nng.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 
 struct embedded_models;
 
@@ -21,7 +21,7 @@ struct embedded_models_config {
     /* All outlive it. */
     struct transport *transport;
     struct engine *engine;
-    struct generators *generators; /* is told to start it when it needs one */
+    struct model_router *model_router; /* is told to start it when it needs one */
     const struct front_routes *routes;
     const struct clock *clock;
 };

@@ -47,7 +47,7 @@
  *
  * This is the core: no thread, no socket, no clock. limiter_lease_asks() tells what to send;
  * whoever sends it finds the owner (lease_owner_of) and brings the answer back
- * (server/limits/courier.h).
+ * (server/limits/lease_client.h).
  *
  * Threads: any; an owner has one lock, holders are accounts of the local store. */
 #ifndef SHOAL_LIMIT_LEASE_H

@@ -14,7 +14,7 @@
  * While the ledger cannot be reached, a process goes on with what it has, and refuses the rest.
  *
  * This is the core: no thread, no socket, no clock. limiter_ledger_asks() tells what to ask;
- * server/limits/bookkeeper.h does it.
+ * server/limits/quota_client.h does it.
  *
  * Threads: any. */
 #ifndef SHOAL_LIMIT_LEDGER_H

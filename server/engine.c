@@ -215,7 +215,7 @@ static enum shoal_err open_gateway(struct engine *e, const struct engine_config 
         .peers = config->peers,
         .limiter = config->limiter,
         .helpers = e->helpers,
-        .generators = config->generators,
+        .model_router = config->model_router,
         .metrics = config->metrics,
         .clock = config->clock,
         .rand = config->rand,

@@ -36,8 +36,8 @@ struct engine_config {
     struct transport *transport;
     struct transport *breaker; /* over it, for the messages of raft; NULL: none is needed */
     struct peers *peers;
-    struct limiter *limiter;       /* NULL: no limits */
-    struct generators *generators; /* needed with ENGINE_GATEWAY */
+    struct limiter *limiter;           /* NULL: no limits */
+    struct model_router *model_router; /* needed with ENGINE_GATEWAY */
     struct metrics *metrics;
     const struct clock *clock;
     const struct rand_source *rand;

@@ -13,7 +13,6 @@
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_map.h"
-#include "server/catalog/catalog_mend.h"
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
@@ -21,6 +20,7 @@
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_tenants.h"
 #include "server/catalog/refusals.h"
+#include "server/catalog/replica_placement.h"
 #include "server/catalog/settings_member.h"
 
 #include <assert.h>
@@ -527,7 +527,7 @@ enum shoal_err catalog_command_apply(struct catalog_map *m, struct slice command
         return SHOAL_EINVAL;
     }
     catalog_replicas_sweep(m);
-    rc = catalog_mend(m);
+    rc = replica_placement_repair(m);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -1,6 +1,6 @@
 /* Plan, in the catalog: replicas that an operator moves, one after the other, and what nodes are
- * marked with. Since the steps stand in the map, they go on after a restart; catalog_mend.h takes
- * them one by one.
+ * marked with. Since the steps stand in the map, they go on after a restart; replica_placement.h
+ * takes them one by one.
  *
  * Threads: pure functions. */
 #ifndef SHOAL_SERVER_CATALOG_PLAN_H

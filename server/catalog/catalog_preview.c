@@ -1,8 +1,8 @@
 #include "server/catalog/catalog_preview.h"
 
 #include "server/catalog/catalog_command.h"
-#include "server/catalog/catalog_mend.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/replica_placement.h"
 
 /* Shards that may be on their way before the command, and have to arrive first. */
 #define ARRIVALS_MAX 10000u

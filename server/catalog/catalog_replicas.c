@@ -614,7 +614,7 @@ enum shoal_err catalog_replicas_remove_node(struct catalog_map *m, struct json_v
     return is_restored_on(m, id)
                ? err_set(why, SHOAL_ECONFLICT,
                          "a collection is being restored; repeat when that has ended")
-               : SHOAL_OK; /* the rest is mended (catalog_mend.h) */
+               : SHOAL_OK; /* the rest is mended (replica_placement.h) */
 }
 
 void catalog_replicas_sweep(struct catalog_map *m)

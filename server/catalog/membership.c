@@ -2,9 +2,9 @@
 
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_join.h"
-#include "server/catalog/catalog_mend.h"
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/replica_placement.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -393,9 +393,9 @@ struct limiter *gateway_limiter(struct gateway *g)
     return g->config.limiter;
 }
 
-struct generators *gateway_generators(struct gateway *g)
+struct model_router *gateway_model_router(struct gateway *g)
 {
-    return g->config.generators;
+    return g->config.model_router;
 }
 
 struct document_progress *gateway_document_progress(struct gateway *g)

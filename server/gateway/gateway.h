@@ -27,7 +27,7 @@
 #include <stdint.h>
 
 struct gateway;
-struct generators;
+struct model_router;
 
 /* Whose budget a request counts against that brings no key which was checked. */
 #define GATEWAY_TENANT_DEFAULT SLICE_LIT("default")
@@ -111,8 +111,9 @@ SHOAL_MUST_CHECK enum shoal_err gateway_collection_info(struct gateway *g, struc
 
 /* --- what the fronts need beside ------------------------------------------------------------- */
 
-struct limiter *gateway_limiter(struct gateway *g);       /* NULL: no limits configured */
-struct generators *gateway_generators(struct gateway *g); /* never NULL; may know no generator */
+struct limiter *gateway_limiter(struct gateway *g); /* NULL: no limits configured */
+struct model_router *gateway_model_router(
+    struct gateway *g); /* never NULL; may know no generator */
 struct metrics *gateway_metrics(struct gateway *g);
 const struct clock *gateway_clock(struct gateway *g);
 const struct rand_source *gateway_rand(struct gateway *g);

@@ -19,7 +19,7 @@ struct gateway_config {
     struct pool *helpers; /* as struct collection_config */
     struct peers *peers;
     struct limiter *limiter; /* NULL: no limits */
-    struct generators *generators;
+    struct model_router *model_router;
     struct metrics *metrics;
     const struct clock *clock;
     const struct rand_source *rand;

@@ -6,16 +6,17 @@
 #define SHOAL_SERVER_MODELS_METERED_H
 
 #include "query/query.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 
-/* As generators_embed, and SHOAL_ELIMITED. */
-SHOAL_MUST_CHECK enum shoal_err metered_embed(struct generators *g, const struct query_context *ctx,
-                                              struct slice model, const struct slice *texts,
-                                              size_t len, const float **vectors, uint32_t *dim,
+/* As model_router_embed, and SHOAL_ELIMITED. */
+SHOAL_MUST_CHECK enum shoal_err metered_embed(struct model_router *g,
+                                              const struct query_context *ctx, struct slice model,
+                                              const struct slice *texts, size_t len,
+                                              const float **vectors, uint32_t *dim,
                                               uint64_t *tokens, struct errbuf *why);
-/* As generators_generate, and SHOAL_ELIMITED. Pays for the prompt; what is generated was taken
+/* As model_router_generate, and SHOAL_ELIMITED. Pays for the prompt; what is generated was taken
  * before the request's work began (rest_reserve_tokens). */
-SHOAL_MUST_CHECK enum shoal_err metered_generate(struct generators *g,
+SHOAL_MUST_CHECK enum shoal_err metered_generate(struct model_router *g,
                                                  const struct query_context *ctx,
                                                  const struct generate_request *request,
                                                  const struct generate_listener *listener,

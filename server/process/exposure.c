@@ -20,7 +20,7 @@ static void tell_nng(const struct options *o, const char *nng)
         return;
     }
     /* The file of an ipc:// address is its owner's alone. */
-    if (has_key && !has_secret && o->roles != ROLE_GENERATOR && strncmp(nng, "ipc://", 6) != 0) {
+    if (has_key && !has_secret && o->roles != MODEL_WORKER && strncmp(nng, "ipc://", 6) != 0) {
         log_warn(exposure_is_local(nng)
                      ? "the API key does not guard the NNG port: every user of this machine can "
                        "read, change and delete all there without it; set --cluster-secret"
@@ -32,11 +32,11 @@ static void tell_nng(const struct options *o, const char *nng)
     if (exposure_is_local(nng)) {
         return;
     }
-    if (o->roles == ROLE_GENERATOR && !has_secret) {
+    if (o->roles == MODEL_WORKER && !has_secret) {
         log_warn("OPEN PORT: whoever reaches it can use the models; set --tls-ca or "
                  "--cluster-secret, or let only machines that you trust reach it",
                  LOG_STR("nng", nng));
-    } else if (o->roles != ROLE_GENERATOR && (!has_secret || o->api_key == NULL)) {
+    } else if (o->roles != MODEL_WORKER && (!has_secret || o->api_key == NULL)) {
         log_warn("OPEN PORT: whoever reaches it can read, change and delete all; set --tls-ca, or "
                  "--cluster-secret and --api-key, or let only machines that you trust reach it",
                  LOG_STR("nng", nng));

@@ -205,7 +205,7 @@ static int run_server(const struct program *program)
     if (rc != SHOAL_OK) {
         goto unopened;
     }
-    if (o->roles != ROLE_GENERATOR) { /* which has no data */
+    if (o->roles != MODEL_WORKER) { /* which has no data */
         rc = crash_mark_arm(o->data, &why);
         if (rc != SHOAL_OK) {
             goto unopened;
@@ -267,7 +267,7 @@ int main(int argc, char **argv)
         printf("shoald " SHOAL_VERSION "\n");
     } else {
         rc = set_up_log(&o, &why);
-        if (o.roles == ROLE_GENERATOR) {
+        if (o.roles == MODEL_WORKER) {
             shorten_spinning(argv);
         }
         const struct program program = { .options = &o, .argc = argc, .argv = argv };

@@ -335,7 +335,7 @@ static enum shoal_err parse_roles(const char *text, unsigned *out, struct errbuf
     } names[] = { { "gateway", ROLE_GATEWAY },
                   { "node", ROLE_NODE },
                   { "catalog", ROLE_CATALOG },
-                  { "generator", ROLE_GENERATOR } };
+                  { "generator", MODEL_WORKER } };
     *out = 0;
     for (const char *at = text; *at != '\0';) {
         size_t len = strcspn(at, ",");

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum role { ROLE_GATEWAY = 1, ROLE_NODE = 2, ROLE_CATALOG = 4, ROLE_GENERATOR = 8 };
+enum role { ROLE_GATEWAY = 1, ROLE_NODE = 2, ROLE_CATALOG = 4, MODEL_WORKER = 8 };
 
 struct options {
     struct config *config; /* owns the strings below */

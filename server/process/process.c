@@ -4,7 +4,7 @@
  *     front (listening)                     its address is what a node tells the catalog
  *     engine                                data, catalog, gateway
  *     finder                                models of other gateways
- *     courier                               limits that gateways keep together
+ *     lease_client                               limits that gateways keep together
  *     backups                               of its collections, elsewhere
  *     rest                                  the HTTP API, over any carrier
  *     front (serving), HTTP server          now requests come in
@@ -30,11 +30,11 @@
 #include "server/front/http/rest.h"
 #include "server/front/nng/front_nng.h"
 #include "server/front/routes.h"
-#include "server/limits/bookkeeper.h"
-#include "server/limits/courier.h"
-#include "server/models/model_finder.h"
+#include "server/limits/lease_client.h"
+#include "server/limits/quota_client.h"
+#include "server/models/model_discovery.h"
+#include "server/models/model_worker.h"
 #include "server/models/models.h"
-#include "server/models/role_generator.h"
 #include "server/process/child.h"
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
@@ -62,22 +62,22 @@ struct process {
     struct transport *transport;
     struct transport *breaker; /* over it: for calls to processes that may be silent */
     struct peers *peers;
-    struct generators *generators;
+    struct model_router *model_router;
     struct limiter *limiter;
     struct streams *streams;
     struct front_nng *front;
     struct engine *engine;
-    struct model_finder *finder;
-    struct courier *courier;
-    struct bookkeeper *bookkeeper;
+    struct model_discovery *finder;
+    struct lease_client *lease_client;
+    struct quota_client *quota_client;
     struct backups *backups;
     struct rest *rest;
     struct request_log *request_log;
     struct http_server *_Atomic http; /* asked for by its own threads before it is returned */
     struct child *child;
-    struct role_generator *role; /* instead of all from `peers` on */
+    struct model_worker *role; /* instead of all from `peers` on */
     struct models models;
-    char name[GENERATOR_NAME_MAX + 1];
+    char name[MODEL_ROUTER_NAME_MAX + 1];
     char roles[64];
     char gateway_url[ADDRESS_MAX]; /* of a generator: the first one of --join */
 };
@@ -115,7 +115,7 @@ static enum shoal_err open_common(struct process *p, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if ((o->roles & ROLE_GENERATOR) != 0) {
+    if ((o->roles & MODEL_WORKER) != 0) {
         rc = models_load(o->models, o->model, &p->models, why);
         if (rc != SHOAL_OK) {
             return rc;
@@ -141,7 +141,7 @@ static enum shoal_err open_generator(struct process *p, struct errbuf *why)
                          store_own_dir(store, NULL) == SHOAL_OK;
     snprintf(p->name, sizeof(p->name), "%s", o->name == NULL ? "generator" : o->name);
     snprintf(p->gateway_url, sizeof(p->gateway_url), "%.*s", (int)strcspn(o->join, ","), o->join);
-    const struct role_generator_config config = {
+    const struct model_worker_config config = {
         .transport = p->transport,
         .url = o->nng,
         .advertise = o->advertise,
@@ -154,7 +154,7 @@ static enum shoal_err open_generator(struct process *p, struct errbuf *why)
         .clock = p->clock,
         .rand = rand_system(),
     };
-    return role_generator_open(&config, &p->role, why);
+    return model_worker_open(&config, &p->role, why);
 }
 
 /* --- a process with data, a gateway or both -------------------------------------------------- */
@@ -179,7 +179,7 @@ static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = generators_new(p->peers, p->clock, &p->generators);
+    rc = model_router_new(p->peers, p->clock, &p->model_router);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -217,7 +217,7 @@ static enum shoal_err open_engine(struct process *p, struct errbuf *why)
         .breaker = p->breaker,
         .peers = p->peers,
         .limiter = p->limiter,
-        .generators = p->generators,
+        .model_router = p->model_router,
         .metrics = p->metrics,
         .clock = p->clock,
         .rand = rand_system(),
@@ -316,7 +316,7 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
         .gateway = engine_gateway(p->engine),
         .snapshots = engine_snapshots(p->engine),
         .backups = p->backups,
-        .usage = courier_usage(p->courier),
+        .usage = lease_client_usage(p->lease_client),
         .routes = rest_routes,
         .routes_len = rest_routes_len,
         .version = SHOAL_VERSION,
@@ -363,10 +363,10 @@ static enum shoal_err start_generator(struct process *p, const char *program, st
 {
     const struct options *o = p->options;
     char url[CHILD_URL_MAX];
-    char name[GENERATOR_NAME_MAX + 1];
+    char name[MODEL_ROUTER_NAME_MAX + 1];
     char threads[24];
     char idle[24];
-    if ((o->roles & ROLE_GENERATOR) == 0) {
+    if ((o->roles & MODEL_WORKER) == 0) {
         return SHOAL_OK;
     }
     if (p->models.len == 0) {
@@ -419,25 +419,26 @@ static enum shoal_err start_generator(struct process *p, const char *program, st
         argv[n++] = o->tls_ca;
     }
     argv[n] = NULL;
-    generators_expect(p->generators, name);
+    model_router_expect(p->model_router, name);
     return child_start("generator", CHILD_SELF, argv, p->clock, &p->child, why);
 }
 
 /* --- life ------------------------------------------------------------------------------------ */
 
-static enum shoal_err open_courier(struct process *p, struct errbuf *why)
+static enum shoal_err open_lease_client(struct process *p, struct errbuf *why)
 {
-    const struct courier_config config = { .limiter = p->limiter,
-                                           .directory = engine_directory(p->engine),
-                                           .peers = p->peers,
-                                           .redis = p->options->limits_store,
-                                           .clock = p->clock,
-                                           .rand = rand_system() };
-    const enum shoal_err rc = courier_new(&config, &p->courier, why);
+    const struct lease_client_config config = { .limiter = p->limiter,
+                                                .directory = engine_directory(p->engine),
+                                                .peers = p->peers,
+                                                .redis = p->options->limits_store,
+                                                .clock = p->clock,
+                                                .rand = rand_system() };
+    const enum shoal_err rc = lease_client_new(&config, &p->lease_client, why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_EINVAL ? err_prefix(why, rc, "--limits-store") : rc;
     }
-    return bookkeeper_new(p->limiter, engine_directory(p->engine), p->clock, &p->bookkeeper, why);
+    return quota_client_new(p->limiter, engine_directory(p->engine), p->clock, &p->quota_client,
+                            why);
 }
 
 static enum shoal_err open_server(struct process *p, const char *program, struct errbuf *why)
@@ -450,12 +451,12 @@ static enum shoal_err open_server(struct process *p, const char *program, struct
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = model_finder_new(p->generators, engine_directory(p->engine), p->peers, p->clock,
-                          &p->finder, why);
+    rc = model_discovery_new(p->model_router, engine_directory(p->engine), p->peers, p->clock,
+                             &p->finder, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = open_courier(p, why);
+    rc = open_lease_client(p, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -469,12 +470,12 @@ static enum shoal_err open_server(struct process *p, const char *program, struct
     }
     const struct front_nng_parts parts = {
         .engine = p->engine,
-        .generators = p->generators,
+        .model_router = p->model_router,
         .name = p->name,
         .url = url_of(p),
         .streams = p->streams,
         .routes = p->rest == NULL ? NULL : rest_front_routes(p->rest),
-        .courier = p->courier,
+        .lease_client = p->lease_client,
     };
     front_nng_serve(p->front, &parts);
     rc = open_http(p, why);
@@ -498,7 +499,7 @@ enum shoal_err process_open(const struct options *options, const char *program,
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = options->roles == ROLE_GENERATOR ? open_generator(p, why) : open_server(p, program, why);
+    rc = options->roles == MODEL_WORKER ? open_generator(p, why) : open_server(p, program, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -539,7 +540,7 @@ const char *process_http(const struct process *p)
 
 const char *process_nng(const struct process *p)
 {
-    return p->role != NULL ? role_generator_url(p->role) : front_nng_url(p->front);
+    return p->role != NULL ? model_worker_url(p->role) : front_nng_url(p->front);
 }
 
 const char *process_name(const struct process *p)
@@ -553,14 +554,14 @@ static void end_waits_and_requests(struct process *p)
     if (p->http != NULL) {
         http_server_drain(p->http);
     }
-    if (p->generators != NULL) {
-        generators_stop(p->generators);
+    if (p->model_router != NULL) {
+        model_router_stop(p->model_router);
     }
     if (p->backups != NULL) {
         backups_stop(p->backups);
     }
-    if (p->bookkeeper != NULL) {
-        bookkeeper_close_books(p->bookkeeper); /* while the catalog can be asked */
+    if (p->quota_client != NULL) {
+        quota_client_drain(p->quota_client); /* while the catalog can be asked */
     }
     if (p->engine != NULL) {
         engine_stop(p->engine);
@@ -597,15 +598,15 @@ void process_close(struct process *p)
     front_nng_close(p->front);
     rest_free(p->rest);
     request_log_free(p->request_log);
-    model_finder_free(p->finder);
-    bookkeeper_free(p->bookkeeper);
-    courier_free(p->courier);
+    model_discovery_free(p->finder);
+    quota_client_free(p->quota_client);
+    lease_client_free(p->lease_client);
     backups_free(p->backups);
-    role_generator_close(p->role);
+    model_worker_close(p->role);
     engine_close(p->engine);
     streams_free(p->streams);
     limiter_free(p->limiter);
-    generators_free(p->generators);
+    model_router_free(p->model_router);
     peers_free(p->peers);
     transport_free(p->breaker);
     transport_free(p->transport);

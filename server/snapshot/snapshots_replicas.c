@@ -1,9 +1,9 @@
 /* A restored shard begins with one replica. The catalog would add the others one at a time in the
- * whole cluster (catalog_mend.h), so a restore orders them all at once, as a change of the
+ * whole cluster (replica_placement.h), so a restore orders them all at once, as a change of the
  * replication factor does, and waits for them. */
 #include "base/log.h"
-#include "server/catalog/catalog_mend.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/replica_placement.h"
 #include "server/snapshot/snapshots_private.h"
 
 /* An order is refused when another change of the collection came first. */

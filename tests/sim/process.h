@@ -7,10 +7,10 @@
 
 #include "tests/sim/machine.h"
 
-#include "server/catalog/catalog_mend.h"
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_watch.h"
+#include "server/catalog/replica_placement.h"
 #include "server/directory/seat_rule.h"
 #include "server/node/replica_rule.h"
 

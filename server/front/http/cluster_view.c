@@ -1,6 +1,6 @@
 #include "server/front/http/cluster_view.h"
 
-#include "server/catalog/catalog_mend.h"
+#include "server/catalog/replica_placement.h"
 
 /* Of a list that people read. */
 #define SHORT_MAX_TOLD 1000

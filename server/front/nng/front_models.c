@@ -7,7 +7,7 @@
 
 #define PIECE_MAX (1u << 20)
 
-enum shoal_err front_models_embed(struct generators *own, const struct frame *f,
+enum shoal_err front_models_embed(struct model_router *own, const struct frame *f,
                                   uint64_t deadline_ns, struct arena *arena, struct buf *reply,
                                   struct errbuf *why)
 {
@@ -18,9 +18,9 @@ enum shoal_err front_models_embed(struct generators *own, const struct frame *f,
         return rc;
     }
     out.texts_len = msg.texts_len;
-    const struct generator_wait wait = { deadline_ns, msg.flow };
-    rc = generators_embed(own, msg.model, msg.texts, msg.texts_len, wait, arena, &out.vectors,
-                          &out.dim, &out.tokens, why);
+    const struct model_wait wait = { deadline_ns, msg.flow };
+    rc = model_router_embed(own, msg.model, msg.texts, msg.texts_len, wait, arena, &out.vectors,
+                            &out.dim, &out.tokens, why);
     return rc == SHOAL_OK ? wire_reply_embed_reply(reply, f->kind, f->trace_id, &out) : rc;
 }
 
@@ -28,7 +28,7 @@ enum shoal_err front_models_embed(struct generators *own, const struct frame *f,
 
 struct passing {
     struct pool_job job;
-    struct generators *own;
+    struct model_router *own;
     struct stream *stream;
     uint64_t deadline_ns;
     size_t len;
@@ -96,7 +96,7 @@ static void run(void *arg)
         if (json_get(json_root(doc), "model", &model)) {
             (void)json_string(model, &request.model);
         }
-        rc = generators_generate(p->own, &request, &listener, &stats, &why);
+        rc = model_router_generate(p->own, &request, &listener, &stats, &why);
     }
     tell_end(p, &stats, rc, &why);
     stream_finish(p->stream);
@@ -104,8 +104,8 @@ static void run(void *arg)
     mem_free(p);
 }
 
-enum shoal_err front_models_generate(struct generators *own, struct slice json,
-                                     struct generator_wait wait, struct streams *streams,
+enum shoal_err front_models_generate(struct model_router *own, struct slice json,
+                                     struct model_wait wait, struct streams *streams,
                                      struct pool *pool, uint64_t *id, struct errbuf *why)
 {
     struct passing *p = mem_alloc(sizeof(*p) + json.len);

@@ -99,7 +99,7 @@ static enum shoal_err register_generator(struct front_nng *front, struct slice j
     struct json_doc *doc = NULL;
     enum shoal_err rc = json_parse(json, &doc, why);
     if (rc == SHOAL_OK) {
-        rc = generators_register(front->parts.generators, json_root(doc), why);
+        rc = model_router_register(front->parts.model_router, json_root(doc), why);
     }
     json_free(doc);
     return rc;
@@ -109,15 +109,15 @@ static enum shoal_err run_model_call(struct front_nng *front, const struct frame
                                      const struct wire_call *call, struct buf *json,
                                      struct errbuf *why)
 {
-    struct generators *own = generators_own(front->parts.generators);
+    struct model_router *own = model_router_local(front->parts.model_router);
     if (slice_is(call->op, "generator.list")) {
         struct json_writer w;
         json_writer_init(&w, json);
-        generators_print(own, front->parts.name, front->parts.url, &w);
+        model_router_print(own, front->parts.name, front->parts.url, &w);
         return json->failed;
     }
-    const struct generator_wait wait = { deadline_of(front, f), call->flow };
-    return generators_pass_on(own, call->op, call->json, wait, json, why);
+    const struct model_wait wait = { deadline_of(front, f), call->flow };
+    return model_router_forward(own, call->op, call->json, wait, json, why);
 }
 
 /* A route, with the session that the call came with. */
@@ -156,16 +156,16 @@ static enum shoal_err run_call(struct front_nng *front, const struct frame *f,
     struct buf json;
     enum shoal_err rc;
     buf_init(&json, WIRE_MESSAGE_MAX / 2);
-    if (slice_is(call->op, "generator.register") && front->parts.generators != NULL) {
+    if (slice_is(call->op, "generator.register") && front->parts.model_router != NULL) {
         rc = register_generator(front, call->json, why);
         (void)buf_append_str(&json, "{}");
-    } else if (front->parts.generators != NULL &&
-               (slice_is(call->op, "generator.list") || generators_takes_call(call->op))) {
+    } else if (front->parts.model_router != NULL &&
+               (slice_is(call->op, "generator.list") || model_router_can_forward(call->op))) {
         rc = run_model_call(front, f, call, &json, why);
-    } else if (slice_is(call->op, "limits.lease") && front->parts.courier != NULL) {
-        rc = courier_answer(front->parts.courier, call->json, &json, why);
-    } else if (slice_is(call->op, USAGE_CALL) && front->parts.courier != NULL) {
-        rc = usage_answer(courier_usage(front->parts.courier), call->json, &json, why);
+    } else if (slice_is(call->op, "limits.lease") && front->parts.lease_client != NULL) {
+        rc = lease_client_answer(front->parts.lease_client, call->json, &json, why);
+    } else if (slice_is(call->op, USAGE_CALL) && front->parts.lease_client != NULL) {
+        rc = usage_answer(lease_client_usage(front->parts.lease_client), call->json, &json, why);
     } else if (front->parts.routes == NULL) {
         rc = err_set(why, SHOAL_EUNSUPPORTED, "this process has no gateway role");
     } else {
@@ -246,9 +246,9 @@ static enum shoal_err open_stream(struct front_nng *front, const struct frame *f
         return err_set(why, SHOAL_EUNSUPPORTED, "this process has no gateway role");
     }
     uint64_t id = 0;
-    if (slice_is(call.op, "generate") && front->parts.generators != NULL) {
-        const struct generator_wait wait = { deadline_of(front, f), call.flow };
-        rc = front_models_generate(generators_own(front->parts.generators), call.json, wait,
+    if (slice_is(call.op, "generate") && front->parts.model_router != NULL) {
+        const struct model_wait wait = { deadline_of(front, f), call.flow };
+        rc = front_models_generate(model_router_local(front->parts.model_router), call.json, wait,
                                    front->parts.streams, front->models, &id, why);
         return rc == SHOAL_OK ? wire_reply_stream_id(reply, f->kind, f->trace_id, &id) : rc;
     }
@@ -289,10 +289,11 @@ static void do_embed(struct front_nng *front, struct transport_exchange *x, cons
     struct errbuf why = { 0 };
     arena_init(&arena, CALL_ARENA_MAX);
     buf_init(&reply, WIRE_MESSAGE_MAX);
-    const enum shoal_err rc = front->parts.generators == NULL
+    const enum shoal_err rc = front->parts.model_router == NULL
                                   ? err_set(&why, SHOAL_EUNSUPPORTED, "no models here")
-                                  : front_models_embed(generators_own(front->parts.generators), f,
-                                                       deadline_of(front, f), &arena, &reply, &why);
+                                  : front_models_embed(
+                                        model_router_local(front->parts.model_router), f,
+                                        deadline_of(front, f), &arena, &reply, &why);
     answer(x, f, rc, &reply, &why);
     buf_release(&reply);
     arena_release(&arena);
@@ -404,7 +405,7 @@ static struct pool *pool_for_call(const struct front_nng *front, const struct fr
     for (size_t i = 0; i < sizeof(quick) / sizeof(quick[0]); i++) {
         pool = !is_call || begins(call.op, quick[i]) ? front->pool : pool;
     }
-    pool = is_call && generators_takes_call(call.op) ? front->models : pool;
+    pool = is_call && model_router_can_forward(call.op) ? front->models : pool;
     for (size_t i = 0; i < sizeof(waiting) / sizeof(waiting[0]); i++) {
         pool = is_call && begins(call.op, waiting[i]) ? front->catalog : pool;
     }

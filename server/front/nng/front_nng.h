@@ -12,7 +12,7 @@
  *     SHARD_*, "shard.*"        the node
  *     "catalog.*"               the directory
  *     "generator.*"             the generators' list
- *     "limits.*"                the courier
+ *     "limits.*"                the lease client
  *     EMBED, "read", "rank",    the generators of this gateway, for another one (front_models.h)
  *     "generate"
  *     UPSERT, SEARCH            collections, through the gateway
@@ -26,8 +26,8 @@
 #include "base/err.h"
 #include "server/auth/caller.h"
 #include "server/engine.h"
-#include "server/limits/courier.h"
-#include "server/models/generators.h"
+#include "server/limits/lease_client.h"
+#include "server/models/model_router.h"
 #include "wire/session.h"
 #include "wire/streams.h"
 #include "wire/transport.h"
@@ -45,13 +45,13 @@ struct front_nng_config {
 /* Whom frames are for. All outlive the front. */
 struct front_nng_parts {
     struct engine *engine;
-    struct generators *generators; /* NULL: generators cannot register here */
-    const char *name;              /* of this process, and where others reach it; with generators */
+    struct model_router *model_router; /* NULL: generators cannot register here */
+    const char *name; /* of this process, and where others reach it; with generators */
     const char *url;
     struct streams *streams;
     /* Serves "METHOD /path" calls, streams included; NULL: not offered. */
     const struct front_routes *routes;
-    struct courier *courier; /* NULL: this process owns no limits */
+    struct lease_client *lease_client; /* NULL: this process owns no limits */
 };
 
 struct front_request {

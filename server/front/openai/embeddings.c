@@ -169,7 +169,7 @@ static enum shoal_err put_vector(struct rest_call *call, const struct embeddings
 
 /* Embeds and prints batch by batch, so that the vectors of all need not be kept. */
 static enum shoal_err put_vectors(struct rest_call *call, const struct embeddings_request *request,
-                                  const struct generator_model *model, uint64_t *tokens)
+                                  const struct served_model *model, uint64_t *tokens)
 {
     for (size_t at = 0; at < request->inputs_len; at += INPUTS_BATCH) {
         size_t left = request->inputs_len - at;
@@ -177,7 +177,7 @@ static enum shoal_err put_vectors(struct rest_call *call, const struct embedding
         const float *vectors = NULL;
         uint32_t dim = 0;
         uint64_t used = 0;
-        enum shoal_err rc = metered_embed(gateway_generators(call->gateway), &call->ctx,
+        enum shoal_err rc = metered_embed(gateway_model_router(call->gateway), &call->ctx,
                                           slice_from_str(model->name), request->inputs + at, len,
                                           &vectors, &dim, &used, &call->why);
         if (rc != SHOAL_OK) {
@@ -198,7 +198,7 @@ enum shoal_err rest_embeddings(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
     struct embeddings_request request;
-    struct generator_model model;
+    struct served_model model;
     uint64_t tokens = 0;
     enum shoal_err rc = parse(call, &request);
     if (rc != SHOAL_OK) {

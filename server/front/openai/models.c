@@ -21,12 +21,12 @@ static const char *can_do(enum model_kind kind)
 
 /* Why there is no model of that kind and name, while `other` is one of that kind. */
 static enum shoal_err refuse_model(struct rest_call *call, enum model_kind kind, struct slice name,
-                                   const struct generator_model *other)
+                                   const struct served_model *other)
 {
-    struct generator_model found;
+    struct served_model found;
     const int len = (int)(name.len < 200 ? name.len : 200);
     for (size_t i = 0; i < KINDS_LEN; i++) {
-        if (generators_model(gateway_generators(call->gateway), kinds[i], name, &found, NULL) ==
+        if (model_router_find(gateway_model_router(call->gateway), kinds[i], name, &found, NULL) ==
             SHOAL_OK) {
             return err_set(&call->why, SHOAL_ENOTFOUND,
                            "The model `%.*s` %s and does nothing else; `%s` %s", len, name.data,
@@ -39,17 +39,17 @@ static enum shoal_err refuse_model(struct rest_call *call, enum model_kind kind,
 }
 
 enum shoal_err openai_find_model(struct rest_call *call, enum model_kind kind, struct slice name,
-                                 struct generator_model *out)
+                                 struct served_model *out)
 {
-    struct generators *g = gateway_generators(call->gateway);
+    struct model_router *g = gateway_model_router(call->gateway);
     const struct slice any = { NULL, 0 };
-    struct generator_model other;
+    struct served_model other;
     if (slice_is(name, "default")) {
         name = any;
     }
-    const enum shoal_err rc = generators_model(g, kind, name, out, &call->why);
+    const enum shoal_err rc = model_router_find(g, kind, name, out, &call->why);
     if (rc == SHOAL_EUNAVAILABLE && name.len > 0 &&
-        generators_model(g, kind, any, &other, NULL) == SHOAL_OK) {
+        model_router_find(g, kind, any, &other, NULL) == SHOAL_OK) {
         return refuse_model(call, kind, name, &other);
     }
     return rc;
@@ -108,9 +108,9 @@ static void put_collections(struct rest_call *call)
 
 enum shoal_err rest_get_models(struct rest_call *call)
 {
-    struct generator_model models[MODELS_MAX_TOLD];
+    struct served_model models[MODELS_MAX_TOLD];
     struct json_writer *w = &call->w;
-    const size_t len = generators_models(gateway_generators(call->gateway), models,
+    const size_t len = model_router_list(gateway_model_router(call->gateway), models,
                                          MODELS_MAX_TOLD);
     json_begin_object(w);
     json_member_str(w, "object", "list");
@@ -131,9 +131,9 @@ enum shoal_err rest_get_models(struct rest_call *call)
 
 enum shoal_err rest_get_model(struct rest_call *call)
 {
-    struct generator_model models[MODELS_MAX_TOLD];
+    struct served_model models[MODELS_MAX_TOLD];
     struct slice name = rest_param(call, 0);
-    const size_t len = generators_models(gateway_generators(call->gateway), models,
+    const size_t len = model_router_list(gateway_model_router(call->gateway), models,
                                          MODELS_MAX_TOLD);
     for (size_t i = 0; i < len; i++) {
         if (slice_is(name, models[i].name)) {

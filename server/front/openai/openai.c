@@ -55,7 +55,7 @@ static enum shoal_err generate(struct chat_answer *a, struct generate_stats *sta
                                               .json = buf_slice(&json),
                                               .deadline_ns = call->ctx.deadline_ns };
     const struct generate_listener l = { .piece = on_piece, .is_gone = is_gone, .arg = a };
-    rc = metered_generate(gateway_generators(call->gateway), &call->ctx, &request, &l, stats,
+    rc = metered_generate(gateway_model_router(call->gateway), &call->ctx, &request, &l, stats,
                           &call->why);
 done:
     buf_release(&json);
@@ -63,7 +63,7 @@ done:
 }
 
 static enum shoal_err answer_by_model(struct rest_call *call, struct chat_request *request,
-                                      const struct generator_model *model)
+                                      const struct served_model *model)
 {
     struct chat_answer a;
     struct generate_stats stats = { 0 };
@@ -86,7 +86,7 @@ enum shoal_err rest_chat(struct rest_call *call)
 {
     struct json_value body;
     struct chat_request request;
-    struct generator_model model;
+    struct served_model model;
     enum shoal_err rc = rest_body(call, &body);
     if (rc != SHOAL_OK) {
         return rc;

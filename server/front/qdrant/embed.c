@@ -20,7 +20,7 @@ static bool is_bm25(struct slice model)
 /* An embedder that is not there now and one that never was look the same from here; the first heals
  * when a generator registers, and the text says how. */
 static enum shoal_err find_model(struct rest_call *call, const struct rest_document *d,
-                                 struct generator_model *out)
+                                 struct served_model *out)
 {
     const int quoted = (int)(d->model.len < QUOTE_MAX ? d->model.len : QUOTE_MAX);
     const uint32_t dim = call->collection->schema.spaces[d->space].dim;
@@ -31,8 +31,8 @@ static enum shoal_err find_model(struct rest_call *call, const struct rest_docum
                        "vector \"%s\" is dense",
                        call->collection->schema.spaces[d->space].name);
     }
-    enum shoal_err rc = generators_model(gateway_generators(call->gateway), MODEL_EMBEDDER,
-                                         d->model, out, &why);
+    enum shoal_err rc = model_router_find(gateway_model_router(call->gateway), MODEL_EMBEDDER,
+                                          d->model, out, &why);
     if (rc == SHOAL_EUNAVAILABLE || d->model.len == 0) {
         return err_set(&call->why, SHOAL_EINVAL,
                        "no embedder \"%.*s\" is served here (GET /v1/models lists those that are): "
@@ -71,7 +71,7 @@ static enum shoal_err embed_batch(struct rest_call *call, const struct rest_docu
 {
     const struct rest_document *batch[BATCH];
     struct slice texts[BATCH];
-    struct generator_model model = { 0 };
+    struct served_model model = { 0 };
     const float *vectors = NULL;
     uint32_t dim = 0;
     uint64_t tokens = 0;
@@ -82,7 +82,7 @@ static enum shoal_err embed_batch(struct rest_call *call, const struct rest_docu
             return rc;
         }
     }
-    enum shoal_err rc = metered_embed(gateway_generators(call->gateway), &call->ctx, first->model,
+    enum shoal_err rc = metered_embed(gateway_model_router(call->gateway), &call->ctx, first->model,
                                       texts, len, &vectors, &dim, &tokens, &call->why);
     if (rc != SHOAL_OK) {
         return rc;

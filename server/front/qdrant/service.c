@@ -4,7 +4,7 @@
 #include "server/front/http/run.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/status.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 
 /* The version of the API that clients of it ask for, and hold against their own: they warn of one
  * that is more than a minor version away. */
@@ -91,10 +91,10 @@ static void put_nodes(struct json_writer *w, const struct cluster_view *v)
     json_end_array(w);
 }
 
-static void put_models(struct json_writer *w, struct generators *g)
+static void put_models(struct json_writer *w, struct model_router *g)
 {
-    struct generator_model models[MODELS_MAX_TOLD];
-    size_t len = generators_models(g, models, MODELS_MAX_TOLD);
+    struct served_model models[MODELS_MAX_TOLD];
+    size_t len = model_router_list(g, models, MODELS_MAX_TOLD);
     json_key(w, "models");
     json_begin_array(w);
     for (size_t i = 0; i < len; i++) {
@@ -152,7 +152,7 @@ enum shoal_err rest_get_status(struct rest_call *call)
     json_member_str(w, "roles", call->config->roles);
     json_member_bool(w, "ready", is_ready(call));
     put_nodes(w, &view);
-    put_models(w, gateway_generators(call->gateway));
+    put_models(w, gateway_model_router(call->gateway));
     json_key(w, "collections");
     json_begin_array(w);
     for (size_t i = 0; i < m->collections_len; i++) {

@@ -6,13 +6,13 @@
 #include "server/front/qdrant/take.h"
 #include "server/front/v1/documents_handlers.h"
 #include "server/front/v1/part.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 
 /* --- create ----------------------------------------------------------------------------------- */
 
 /* The request's body with "vectors" put in, and the name of the embedder: the collection keeps it
  * when another becomes the default. */
-static enum shoal_err print_settings(struct json_value body, const struct generator_model *embedder,
+static enum shoal_err print_settings(struct json_value body, const struct served_model *embedder,
                                      struct buf *out, struct errbuf *why)
 {
     struct json_writer w;
@@ -44,7 +44,7 @@ static enum shoal_err print_settings(struct json_value body, const struct genera
 static enum shoal_err read_settings(struct rest_call *call, struct json_value body,
                                     struct collection_settings *out)
 {
-    struct generator_model model;
+    struct served_model model;
     struct json_value named;
     struct slice embedder = { NULL, 0 }; /* the default */
     struct buf text;
@@ -55,8 +55,8 @@ static enum shoal_err read_settings(struct rest_call *call, struct json_value bo
     if (json_given(body, "embedder", &named) && !json_string(named, &embedder)) {
         return err_set(&call->why, SHOAL_EINVAL, "embedder: must be the name of a model");
     }
-    enum shoal_err rc = generators_model(gateway_generators(call->gateway), MODEL_EMBEDDER,
-                                         embedder, &model, &call->why);
+    enum shoal_err rc = model_router_find(gateway_model_router(call->gateway), MODEL_EMBEDDER,
+                                          embedder, &model, &call->why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -5,7 +5,7 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_RUN_H
 #define SHOAL_SERVER_RAG_ANSWER_ANSWER_RUN_H
 
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 #include "server/rag/answer/answer_points.h"
 #include "server/rag/answer/ask.h"
 #include "server/rag/answer/ask_reply.h"

@@ -170,7 +170,7 @@ static enum shoal_err choose_sentences(const struct answer_search *s, struct pas
     for (size_t i = 0; i < len; i++) {
         plain[i] = sentences[i].sentence;
     }
-    rc = metered_embed(gateway_generators(s->gateway), s->ctx,
+    rc = metered_embed(gateway_model_router(s->gateway), s->ctx,
                        slice_from_str(s->collection->embedder), plain, len, &vectors, &dim, &tokens,
                        why);
     if (rc != SHOAL_OK) {

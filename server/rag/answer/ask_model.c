@@ -129,7 +129,7 @@ static bool is_gone(void *arg)
     return a->events.stopped;
 }
 
-static enum shoal_err build_prompt(struct answer_run *a, const struct generator_model *model,
+static enum shoal_err build_prompt(struct answer_run *a, const struct served_model *model,
                                    struct errbuf *why)
 {
     const size_t len = a->passages->len;
@@ -194,7 +194,7 @@ static void print_request(const struct answer_run *a, struct buf *out)
 }
 
 /* Has the model answer from the passages, and says of it what holds. */
-static enum shoal_err say_what_model_says(struct answer_run *a, const struct generator_model *model,
+static enum shoal_err say_what_model_says(struct answer_run *a, const struct served_model *model,
                                           struct errbuf *why)
 {
     struct buf json;
@@ -214,7 +214,7 @@ static enum shoal_err say_what_model_says(struct answer_run *a, const struct gen
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = metered_generate(gateway_generators(a->gateway), a->ctx, &request, &listener, &a->stats,
+    rc = metered_generate(gateway_model_router(a->gateway), a->ctx, &request, &listener, &a->stats,
                           why);
 done:
     buf_release(&json);
@@ -227,9 +227,9 @@ done:
 enum shoal_err answer__try_model(struct answer_run *a, struct errbuf *why)
 {
     const struct slice any = { NULL, 0 };
-    struct generator_model model;
-    const enum shoal_err rc = generators_model(gateway_generators(a->gateway), MODEL_GENERATOR, any,
-                                               &model, why);
+    struct served_model model;
+    const enum shoal_err rc = model_router_find(gateway_model_router(a->gateway), MODEL_GENERATOR,
+                                                any, &model, why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_EUNAVAILABLE ? SHOAL_OK : rc; /* the passages speak for themselves */
     }

@@ -6,7 +6,7 @@
 #define SHOAL_SERVER_RAG_ANSWER_ASK_REPLY_H
 
 #include "base/err.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 #include "server/rag/answer/ask.h"
 #include "server/rag/answer/evidence.h"
 #include "server/rag/retrieve/passages.h"

@@ -1,7 +1,7 @@
 #include "server/rag/answer/evidence.h"
 
 #include "base/buf.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 #include "server/rag/answer/focus.h"
 #include "server/rag/answer/quote.h"
 #include "server/rag/retrieve/english.h"
@@ -110,8 +110,8 @@ static enum shoal_err read_passage(struct gateway *g, const struct query_context
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct generator_wait wait = { ctx->deadline_ns, ctx->flow };
-    rc = generators_read(gateway_generators(g), question, text, wait, &words, &out->score, why);
+    const struct model_wait wait = { ctx->deadline_ns, ctx->flow };
+    rc = model_router_read(gateway_model_router(g), question, text, wait, &words, &out->score, why);
     if (rc != SHOAL_OK && rc != SHOAL_EUNAVAILABLE) {
         return rc;
     }

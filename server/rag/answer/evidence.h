@@ -25,7 +25,7 @@ struct evidence {
 };
 
 /* Moves the passage with the evidence to the front of the list and sets its quote. Without passages
- * *out is zeroed. Errors as generators_read's, but a model that is not there is none. */
+ * *out is zeroed. Errors as model_router_read's, but a model that is not there is none. */
 SHOAL_MUST_CHECK enum shoal_err evidence_find(struct gateway *g, const struct query_context *ctx,
                                               struct slice question, struct passages *found,
                                               struct evidence *out, struct errbuf *why);

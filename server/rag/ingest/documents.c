@@ -6,7 +6,7 @@
 #include "query/own.h"
 #include "server/gateway/document_progress.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 #include "server/rag/ingest/documents_embed.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_parse.h"

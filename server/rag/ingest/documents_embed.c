@@ -115,7 +115,7 @@ static enum shoal_err embed_some(struct documents_batch *b, const struct embeddi
     const float *vectors = NULL;
     uint32_t dim = 0;
     uint64_t tokens = 0;
-    enum shoal_err rc = metered_embed(gateway_generators(b->gateway), b->ctx, b->embedder,
+    enum shoal_err rc = metered_embed(gateway_model_router(b->gateway), b->ctx, b->embedder,
                                       w->texts + first, len, &vectors, &dim, &tokens, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -161,13 +161,13 @@ static enum shoal_err embed_new(struct documents_batch *b, struct errbuf *why)
 
 enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
 {
-    struct generator_model model;
+    struct served_model model;
     const struct slice embedder = slice_from_str(b->collection->embedder);
     if (b->in.chunks_len == 0) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = generators_model(gateway_generators(b->gateway), MODEL_EMBEDDER, embedder,
-                                         &model, why);
+    enum shoal_err rc = model_router_find(gateway_model_router(b->gateway), MODEL_EMBEDDER,
+                                          embedder, &model, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

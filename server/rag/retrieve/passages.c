@@ -80,7 +80,7 @@ static enum shoal_err embed(struct gateway *g, const struct collection *c,
 {
     uint32_t dim = 0;
     uint64_t tokens = 0;
-    enum shoal_err rc = metered_embed(gateway_generators(g), ctx, slice_from_str(c->embedder),
+    enum shoal_err rc = metered_embed(gateway_model_router(g), ctx, slice_from_str(c->embedder),
                                       &text, 1, vector, &dim, &tokens, why);
     if (rc != SHOAL_OK) {
         return rc;

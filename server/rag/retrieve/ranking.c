@@ -1,6 +1,6 @@
 #include "server/rag/retrieve/ranking.h"
 
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 #include "server/rag/retrieve/english.h"
 #include "text/code.h"
 #include "text/overlap.h"
@@ -231,9 +231,9 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
         }
     }
     const uint32_t within_ms = r->rerank == PASSAGES_RERANK ? half_left_ms(r->ctx) : READ_MS;
-    const struct generator_wait wait = { r->ctx->deadline_ns, r->ctx->flow };
-    rc = generators_rank(gateway_generators(r->gateway), r->question, texts, len, within_ms, wait,
-                         scores, why);
+    const struct model_wait wait = { r->ctx->deadline_ns, r->ctx->flow };
+    rc = model_router_rank(gateway_model_router(r->gateway), r->question, texts, len, within_ms,
+                           wait, scores, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -341,9 +341,9 @@ enum shoal_err ranking_read(struct gateway *g, const struct query_context *ctx,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct generator_wait wait = { ctx->deadline_ns, ctx->flow };
-    rc = generators_rank(gateway_generators(g), question, windows, len, half_left_ms(ctx), wait,
-                         likely, why);
+    const struct model_wait wait = { ctx->deadline_ns, ctx->flow };
+    rc = model_router_rank(gateway_model_router(g), question, windows, len, half_left_ms(ctx), wait,
+                           likely, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

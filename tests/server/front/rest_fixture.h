@@ -10,7 +10,7 @@
 #include "server/front/http/rest.h"
 #include "server/front/routes.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 #include "tests/support/http_client.h"
 #include "wire/message.h"
 
@@ -44,7 +44,7 @@ struct rest_fixture {
     struct transport *transport;
     struct transport_listener *listener;
     struct peers *peers;
-    struct generators *generators;
+    struct model_router *model_router;
     struct directory *directory;
     struct metrics *metrics;
     struct limiter *limiter;
@@ -219,7 +219,7 @@ static inline void register_script(struct rest_fixture *f)
     struct json_doc *doc = NULL;
     struct errbuf why = { 0 };
     must(json_parse(slice_from_str(text), &doc, &why), &why);
-    must(generators_register(f->generators, json_root(doc), &why), &why);
+    must(model_router_register(f->model_router, json_root(doc), &why), &why);
     json_free(doc);
 }
 
@@ -244,7 +244,7 @@ static inline void start_rest(struct rest_fixture *f, const char *limits)
         .directory = f->directory,
         .peers = f->peers,
         .limiter = f->limiter,
-        .generators = f->generators,
+        .model_router = f->model_router,
         .metrics = f->metrics,
         .clock = clock_real(),
         .rand = rand_system(),
@@ -287,7 +287,7 @@ static inline int rest_setup_with_keys(void **state, const char *limits, struct 
     must(transport_listen(f->transport, ANY_PORT, script_answer, &f->script, &f->listener, &why),
          &why);
     must(peers_new(f->transport, &f->peers), &why);
-    must(generators_new(f->peers, clock_real(), &f->generators), &why);
+    must(model_router_new(f->peers, clock_real(), &f->model_router), &why);
     register_script(f);
     start_rest(f, limits);
     *state = f;
@@ -308,7 +308,7 @@ static inline int rest_teardown(void **state)
     gateway_free(f->gateway);
     directory_close(f->directory);
     limiter_free(f->limiter);
-    generators_free(f->generators);
+    model_router_free(f->model_router);
     peers_free(f->peers);
     transport_listener_free(f->listener);
     transport_free(f->transport);

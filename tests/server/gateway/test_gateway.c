@@ -14,7 +14,7 @@
 #include "server/collection/strict_mode.h"
 #include "server/engine.h"
 #include "server/front/qdrant/settings.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 #include "tests/support/dir.h"
 
 #include <inttypes.h>
@@ -27,7 +27,7 @@ struct fixture {
     struct metrics *metrics;
     struct transport *transport;
     struct peers *peers;
-    struct generators *generators;
+    struct model_router *model_router;
     struct engine *engine;
     size_t live;
 };
@@ -53,7 +53,7 @@ static void open_engine(struct fixture *f)
         .url = "",
         .transport = f->transport,
         .peers = f->peers,
-        .generators = f->generators,
+        .model_router = f->model_router,
         .metrics = f->metrics,
         .clock = clock_real(),
         .rand = rand_system(),
@@ -71,7 +71,7 @@ static int setup(void **state)
     must(metrics_new(&f->metrics), &why);
     must(transport_nng_new(0, clock_real(), &f->transport, &why), &why);
     must(peers_new(f->transport, &f->peers), &why);
-    must(generators_new(f->peers, clock_real(), &f->generators), &why);
+    must(model_router_new(f->peers, clock_real(), &f->model_router), &why);
     open_engine(f);
     *state = f;
     return 0;
@@ -81,7 +81,7 @@ static int teardown(void **state)
 {
     struct fixture *f = *state;
     engine_close(f->engine);
-    generators_free(f->generators);
+    model_router_free(f->model_router);
     peers_free(f->peers);
     transport_free(f->transport);
     metrics_free(f->metrics);

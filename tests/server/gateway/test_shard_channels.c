@@ -14,7 +14,7 @@
 #include "query/query.h"
 #include "server/engine.h"
 #include "server/front/qdrant/settings.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 #include "tests/support/dir.h"
 #include "tests/support/filter.h"
 #include "wire/frame.h"
@@ -31,7 +31,7 @@ struct fixture {
     struct metrics *metrics;
     struct transport *transport;
     struct peers *peers;
-    struct generators *generators;
+    struct model_router *model_router;
     struct engine *engine;
     struct transport_listener *listener;
     struct transport_peer *peer;
@@ -89,14 +89,14 @@ static int setup(void **state)
     must(metrics_new(&f->metrics), &why);
     must(transport_nng_new(1, clock_real(), &f->transport, &why), &why);
     must(peers_new(f->transport, &f->peers), &why);
-    must(generators_new(f->peers, clock_real(), &f->generators), &why);
+    must(model_router_new(f->peers, clock_real(), &f->model_router), &why);
     const struct engine_config config = {
         .data_dir = f->dir,
         .roles = ENGINE_GATEWAY | ENGINE_NODE | ENGINE_CATALOG,
         .url = "",
         .transport = f->transport,
         .peers = f->peers,
-        .generators = f->generators,
+        .model_router = f->model_router,
         .metrics = f->metrics,
         .clock = clock_real(),
         .rand = rand_system(),
@@ -130,7 +130,7 @@ static int teardown(void **state)
     transport_listener_free(f->listener);
     collection_unref(f->collection);
     engine_close(f->engine);
-    generators_free(f->generators);
+    model_router_free(f->model_router);
     peers_free(f->peers);
     transport_free(f->transport);
     metrics_free(f->metrics);

@@ -1,7 +1,7 @@
 /* The catalog: shards get the replicas that they lack. */
-#include "server/catalog/catalog_mend.h"
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/replica_placement.h"
 #include "tests/server/catalog/catalog_fixture.h"
 
 static enum shoal_err create_with(struct fixture *f, const char *name, size_t replicas)

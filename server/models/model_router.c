@@ -1,19 +1,19 @@
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 
 #include "base/mem.h"
 #include "base/thread.h"
-#include "server/models/generator_pick.h"
+#include "server/models/model_router_private.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
-struct generator_entry {
-    char name[GENERATOR_NAME_MAX + 1];
+struct worker_entry {
+    char name[MODEL_ROUTER_NAME_MAX + 1];
     char url[256];
     struct channel_peer peer;
-    struct generator_model models[GENERATOR_MODELS_MAX];
+    struct served_model models[MODEL_WORKER_MODELS_MAX];
     size_t models_len;
     uint64_t seen_ns;
     bool elsewhere; /* it is another gateway, which has the models */
@@ -21,38 +21,39 @@ struct generator_entry {
     unsigned busy;  /* requests under way: keeps it from being replaced */
 };
 
-struct generators {
-    struct generators *own; /* generators_own(): holds nothing but `all` */
-    struct generators *all; /* of such a one; else NULL */
+struct model_router {
+    struct model_router *own; /* model_router_local(): holds nothing but `all` */
+    struct model_router *all; /* of such a one; else NULL */
     struct peers *peers;
     const struct clock *clock;
-    enum shoal_err (*start)(void *arg, struct errbuf *why); /* generators_on_need(); may be NULL */
+    enum shoal_err (*start)(void *arg,
+                            struct errbuf *why); /* model_router_on_need(); may be NULL */
     void *start_arg;
     struct mutex mutex;
     struct cond changed; /* one has registered, or the waits end */
     /* under mutex */
-    struct generator_entry *list[GENERATORS_MAX];
+    struct worker_entry *list[MODEL_ROUTER_WORKERS_MAX];
     size_t len;
-    char expected[GENERATOR_NAME_MAX + 1]; /* "": none */
+    char expected[MODEL_ROUTER_NAME_MAX + 1]; /* "": none */
 };
 
-static struct generators *whole(struct generators *g)
+static struct model_router *whole(struct model_router *g)
 {
     return g->all == NULL ? g : g->all;
 }
 
-struct generators *generators_own(struct generators *g)
+struct model_router *model_router_local(struct model_router *g)
 {
     return g->own;
 }
 
-const struct clock *generators__clock(const struct generators *g)
+const struct clock *model_router__clock(const struct model_router *g)
 {
     return g->all == NULL ? g->clock : g->all->clock;
 }
 
-enum shoal_err generators_new(struct peers *peers, const struct clock *clock,
-                              struct generators **out)
+enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
+                                struct model_router **out)
 {
     *out = mem_calloc(1, sizeof(**out));
     if (*out == NULL) {
@@ -72,7 +73,7 @@ enum shoal_err generators_new(struct peers *peers, const struct clock *clock,
     return SHOAL_OK;
 }
 
-static void generator_free(struct generator_entry *gen)
+static void generator_free(struct worker_entry *gen)
 {
     if (gen->peer.release != NULL) {
         gen->peer.release(gen->peer.arg);
@@ -80,7 +81,7 @@ static void generator_free(struct generator_entry *gen)
     mem_free(gen);
 }
 
-void generators_free(struct generators *g)
+void model_router_free(struct model_router *g)
 {
     if (g == NULL) {
         return;
@@ -97,7 +98,7 @@ void generators_free(struct generators *g)
 
 /* --- registration --------------------------------------------------------------------------- */
 
-bool generators__text(struct json_value v, const char *key, char *out, size_t out_len)
+bool model_router__text(struct json_value v, const char *key, char *out, size_t out_len)
 {
     struct json_value member;
     struct slice s;
@@ -109,42 +110,42 @@ bool generators__text(struct json_value v, const char *key, char *out, size_t ou
     return true;
 }
 
-uint64_t generators__u64(struct json_value v, const char *key)
+uint64_t model_router__u64(struct json_value v, const char *key)
 {
     struct json_value member;
     uint64_t n = 0;
     return json_get(v, key, &member) && json_u64(member, &n) ? n : 0;
 }
 
-static bool parse_model(struct json_value v, struct generator_model *out)
+static bool parse_model(struct json_value v, struct served_model *out)
 {
     char kind[16];
-    if (!generators__text(v, "name", out->name, sizeof(out->name)) ||
-        !generators__text(v, "kind", kind, sizeof(kind))) {
+    if (!model_router__text(v, "name", out->name, sizeof(out->name)) ||
+        !model_router__text(v, "kind", kind, sizeof(kind))) {
         return false;
     }
-    out->dim = (uint32_t)generators__u64(v, "dim");
-    out->context = (uint32_t)generators__u64(v, "context");
-    out->parameters = generators__u64(v, "parameters");
-    out->read_tokens_per_s = (uint32_t)generators__u64(v, "read_tokens_per_s");
-    (void)generators__text(v, "fetch", out->fetch, sizeof(out->fetch));
+    out->dim = (uint32_t)model_router__u64(v, "dim");
+    out->context = (uint32_t)model_router__u64(v, "context");
+    out->parameters = model_router__u64(v, "parameters");
+    out->read_tokens_per_s = (uint32_t)model_router__u64(v, "read_tokens_per_s");
+    (void)model_router__text(v, "fetch", out->fetch, sizeof(out->fetch));
     struct json_value asleep;
     out->asleep = json_get(v, "asleep", &asleep) && json_bool(asleep, &out->asleep) && out->asleep;
     return model_kind_of(slice_from_str(kind), &out->kind) &&
            (out->kind != MODEL_EMBEDDER || out->dim > 0);
 }
 
-static bool parse_generator(struct json_value v, struct generator_entry *out)
+static bool parse_generator(struct json_value v, struct worker_entry *out)
 {
     struct json_value models;
     struct json_value m;
-    if (!generators__text(v, "name", out->name, sizeof(out->name)) ||
-        !generators__text(v, "url", out->url, sizeof(out->url)) ||
+    if (!model_router__text(v, "name", out->name, sizeof(out->name)) ||
+        !model_router__text(v, "url", out->url, sizeof(out->url)) ||
         !json_get(v, "models", &models)) {
         return false;
     }
     for (struct json_iter it = json_iter(models); json_next(&it, NULL, &m);) {
-        if (out->models_len == GENERATOR_MODELS_MAX ||
+        if (out->models_len == MODEL_WORKER_MODELS_MAX ||
             !parse_model(m, &out->models[out->models_len])) {
             return false;
         }
@@ -154,7 +155,7 @@ static bool parse_generator(struct json_value v, struct generator_entry *out)
         return true;
     }
     for (struct json_iter it = json_iter(models); json_next(&it, NULL, &m);) {
-        if (out->models_len < GENERATOR_MODELS_MAX) {
+        if (out->models_len < MODEL_WORKER_MODELS_MAX) {
             out->models_len += parse_model(m, &out->models[out->models_len]);
         }
     }
@@ -162,11 +163,11 @@ static bool parse_generator(struct json_value v, struct generator_entry *out)
 }
 
 /* A free place: that of a generator long silent and idle, or a new one. */
-static size_t find_place(struct generators *g, uint64_t now)
+static size_t find_place(struct model_router *g, uint64_t now)
 {
     for (size_t i = 0; i < g->len; i++) {
         if (g->list[i]->busy == 0 &&
-            now - g->list[i]->seen_ns > 2 * GENERATORS_STALE_MS * (uint64_t)1000000) {
+            now - g->list[i]->seen_ns > 2 * MODEL_ROUTER_STALE_MS * (uint64_t)1000000) {
             generator_free(g->list[i]);
             g->list[i] = NULL;
             return i;
@@ -175,11 +176,11 @@ static size_t find_place(struct generators *g, uint64_t now)
     return g->len;
 }
 
-static enum shoal_err add_generator(struct generators *g, const struct generator_entry *seen,
+static enum shoal_err add_generator(struct model_router *g, const struct worker_entry *seen,
                                     struct errbuf *why)
 {
     size_t at = find_place(g, seen->seen_ns);
-    struct generator_entry *gen = at < GENERATORS_MAX ? mem_calloc(1, sizeof(*gen)) : NULL;
+    struct worker_entry *gen = at < MODEL_ROUTER_WORKERS_MAX ? mem_calloc(1, sizeof(*gen)) : NULL;
     enum shoal_err rc = gen == NULL ? SHOAL_EFULL : SHOAL_OK;
     if (rc != SHOAL_OK) {
         goto fail;
@@ -200,15 +201,15 @@ fail:
     return rc;
 }
 
-static enum shoal_err take_registration(struct generators *g, struct json_value arg, bool elsewhere,
-                                        struct errbuf *why)
+static enum shoal_err take_registration(struct model_router *g, struct json_value arg,
+                                        bool elsewhere, struct errbuf *why)
 {
-    struct generator_entry seen = { .seen_ns = clock_mono_ns(g->clock), .elsewhere = elsewhere };
+    struct worker_entry seen = { .seen_ns = clock_mono_ns(g->clock), .elsewhere = elsewhere };
     if (!parse_generator(arg, &seen)) {
         return err_set(why, SHOAL_EPROTO, "generator.register: name, url or models are malformed");
     }
     enum shoal_err rc = SHOAL_OK;
-    struct generator_entry *known = NULL;
+    struct worker_entry *known = NULL;
     mutex_lock(&g->mutex);
     for (size_t i = 0; i < g->len; i++) {
         if (strcmp(g->list[i]->url, seen.url) == 0) {
@@ -228,22 +229,23 @@ static enum shoal_err take_registration(struct generators *g, struct json_value 
     return rc;
 }
 
-enum shoal_err generators_register(struct generators *g, struct json_value arg, struct errbuf *why)
+enum shoal_err model_router_register(struct model_router *g, struct json_value arg,
+                                     struct errbuf *why)
 {
     return take_registration(g, arg, false, why);
 }
 
-enum shoal_err generators_register_elsewhere(struct generators *g, struct json_value arg,
-                                             struct errbuf *why)
+enum shoal_err model_router_register_remote(struct model_router *g, struct json_value arg,
+                                            struct errbuf *why)
 {
     return take_registration(g, arg, true, why);
 }
 
-void generators_print(struct generators *own, const char *name, const char *url,
-                      struct json_writer *w)
+void model_router_print(struct model_router *own, const char *name, const char *url,
+                        struct json_writer *w)
 {
-    struct generator_model models[GENERATOR_MODELS_MAX];
-    const size_t len = generators_models(own, models, GENERATOR_MODELS_MAX);
+    struct served_model models[MODEL_WORKER_MODELS_MAX];
+    const size_t len = model_router_list(own, models, MODEL_WORKER_MODELS_MAX);
     json_begin_object(w);
     json_member_str(w, "name", name);
     json_member_str(w, "url", url);
@@ -264,21 +266,21 @@ void generators_print(struct generators *own, const char *name, const char *url,
     json_end_object(w);
 }
 
-void generators_expect(struct generators *g, const char *name)
+void model_router_expect(struct model_router *g, const char *name)
 {
     mutex_lock(&g->mutex);
     snprintf(g->expected, sizeof(g->expected), "%s", name);
     mutex_unlock(&g->mutex);
 }
 
-void generators_on_need(struct generators *g,
-                        enum shoal_err (*start)(void *arg, struct errbuf *why), void *arg)
+void model_router_on_need(struct model_router *g,
+                          enum shoal_err (*start)(void *arg, struct errbuf *why), void *arg)
 {
     g->start = start;
     g->start_arg = arg;
 }
 
-void generators_stop(struct generators *g)
+void model_router_stop(struct model_router *g)
 {
     mutex_lock(&g->mutex);
     g->expected[0] = '\0';
@@ -298,11 +300,11 @@ static bool is_named(struct slice name, const char *model)
            strncasecmp(name.data + before, model, name.len - before) == 0;
 }
 
-static const struct generator_model *has_model(const struct generator_entry *gen,
-                                               enum model_kind kind, struct slice name)
+static const struct served_model *has_model(const struct worker_entry *gen, enum model_kind kind,
+                                            struct slice name)
 {
     for (size_t i = 0; i < gen->models_len; i++) {
-        const struct generator_model *m = &gen->models[i];
+        const struct served_model *m = &gen->models[i];
         if (m->kind == kind && (name.len == 0 || is_named(name, m->name))) {
             return m;
         }
@@ -310,9 +312,9 @@ static const struct generator_model *has_model(const struct generator_entry *gen
     return NULL;
 }
 
-static bool is_live(const struct generator_entry *gen, uint64_t now)
+static bool is_live(const struct worker_entry *gen, uint64_t now)
 {
-    return !gen->lost && now - gen->seen_ns <= GENERATORS_STALE_MS * (uint64_t)1000000;
+    return !gen->lost && now - gen->seen_ns <= MODEL_ROUTER_STALE_MS * (uint64_t)1000000;
 }
 
 static enum shoal_err refuse_without_model(enum model_kind kind, struct slice name,
@@ -333,8 +335,8 @@ static enum shoal_err refuse_without_model(enum model_kind kind, struct slice na
 }
 
 /* Of two generators with the model: whether the first is likely to answer sooner. */
-static bool is_sooner(const struct generator_entry *a, const struct generator_model *a_model,
-                      const struct generator_entry *b, const struct generator_model *b_model)
+static bool is_sooner(const struct worker_entry *a, const struct served_model *a_model,
+                      const struct worker_entry *b, const struct served_model *b_model)
 {
     if (a->busy != b->busy) {
         return a->busy < b->busy;
@@ -344,15 +346,15 @@ static bool is_sooner(const struct generator_entry *a, const struct generator_mo
 
 /* The live generator with the model that is likely to answer first; NULL when there is none. Under
  * the mutex. */
-static struct generator_entry *choose_generator(struct generators *g, bool own_only,
-                                                enum model_kind kind, struct slice name,
-                                                struct generator_model *model)
+static struct worker_entry *choose_generator(struct model_router *g, bool own_only,
+                                             enum model_kind kind, struct slice name,
+                                             struct served_model *model)
 {
     uint64_t now = clock_mono_ns(g->clock);
-    struct generator_entry *best = NULL;
+    struct worker_entry *best = NULL;
     for (size_t i = 0; i < g->len; i++) {
-        struct generator_entry *gen = g->list[i];
-        const struct generator_model *m = has_model(gen, kind, name);
+        struct worker_entry *gen = g->list[i];
+        const struct served_model *m = has_model(gen, kind, name);
         if (m == NULL || !is_live(gen, now) || (own_only && gen->elsewhere)) {
             continue;
         }
@@ -365,7 +367,7 @@ static struct generator_entry *choose_generator(struct generators *g, bool own_o
 }
 
 /* Whether a generator is to come and has not. Under the mutex. */
-static bool is_awaited(const struct generators *g)
+static bool is_awaited(const struct model_router *g)
 {
     uint64_t now = clock_mono_ns(g->clock);
     for (size_t i = 0; i < g->len; i++) {
@@ -376,9 +378,8 @@ static bool is_awaited(const struct generators *g)
     return g->expected[0] != '\0';
 }
 
-enum shoal_err generators__pick(struct generators *g, enum model_kind kind, struct slice name,
-                                uint64_t deadline_ns, struct generator_pick *out,
-                                struct errbuf *why)
+enum shoal_err model_router__pick(struct model_router *g, enum model_kind kind, struct slice name,
+                                  uint64_t deadline_ns, struct model_route *out, struct errbuf *why)
 {
     const bool own_only = g->all != NULL;
     g = whole(g);
@@ -388,11 +389,11 @@ enum shoal_err generators__pick(struct generators *g, enum model_kind kind, stru
     }
     const struct slice any = { NULL, 0 };
     const uint64_t start_until_ns = clock_mono_ns(g->clock) +
-                                    GENERATORS_START_MS * UINT64_C(1000000);
+                                    MODEL_ROUTER_START_MS * UINT64_C(1000000);
     const uint64_t until_ns = deadline_ns < start_until_ns ? deadline_ns : start_until_ns;
     bool in_time = true;
     mutex_lock(&g->mutex);
-    struct generator_entry *gen = choose_generator(g, own_only, kind, name, &out->model);
+    struct worker_entry *gen = choose_generator(g, own_only, kind, name, &out->model);
     while (gen == NULL && in_time && is_awaited(g)) {
         in_time = clock_wait_until(g->clock, &g->changed, &g->mutex, until_ns);
         gen = choose_generator(g, own_only, kind, name, &out->model);
@@ -415,7 +416,7 @@ enum shoal_err generators__pick(struct generators *g, enum model_kind kind, stru
                              "what keeps them");
 }
 
-void generators__release(struct generators *g, const struct generator_pick *pick)
+void model_router__release(struct model_router *g, const struct model_route *pick)
 {
     g = whole(g);
     mutex_lock(&g->mutex);
@@ -424,11 +425,11 @@ void generators__release(struct generators *g, const struct generator_pick *pick
     mutex_unlock(&g->mutex);
 }
 
-bool generators__gives_up(struct generators *g, const struct generator_pick *pick,
-                          enum model_kind kind, enum shoal_err rc)
+bool model_router__gives_up(struct model_router *g, const struct model_route *pick,
+                            enum model_kind kind, enum shoal_err rc)
 {
     const bool own_only = g->all != NULL;
-    struct generator_model model;
+    struct served_model model;
     if (rc != SHOAL_EUNAVAILABLE) {
         return false;
     }
@@ -442,20 +443,20 @@ bool generators__gives_up(struct generators *g, const struct generator_pick *pic
     return has_other;
 }
 
-enum shoal_err generators_model(struct generators *g, enum model_kind kind, struct slice name,
-                                struct generator_model *out, struct errbuf *why)
+enum shoal_err model_router_find(struct model_router *g, enum model_kind kind, struct slice name,
+                                 struct served_model *out, struct errbuf *why)
 {
-    struct generator_pick pick;
-    const enum shoal_err rc = generators__pick(g, kind, name, UINT64_MAX, &pick, why);
+    struct model_route pick;
+    const enum shoal_err rc = model_router__pick(g, kind, name, UINT64_MAX, &pick, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     *out = pick.model;
-    generators__release(g, &pick);
+    model_router__release(g, &pick);
     return SHOAL_OK;
 }
 
-size_t generators_models(struct generators *g, struct generator_model *out, size_t max)
+size_t model_router_list(struct model_router *g, struct served_model *out, size_t max)
 {
     const bool own_only = g->all != NULL;
     g = whole(g);
@@ -463,7 +464,7 @@ size_t generators_models(struct generators *g, struct generator_model *out, size
     size_t n = 0;
     mutex_lock(&g->mutex);
     for (size_t i = 0; i < g->len; i++) {
-        const struct generator_entry *gen = g->list[i];
+        const struct worker_entry *gen = g->list[i];
         const bool counts = is_live(gen, now) && !(own_only && gen->elsewhere);
         for (size_t k = 0; counts && k < gen->models_len; k++) {
             size_t seen = 0;

@@ -1,5 +1,5 @@
 /* Generation: a stream that is asked for its pieces until it ends. */
-#include "server/models/generator_pick.h"
+#include "server/models/model_router_private.h"
 #include "wire/message.h"
 
 #include <assert.h>
@@ -12,7 +12,7 @@
 #define STREAM_ARENA_MAX (8u << 20)
 
 struct generation_stream {
-    struct generator_pick pick;
+    struct model_route pick;
     uint64_t stream;
     uint32_t from;    /* pieces already handed out */
     struct buf said;  /* by a generator that was lost, and by this one */
@@ -30,7 +30,7 @@ static uint64_t tokens_left(struct slice json, uint32_t generated)
     struct json_doc *doc = NULL;
     uint64_t max = 0;
     if (json_parse(json, &doc, NULL) == SHOAL_OK) {
-        max = generators__u64(json_root(doc), "max_tokens");
+        max = model_router__u64(json_root(doc), "max_tokens");
     }
     json_free(doc);
     return max == 0 ? 0 : max > generated ? max - generated : 1;
@@ -74,8 +74,8 @@ static enum shoal_err open_stream(struct generation_stream *n,
     struct arena arena;
     buf_init(&message, WIRE_MESSAGE_MAX);
     arena_init(&arena, STREAM_ARENA_MAX);
-    const struct wire_meta meta = { .timeout_ms = generators__ms_left(&n->pick,
-                                                                      request->deadline_ns) };
+    const struct wire_meta meta = { .timeout_ms = model_router__ms_left(&n->pick,
+                                                                        request->deadline_ns) };
     struct transport_reply *reply = NULL;
     buf_init(&json, WIRE_MESSAGE_MAX);
     enum shoal_err rc = print_request(n, request, model, &json);
@@ -89,7 +89,7 @@ static enum shoal_err open_stream(struct generation_stream *n,
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = generators__ask(&n->pick, &message, request->deadline_ns, &reply, why);
+    rc = model_router__ask(&n->pick, &message, request->deadline_ns, &reply, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -108,11 +108,11 @@ static enum shoal_err take_end(struct generation_stream *n, struct json_value v,
     struct json_value error;
     struct slice text;
     n->ended = true;
-    n->stats->prompt_tokens = generators__u64(v, "prompt_tokens");
-    n->stats->generated_tokens = generators__u64(v, "generated_tokens");
-    (void)generators__text(v, "finish", n->stats->finish, sizeof(n->stats->finish));
+    n->stats->prompt_tokens = model_router__u64(v, "prompt_tokens");
+    n->stats->generated_tokens = model_router__u64(v, "generated_tokens");
+    (void)model_router__text(v, "finish", n->stats->finish, sizeof(n->stats->finish));
     if (json_get(v, "error", &error) && json_string(error, &text)) {
-        return err_set(why, err_from_number((unsigned)generators__u64(v, "code")),
+        return err_set(why, err_from_number((unsigned)model_router__u64(v, "code")),
                        "generator %s: %.*s", n->pick.name, (int)text.len, text.data);
     }
     return SHOAL_OK;
@@ -171,7 +171,7 @@ static enum shoal_err fetch_pieces(struct generation_stream *n, uint64_t deadlin
 {
     struct buf message;
     buf_init(&message, 4096);
-    uint32_t left = generators__ms_left(&n->pick, deadline_ns);
+    uint32_t left = model_router__ms_left(&n->pick, deadline_ns);
     const struct wire_meta meta = { .timeout_ms = left };
     const struct wire_stream_ref ref = {
         .stream = n->stream,
@@ -183,7 +183,7 @@ static enum shoal_err fetch_pieces(struct generation_stream *n, uint64_t deadlin
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = generators__ask(&n->pick, &message, deadline_ns, &reply, why);
+    rc = model_router__ask(&n->pick, &message, deadline_ns, &reply, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -211,13 +211,13 @@ static void cancel_stream(struct generation_stream *n)
 
 /* By one generator, from what was said before to the end. *again: it was lost, and another one can
  * go on. */
-static enum shoal_err generate_once(struct generators *g, struct generation_stream *n,
+static enum shoal_err generate_once(struct model_router *g, struct generation_stream *n,
                                     const struct generate_request *request, bool *again,
                                     struct errbuf *why)
 {
     *again = false;
-    enum shoal_err rc = generators__pick(g, MODEL_GENERATOR, request->model, request->deadline_ns,
-                                         &n->pick, why);
+    enum shoal_err rc = model_router__pick(g, MODEL_GENERATOR, request->model, request->deadline_ns,
+                                           &n->pick, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -230,19 +230,19 @@ static enum shoal_err generate_once(struct generators *g, struct generation_stre
         n->canceled = n->canceled || (!n->ended && n->listener->is_gone(n->listener->arg));
     }
     *again = !n->canceled && n->said.failed == SHOAL_OK &&
-             generators__gives_up(g, &n->pick, MODEL_GENERATOR, rc);
+             model_router__gives_up(g, &n->pick, MODEL_GENERATOR, rc);
     if (opened && !n->ended && !*again) {
         cancel_stream(n);
     }
-    generators__release(g, &n->pick);
+    model_router__release(g, &n->pick);
     return rc;
 }
 
-enum shoal_err generators_generate(struct generators *g, const struct generate_request *request,
-                                   const struct generate_listener *listener,
-                                   struct generate_stats *stats, struct errbuf *why)
+enum shoal_err model_router_generate(struct model_router *g, const struct generate_request *request,
+                                     const struct generate_listener *listener,
+                                     struct generate_stats *stats, struct errbuf *why)
 {
-    const struct clock *clock = generators__clock(g);
+    const struct clock *clock = model_router__clock(g);
     *stats = (struct generate_stats){ 0 };
     struct generation_stream n = { .listener = listener,
                                    .stats = stats,

@@ -1,4 +1,4 @@
-#include "server/limits/bookkeeper.h"
+#include "server/limits/quota_client.h"
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -15,7 +15,7 @@
 #define REST_NS (NS_PER_S / 10)
 #define IDLE_NS NS_PER_S
 
-struct bookkeeper {
+struct quota_client {
     struct limiter *limiter;
     struct directory *directory;
     const struct clock *clock;
@@ -34,14 +34,14 @@ struct bookkeeper {
 };
 
 /* When a day or a month ends, by the clock that the limiter has. */
-static uint64_t mono_of(const struct bookkeeper *b, uint64_t wall_s)
+static uint64_t mono_of(const struct quota_client *b, uint64_t wall_s)
 {
     const uint64_t wall_ns = clock_wall_ns(b->clock);
     const uint64_t at_ns = wall_s * NS_PER_S;
     return clock_mono_ns(b->clock) + (at_ns > wall_ns ? at_ns - wall_ns : 0);
 }
 
-static void note_answer(struct bookkeeper *b, enum shoal_err rc, const struct errbuf *why)
+static void note_answer(struct quota_client *b, enum shoal_err rc, const struct errbuf *why)
 {
     if (rc != SHOAL_OK && !b->is_away) {
         log_warn("the catalog does not lend from quotas of days and months; requests that need "
@@ -54,7 +54,7 @@ static void note_answer(struct bookkeeper *b, enum shoal_err rc, const struct er
 }
 
 /* True when there may be more to ask. */
-static bool ask(struct bookkeeper *b, bool all)
+static bool ask(struct quota_client *b, bool all)
 {
     struct errbuf why = { 0 };
     const uint64_t asked_ns = clock_mono_ns(b->clock);
@@ -76,7 +76,7 @@ static bool ask(struct bookkeeper *b, bool all)
 
 static void run(void *arg)
 {
-    struct bookkeeper *b = arg;
+    struct quota_client *b = arg;
     for (;;) {
         mutex_lock(&b->mutex);
         const bool is_ending = b->is_ending;
@@ -97,7 +97,7 @@ static void run(void *arg)
     }
 }
 
-void bookkeeper_close_books(struct bookkeeper *b)
+void quota_client_drain(struct quota_client *b)
 {
     mutex_lock(&b->mutex);
     b->is_closing = true;
@@ -110,12 +110,12 @@ void bookkeeper_close_books(struct bookkeeper *b)
     mutex_unlock(&b->mutex);
 }
 
-enum shoal_err bookkeeper_new(struct limiter *limiter, struct directory *directory,
-                              const struct clock *clock, struct bookkeeper **out,
-                              struct errbuf *why)
+enum shoal_err quota_client_new(struct limiter *limiter, struct directory *directory,
+                                const struct clock *clock, struct quota_client **out,
+                                struct errbuf *why)
 {
     *out = NULL;
-    struct bookkeeper *b = mem_calloc(1, sizeof(*b));
+    struct quota_client *b = mem_calloc(1, sizeof(*b));
     if (b == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -126,14 +126,14 @@ enum shoal_err bookkeeper_new(struct limiter *limiter, struct directory *directo
     cond_init(&b->changed);
     const enum shoal_err rc = thread_start(&b->thread, "quotas", run, b, why);
     if (rc != SHOAL_OK) {
-        bookkeeper_free(b);
+        quota_client_free(b);
         return rc;
     }
     *out = b;
     return SHOAL_OK;
 }
 
-void bookkeeper_free(struct bookkeeper *b)
+void quota_client_free(struct quota_client *b)
 {
     if (b == NULL) {
         return;

@@ -1,4 +1,4 @@
-#include "server/models/role_generator.h"
+#include "server/models/model_worker.h"
 
 #include "base/clock.h"
 #include "base/json/json.h"
@@ -6,8 +6,8 @@
 #include "base/mem.h"
 #include "base/pool.h"
 #include "base/thread.h"
-#include "server/models/generation.h"
-#include "server/models/shelf.h"
+#include "server/models/model_cache.h"
+#include "server/models/model_worker_generate.h"
 #include "slm/embedder.h"
 #include "slm/reader.h"
 #include "slm/reranker.h"
@@ -23,16 +23,16 @@
 #define DEFAULT_TIMEOUT_MS 60000
 #define ARENA_MAX (64u << 20)
 /* Models in the first list of a registration: as many as every gateway has room for. */
-#define GENERATOR_MODELS_FIRST_MAX 16
+#define MODEL_WORKER_MODELS_FIRST_MAX 16
 
-struct role_generator {
+struct model_worker {
     const struct clock *clock;
     struct transport *transport;
     struct transport_listener *listener;
     struct transport_peer *gateway;
     const char *name;
     const char *advertise; /* NULL: the listener's address */
-    struct shelf *shelf;
+    struct model_cache *model_cache;
     struct streams *streams;
     struct pool *pool;
     struct thread loads;     /* the first models, and ends */
@@ -44,12 +44,12 @@ struct role_generator {
 
 struct generator_job {
     struct pool_job base;
-    struct role_generator *role;
+    struct model_worker *role;
     struct transport_exchange *exchange;
     struct slice message;
 };
 
-static uint64_t deadline_of(const struct role_generator *r, const struct frame *f)
+static uint64_t deadline_of(const struct model_worker *r, const struct frame *f)
 {
     const uint64_t timeout_ms = f->timeout_ms == 0 ? DEFAULT_TIMEOUT_MS : f->timeout_ms;
     return clock_mono_ns(r->clock) + timeout_ms * 1000000u;
@@ -57,7 +57,7 @@ static uint64_t deadline_of(const struct role_generator *r, const struct frame *
 
 /* --- embed ---------------------------------------------------------------------------------- */
 
-static enum shoal_err embed(struct role_generator *r, const struct frame *f, struct arena *arena,
+static enum shoal_err embed(struct model_worker *r, const struct frame *f, struct arena *arena,
                             struct buf *reply, struct errbuf *why)
 {
     struct wire_embed msg;
@@ -65,9 +65,9 @@ static enum shoal_err embed(struct role_generator *r, const struct frame *f, str
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct shelf_loan loan;
+    struct model_handle loan;
     const uint64_t deadline_ns = deadline_of(r, f);
-    rc = shelf_take(r->shelf, MODEL_EMBEDDER, msg.model, deadline_ns, &loan, why);
+    rc = model_cache_acquire(r->model_cache, MODEL_EMBEDDER, msg.model, deadline_ns, &loan, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -77,7 +77,7 @@ static enum shoal_err embed(struct role_generator *r, const struct frame *f, str
     rc = vectors == NULL || each == NULL ? SHOAL_ENOMEM
                                          : embedder_embed(loan.embedder, msg.texts, msg.texts_len,
                                                           deadline_ns, vectors, each, why);
-    shelf_return(r->shelf, &loan);
+    model_cache_release(r->model_cache, &loan);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -91,8 +91,8 @@ static enum shoal_err embed(struct role_generator *r, const struct frame *f, str
 /* --- calls ---------------------------------------------------------------------------------- */
 
 /* A call takes an object of JSON and prints another. */
-typedef enum shoal_err call_fn(struct role_generator *r, struct json_value arg,
-                               uint64_t deadline_ns, struct json_writer *out, struct errbuf *why);
+typedef enum shoal_err call_fn(struct model_worker *r, struct json_value arg, uint64_t deadline_ns,
+                               struct json_writer *out, struct errbuf *why);
 
 static bool take_text(struct json_value arg, const char *key, struct slice *out)
 {
@@ -100,24 +100,25 @@ static bool take_text(struct json_value arg, const char *key, struct slice *out)
     return json_get(arg, key, &v) && json_string(v, out);
 }
 
-static enum shoal_err read_text(struct role_generator *r, struct json_value arg,
-                                uint64_t deadline_ns, struct json_writer *out, struct errbuf *why)
+static enum shoal_err read_text(struct model_worker *r, struct json_value arg, uint64_t deadline_ns,
+                                struct json_writer *out, struct errbuf *why)
 {
     struct slice model = { NULL, 0 };
     struct slice question;
     struct slice text;
-    struct shelf_loan loan;
+    struct model_handle loan;
     struct reader_answer found;
     if (!take_text(arg, "question", &question) || !take_text(arg, "text", &text)) {
         return err_set(why, SHOAL_EPROTO, "read: wants a question and a text");
     }
     (void)take_text(arg, "model", &model);
-    enum shoal_err rc = shelf_take(r->shelf, MODEL_READER, model, deadline_ns, &loan, why);
+    enum shoal_err rc = model_cache_acquire(r->model_cache, MODEL_READER, model, deadline_ns, &loan,
+                                            why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     rc = reader_find(loan.reader, question, text, deadline_ns, &found, why);
-    shelf_return(r->shelf, &loan);
+    model_cache_release(r->model_cache, &loan);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -147,7 +148,7 @@ static enum shoal_err take_texts(struct json_value list, struct slice *texts, si
 
 /* {"question", "texts": [..], "within_ms"} -> {"scores": [..]}, null for a text that was not begun
  * within that time. */
-static enum shoal_err rank_texts(struct role_generator *r, struct json_value arg,
+static enum shoal_err rank_texts(struct model_worker *r, struct json_value arg,
                                  uint64_t deadline_ns, struct json_writer *out, struct errbuf *why)
 {
     const struct slice any = { NULL, 0 };
@@ -156,7 +157,7 @@ static enum shoal_err rank_texts(struct role_generator *r, struct json_value arg
     struct slice question;
     struct slice texts[RERANKER_TEXTS_MAX];
     float scores[RERANKER_TEXTS_MAX];
-    struct shelf_loan loan;
+    struct model_handle loan;
     uint64_t within_ms = 0;
     size_t len = 0;
     if (!take_text(arg, "question", &question) || !json_get(arg, "texts", &list) ||
@@ -167,13 +168,13 @@ static enum shoal_err rank_texts(struct role_generator *r, struct json_value arg
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = shelf_take(r->shelf, MODEL_RERANKER, any, deadline_ns, &loan, why);
+    rc = model_cache_acquire(r->model_cache, MODEL_RERANKER, any, deadline_ns, &loan, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     rc = reranker_score(loan.reranker, question, texts, len,
                         clock_mono_ns(r->clock) + within_ms * 1000000u, scores, why);
-    shelf_return(r->shelf, &loan);
+    model_cache_release(r->model_cache, &loan);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -200,7 +201,7 @@ static const struct {
     { "rank", rank_texts },
 };
 
-static enum shoal_err run_call(struct role_generator *r, const struct frame *f, struct arena *arena,
+static enum shoal_err run_call(struct model_worker *r, const struct frame *f, struct arena *arena,
                                struct buf *reply, struct errbuf *why)
 {
     struct wire_call call;
@@ -242,7 +243,7 @@ done:
 
 /* --- generate ------------------------------------------------------------------------------- */
 
-static enum shoal_err generate(struct role_generator *r, const struct frame *f, struct arena *arena,
+static enum shoal_err generate(struct model_worker *r, const struct frame *f, struct arena *arena,
                                struct buf *reply, struct errbuf *why)
 {
     struct wire_call call;
@@ -260,7 +261,8 @@ static enum shoal_err generate(struct role_generator *r, const struct frame *f, 
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct generation_config config = { .shelf = r->shelf, .streams = r->streams };
+    const struct generation_config config = { .model_cache = r->model_cache,
+                                              .streams = r->streams };
     const uint64_t deadline_ns = f->timeout_ms == 0 ? UINT64_MAX : deadline_of(r, f);
     rc = generation_open(&config, json_root(doc), deadline_ns, arena, &id, why);
     json_free(doc);
@@ -269,8 +271,8 @@ static enum shoal_err generate(struct role_generator *r, const struct frame *f, 
 
 /* --- dispatch ------------------------------------------------------------------------------- */
 
-static enum shoal_err do_request(struct role_generator *r, const struct frame *f,
-                                 struct arena *arena, struct buf *reply, struct errbuf *why)
+static enum shoal_err do_request(struct model_worker *r, const struct frame *f, struct arena *arena,
+                                 struct buf *reply, struct errbuf *why)
 {
     switch ((enum wire_kind)f->kind) {
     case WIRE_EMBED: return embed(r, f, arena, reply, why);
@@ -330,7 +332,7 @@ static uint64_t flow_of(const struct frame *f)
 
 static void on_request(void *arg, struct transport_exchange *x, struct slice message)
 {
-    struct role_generator *r = arg;
+    struct model_worker *r = arg;
     struct frame f;
     (void)frame_decode(message, &f, NULL);
     if (f.kind == WIRE_PING) {
@@ -362,12 +364,12 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
 
 /* A gateway of before other kinds refuses a list that has one, and a longer list than it has room
  * for. What it would refuse is in a second list, which it does not look at. */
-static bool is_known_to_all(const struct shelf_entry *m, size_t before)
+static bool is_known_to_all(const struct model_cache_entry *m, size_t before)
 {
-    return m->kind <= MODEL_READER && before < GENERATOR_MODELS_FIRST_MAX;
+    return m->kind <= MODEL_READER && before < MODEL_WORKER_MODELS_FIRST_MAX;
 }
 
-static void put_model(struct json_writer *w, const struct shelf_entry *m)
+static void put_model(struct json_writer *w, const struct model_cache_entry *m)
 {
     json_begin_object(w);
     json_member_str(w, "name", m->name);
@@ -383,7 +385,7 @@ static void put_model(struct json_writer *w, const struct shelf_entry *m)
     json_end_object(w);
 }
 
-static void put_models(struct json_writer *w, const struct shelf_entry *models, size_t len,
+static void put_models(struct json_writer *w, const struct model_cache_entry *models, size_t len,
                        bool known_to_all)
 {
     size_t known = 0;
@@ -399,10 +401,10 @@ static void put_models(struct json_writer *w, const struct shelf_entry *models, 
     json_end_array(w);
 }
 
-static void print_registration(struct role_generator *r, struct buf *out)
+static void print_registration(struct model_worker *r, struct buf *out)
 {
-    struct shelf_entry models[MODELS_MAX];
-    const size_t len = shelf_list(r->shelf, models);
+    struct model_cache_entry models[MODELS_MAX];
+    const size_t len = model_cache_list(r->model_cache, models);
     struct json_writer w;
     json_writer_init(&w, out);
     json_begin_object(&w);
@@ -416,7 +418,7 @@ static void print_registration(struct role_generator *r, struct buf *out)
     json_end_object(&w);
 }
 
-static enum shoal_err register_once(struct role_generator *r, struct errbuf *why)
+static enum shoal_err register_once(struct model_worker *r, struct errbuf *why)
 {
     struct buf registration;
     struct buf message;
@@ -452,7 +454,7 @@ done:
 }
 
 /* Waits until the next registration is due, or the store has changed. False when it is to stop. */
-static bool await_registration(struct role_generator *r)
+static bool await_registration(struct model_worker *r)
 {
     bool stopping = false;
     for (unsigned waited_ms = 0; waited_ms < REGISTER_MS && !stopping; waited_ms += STORE_LOOK_MS) {
@@ -462,7 +464,7 @@ static bool await_registration(struct role_generator *r)
         }
         stopping = r->stopping;
         mutex_unlock(&r->mutex);
-        if (shelf_follow_store(r->shelf)) {
+        if (model_cache_follow_store(r->model_cache)) {
             break;
         }
     }
@@ -471,7 +473,7 @@ static bool await_registration(struct role_generator *r)
 
 static void keep_registered(void *arg)
 {
-    struct role_generator *r = arg;
+    struct model_worker *r = arg;
     bool known = false;
     bool told = false;
     do {
@@ -484,7 +486,7 @@ static void keep_registered(void *arg)
             told = true;
         }
         known = rc == SHOAL_OK;
-        shelf_tidy(r->shelf);
+        model_cache_tidy(r->model_cache);
     } while (await_registration(r));
 }
 
@@ -492,22 +494,22 @@ static void keep_registered(void *arg)
 
 static void load_first_models(void *arg)
 {
-    const struct role_generator *r = arg;
-    shelf_load_defaults(r->shelf);
+    const struct model_worker *r = arg;
+    model_cache_load_defaults(r->model_cache);
 }
 
-static enum shoal_err open_parts(struct role_generator *r,
-                                 const struct role_generator_config *config, struct errbuf *why)
+static enum shoal_err open_parts(struct model_worker *r, const struct model_worker_config *config,
+                                 struct errbuf *why)
 {
     const struct pool_config pool = { .name = "generator",
                                       .threads_len = CALL_THREADS,
                                       .queue_len_max = CALL_QUEUE_MAX };
-    const struct shelf_config shelf = { .models = config->models,
-                                        .threads = config->threads,
-                                        .idle_ms = config->idle_ms,
-                                        .store = config->store,
-                                        .clock = config->clock };
-    enum shoal_err rc = shelf_open(&shelf, &r->shelf);
+    const struct model_cache_config model_cache = { .models = config->models,
+                                                    .threads = config->threads,
+                                                    .idle_ms = config->idle_ms,
+                                                    .store = config->store,
+                                                    .clock = config->clock };
+    enum shoal_err rc = model_cache_open(&model_cache, &r->model_cache);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -534,8 +536,8 @@ static enum shoal_err open_parts(struct role_generator *r,
     return thread_start(&r->registers, "register", keep_registered, r, why);
 }
 
-enum shoal_err role_generator_open(const struct role_generator_config *config,
-                                   struct role_generator **out, struct errbuf *why)
+enum shoal_err model_worker_open(const struct model_worker_config *config,
+                                 struct model_worker **out, struct errbuf *why)
 {
     *out = NULL;
     const struct slice any = { NULL, 0 };
@@ -543,7 +545,7 @@ enum shoal_err role_generator_open(const struct role_generator_config *config,
         store_find(config->models, MODEL_GENERATOR, any) == NULL) {
         return err_set(why, SHOAL_EINVAL, "no model to load; name their directory by --models");
     }
-    struct role_generator *r = mem_calloc(1, sizeof(*r));
+    struct model_worker *r = mem_calloc(1, sizeof(*r));
     if (r == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -555,19 +557,19 @@ enum shoal_err role_generator_open(const struct role_generator_config *config,
     cond_init(&r->stop);
     enum shoal_err rc = open_parts(r, config, why);
     if (rc != SHOAL_OK) {
-        role_generator_close(r);
+        model_worker_close(r);
         return rc;
     }
     *out = r;
     return SHOAL_OK;
 }
 
-const char *role_generator_url(const struct role_generator *r)
+const char *model_worker_url(const struct model_worker *r)
 {
     return transport_listener_url(r->listener);
 }
 
-void role_generator_close(struct role_generator *r)
+void model_worker_close(struct model_worker *r)
 {
     if (r == NULL) {
         return;
@@ -576,8 +578,8 @@ void role_generator_close(struct role_generator *r)
     r->stopping = true;
     cond_broadcast(&r->stop);
     mutex_unlock(&r->mutex);
-    if (r->shelf != NULL) {
-        shelf_stop(r->shelf);
+    if (r->model_cache != NULL) {
+        model_cache_stop(r->model_cache);
     }
     transport_peer_close(r->gateway);
     thread_join(&r->registers);
@@ -587,7 +589,7 @@ void role_generator_close(struct role_generator *r)
     if (r->pool != NULL) {
         pool_stop(r->pool);
     }
-    shelf_close(r->shelf);
+    model_cache_close(r->model_cache);
     transport_peer_free(r->gateway);
     streams_free(r->streams);
     transport_listener_free(r->listener);

@@ -4,17 +4,17 @@
  * owns them all.
  *
  * Threads: one of its own. */
-#ifndef SHOAL_SERVER_LIMITS_COURIER_H
-#define SHOAL_SERVER_LIMITS_COURIER_H
+#ifndef SHOAL_SERVER_LIMITS_LEASE_CLIENT_H
+#define SHOAL_SERVER_LIMITS_LEASE_CLIENT_H
 
 #include "limit/limit.h"
 #include "server/directory/directory.h"
 #include "server/gateway/peers.h"
 #include "server/limits/usage.h"
 
-struct courier;
+struct lease_client;
 
-struct courier_config {
+struct lease_client_config {
     struct limiter *limiter; /* outlives it, as do the others */
     struct directory *directory;
     struct peers *peers;
@@ -24,16 +24,16 @@ struct courier_config {
 };
 
 /* SHOAL_ENOMEM, SHOAL_EBUSY (no thread). */
-SHOAL_MUST_CHECK enum shoal_err courier_new(const struct courier_config *config,
-                                            struct courier **out, struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err lease_client_new(const struct lease_client_config *config,
+                                                 struct lease_client **out, struct errbuf *why);
 /* Waits for calls under way. NULL is fine. */
-void courier_free(struct courier *c);
+void lease_client_free(struct lease_client *c);
 
 /* The call "limits.lease" of another process. SHOAL_EPARSE; SHOAL_EINVAL: it is not for this one.
  */
-SHOAL_MUST_CHECK enum shoal_err courier_answer(struct courier *c, struct slice json,
-                                               struct buf *out, struct errbuf *why);
-/* What tells who uses what; lives as long as the courier. */
-const struct usage_sources *courier_usage(const struct courier *c);
+SHOAL_MUST_CHECK enum shoal_err lease_client_answer(struct lease_client *c, struct slice json,
+                                                    struct buf *out, struct errbuf *why);
+/* What tells who uses what; lives as long as the lease client. */
+const struct usage_sources *lease_client_usage(const struct lease_client *c);
 
 #endif

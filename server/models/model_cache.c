@@ -1,7 +1,7 @@
 /* A model is absent, busy (being loaded or freed, by one thread, without the lock) or loaded. It is
  * freed only while nobody has it on loan. One that is not on this machine is away until it has been
  * pulled; that may take long, so who asks for it is told and does not wait. */
-#include "server/models/shelf.h"
+#include "server/models/model_cache.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -21,16 +21,16 @@
 
 enum model_place { PLACE_AWAY, PLACE_ABSENT, PLACE_BUSY, PLACE_LOADED };
 
-struct shelf_model {
+struct model_cache_slot {
     struct listed_model file; /* without a path until it is pulled; else immutable */
     bool is_default;          /* the first of its kind */
-    bool in_store;            /* it is on the shelf because the store lists it */
+    bool in_store;            /* it is on the model_cache because the store lists it */
 
-    /* under the shelf's lock */
+    /* under the model_cache's lock */
     bool removed; /* from the store: nobody gets it any more */
     bool stale;   /* the store has another file of the name: to be freed */
     enum model_place place;
-    struct shelf_loan loan;     /* loaded: what borrowers get */
+    struct model_handle loan;   /* loaded: what borrowers get */
     struct model_info info;     /* from the file's head until it is loaded */
     uint32_t read_tokens_per_s; /* of a generator, when it fell asleep */
     unsigned borrowers;
@@ -42,7 +42,7 @@ struct shelf_model {
     char fetch[PULL_STATE_MAX]; /* while it is away: how far it is, or "failed" */
 };
 
-struct shelf {
+struct model_cache {
     const struct clock *clock;
     uint32_t threads;
     uint64_t idle_ms;
@@ -53,10 +53,10 @@ struct shelf {
     bool stopped;        /* nothing is loaded any more */
     size_t len;
     size_t first_len; /* at the beginning; immutable */
-    struct shelf_model models[MODELS_MAX];
+    struct model_cache_slot models[MODELS_MAX];
 };
 
-static uint64_t now_ns(const struct shelf *s)
+static uint64_t now_ns(const struct model_cache *s)
 {
     return clock_mono_ns(s->clock);
 }
@@ -64,7 +64,7 @@ static uint64_t now_ns(const struct shelf *s)
 /* --- one model, without the lock -------------------------------------------------------------- */
 
 static enum shoal_err load(const struct listed_model *file, struct model_seal *seal,
-                           const struct clock *clock, uint32_t threads, struct shelf_loan *out,
+                           const struct clock *clock, uint32_t threads, struct model_handle *out,
                            struct model_info *info, struct errbuf *why)
 {
     const struct model_file model = { .path = file->path,
@@ -98,7 +98,7 @@ static enum shoal_err load(const struct listed_model *file, struct model_seal *s
     return rc;
 }
 
-static void unload(struct shelf_loan *loan)
+static void unload(struct model_handle *loan)
 {
     generator_close(loan->generator);
     embedder_close(loan->embedder);
@@ -112,9 +112,9 @@ static void unload(struct shelf_loan *loan)
 
 /* --- open and close --------------------------------------------------------------------------- */
 
-/* What is known of a model before it is loaded. A file that is damaged stays on the shelf: who asks
- * for the model is told what is wrong with it. */
-static void describe(struct shelf_model *m)
+/* What is known of a model before it is loaded. A file that is damaged stays on the model_cache:
+ * who asks for the model is told what is wrong with it. */
+static void describe(struct model_cache_slot *m)
 {
     struct errbuf why = { 0 };
     const enum shoal_err rc = model_peek(m->file.path, &m->info, &why);
@@ -128,8 +128,8 @@ static void describe(struct shelf_model *m)
     }
 }
 
-/* Under the lock, or before the shelf is shared. */
-static void set_fetch_state(struct shelf_model *m, const char *state)
+/* Under the lock, or before the model_cache is shared. */
+static void set_fetch_state(struct model_cache_slot *m, const char *state)
 {
     (void)snprintf(m->fetch, sizeof(m->fetch), "%s", state);
     (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s" PULL_UNDER_WAY "%s", m->file.name, state);
@@ -141,10 +141,10 @@ static bool is_below(const char *dir, const char *path)
     return len > 0 && strncmp(path, dir, len) == 0 && path[len] == '/';
 }
 
-enum shoal_err shelf_open(const struct shelf_config *config, struct shelf **out)
+enum shoal_err model_cache_open(const struct model_cache_config *config, struct model_cache **out)
 {
     const struct models *models = config->models;
-    struct shelf *s = *out = mem_calloc(1, sizeof(*s));
+    struct model_cache *s = *out = mem_calloc(1, sizeof(*s));
     if (s == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -156,7 +156,7 @@ enum shoal_err shelf_open(const struct shelf_config *config, struct shelf **out)
     mutex_init(&s->lock);
     cond_init(&s->changed);
     for (size_t i = 0; i < models->len; i++) {
-        struct shelf_model *m = &s->models[s->len++];
+        struct model_cache_slot *m = &s->models[s->len++];
         m->file = models->files[i];
         m->place = m->file.path[0] == '\0' ? PLACE_AWAY : PLACE_ABSENT;
         m->is_default = store_find(models, m->file.kind, any) == &models->files[i];
@@ -173,7 +173,7 @@ enum shoal_err shelf_open(const struct shelf_config *config, struct shelf **out)
     return SHOAL_OK;
 }
 
-void shelf_stop(struct shelf *s)
+void model_cache_stop(struct model_cache *s)
 {
     mutex_lock(&s->lock);
     s->stopped = true;
@@ -181,7 +181,7 @@ void shelf_stop(struct shelf *s)
     mutex_unlock(&s->lock);
 }
 
-void shelf_close(struct shelf *s)
+void model_cache_close(struct model_cache *s)
 {
     if (s == NULL) {
         return;
@@ -198,7 +198,8 @@ void shelf_close(struct shelf *s)
 /* --- loans ------------------------------------------------------------------------------------ */
 
 /* Under the lock. */
-static struct shelf_model *find_model(struct shelf *s, enum model_kind kind, struct slice name)
+static struct model_cache_slot *find_model(struct model_cache *s, enum model_kind kind,
+                                           struct slice name)
 {
     for (size_t i = 0; i < s->len; i++) {
         const struct listed_model *file = &s->models[i].file;
@@ -211,7 +212,8 @@ static struct shelf_model *find_model(struct shelf *s, enum model_kind kind, str
 }
 
 /* Under the lock, which is free while it loads. */
-static enum shoal_err load_model(struct shelf *s, struct shelf_model *m, struct errbuf *why)
+static enum shoal_err load_model(struct model_cache *s, struct model_cache_slot *m,
+                                 struct errbuf *why)
 {
     if (s->stopped) {
         return err_set(why, SHOAL_ECANCELED, "the generator is closing");
@@ -220,7 +222,7 @@ static enum shoal_err load_model(struct shelf *s, struct shelf_model *m, struct 
         return err_set(why, SHOAL_EUNAVAILABLE, "%s", m->why.text);
     }
     assert(m->place == PLACE_ABSENT && m->borrowers == 0);
-    struct shelf_loan loan = { .from = m };
+    struct model_handle loan = { .from = m };
     struct model_info info = m->info;
     m->place = PLACE_BUSY;
     mutex_unlock(&s->lock);
@@ -230,7 +232,7 @@ static enum shoal_err load_model(struct shelf *s, struct shelf_model *m, struct 
     m->place = rc == SHOAL_OK ? PLACE_LOADED : PLACE_ABSENT;
     cond_broadcast(&s->changed);
     if (rc != SHOAL_OK) {
-        m->retry_ns = now_ns(s) + SHELF_RETRY_MS * UINT64_C(1000000);
+        m->retry_ns = now_ns(s) + MODEL_CACHE_RETRY_MS * UINT64_C(1000000);
         (void)err_prefix(&m->why, rc, "%s cannot be loaded", m->file.name);
         log_error("model cannot be loaded", LOG_ERR(rc, &m->why));
         return err_set(why, SHOAL_EUNAVAILABLE, "%s", m->why.text);
@@ -242,12 +244,13 @@ static enum shoal_err load_model(struct shelf *s, struct shelf_model *m, struct 
     return SHOAL_OK;
 }
 
-enum shoal_err shelf_take(struct shelf *s, enum model_kind kind, struct slice name,
-                          uint64_t deadline_ns, struct shelf_loan *out, struct errbuf *why)
+enum shoal_err model_cache_acquire(struct model_cache *s, enum model_kind kind, struct slice name,
+                                   uint64_t deadline_ns, struct model_handle *out,
+                                   struct errbuf *why)
 {
-    *out = (struct shelf_loan){ .from = NULL };
+    *out = (struct model_handle){ .from = NULL };
     mutex_lock(&s->lock);
-    struct shelf_model *m = find_model(s, kind, name);
+    struct model_cache_slot *m = find_model(s, kind, name);
     if (m == NULL) {
         mutex_unlock(&s->lock);
         return err_set(why, SHOAL_EUNAVAILABLE, "this generator has no %s%s%.*s",
@@ -275,9 +278,9 @@ done:
     return rc;
 }
 
-void shelf_return(struct shelf *s, const struct shelf_loan *loan)
+void model_cache_release(struct model_cache *s, const struct model_handle *loan)
 {
-    struct shelf_model *m = loan->from;
+    struct model_cache_slot *m = loan->from;
     mutex_lock(&s->lock);
     assert(m->borrowers > 0);
     m->borrowers--;
@@ -286,28 +289,29 @@ void shelf_return(struct shelf *s, const struct shelf_loan *loan)
 }
 
 /* Under the lock, of a model that is loaded. */
-static uint32_t read_speed(const struct shelf_model *m)
+static uint32_t read_speed(const struct model_cache_slot *m)
 {
     return m->loan.generator == NULL ? 0 : generator_read_tokens_per_s(m->loan.generator);
 }
 
 /* --- upkeep ----------------------------------------------------------------------------------- */
 
-static void load_defaults(struct shelf *s)
+static void load_defaults(struct model_cache *s)
 {
     for (size_t i = 0; i < s->first_len; i++) {
-        struct shelf_loan loan;
+        struct model_handle loan;
         const struct listed_model *file = &s->models[i].file;
-        if (s->models[i].is_default && shelf_take(s, file->kind, slice_from_str(file->name),
-                                                  UINT64_MAX, &loan, NULL) == SHOAL_OK) {
-            shelf_return(s, &loan); /* a failure was logged */
+        if (s->models[i].is_default &&
+            model_cache_acquire(s, file->kind, slice_from_str(file->name), UINT64_MAX, &loan,
+                                NULL) == SHOAL_OK) {
+            model_cache_release(s, &loan); /* a failure was logged */
         }
     }
 }
 
 struct fetching {
-    struct shelf *shelf;
-    struct shelf_model *model;
+    struct model_cache *model_cache;
+    struct model_cache_slot *model;
 };
 
 static bool on_progress(void *arg, const char *step, uint64_t done, uint64_t total)
@@ -316,10 +320,10 @@ static bool on_progress(void *arg, const char *step, uint64_t done, uint64_t tot
     char state[PULL_STATE_MAX];
     (void)snprintf(state, sizeof(state), "%.72s, %" PRIu64 " of %" PRIu64 " MB", step,
                    done / 1000000, total / 1000000);
-    mutex_lock(&f->shelf->lock);
+    mutex_lock(&f->model_cache->lock);
     set_fetch_state(f->model, total == 0 ? step : state);
-    const bool going = !f->shelf->stopped;
-    mutex_unlock(&f->shelf->lock);
+    const bool going = !f->model_cache->stopped;
+    mutex_unlock(&f->model_cache->lock);
     return going;
 }
 
@@ -342,10 +346,10 @@ static bool is_pulled(const struct listed_model *file, struct listed_model *out)
 
 /* Tries the download once; the next try resumes it. With `is_new` the store did not have the model
  * at the start, so a file that it has now was fetched by another process and will do. */
-static enum shoal_err pull(struct shelf *s, struct shelf_model *m, bool is_new)
+static enum shoal_err pull(struct model_cache *s, struct model_cache_slot *m, bool is_new)
 {
     char dir[DISK_PATH_MAX];
-    struct fetching fetching = { .shelf = s, .model = m };
+    struct fetching fetching = { .model_cache = s, .model = m };
     const struct pull_config config = {
         .reference = m->file.source,
         .dir = dir,
@@ -392,7 +396,7 @@ done:
 }
 
 /* Whether the model is still to be pulled. */
-static bool is_wanted(struct shelf *s, const struct shelf_model *m)
+static bool is_wanted(struct model_cache *s, const struct model_cache_slot *m)
 {
     mutex_lock(&s->lock);
     const bool wanted = m->place == PLACE_AWAY && !s->stopped;
@@ -400,8 +404,8 @@ static bool is_wanted(struct shelf *s, const struct shelf_model *m)
     return wanted;
 }
 
-/* False when the shelf was stopped first. */
-static bool pause_pull(struct shelf *s, uint64_t until_ns)
+/* False when the model_cache was stopped first. */
+static bool pause_pull(struct model_cache *s, uint64_t until_ns)
 {
     mutex_lock(&s->lock);
     while (!s->stopped && clock_wait_until(s->clock, &s->changed, &s->lock, until_ns)) {
@@ -413,7 +417,7 @@ static bool pause_pull(struct shelf *s, uint64_t until_ns)
 
 /* A model that cannot be had holds up no other. One that another process is fetching does: the
  * first in the list is needed first, and would have to wait for the others' downloads. */
-void shelf_load_defaults(struct shelf *s)
+void model_cache_load_defaults(struct model_cache *s)
 {
     bool is_new[MODELS_MAX] = { false };
     const uint64_t ms = 1000000;
@@ -430,7 +434,7 @@ void shelf_load_defaults(struct shelf *s)
                 continue;
             }
             enum shoal_err rc = pull(s, &s->models[i], is_new[i]);
-            while (rc == SHOAL_EBUSY && pause_pull(s, now_ns(s) + SHELF_PULL_LOOK_MS * ms)) {
+            while (rc == SHOAL_EBUSY && pause_pull(s, now_ns(s) + MODEL_CACHE_PULL_LOOK_MS * ms)) {
                 rc = pull(s, &s->models[i], is_new[i]);
             }
             pulled = pulled || rc == SHOAL_OK;
@@ -439,18 +443,18 @@ void shelf_load_defaults(struct shelf *s)
         if (pulled) {
             load_defaults(s);
         }
-    } while (failed && pause_pull(s, now_ns(s) + SHELF_PULL_AGAIN_MS * ms));
+    } while (failed && pause_pull(s, now_ns(s) + MODEL_CACHE_PULL_AGAIN_MS * ms));
 }
 
 /* Takes a model of the store's list, new or pulled again. False when it has to wait until the one
  * of before is freed. Under the lock. */
-static bool take_in(struct shelf *s, const struct listed_model *file)
+static bool take_in(struct model_cache *s, const struct listed_model *file)
 {
     size_t i = 0;
     while (i < s->len && strcmp(s->models[i].file.name, file->name) != 0) {
         i++;
     }
-    struct shelf_model *m = &s->models[i];
+    struct model_cache_slot *m = &s->models[i];
     if (i == MODELS_MAX || (i < s->len && !m->in_store)) {
         return true; /* no room, or one that came with the program has the name */
     }
@@ -462,13 +466,13 @@ static bool take_in(struct shelf *s, const struct listed_model *file)
         m->stale = true;
         return false;
     }
-    *m = (struct shelf_model){ .file = *file, .in_store = true, .place = PLACE_ABSENT };
+    *m = (struct model_cache_slot){ .file = *file, .in_store = true, .place = PLACE_ABSENT };
     s->len += i == s->len;
     describe(m);
     return true;
 }
 
-bool shelf_follow_store(struct shelf *s)
+bool model_cache_follow_store(struct model_cache *s)
 {
     char path[DISK_PATH_MAX];
     struct stat st = { .st_size = 0 };
@@ -497,12 +501,12 @@ bool shelf_follow_store(struct shelf *s)
     return s->store_seen.tv_sec != 0;
 }
 
-void shelf_tidy(struct shelf *s)
+void model_cache_tidy(struct model_cache *s)
 {
-    (void)shelf_follow_store(s);
+    (void)model_cache_follow_store(s);
     mutex_lock(&s->lock);
     for (size_t i = 0; i < s->len; i++) {
-        struct shelf_model *m = &s->models[i];
+        struct model_cache_slot *m = &s->models[i];
         const bool wanted = s->idle_ms == 0 ||
                             now_ns(s) - m->used_ns < s->idle_ms * UINT64_C(1000000);
         if (m->place != PLACE_LOADED || m->borrowers > 0 || (wanted && !m->removed && !m->stale)) {
@@ -522,16 +526,16 @@ void shelf_tidy(struct shelf *s)
     mutex_unlock(&s->lock);
 }
 
-size_t shelf_list(struct shelf *s, struct shelf_entry *out)
+size_t model_cache_list(struct model_cache *s, struct model_cache_entry *out)
 {
     size_t len = 0;
     mutex_lock(&s->lock);
     for (size_t i = 0; i < s->len; i++) {
-        const struct shelf_model *m = &s->models[i];
+        const struct model_cache_slot *m = &s->models[i];
         if (m->removed) {
             continue;
         }
-        out[len++] = (struct shelf_entry){
+        out[len++] = (struct model_cache_entry){
             .name = m->file.name,
             .kind = m->file.kind,
             .dim = m->info.dim,

@@ -4,7 +4,7 @@
  * Who owns a budget follows from the list of nodes. Each list that was in force lately is kept,
  * since an owner has to know since when it has been one: while a node joins or leaves, budgets that
  * stay where they were keep their buckets. */
-#include "server/limits/courier.h"
+#include "server/limits/lease_client.h"
 
 #include "base/mem.h"
 #include "base/thread.h"
@@ -32,18 +32,18 @@ struct view {
     uint64_t ids[CATALOG_NODES_MAX];
 };
 
-struct courier_call {
-    struct courier_call *next; /* of those under way, or of those that have ended */
-    struct courier *courier;
+struct lease_client_call {
+    struct lease_client_call *next; /* of those under way, or of those that have ended */
+    struct lease_client *lease_client;
     struct channel_peer peer;
     uint64_t node;
-    bool is_told; /* the limiter knows how it ended; guarded by the courier's mutex */
+    bool is_told; /* the limiter knows how it ended; guarded by the lease client's mutex */
     size_t len;   /* 0: it only asks whether the node is there */
     struct lease_place places[BATCH];
 };
 
-struct courier {
-    struct courier_config config;
+struct lease_client {
+    struct lease_client_config config;
     struct lease_owner *owner;
     struct usage_sources usage;
     struct lease_redis *redis; /* NULL: nodes are the owners */
@@ -52,8 +52,8 @@ struct courier {
     struct cond changed;
     /* guarded by mutex */
     bool is_stopping;
-    struct courier_call *sent; /* under way */
-    struct courier_call *ended;
+    struct lease_client_call *sent; /* under way */
+    struct lease_client_call *ended;
     size_t silent_len;
     uint64_t silent[CATALOG_NODES_MAX]; /* nodes that did not answer the last time */
     uint64_t own_id;                    /* of this node; 0: it is none */
@@ -76,7 +76,7 @@ static uint64_t owner_in(const struct view *v, const struct lease_ask *ask)
 /* Since when this node has owned the budget without a break, as far as is known. False: it does
  * not.
  */
-static bool owned_since(struct courier *c, const struct lease_ask *ask, uint64_t *since_ns)
+static bool owned_since(struct lease_client *c, const struct lease_ask *ask, uint64_t *since_ns)
 {
     mutex_lock(&c->mutex);
     size_t n = 0;
@@ -98,7 +98,7 @@ static bool is_same(const struct view *v, const struct catalog_map *m)
 }
 
 /* Returns how many gateways there are: the nodes, and this process if it is none. */
-static size_t follow_nodes(struct courier *c, const struct catalog_map *m)
+static size_t follow_nodes(struct lease_client *c, const struct catalog_map *m)
 {
     uint64_t own_id = 0;
     for (size_t i = 0; i < m->nodes_len; i++) {
@@ -124,7 +124,7 @@ static size_t follow_nodes(struct courier *c, const struct catalog_map *m)
  * Of such a node the limiter is told at once, so that no request waits for it, and an empty call
  * asks whether it is back. */
 
-static bool is_silent(const struct courier *c, uint64_t node)
+static bool is_silent(const struct lease_client *c, uint64_t node)
 {
     for (size_t i = 0; i < c->silent_len; i++) {
         if (c->silent[i] == node) {
@@ -134,7 +134,7 @@ static bool is_silent(const struct courier *c, uint64_t node)
     return false;
 }
 
-static void set_silent(struct courier *c, uint64_t node, bool silent)
+static void set_silent(struct lease_client *c, uint64_t node, bool silent)
 {
     size_t n = 0;
     assert(mutex_is_held(&c->mutex));
@@ -149,16 +149,16 @@ static void set_silent(struct courier *c, uint64_t node, bool silent)
     c->silent_len = n;
 }
 
-static bool is_asked(const struct courier *c, uint64_t node)
+static bool is_asked(const struct lease_client *c, uint64_t node)
 {
-    const struct courier_call *call = c->sent;
+    const struct lease_client_call *call = c->sent;
     while (call != NULL && call->node != node) {
         call = call->next;
     }
     return call != NULL;
 }
 
-static void tell_away(struct courier *c, const struct lease_place *places, size_t len)
+static void tell_away(struct lease_client *c, const struct lease_place *places, size_t len)
 {
     const uint64_t now_ns = clock_mono_ns(c->config.clock);
     for (size_t i = 0; i < len; i++) {
@@ -167,14 +167,15 @@ static void tell_away(struct courier *c, const struct lease_place *places, size_
 }
 
 /* Tells of every other call to the node that it is in vain. The calls themselves end later. */
-static void give_up(struct courier *c, uint64_t node)
+static void give_up(struct lease_client *c, uint64_t node)
 {
     struct lease_place places[BATCH];
     size_t len = 1;
     while (len > 0) {
         len = 0;
         mutex_lock(&c->mutex);
-        for (struct courier_call *call = c->sent; call != NULL && len == 0; call = call->next) {
+        for (struct lease_client_call *call = c->sent; call != NULL && len == 0;
+             call = call->next) {
             if (call->node == node && !call->is_told) {
                 call->is_told = true;
                 len = call->len;
@@ -188,14 +189,14 @@ static void give_up(struct courier *c, uint64_t node)
 
 /* --- sending ---------------------------------------------------------------------------------- */
 
-static void take_replies(struct courier_call *call, struct slice message)
+static void take_replies(struct lease_client_call *call, struct slice message)
 {
     struct arena arena;
     struct slice json;
     struct json_doc *doc = NULL;
     struct json_value v;
-    struct limiter *limiter = call->courier->config.limiter;
-    const uint64_t now_ns = clock_mono_ns(call->courier->config.clock);
+    struct limiter *limiter = call->lease_client->config.limiter;
+    const uint64_t now_ns = clock_mono_ns(call->lease_client->config.clock);
     size_t n = 0;
     arena_init(&arena, ANSWER_MAX);
     if (message.len > 0 && wire_read_json(message, &arena, &json, NULL) == SHOAL_OK &&
@@ -207,14 +208,14 @@ static void take_replies(struct courier_call *call, struct slice message)
             limiter_lease_answer(limiter, &call->places[n], is_reply ? &reply : NULL, now_ns);
         }
     }
-    tell_away(call->courier, call->places + n, call->len - n);
+    tell_away(call->lease_client, call->places + n, call->len - n);
     json_free(doc);
     arena_release(&arena);
 }
 
-static void take_from_sent(struct courier *c, struct courier_call *call)
+static void take_from_sent(struct lease_client *c, struct lease_client_call *call)
 {
-    struct courier_call **link = &c->sent;
+    struct lease_client_call **link = &c->sent;
     assert(mutex_is_held(&c->mutex));
     while (*link != call) {
         link = &(*link)->next;
@@ -224,8 +225,8 @@ static void take_from_sent(struct courier *c, struct courier_call *call)
 
 static void on_reply(void *arg, enum shoal_err rc, struct transport_reply *reply)
 {
-    struct courier_call *call = arg;
-    struct courier *c = call->courier;
+    struct lease_client_call *call = arg;
+    struct lease_client *c = call->lease_client;
     mutex_lock(&c->mutex);
     const bool is_told = call->is_told;
     call->is_told = true;
@@ -247,14 +248,14 @@ static void on_reply(void *arg, enum shoal_err rc, struct transport_reply *reply
 }
 
 /* The peer is given back here, because that may wait for the transport's threads. */
-static void free_ended(struct courier *c)
+static void free_ended(struct lease_client *c)
 {
     mutex_lock(&c->mutex);
-    struct courier_call *ended = c->ended;
+    struct lease_client_call *ended = c->ended;
     c->ended = NULL;
     mutex_unlock(&c->mutex);
     while (ended != NULL) {
-        struct courier_call *next = ended->next;
+        struct lease_client_call *next = ended->next;
         ended->peer.release(ended->peer.arg);
         mem_free(ended);
         ended = next;
@@ -262,7 +263,7 @@ static void free_ended(struct courier *c)
 }
 
 /* On failure nothing was sent, and the limiter has been told so. */
-static void post(struct courier *c, struct courier_call *call, const char *url,
+static void post(struct lease_client *c, struct lease_client_call *call, const char *url,
                  const struct buf *json)
 {
     struct buf message;
@@ -300,7 +301,7 @@ fail:
     mem_free(call);
 }
 
-static void answer_self(struct courier *c, size_t i)
+static void answer_self(struct lease_client *c, size_t i)
 {
     uint64_t since_ns;
     struct lease_reply reply;
@@ -311,16 +312,16 @@ static void answer_self(struct courier *c, size_t i)
 }
 
 /* All asks that are for this node, in one call. */
-static void send_to(struct courier *c, const struct catalog_node *node, const uint64_t *owners,
+static void send_to(struct lease_client *c, const struct catalog_node *node, const uint64_t *owners,
                     size_t len)
 {
     struct json_writer w;
     struct buf json;
-    struct courier_call *call = mem_alloc(sizeof(*call));
+    struct lease_client_call *call = mem_alloc(sizeof(*call));
     if (call == NULL) {
         return; /* as if it was lost */
     }
-    *call = (struct courier_call){ .courier = c, .node = node->id };
+    *call = (struct lease_client_call){ .lease_client = c, .node = node->id };
     buf_init(&json, ANSWER_MAX);
     json_writer_init(&w, &json);
     json_begin_array(&w);
@@ -350,7 +351,7 @@ static void send_to(struct courier *c, const struct catalog_node *node, const ui
     buf_release(&json);
 }
 
-static void send_all(struct courier *c, const struct catalog_map *m, size_t len)
+static void send_all(struct lease_client *c, const struct catalog_map *m, size_t len)
 {
     uint64_t owners[BATCH];
     mutex_lock(&c->mutex);
@@ -370,7 +371,7 @@ static void send_all(struct courier *c, const struct catalog_map *m, size_t len)
     }
 }
 
-static void ask_redis(struct courier *c, size_t len)
+static void ask_redis(struct lease_client *c, size_t len)
 {
     struct lease_reply replies[BATCH];
     bool is_answered[BATCH];
@@ -384,7 +385,7 @@ static void ask_redis(struct courier *c, size_t len)
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
-static bool is_stopping(struct courier *c)
+static bool is_stopping(struct lease_client *c)
 {
     mutex_lock(&c->mutex);
     const bool stopping = c->is_stopping;
@@ -393,7 +394,7 @@ static bool is_stopping(struct courier *c)
 }
 
 /* Until there is something to do. An idle limiter has nothing to give back. */
-static void rest(struct courier *c, size_t gateways, uint64_t epoch)
+static void rest(struct lease_client *c, size_t gateways, uint64_t epoch)
 {
     const uint64_t now_ns = clock_mono_ns(c->config.clock);
     struct limiter *limiter = c->config.limiter;
@@ -407,7 +408,7 @@ static void rest(struct courier *c, size_t gateways, uint64_t epoch)
 
 static void run(void *arg)
 {
-    struct courier *c = arg;
+    struct lease_client *c = arg;
     struct limiter *limiter = c->config.limiter;
     size_t gateways = 1;
     while (!is_stopping(c)) {
@@ -439,8 +440,8 @@ static void run(void *arg)
 
 /* --- answering -------------------------------------------------------------------------------- */
 
-enum shoal_err courier_answer(struct courier *c, struct slice json, struct buf *out,
-                              struct errbuf *why)
+enum shoal_err lease_client_answer(struct lease_client *c, struct slice json, struct buf *out,
+                                   struct errbuf *why)
 {
     struct json_doc *doc = NULL;
     struct json_value v;
@@ -476,11 +477,11 @@ done:
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-enum shoal_err courier_new(const struct courier_config *config, struct courier **out,
-                           struct errbuf *why)
+enum shoal_err lease_client_new(const struct lease_client_config *config, struct lease_client **out,
+                                struct errbuf *why)
 {
     *out = NULL;
-    struct courier *c = mem_calloc(1, sizeof(*c));
+    struct lease_client *c = mem_calloc(1, sizeof(*c));
     if (c == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -498,7 +499,7 @@ enum shoal_err courier_new(const struct courier_config *config, struct courier *
         rc = thread_start(&c->thread, "limits", run, c, why);
     }
     if (rc != SHOAL_OK) {
-        courier_free(c);
+        lease_client_free(c);
         return rc;
     }
     c->usage = (struct usage_sources){ .limiter = config->limiter,
@@ -510,12 +511,12 @@ enum shoal_err courier_new(const struct courier_config *config, struct courier *
     return SHOAL_OK;
 }
 
-const struct usage_sources *courier_usage(const struct courier *c)
+const struct usage_sources *lease_client_usage(const struct lease_client *c)
 {
     return &c->usage;
 }
 
-void courier_free(struct courier *c)
+void lease_client_free(struct lease_client *c)
 {
     if (c == NULL) {
         return;

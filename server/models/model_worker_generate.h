@@ -5,29 +5,29 @@
  *     -> pieces {"text": ".."}, then {"finish": "stop" | "length" | "canceled" | "deadline" |
  *        "failed", "prompt_tokens", "cached_tokens", "generated_tokens", "code", "error"}
  *
- * Without "model" the first on the shelf generates. Temperature, top_k and top_p that are not given
- * are those that the model advises.
+ * Without "model" the first on the model_cache generates. Temperature, top_k and top_p that are not
+ * given are those that the model advises.
  *
  * Threads: any. */
-#ifndef SHOAL_SERVER_MODELS_GENERATION_H
-#define SHOAL_SERVER_MODELS_GENERATION_H
+#ifndef SHOAL_SERVER_MODELS_MODEL_WORKER_GENERATE_H
+#define SHOAL_SERVER_MODELS_MODEL_WORKER_GENERATE_H
 
 #include "base/arena.h"
 #include "base/err.h"
 #include "base/json/json.h"
-#include "server/models/shelf.h"
+#include "server/models/model_cache.h"
 #include "wire/streams.h"
 
 #include <stdint.h>
 
 /* Where the text comes from, and where it goes. Both outlive every generation. */
 struct generation_config {
-    struct shelf *shelf;
+    struct model_cache *model_cache;
     struct streams *streams;
 };
 
 /* Waits until the model is loaded, and for nothing else. `request` and `arena` are used during the
- * call. SHOAL_EINVAL; what shelf_take and generator_submit return. */
+ * call. SHOAL_EINVAL; what model_cache_acquire and generator_submit return. */
 SHOAL_MUST_CHECK enum shoal_err generation_open(const struct generation_config *config,
                                                 struct json_value request, uint64_t deadline_ns,
                                                 struct arena *arena, uint64_t *id_out,

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
-#include "server/models/generators.h"
+#include "server/models/model_router.h"
 #include "wire/transport.h"
 
 #include <string.h>
@@ -20,7 +20,7 @@ struct fixture {
     const char *comes;
     struct transport *transport;
     struct peers *peers;
-    struct generators *generators;
+    struct model_router *model_router;
     size_t live;
 };
 
@@ -31,7 +31,7 @@ static int setup(void **state)
     clock_manual_init(&f->clock, START_NS);
     assert_int_equal(transport_nng_new(0, clock_real(), &f->transport, NULL), SHOAL_OK);
     assert_int_equal(peers_new(f->transport, &f->peers), SHOAL_OK);
-    assert_int_equal(generators_new(f->peers, &f->clock.clock, &f->generators), SHOAL_OK);
+    assert_int_equal(model_router_new(f->peers, &f->clock.clock, &f->model_router), SHOAL_OK);
     *state = f;
     return 0;
 }
@@ -39,7 +39,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     struct fixture *f = *state;
-    generators_free(f->generators);
+    model_router_free(f->model_router);
     peers_free(f->peers);
     transport_free(f->transport);
     const bool leaked = mem_live() != f->live;
@@ -55,16 +55,16 @@ static enum shoal_err register_models(struct fixture *f, const char *lists)
     assert_int_equal(buf_printf(&text, "{\"name\":\"g\",\"url\":\"tcp://127.0.0.1:1\",%s}", lists),
                      SHOAL_OK);
     assert_int_equal(json_parse(buf_slice(&text), &doc, NULL), SHOAL_OK);
-    const enum shoal_err rc = generators_register(f->generators, json_root(doc), NULL);
+    const enum shoal_err rc = model_router_register(f->model_router, json_root(doc), NULL);
     json_free(doc);
     buf_release(&text);
     return rc;
 }
 
 static enum shoal_err find(struct fixture *f, enum model_kind kind, const char *name,
-                           struct generator_model *out)
+                           struct served_model *out)
 {
-    return generators_model(f->generators, kind, slice_from_str(name), out, NULL);
+    return model_router_find(f->model_router, kind, slice_from_str(name), out, NULL);
 }
 
 /* A gateway refuses a registration whose first list has what it does not know: so it was, and so
@@ -72,7 +72,7 @@ static enum shoal_err find(struct fixture *f, enum model_kind kind, const char *
 static void test_kinds_of_a_later_version_are_passed_over(void **state)
 {
     struct fixture *f = *state;
-    struct generator_model m;
+    struct served_model m;
     assert_int_equal(register_models(f, "\"models\":[{\"name\":\"p\",\"kind\":\"painter\"}]"),
                      SHOAL_EPROTO);
     assert_int_equal(register_models(f, "\"models\":[{\"name\":\"t\",\"kind\":\"generator\","
@@ -99,7 +99,7 @@ static void register_sleeper(struct fixture *f, const char *name, int port, bool
                                 name, port, asleep ? "true" : "false"),
                      SHOAL_OK);
     assert_int_equal(json_parse(buf_slice(&text), &doc, NULL), SHOAL_OK);
-    assert_int_equal(generators_register(f->generators, json_root(doc), NULL), SHOAL_OK);
+    assert_int_equal(model_router_register(f->model_router, json_root(doc), NULL), SHOAL_OK);
     json_free(doc);
     buf_release(&text);
 }
@@ -107,31 +107,31 @@ static void register_sleeper(struct fixture *f, const char *name, int port, bool
 static void test_a_model_that_is_awake_is_preferred(void **state)
 {
     struct fixture *f = *state;
-    struct generator_model m;
+    struct served_model m;
     register_sleeper(f, "a", 1, true);
     assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_OK);
     assert_true(m.asleep);
     register_sleeper(f, "b", 2, false);
     assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_OK);
     assert_false(m.asleep);
-    assert_int_equal(generators_models(f->generators, &m, 1), 1); /* awake somewhere */
+    assert_int_equal(model_router_list(f->model_router, &m, 1), 1); /* awake somewhere */
     assert_false(m.asleep);
     register_sleeper(f, "b", 2, true);
-    assert_int_equal(generators_models(f->generators, &m, 1), 1);
+    assert_int_equal(model_router_list(f->model_router, &m, 1), 1);
     assert_true(m.asleep);
 }
 
 static void test_a_silent_generator_is_not_used(void **state)
 {
     struct fixture *f = *state;
-    struct generator_model m;
+    struct served_model m;
     assert_int_equal(register_models(f, MODEL), SHOAL_OK);
-    clock_manual_advance_ns(&f->clock, GENERATORS_STALE_MS * UINT64_C(1000000));
+    clock_manual_advance_ns(&f->clock, MODEL_ROUTER_STALE_MS * UINT64_C(1000000));
     assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_OK);
-    assert_int_equal(generators_models(f->generators, &m, 1), 1);
+    assert_int_equal(model_router_list(f->model_router, &m, 1), 1);
     clock_manual_advance_ns(&f->clock, 1);
     assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_EUNAVAILABLE);
-    assert_int_equal(generators_models(f->generators, &m, 1), 0);
+    assert_int_equal(model_router_list(f->model_router, &m, 1), 0);
     assert_int_equal(register_models(f, MODEL), SHOAL_OK);
     assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_OK);
 }
@@ -149,9 +149,9 @@ static bool register_meanwhile(void *arg, uint64_t until_ns)
 static void test_an_expected_generator_is_waited_for(void **state)
 {
     struct fixture *f = *state;
-    struct generator_model m;
+    struct served_model m;
     assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_EUNAVAILABLE);
-    generators_expect(f->generators, "g");
+    model_router_expect(f->model_router, "g");
     f->comes = MODEL;
     f->clock.meanwhile = register_meanwhile;
     f->clock.arg = f;
@@ -166,28 +166,29 @@ static void test_an_expected_generator_is_waited_for(void **state)
 static void test_a_wait_ends_when_the_generator_does_not_come(void **state)
 {
     struct fixture *f = *state;
-    struct generator_model m;
+    struct served_model m;
     struct errbuf why = { 0 };
-    generators_expect(f->generators, "g");
-    assert_int_equal(generators_model(f->generators, MODEL_GENERATOR, slice_from_str(""), &m, &why),
-                     SHOAL_EUNAVAILABLE);
+    model_router_expect(f->model_router, "g");
+    assert_int_equal(
+        model_router_find(f->model_router, MODEL_GENERATOR, slice_from_str(""), &m, &why),
+        SHOAL_EUNAVAILABLE);
     assert_non_null(strstr(why.text, "still starting"));
-    assert_int_equal(f->clock.now_ns, START_NS + GENERATORS_START_MS * UINT64_C(1000000));
+    assert_int_equal(f->clock.now_ns, START_NS + MODEL_ROUTER_START_MS * UINT64_C(1000000));
 }
 
 static bool stop_meanwhile(void *arg, uint64_t until_ns)
 {
     struct fixture *f = arg;
     (void)until_ns;
-    generators_stop(f->generators);
+    model_router_stop(f->model_router);
     return true;
 }
 
 static void test_a_stop_ends_the_waits(void **state)
 {
     struct fixture *f = *state;
-    struct generator_model m;
-    generators_expect(f->generators, "g");
+    struct served_model m;
+    model_router_expect(f->model_router, "g");
     f->clock.meanwhile = stop_meanwhile;
     f->clock.arg = f;
     assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_EUNAVAILABLE);
@@ -206,5 +207,5 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_stop_ends_the_waits, setup, teardown),
     };
-    return cmocka_run_group_tests_name("generators", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("model_router", tests, NULL, NULL);
 }

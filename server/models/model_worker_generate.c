@@ -1,4 +1,4 @@
-#include "server/models/generation.h"
+#include "server/models/model_worker_generate.h"
 
 #include "base/json/json.h"
 #include "base/mem.h"
@@ -8,8 +8,8 @@
 
 /* One on its way: what its callbacks need. */
 struct generation_run {
-    struct shelf *shelf;
-    struct shelf_loan loan;
+    struct model_cache *model_cache;
+    struct model_handle loan;
     struct stream *stream;
 };
 
@@ -65,7 +65,7 @@ static void on_end(void *arg, const struct generation_end *end)
     }
     buf_release(&json);
     stream_finish(run->stream);
-    shelf_return(run->shelf, &run->loan);
+    model_cache_release(run->model_cache, &run->loan);
     mem_free(run);
 }
 
@@ -206,15 +206,16 @@ enum shoal_err generation_open(const struct generation_config *config, struct js
     if (run == NULL) {
         return SHOAL_ENOMEM;
     }
-    run->shelf = config->shelf;
-    rc = shelf_take(run->shelf, MODEL_GENERATOR, model, deadline_ns, &run->loan, why);
+    run->model_cache = config->model_cache;
+    rc = model_cache_acquire(run->model_cache, MODEL_GENERATOR, model, deadline_ns, &run->loan,
+                             why);
     if (rc != SHOAL_OK) {
         mem_free(run);
         return rc;
     }
     rc = start(run, &parsed, config->streams, id_out, why);
     if (rc != SHOAL_OK) {
-        shelf_return(run->shelf, &run->loan);
+        model_cache_release(run->model_cache, &run->loan);
         mem_free(run);
     }
     return rc;

@@ -4,8 +4,8 @@
  * asked for during idle_ms falls asleep: its memory is freed until it is asked for again.
  *
  * Threads: any. */
-#ifndef SHOAL_SERVER_MODELS_SHELF_H
-#define SHOAL_SERVER_MODELS_SHELF_H
+#ifndef SHOAL_SERVER_MODELS_MODEL_CACHE_H
+#define SHOAL_SERVER_MODELS_MODEL_CACHE_H
 
 #include "base/err.h"
 #include "base/slice.h"
@@ -17,26 +17,26 @@
 #include <stdint.h>
 
 /* A model that cannot be loaded is tried again after so long. */
-#define SHELF_RETRY_MS 10000
+#define MODEL_CACHE_RETRY_MS 10000
 /* So long after a pull that failed. */
-#define SHELF_PULL_AGAIN_MS 60000
+#define MODEL_CACHE_PULL_AGAIN_MS 60000
 /* So often it looks whether another process has finished a pull. */
-#define SHELF_PULL_LOOK_MS 1000
+#define MODEL_CACHE_PULL_LOOK_MS 1000
 
-struct shelf;
-struct shelf_model;
+struct model_cache;
+struct model_cache_slot;
 
 /* A model in use. The member of its kind is set. */
-struct shelf_loan {
+struct model_handle {
     struct embedder *embedder;
     struct generator *generator;
     struct reader *reader;
     struct reranker *reranker;
-    struct shelf_model *from;
+    struct model_cache_slot *from;
 };
 
 /* What can be asked for. */
-struct shelf_entry {
+struct model_cache_entry {
     const char *name; /* valid until close */
     enum model_kind kind;
     uint32_t dim;
@@ -47,41 +47,42 @@ struct shelf_entry {
     char fetch[PULL_STATE_MAX]; /* how far its download is, or "failed"; "": it is here */
 };
 
-struct shelf_config {
+struct model_cache_config {
     const struct models *models; /* copied */
     uint32_t threads;            /* of each model; 0: one per core */
     uint64_t idle_ms;            /* 0: no model is freed for lack of questions */
     const struct clock *clock;
-    /* A store whose models come and go on the shelf as they are pulled and removed; NULL: none.
-     * Copied. */
+    /* A store whose models come and go on the model_cache as they are pulled and removed; NULL:
+     * none. Copied. */
     const char *store;
 };
 
 /* Loads nothing yet. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err shelf_open(const struct shelf_config *config, struct shelf **out);
+SHOAL_MUST_CHECK enum shoal_err model_cache_open(const struct model_cache_config *config,
+                                                 struct model_cache **out);
 /* From now on nothing is loaded, and who asks for it gets SHOAL_ECANCELED. */
-void shelf_stop(struct shelf *s);
+void model_cache_stop(struct model_cache *s);
 /* Ends generations under way. No other call may be under way or follow. NULL is fine. */
-void shelf_close(struct shelf *s);
+void model_cache_close(struct model_cache *s);
 
 /* Waits until the model is loaded. An empty name means the first of the kind. On success the loan
  * lasts until it is returned. SHOAL_EUNAVAILABLE there is no such model, or it cannot be loaded;
  * SHOAL_ETIMEOUT; SHOAL_ECANCELED. */
-SHOAL_MUST_CHECK enum shoal_err shelf_take(struct shelf *s, enum model_kind kind, struct slice name,
-                                           uint64_t deadline_ns, struct shelf_loan *out,
-                                           struct errbuf *why);
-void shelf_return(struct shelf *s, const struct shelf_loan *loan);
+SHOAL_MUST_CHECK enum shoal_err model_cache_acquire(struct model_cache *s, enum model_kind kind,
+                                                    struct slice name, uint64_t deadline_ns,
+                                                    struct model_handle *out, struct errbuf *why);
+void model_cache_release(struct model_cache *s, const struct model_handle *loan);
 
 /* Loads the first of each kind, and pulls what is not on this machine before: again and again until
- * that succeeds. Returns when all is done, or after shelf_stop. */
-void shelf_load_defaults(struct shelf *s);
+ * that succeeds. Returns when all is done, or after model_cache_stop. */
+void model_cache_load_defaults(struct model_cache *s);
 /* Frees what nobody has used for long, and looks what the store has. To be called now and then,
  * from one thread. */
-void shelf_tidy(struct shelf *s);
+void model_cache_tidy(struct model_cache *s);
 /* Only looks what the store has, from the same thread. True when a new list was taken in. */
-bool shelf_follow_store(struct shelf *s);
+bool model_cache_follow_store(struct model_cache *s);
 
 /* Everything that can be asked for; `out` has room for MODELS_MAX. */
-size_t shelf_list(struct shelf *s, struct shelf_entry *out);
+size_t model_cache_list(struct model_cache *s, struct model_cache_entry *out);
 
 #endif

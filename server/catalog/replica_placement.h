@@ -11,8 +11,8 @@
  * next.
  *
  * Threads: pure functions. */
-#ifndef SHOAL_SERVER_CATALOG_MEND_H
-#define SHOAL_SERVER_CATALOG_MEND_H
+#ifndef SHOAL_SERVER_CATALOG_REPLICA_PLACEMENT_H
+#define SHOAL_SERVER_CATALOG_REPLICA_PLACEMENT_H
 
 #include "server/catalog/catalog.h"
 
@@ -27,6 +27,6 @@ void catalog_shard_health(const struct catalog_map *m, const struct catalog_shar
 
 /* Begins the next step, unless some shard's replicas are on their way. After SHOAL_ENOMEM the map
  * is to be thrown away. */
-SHOAL_MUST_CHECK enum shoal_err catalog_mend(struct catalog_map *m);
+SHOAL_MUST_CHECK enum shoal_err replica_placement_repair(struct catalog_map *m);
 
 #endif

@@ -1,4 +1,4 @@
-#include "server/catalog/catalog_mend.h"
+#include "server/catalog/replica_placement.h"
 
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_plan.h"
@@ -239,7 +239,7 @@ static void follow_step(struct catalog_shard *shard, const struct catalog_step *
     catalog_replicas_add_on(shard, step->to);
 }
 
-enum shoal_err catalog_mend(struct catalog_map *m)
+enum shoal_err replica_placement_repair(struct catalog_map *m)
 {
     struct catalog_gap gap;
     struct catalog_step step = { 0 };

@@ -1,5 +1,5 @@
 /* Calls that are answered at once: texts to vectors, and what a reader finds. */
-#include "server/models/generator_pick.h"
+#include "server/models/model_router_private.h"
 #include "wire/message.h"
 
 #include <string.h>
@@ -9,17 +9,17 @@
 
 /* --- calls ---------------------------------------------------------------------------------- */
 
-uint32_t generators__ms_left(const struct generator_pick *pick, uint64_t deadline_ns)
+uint32_t model_router__ms_left(const struct model_route *pick, uint64_t deadline_ns)
 {
     const uint64_t now = clock_mono_ns(pick->clock);
     return now >= deadline_ns ? 0 : (uint32_t)((deadline_ns - now) / 1000000 + 1);
 }
 
-enum shoal_err generators__ask(const struct generator_pick *pick, const struct buf *request,
-                               uint64_t deadline_ns, struct transport_reply **reply,
-                               struct errbuf *why)
+enum shoal_err model_router__ask(const struct model_route *pick, const struct buf *request,
+                                 uint64_t deadline_ns, struct transport_reply **reply,
+                                 struct errbuf *why)
 {
-    uint32_t timeout_ms = generators__ms_left(pick, deadline_ns);
+    uint32_t timeout_ms = model_router__ms_left(pick, deadline_ns);
     enum shoal_err rc = timeout_ms == 0 ? err_set(why, SHOAL_ETIMEOUT, "the deadline has passed")
                                         : transport_call_wait(pick->peer, buf_slice(request),
                                                               timeout_ms, reply, why);
@@ -42,22 +42,22 @@ done:
 }
 
 /* *again: the generator is lost, and another one can be asked. */
-static enum shoal_err call_once(struct generators *g, enum model_kind kind, struct slice op,
-                                const struct buf *json, struct generator_wait wait,
+static enum shoal_err call_once(struct model_router *g, enum model_kind kind, struct slice op,
+                                const struct buf *json, struct model_wait wait,
                                 struct json_doc **out, bool *again, struct errbuf *why)
 {
     const uint64_t deadline_ns = wait.deadline_ns;
-    struct generator_pick pick;
+    struct model_route pick;
     const struct slice any = { NULL, 0 };
     *again = false;
-    enum shoal_err rc = generators__pick(g, kind, any, deadline_ns, &pick, why);
+    enum shoal_err rc = model_router__pick(g, kind, any, deadline_ns, &pick, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     struct buf request;
     struct transport_reply *reply = NULL;
     buf_init(&request, WIRE_MESSAGE_MAX);
-    const struct wire_meta meta = { .timeout_ms = generators__ms_left(&pick, deadline_ns) };
+    const struct wire_meta meta = { .timeout_ms = model_router__ms_left(&pick, deadline_ns) };
     const struct wire_call call = { .op = op, .json = buf_slice(json), .flow = wait.flow };
     rc = json->failed;
     if (rc != SHOAL_OK) {
@@ -67,7 +67,7 @@ static enum shoal_err call_once(struct generators *g, enum model_kind kind, stru
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = generators__ask(&pick, &request, deadline_ns, &reply, why);
+    rc = model_router__ask(&pick, &request, deadline_ns, &reply, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -75,14 +75,14 @@ static enum shoal_err call_once(struct generators *g, enum model_kind kind, stru
 done:
     transport_reply_free(reply);
     buf_release(&request);
-    *again = generators__gives_up(g, &pick, kind, rc);
-    generators__release(g, &pick);
+    *again = model_router__gives_up(g, &pick, kind, rc);
+    model_router__release(g, &pick);
     return rc;
 }
 
-enum shoal_err generators__call(struct generators *g, enum model_kind kind, struct slice op,
-                                const struct buf *json, struct generator_wait wait,
-                                struct json_doc **out, struct errbuf *why)
+enum shoal_err model_router__call(struct model_router *g, enum model_kind kind, struct slice op,
+                                  const struct buf *json, struct model_wait wait,
+                                  struct json_doc **out, struct errbuf *why)
 {
     bool again = true;
     enum shoal_err rc = SHOAL_OK;
@@ -100,14 +100,14 @@ static bool kind_of_call(struct slice op, enum model_kind *out)
     return slice_is(op, "read") || slice_is(op, "rank");
 }
 
-bool generators_takes_call(struct slice op)
+bool model_router_can_forward(struct slice op)
 {
     enum model_kind kind;
     return kind_of_call(op, &kind);
 }
 
-enum shoal_err generators_pass_on(struct generators *g, struct slice op, struct slice json,
-                                  struct generator_wait wait, struct buf *out, struct errbuf *why)
+enum shoal_err model_router_forward(struct model_router *g, struct slice op, struct slice json,
+                                    struct model_wait wait, struct buf *out, struct errbuf *why)
 {
     enum model_kind kind;
     struct buf text;
@@ -117,7 +117,7 @@ enum shoal_err generators_pass_on(struct generators *g, struct slice op, struct 
     }
     buf_init(&text, WIRE_MESSAGE_MAX);
     (void)buf_append_slice(&text, json);
-    const enum shoal_err rc = generators__call(g, kind, op, &text, wait, &answer, why);
+    const enum shoal_err rc = model_router__call(g, kind, op, &text, wait, &answer, why);
     buf_release(&text);
     if (rc != SHOAL_OK) {
         return rc;
@@ -155,26 +155,26 @@ struct embedding {
     struct slice model;
     const struct slice *texts;
     size_t len;
-    struct generator_wait wait;
+    struct model_wait wait;
     struct arena *arena;
     const float *vectors;
     uint32_t dim;
     uint64_t tokens;
 };
 
-static enum shoal_err embed_once(struct generators *g, struct embedding *e, bool *again,
+static enum shoal_err embed_once(struct model_router *g, struct embedding *e, bool *again,
                                  struct errbuf *why)
 {
     const uint64_t deadline_ns = e->wait.deadline_ns;
-    struct generator_pick pick;
+    struct model_route pick;
     *again = false;
-    enum shoal_err rc = generators__pick(g, MODEL_EMBEDDER, e->model, deadline_ns, &pick, why);
+    enum shoal_err rc = model_router__pick(g, MODEL_EMBEDDER, e->model, deadline_ns, &pick, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     struct buf request;
     buf_init(&request, WIRE_MESSAGE_MAX);
-    const struct wire_meta meta = { .timeout_ms = generators__ms_left(&pick, deadline_ns) };
+    const struct wire_meta meta = { .timeout_ms = model_router__ms_left(&pick, deadline_ns) };
     const struct wire_embed msg = { .model = slice_from_str(pick.model.name),
                                     .texts_len = (uint32_t)e->len,
                                     .texts = e->texts,
@@ -184,7 +184,7 @@ static enum shoal_err embed_once(struct generators *g, struct embedding *e, bool
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = generators__ask(&pick, &request, deadline_ns, &reply, why);
+    rc = model_router__ask(&pick, &request, deadline_ns, &reply, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -193,15 +193,15 @@ static enum shoal_err embed_once(struct generators *g, struct embedding *e, bool
 done:
     transport_reply_free(reply);
     buf_release(&request);
-    *again = generators__gives_up(g, &pick, MODEL_EMBEDDER, rc);
-    generators__release(g, &pick);
+    *again = model_router__gives_up(g, &pick, MODEL_EMBEDDER, rc);
+    model_router__release(g, &pick);
     return rc;
 }
 
-enum shoal_err generators_embed(struct generators *g, struct slice model, const struct slice *texts,
-                                size_t len, struct generator_wait wait, struct arena *arena,
-                                const float **vectors, uint32_t *dim, uint64_t *tokens,
-                                struct errbuf *why)
+enum shoal_err model_router_embed(struct model_router *g, struct slice model,
+                                  const struct slice *texts, size_t len, struct model_wait wait,
+                                  struct arena *arena, const float **vectors, uint32_t *dim,
+                                  uint64_t *tokens, struct errbuf *why)
 {
     struct embedding e = {
         .model = model, .texts = texts, .len = len, .wait = wait, .arena = arena
@@ -230,8 +230,8 @@ enum shoal_err generators_embed(struct generators *g, struct slice model, const 
 static enum shoal_err take_answer(struct json_value found, struct slice text, struct slice *answer,
                                   float *score, struct errbuf *why)
 {
-    const uint64_t begin = generators__u64(found, "begin");
-    const uint64_t end = generators__u64(found, "end");
+    const uint64_t begin = model_router__u64(found, "begin");
+    const uint64_t end = model_router__u64(found, "end");
     if (begin > end || end > text.len) {
         return err_set(why, SHOAL_EPROTO, "the generator found an answer outside of the text");
     }
@@ -245,9 +245,9 @@ static enum shoal_err take_answer(struct json_value found, struct slice text, st
     return SHOAL_OK;
 }
 
-enum shoal_err generators_read(struct generators *g, struct slice question, struct slice text,
-                               struct generator_wait wait, struct slice *answer, float *score,
-                               struct errbuf *why)
+enum shoal_err model_router_read(struct model_router *g, struct slice question, struct slice text,
+                                 struct model_wait wait, struct slice *answer, float *score,
+                                 struct errbuf *why)
 {
     struct buf json;
     struct json_writer w;
@@ -260,8 +260,8 @@ enum shoal_err generators_read(struct generators *g, struct slice question, stru
     json_member_string(&w, "question", question);
     json_member_string(&w, "text", text);
     json_end_object(&w);
-    enum shoal_err rc = generators__call(g, MODEL_READER, SLICE_LIT("read"), &json, wait, &found,
-                                         why);
+    enum shoal_err rc = model_router__call(g, MODEL_READER, SLICE_LIT("read"), &json, wait, &found,
+                                           why);
     if (rc != SHOAL_OK) {
         goto done;
     }

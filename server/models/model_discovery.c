@@ -1,4 +1,4 @@
-#include "server/models/model_finder.h"
+#include "server/models/model_discovery.h"
 
 #include "base/mem.h"
 #include "base/thread.h"
@@ -9,8 +9,8 @@
 #define EVERY_MS 1000
 #define ANSWER_MAX (1u << 20)
 
-struct model_finder {
-    struct generators *generators;
+struct model_discovery {
+    struct model_router *model_router;
     struct directory *directory;
     struct peers *peers;
     const struct clock *clock;
@@ -22,7 +22,8 @@ struct model_finder {
     struct transport_peer *asked; /* a call to it is under way; NULL: none is */
 };
 
-static enum shoal_err take_answer(struct model_finder *f, struct slice message, struct errbuf *why)
+static enum shoal_err take_answer(struct model_discovery *f, struct slice message,
+                                  struct errbuf *why)
 {
     struct arena arena;
     struct slice json;
@@ -36,7 +37,7 @@ static enum shoal_err take_answer(struct model_finder *f, struct slice message, 
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = generators_register_elsewhere(f->generators, json_root(doc), why);
+    rc = model_router_register_remote(f->model_router, json_root(doc), why);
 done:
     json_free(doc);
     arena_release(&arena);
@@ -44,7 +45,7 @@ done:
 }
 
 /* False when the finder stops, which ends the call. */
-static bool note_call(struct model_finder *f, struct transport_peer *peer)
+static bool note_call(struct model_discovery *f, struct transport_peer *peer)
 {
     mutex_lock(&f->mutex);
     f->asked = peer;
@@ -54,7 +55,7 @@ static bool note_call(struct model_finder *f, struct transport_peer *peer)
 }
 
 /* One that does not answer, or is of a version that knows no such call, has no models for us. */
-static void ask_gateway(struct model_finder *f, const char *url)
+static void ask_gateway(struct model_discovery *f, const char *url)
 {
     struct channel_peer peer;
     struct buf request;
@@ -76,7 +77,7 @@ static void ask_gateway(struct model_finder *f, const char *url)
     peer.release(peer.arg);
 }
 
-static bool is_stopping(struct model_finder *f)
+static bool is_stopping(struct model_discovery *f)
 {
     mutex_lock(&f->mutex);
     const bool stopping = f->stopping;
@@ -86,7 +87,7 @@ static bool is_stopping(struct model_finder *f)
 
 static void run(void *arg)
 {
-    struct model_finder *f = arg;
+    struct model_discovery *f = arg;
     while (!is_stopping(f)) {
         const uint64_t until_ns = clock_mono_ns(f->clock) + EVERY_MS * UINT64_C(1000000);
         struct catalog_map *m = directory_map(f->directory);
@@ -105,16 +106,16 @@ static void run(void *arg)
     }
 }
 
-enum shoal_err model_finder_new(struct generators *generators, struct directory *directory,
-                                struct peers *peers, const struct clock *clock,
-                                struct model_finder **out, struct errbuf *why)
+enum shoal_err model_discovery_new(struct model_router *model_router, struct directory *directory,
+                                   struct peers *peers, const struct clock *clock,
+                                   struct model_discovery **out, struct errbuf *why)
 {
     *out = NULL;
-    struct model_finder *f = mem_calloc(1, sizeof(*f));
+    struct model_discovery *f = mem_calloc(1, sizeof(*f));
     if (f == NULL) {
         return SHOAL_ENOMEM;
     }
-    f->generators = generators;
+    f->model_router = model_router;
     f->directory = directory;
     f->peers = peers;
     f->clock = clock;
@@ -122,14 +123,14 @@ enum shoal_err model_finder_new(struct generators *generators, struct directory 
     cond_init(&f->changed);
     const enum shoal_err rc = thread_start(&f->thread, "models", run, f, why);
     if (rc != SHOAL_OK) {
-        model_finder_free(f);
+        model_discovery_free(f);
         return rc;
     }
     *out = f;
     return SHOAL_OK;
 }
 
-void model_finder_free(struct model_finder *f)
+void model_discovery_free(struct model_discovery *f)
 {
     if (f == NULL) {
         return;

@@ -1,5 +1,5 @@
 /* The call "rank": how well each of some texts answers a question. */
-#include "server/models/generator_pick.h"
+#include "server/models/model_router_private.h"
 #include "wire/message.h"
 
 #include <math.h>
@@ -22,9 +22,9 @@ static enum shoal_err take_scores(struct json_value ranked, size_t len, float *s
                : err_set(why, SHOAL_EPROTO, "the generator scored %zu texts of %zu", found, len);
 }
 
-enum shoal_err generators_rank(struct generators *g, struct slice question,
-                               const struct slice *texts, size_t len, uint32_t within_ms,
-                               struct generator_wait wait, float *scores, struct errbuf *why)
+enum shoal_err model_router_rank(struct model_router *g, struct slice question,
+                                 const struct slice *texts, size_t len, uint32_t within_ms,
+                                 struct model_wait wait, float *scores, struct errbuf *why)
 {
     struct buf json;
     struct json_writer w;
@@ -41,8 +41,8 @@ enum shoal_err generators_rank(struct generators *g, struct slice question,
     json_end_array(&w);
     json_member_u64(&w, "within_ms", within_ms);
     json_end_object(&w);
-    enum shoal_err rc = generators__call(g, MODEL_RERANKER, SLICE_LIT("rank"), &json, wait, &ranked,
-                                         why);
+    enum shoal_err rc = model_router__call(g, MODEL_RERANKER, SLICE_LIT("rank"), &json, wait,
+                                           &ranked, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
