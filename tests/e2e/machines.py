@@ -8,19 +8,10 @@ import shutil
 import socket
 import subprocess
 import threading
-import time
 
-from shoald import BIN, Shoald, scaled
+from shoald import BIN, Shoald, scaled, until
 
 POINTS = 200  # of each writer
-
-
-def until(has_come, nodes, seconds=90):
-    deadline = time.monotonic() + scaled(seconds)
-    while not (found := has_come()):
-        assert time.monotonic() < deadline, "\n\n".join(f"{n.data}:\n{n.tail()}" for n in nodes)
-        time.sleep(0.05)  # polls the progress of other processes
-    return found
 
 
 def ask(node, method, path, body=None, **more):

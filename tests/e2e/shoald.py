@@ -30,6 +30,18 @@ def scaled(seconds):
     return seconds * SLOWDOWN
 
 
+def until(has_come, nodes=(), seconds=90):
+    """The one way in which a test waits for other processes: calls `has_come` until it returns
+    something true, and returns that. After `seconds` the test fails with the logs of `nodes`."""
+    began = time.monotonic()
+    while not (found := has_come()):
+        waited = time.monotonic() - began
+        assert waited < scaled(seconds), "\n\n".join(
+            [f"waited {waited:.0f} s in vain", *(f"{n.data}:\n{n.tail()}" for n in nodes)])
+        time.sleep(min(0.005 + waited / 8, 0.1))  # A long wait leaves the processor to others.
+    return found
+
+
 class Session:
     """What the test has written, so that it reads that through any process of its cluster: the last
     session of each thread."""
@@ -128,13 +140,13 @@ class Shoald:
         when the build has no models."""
         if not MODELS.is_dir():
             pytest.skip(f"no models in {MODELS}")
-        deadline = time.monotonic() + scaled(seconds)
-        while True:
+
+        def loaded():
             models = self.ok("GET", "/v1/status")["models"]
-            if {m["kind"] for m in models} >= {"embedder", "generator"}:
-                return {m["kind"]: m["name"] for m in reversed(models)}  # the first of each kind
-            assert time.monotonic() < deadline, f"no models in time:\n{self.tail()}"
-            time.sleep(0.05)
+            names = {m["kind"]: m["name"] for m in reversed(models)}  # the first of each kind
+            return names.keys() >= {"embedder", "generator"} and names
+
+        return until(loaded, [self], seconds)
 
     def children(self):
         """Ids of the processes that it has started."""
@@ -248,10 +260,8 @@ def processes(folder, count, *args):
 
 def wait_for_copies(nodes):
     """Until each of three processes has a copy of the catalog that counts."""
-    deadline = time.monotonic() + scaled(60)
-    while not any(n.times_logged("copies of the catalog are in place") for n in nodes):
-        assert time.monotonic() < deadline, "\n\n".join(n.tail() for n in nodes)
-        time.sleep(0.05)  # polls the progress of other processes
+    until(lambda: any(n.times_logged("copies of the catalog are in place") for n in nodes),
+          nodes, 60)
 
 
 def restart(nodes):
