@@ -10,7 +10,6 @@
 #include <assert.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +18,7 @@
 #define GROUP 7u
 #define WAIT_NS 20000000000ull
 #define ROOM_WAIT_NS 1500000000ull
+#define POLL_NS 200000ull
 #define PAD_MAX 6000u
 #define PAYLOAD_MAX (PAD_MAX + 128)
 #define SEAL_ROWS 48u
@@ -293,7 +293,7 @@ static enum shoal_err write_op(struct work *w, struct op *op, const struct step 
         if (rc != SHOAL_EFULL || clock_mono_ns(clock_real()) > room_until_ns) {
             break;
         }
-        (void)sched_yield();
+        clock_pause_until(clock_real(), deadline(POLL_NS));
         rc = SHOAL_OK;
     }
     buf_release(&bytes);
@@ -406,7 +406,7 @@ enum shoal_err work_settle(struct work *w, struct errbuf *why)
             return err_set(why, SHOAL_ETIMEOUT, "the builder does not come to rest: %s",
                            info.trouble);
         }
-        (void)sched_yield();
+        clock_pause_until(clock_real(), deadline(POLL_NS));
     }
 }
 

@@ -206,9 +206,7 @@ static void test_a_write_beyond_the_last_line_waits_for_slow_builders(void **sta
     world_upsert(w, 0, GROWING, 1);
     world_draw(w, 700);
     assert_int_equal(thread_start(&writer.thread, "writer", write_one, &writer, NULL), SHOAL_OK);
-    while (world_info(w).paced_ms < 2000) { /* as long as a batch waits for its turn */
-        (void)sched_yield();
-    }
+    until(world_info(w).paced_ms >= 2000); /* as long as a batch waits for its turn */
     hold_builders(false);
     thread_join(&writer.thread);
     assert_int_equal(writer.rc, SHOAL_OK);
@@ -231,9 +229,7 @@ static void test_no_write_waits_for_canceled_builds(void **state)
     world_upsert(w, 0, GROWING, 1);
     world_draw(w, 700);
     assert_int_equal(thread_start(&writer.thread, "writer", write_one, &writer, NULL), SHOAL_OK);
-    while (world_info(w).paced_ms < 2000) { /* as above */
-        (void)sched_yield();
-    }
+    until(world_info(w).paced_ms >= 2000); /* as above */
     shard_cancel_builds(w->shard);
     thread_join(&writer.thread);
     assert_int_equal(writer.rc, SHOAL_ECANCELED);
@@ -258,9 +254,7 @@ static void test_closing_wakes_who_is_held_back(void **state)
     world_upsert(w, 0, GROWING, 1);
     world_draw(w, 700);
     assert_int_equal(thread_start(&writer.thread, "writer", write_one, &writer, NULL), SHOAL_OK);
-    while (!is_inside(w)) {
-        (void)sched_yield();
-    }
+    until(is_inside(w));
     shard_close(w->shard);
     w->shard = NULL;
     thread_join(&writer.thread);
@@ -325,19 +319,10 @@ static void test_a_merge_without_a_turn_waits_in_grey(void **state)
     world_open_shard(w);
     for (uint32_t i = 0; i < 4; i++) {
         world_upsert(w, i * 300, (i + 1) * 300, 1);
-        const uint64_t deadline_ns = world_seconds_from_now(60);
-        while (world_info(w).segments <= i) {
-            assert_true(clock_mono_ns(clock_real()) < deadline_ns);
-            (void)sched_yield();
-        }
+        until(world_info(w).segments > i);
     }
-    const uint64_t deadline_ns = world_seconds_from_now(60);
-    struct shard_info info = world_info(w);
-    while (info.status != SHARD_GREY) { /* sealing went on all the same */
-        assert_true(clock_mono_ns(clock_real()) < deadline_ns);
-        (void)sched_yield();
-        info = world_info(w);
-    }
+    struct shard_info info;
+    until((info = world_info(w)).status == SHARD_GREY); /* sealing went on all the same */
     assert_int_equal(info.pending_segments, 4);
     assert_non_null(strstr(info.trouble, "merging: waits for one of 1 merges"));
     world_reopen(w); /* a parked job is no reason not to close */
@@ -461,13 +446,9 @@ static struct build_budget *fill_disk(struct world *w)
     w->config.budget = budget;
     w->config.options.seal_rows = 2000;
     world_open_shard(w);
-    const uint64_t deadline_ns = world_seconds_from_now(60);
     for (uint32_t i = 0; i < 4; i++) {
         world_upsert(w, i * 2000, (i + 1) * 2000, 1);
-        while (world_info(w).segments <= i || world_info(w).status == SHARD_YELLOW) {
-            assert_true(clock_mono_ns(clock_real()) < deadline_ns);
-            (void)sched_yield();
-        }
+        until(world_info(w).segments > i && world_info(w).status != SHARD_YELLOW);
         if (i == 2) { /* what deleting takes of the state's file is counted with the next segment */
             delete_most(w, 0, 6000);
         }

@@ -2,7 +2,7 @@
  * and however many segments they lie in just now. */
 #include "tests/shard/test_shard_rig.h"
 
-#include <sched.h>
+#include "tests/support/until.h"
 
 #define DIM 24
 #define ROWS_MAX 8000u
@@ -44,9 +44,7 @@ static void upsert(struct rig *r, const struct rand_source *rand, uint32_t first
                            .vectors = vectors,
                            .payloads = payloads };
     assert_int_equal(rig_do(r, &op), n);
-    while (rig_info(r).status != SHARD_GREEN) {
-        (void)sched_yield();
-    }
+    until(rig_info(r).status == SHARD_GREEN);
 }
 
 static size_t ask(struct rig *r, const float *vector, bool exact, struct shard_hit hits[K])

@@ -69,11 +69,7 @@ static void flip(const char *path, const void *needle, size_t at)
 
 static void await_red(struct world *w)
 {
-    const uint64_t deadline_ns = world_seconds_from_now(60);
-    while (world_info(w).status != SHARD_RED) {
-        assert_true(clock_mono_ns(clock_real()) < deadline_ns);
-        (void)sched_yield();
-    }
+    until(world_info(w).status == SHARD_RED);
 }
 
 static enum shoal_err search(struct world *w, struct errbuf *why)

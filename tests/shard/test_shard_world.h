@@ -11,8 +11,7 @@
 #include "shard/log/log_store.h"
 #include "shard/shard.h"
 #include "tests/support/filter.h"
-
-#include <sched.h>
+#include "tests/support/until.h"
 
 #define WORLD_POINTS 8192u
 #ifndef WORLD_DIM
@@ -337,13 +336,8 @@ static inline struct shard_info world_info(struct world *w)
 /* Waits until the builder has nothing more to do. */
 static inline void world_await_green(struct world *w)
 {
-    const uint64_t deadline_ns = world_seconds_from_now(60);
-    struct shard_info info = world_info(w);
-    while (info.status == SHARD_YELLOW || info.status == SHARD_GREY) {
-        assert_true(clock_mono_ns(clock_real()) < deadline_ns);
-        (void)sched_yield();
-        info = world_info(w);
-    }
+    struct shard_info info;
+    until((info = world_info(w)).status != SHARD_YELLOW && info.status != SHARD_GREY);
     if (info.status != SHARD_GREEN) {
         fail_msg("%s", info.trouble);
     }

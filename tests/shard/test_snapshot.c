@@ -510,10 +510,8 @@ static void test_killed_while_installing_is_whole_or_without_mark(void **state)
         if (child == 0) {
             _exit(install(w, &p, id, &why) == SHOAL_OK ? 0 : 1);
         }
-        const uint64_t until = clock_mono_ns(clock_real()) + rand_below(&w->rand.source, 40000000u);
-        while (clock_mono_ns(clock_real()) < until) {
-            (void)sched_yield();
-        }
+        const uint64_t lives_ns = rand_below(&w->rand.source, 40000000u);
+        clock_pause_until(clock_real(), clock_mono_ns(clock_real()) + lives_ns);
         kill(child, SIGKILL);
         assert_int_equal(waitpid(child, NULL, 0), child);
         w->config.id = id;
