@@ -1,4 +1,4 @@
-/* Extract: what a file of any kind says, as text that text/document.h reads.
+/* Extract: what a file of any kind says, as text that text/parse/parse.h reads.
  *
  * People have PDF files, Word files, tables, mail, notes in odd encodings. kind.h lists the kinds;
  * each has a converter that writes UTF-8: plain text and Markdown as they are, all else as HTML

@@ -1,19 +1,7 @@
 #include "text/document.h"
 
-#include "base/buf.h"
-#include "text/parse/front_matter.h"
-#include "text/parse/html.h"
-#include "text/parse/markdown.h"
-#include "text/parse/outline.h"
-#include "text/parse/plain.h"
-
 #include <string.h>
 #include <strings.h>
-
-/* An invalid byte becomes three; markers and blank lines come in addition. */
-#define TEXT_BYTES_MAX (4 * (size_t)DOCUMENT_BYTES_MAX)
-/* Escapes make Markdown's HTML longer than its source. */
-#define MARKDOWN_HTML_BYTES_MAX (8 * (size_t)DOCUMENT_BYTES_MAX)
 
 /* --- formats -------------------------------------------------------------------------------- */
 
@@ -69,57 +57,4 @@ struct place document_place(const struct document *document, size_t offset)
         place.line += document->text.data[i] == '\n';
     }
     return place;
-}
-
-/* --- all ------------------------------------------------------------------------------------ */
-
-static enum shoal_err put_markdown(struct slice source, struct outline *o, struct errbuf *why)
-{
-    struct buf html;
-    buf_init(&html, MARKDOWN_HTML_BYTES_MAX);
-    enum shoal_err rc = markdown__to_html(source, &html, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = html__put(buf_slice(&html), o, why);
-done:
-    buf_release(&html);
-    return rc;
-}
-
-static enum shoal_err put(struct slice source, enum document_format format, struct outline *o,
-                          struct errbuf *why)
-{
-    switch (format) {
-    case DOCUMENT_TEXT: return plain__put(source, o);
-    case DOCUMENT_MARKDOWN: return put_markdown(source, o, why);
-    case DOCUMENT_HTML: return html__put(source, o, why);
-    }
-    return err_set(why, SHOAL_EINVAL, "unknown document format %d", (int)format);
-}
-
-static struct slice without_bom(struct slice source)
-{
-    bool has = source.len >= 3 && memcmp(source.data, "\xEF\xBB\xBF", 3) == 0;
-    return has ? slice_make(source.data + 3, source.len - 3) : source;
-}
-
-enum shoal_err document_parse(struct slice source, enum document_format format, struct arena *arena,
-                              struct document *out, struct errbuf *why)
-{
-    struct outline o;
-    *out = (struct document){ .sections = NULL };
-    if (source.len > DOCUMENT_BYTES_MAX) {
-        return err_set(why, SHOAL_ETOOBIG, "the document has %zu bytes, at most %u are taken",
-                       source.len, DOCUMENT_BYTES_MAX);
-    }
-    outline__init(&o, TEXT_BYTES_MAX);
-    enum shoal_err rc = put(front_matter__take(without_bom(source), &o), format, &o, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = outline__finish(&o, arena, out, why);
-done:
-    outline__release(&o);
-    return rc;
 }

@@ -1,21 +1,5 @@
-/* Document: HTML, Markdown or plain text to sections of plain text under their headings.
- *
- * Kept: headings, paragraphs, lists, tables, preformatted text, formulas, the targets of links that
- * the text does not say, alternative texts of pictures. Left out of HTML: script, style,
- * navigation, forms, what is hidden. White space is cleaned: one blank between words, one line a
- * block, except in preformatted text and where the lines mean something (lines.h). Bytes that are
- * no UTF-8 become U+FFFD, control characters blanks.
- *
- * A row of a table carries the names of its columns ("App: Mail | Size: 17 MB"); without names the
- * cells stand between bars. A heading without text of its own is text of the section above it.
- * Settings at the top of the source (front matter) are no text but metadata.
- *
- * Where a page says which part is its own content (<main>), the rest is left out. A table without
- * columns is taken for layout, and its cells for blocks.
- *
- * Input is untrusted: its size and number of sections are bounded, and so are the memory and the
- * CPU time of the parsers. What lies beyond is an error, never a crash or silence. Elements that
- * are nested too deeply are read as if they stood side by side.
+/* Document: plain text in sections under their headings. parse/ makes one from HTML, Markdown or
+ * plain text, and chunk/ cuts it into the pieces that are embedded.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_TEXT_DOCUMENT_H
@@ -83,12 +67,6 @@ struct document {
  * "text/plain"; parameters after ';' are ignored. SHOAL_EUNSUPPORTED for another word. */
 SHOAL_MUST_CHECK enum shoal_err document_format_parse(struct slice word, enum document_format *out,
                                                       struct errbuf *why);
-
-/* All of *out lies in the arena. SHOAL_ETOOBIG over a bound; SHOAL_ENOMEM (the arena's ceiling
- * counts). A document without text gives no section and is no error. */
-SHOAL_MUST_CHECK enum shoal_err document_parse(struct slice source, enum document_format format,
-                                               struct arena *arena, struct document *out,
-                                               struct errbuf *why);
 
 /* Where the byte at `offset` of document.text stands in the source. O(log n). */
 struct place document_place(const struct document *document, size_t offset);

@@ -1,7 +1,7 @@
 /* The first byte picks format and budget, the rest is the document: what is accepted is UTF-8 in
  * sections that do not overlap, and its chunks keep their budget and lie within it. */
-#include "text/chunk.h"
-#include "text/document.h"
+#include "text/chunk/chunk.h"
+#include "text/parse/parse.h"
 #include "text/utf8.h"
 
 #include <stdint.h>

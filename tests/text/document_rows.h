@@ -2,7 +2,7 @@
 #ifndef SHOAL_TESTS_TEXT_DOCUMENT_ROWS_H
 #define SHOAL_TESTS_TEXT_DOCUMENT_ROWS_H
 
-#include "text/document.h"
+#include "text/parse/parse.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,8 @@
 /* Chunks: whole sentences within the budget, one repeated, and ids that stay. */
 #include "base/buf.h"
 #include "tests/support/heap.h"
-#include "text/chunk.h"
+#include "text/chunk/chunk.h"
+#include "text/parse/parse.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

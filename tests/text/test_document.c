@@ -3,7 +3,7 @@
 #include "base/buf.h"
 #include "tests/support/heap.h"
 #include "tests/text/document_rows.h"
-#include "text/document.h"
+#include "text/parse/parse.h"
 #include "text/utf8.h"
 
 #include <setjmp.h>

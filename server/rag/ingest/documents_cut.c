@@ -3,6 +3,7 @@
 #include "extract/extract.h"
 #include "server/rag/ingest/documents_head.h"
 #include "shard/state/op.h"
+#include "text/parse/parse.h"
 
 #include <errno.h>
 #include <string.h>

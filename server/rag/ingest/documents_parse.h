@@ -10,7 +10,7 @@
 #include "base/json/json.h"
 #include "base/point/point_id.h"
 #include "query/query.h"
-#include "text/chunk.h"
+#include "text/chunk/chunk.h"
 
 #include <stdbool.h>
 #include <stddef.h>

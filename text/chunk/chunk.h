@@ -13,8 +13,8 @@
  * sections' chunks, and of those before it, as they were. No two ids of a document are equal.
  *
  * Pure. Threads: any. */
-#ifndef SHOAL_TEXT_CHUNK_H
-#define SHOAL_TEXT_CHUNK_H
+#ifndef SHOAL_TEXT_CHUNK_CHUNK_H
+#define SHOAL_TEXT_CHUNK_CHUNK_H
 
 #include "base/arena.h"
 #include "base/buf.h"

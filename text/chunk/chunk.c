@@ -2,11 +2,11 @@
  * when the next unit does not fit, or earlier where a paragraph ends and most of the budget is
  * used, unless the rest of the section fits too. Packing never looks at another section, so an edit
  * moves no border elsewhere. */
-#include "text/chunk.h"
+#include "text/chunk/chunk.h"
 
 #include "base/hash.h"
 #include "base/mem.h"
-#include "text/unit.h"
+#include "text/chunk/unit.h"
 
 #include <assert.h>
 #include <string.h>

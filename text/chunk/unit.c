@@ -1,6 +1,6 @@
-#include "text/unit.h"
+#include "text/chunk/unit.h"
 
-#include "text/chunk.h"
+#include "text/chunk/chunk.h"
 #include "text/sentence.h"
 #include "text/utf8.h"
 

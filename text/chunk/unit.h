@@ -5,8 +5,8 @@
  * between any two characters.
  *
  * Private to the room. Threads: a cutter belongs to one thread. */
-#ifndef SHOAL_TEXT_UNIT_H
-#define SHOAL_TEXT_UNIT_H
+#ifndef SHOAL_TEXT_CHUNK_UNIT_H
+#define SHOAL_TEXT_CHUNK_UNIT_H
 
 #include "base/buf.h"
 #include "base/slice.h"

@@ -1,0 +1,36 @@
+/* Parse: HTML, Markdown or plain text to sections of plain text under their headings.
+ *
+ * Kept: headings, paragraphs, lists, tables, preformatted text, formulas, the targets of links that
+ * the text does not say, alternative texts of pictures. Left out of HTML: script, style,
+ * navigation, forms, what is hidden. White space is cleaned: one blank between words, one line a
+ * block, except in preformatted text and where the lines mean something (lines.h). Bytes that are
+ * no UTF-8 become U+FFFD, control characters blanks.
+ *
+ * A row of a table carries the names of its columns ("App: Mail | Size: 17 MB"); without names the
+ * cells stand between bars. A heading without text of its own is text of the section above it.
+ * Settings at the top of the source (front matter) are no text but metadata.
+ *
+ * Where a page says which part is its own content (<main>), the rest is left out. A table without
+ * columns is taken for layout, and its cells for blocks.
+ *
+ * Input is untrusted: its size and number of sections are bounded, and so are the memory and the
+ * CPU time of the parsers. What lies beyond is an error, never a crash or silence. Elements that
+ * are nested too deeply are read as if they stood side by side.
+ *
+ * This directory is a library of its own. Only shoal-extract links it, so that foreign text is
+ * parsed in the sandbox alone (extract/parser_pool.h).
+ *
+ * Pure. Threads: any. */
+#ifndef SHOAL_TEXT_PARSE_PARSE_H
+#define SHOAL_TEXT_PARSE_PARSE_H
+
+#include "base/arena.h"
+#include "text/document.h"
+
+/* All of *out lies in the arena. SHOAL_ETOOBIG over a bound; SHOAL_ENOMEM (the arena's ceiling
+ * counts). A document without text gives no section and is no error. */
+SHOAL_MUST_CHECK enum shoal_err document_parse(struct slice source, enum document_format format,
+                                               struct arena *arena, struct document *out,
+                                               struct errbuf *why);
+
+#endif
