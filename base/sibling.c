@@ -54,6 +54,11 @@ enum shoal_err sibling_find(const struct sibling *s, char *out, size_t size, str
         realpath(info.dli_fname, library) != NULL && find_from(library, s->name, out, size)) {
         return SHOAL_OK;
     }
+    /* A library that lies far from the programs needs to be told of one of them only. */
+    const char *shoald = getenv(SIBLING_SHOALD_VARIABLE);
+    if (shoald != NULL && realpath(shoald, self) != NULL && find_from(self, s->name, out, size)) {
+        return SHOAL_OK;
+    }
     return err_set(why, SHOAL_EUNAVAILABLE,
                    "%s, which %s, is missing: install it with Shoal, or set %s to its path",
                    s->name, s->does, s->variable);

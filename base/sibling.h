@@ -9,6 +9,9 @@
 
 #include <stddef.h>
 
+/* Names the path of shoald, near which the other programs are looked for last. */
+#define SIBLING_SHOALD_VARIABLE "SHOAL_SHOALD"
+
 struct sibling {
     const char *name;     /* "shoal-extract" */
     const char *does;     /* "reads files", for whoever misses it */

@@ -50,6 +50,7 @@ endfunction()
 shoal_client_library(libshoal shoal "${network}" "extract;wire;base")
 shoal_client_library(libshoal_embedded shoal-embedded "${embedded}" "server;extract;wire;base")
 target_link_libraries(libshoal_embedded PRIVATE Shoal::curl)
+add_dependencies(libshoal_embedded shoal-extract) # it stores no document without it
 include(ShoalPackage)
 
 set(parquet Shoal::parquet_face)

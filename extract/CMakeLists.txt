@@ -1,21 +1,26 @@
 # shoal_extract         the caller's side, for every program that reads files: it starts shoal-extract
-# shoal_extract_kinds   the converters with their libraries, for shoal-extract and tests alone
+# shoal_extract_pool    the same for texts that are parsed and chunked, which only a server needs
+# shoal_extract_kinds   converters and parsers with their libraries, for shoal-extract and tests alone
 #
 # So no bug of a converter or its libraries is ever in the process that asks.
 
-set(caller extract.c pipe.c)
+set(caller child.c extract.c pipe.c)
+file(GLOB pool parser/batch.c parser/pool.c)
 file(GLOB_RECURSE converters CONFIGURE_DEPENDS *.c)
 list(TRANSFORM caller PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/")
-list(REMOVE_ITEM converters ${caller} "${CMAKE_CURRENT_SOURCE_DIR}/main_extract.c")
+list(REMOVE_ITEM converters ${caller} ${pool} "${CMAKE_CURRENT_SOURCE_DIR}/main_extract.c")
 
 shoal_room(extract
     DEPENDS base
-    EXCLUDE ${converters})
+    EXCLUDE ${converters} ${pool})
+
+add_library(shoal_extract_pool STATIC ${pool})
+target_link_libraries(shoal_extract_pool PRIVATE shoal_flags PUBLIC shoal_extract shoal_text)
 
 add_library(shoal_extract_kinds STATIC ${converters})
 target_link_libraries(shoal_extract_kinds
     PRIVATE shoal_flags Shoal::encoding_face Shoal::deflate Shoal::expat Shoal::minizip Shoal::pdfium
-    PUBLIC shoal_extract)
+    PUBLIC shoal_extract_pool)
 
 shoal_program(shoal-extract
     SOURCES main_extract.c

@@ -3,6 +3,7 @@
  *     shoal-extract FILE                   prints it, for people
  *     shoal-extract --parts=1 NAME TYPE    for extract_file(): the file is the standard input, and
  *                                          the messages of pipe.h are the standard output
+ *     shoal-extract --parse=1              for parser/pool.h: parses and chunks batches of texts
  *
  * The file is mapped, not read: that needs no memory of our own, however large it is, and leaves no
  * descriptor of it. Then all rights go, and only then somebody looks at its bytes. */
@@ -11,6 +12,7 @@
 #include "extract/extract.h"
 #include "extract/kind.h"
 #include "extract/markup.h"
+#include "extract/parser/worker.h"
 #include "extract/pipe.h"
 #include "extract/sandbox.h"
 
@@ -152,6 +154,9 @@ int main(int argc, char **argv)
 {
     if (argc == 4 && strcmp(argv[1], PIPE_VERSION) == 0) {
         return run_for_parent(argv[2], argv[3]);
+    }
+    if (argc == 2 && strcmp(argv[1], PIPE_VERSION_WORKER) == 0) {
+        return parser_worker__run() == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE;
     }
     if (argc == 2 && argv[1][0] != '-') {
         return run_for_people(argv[1]);

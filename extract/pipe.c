@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
-#include <sys/uio.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 static const char *const types[PIPE_TYPES] = { "text/plain", "text/markdown", "text/html" };
@@ -49,8 +49,8 @@ enum shoal_err pipe__write(int fd, struct pipe_head head, struct slice bytes, st
     return rc != SHOAL_OK ? rc : pipe__write_bytes(fd, bytes, why);
 }
 
-/* Until there is something to read, or the writer has gone. */
-static enum shoal_err wait_for(int fd, const struct clock *clock, uint64_t deadline_ns,
+/* Waits for the event (POLLIN, POLLOUT), or until the other end is gone. */
+static enum shoal_err wait_for(int fd, short event, const struct clock *clock, uint64_t deadline_ns,
                                struct errbuf *why)
 {
     for (;;) {
@@ -59,7 +59,7 @@ static enum shoal_err wait_for(int fd, const struct clock *clock, uint64_t deadl
             return err_set(why, SHOAL_ETIMEOUT, "reading the file took too long");
         }
         uint64_t left_ms = (deadline_ns - now_ns) / 1000000u + 1;
-        struct pollfd wanted = { .fd = fd, .events = POLLIN };
+        struct pollfd wanted = { .fd = fd, .events = event };
         int n = poll(&wanted, 1, left_ms < INT_MAX ? (int)left_ms : INT_MAX);
         if (n > 0) {
             return SHOAL_OK;
@@ -70,11 +70,31 @@ static enum shoal_err wait_for(int fd, const struct clock *clock, uint64_t deadl
     }
 }
 
+enum shoal_err pipe__send(int fd, const struct clock *clock, uint64_t deadline_ns,
+                          struct slice message, struct errbuf *why)
+{
+    enum shoal_err rc = SHOAL_OK;
+    while (message.len > 0 && rc == SHOAL_OK) {
+        ssize_t n = send(fd, message.data, message.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (n >= 0) {
+            message = slice_make(message.data + n, message.len - (size_t)n);
+        } else if (errno == EAGAIN || errno == EINTR) {
+            rc = wait_for(fd, POLLOUT, clock, deadline_ns, why);
+        } else {
+            rc = errno == EPIPE || errno == ECONNRESET
+                     ? SHOAL_EUNAVAILABLE
+                     : err_errno(why, errno, "cannot send the text");
+        }
+    }
+    return rc;
+}
+
 static enum shoal_err read_all(int fd, const struct clock *clock, uint64_t deadline_ns, char *out,
                                size_t len, struct errbuf *why)
 {
     while (len > 0) {
-        enum shoal_err rc = wait_for(fd, clock, deadline_ns, why);
+        enum shoal_err rc = clock == NULL ? SHOAL_OK
+                                          : wait_for(fd, POLLIN, clock, deadline_ns, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -82,10 +102,10 @@ static enum shoal_err read_all(int fd, const struct clock *clock, uint64_t deadl
         if (n < 0 && errno == EINTR) {
             continue;
         }
-        if (n < 0) {
+        if (n < 0 && errno != ECONNRESET) {
             return err_errno(why, errno, "cannot read the text");
         }
-        if (n == 0) {
+        if (n <= 0) {
             return err_set(why, SHOAL_EUNAVAILABLE, "the reader of the file ended too early");
         }
         out += n;
@@ -103,7 +123,7 @@ enum shoal_err pipe__read(int fd, const struct clock *clock, uint64_t deadline_n
         return rc;
     }
     bool is_message = head->kind == PIPE_PART ? pipe__type(head->code) != NULL
-                                              : head->kind == PIPE_END;
+                                              : head->kind == PIPE_END || head->kind == PIPE_BATCH;
     if (!is_message || head->flag > 1 || head->len > bytes->max) {
         return err_set(why, SHOAL_EPROTO, "the reader of the file sent no valid message");
     }

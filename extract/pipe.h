@@ -1,5 +1,5 @@
 /* Pipe: what the program shoal-extract tells the one that started it: parts of the text, and at the
- * end how it went.
+ * end how it went. A parser worker gets and answers batches in the same way (parser/batch.h).
  *
  * A message is a head and the bytes behind it. The reader checks all of it, since a file may have
  * taken over the writer.
@@ -18,10 +18,12 @@
 
 /* The first argument of shoal-extract; another number for other messages. */
 #define PIPE_VERSION "--parts=1"
+#define PIPE_VERSION_WORKER "--parse=1"
 
 enum pipe_kind {
-    PIPE_PART = 1, /* `code` is the number of its type, `flag` says whether it is the last */
-    PIPE_END = 2,  /* `code` is an enum shoal_err, `flag` says whether the guard was complete */
+    PIPE_PART = 1,  /* `code` is the number of its type, `flag` says whether it is the last */
+    PIPE_END = 2,   /* `code` is an enum shoal_err, `flag` says whether the guard was complete */
+    PIPE_BATCH = 3, /* `code` counts its texts; `flag` of an answer is as with PIPE_END */
 };
 
 struct pipe_head {
@@ -44,7 +46,13 @@ SHOAL_MUST_CHECK enum shoal_err pipe__write_bytes(int fd, struct slice bytes, st
 SHOAL_MUST_CHECK enum shoal_err pipe__write(int fd, struct pipe_head head, struct slice bytes,
                                             struct errbuf *why);
 
-/* Waits for the next message. The bytes replace what `bytes` held, whose max bounds them.
+/* Sends a message to a socket whose reader may be gone or may never read. SHOAL_EUNAVAILABLE: it is
+ * gone; SHOAL_ETIMEOUT, SHOAL_EIO. */
+SHOAL_MUST_CHECK enum shoal_err pipe__send(int fd, const struct clock *clock, uint64_t deadline_ns,
+                                           struct slice message, struct errbuf *why);
+
+/* Waits for the next message; without a clock there is no deadline. The bytes replace what `bytes`
+ * held, whose max bounds them.
  * SHOAL_EUNAVAILABLE: the writer ended without another one; SHOAL_ETIMEOUT; SHOAL_EPROTO: this is
  * no message; SHOAL_EIO, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err pipe__read(int fd, const struct clock *clock, uint64_t deadline_ns,

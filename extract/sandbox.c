@@ -76,11 +76,11 @@ static size_t argument(size_t index)
     return offsetof(struct seccomp_data, args) + index * sizeof(uint64_t);
 }
 
-static void allow_own_signals(struct syscall_filter *f)
+static void allow_with_first_argument(struct syscall_filter *f, unsigned call, uint32_t value)
 {
-    unless(f, BPF_JEQ, SYS_tgkill, 4);
+    unless(f, BPF_JEQ, call, 4);
     load(f, argument(0));
-    unless(f, BPF_JEQ, (uint32_t)getpid(), 1);
+    unless(f, BPF_JEQ, value, 1);
     answer(f, SECCOMP_RET_ALLOW);
     answer(f, REFUSE);
 }
@@ -95,7 +95,7 @@ static void allow_memory(struct syscall_filter *f, unsigned call)
     answer(f, SECCOMP_RET_ALLOW);
 }
 
-static void make_filter(struct syscall_filter *f)
+static void make_filter(const struct sandbox *config, struct syscall_filter *f)
 {
     load(f, offsetof(struct seccomp_data, arch));
     add(f, (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, MACHINE, 1, 0));
@@ -105,7 +105,10 @@ static void make_filter(struct syscall_filter *f)
         unless(f, BPF_JEQ, allowed[i], 1);
         answer(f, SECCOMP_RET_ALLOW);
     }
-    allow_own_signals(f);
+    allow_with_first_argument(f, SYS_tgkill, (uint32_t)getpid());
+    if (config->reads_stdin) {
+        allow_with_first_argument(f, SYS_read, STDIN_FILENO);
+    }
     allow_memory(f, SYS_mmap);
     allow_memory(f, SYS_mprotect);
     answer(f, REFUSE);
@@ -164,7 +167,7 @@ enum shoal_err sandbox_enter(const struct sandbox *config, bool *is_complete_out
         return err_errno(why, errno, "cannot give up privileges");
     }
     struct syscall_filter filter = { .len = 0 };
-    make_filter(&filter);
+    make_filter(config, &filter);
     const struct sock_fprog program = { .len = filter.len, .filter = filter.steps };
     *is_complete_out = prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program, 0, 0) == 0;
     return SHOAL_OK;

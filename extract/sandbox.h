@@ -1,6 +1,7 @@
 /* Sandbox: takes from a process all that converting a file does not need, before it reads the first
  * byte of it. What is left: to compute, to get memory up to a bound, to write into the descriptors
- * it has, and to end. No file, no network, no other program, no signal to anybody else.
+ * it has, perhaps to read its standard input, and to end. No file, no network, no other program, no
+ * signal to anybody else.
  *
  * Linux's seccomp refuses all other system calls (with EPERM, which libraries bear). Where a kernel
  * has none, the limits of the process still leave it no new descriptor and no new process.
@@ -16,6 +17,7 @@
 
 struct sandbox {
     bool keeps_stderr; /* for a person who looks at it */
+    bool reads_stdin;  /* for a worker, which gets its texts from there */
     uint64_t memory_bytes;
     uint64_t cpu_s;
 };

@@ -1,11 +1,12 @@
 shoal_room(server
-    DEPENDS query limit slm text extract shard wire index base
+    DEPENDS query limit slm text extract_pool shard wire index base
     LINKS Shoal::microhttpd Shoal::gnutls Shoal::curl Shoal::deflate Shoal::zstd)
 
 if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/process/main_shoald.c")
     shoal_program(shoald
         SOURCES process/main_shoald.c
         ROOMS server)
+    add_dependencies(shoald shoal-extract) # it stores no document without it
     shoal_install(shoald "${CMAKE_INSTALL_BINDIR}")
 endif()
 

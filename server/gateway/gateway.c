@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "extract/parser/pool.h"
 #include "query/query.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
@@ -24,6 +25,7 @@ struct gateway {
     struct gateway_config config;
     struct document_progress document_progress;
     struct collection_cache collections;
+    struct parser_pool parsers;
 };
 
 enum shoal_err gateway_collection(struct gateway *g, struct slice name, struct collection **out,
@@ -374,6 +376,7 @@ enum shoal_err gateway_new(const struct gateway_config *config, struct gateway *
     }
     (*out)->config = *config;
     document_progress_init(&(*out)->document_progress);
+    parser_pool_init(&(*out)->parsers);
     collection_cache_init(&(*out)->collections, &(*out)->config);
     return SHOAL_OK;
 }
@@ -384,8 +387,14 @@ void gateway_free(struct gateway *g)
         return;
     }
     collection_cache_release(&g->collections);
+    parser_pool_release(&g->parsers);
     document_progress_release(&g->document_progress);
     mem_free(g);
+}
+
+struct parser_pool *gateway_parsers(struct gateway *g)
+{
+    return &g->parsers;
 }
 
 struct limiter *gateway_limiter(struct gateway *g)

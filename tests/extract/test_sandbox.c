@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "extract/sandbox.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <setjmp.h>
@@ -32,6 +33,12 @@
 static bool opens(void)
 {
     return open("/etc/passwd", O_RDONLY | O_CLOEXEC) >= 0;
+}
+
+static bool reads(void)
+{
+    char c;
+    return read(STDOUT_FILENO, &c, 0) >= 0 || errno != EPERM;
 }
 
 static bool connects(void)
@@ -91,7 +98,9 @@ static int run_inside(bool (*deed)(void), uint64_t cpu_s)
     pid_t pid = fork();
     assert_true(pid >= 0);
     if (pid == 0) {
-        const struct sandbox config = { .memory_bytes = MEMORY_MAX, .cpu_s = cpu_s };
+        const struct sandbox config = { .reads_stdin = true,
+                                        .memory_bytes = MEMORY_MAX,
+                                        .cpu_s = cpu_s };
         bool is_complete = false;
         if (sandbox_enter(&config, &is_complete, NULL) != SHOAL_OK || !is_complete) {
             _exit(NOT_ENTERED);
@@ -113,6 +122,7 @@ static void test_rights_are_gone(void **state)
     } rows[] = {
         { "compute", computes, DONE },
         { "open a file", opens, NOT_DONE },
+        { "read from another descriptor than its input", reads, NOT_DONE },
         { "make a socket", connects, NOT_DONE },
         { "fork", forks, NOT_DONE },
         { "run a program", runs_program, NOT_DONE },

@@ -1,5 +1,7 @@
 /* The first byte picks format and budget, the rest is the document: what is accepted is UTF-8 in
- * sections that do not overlap, and its chunks keep their budget and lie within it. */
+ * sections that do not overlap, and its chunks keep their budget and lie within it. What a parser
+ * worker answers for it passes the validation. */
+#include "extract/parser/worker.h"
 #include "text/chunk/chunk.h"
 #include "text/parse/parse.h"
 #include "text/utf8.h"
@@ -40,6 +42,22 @@ static void check(const struct document *d, uint32_t words_max, struct arena *ar
     }
 }
 
+static void check_worker(struct parser_job job, struct arena *arena)
+{
+    struct parser_job taken = job;
+    struct buf answer;
+    buf_init(&answer, BATCH_MESSAGE_BYTES_MAX);
+    parser_worker__answer(job, &answer);
+    require(batch__take_results(buf_slice(&answer), arena, &taken, 1) == SHOAL_OK);
+    buf_release(&answer);
+    /* Now the input is what a worker answers that has been taken over. */
+    if (batch__take_results(job.source, arena, &job, 1) == SHOAL_OK && job.chunks != NULL) {
+        for (size_t i = 0; i < job.chunks_len; i++) {
+            require(utf8_valid(job.chunks[i].text) && job.chunks[i].end <= job.text_len);
+        }
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     static const enum document_format formats[] = { DOCUMENT_HTML, DOCUMENT_MARKDOWN,
@@ -55,6 +73,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         SHOAL_OK) {
         check(&d, words_max, &arena);
     }
+    check_worker((struct parser_job){ .source = slice_make(data + 1, len - 1),
+                                      .format = formats[data[0] % 3] },
+                 &arena);
     arena_release(&arena);
     return 0;
 }

@@ -272,7 +272,7 @@ static void give_id(struct text_chunk *chunks, size_t i, struct slice key, struc
     table->last[first] = (uint32_t)i;
 }
 
-static enum shoal_err give_ids(const struct cutter *c, struct text_chunk *chunks, size_t len)
+enum shoal_err chunk_set_ids(struct text_chunk *chunks, size_t len, struct slice key)
 {
     size_t slots = 16;
     while (slots < len * 2) {
@@ -283,7 +283,7 @@ static enum shoal_err give_ids(const struct cutter *c, struct text_chunk *chunks
                               .mask = slots - 1 };
     enum shoal_err rc = table.slots == NULL || table.last == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
-        give_id(chunks, i, c->key, &table);
+        give_id(chunks, i, key, &table);
     }
     mem_free(table.slots);
     mem_free(table.last);
@@ -307,7 +307,7 @@ static enum shoal_err finish(const struct cutter *c, struct arena *arena, struct
     if (len > 0) {
         memcpy(chunks, c->chunks.data, c->chunks.len);
     }
-    rc = give_ids(c, chunks, len);
+    rc = chunk_set_ids(chunks, len, c->key);
     if (rc != SHOAL_OK) {
         return rc;
     }

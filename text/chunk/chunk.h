@@ -56,6 +56,10 @@ SHOAL_MUST_CHECK enum shoal_err chunk_document(const struct document *document,
                                                struct arena *arena, struct text_chunk **out,
                                                size_t *out_len, struct errbuf *why);
 
+/* Gives the chunks the ids that chunk_document() makes with this key. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err chunk_set_ids(struct text_chunk *chunks, size_t len,
+                                              struct slice key);
+
 /* What is given to the embedder: title and heading, then the text. Errors stay in buf.failed. */
 enum shoal_err chunk_put_embedded(const struct text_chunk *chunk, struct slice title,
                                   struct buf *out);

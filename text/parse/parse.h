@@ -18,7 +18,7 @@
  * are nested too deeply are read as if they stood side by side.
  *
  * This directory is a library of its own. Only shoal-extract links it, so that foreign text is
- * parsed in the sandbox alone (extract/parser_pool.h).
+ * parsed in the sandbox alone (extract/parser/pool.h).
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_TEXT_PARSE_PARSE_H

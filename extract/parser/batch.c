@@ -1,0 +1,168 @@
+#include "extract/parser/batch.h"
+
+#include "base/bytes.h"
+#include "base/json/json.h"
+#include "extract/pipe.h"
+
+#define CHUNK_BYTES_MAX ((size_t)CHUNK_WORDS_DEFAULT * CHUNK_WORD_BYTES)
+#define CHUNK_NUMBERS_BYTES (7 * sizeof(uint32_t))
+
+/* --- writing -------------------------------------------------------------------------------- */
+
+static void put_number(struct buf *out, size_t number)
+{
+    const uint32_t narrow = (uint32_t)number; /* all are bounded by the size of a document */
+    (void)buf_append(out, &narrow, sizeof(narrow));
+}
+
+static void put_string(struct buf *out, struct slice s)
+{
+    put_number(out, s.len);
+    (void)buf_append_slice(out, s);
+}
+
+enum shoal_err batch__put_texts(const struct parser_job *jobs, size_t len, struct buf *out)
+{
+    struct pipe_head head = { .kind = PIPE_BATCH, .code = (uint32_t)len };
+    buf_reset(out);
+    (void)buf_append(out, &head, sizeof(head));
+    for (size_t i = 0; i < len; i++) {
+        put_number(out, jobs[i].format);
+        put_string(out, jobs[i].source);
+    }
+    if (out->failed == SHOAL_OK) {
+        head.len = (uint32_t)(out->len - sizeof(head));
+        memcpy(out->data, &head, sizeof(head));
+    }
+    return out->failed;
+}
+
+void batch__put_result(const struct parser_job *job, struct buf *out)
+{
+    put_number(out, job->rc);
+    if (job->rc != SHOAL_OK) {
+        put_string(out, job->why);
+        return;
+    }
+    put_string(out, job->title);
+    put_string(out, job->metadata);
+    put_number(out, job->text_len);
+    put_number(out, job->chunks_len);
+    for (size_t i = 0; i < job->chunks_len && job->chunks_len <= PARSER_CHUNKS_MAX; i++) {
+        const struct text_chunk *c = &job->chunks[i];
+        const uint32_t numbers[] = { (uint32_t)c->begin, (uint32_t)c->end, c->words, c->page,
+                                     c->line };
+        put_string(out, c->heading);
+        put_string(out, c->text);
+        (void)buf_append(out, numbers, sizeof(numbers));
+    }
+}
+
+/* --- reading -------------------------------------------------------------------------------- */
+
+/* After the first thing that is wrong, `is_bad` stays set and only empty values are read. */
+struct batch_reader {
+    struct slice rest;
+    bool is_bad;
+};
+
+static struct slice take_bytes(struct batch_reader *r, size_t len)
+{
+    r->is_bad |= len > r->rest.len;
+    if (r->is_bad) {
+        return SLICE_LIT("");
+    }
+    const struct slice taken = slice_make(r->rest.data, len);
+    r->rest = slice_make(r->rest.data + len, r->rest.len - len);
+    return taken;
+}
+
+static uint32_t take_number(struct batch_reader *r, size_t max)
+{
+    const struct slice bytes = take_bytes(r, sizeof(uint32_t));
+    r->is_bad = r->is_bad || bytes_get_le32(bytes.data) > max;
+    return r->is_bad ? 0 : bytes_get_le32(bytes.data);
+}
+
+static struct slice take_utf8(struct batch_reader *r, size_t max)
+{
+    const struct slice s = take_bytes(r, take_number(r, max));
+    r->is_bad |= !json_is_utf8(s);
+    return s;
+}
+
+bool batch__take_text(struct slice *rest, struct parser_job *out)
+{
+    struct batch_reader r = { .rest = *rest };
+    *out = (struct parser_job){ .format = (enum document_format)take_number(&r, DOCUMENT_HTML) };
+    out->source = take_bytes(&r, take_number(&r, UINT32_MAX));
+    *rest = r.rest;
+    return !r.is_bad;
+}
+
+static void take_chunk(struct batch_reader *r, size_t text_len, struct text_chunk *c)
+{
+    c->heading = take_utf8(r, DOCUMENT_HEADING_BYTES_MAX);
+    c->text = take_utf8(r, CHUNK_BYTES_MAX);
+    c->begin = take_number(r, text_len);
+    c->end = take_number(r, text_len);
+    c->words = take_number(r, CHUNK_WORDS_DEFAULT);
+    c->page = take_number(r, UINT32_MAX);
+    c->line = take_number(r, UINT32_MAX);
+    r->is_bad |= c->begin >= c->end || c->end - c->begin > c->text.len;
+}
+
+/* The metadata goes into payloads as it is, so it must be one JSON object and nothing more. */
+static enum shoal_err check_metadata(struct slice metadata)
+{
+    struct json_doc *doc = NULL;
+    const enum shoal_err rc = json_parse(metadata, &doc, NULL);
+    const bool is_object = rc == SHOAL_OK && json_kind(json_root(doc)) == JSON_OBJECT;
+    json_free(doc);
+    return is_object || rc == SHOAL_ENOMEM ? rc : SHOAL_EPROTO;
+}
+
+static enum shoal_err take_result(struct batch_reader *r, struct arena *arena,
+                                  struct parser_job *job)
+{
+    job->rc = err_from_number(take_number(r, UINT32_MAX));
+    if (job->rc != SHOAL_OK) {
+        job->why = take_utf8(r, ERRBUF_TEXT_MAX);
+        return job->rc == SHOAL_ETOOBIG || job->rc == SHOAL_ENOMEM ? SHOAL_OK : SHOAL_EPROTO;
+    }
+    job->title = take_utf8(r, UINT32_MAX);
+    job->metadata = take_utf8(r, UINT32_MAX);
+    job->text_len = take_number(r, UINT32_MAX);
+    job->chunks_len = take_number(r, CHUNKS_MAX);
+    if (job->chunks_len <= PARSER_CHUNKS_MAX) {
+        if (job->chunks_len > r->rest.len / CHUNK_NUMBERS_BYTES) {
+            return SHOAL_EPROTO;
+        }
+        job->chunks = arena_array(arena, job->chunks_len, sizeof(*job->chunks));
+        if (job->chunks == NULL) {
+            return SHOAL_ENOMEM;
+        }
+        for (size_t i = 0; i < job->chunks_len; i++) {
+            take_chunk(r, job->text_len, &job->chunks[i]);
+        }
+    }
+    return job->metadata.len == 0 ? SHOAL_OK : check_metadata(job->metadata);
+}
+
+enum shoal_err batch__take_results(struct slice bytes, struct arena *arena, struct parser_job *jobs,
+                                   size_t len)
+{
+    const char *copy = arena_strndup(arena, bytes.len == 0 ? "" : bytes.data, bytes.len);
+    struct batch_reader r = { .rest = slice_make(copy, bytes.len) };
+    enum shoal_err rc = copy == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+        rc = take_result(&r, arena, &jobs[i]);
+    }
+    if (rc == SHOAL_OK && (r.is_bad || r.rest.len > 0)) {
+        rc = SHOAL_EPROTO;
+    }
+    for (size_t i = 0; i < len && rc != SHOAL_OK; i++) {
+        jobs[i] = (struct parser_job){ .source = jobs[i].source, .format = jobs[i].format };
+    }
+    return rc;
+}
