@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Refuses an #include or a call that goes against the direction of dependencies between the rooms.
 
-    base <- index <- shard <- query <- server;  wire, limit, text, extract stand on base;
-    slm stands on text;
+    base <- index <- shard <- query <- server;  wire, limit, text stand on base;
+    slm and extract stand on text;
     client stands on wire, extract and slm, and in its embedded*.c on server as well
 
 Within server/ and shard/ the directories are ordered in the same way. A third-party header belongs
@@ -25,7 +25,7 @@ ALLOWED = {
     "query": {"shard", "index", "wire", "base"},
     "text": {"base"},
     "slm": {"text", "base"},
-    "extract": {"base"},
+    "extract": {"text", "base"},
     "server": {"query", "limit", "slm", "text", "extract", "shard", "index", "wire", "base"},
     "client": {"wire", "extract", "slm", "base"},
 }
