@@ -152,11 +152,11 @@ static bool follow_own(struct directory *d)
 {
     assert(mutex_is_held(&d->mutex));
     struct catalog *c = d->catalog;
+    d->dirty = false; /* A parked watch sets it, also where there is no copy. */
     if (c == NULL) {
         return false;
     }
     d->catalog_users++;
-    d->dirty = false;
     mutex_unlock(&d->mutex);
     struct catalog_map *m = catalog_map_get(c);
     const bool hears = catalog_leader(c) != 0;

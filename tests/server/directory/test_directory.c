@@ -5,12 +5,15 @@
 #include "server/directory/directory.h"
 #include "tests/server/catalog/catalog_fixture.h"
 #include "tests/support/dir.h"
+#include "tests/support/until.h"
 #include "wire/frame.h"
 #include "wire/message.h"
 
 #include "base/mem.h"
 #include "base/thread.h"
 
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -276,12 +279,19 @@ static void on_reply_free(struct transport_reply *r)
     mem_free(r);
 }
 
+static void on_answer(struct transport_exchange *x, struct slice message)
+{
+    (void)x;
+    (void)message;
+}
+
 static const struct transport_ops ops = {
     .name = "world",
     .dial = on_dial,
     .peer_close = on_peer_close,
     .peer_free = on_peer_free,
     .call = on_call,
+    .answer = on_answer,
     .reply_bytes = on_reply_bytes,
     .reply_free = on_reply_free,
 };
@@ -458,6 +468,37 @@ static void test_earlier_nodes_are_known_until_the_last_is_upgraded(void **state
     directory_close(d);
 }
 
+static atomic_uint waits; /* of the thread that follows the catalog */
+
+static bool count_wait(void *arg, struct cond *c, struct mutex *m, uint64_t until_ns)
+{
+    char thread[16] = "";
+    (void)pthread_getname_np(pthread_self(), thread, sizeof(thread));
+    atomic_fetch_add(&waits, strcmp(thread, "directory") == 0);
+    return clock_real()->wait_until(arg, c, m, until_ns);
+}
+
+/* A watch wakes the thread that follows the catalog, which must not spin from then on. */
+static void test_it_sleeps_again_after_another_process_has_watched_it(void **state)
+{
+    (void)state;
+    struct directory *d = NULL;
+    struct clock clock = *clock_real();
+    clock.wait_until = count_wait;
+    const struct directory_config config = {
+        .transport = &world.transport, .clock = &clock, .rand = rand_system(), .join = "tcp://a"
+    };
+    struct transport_exchange x = { .transport = &world.transport };
+    const struct wire_call watch = { .op = SLICE_LIT("catalog.watch"),
+                                     .json = SLICE_LIT("{\"epoch\":0}") };
+    assert_int_equal(directory_open(&config, &d, NULL), SHOAL_OK);
+    assert_int_equal(directory_wait(d, 0, in(60 * SECONDS)), SHOAL_OK);
+    directory_answer(d, &x, &(struct frame){ .timeout_ms = 1000 }, &watch);
+    const unsigned before = atomic_load(&waits);
+    until(atomic_load(&waits) > before);
+    directory_close(d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -467,6 +508,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_without_a_leader_a_change_fails_in_time, begin, end),
         cmocka_unit_test_setup_teardown(test_the_next_start_knows_the_copies, begin, end),
         cmocka_unit_test_setup_teardown(test_earlier_nodes_are_known_until_the_last_is_upgraded,
+                                        begin, end),
+        cmocka_unit_test_setup_teardown(test_it_sleeps_again_after_another_process_has_watched_it,
                                         begin, end),
     };
     return cmocka_run_group_tests_name("directory", tests, NULL, NULL);
