@@ -17,6 +17,7 @@ add_subdirectory(query)
 add_subdirectory(text)
 add_subdirectory(slm)
 add_subdirectory(extract)
+add_subdirectory(sync)
 add_subdirectory(server)
 add_subdirectory(client)
 

@@ -11,7 +11,7 @@ file(GLOB embedded CONFIGURE_DEPENDS embedded.c embedded_*.c)
 file(GLOB cli CONFIGURE_DEPENDS cli/*.c)
 
 shoal_room(client
-    DEPENDS extract wire base
+    DEPENDS sync extract wire base
     EXCLUDE ${network} ${embedded} ${cli})
 
 # Programs and tests that link the room get the engine with it; each needs the other.
@@ -47,8 +47,8 @@ function(shoal_client_library target output sources rooms)
     add_library(shoal::${output} ALIAS ${target}) # as an installed Shoal names it
 endfunction()
 
-shoal_client_library(libshoal shoal "${network}" "extract;wire;base")
-shoal_client_library(libshoal_embedded shoal-embedded "${embedded}" "server;extract;wire;base")
+shoal_client_library(libshoal shoal "${network}" "sync;extract;wire;base")
+shoal_client_library(libshoal_embedded shoal-embedded "${embedded}" "server;sync;extract;wire;base")
 target_link_libraries(libshoal_embedded PRIVATE Shoal::curl)
 add_dependencies(libshoal_embedded shoal-extract) # it stores no document without it
 include(ShoalPackage)

@@ -6,8 +6,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 
-ROOMS = ("base", "index", "wire", "limit", "shard", "query", "text", "slm", "extract", "server",
-         "client")
+ROOMS = ("base", "index", "wire", "limit", "shard", "query", "text", "slm", "extract", "sync",
+         "server", "client")
 C_SUFFIXES = (".c", ".h", ".cpp", ".hpp")
 
 # A comment, a string or a character, in the order in which they can start.

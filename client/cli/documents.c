@@ -4,9 +4,9 @@
  * On the command line a document may be called by its id or, where its file is still there, by any
  * path that leads to the file. */
 #include "base/mem.h"
-#include "client/address.h"
 #include "client/cli/cli.h"
 #include "client/cli/table.h"
+#include "sync/address.h"
 
 #include <inttypes.h>
 #include <stdio.h>

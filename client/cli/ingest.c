@@ -1,12 +1,13 @@
-/* shoal ingest: files and folders into a collection of documents (ingest.h), with the progress and
- * what went wrong on standard error, and the sums on standard output. --watch makes another pass
- * whenever something in the folders has changed (ingest_watch.h). */
-#include "client/ingest/ingest.h"
+/* shoal ingest: files and folders into a collection of documents (sync/ingest.h), with the progress
+ * and what went wrong on standard error, and the sums on standard output. --watch makes another
+ * pass whenever something in the folders has changed (ingest_watch.h). */
+#include "sync/ingest.h"
 #include "base/mem.h"
-#include "client/address.h"
 #include "client/cli/cli.h"
 #include "client/cli/ingest_watch.h"
 #include "client/cli/progress.h"
+#include "client/ingest/collection_store.h"
+#include "sync/address.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -38,7 +39,7 @@ static void print_left(char out[32], double seconds)
 }
 
 /* What is left takes as long, byte by byte of text, as what is done. */
-static void show(struct said *said, const struct shoal_ingest_event *e)
+static void show(struct said *said, const struct ingest_event *e)
 {
     char left[32] = "";
     const bool last = e->files_done == e->files_total;
@@ -59,30 +60,30 @@ static void show(struct said *said, const struct shoal_ingest_event *e)
 /* The first `len` bytes of the text. */
 static void tell(const char *path, const char *text, size_t len)
 {
-    char line[SHOAL_WHY_MAX + 4200];
+    char line[ERRBUF_TEXT_MAX + 4200];
     (void)snprintf(line, sizeof(line), "%s%s%.*s", path == NULL ? "" : path,
                    path == NULL ? "" : ": ", (int)len, text);
     (void)cli_fail(line);
 }
 
-static bool on_event(void *arg, const struct shoal_ingest_event *e)
+static bool on_event(void *arg, const struct ingest_event *e)
 {
     struct said *said = arg;
     switch (e->kind) {
-    case SHOAL_INGEST_PROGRESS: show(said, e); break;
-    case SHOAL_INGEST_LEFT_OUT:
+    case INGEST_PROGRESS: show(said, e); break;
+    case INGEST_LEFT_OUT:
         if (said->left_out++ < LIST_NAMED) {
             /* The first time the whole, with all the kinds that are read; then what it is. */
             tell(e->path, e->text, said->left_out == 1 ? strlen(e->text) : strcspn(e->text, ";"));
         }
         break;
-    case SHOAL_INGEST_GONE:
+    case INGEST_GONE:
         if (said->gone++ < LIST_NAMED) {
             tell(e->path, e->text, strlen(e->text));
         }
         break;
-    case SHOAL_INGEST_FAILED:
-    case SHOAL_INGEST_NOTE: tell(e->path, e->text, strlen(e->text)); break;
+    case INGEST_FAILED:
+    case INGEST_NOTE: tell(e->path, e->text, strlen(e->text)); break;
     }
     return true;
 }
@@ -101,7 +102,7 @@ static void tell_gone(const struct said *said, const char *collection)
 }
 
 /* Gives the exit code. */
-static int tell_sums(const struct said *said, const struct shoal_ingested *sums)
+static int tell_sums(const struct said *said, const struct ingest_sums *sums)
 {
     if (said->left_out > LIST_NAMED) {
         fprintf(stderr, "shoal: and %zu more files of other kinds\n", said->left_out - LIST_NAMED);
@@ -130,7 +131,7 @@ static int pass(struct ingest *in, const struct said *said)
 {
     struct errbuf why = { 0 };
     const enum shoal_err rc = ingest_pass(in, &why);
-    tell_gone(said, in->target.collection);
+    tell_gone(said, in->store->collection);
     return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
 }
 
@@ -138,12 +139,12 @@ static int pass(struct ingest *in, const struct said *said)
 static int run(struct ingest *in, const struct said *said)
 {
     const int code = pass(in, said);
-    const struct shoal_ingested sums = report_sums(&in->report);
+    const struct ingest_sums sums = report_sums(&in->report);
     const int told = code == CLI_OK || sums.stored > 0 ? tell_sums(said, &sums) : CLI_OK;
     return code != CLI_OK ? code : told;
 }
 
-static bool has_news(const struct shoal_ingested *sums)
+static bool has_news(const struct ingest_sums *sums)
 {
     return sums->stored + sums->empty + sums->removed + sums->failed + sums->left_out > 0;
 }
@@ -162,7 +163,7 @@ static int follow(struct ingest *in, struct said *said)
     in->files.on_folder_arg = &watch;
     for (bool is_first = true;; is_first = false) {
         const int code = pass(in, said);
-        const struct shoal_ingested sums = report_sums(&in->report);
+        const struct ingest_sums sums = report_sums(&in->report);
         if (code == CLI_OK && (is_first || has_news(&sums))) {
             (void)tell_sums(said, &sums);
         }
@@ -227,18 +228,18 @@ int cli_ingest(struct cli *cli)
     if (checked != CLI_OK) {
         return checked;
     }
-    const struct shoal_ingest what = {
+    const struct ingest_paths what = {
         .paths = cli->words + 1,
         .paths_len = cli->words_len - 1,
         .sync = watches || config_bool(cli->options, "sync"),
-        .shard_key = config_is_set(cli->options, "shard-key")
-                         ? config_string(cli->options, "shard-key")
-                         : NULL,
-        .shards = (uint32_t)config_u64(cli->options, "shards"),
     };
+    const struct collection_store to = collection_store_of(
+        cli->db, cli->words[0],
+        config_is_set(cli->options, "shard-key") ? config_string(cli->options, "shard-key") : NULL,
+        (uint32_t)config_u64(cli->options, "shards"));
     struct ingest in;
     struct said said = { .clock = cli->clock };
-    ingest_init(&in, cli->db, cli->words[0], &what, on_event, &said);
+    ingest_init(&in, &to.store, &what, on_event, &said);
     in.input_name = config_string(cli->options, "name");
     const int code = watches ? follow(&in, &said) : run(&in, &said);
     ingest_release(&in);

@@ -4,7 +4,7 @@
 #include "base/typo.h"
 #include "client/cli/cli.h"
 #include "client/cli/help.h"
-#include "client/shard_key.h"
+#include "sync/shard_key.h"
 
 #include <errno.h>
 #include <locale.h>

@@ -2,8 +2,8 @@
 #ifndef SHOAL_CLIENT_CLI_TRANSFER_H
 #define SHOAL_CLIENT_CLI_TRANSFER_H
 
+#include "base/patience.h"
 #include "client/cli/cli.h"
-#include "client/patience.h"
 
 #include <stdio.h>
 

@@ -10,19 +10,25 @@
  * A document's id is the path as it was given, without "./" before it; a file that is stored
  * already keeps its id, whatever way leads to it now.
  *
- * Private to the client: people call shoal_ingest(). The command line makes several passes, and
- * reads its standard input. Threads: one. */
-#ifndef SHOAL_CLIENT_INGEST_INGEST_H
-#define SHOAL_CLIENT_INGEST_INGEST_H
+ * The documents go to a store (store.h), so the client and the server can both synchronise. The
+ * command line makes several passes, and reads its standard input. Threads: one. */
+#ifndef SHOAL_SYNC_INGEST_H
+#define SHOAL_SYNC_INGEST_H
 
-#include "client/ingest/ingest_files.h"
-#include "client/ingest/ingest_stored.h"
-#include "client/ingest/ingest_target.h"
+#include "sync/files.h"
+#include "sync/store.h"
+#include "sync/stored.h"
+
+struct ingest_paths {
+    const char *const *paths; /* files and folders; also FIFOs */
+    size_t paths_len;
+    bool sync; /* removes the documents whose files are gone from the folders */
+};
 
 struct ingest {
-    const struct shoal_ingest *what; /* borrowed */
+    const struct ingest_paths *what; /* borrowed */
     const char *input_name;          /* of standard input, which "-" means; NULL: "-" is a path */
-    struct ingest_target target;
+    const struct document_store *store;
     struct ingest_report report;
     struct ingest_files files;
     struct ingest_files before; /* of the pass before */
@@ -30,10 +36,11 @@ struct ingest {
     bool has_collection;
 };
 
-/* `db`, `collection` and `what` outlive it; the listener is as in shoal_ingest(). */
-void ingest_init(struct ingest *in, struct shoal *db, const char *collection,
-                 const struct shoal_ingest *what,
-                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg);
+/* `store` and `what` outlive it. `event` may be NULL; it is called from any thread, one call at a
+ * time, and cancels the pass by returning false. */
+void ingest_init(struct ingest *in, const struct document_store *store,
+                 const struct ingest_paths *what,
+                 bool (*event)(void *arg, const struct ingest_event *event), void *arg);
 void ingest_release(struct ingest *in);
 /* Not SHOAL_OK: it ended for a reason that is no file's. */
 SHOAL_MUST_CHECK enum shoal_err ingest_pass(struct ingest *in, struct errbuf *why);

@@ -1,6 +1,6 @@
-#include "client/patience.h"
+#include "base/patience.h"
 
-#include "client/shoal.h"
+#include "base/err.h"
 
 #include <assert.h>
 
@@ -10,8 +10,8 @@
 
 bool patience_helps(int status)
 {
-    return status == SHOAL_E_BUSY || status == SHOAL_E_UNAVAILABLE || status == SHOAL_E_TIMEOUT ||
-           status == SHOAL_E_LIMITED;
+    return status == SHOAL_EBUSY || status == SHOAL_EUNAVAILABLE || status == SHOAL_ETIMEOUT ||
+           status == SHOAL_ELIMITED || status == SHOAL_ENOTLEADER;
 }
 
 bool patience_again(struct patience *p, int status)

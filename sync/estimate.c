@@ -1,4 +1,4 @@
-#include "client/ingest/ingest_estimate.h"
+#include "sync/estimate.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "client/ingest/ingest_read.h"
+#include "sync/read.h"
 
 #include "base/hash.h"
 #include "base/mem.h"
@@ -102,7 +102,7 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
     }
     if (part->is_last && has_changed(r)) {
         (void)snprintf(r->file->hash, sizeof(r->file->hash), HASH_CHANGING);
-        report_note(r->sender->to->report, r->file->path,
+        report_note(r->sender->report, r->file->path,
                     "it changed while it was read; the next run reads it again");
     }
     const struct send_text text = { .file = r->file,
@@ -118,7 +118,7 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
 
 static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
 {
-    const struct clock *clock = r->sender->to->db->clock;
+    const struct clock *clock = r->sender->to->clock;
     const char *slash = strrchr(r->file->path, '/');
     const struct extract_source source = { .fd = r->fd,
                                            .name = slash == NULL ? r->file->path : slash + 1 };
@@ -140,7 +140,7 @@ static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
 /* Of a folder's files those of other kinds are left out; what was asked for by name is missing. */
 static void tell(struct file_reading *r, enum shoal_err rc, const struct errbuf *why)
 {
-    struct ingest_report *report = r->sender->to->report;
+    struct ingest_report *report = r->sender->report;
     if (rc == SHOAL_EUNSUPPORTED && !r->file->is_named) {
         report_left_out(report, r->file->path, err_why(why, rc));
     } else {

@@ -5,10 +5,10 @@
  * A file that several paths or links lead to is one file.
  *
  * Threads: one. */
-#ifndef SHOAL_CLIENT_INGEST_INGEST_FILES_H
-#define SHOAL_CLIENT_INGEST_INGEST_FILES_H
+#ifndef SHOAL_SYNC_FILES_H
+#define SHOAL_SYNC_FILES_H
 
-#include "client/ingest/ingest_report.h"
+#include "sync/report.h"
 
 #include <stdbool.h>
 #include <stddef.h>

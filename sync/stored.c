@@ -1,8 +1,8 @@
-#include "client/ingest/ingest_stored.h"
+#include "sync/stored.h"
 
 #include "base/mem.h"
-#include "client/address.h"
-#include "client/shard_key.h"
+#include "sync/address.h"
+#include "sync/shard_key.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -101,9 +101,8 @@ static void end_filter(struct json_writer *w)
 /* --- taking --------------------------------------------------------------------------------- */
 
 struct stored_request {
-    const struct ingest_target *from;
+    const struct document_store *from;
     const struct ingest_files *files;
-    char path[HANDLE_PATH_MAX];
     struct buf filter;
 };
 
@@ -124,10 +123,10 @@ static bool keep(struct stored *s, const struct ingest_files *files, struct json
         s->cap = cap;
     }
     struct stored_document *d = &s->list[s->len++];
-    const struct slice source = target_text(v, "source");
-    *d = (struct stored_document){ .id = copy(target_text(v, "id")),
+    const struct slice source = store_text(v, "source");
+    *d = (struct stored_document){ .id = copy(store_text(v, "id")),
                                    .address = copy(source),
-                                   .hash = copy(target_text(v, "hash")) };
+                                   .hash = copy(store_text(v, "hash")) };
     for (size_t i = 0; i < files->folders_len; i++) {
         const struct ingest_folder *folder = &files->folders[i];
         const size_t len = strlen(folder->path);
@@ -166,8 +165,7 @@ static enum shoal_err fetch_page(struct stored *s, struct stored_request *r, con
     struct json_value v;
     buf_init(&body, BODY_MAX);
     print_body(r, offset, &body);
-    const enum shoal_err rc = handle__call_path(r->from->db, "POST", r->path, &body, doc, result,
-                                                why);
+    const enum shoal_err rc = r->from->call(r->from, STORE_LIST, &body, doc, result, why);
     buf_release(&body);
     if (rc != SHOAL_OK || !json_get(*result, "documents", &list)) {
         return rc;
@@ -191,7 +189,7 @@ static enum shoal_err fetch(struct stored *s, struct stored_request *r, struct e
         struct json_doc *doc = NULL;
         struct json_value result;
         const enum shoal_err rc = fetch_page(s, r, offset, &doc, &result, why);
-        const struct slice next = rc == SHOAL_OK ? target_text(result, "next_offset")
+        const struct slice next = rc == SHOAL_OK ? store_text(result, "next_offset")
                                                  : (struct slice){ "", 0 };
         (void)snprintf(offset, sizeof(offset), "%.*s", (int)next.len, next.data);
         json_free(doc);
@@ -350,25 +348,13 @@ static enum shoal_err load_copied(struct stored *s, struct stored_request *r, st
     return rc;
 }
 
-static enum shoal_err begin_request(struct stored_request *r, const struct ingest_target *from,
-                                    const struct ingest_files *files, struct errbuf *why)
-{
-    *r = (struct stored_request){ .from = from, .files = files };
-    buf_init(&r->filter, BODY_MAX);
-    return target_path(from, "/list", r->path, why);
-}
-
-enum shoal_err stored_load_copied(struct stored *s, const struct ingest_target *from,
+enum shoal_err stored_load_copied(struct stored *s, const struct document_store *from,
                                   const struct ingest_files *files, struct errbuf *why)
 {
-    struct stored_request r;
+    struct stored_request r = { .from = from, .files = files };
     const size_t before = s->len;
-    enum shoal_err rc = begin_request(&r, from, files, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = load_copied(s, &r, why);
-done:
+    buf_init(&r.filter, BODY_MAX);
+    const enum shoal_err rc = load_copied(s, &r, why);
     for (size_t i = before; i < s->len; i++) {
         s->list[i].is_copied = true;
     }
@@ -390,16 +376,12 @@ static enum shoal_err load(struct stored *s, struct stored_request *r, struct er
     return rc == SHOAL_OK ? sort(s) : rc;
 }
 
-enum shoal_err stored_load(struct stored *s, const struct ingest_target *from,
+enum shoal_err stored_load(struct stored *s, const struct document_store *from,
                            const struct ingest_files *files, struct errbuf *why)
 {
-    struct stored_request r;
-    enum shoal_err rc = begin_request(&r, from, files, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = load(s, &r, why);
-done:
+    struct stored_request r = { .from = from, .files = files };
+    buf_init(&r.filter, BODY_MAX);
+    const enum shoal_err rc = load(s, &r, why);
     buf_release(&r.filter);
     return rc;
 }

@@ -7,12 +7,12 @@
  * for a while is asked again. Only what no file could pass ends it all.
  *
  * Threads: the one that fills; the other is inside. */
-#ifndef SHOAL_CLIENT_INGEST_INGEST_SEND_H
-#define SHOAL_CLIENT_INGEST_INGEST_SEND_H
+#ifndef SHOAL_SYNC_SEND_H
+#define SHOAL_SYNC_SEND_H
 
-#include "client/ingest/ingest_estimate.h"
-#include "client/ingest/ingest_files.h"
-#include "client/ingest/ingest_target.h"
+#include "sync/estimate.h"
+#include "sync/files.h"
+#include "sync/store.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -41,8 +41,8 @@ struct send_batch {
 
 struct sender {
     /* immutable */
-    const struct ingest_target *to;
-    char path[HANDLE_PATH_MAX];
+    const struct document_store *to;
+    struct ingest_report *report;
     uint64_t files_total;
 
     struct send_batch batches[2];
@@ -63,9 +63,9 @@ struct sender {
     unsigned refused; /* documents, before the first that was stored */
 };
 
-/* The target outlives it. Of the files those will be sent that are not settled. SHOAL_EINVAL the
- * collection's name; SHOAL_ENOMEM, SHOAL_EBUSY no thread. */
-SHOAL_MUST_CHECK enum shoal_err sender_start(struct sender *s, const struct ingest_target *to,
+/* The store outlives it. Of the files those will be sent that are not settled.
+ * SHOAL_ENOMEM, SHOAL_EBUSY no thread. */
+SHOAL_MUST_CHECK enum shoal_err sender_start(struct sender *s, const struct document_store *to,
                                              const struct ingest_files *files, struct errbuf *why);
 /* Copies the text. `text->text` is not looked at. False: nothing can be stored any more. */
 bool sender_add(struct sender *s, const struct send_text *text, struct slice bytes);

@@ -4,10 +4,10 @@
  * before is embedded; nobody ever has it whole in memory.
  *
  * Threads: the one that fills the sender. */
-#ifndef SHOAL_CLIENT_INGEST_INGEST_READ_H
-#define SHOAL_CLIENT_INGEST_INGEST_READ_H
+#ifndef SHOAL_SYNC_READ_H
+#define SHOAL_SYNC_READ_H
 
-#include "client/ingest/ingest_send.h"
+#include "sync/send.h"
 
 /* Fills in file->hash. False: it cannot be read, which was told. */
 bool read_hash(struct ingest_file *file, struct ingest_report *report);

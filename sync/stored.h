@@ -5,11 +5,11 @@
  * here, as it did when they were stored.
  *
  * Threads: one. */
-#ifndef SHOAL_CLIENT_INGEST_INGEST_STORED_H
-#define SHOAL_CLIENT_INGEST_INGEST_STORED_H
+#ifndef SHOAL_SYNC_STORED_H
+#define SHOAL_SYNC_STORED_H
 
-#include "client/ingest/ingest_files.h"
-#include "client/ingest/ingest_target.h"
+#include "sync/files.h"
+#include "sync/store.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -31,12 +31,12 @@ struct stored {
 };
 
 /* Asks the collection for them. */
-SHOAL_MUST_CHECK enum shoal_err stored_load(struct stored *s, const struct ingest_target *from,
+SHOAL_MUST_CHECK enum shoal_err stored_load(struct stored *s, const struct document_store *from,
                                             const struct ingest_files *files, struct errbuf *why);
 /* Adds those with the bytes of a file that is not settled, whose hashes are known. They are marked,
  * and the documents that were there before may have moved in the list. */
 SHOAL_MUST_CHECK enum shoal_err stored_load_copied(struct stored *s,
-                                                   const struct ingest_target *from,
+                                                   const struct document_store *from,
                                                    const struct ingest_files *files,
                                                    struct errbuf *why);
 /* NULL: none. */

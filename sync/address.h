@@ -1,7 +1,7 @@
 /* Address: files as file:// addresses, which people open and by which a file is the same whatever
  * way leads to it. Threads: any. */
-#ifndef SHOAL_CLIENT_ADDRESS_H
-#define SHOAL_CLIENT_ADDRESS_H
+#ifndef SHOAL_SYNC_ADDRESS_H
+#define SHOAL_SYNC_ADDRESS_H
 
 #include "base/slice.h"
 

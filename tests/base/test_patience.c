@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "client/patience.h"
-#include "client/shoal.h"
+#include "base/err.h"
+#include "base/patience.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 
@@ -19,7 +19,7 @@ static void test_a_busy_server_is_asked_for_two_minutes(void **state)
     struct patience p = { .clock = &clock.clock };
     uint64_t before_ns = clock.now_ns;
     uint64_t waited_ns = 0;
-    while (patience_again(&p, SHOAL_E_BUSY)) {
+    while (patience_again(&p, SHOAL_EBUSY)) {
         const uint64_t now_ns = clock.now_ns - before_ns;
         assert_true(now_ns >= waited_ns && now_ns <= 3 * SECOND_NS); /* longer, up to a bound */
         waited_ns = now_ns;
@@ -35,8 +35,8 @@ static void test_what_waiting_does_not_help_is_not_repeated(void **state)
     struct clock_manual clock;
     clock_manual_init(&clock, SECOND_NS);
     struct patience p = { .clock = &clock.clock };
-    assert_false(patience_again(&p, SHOAL_E_OK));
-    assert_false(patience_again(&p, SHOAL_E_INVALID));
+    assert_false(patience_again(&p, SHOAL_OK));
+    assert_false(patience_again(&p, SHOAL_EINVAL));
     assert_int_equal(clock.now_ns, SECOND_NS);
 }
 

@@ -1,6 +1,6 @@
 /* Patience: repeating what a busy or absent server did not take. Threads: one. */
-#ifndef SHOAL_CLIENT_PATIENCE_H
-#define SHOAL_CLIENT_PATIENCE_H
+#ifndef SHOAL_BASE_PATIENCE_H
+#define SHOAL_BASE_PATIENCE_H
 
 #include "base/clock.h"
 
@@ -14,7 +14,8 @@ struct patience {
     uint64_t wait_ns;
 };
 
-/* Whether the reason for this status (enum shoal_status) may pass by itself. */
+/* Whether the reason for this status (enum shoal_err, or the same number in libshoal) may pass by
+ * itself. */
 bool patience_helps(int status);
 /* After a call that gave `status`: waits and tells whether to repeat it. The waits get longer, up
  * to three seconds each; after two minutes there is none. */

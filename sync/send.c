@@ -1,8 +1,8 @@
-#include "client/ingest/ingest_send.h"
+#include "sync/send.h"
 
-#include "client/patience.h"
-#include "client/shard_key.h"
+#include "base/patience.h"
 #include "slm/hub/pull.h"
+#include "sync/shard_key.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -14,13 +14,13 @@
 
 /* --- progress ------------------------------------------------------------------------------- */
 
-static struct shoal_ingest_event look(struct sender *s)
+static struct ingest_event look(struct sender *s)
 {
     mutex_lock(&s->mutex);
-    const struct shoal_ingest_event now = { .files_done = s->files_done,
-                                            .files_total = s->files_total,
-                                            .text_done = s->estimate.text,
-                                            .text_left = estimate_left(&s->estimate) };
+    const struct ingest_event now = { .files_done = s->files_done,
+                                      .files_total = s->files_total,
+                                      .text_done = s->estimate.text,
+                                      .text_left = estimate_left(&s->estimate) };
     mutex_unlock(&s->mutex);
     return now;
 }
@@ -28,24 +28,24 @@ static struct shoal_ingest_event look(struct sender *s)
 /* "0 of 12 files" */
 static void show_begin(struct sender *s)
 {
-    struct shoal_ingest_event now = look(s);
-    report_progress(s->to->report, &now);
+    struct ingest_event now = look(s);
+    report_progress(s->report, &now);
 }
 
 static void show_now(struct sender *s)
 {
-    struct shoal_ingest_event now = look(s);
+    struct ingest_event now = look(s);
     if (now.files_done < now.files_total) {
-        report_progress(s->to->report, &now);
+        report_progress(s->report, &now);
     }
 }
 
 static void show_end(struct sender *s)
 {
-    struct shoal_ingest_event now = look(s);
+    struct ingest_event now = look(s);
     now.files_done = now.files_total;
     now.text_left = 0;
-    report_progress(s->to->report, &now);
+    report_progress(s->report, &now);
 }
 
 /* Of a part the text's bytes stand for those of the file, as far as it has so many. */
@@ -68,38 +68,24 @@ void sender_skip(struct sender *s, struct ingest_file *file)
 
 /* --- one request ---------------------------------------------------------------------------- */
 
-static void put_pair(struct json_writer *w, const char *key, const char *value)
-{
-    json_key(w, key);
-    json_put_str(w, value);
-}
-
-static void put_number(struct json_writer *w, const char *key, uint64_t value)
-{
-    json_key(w, key);
-    json_put_u64(w, value);
-}
-
 static void put_document(struct json_writer *w, const struct send_text *t)
 {
     json_begin_object(w);
-    put_pair(w, "id", t->file->id);
+    json_member_str(w, "id", t->file->id);
     if (t->file->copy == NULL) {
-        put_pair(w, "source", t->file->address);
+        json_member_str(w, "source", t->file->address);
     }
-    put_pair(w, "type", t->type);
-    put_pair(w, "hash", t->file->hash);
-    put_number(w, "size", t->file->bytes);
+    json_member_str(w, "type", t->type);
+    json_member_str(w, "hash", t->file->hash);
+    json_member_u64(w, "size", t->file->bytes);
     if (t->line > 0) {
-        put_number(w, "line", t->line);
+        json_member_u64(w, "line", t->line);
     }
     if (t->is_part) {
-        put_number(w, "part", t->part);
-        json_key(w, "last");
-        json_put_bool(w, t->is_last);
+        json_member_u64(w, "part", t->part);
+        json_member_bool(w, "last", t->is_last);
     }
-    json_key(w, "text");
-    json_put_string(w, buf_slice(&t->text));
+    json_member_string(w, "text", buf_slice(&t->text));
     json_end_object(w);
 }
 
@@ -116,13 +102,12 @@ static void print_body(struct sender *s, const struct send_text *texts, size_t l
         files += texts[i].is_last;
     }
     json_end_array(&w);
-    json_key(&w, "skip_errors");
-    json_put_bool(&w, true);
+    json_member_bool(&w, "skip_errors", true);
     mutex_lock(&s->mutex);
     files += s->files_done;
     mutex_unlock(&s->mutex);
-    put_number(&w, "files_done", files);
-    put_number(&w, "files_total", s->files_total);
+    json_member_u64(&w, "files_done", files);
+    json_member_u64(&w, "files_total", s->files_total);
     shard_key_put(&w, s->to->shard_key);
     json_end_object(&w);
 }
@@ -130,56 +115,51 @@ static void print_body(struct sender *s, const struct send_text *texts, size_t l
 static void take_result(struct sender *s, const struct send_text *t, struct json_value v)
 {
     struct ingest_file *file = t->file;
-    const struct slice error = target_text(v, "error");
+    const struct slice error = store_text(v, "error");
     if (error.len > 0) {
-        char why[SHOAL_WHY_MAX];
+        char why[ERRBUF_TEXT_MAX];
         (void)snprintf(why, sizeof(why), "%.*s", (int)error.len, error.data);
-        report_failed(s->to->report, file->path, why);
+        report_failed(s->report, file->path, why);
         file->is_refused = true;
         file->is_settled = true; /* as long as it is as it is */
     }
-    const size_t chunks = (size_t)target_number(v, "chunks");
+    const size_t chunks = (size_t)store_number(v, "chunks");
     file->chunks += chunks;
     if (t->is_last && !file->is_refused) {
-        report_stored(s->to->report, file->chunks);
+        report_stored(s->report, file->chunks);
         file->is_settled = true;
     }
     advance(s, file, t->text.len, t->is_last || file->is_refused);
 }
 
 /* The answer has the documents in the order in which they were sent. */
-static bool take_answer(struct sender *s, const struct send_text *texts, size_t len,
-                        const char *json)
+static enum shoal_err take_answer(struct sender *s, const struct send_text *texts, size_t len,
+                                  struct json_value reply, struct errbuf *why)
 {
-    struct json_doc *doc = NULL;
-    struct json_value result;
     struct json_value list;
     struct json_value v;
-    bool ok = json_parse(slice_from_str(json), &doc, NULL) == SHOAL_OK &&
-              json_get(json_root(doc), "result", &result) && json_get(result, "documents", &list) &&
-              json_len(list) == len;
-    size_t i = 0;
-    for (struct json_iter it = json_iter(ok ? list : json_root(doc));
-         ok && json_next(&it, NULL, &v);) {
-        take_result(s, &texts[i++], v);
+    if (!json_get(reply, "documents", &list) || json_len(list) != len) {
+        return err_set(why, SHOAL_EPROTO, "the server's answer does not fit the request");
     }
-    json_free(doc);
-    return ok;
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        take_result(s, texts++, v);
+    }
+    return SHOAL_OK;
 }
 
 /* Tells why it waits. While the reason changes, as when a model is being fetched, something goes
  * on, and there is no end to the patience. */
-static void tell_wait(struct sender *s, struct patience *patience, char told[SHOAL_WHY_MAX],
+static void tell_wait(struct sender *s, struct patience *patience, char told[ERRBUF_TEXT_MAX],
                       const char *why)
 {
     if (strcmp(told, why) == 0) {
         return;
     }
-    report_note(s->to->report, NULL, why);
+    report_note(s->report, NULL, why);
     if (told[0] == '\0' && strstr(why, PULL_UNDER_WAY) == NULL) {
-        report_note(s->to->report, NULL, "trying again for two minutes");
+        report_note(s->report, NULL, "trying again for two minutes");
     }
-    (void)snprintf(told, SHOAL_WHY_MAX, "%s", why);
+    (void)snprintf(told, ERRBUF_TEXT_MAX, "%s", why);
     patience->until_ns = 0;
 }
 
@@ -189,42 +169,41 @@ static bool is_lasting(const char *why)
     return strstr(why, PULL_FAILED) != NULL || strstr(why, " cannot be loaded: ") != NULL;
 }
 
-static int put(struct sender *s, const struct send_text *texts, size_t len, char why[SHOAL_WHY_MAX])
+static enum shoal_err put(struct sender *s, const struct send_text *texts, size_t len,
+                          struct errbuf *why)
 {
-    struct patience patience = { .clock = s->to->db->clock };
+    struct patience patience = { .clock = s->to->clock };
     struct buf body;
-    char told[SHOAL_WHY_MAX] = "";
-    int status = SHOAL_E_NO_MEMORY;
+    char told[ERRBUF_TEXT_MAX] = "";
+    enum shoal_err rc = SHOAL_OK;
     buf_init(&body, BODY_MAX);
     print_body(s, texts, len, &body);
-    const char *text = buf_cstr(&body);
-    (void)snprintf(why, SHOAL_WHY_MAX, "%s", err_text(body.failed));
-    for (bool again = text != NULL; again;) {
-        char *json = NULL;
-        status = shoal_call(s->to->db, "PUT", s->path, text, &json, why);
-        if (status == SHOAL_E_OK && !take_answer(s, texts, len, json)) {
-            status = SHOAL_E_PROTOCOL;
-            (void)snprintf(why, SHOAL_WHY_MAX, "the server's answer does not fit the request");
-        }
-        shoal_text_free(json);
-        again = status != SHOAL_E_TIMEOUT && patience_helps(status) && !is_lasting(why) &&
-                !report_is_canceled(s->to->report);
+    for (bool again = true; again;) {
+        struct json_doc *doc = NULL;
+        struct json_value reply;
+        err_clear(why);
+        rc = s->to->call(s->to, STORE_PUT, &body, &doc, &reply, why);
+        rc = rc == SHOAL_OK ? take_answer(s, texts, len, reply, why) : rc;
+        json_free(doc);
+        again = rc != SHOAL_ETIMEOUT && patience_helps((int)rc) && !is_lasting(err_why(why, rc)) &&
+                !report_is_canceled(s->report);
         if (again) {
-            tell_wait(s, &patience, told, why);
+            tell_wait(s, &patience, told, err_why(why, rc));
         }
-        again = again && patience_again(&patience, status);
+        again = again && patience_again(&patience, (int)rc);
     }
     buf_release(&body);
-    return status;
+    return rc;
 }
 
 /* --- the thread ----------------------------------------------------------------------------- */
 
 /* Whether it may be about one document, or about how many there are. */
-static bool is_of_documents(int status)
+static bool is_of_documents(enum shoal_err rc)
 {
-    return status == SHOAL_E_INVALID || status == SHOAL_E_TOO_BIG ||
-           status == SHOAL_E_UNSUPPORTED || status == SHOAL_E_TIMEOUT;
+    return rc == SHOAL_EINVAL || rc == SHOAL_EVALIDATION || rc == SHOAL_ECONFLICT ||
+           rc == SHOAL_ESESSION || rc == SHOAL_EPARSE || rc == SHOAL_ETOOBIG ||
+           rc == SHOAL_EUNSUPPORTED || rc == SHOAL_ETIMEOUT;
 }
 
 /* What is refused as a whole is halved until it is known which document is the reason. Not
@@ -232,30 +211,28 @@ static bool is_of_documents(int status)
 static enum shoal_err send(struct sender *s, const struct send_text *texts, size_t len,
                            struct errbuf *why)
 {
-    char text[SHOAL_WHY_MAX];
-    if (report_is_canceled(s->to->report)) {
+    if (report_is_canceled(s->report)) {
+        err_clear(why);
         return SHOAL_ECANCELED;
     }
-    const int status = put(s, texts, len, text);
-    if (status == SHOAL_E_OK) {
+    enum shoal_err rc = put(s, texts, len, why);
+    if (rc == SHOAL_OK) {
         s->has_stored = true;
         show_now(s);
         return SHOAL_OK;
     }
-    if (!is_of_documents(status)) {
-        return err_set(why, err_from_number((unsigned)status), "%s", text);
+    if (!is_of_documents(rc)) {
+        return rc;
     }
     if (len > 1) {
-        const enum shoal_err rc = send(s, texts, len / 2, why);
+        rc = send(s, texts, len / 2, why);
         return rc == SHOAL_OK ? send(s, texts + len / 2, len - len / 2, why) : rc;
     }
-    report_failed(s->to->report, texts->file->path, text);
+    report_failed(s->report, texts->file->path, err_why(why, rc));
     texts->file->is_refused = true;
     advance(s, texts->file, 0, true);
     s->refused++;
-    return s->has_stored || s->refused < REFUSED_MAX
-               ? SHOAL_OK
-               : err_set(why, err_from_number((unsigned)status), "%s", text);
+    return s->has_stored || s->refused < REFUSED_MAX ? SHOAL_OK : rc;
 }
 
 static void clear(struct send_batch *b)
@@ -267,10 +244,27 @@ static void clear(struct send_batch *b)
     b->bytes = 0;
 }
 
+/* Makes the collection if it is not there. */
+static enum shoal_err ensure_collection(const struct sender *s, struct errbuf *why)
+{
+    bool is_there = false;
+    enum shoal_err rc = s->to->find(s->to, &is_there, why);
+    if (rc != SHOAL_OK || is_there) {
+        return rc;
+    }
+    rc = s->to->create(s->to, why);
+    if (rc == SHOAL_OK) {
+        char text[ERRBUF_TEXT_MAX];
+        (void)snprintf(text, sizeof(text), "created the collection %s", s->to->collection);
+        report_note(s->report, NULL, text);
+    }
+    return rc == SHOAL_OK || rc == SHOAL_EEXISTS ? s->to->find(s->to, &is_there, why) : rc;
+}
+
 static enum shoal_err store(struct sender *s, const struct send_batch *b, struct errbuf *why)
 {
     if (!s->has_collection) {
-        const enum shoal_err rc = target_ensure(s->to, why);
+        const enum shoal_err rc = ensure_collection(s, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -308,10 +302,10 @@ static void send_batches(void *arg)
 
 /* --- who fills ------------------------------------------------------------------------------ */
 
-enum shoal_err sender_start(struct sender *s, const struct ingest_target *to,
+enum shoal_err sender_start(struct sender *s, const struct document_store *to,
                             const struct ingest_files *files, struct errbuf *why)
 {
-    *s = (struct sender){ .to = to };
+    *s = (struct sender){ .to = to, .report = files->report };
     s->filling = &s->batches[0];
     for (size_t i = 0; i < files->len; i++) {
         if (!files->list[i].is_settled) {
@@ -319,13 +313,9 @@ enum shoal_err sender_start(struct sender *s, const struct ingest_target *to,
             estimate_add(&s->estimate, files->list[i].path, files->list[i].bytes);
         }
     }
-    enum shoal_err rc = target_path(to, "", s->path, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     mutex_init(&s->mutex);
     cond_init(&s->changed);
-    rc = thread_start(&s->thread, "send", send_batches, s, why);
+    const enum shoal_err rc = thread_start(&s->thread, "send", send_batches, s, why);
     if (rc != SHOAL_OK) {
         cond_release(&s->changed);
         mutex_release(&s->mutex);
@@ -371,7 +361,7 @@ bool sender_add(struct sender *s, const struct send_text *text, struct slice byt
     *t = *text;
     buf_init(&t->text, bytes.len + 1);
     if (buf_append_slice(&t->text, bytes) != SHOAL_OK) {
-        report_failed(s->to->report, text->file->path, "out of memory");
+        report_failed(s->report, text->file->path, "out of memory");
         return false;
     }
     b->len++;

@@ -5,8 +5,8 @@
  * notes is a megabyte of text, and one of slides with photos is almost none.
  *
  * Threads: one at a time. */
-#ifndef SHOAL_CLIENT_INGEST_INGEST_ESTIMATE_H
-#define SHOAL_CLIENT_INGEST_INGEST_ESTIMATE_H
+#ifndef SHOAL_SYNC_ESTIMATE_H
+#define SHOAL_SYNC_ESTIMATE_H
 
 #include <stddef.h>
 #include <stdint.h>

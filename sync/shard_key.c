@@ -1,4 +1,4 @@
-#include "client/shard_key.h"
+#include "sync/shard_key.h"
 
 #include <errno.h>
 #include <stdlib.h>

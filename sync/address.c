@@ -1,4 +1,4 @@
-#include "client/address.h"
+#include "sync/address.h"
 
 #include "base/mem.h"
 

@@ -1,8 +1,8 @@
-#include "client/ingest/ingest_files.h"
+#include "sync/files.h"
 
 #include "base/disk.h"
 #include "base/mem.h"
-#include "client/address.h"
+#include "sync/address.h"
 
 #include <errno.h>
 #include <stdlib.h>

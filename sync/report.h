@@ -1,29 +1,50 @@
 /* Ingest report: what became of each file, told to whoever listens at once and summed up.
  *
  * Threads: any. */
-#ifndef SHOAL_CLIENT_INGEST_INGEST_REPORT_H
-#define SHOAL_CLIENT_INGEST_INGEST_REPORT_H
+#ifndef SHOAL_SYNC_REPORT_H
+#define SHOAL_SYNC_REPORT_H
 
 #include "base/thread.h"
-#include "client/shoal.h"
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+
+/* client/shoal.h explains these three under their public names. */
+struct ingest_sums {
+    uint64_t stored, chunks, unchanged, empty, left_out, failed, gone, removed;
+};
+
+enum ingest_event_kind {
+    INGEST_PROGRESS,
+    INGEST_FAILED,
+    INGEST_LEFT_OUT,
+    INGEST_GONE,
+    INGEST_NOTE
+};
+
+struct ingest_event {
+    enum ingest_event_kind kind;
+    const char *path;
+    const char *text;
+    uint64_t files_done, files_total, text_done, text_left;
+    struct ingest_sums so_far;
+};
 
 struct ingest_report {
     /* immutable */
-    bool (*event)(void *arg, const struct shoal_ingest_event *event); /* NULL: nobody listens */
+    bool (*event)(void *arg, const struct ingest_event *event); /* NULL: nobody listens */
     void *arg;
 
     struct mutex telling; /* held while `event` runs: one call at a time */
     struct mutex mutex;   /* never held while it runs */
     /* guarded by mutex */
-    struct shoal_ingested sums;
+    struct ingest_sums sums;
     bool is_canceled;
 };
 
 void report_init(struct ingest_report *r,
-                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg);
+                 bool (*event)(void *arg, const struct ingest_event *event), void *arg);
 void report_release(struct ingest_report *r);
 
 /* A file that was asked for and is not stored. */
@@ -39,12 +60,12 @@ void report_note(struct ingest_report *r, const char *path, const char *text);
 void report_stored(struct ingest_report *r, size_t chunks);
 void report_unchanged(struct ingest_report *r);
 void report_removed(struct ingest_report *r, size_t len);
-/* Of the event only what belongs to SHOAL_INGEST_PROGRESS has to be set. */
-void report_progress(struct ingest_report *r, struct shoal_ingest_event *event);
+/* Of the event only what belongs to INGEST_PROGRESS has to be set. */
+void report_progress(struct ingest_report *r, struct ingest_event *event);
 
 /* The sums begin anew. */
 void report_restart(struct ingest_report *r);
-struct shoal_ingested report_sums(struct ingest_report *r);
+struct ingest_sums report_sums(struct ingest_report *r);
 /* Whether the listener wants it to end. */
 bool report_is_canceled(struct ingest_report *r);
 

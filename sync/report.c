@@ -1,10 +1,10 @@
-#include "client/ingest/ingest_report.h"
+#include "sync/report.h"
 
 #include <errno.h>
 #include <string.h>
 
 void report_init(struct ingest_report *r,
-                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg)
+                 bool (*event)(void *arg, const struct ingest_event *event), void *arg)
 {
     *r = (struct ingest_report){ .event = event, .arg = arg };
     mutex_init(&r->telling);
@@ -17,10 +17,10 @@ void report_release(struct ingest_report *r)
     mutex_release(&r->telling);
 }
 
-struct shoal_ingested report_sums(struct ingest_report *r)
+struct ingest_sums report_sums(struct ingest_report *r)
 {
     mutex_lock(&r->mutex);
-    const struct shoal_ingested sums = r->sums;
+    const struct ingest_sums sums = r->sums;
     mutex_unlock(&r->mutex);
     return sums;
 }
@@ -28,7 +28,7 @@ struct shoal_ingested report_sums(struct ingest_report *r)
 void report_restart(struct ingest_report *r)
 {
     mutex_lock(&r->mutex);
-    r->sums = (struct shoal_ingested){ .stored = 0 };
+    r->sums = (struct ingest_sums){ .stored = 0 };
     mutex_unlock(&r->mutex);
 }
 
@@ -42,7 +42,7 @@ bool report_is_canceled(struct ingest_report *r)
 
 /* --- telling -------------------------------------------------------------------------------- */
 
-static void tell(struct ingest_report *r, struct shoal_ingest_event *event)
+static void tell(struct ingest_report *r, struct ingest_event *event)
 {
     if (r->event == NULL) {
         return;
@@ -58,10 +58,10 @@ static void tell(struct ingest_report *r, struct shoal_ingest_event *event)
     }
 }
 
-static void tell_of(struct ingest_report *r, enum shoal_ingest_kind kind, const char *path,
+static void tell_of(struct ingest_report *r, enum ingest_event_kind kind, const char *path,
                     const char *text)
 {
-    tell(r, &(struct shoal_ingest_event){ .kind = kind, .path = path, .text = text });
+    tell(r, &(struct ingest_event){ .kind = kind, .path = path, .text = text });
 }
 
 /* Adds to one of the sums. */
@@ -77,7 +77,7 @@ static void count(struct ingest_report *r, uint64_t *sum, size_t n)
 void report_failed(struct ingest_report *r, const char *path, const char *why)
 {
     count(r, &r->sums.failed, 1);
-    tell_of(r, SHOAL_INGEST_FAILED, path, why);
+    tell_of(r, INGEST_FAILED, path, why);
 }
 
 void report_errno(struct ingest_report *r, const char *path, int problem)
@@ -90,23 +90,23 @@ void report_errno(struct ingest_report *r, const char *path, int problem)
 void report_left_out(struct ingest_report *r, const char *path, const char *why)
 {
     count(r, &r->sums.left_out, 1);
-    tell_of(r, SHOAL_INGEST_LEFT_OUT, path, why);
+    tell_of(r, INGEST_LEFT_OUT, path, why);
 }
 
 void report_gone(struct ingest_report *r, const char *id)
 {
     count(r, &r->sums.gone, 1);
-    tell_of(r, SHOAL_INGEST_GONE, id, "the file is gone, and is still stored");
+    tell_of(r, INGEST_GONE, id, "the file is gone, and is still stored");
 }
 
 void report_note(struct ingest_report *r, const char *path, const char *text)
 {
-    tell_of(r, SHOAL_INGEST_NOTE, path, text);
+    tell_of(r, INGEST_NOTE, path, text);
 }
 
-void report_progress(struct ingest_report *r, struct shoal_ingest_event *event)
+void report_progress(struct ingest_report *r, struct ingest_event *event)
 {
-    event->kind = SHOAL_INGEST_PROGRESS;
+    event->kind = INGEST_PROGRESS;
     tell(r, event);
 }
 

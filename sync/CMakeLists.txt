@@ -1,0 +1,2 @@
+shoal_room(sync
+    DEPENDS extract base)

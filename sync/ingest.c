@@ -1,0 +1,262 @@
+#include "sync/ingest.h"
+
+#include "base/mem.h"
+#include "sync/address.h"
+#include "sync/read.h"
+#include "sync/shard_key.h"
+
+#include <string.h>
+
+/* Documents of one request. */
+#define REMOVE_AT_ONCE 500
+#define BODY_MAX (8u << 20)
+
+/* --- finding -------------------------------------------------------------------------------- */
+
+static enum shoal_err find_files(struct ingest *in)
+{
+    for (size_t i = 0; i < in->what->paths_len; i++) {
+        const char *path = in->what->paths[i];
+        const bool is_input = in->input_name != NULL && strcmp(path, "-") == 0;
+        if (!(is_input ? files_add_input(&in->files, in->input_name)
+                       : files_add(&in->files, path))) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    files_settle(&in->files);
+    return SHOAL_OK;
+}
+
+static enum shoal_err find_stored(struct ingest *in, struct errbuf *why)
+{
+    const enum shoal_err rc = in->store->find(in->store, &in->has_collection, why);
+    return rc == SHOAL_OK && in->has_collection
+               ? stored_load(&in->stored, in->store, &in->files, why)
+               : rc;
+}
+
+/* --- comparing ------------------------------------------------------------------------------ */
+
+/* Whether the id is free for the file: nobody has it, or the file that had it is not there. */
+static bool is_free(const struct ingest *in, const char *id)
+{
+    const struct stored_document *d = stored_by_id(&in->stored, id);
+    return d == NULL || d->address[0] == '\0' || stored_is_gone(d);
+}
+
+/* Two files may have the same path as given, seen from two folders. */
+static bool choose_id(const struct ingest *in, struct ingest_file *file)
+{
+    const struct stored_document *same = stored_by_address(&in->stored, file->address);
+    char *absolute = address_path(slice_from_str(file->address));
+    const char *ids[] = { file->path, absolute, file->address };
+    size_t i = 0;
+    if (same != NULL) {
+        file->id = mem_strdup(same->id);
+    } else {
+        while (i < 2 &&
+               (ids[i] == NULL || !json_is_utf8(slice_from_str(ids[i])) || !is_free(in, ids[i]))) {
+            i++;
+        }
+        file->id = mem_strdup(file->copy != NULL ? file->path : ids[i]);
+    }
+    mem_free(absolute);
+    return file->id != NULL;
+}
+
+/* Whether nothing is left to do for the file: the collection has it as it is, or it cannot even be
+ * compared, which was told. */
+static bool is_done(struct ingest *in, struct ingest_file *file)
+{
+    struct stored_document *d = stored_by_id(&in->stored, file->id);
+    if (!read_hash(file, &in->report)) {
+        return true;
+    }
+    if (d == NULL) {
+        return false;
+    }
+    d->has_file = true;
+    if (d->hash[0] == '\0' ||
+        (d->address[0] != '\0' && file->copy == NULL && strcmp(d->address, file->address) != 0)) {
+        return false;
+    }
+    if (strcmp(d->hash, file->hash) != 0) {
+        return false;
+    }
+    report_unchanged(&in->report);
+    return true;
+}
+
+/* What the pass before has settled and nobody has touched since. */
+static bool is_settled(const struct ingest *in, const struct ingest_file *file)
+{
+    const struct ingest_file *before = files_find(&in->before, file->address);
+    return before != NULL && before->is_settled && before->changed_ns == file->changed_ns &&
+           before->bytes == file->bytes;
+}
+
+/* Marks the files that need no storing, and counts the others. */
+static enum shoal_err compare(struct ingest *in, size_t *changed, struct errbuf *why)
+{
+    *changed = 0;
+    for (size_t i = 0; i < in->files.len; i++) {
+        struct ingest_file *file = &in->files.list[i];
+        if (report_is_canceled(&in->report)) {
+            return SHOAL_ECANCELED;
+        }
+        if (!choose_id(in, file)) {
+            return SHOAL_ENOMEM;
+        }
+        file->is_settled = is_settled(in, file) || is_done(in, file);
+        *changed += !file->is_settled;
+    }
+    return *changed > 0 && in->has_collection
+               ? stored_load_copied(&in->stored, in->store, &in->files, why)
+               : SHOAL_OK;
+}
+
+/* --- storing -------------------------------------------------------------------------------- */
+
+static enum shoal_err store(struct ingest *in, struct errbuf *why)
+{
+    struct sender *s = mem_calloc(1, sizeof(*s));
+    if (s == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    enum shoal_err rc = sender_start(s, in->store, &in->files, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    bool goes_on = true;
+    for (size_t i = 0; i < in->files.len && goes_on; i++) {
+        goes_on = !report_is_canceled(&in->report) &&
+                  (in->files.list[i].is_settled || read_and_send(s, &in->files.list[i]));
+    }
+    rc = sender_end(s, why);
+done:
+    mem_free(s);
+    return rc == SHOAL_OK && report_is_canceled(&in->report) ? SHOAL_ECANCELED : rc;
+}
+
+/* --- what is gone --------------------------------------------------------------------------- */
+
+static bool is_gone(const struct stored_document *d)
+{
+    return !d->has_file && stored_is_gone(d);
+}
+
+static enum shoal_err remove_some(struct ingest *in, const char *const *ids, size_t len,
+                                  struct errbuf *why)
+{
+    struct buf body;
+    struct json_writer w;
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    if (len == 0) {
+        return SHOAL_OK;
+    }
+    buf_init(&body, BODY_MAX);
+    json_writer_init(&w, &body);
+    json_begin_object(&w);
+    json_key(&w, "documents");
+    json_begin_array(&w);
+    for (size_t i = 0; i < len; i++) {
+        json_put_str(&w, ids[i]);
+    }
+    json_end_array(&w);
+    shard_key_put(&w, in->store->shard_key);
+    json_end_object(&w);
+    const enum shoal_err rc = in->store->call(in->store, STORE_DELETE, &body, &doc, &result, why);
+    if (rc == SHOAL_OK) {
+        report_removed(&in->report, store_number(result, "deleted"));
+    }
+    json_free(doc);
+    buf_release(&body);
+    return rc;
+}
+
+static enum shoal_err remove_gone(struct ingest *in, struct errbuf *why)
+{
+    const char *ids[REMOVE_AT_ONCE];
+    size_t len = 0;
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < in->stored.len && rc == SHOAL_OK; i++) {
+        const struct stored_document *d = &in->stored.list[i];
+        if (d->is_in_folder && is_gone(d)) {
+            ids[len++] = d->id;
+        }
+        if (len == REMOVE_AT_ONCE) {
+            rc = remove_some(in, ids, len, why);
+            len = 0;
+        }
+    }
+    return rc == SHOAL_OK ? remove_some(in, ids, len, why) : rc;
+}
+
+/* Of the folders, unless they are removed; and what a new file is a copy of, wherever it was: files
+ * are moved, and whole folders renamed. */
+static void name_gone(struct ingest *in)
+{
+    for (size_t i = 0; i < in->stored.len; i++) {
+        const struct stored_document *d = &in->stored.list[i];
+        const bool counts = d->is_in_folder ? !in->what->sync : d->is_copied;
+        if (counts && is_gone(d)) {
+            report_gone(&in->report, d->id);
+        }
+    }
+}
+
+/* --- all ------------------------------------------------------------------------------------ */
+
+void ingest_init(struct ingest *in, const struct document_store *store,
+                 const struct ingest_paths *what,
+                 bool (*event)(void *arg, const struct ingest_event *event), void *arg)
+{
+    *in = (struct ingest){ .what = what, .store = store };
+    report_init(&in->report, event, arg);
+    in->files.report = &in->report;
+}
+
+void ingest_release(struct ingest *in)
+{
+    files_release(&in->files);
+    files_release(&in->before);
+    stored_release(&in->stored);
+    report_release(&in->report);
+}
+
+enum shoal_err ingest_pass(struct ingest *in, struct errbuf *why)
+{
+    size_t changed = 0;
+    enum shoal_err rc = find_files(in);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = find_stored(in, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = compare(in, &changed, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (changed > 0) {
+        rc = store(in, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    name_gone(in);
+    return in->what->sync ? remove_gone(in, why) : SHOAL_OK;
+}
+
+void ingest_turn(struct ingest *in)
+{
+    files_release(&in->before);
+    in->before = in->files;
+    in->files = (struct ingest_files){ .report = &in->report,
+                                       .on_folder = in->before.on_folder,
+                                       .on_folder_arg = in->before.on_folder_arg };
+    stored_release(&in->stored);
+    report_restart(&in->report);
+}

@@ -1,0 +1,47 @@
+/* Document store: where a synchronisation keeps its documents. The client has one over a handle
+ * (client/ingest/collection_store.h), and the server one over its own service.
+ *
+ * Threads: a store is called by the thread that synchronises and by the one that sends. */
+#ifndef SHOAL_SYNC_STORE_H
+#define SHOAL_SYNC_STORE_H
+
+#include "base/buf.h"
+#include "base/clock.h"
+#include "base/json/json.h"
+
+/* A request may take so long: it embeds a batch, and may be the first that needs the model. */
+#define STORE_TIMEOUT_MS 600000
+
+/* Requests and replies have the schemas of list_documents, put_documents and delete_documents. */
+enum store_operation { STORE_LIST, STORE_PUT, STORE_DELETE };
+
+/* An implementation has this as its first member. */
+struct document_store {
+    const char *collection;
+    const char *shard_key; /* digits mean a number; NULL: none */
+    const struct clock *clock;
+    /* Tells whether the collection exists, and if so makes it ready for the shard key. */
+    enum shoal_err (*find)(const struct document_store *s, bool *is_there, struct errbuf *why);
+    /* SHOAL_EEXISTS: somebody else has been faster. */
+    enum shoal_err (*create)(const struct document_store *s, struct errbuf *why);
+    /* Returns request->failed, if that is set. *reply lies in *doc, which the caller frees; *doc is
+     * NULL after an error. */
+    enum shoal_err (*call)(const struct document_store *s, enum store_operation operation,
+                           const struct buf *request, struct json_doc **doc,
+                           struct json_value *reply, struct errbuf *why);
+};
+
+/* These return a member of a reply, or an empty text or 0 if it is missing. */
+static inline struct slice store_text(struct json_value v, const char *key)
+{
+    struct slice s;
+    return json_get(v, key, &v) && json_string(v, &s) ? s : SLICE_LIT("");
+}
+
+static inline uint64_t store_number(struct json_value v, const char *key)
+{
+    uint64_t n;
+    return json_get(v, key, &v) && json_u64(v, &n) ? n : 0;
+}
+
+#endif
