@@ -48,12 +48,18 @@ set(SHOAL_TEST_ENVIRONMENT
     "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp:second_deadlock_stack=1:exitcode=99"
     "UBSAN_OPTIONS=print_stacktrace=1:abort_on_error=1")
 
+# `make test` builds only what it runs: programs_e2e without a sanitizer, and programs_unit with one.
+add_custom_target(programs_unit)
+add_custom_target(programs_e2e)
+add_dependencies(programs_e2e product models)
+
 # shoal_test(<name> SOURCE <file> LABEL <label> ROOMS <room>...)
 function(shoal_test name)
     cmake_parse_arguments(ARG "" "SOURCE;LABEL" "ROOMS" ${ARGN})
     shoal_program(${name} SOURCES "${ARG_SOURCE}" ROOMS ${ARG_ROOMS}
         LINKS ${SHOAL_TEST_SUPPORT} Shoal::cmocka)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
+    add_dependencies(programs_unit ${name})
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES
         LABELS ${ARG_LABEL} TIMEOUT ${unit_timeout} ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT}")
@@ -88,6 +94,7 @@ endforeach()
 if(NOT SHOAL_SANITIZE)
     set_property(TEST test_sim_cluster APPEND PROPERTY LABELS plain)
     set_property(TEST test_sim_cluster APPEND PROPERTY ENVIRONMENT SHOAL_SIM_SEEDS=120)
+    add_dependencies(programs_e2e test_sim_cluster)
 endif()
 
 # Durability: a recorder of system calls to preload, and what records, makes crash images and checks them. Run
@@ -105,6 +112,7 @@ if(TARGET shoal_shard)
     list(FILTER sources EXCLUDE REGEX "/record\\.c$")
     shoal_program(test_durability SOURCES ${sources} ROOMS shard LINKS ${SHOAL_TEST_SUPPORT} Shoal::cmocka)
     set_target_properties(test_durability PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
+    add_dependencies(programs_e2e test_recorder test_durability)
 endif()
 
 # End to end: the programs and, for Python, the pinned environment that `make test` fills.
@@ -133,6 +141,7 @@ endforeach()
 # Each has the label plain besides (scripts/test.sh).
 foreach(name base_mem extract_sandbox index_recall slm_embedder slm_generator slm_model slm_reader slm_reranker)
     set_property(TEST test_${name} APPEND PROPERTY LABELS plain)
+    add_dependencies(programs_e2e test_${name})
 endforeach()
 
 # The clients that people have: e2e/clients/test_<file>.py in the environment of a requirements file. Every run
@@ -176,6 +185,7 @@ foreach(source IN LISTS targets)
         add_test(NAME ${name} COMMAND ${name} "${corpus}")
     endif()
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/fuzz")
+    add_dependencies(programs_unit ${name})
     set_tests_properties(${name} PROPERTIES
         LABELS fuzz-smoke TIMEOUT ${unit_timeout} ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT}")
 endforeach()
