@@ -8,7 +8,7 @@
  *     metrics, transport, peers, generators    what the engine is given
  *     engine                                   log, catalog, shards, gateway
  *     backups                                  of its snapshots
- *     rest                                     the routes
+ *     service, rest                            the operations, and their routes
  *     models                                   the generator's process, when it is needed */
 #include "base/log.h"
 #include "base/mem.h"
@@ -17,13 +17,12 @@
 #include "client/backend.h"
 #include "client/embedded_models.h"
 #include "client/hits.h"
-#include "query/query.h"
 #include "server/backup/backups.h"
-#include "server/collection/strict_hold.h"
 #include "server/engine.h"
 #include "server/front/http/rest.h"
 #include "server/front/routes.h"
 #include "server/models/model_router.h"
+#include "server/service/points.h"
 #include "wire/transport.h"
 
 #include <pthread.h>
@@ -46,6 +45,7 @@ struct embedded {
     struct model_router *model_router;
     struct engine *engine;
     struct backups *backups;
+    struct service *service;
     struct rest *rest;
     struct embedded_models *models;
     struct session session; /* of all calls */
@@ -101,110 +101,82 @@ static enum shoal_err embedded_stream(struct backend *b, const char *method, con
 
 /* --- points --------------------------------------------------------------------------------- */
 
-/* One call on a collection. */
-struct request {
-    struct arena arena;
-    struct query_context ctx;
-    struct collection *collection;
-    uint64_t retry_after_s; /* the text says it, too */
+struct embedded_call {
+    struct call base;
+    const struct shoal_points *points; /* to upsert, */
+    const struct shoal_search *search; /* or to search */
+    struct shoal_hits **hits;
 };
 
-/* The process's own calls are held to a collection's limits like any other's. */
-static struct strict_request strict(struct request *r, struct errbuf *why)
+static void begin_call(struct embedded *e, struct call *call, const struct operation *operation,
+                       struct arena *arena, const char *collection, uint32_t timeout_ms)
 {
-    return (struct strict_request){
-        .collection = r->collection, .ctx = &r->ctx, .retry_after_s = &r->retry_after_s, .why = why
-    };
+    arena_init(arena, CALL_ARENA_MAX);
+    service_begin(e->service, call, operation, arena, deadline_in(e, timeout_ms));
+    call->deadline_is_given = true;
+    call->names[0] = slice_from_str(collection);
+    call->ctx.session = &e->session;
 }
 
-static enum shoal_err request_begin(struct request *r, struct embedded *e, const char *collection,
-                                    uint32_t timeout_ms, struct errbuf *why)
+/* The process's own calls are the operator's. */
+static enum shoal_err make_call(struct call *call, service_work_fn *work, struct errbuf *why)
 {
-    arena_init(&r->arena, CALL_ARENA_MAX);
-    r->ctx = (struct query_context){ .clock = e->clock,
-                                     .deadline_ns = deadline_in(e, timeout_ms),
-                                     .arena = &r->arena,
-                                     .session = &e->session };
-    r->collection = NULL;
-    return gateway_collection(engine_gateway(e->engine), slice_from_str(collection), &r->collection,
-                              why);
+    const enum shoal_err rc = service_call(call, (struct slice){ 0 }, true, work);
+    if (rc != SHOAL_OK && why != NULL) {
+        *why = call->why;
+    }
+    arena_release(call->arena);
+    return rc;
 }
 
-static void request_end(struct request *r)
+static struct slice vector_name(const char *name)
 {
-    collection_unref(r->collection);
-    arena_release(&r->arena);
+    return slice_from_str(name == NULL ? "" : name);
 }
 
-static enum shoal_err find_space(const struct collection *c, const char *name, uint32_t *space,
-                                 struct errbuf *why)
+static enum shoal_err upsert(struct call *call)
 {
-    const char *wanted = name == NULL ? "" : name;
-    return schema_find(&c->schema, slice_from_str(wanted), space)
-               ? SHOAL_OK
-               : schema_refuse_name(why, slice_from_str(wanted));
-}
-
-static enum shoal_err fill_op(const struct shoal_points *points, uint32_t space,
-                              struct arena *arena, struct op *op)
-{
-    struct point_id *ids = arena_array(arena, points->len, sizeof(*ids));
-    struct slice *payloads = arena_array(arena, points->len, sizeof(*payloads));
-    struct vectors *vectors = arena_array(arena, points->len, sizeof(*vectors));
+    const struct shoal_points *points = ((struct embedded_call *)call)->points;
+    struct point_id *ids = arena_array(call->arena, points->len, sizeof(*ids));
+    struct slice *payloads = arena_array(call->arena, points->len, sizeof(*payloads));
+    struct vectors *vectors = arena_array(call->arena, points->len, sizeof(*vectors));
     if (ids == NULL || payloads == NULL || vectors == NULL) {
         return SHOAL_ENOMEM;
     }
-    memset(vectors, 0, points->len * sizeof(*vectors));
-    vectors_rows(vectors, space, points->vectors, points->len, points->dim);
+    vectors_rows(vectors, 0, points->vectors, points->len, points->dim);
     for (size_t i = 0; i < points->len; i++) {
         ids[i] = id_from_public(&points->ids[i]);
         if (points->payloads != NULL) {
             payloads[i] = slice_from_str(points->payloads[i]);
         }
     }
-    op->kind = OP_UPSERT;
-    op->points_len = (uint32_t)points->len;
-    op->points = ids;
-    op->of[space].dim = points->dim;
-    op->vectors = vectors;
-    op->payloads = payloads;
-    return SHOAL_OK;
+    const struct points_upsert request = {
+        .len = (uint32_t)points->len,
+        .ids = ids,
+        .payloads = payloads,
+        .spaces = { .len = 1,
+                    .list[0] = { vector_name(points->vector_name), VECTOR_DENSE, points->dim } },
+        .vectors = vectors,
+    };
+    struct query_written written;
+    return points_upsert(call, &request, &written);
 }
 
 static enum shoal_err embedded_upsert(struct backend *b, const char *collection,
                                       const struct shoal_points *points, const uint8_t op_id[16],
                                       uint32_t timeout_ms, struct errbuf *why)
 {
+    struct embedded *e = (struct embedded *)b;
+    struct embedded_call call = { .points = points };
+    struct arena arena;
     if (points->len > OP_POINTS_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "%zu points in one call; at most %d", points->len,
                        OP_POINTS_MAX);
     }
-    struct request r;
-    struct op op = { 0 };
-    struct query_written written;
-    memcpy(op.id, op_id, sizeof(op.id));
-    enum shoal_err rc = request_begin(&r, (struct embedded *)b, collection, timeout_ms, why);
-    uint32_t space = 0;
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = find_space(r.collection, points->vector_name, &space, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = fill_op(points, space, &r.arena, &op);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = strict_hold_updates(strict(&r, why), &op, 1);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = query_write(r.collection, &r.ctx, &op, points->wait ? SHARD_VISIBLE : SHARD_DURABLE,
-                     &written, why);
-done:
-    request_end(&r);
-    return rc;
+    begin_call(e, &call.base, e->service->upsert, &arena, collection, timeout_ms);
+    call.base.write_id = op_id;
+    call.base.options = (struct call_options){ .wait = points->wait, .durable_is_enough = true };
+    return make_call(&call.base, upsert, why);
 }
 
 static enum shoal_err take_hits(const struct query_answer *answer, uint32_t space, uint32_t dim,
@@ -241,64 +213,40 @@ fail:
     return rc;
 }
 
-static enum shoal_err search_in(struct request *r, const struct shoal_search *search,
-                                struct shoal_hits **out, struct errbuf *why)
+static enum shoal_err search(struct call *base)
 {
-    uint32_t space = 0;
-    enum shoal_err rc = find_space(r->collection, search->vector_name, &space, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    const uint32_t dim = r->collection->schema.spaces[space].dim;
-    if (search->dim != dim) {
-        return schema_refuse_dim(why, dim, search->dim);
-    }
-    const struct filter *filter = NULL;
-    if (search->filter != NULL && search->filter[0] != '\0') {
-        enum shoal_err bad = filter_parse_text(slice_from_str(search->filter), r->ctx.arena,
-                                               &filter, why);
-        if (bad != SHOAL_OK) {
-            return bad;
-        }
-    }
-    const struct query_search q = {
-        .space = space,
-        .vector = search->vector,
-        .k = search->limit,
-        .params = { .ef = search->ef, .exact = search->exact },
-        .has_threshold = search->score_threshold != NULL,
-        .threshold = search->score_threshold != NULL ? *search->score_threshold : 0,
-        .filter = filter,
-        .what = { .with_payload = search->with_payload,
-                  .spaces = search->with_vector ? 1u << space : 0 },
+    const struct embedded_call *call = (struct embedded_call *)base;
+    const struct shoal_search *s = call->search;
+    const struct points_search request = {
+        .using = vector_name(s->vector_name),
+        .kind = VECTOR_DENSE,
+        .dim = s->dim,
+        .filter = slice_from_str(s->filter == NULL ? "" : s->filter),
+        .with_vector = s->with_vector,
+        .search = { .vector = s->vector,
+                    .k = s->limit,
+                    .params = { .ef = s->ef, .exact = s->exact },
+                    .has_threshold = s->score_threshold != NULL,
+                    .threshold = s->score_threshold != NULL ? *s->score_threshold : 0,
+                    .what.with_payload = s->with_payload },
     };
     struct query_answer answer;
-    rc = strict_hold_search(strict(r, why), &q);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = query_search(r->collection, &r->ctx, &q, &answer, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    return take_hits(&answer, space, dim, out);
+    uint32_t space = 0;
+    const enum shoal_err rc = points_search(base, &request, &answer, &space);
+    return rc == SHOAL_OK ? take_hits(&answer, space, s->dim, call->hits) : rc;
 }
 
 static enum shoal_err embedded_search(struct backend *b, const char *collection,
-                                      const struct shoal_search *search, bool latest,
+                                      const struct shoal_search *s, bool latest,
                                       uint32_t timeout_ms, struct shoal_hits **out,
                                       struct errbuf *why)
 {
-    struct request r;
-    enum shoal_err rc = request_begin(&r, (struct embedded *)b, collection, timeout_ms, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    r.ctx.latest = latest;
-    rc = search_in(&r, search, out, why);
-done:
-    request_end(&r);
-    return rc;
+    struct embedded *e = (struct embedded *)b;
+    struct embedded_call call = { .search = s, .hits = out };
+    struct arena arena;
+    begin_call(e, &call.base, e->service->search, &arena, collection, timeout_ms);
+    call.base.options.latest = latest;
+    return make_call(&call.base, search, why);
 }
 
 /* --- life ----------------------------------------------------------------------------------- */
@@ -315,11 +263,12 @@ static void embedded_close(struct backend *b)
     if (e->engine != NULL) {
         engine_stop(e->engine);
     }
-    if (e->rest != NULL) {
-        rest_stop(e->rest);
+    if (e->service != NULL) {
+        service_stop(e->service);
     }
     embedded_models_free(e->models);
     rest_free(e->rest);
+    service_free(e->service);
     backups_free(e->backups);
     engine_close(e->engine);
     model_router_free(e->model_router);
@@ -403,17 +352,16 @@ static enum shoal_err open_backups(struct embedded *e, const char *dir, struct e
 
 static enum shoal_err open_routes(struct embedded *e, struct errbuf *why)
 {
-    const struct rest_config config = {
+    const struct service_config config = {
         .gateway = engine_gateway(e->engine),
         .snapshots = engine_snapshots(e->engine),
         .backups = e->backups,
-        .routes = rest_routes,
-        .routes_len = rest_routes_len,
         .version = SHOAL_VERSION,
         .name = engine_name(e->engine),
         .roles = "gateway,node,catalog",
     };
-    return rest_new(&config, &e->rest, why);
+    const enum shoal_err rc = service_new(&config, &e->service);
+    return rc == SHOAL_OK ? rest_new(e->service, rest_routes, rest_routes_len, &e->rest, why) : rc;
 }
 
 /* A library does not tell its user's terminal about every shard it opens. */

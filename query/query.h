@@ -103,6 +103,8 @@ SHOAL_MUST_CHECK enum shoal_err query_run(const struct collection *c,
                                           const struct query_context *ctx,
                                           const struct query_plan *plan, struct query_answer *out,
                                           struct errbuf *why);
+/* Returns the plan of a search by one vector. The plan points to `input`, which this fills. */
+struct query_plan query_search_plan(const struct query_search *q, struct query_input *input);
 SHOAL_MUST_CHECK enum shoal_err query_search(const struct collection *c,
                                              const struct query_context *ctx,
                                              const struct query_search *q, struct query_answer *out,

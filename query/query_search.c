@@ -1,18 +1,16 @@
 /* A search by one vector: the plan of one leaf. */
 #include "query/query.h"
 
-enum shoal_err query_search(const struct collection *c, const struct query_context *ctx,
-                            const struct query_search *q, struct query_answer *out,
-                            struct errbuf *why)
+struct query_plan query_search_plan(const struct query_search *q, struct query_input *input)
 {
-    const struct query_input input = { .kind = QUERY_INPUT_VECTOR,
-                                       .vector = q->vector,
-                                       .vector_len = q->vector_len };
-    const struct query_plan plan = {
+    *input = (struct query_input){ .kind = QUERY_INPUT_VECTOR,
+                                   .vector = q->vector,
+                                   .vector_len = q->vector_len };
+    return (struct query_plan){
         .root = {
             .kind = QUERY_NEAREST,
             .space = q->space,
-            .inputs = &input,
+            .inputs = input,
             .inputs_len = 1,
             .params.search = q->params,
             .filter = q->filter,
@@ -24,5 +22,13 @@ enum shoal_err query_search(const struct collection *c, const struct query_conte
         .what = q->what,
         .complete_only = q->complete_only,
     };
+}
+
+enum shoal_err query_search(const struct collection *c, const struct query_context *ctx,
+                            const struct query_search *q, struct query_answer *out,
+                            struct errbuf *why)
+{
+    struct query_input input;
+    const struct query_plan plan = query_search_plan(q, &input);
     return query_run(c, ctx, &plan, out, why);
 }

@@ -61,6 +61,11 @@ typedef enum shoal_err json_take_fn(struct json_reader *r, struct json_value v, 
 /* Prints a member: the opposite of a taker. */
 typedef void json_put_fn(struct json_writer *w, const struct json_key *key, const void *member);
 
+/* How a member of a reply holds its value (base/json/json_type.h). */
+enum json_form { JSON_VALUE, JSON_POINTER, JSON_LIST, JSON_INLINE_LIST, JSON_POINTER_LIST };
+/* What is written for a member that is zero, false, NULL or of no length. */
+enum json_if_empty { JSON_AS_IT_IS, JSON_AS_NULL, JSON_LEFT_OUT };
+
 struct json_key {
     const char *name;
     json_take_fn *take; /* NULL: the API has the key, we do not (SHOAL_EUNSUPPORTED) */
@@ -72,6 +77,12 @@ struct json_key {
     json_put_fn *put; /* NULL: the member is not kept */
     size_t size;      /* of the member */
     const void *of;   /* the words of a word, the table of a record */
+    /* These describe the value (base/json/json_type.h). */
+    const struct json_type *type; /* of the value, or of each value of a list */
+    enum json_form form;
+    enum json_if_empty if_empty;
+    size_t len_at;                        /* offset of a list's length */
+    bool (*is_there)(const void *object); /* decides what is empty; NULL: the member does */
 };
 
 /* The member's offset. Does not compile when the member is of another type. */

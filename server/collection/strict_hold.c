@@ -299,17 +299,9 @@ enum shoal_err strict_hold_queries(struct strict_request r, const struct query_n
 
 enum shoal_err strict_hold_search(struct strict_request r, const struct query_search *search)
 {
-    const struct query_input input = { .vector_len = search->vector_len };
-    const struct query_node root = {
-        .kind = QUERY_NEAREST,
-        .space = search->space,
-        .inputs = &input,
-        .inputs_len = 1,
-        .params.search = search->params,
-        .filter = search->filter,
-        .limit = search->k,
-    };
-    const struct query_node *roots = &root;
+    struct query_input input;
+    const struct query_plan plan = query_search_plan(search, &input);
+    const struct query_node *roots = &plan.root;
     return strict_hold_queries(r, &roots, 1);
 }
 

@@ -1,4 +1,4 @@
-/* The table of all routes, of every API. */
+/* The operations that speak a dialect over HTTP: those of Qdrant's and OpenAI's APIs. */
 #ifndef SHOAL_SERVER_FRONT_ROUTES_H
 #define SHOAL_SERVER_FRONT_ROUTES_H
 

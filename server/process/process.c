@@ -23,8 +23,8 @@
 #include "base/rand.h"
 #include "limit/limit.h"
 #include "server/backup/backups.h"
+#include "server/cluster/cluster_view.h"
 #include "server/engine.h"
-#include "server/front/http/cluster_view.h"
 #include "server/front/http/http.h"
 #include "server/front/http/http_tls.h"
 #include "server/front/http/rest.h"
@@ -71,6 +71,7 @@ struct process {
     struct lease_client *lease_client;
     struct quota_client *quota_client;
     struct backups *backups;
+    struct service *service;
     struct rest *rest;
     struct request_log *request_log;
     struct http_server *_Atomic http; /* asked for by its own threads before it is returned */
@@ -308,17 +309,15 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
                                             .every = p->options->request_log_every,
                                             .clock = p->clock,
                                             .rand = rand_system() };
-    const enum shoal_err rc = request_log_new(&log, &p->request_log, why);
+    enum shoal_err rc = request_log_new(&log, &p->request_log, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct rest_config config = {
+    const struct service_config config = {
         .gateway = engine_gateway(p->engine),
         .snapshots = engine_snapshots(p->engine),
         .backups = p->backups,
         .usage = lease_client_usage(p->lease_client),
-        .routes = rest_routes,
-        .routes_len = rest_routes_len,
         .version = SHOAL_VERSION,
         .name = p->name,
         .roles = p->roles,
@@ -328,7 +327,8 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
         .observe = observe,
         .arg = p,
     };
-    return rest_new(&config, &p->rest, why);
+    rc = service_new(&config, &p->service);
+    return rc == SHOAL_OK ? rest_new(p->service, rest_routes, rest_routes_len, &p->rest, why) : rc;
 }
 
 static enum shoal_err open_http(struct process *p, struct errbuf *why)
@@ -522,8 +522,9 @@ enum shoal_err process_wait_ready(struct process *p, uint64_t deadline_ns, struc
 void process_reload(struct process *p, const struct options *options)
 {
     if (p->rest != NULL) {
-        rest_set_keys(p->rest, (struct operator_keys){ .full = options->api_key,
-                                                       .read_only = options->read_only_api_key });
+        service_set_keys(p->service,
+                         (struct operator_keys){ .full = options->api_key,
+                                                 .read_only = options->read_only_api_key });
         request_log_reopen(p->request_log);
     }
     struct errbuf why = { 0 };
@@ -567,7 +568,7 @@ static void end_waits_and_requests(struct process *p)
         engine_stop(p->engine);
     }
     if (p->rest != NULL) {
-        rest_stop(p->rest);
+        service_stop(p->service);
     }
     child_stop(p->child);
     p->child = NULL;
@@ -597,6 +598,7 @@ void process_close(struct process *p)
     http_server_free(p->http);
     front_nng_close(p->front);
     rest_free(p->rest);
+    service_free(p->service);
     request_log_free(p->request_log);
     model_discovery_free(p->finder);
     quota_client_free(p->quota_client);

@@ -143,7 +143,7 @@ FORM = ('--line\r\nContent-Disposition: form-data; name="snapshot"; filename="s"
 
 C = "/collections/victim"
 SHARD = "/collections/single/shards/0"
-# By method and path as in server/front/routes.c: the target, and bodies (None: without one;
+# By method and path as in GET /v1/operations: the target, and bodies (None: without one;
 # text: a form). $NAME is a snapshot of the collection, in $FOLDER; $FILE is its bytes; $SINGLE and
 # $ITS_FILE are the same of a collection of one shard; $WHOLE is one of all;
 # $BACKUP is a backup; $KEY a key of the tenant "ada"; $LOAN
@@ -152,6 +152,7 @@ REQUESTS = {
     "GET /": ("/", None), "GET /healthz": ("/healthz", None), "GET /livez": ("/livez", None),
     "GET /readyz": ("/readyz", None), "GET /metrics": ("/metrics", None),
     "GET /telemetry": ("/telemetry?details_level=3", None),
+    "GET /v1/operations": ("/v1/operations", None),
     "GET /v1/status": ("/v1/status?timeout=9", None),
     "GET /v1/cluster": ("/v1/cluster?timeout=9", None),
     "POST /v1/cluster": ("/v1/cluster?timeout=9", {"rebalance": {}, "dry_run": True},

@@ -5,7 +5,6 @@ how many requests of each kind are sent."""
 
 import http.client
 import os
-import pathlib
 import random
 import re
 import time
@@ -18,7 +17,6 @@ from victims import Victims
 
 ROUNDS = int(os.environ.get("SHOAL_TEST_ROUNDS", "5"))
 SEED = int(os.environ["SHOAL_TEST_SEED"])
-ROUTES = pathlib.Path(__file__).parents[2] / "server" / "rest" / "routes.c"
 SECONDS_MAX = 30
 PLACES = ["", ".", "..", "%00", "%ff", "%2f", "a%2Fb", "-1", "0", "1.5", "18446744073709551616",
           "%F0%9F%A7%BF", "x" * 300, "%22", "a[0]", "*", "{c}"]
@@ -41,9 +39,9 @@ def victims_apart(tmp_path_factory):
         yield Victims(server)
 
 
-def test_every_route_has_its_requests():
-    routes = re.findall(r'\{ HTTP_(\w+), "([^"]+)",\s*(\w+)', ROUTES.read_text())
-    built = {f"{method} {path}" for method, path, handler in routes if handler != "NULL"}
+def test_every_route_has_its_requests(victims):
+    operations = victims.server.ok("GET", "/v1/operations")["operations"]
+    built = {f"{o['method']} {o['path']}" for o in operations if "not_supported" not in o}
     assert len(built) > 70
     # Where there is one process these are refused; test_transfers.py and test_recovery.py ask them.
     of_clusters = {"DELETE /cluster/peer/{p}", "POST /cluster/recover"}

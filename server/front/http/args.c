@@ -23,7 +23,7 @@ bool rest_read_number(struct slice s, uint64_t max, uint64_t *out)
     return s.len > 0 && n <= max;
 }
 
-static enum shoal_err take_wait(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_wait(struct slice v, struct call_options *out, struct errbuf *why)
 {
     out->wait = slice_is(v, "true");
     out->no_wait = slice_is(v, "false");
@@ -32,7 +32,7 @@ static enum shoal_err take_wait(struct slice v, struct rest_args *out, struct er
                : err_refuse(why, "query argument wait: must be true or false");
 }
 
-static enum shoal_err take_trace(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_trace(struct slice v, struct call_options *out, struct errbuf *why)
 {
     out->trace = slice_is(v, "true");
     return out->trace || slice_is(v, "false")
@@ -40,7 +40,8 @@ static enum shoal_err take_trace(struct slice v, struct rest_args *out, struct e
                : err_refuse(why, "query argument trace: must be true or false");
 }
 
-static enum shoal_err take_per_collection(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_per_collection(struct slice v, struct call_options *out,
+                                          struct errbuf *why)
 {
     out->per_collection = slice_is(v, "true");
     return out->per_collection || slice_is(v, "false")
@@ -48,7 +49,7 @@ static enum shoal_err take_per_collection(struct slice v, struct rest_args *out,
                : err_refuse(why, "query argument per_collection: must be true or false");
 }
 
-static enum shoal_err take_force(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_force(struct slice v, struct call_options *out, struct errbuf *why)
 {
     out->force = slice_is(v, "true");
     return out->force || slice_is(v, "false")
@@ -56,7 +57,7 @@ static enum shoal_err take_force(struct slice v, struct rest_args *out, struct e
                : err_refuse(why, "query argument force: must be true or false");
 }
 
-static enum shoal_err take_ordering(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_ordering(struct slice v, struct call_options *out, struct errbuf *why)
 {
     static const char *const words[] = { "weak", "medium", "strong" };
     (void)out;
@@ -65,23 +66,23 @@ static enum shoal_err take_ordering(struct slice v, struct rest_args *out, struc
                : err_refuse(why, "query argument ordering: must be weak, medium or strong");
 }
 
-static enum shoal_err take_timeout(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_timeout(struct slice v, struct call_options *out, struct errbuf *why)
 {
     uint64_t n = 0;
     if (!rest_read_number(v, UINT32_MAX, &n)) {
         return err_refuse(why, "query argument timeout: must be a whole number of seconds");
     }
-    if (n < 1 || n > REST_TIMEOUT_S_MAX) {
+    if (n < 1 || n > CALL_TIMEOUT_S_MAX) {
         return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EVALIDATION,
                              "Validation error in query parameters: [timeout: value %llu invalid, "
                              "must be from 1 to %u]",
-                             (unsigned long long)n, REST_TIMEOUT_S_MAX);
+                             (unsigned long long)n, CALL_TIMEOUT_S_MAX);
     }
     out->timeout_s = (uint32_t)n;
     return SHOAL_OK;
 }
 
-static enum shoal_err take_consistency(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_consistency(struct slice v, struct call_options *out, struct errbuf *why)
 {
     static const char *const latest[] = { "majority", "leader", "quorum", "all" };
     static const char *const any[] = { "one", "" };
@@ -94,7 +95,7 @@ static enum shoal_err take_consistency(struct slice v, struct rest_args *out, st
                                  "also a number from 1, quorum or all");
 }
 
-static enum shoal_err take_priority(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_priority(struct slice v, struct call_options *out, struct errbuf *why)
 {
     static const char *const words[] = { "no_sync", "snapshot", "replica" };
     (void)out;
@@ -103,21 +104,21 @@ static enum shoal_err take_priority(struct slice v, struct rest_args *out, struc
                                                     "no_sync, snapshot or replica");
 }
 
-static enum shoal_err take_checksum(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_checksum(struct slice v, struct call_options *out, struct errbuf *why)
 {
     (void)why;
     out->checksum = v;
     return SHOAL_OK;
 }
 
-static enum shoal_err take_with(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_with(struct slice v, struct call_options *out, struct errbuf *why)
 {
     (void)why;
     out->with = v;
     return SHOAL_OK;
 }
 
-static enum shoal_err take_details(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_details(struct slice v, struct call_options *out, struct errbuf *why)
 {
     uint64_t n = 0;
     const bool ok = rest_read_number(v, UINT32_MAX, &n);
@@ -125,7 +126,7 @@ static enum shoal_err take_details(struct slice v, struct rest_args *out, struct
     return ok ? SHOAL_OK : err_refuse(why, "query argument details_level: must be a whole number");
 }
 
-static enum shoal_err take_limit(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_limit(struct slice v, struct call_options *out, struct errbuf *why)
 {
     uint64_t n = 0;
     const bool ok = rest_read_number(v, UINT32_MAX, &n) && n > 0;
@@ -133,7 +134,7 @@ static enum shoal_err take_limit(struct slice v, struct rest_args *out, struct e
     return ok ? SHOAL_OK : err_refuse(why, "query argument limit: must be a whole number from 1");
 }
 
-static enum shoal_err take_offset(struct slice v, struct rest_args *out, struct errbuf *why)
+static enum shoal_err take_offset(struct slice v, struct call_options *out, struct errbuf *why)
 {
     (void)why;
     out->offset = v;
@@ -147,46 +148,35 @@ static bool is_own(const struct http_request *req)
 }
 
 enum shoal_err rest_args_parse(const struct http_request *req, unsigned known,
-                               struct rest_args *out, struct errbuf *why)
+                               struct call_options *out, struct errbuf *why)
 {
-    static const struct {
-        const char *name;
-        enum rest_arg arg;
-        enum shoal_err (*take)(struct slice v, struct rest_args *out, struct errbuf *why);
-    } args[] = { { "wait", REST_ARG_WAIT, take_wait },
-                 { "ordering", REST_ARG_ORDERING, take_ordering },
-                 { "timeout", REST_ARG_TIMEOUT, take_timeout },
-                 { "consistency", REST_ARG_CONSISTENCY, take_consistency },
-                 { "priority", REST_ARG_PRIORITY, take_priority },
-                 { "checksum", REST_ARG_CHECKSUM, take_checksum },
-                 { "trace", REST_ARG_TRACE, take_trace },
-                 { "with", REST_ARG_WITH, take_with },
-                 { "details_level", REST_ARG_DETAILS, take_details },
-                 { "per_collection", REST_ARG_PER_COLLECTION, take_per_collection },
-                 { "limit", REST_ARG_LIMIT, take_limit },
-                 { "offset", REST_ARG_OFFSET, take_offset },
-                 { "force", REST_ARG_FORCE, take_force } };
-    const size_t len = sizeof(args) / sizeof(args[0]);
-    *out = (struct rest_args){ 0 };
+    /* In the order of option_names. */
+    static enum shoal_err (*const takers[OPTIONS_LEN])(struct slice, struct call_options *,
+                                                       struct errbuf *) = {
+        take_wait,     take_ordering, take_timeout, take_consistency, take_priority,
+        take_checksum, take_trace,    take_with,    take_details,     take_per_collection,
+        take_limit,    take_offset,   take_force
+    };
+    *out = (struct call_options){ 0 };
     unsigned seen = 0;
     for (size_t i = 0; i < req->args_len; i++) {
         struct slice name = req->args[i].name;
         size_t a = 0;
-        while (a < len && !slice_is(name, args[a].name)) {
+        while (a < OPTIONS_LEN && !slice_is(name, option_names[a])) {
             a++;
         }
-        if (a == len || (known & args[a].arg) == 0) {
+        if (a == OPTIONS_LEN || (known & 1u << a) == 0) {
             if (!is_own(req)) {
                 continue;
             }
             return err_refuse(why, "query argument \"%.*s\" is not known here", (int)name.len,
                               name.data);
         }
-        if ((seen & args[a].arg) != 0) {
-            return err_refuse(why, "query argument %s is given twice", args[a].name);
+        if ((seen & 1u << a) != 0) {
+            return err_refuse(why, "query argument %s is given twice", option_names[a]);
         }
-        seen |= args[a].arg;
-        enum shoal_err rc = args[a].take(req->args[i].value, out, why);
+        seen |= 1u << a;
+        enum shoal_err rc = takers[a](req->args[i].value, out, why);
         if (rc != SHOAL_OK) {
             return rc;
         }

@@ -4,48 +4,42 @@
 
 struct error_form {
     enum shoal_err code;
-    unsigned status;
     const char *before;
     const char *after;
 };
 
-/* A code that is not listed is a fault of ours: 500. */
+/* A code that is not listed is a fault of ours. */
 static const struct error_form kinds[] = {
-    { SHOAL_EINVAL, 400, "Wrong input: ", "" },
-    { SHOAL_EPARSE, 400, "Format error in JSON body: ", "" },
-    { SHOAL_EVALIDATION, 422, "Validation error in JSON body: [", "]" },
-    { SHOAL_ENOKEY, 401, "", "" },
-    { SHOAL_EDENIED, 403, "Forbidden: ", "" },
-    { SHOAL_ENOTFOUND, 404, "Not found: ", "" },
-    { SHOAL_ETIMEOUT, 408, "Timeout: ", "" },
-    { SHOAL_EEXISTS, 409, "Wrong input: ", "" },
-    { SHOAL_ECONFLICT, 409, "Conflict: ", "" },
-    { SHOAL_ESESSION, 409, "Conflict: ", "" },
-    { SHOAL_ETOOBIG, 413, "Payload too large: ", "" },
-    { SHOAL_ELIMITED, 429, "Rate limiting exceeded: ", "" },
-    { SHOAL_EUNSUPPORTED, 501, "Not supported: ", "" },
-    { SHOAL_EBUSY, 503, "Service overloaded: ", "" },
-    { SHOAL_ENOMEM, 503, "Out of memory: ", "" },
-    { SHOAL_ECANCELED, 503, "Service stopping: ", "" },
-    { SHOAL_EUNAVAILABLE, 503, "Shard temporarily unavailable: ", "" },
-    { SHOAL_ENOTLEADER, 503, "Shard temporarily unavailable: ", "" },
-    { SHOAL_EFULL, 507, "Insufficient storage: ", "" },
+    { SHOAL_EINVAL, "Wrong input: ", "" },
+    { SHOAL_EPARSE, "Format error in JSON body: ", "" },
+    { SHOAL_EVALIDATION, "Validation error in JSON body: [", "]" },
+    { SHOAL_ENOKEY, "", "" },
+    { SHOAL_EDENIED, "Forbidden: ", "" },
+    { SHOAL_ENOTFOUND, "Not found: ", "" },
+    { SHOAL_ETIMEOUT, "Timeout: ", "" },
+    { SHOAL_EEXISTS, "Wrong input: ", "" },
+    { SHOAL_ECONFLICT, "Conflict: ", "" },
+    { SHOAL_ESESSION, "Conflict: ", "" },
+    { SHOAL_ETOOBIG, "Payload too large: ", "" },
+    { SHOAL_ELIMITED, "Rate limiting exceeded: ", "" },
+    { SHOAL_EUNSUPPORTED, "Not supported: ", "" },
+    { SHOAL_EBUSY, "Service overloaded: ", "" },
+    { SHOAL_ENOMEM, "Out of memory: ", "" },
+    { SHOAL_ECANCELED, "Service stopping: ", "" },
+    { SHOAL_EUNAVAILABLE, "Shard temporarily unavailable: ", "" },
+    { SHOAL_ENOTLEADER, "Shard temporarily unavailable: ", "" },
+    { SHOAL_EFULL, "Insufficient storage: ", "" },
 };
 
 static const struct error_form *kind_of(enum shoal_err code)
 {
-    static const struct error_form internal = { SHOAL_EIO, 500, "Service internal error: ", "" };
+    static const struct error_form internal = { SHOAL_EIO, "Service internal error: ", "" };
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         if (kinds[i].code == code) {
             return &kinds[i];
         }
     }
     return &internal;
-}
-
-unsigned rest_error_status(enum shoal_err code)
-{
-    return kind_of(code)->status;
 }
 
 /* The place as clients know paths: "points[1]: vector: " as "points[1].vector". */

@@ -1,4 +1,4 @@
-/* Errors of the HTTP API: which status and which words an error becomes.
+/* Errors of the HTTP API: which words an error becomes. service_status has its status.
  *
  * The form is {"status": {"error": "<kind>: <text>", "code": "<stable word>"}, "time": 0.0}.
  * Clients of the API look at the status and sometimes at the kind; `code` is base/err.h's word. Of
@@ -12,7 +12,6 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-unsigned rest_error_status(enum shoal_err code);
 /* Appends the body. Without a text in `why`, the code's own is told. */
 enum shoal_err rest_error_print(struct buf *out, enum shoal_err code, const struct errbuf *why,
                                 double seconds);

@@ -1,26 +1,19 @@
-/* The forms of the APIs: what stands around an answer, errors, and the fields that tell of limits.
- */
+#include "server/front/http/form.h"
+
 #include "server/front/http/error.h"
-#include "server/front/http/run.h"
 #include "server/front/http/trace.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 /* Values of the limits' fields. */
 #define FIELD_MAX 4096
 
-void rest_print_time(uint64_t since_1970_s, char out[REST_TIME_MAX])
+static double seconds_taken(const struct rest_call *call)
 {
-    const time_t t = (time_t)since_1970_s;
-    struct tm utc;
-    out[0] = '\0';
-    if (gmtime_r(&t, &utc) != NULL) {
-        (void)strftime(out, REST_TIME_MAX, "%Y-%m-%dT%H:%M:%SZ", &utc);
-    }
+    return (double)(clock_mono_ns(call->base.ctx.clock) - call->base.start_ns) / 1e9;
 }
 
 /* --- answers -------------------------------------------------------------------------------- */
@@ -34,20 +27,20 @@ void rest_form_begin(struct rest_call *call)
     }
 }
 
-void rest_form_end(struct rest_call *call, double seconds)
+void rest_form_end(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
     if (call->route->form == ROUTE_RESULT) {
         assert(!w->after_key && "the handler wrote its value");
-        if (call->coverage.asked > 0) {
-            coverage_print(&call->coverage, w);
+        if (call->base.coverage.asked > 0) {
+            coverage_print(&call->base.coverage, w);
         }
         if (call->ignored.data != NULL) {
             json_member_string(w, "ignored", call->ignored);
         }
         rest_trace_put(call);
         json_member_str(w, "status", call->accepted ? "accepted" : "ok");
-        json_member_f64(w, "time", seconds);
+        json_member_f64(w, "time", seconds_taken(call));
         json_end_object(w);
     }
     assert(w->depth == 0);
@@ -58,7 +51,7 @@ void rest_form_end(struct rest_call *call, double seconds)
 unsigned rest_form_status(enum route_form form, enum shoal_err code)
 {
     const bool is_of_request = code == SHOAL_EVALIDATION || code == SHOAL_ETOOBIG;
-    return form == ROUTE_OPENAI && is_of_request ? 400 : rest_error_status(code);
+    return form == ROUTE_OPENAI && is_of_request ? 400 : service_status(code);
 }
 
 /* The `type` that OpenAI's clients know for a status. */
@@ -110,11 +103,11 @@ static enum shoal_err openai_error(struct buf *out, enum shoal_err code, const s
     return out->failed;
 }
 
-enum shoal_err rest_form_error(enum route_form form, struct buf *out, enum shoal_err code,
-                               const struct errbuf *why, double seconds)
+enum shoal_err rest_form_error(const struct rest_call *call, struct buf *out, enum shoal_err code)
 {
-    return form == ROUTE_OPENAI ? openai_error(out, code, why)
-                                : rest_error_print(out, code, why, seconds);
+    return call->route->form == ROUTE_OPENAI
+               ? openai_error(out, code, &call->base.why)
+               : rest_error_print(out, code, &call->base.why, seconds_taken(call));
 }
 
 enum shoal_err rest_form_event(enum route_form form, struct buf *out, enum shoal_err code,
@@ -217,8 +210,8 @@ static void add_openai_fields(struct http_response *res, struct arena *arena,
     }
 }
 
-void rest_add_limit_fields(struct http_response *res, struct arena *arena, enum route_form form,
-                           const struct limit_decision *told)
+static void add_decision(struct http_response *res, struct arena *arena, enum route_form form,
+                         const struct limit_decision *told)
 {
     if (told == NULL) {
         return;
@@ -230,5 +223,16 @@ void rest_add_limit_fields(struct http_response *res, struct arena *arena, enum 
     }
     if (!told->allowed) {
         add_retry(res, arena, form, told);
+    }
+}
+
+void rest_add_limit_fields(struct rest_call *call)
+{
+    if (call->base.ctx.budget != NULL) {
+        add_decision(call->res, call->base.arena, call->route->form, &call->base.ctx.budget->told);
+    }
+    add_decision(call->res, call->base.arena, call->route->form, call->base.told);
+    if (call->base.retry_after_s > 0) {
+        add_number(call->res, call->base.arena, "Retry-After", call->base.retry_after_s, "");
     }
 }

@@ -55,7 +55,7 @@ struct http_request {
     uint64_t flow;                /* set in admit(): whom it takes turns with (pool.h) */
     const char *peer;             /* address of who sent it; NULL: it did not come by HTTP */
     struct arena *arena;          /* scratch of this request; all of the above lives as long */
-    const void *route;            /* the application's own, set by its admit() */
+    void *route;                  /* the application's own, set by its admit() */
     const struct http_sink *sink; /* takes the body (http.h); set by admit(); NULL: `body` has it */
     bool may_wait;                /* handled in the lane of those that may take seconds */
     struct pool *pool;            /* whose thread handles it; NULL: it has none */

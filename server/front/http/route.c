@@ -22,62 +22,40 @@ static bool is_param(struct slice part)
     return part.len > 1 && part.data[0] == '{';
 }
 
-static bool fits(const char *pattern, const struct http_request *req)
+static bool fits(const char *path, const struct http_request *req, struct slice *names)
 {
     struct slice part;
     size_t i = 0;
-    for (; next_part(&pattern, &part); i++) {
+    for (; next_part(&path, &part); i++) {
         if (i == req->segments_len) {
             return false;
         }
         if (is_param(part) ? req->segments[i].len == 0 : !slice_equal(part, req->segments[i])) {
             return false;
         }
+        if (is_param(part)) {
+            *names++ = req->segments[i];
+        }
     }
     return i == req->segments_len;
 }
 
-void route_find(const struct route *table, size_t len, const struct http_request *req,
+void route_find(const struct operation *table, size_t len, const struct http_request *req,
                 struct route_match *out)
 {
     *out = (struct route_match){ 0 };
-    for (size_t i = 0; i < len; i++) {
-        if (!fits(table[i].pattern, req)) {
+    for (size_t i = 0; i < len && out->operation == NULL; i++) {
+        bool is_head = false;
+        if (!fits(table[i].path, req, out->names)) {
             continue;
         }
-        if (table[i].method == req->method) {
-            out->route = &table[i];
-            return;
-        }
-        out->methods |= 1u << table[i].method;
-    }
-}
-
-bool route_reads(const struct route *route)
-{
-    return route->method == HTTP_GET || (route->args & REST_ARG_CONSISTENCY) != 0 ||
-           (route->flags & ROUTE_READ) != 0;
-}
-
-struct slice route_param(const struct route *route, const struct http_request *req, size_t n)
-{
-    const char *at = route->pattern;
-    struct slice part;
-    for (size_t i = 0; next_part(&at, &part); i++) {
-        if (is_param(part) && n-- == 0) {
-            assert(i < req->segments_len);
-            return req->segments[i];
+        const enum http_method method = http_method_parse(table[i].method, &is_head);
+        if (method == req->method) {
+            out->operation = &table[i];
+        } else {
+            out->methods |= 1u << method;
         }
     }
-    assert(false && "the route has no such part");
-    return (struct slice){ 0 };
-}
-
-bool route_collection(const struct route *route, const struct http_request *req, struct slice *out)
-{
-    const bool names = strstr(route->pattern, "collections/{c}") != NULL;
-    *out = names ? route_param(route, req, 0) : (struct slice){ 0 };
-    return names;
 }
 
 void route_print_methods(unsigned methods, char out[ROUTE_ALLOW_MAX])

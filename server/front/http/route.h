@@ -1,68 +1,42 @@
-/* Routes: which handler serves a method and a path.
+/* Routes: which operation a method and a path name, and how the HTTP API speaks of it.
  *
- * A pattern is a path whose parts in braces stand for any one non-empty segment:
- * "/collections/{c}/points/{id}". The table is searched from its beginning, so a literal segment
- * that also fits a pattern stands before it.
+ * A part in braces of an operation's path stands for any one segment that is not empty:
+ * "/collections/{c}/points/{id}". The table is searched from its beginning.
  *
- * Threads: tables are static and constant. */
+ * Threads: tables are constant. */
 #ifndef SHOAL_SERVER_FRONT_HTTP_ROUTE_H
 #define SHOAL_SERVER_FRONT_HTTP_ROUTE_H
 
-#include "base/err.h"
-#include "server/auth/caller.h"
-#include "server/front/http/args.h"
 #include "server/front/http/http_request.h"
-
-#include <stdbool.h>
-#include <stddef.h>
+#include "server/service/call.h"
 
 struct rest_call;
 typedef enum shoal_err route_fn(struct rest_call *call);
 
-enum route_flag {
-    ROUTE_INLINE = 1,   /* answered at once, whatever the load: never blocks, is never limited */
-    ROUTE_SLOW = 2,     /* may take seconds: models, and writes that are held back */
-    ROUTE_FREE = 4,     /* not counted against anybody's limits */
-    ROUTE_LISTS = 8,    /* It tells what the map has, and is refused while there is none. */
-    ROUTE_READ = 16,    /* changes nothing, though its method and arguments do not show it */
-    ROUTE_UPLOAD = 32,  /* its body is a file in a form, which goes to disk (upload.h) */
-    ROUTE_WAITS = 64,   /* for the catalog or for every shard, which may be away: kept from holding
-                           up searches, as ROUTE_SLOW is, but by the usual deadline */
-    ROUTE_CLUSTER = 128 /* refused with 405 where there is but one node */
-};
-
-/* How an answer and an error of the route look. */
+/* How a reply and an error look. */
 enum route_form {
-    ROUTE_RESULT, /* {"result": <value>, "status": "ok", "time": s}; errors as rest_error.h says */
+    ROUTE_RESULT, /* {"result": <value>, "status": "ok", "time": s}; errors as error.h says */
     ROUTE_BARE,   /* the value alone; errors as above */
     ROUTE_OPENAI  /* the value alone; errors as {"error": {"message", "type", "param", "code"}} */
 };
 
+/* An operation needs a route only if it speaks a dialect. Any other is decoded and encoded by the
+ * types of its handler, in the form ROUTE_RESULT. */
 struct route {
-    enum http_method method;
-    const char *pattern;
-    route_fn *handle; /* NULL: not built, and then `feature` names what it would be */
-    enum caller_need need;
-    unsigned args;  /* enum rest_arg, or-ed: query arguments that it knows */
-    unsigned flags; /* enum route_flag, or-ed */
+    const char *operation;
+    route_fn *handle; /* NULL: by the handler's types */
     enum route_form form;
-    const char *feature;
 };
 
 struct route_match {
-    const struct route *route; /* NULL: none */
-    unsigned methods;          /* bit 1 << method: other methods of this path */
+    const struct operation *operation;  /* NULL: none */
+    struct slice names[CALL_NAMES_MAX]; /* the segments in the place of its braces */
+    unsigned methods;                   /* bit 1 << method: the other methods of this path */
 };
 
-void route_find(const struct route *table, size_t len, const struct http_request *req,
+void route_find(const struct operation *table, size_t len, const struct http_request *req,
                 struct route_match *out);
-/* Whether the route changes nothing: GET, routes that take "consistency", and ROUTE_READ. */
-bool route_reads(const struct route *route);
-/* The n-th part in braces of a request that fits the route; a missing one is a bug and asserts. */
-struct slice route_param(const struct route *route, const struct http_request *req, size_t n);
-/* The collection that the request's path names; false: it names none. */
-bool route_collection(const struct route *route, const struct http_request *req, struct slice *out);
-/* "GET, HEAD, PUT" in `out` (room for ROUTE_ALLOW_MAX): the value of Allow. */
+/* Prints the value of Allow, as "GET, HEAD, PUT". */
 #define ROUTE_ALLOW_MAX 64
 void route_print_methods(unsigned methods, char out[ROUTE_ALLOW_MAX]);
 

@@ -19,7 +19,7 @@ enum shoal_err rest_trace_add(struct rest_call *call, const struct query_answer 
                                       .search_ns = answer->search_ns,
                                       .merge_ns = answer->merge_ns,
                                       .fetch_ns = answer->fetch_ns };
-    if (!call->args.trace) {
+    if (!call->base.options.trace) {
         return SHOAL_OK;
     }
     buf_init(&text, TRACE_BYTES_MAX);
@@ -27,13 +27,14 @@ enum shoal_err rest_trace_add(struct rest_call *call, const struct query_answer 
     json_begin_object(&w);
     passages_print_timings(&w, &timings);
     json_end_object(&w);
-    struct rest_trace *t = arena_alloc(call->arena, sizeof(*t));
-    const char *copy = text.failed == SHOAL_OK ? arena_strndup(call->arena, text.data, text.len)
-                                               : NULL;
+    struct rest_trace *t = arena_alloc(call->base.arena, sizeof(*t));
+    const char *copy = text.failed == SHOAL_OK
+                           ? arena_strndup(call->base.arena, text.data, text.len)
+                           : NULL;
     const size_t len = text.len;
     buf_release(&text);
     if (t == NULL || copy == NULL) {
-        return err_set(&call->why, SHOAL_ENOMEM, "out of memory for the trace of a search");
+        return err_set(&call->base.why, SHOAL_ENOMEM, "out of memory for the trace of a search");
     }
     *t = (struct rest_trace){ .json = slice_make(copy, len) };
     if (call->last_trace == NULL) {

@@ -6,7 +6,6 @@
 #include "query/query.h"
 #include "server/cluster/recovery.h"
 #include "server/front/nng/front_models.h"
-#include "server/front/nng/front_points.h"
 #include "server/gateway/gateway_session.h"
 
 #include <assert.h>
@@ -320,7 +319,6 @@ static bool is_for_strangers(enum wire_kind kind)
 static void dispatch(struct front_nng *front, struct transport_exchange *x, const struct frame *f)
 {
     struct node *node = engine_node(front->parts.engine);
-    struct gateway *gateway = engine_gateway(front->parts.engine);
     struct catalog_seat *seat = engine_seat(front->parts.engine);
     if (x->is_stranger && !is_for_strangers((enum wire_kind)f->kind)) {
         struct errbuf why = { 0 };
@@ -336,10 +334,10 @@ static void dispatch(struct front_nng *front, struct transport_exchange *x, cons
     case WIRE_STREAM_CANCEL: streams_answer(front->parts.streams, x, f); return;
     case WIRE_UPSERT:
     case WIRE_SEARCH:
-        if (gateway == NULL) {
+        if (front->parts.routes == NULL) {
             refuse(x, f, SHOAL_EUNSUPPORTED, "this process has no gateway role");
         } else {
-            front_points_answer(gateway, front->parts.routes, x, f, deadline_of(front, f));
+            front->parts.routes->points(front->parts.routes->arg, x, f, deadline_of(front, f));
         }
         return;
     case WIRE_RAFT_CATALOG:

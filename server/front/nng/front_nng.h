@@ -15,7 +15,7 @@
  *     "limits.*"                the lease client
  *     EMBED, "read", "rank",    the generators of this gateway, for another one (front_models.h)
  *     "generate"
- *     UPSERT, SEARCH            collections, through the gateway
+ *     UPSERT, SEARCH            the service, without JSON
  *     CALL "METHOD /path"       any route of the HTTP API
  *     STREAM_*                  answers that come in pieces
  *
@@ -32,6 +32,7 @@
 #include "wire/streams.h"
 #include "wire/transport.h"
 
+struct frame;
 struct front_nng;
 
 struct front_nng_config {
@@ -61,15 +62,6 @@ struct front_request {
     struct session *session; /* goes on with what the request sees and writes; NULL: none */
 };
 
-/* A request that came as a message of its own, for the log of requests. */
-struct front_note {
-    const char *who; /* as a caller's name */
-    const char *method;
-    struct slice path; /* of the route that does the same */
-    enum shoal_err rc;
-    uint64_t took_ns;
-};
-
 /* How calls by route reach the HTTP API's handlers without HTTP. */
 struct front_routes {
     /* Appends the JSON answer. A failure's text goes to `why`. */
@@ -82,8 +74,9 @@ struct front_routes {
     /* As caller_identify. */
     enum shoal_err (*identify)(void *arg, struct slice credential, struct arena *arena,
                                struct caller *out, struct errbuf *why);
-    /* NULL: nobody wants to know. */
-    void (*note)(void *arg, const struct front_note *note);
+    /* Answers an UPSERT or a SEARCH, as front_points.h does. */
+    void (*points)(void *arg, struct transport_exchange *x, const struct frame *f,
+                   uint64_t deadline_ns);
     void *arg;
 };
 

@@ -1,6 +1,7 @@
 #include "server/front/openai/chat_answer.h"
 
-#include "server/front/http/run.h"
+#include "server/front/http/call.h"
+#include "server/front/http/form.h"
 #include "server/front/openai/openai.h"
 
 #include <inttypes.h>
@@ -18,9 +19,10 @@ void chat_answer_init(struct chat_answer *a, struct rest_call *call,
         .request = request,
         .model = model,
         .created = openai_created(call),
-        .as_events = request->stream || rest_wants_events(call),
+        .as_events = request->stream || call->base.wants_events,
     };
-    snprintf(a->id, sizeof(a->id), "chatcmpl-%016" PRIx64, rand_u64(gateway_rand(call->gateway)));
+    snprintf(a->id, sizeof(a->id), "chatcmpl-%016" PRIx64,
+             rand_u64(gateway_rand(call->base.gateway)));
     buf_init(&a->text, ANSWER_MAX);
 }
 
@@ -129,7 +131,7 @@ static bool send_chunk(struct chat_answer *a, enum chat_chunk kind, struct slice
 
 static bool begin_chunks(struct chat_answer *a)
 {
-    if (a->call->events_begun) {
+    if (a->call->base.is_streaming) {
         return true;
     }
     a->rc = rest_events_begin(a->call);
@@ -143,7 +145,7 @@ static void end_chunks(struct chat_answer *a, const struct chat_end *end)
     if (going && a->request->include_usage) {
         going = send_chunk(a, CHUNK_USAGE, none, end);
     }
-    if (going && !rest_wants_events(a->call)) { /* a stream of the wire has an end of its own */
+    if (going && !a->call->base.wants_events) { /* a stream of the wire has an end of its own */
         (void)rest_event(a->call, SLICE_LIT("[DONE]"));
     }
 }
@@ -153,7 +155,7 @@ static void send_error(struct rest_call *call, enum shoal_err rc)
 {
     struct buf json;
     buf_init(&json, CHUNK_MAX);
-    if (rest_form_event(ROUTE_OPENAI, &json, rc, &call->why) == SHOAL_OK) {
+    if (rest_form_event(ROUTE_OPENAI, &json, rc, &call->base.why) == SHOAL_OK) {
         (void)rest_event(call, buf_slice(&json));
     }
     buf_release(&json);
@@ -198,8 +200,8 @@ bool chat_answer_add(struct chat_answer *a, struct slice text)
 
 bool chat_answer_is_unwanted(struct chat_answer *a)
 {
-    if (rest_is_unwanted(a->call)) {
-        a->rc = err_set(&a->call->why, SHOAL_ECANCELED, "the client has gone");
+    if (call_is_abandoned(&a->call->base)) {
+        a->rc = err_set(&a->call->base.why, SHOAL_ECANCELED, "the client has gone");
     }
     return a->rc != SHOAL_OK;
 }
@@ -208,7 +210,7 @@ enum shoal_err chat_answer_end(struct chat_answer *a, enum shoal_err rc, const s
 {
     rc = rc == SHOAL_OK ? a->rc : rc;
     if (rc != SHOAL_OK) {
-        if (a->call->events_begun) {
+        if (a->call->base.is_streaming) {
             send_error(a->call, rc);
         }
         return rc;

@@ -85,7 +85,7 @@ static bool on_event(void *arg, struct slice json)
 {
     struct cited_answer *t = arg;
     struct json_doc *doc = NULL;
-    t->answer.rc = json_parse(json, &doc, &t->answer.call->why);
+    t->answer.rc = json_parse(json, &doc, &t->answer.call->base.why);
     if (t->answer.rc != SHOAL_OK) {
         return false;
     }
@@ -135,11 +135,11 @@ static enum shoal_err make_question(struct rest_call *call, const struct chat_re
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = json_parse(buf_slice(&body), doc, &call->why);
+    rc = json_parse(buf_slice(&body), doc, &call->base.why);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = ask_parse(json_root(*doc), call->arena, out, &call->why);
+    rc = ask_parse(json_root(*doc), call->base.arena, out, &call->base.why);
 done:
     buf_release(&body);
     return rc;
@@ -154,11 +154,12 @@ static enum shoal_err answer(struct rest_call *call, const struct chat_request *
     if (rc != SHOAL_OK) {
         return rc;
     }
-    chat_answer_init(&t.answer, call, request, call->collection->name);
+    chat_answer_init(&t.answer, call, request, call->base.collection->name);
     buf_init(&t.citations, BODY_MAX);
     const struct ask_listener l = { .emit = on_event, .is_gone = is_gone, .arg = &t };
-    rc = ask_run(call->gateway, call->collection, &call->ctx, question, &l, &tokens, &call->why);
-    rest_settle_tokens(call, tokens);
+    rc = ask_run(call->base.gateway, call->base.collection, &call->base.ctx, question, &l, &tokens,
+                 &call->base.why);
+    call_settle_tokens(&call->base, tokens);
     t.end.citations = buf_slice(&t.citations);
     rc = chat_answer_end(&t.answer, rc, &t.end);
     buf_release(&t.citations);
@@ -175,7 +176,7 @@ enum shoal_err openai_answer_from_documents(struct rest_call *call,
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = rest_part_hold_passages(call, call->collection, question.limit, NULL);
+    rc = rest_part_hold_passages(call, call->base.collection, question.limit, NULL);
     if (rc != SHOAL_OK) {
         goto done;
     }

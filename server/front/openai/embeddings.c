@@ -105,8 +105,8 @@ static enum shoal_err parse(struct rest_call *call, struct embeddings_request *o
         { JSON_BY("user", json_take_seen) },
     };
     struct json_value body;
-    struct json_reader r = { .arena = call->arena,
-                             .why = &call->why,
+    struct json_reader r = { .arena = call->base.arena,
+                             .why = &call->base.why,
                              .manner = JSON_OF_SETTINGS,
                              .ignored = &out->ignored };
     *out = (struct embeddings_request){ 0 };
@@ -115,13 +115,14 @@ static enum shoal_err parse(struct rest_call *call, struct embeddings_request *o
         return rc;
     }
     if (json_kind(body) != JSON_OBJECT) {
-        return err_set(&call->why, SHOAL_EINVAL, "the body must be an object");
+        return err_set(&call->base.why, SHOAL_EINVAL, "the body must be an object");
     }
     rc = JSON_READ(&r, body, keys, out);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    return out->inputs_len > 0 ? SHOAL_OK : err_set(&call->why, SHOAL_EINVAL, "input: missing");
+    return out->inputs_len > 0 ? SHOAL_OK
+                               : err_set(&call->base.why, SHOAL_EINVAL, "input: missing");
 }
 
 /* --- answering ------------------------------------------------------------------------------ */
@@ -132,7 +133,7 @@ static enum shoal_err put_base64(struct rest_call *call, const float *vector, ui
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     const unsigned char *in = (const unsigned char *)vector;
     size_t len = (size_t)dim * sizeof(*vector);
-    char *text = arena_alloc(call->arena, (len + 2) / 3 * 4);
+    char *text = arena_alloc(call->base.arena, (len + 2) / 3 * 4);
     size_t n = 0;
     if (text == NULL) {
         return SHOAL_ENOMEM;
@@ -177,9 +178,9 @@ static enum shoal_err put_vectors(struct rest_call *call, const struct embedding
         const float *vectors = NULL;
         uint32_t dim = 0;
         uint64_t used = 0;
-        enum shoal_err rc = metered_embed(gateway_model_router(call->gateway), &call->ctx,
+        enum shoal_err rc = metered_embed(gateway_model_router(call->base.gateway), &call->base.ctx,
                                           slice_from_str(model->name), request->inputs + at, len,
-                                          &vectors, &dim, &used, &call->why);
+                                          &vectors, &dim, &used, &call->base.why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -209,7 +210,7 @@ enum shoal_err rest_embeddings(struct rest_call *call)
         return rc;
     }
     if (request.dimensions != 0 && request.dimensions != model.dim) {
-        return err_set(&call->why, SHOAL_EUNSUPPORTED,
+        return err_set(&call->base.why, SHOAL_EUNSUPPORTED,
                        "dimensions other than the model's own %" PRIu32, model.dim);
     }
     json_begin_object(w);

@@ -26,14 +26,14 @@ static enum shoal_err refuse_model(struct rest_call *call, enum model_kind kind,
     struct served_model found;
     const int len = (int)(name.len < 200 ? name.len : 200);
     for (size_t i = 0; i < KINDS_LEN; i++) {
-        if (model_router_find(gateway_model_router(call->gateway), kinds[i], name, &found, NULL) ==
-            SHOAL_OK) {
-            return err_set(&call->why, SHOAL_ENOTFOUND,
+        if (model_router_find(gateway_model_router(call->base.gateway), kinds[i], name, &found,
+                              NULL) == SHOAL_OK) {
+            return err_set(&call->base.why, SHOAL_ENOTFOUND,
                            "The model `%.*s` %s and does nothing else; `%s` %s", len, name.data,
                            can_do(kinds[i]), other->name, can_do(kind));
         }
     }
-    return err_set(&call->why, SHOAL_ENOTFOUND,
+    return err_set(&call->base.why, SHOAL_ENOTFOUND,
                    "The model `%.*s` does not exist here; `%s` does, and GET /v1/models lists all",
                    len, name.data, other->name);
 }
@@ -41,13 +41,13 @@ static enum shoal_err refuse_model(struct rest_call *call, enum model_kind kind,
 enum shoal_err openai_find_model(struct rest_call *call, enum model_kind kind, struct slice name,
                                  struct served_model *out)
 {
-    struct model_router *g = gateway_model_router(call->gateway);
+    struct model_router *g = gateway_model_router(call->base.gateway);
     const struct slice any = { NULL, 0 };
     struct served_model other;
     if (slice_is(name, "default")) {
         name = any;
     }
-    const enum shoal_err rc = model_router_find(g, kind, name, out, &call->why);
+    const enum shoal_err rc = model_router_find(g, kind, name, out, &call->base.why);
     if (rc == SHOAL_EUNAVAILABLE && name.len > 0 &&
         model_router_find(g, kind, any, &other, NULL) == SHOAL_OK) {
         return refuse_model(call, kind, name, &other);
@@ -59,7 +59,7 @@ enum shoal_err openai_find_model(struct rest_call *call, enum model_kind kind, s
 
 uint64_t openai_created(const struct rest_call *call)
 {
-    return clock_wall_ns(gateway_clock(call->gateway)) / 1000000000u;
+    return clock_wall_ns(gateway_clock(call->base.gateway)) / 1000000000u;
 }
 
 void openai_put_ignored(struct json_writer *w, struct slice argument)
@@ -86,7 +86,8 @@ static void put_entry(struct json_writer *w, const char *name, const char *kind)
 static bool has_documents(struct rest_call *call, const char *name)
 {
     struct collection *c = NULL;
-    if (rest_collection_named(call, slice_from_str(name), &c, NULL) != SHOAL_OK) {
+    if (caller_collection(call->base.caller, call->base.gateway, slice_from_str(name), &c, NULL) !=
+        SHOAL_OK) {
         return false;
     }
     const bool named = c->embedder[0] != '\0';
@@ -96,7 +97,7 @@ static bool has_documents(struct rest_call *call, const char *name)
 
 static void put_collections(struct rest_call *call)
 {
-    struct catalog_map *map = gateway_map(call->gateway);
+    struct catalog_map *map = gateway_map(call->base.gateway);
     for (size_t i = 0; i < map->collections_len; i++) {
         const struct catalog_collection *c = map->collections[i];
         if (!catalog_is_pending(c) && has_documents(call, c->name)) {
@@ -110,7 +111,7 @@ enum shoal_err rest_get_models(struct rest_call *call)
 {
     struct served_model models[MODELS_MAX_TOLD];
     struct json_writer *w = &call->w;
-    const size_t len = model_router_list(gateway_model_router(call->gateway), models,
+    const size_t len = model_router_list(gateway_model_router(call->base.gateway), models,
                                          MODELS_MAX_TOLD);
     json_begin_object(w);
     json_member_str(w, "object", "list");
@@ -132,8 +133,8 @@ enum shoal_err rest_get_models(struct rest_call *call)
 enum shoal_err rest_get_model(struct rest_call *call)
 {
     struct served_model models[MODELS_MAX_TOLD];
-    struct slice name = rest_param(call, 0);
-    const size_t len = model_router_list(gateway_model_router(call->gateway), models,
+    struct slice name = call->base.names[0];
+    const size_t len = model_router_list(gateway_model_router(call->base.gateway), models,
                                          MODELS_MAX_TOLD);
     for (size_t i = 0; i < len; i++) {
         if (slice_is(name, models[i].name)) {
@@ -141,10 +142,11 @@ enum shoal_err rest_get_model(struct rest_call *call)
             return SHOAL_OK;
         }
     }
-    if (rest_collection_named(call, name, &call->collection, NULL) == SHOAL_OK) {
-        put_entry(&call->w, call->collection->name, "collection");
+    if (caller_collection(call->base.caller, call->base.gateway, name, &call->base.collection,
+                          NULL) == SHOAL_OK) {
+        put_entry(&call->w, call->base.collection->name, "collection");
         return SHOAL_OK;
     }
-    return err_set(&call->why, SHOAL_ENOTFOUND, "The model `%.*s` does not exist here",
+    return err_set(&call->base.why, SHOAL_ENOTFOUND, "The model `%.*s` does not exist here",
                    (int)(name.len < 200 ? name.len : 200), name.data);
 }

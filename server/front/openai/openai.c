@@ -37,7 +37,8 @@ static void print_request(struct rest_call *call, const struct chat_request *r, 
         json_member_u64(&w, "top_k", r->top_k);
     }
     json_member_u64(&w, "seed",
-                    r->has_seed ? r->seed : rand_below(gateway_rand(call->gateway), UINT32_MAX));
+                    r->has_seed ? r->seed
+                                : rand_below(gateway_rand(call->base.gateway), UINT32_MAX));
     json_end_object(&w);
 }
 
@@ -53,10 +54,10 @@ static enum shoal_err generate(struct chat_answer *a, struct generate_stats *sta
     }
     const struct generate_request request = { .model = slice_from_str(a->model),
                                               .json = buf_slice(&json),
-                                              .deadline_ns = call->ctx.deadline_ns };
+                                              .deadline_ns = call->base.ctx.deadline_ns };
     const struct generate_listener l = { .piece = on_piece, .is_gone = is_gone, .arg = a };
-    rc = metered_generate(gateway_model_router(call->gateway), &call->ctx, &request, &l, stats,
-                          &call->why);
+    rc = metered_generate(gateway_model_router(call->base.gateway), &call->base.ctx, &request, &l,
+                          stats, &call->base.why);
 done:
     buf_release(&json);
     return rc;
@@ -67,13 +68,13 @@ static enum shoal_err answer_by_model(struct rest_call *call, struct chat_reques
 {
     struct chat_answer a;
     struct generate_stats stats = { 0 };
-    enum shoal_err rc = rest_reserve_tokens(call, request->max_tokens, &request->max_tokens);
+    enum shoal_err rc = call_reserve_tokens(&call->base, request->max_tokens, &request->max_tokens);
     if (rc != SHOAL_OK) {
         return rc;
     }
     chat_answer_init(&a, call, request, model->name);
     rc = generate(&a, &stats);
-    rest_settle_tokens(call, stats.generated_tokens);
+    call_settle_tokens(&call->base, stats.generated_tokens);
     const struct chat_end end = { .finish = stats.finish,
                                   .prompt_tokens = stats.prompt_tokens,
                                   .generated_tokens = stats.generated_tokens };
@@ -91,7 +92,7 @@ enum shoal_err rest_chat(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = chat_parse(body, call->arena, &request, &call->why);
+    rc = chat_parse(body, call->base.arena, &request, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -100,7 +101,7 @@ enum shoal_err rest_chat(struct rest_call *call)
         return answer_by_model(call, &request, &model);
     }
     const bool named = request.model.len > 0 &&
-                       rest_collection_named(call, request.model, &call->collection, NULL) ==
-                           SHOAL_OK;
+                       caller_collection(call->base.caller, call->base.gateway, request.model,
+                                         &call->base.collection, NULL) == SHOAL_OK;
     return named ? openai_answer_from_documents(call, &request) : rc;
 }

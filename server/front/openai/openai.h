@@ -11,7 +11,7 @@
  * one to take; SHOAL_EUNAVAILABLE: none of its kind runs. */
 SHOAL_MUST_CHECK enum shoal_err openai_find_model(struct rest_call *call, enum model_kind kind,
                                                   struct slice name, struct served_model *out);
-/* Answers a chat from the documents of call->collection (chat_documents.c). */
+/* Answers a chat from the documents of call->base.collection (chat_documents.c). */
 SHOAL_MUST_CHECK enum shoal_err openai_answer_from_documents(struct rest_call *call,
                                                              const struct chat_request *request);
 /* Seconds since 1970. */

@@ -54,7 +54,7 @@ enum shoal_err rest_put_quotas(struct rest_call *call)
         return rc;
     }
     if (json_get(body, "enabled", &enabled) && json_bool(enabled, &on) && on) {
-        return err_set(&call->why, SHOAL_EUNSUPPORTED,
+        return err_set(&call->base.why, SHOAL_EUNSUPPORTED,
                        "quotas of a node; a collection's strict mode has limits of its own");
     }
     json_put_bool(&call->w, true);

@@ -13,9 +13,10 @@ enum shoal_err rest_change_aliases(struct rest_call *call)
         return rc;
     }
     if (!json_get(body, "actions", &actions)) {
-        return err_set(&call->why, SHOAL_EPARSE, "\"actions\" is missing");
+        return err_set(&call->base.why, SHOAL_EPARSE, "\"actions\" is missing");
     }
-    rc = gateway_change_aliases(call->gateway, actions, call->ctx.deadline_ns, &call->why);
+    rc = gateway_change_aliases(call->base.gateway, actions, call->base.ctx.deadline_ns,
+                                &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -32,8 +33,8 @@ static void put_aliases(struct rest_call *call, const struct catalog_map *m, con
     json_begin_array(w);
     for (size_t i = 0; i < m->aliases_len; i++) {
         const struct catalog_alias *a = &m->aliases[i];
-        const bool covers = caller_covers(call->caller, slice_from_str(a->name)) &&
-                            caller_covers(call->caller, slice_from_str(a->collection));
+        const bool covers = caller_covers(call->base.caller, slice_from_str(a->name)) &&
+                            caller_covers(call->base.caller, slice_from_str(a->collection));
         if (covers && (collection == NULL || strcmp(collection, a->collection) == 0)) {
             json_begin_object(w);
             json_member_str(w, "alias_name", a->name);
@@ -47,7 +48,7 @@ static void put_aliases(struct rest_call *call, const struct catalog_map *m, con
 
 enum shoal_err rest_list_aliases(struct rest_call *call)
 {
-    struct catalog_map *m = gateway_map(call->gateway);
+    struct catalog_map *m = gateway_map(call->base.gateway);
     put_aliases(call, m, NULL);
     catalog_map_unref(m);
     return SHOAL_OK;
@@ -55,14 +56,14 @@ enum shoal_err rest_list_aliases(struct rest_call *call)
 
 enum shoal_err rest_list_collection_aliases(struct rest_call *call)
 {
-    struct catalog_map *m = gateway_map(call->gateway);
-    const struct slice name = rest_param(call, 0);
+    struct catalog_map *m = gateway_map(call->base.gateway);
+    const struct slice name = call->base.names[0];
     const struct catalog_collection *c = catalog_map_resolve(m, name);
     enum shoal_err rc = SHOAL_OK;
     if (c != NULL) {
         put_aliases(call, m, c->name);
     } else {
-        rc = refuse_no_collection(&call->why, name);
+        rc = refuse_no_collection(&call->base.why, name);
     }
     catalog_map_unref(m);
     return rc;

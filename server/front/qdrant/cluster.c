@@ -1,8 +1,7 @@
 /* Routes that tell of the cluster in the form that clients of the Qdrant API read: its peers, and
  * where the shards of a collection lie. */
+#include "server/cluster/cluster_view.h"
 #include "server/front/http/call.h"
-#include "server/front/http/cluster_view.h"
-#include "server/front/http/run.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/resharding.h"
 #include "server/front/qdrant/status.h"
@@ -16,7 +15,7 @@
 uint64_t rest_own_node(const struct rest_call *call, const struct catalog_map *m)
 {
     for (size_t i = 0; i < m->nodes_len; i++) {
-        if (directory_is_self(gateway_parts(call->gateway)->directory, &m->nodes[i])) {
+        if (directory_is_self(gateway_parts(call->base.gateway)->directory, &m->nodes[i])) {
             return m->nodes[i].id;
         }
     }
@@ -45,7 +44,7 @@ static void put_peers(struct json_writer *w, const struct catalog_map *m)
 static void put_consensus(const struct rest_call *call, struct json_writer *w,
                           const struct catalog_map *m)
 {
-    const bool leads = strstr(call->config->roles, "catalog") != NULL;
+    const bool leads = strstr(call->base.service->config.roles, "catalog") != NULL;
     json_key(w, "raft_info");
     json_begin_object(w);
     json_member_u64(w, "term", 1);
@@ -64,8 +63,8 @@ static void put_consensus(const struct rest_call *call, struct json_writer *w,
 
 static void put_thread(struct json_writer *w)
 {
-    char when[REST_TIME_MAX];
-    rest_print_time((uint64_t)time(NULL), when);
+    char when[JSON_TIME_MAX];
+    json_print_time((uint64_t)time(NULL), when);
     json_key(w, "consensus_thread_status");
     json_begin_object(w);
     json_member_str(w, "consensus_thread_status", "working");
@@ -95,7 +94,7 @@ enum shoal_err rest_get_cluster(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
     struct cluster_view view;
-    cluster_view_take(&view, call);
+    cluster_view_take(&view, call->base.gateway);
     const struct catalog_map *m = view.map;
     json_begin_object(w);
     json_member_str(w, "status", m->nodes_len > 1 ? "enabled" : "disabled");
@@ -178,20 +177,20 @@ enum shoal_err rest_get_collection_cluster(struct rest_call *call)
 {
     struct collection *collection = NULL;
     struct query_info info;
-    enum shoal_err rc = rest_collection(call, &collection);
+    enum shoal_err rc = call_collection(&call->base, &collection);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = query_info(collection, &call->ctx, &info, &call->why);
+    rc = query_info(collection, &call->base.ctx, &info, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct catalog_map *m = gateway_map(call->gateway);
-    const struct catalog_collection *c = catalog_map_resolve(m, rest_param(call, 0));
+    struct catalog_map *m = gateway_map(call->base.gateway);
+    const struct catalog_collection *c = catalog_map_resolve(m, call->base.names[0]);
     if (c != NULL) {
         put_collection(call, m, c, &info);
     } else {
-        rc = err_set(&call->why, SHOAL_ENOTFOUND, "Collection `%s` was deleted just now",
+        rc = err_set(&call->base.why, SHOAL_ENOTFOUND, "Collection `%s` was deleted just now",
                      collection->name);
     }
     catalog_map_unref(m);

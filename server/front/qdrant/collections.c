@@ -1,7 +1,7 @@
 /* Routes of collections. */
 #include "base/clock.h"
 #include "server/catalog/refusals.h"
-#include "server/front/http/run.h"
+#include "server/front/http/call.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/points.h"
 #include "server/front/qdrant/settings.h"
@@ -18,13 +18,13 @@
 enum shoal_err rest_list_collections(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
-    struct catalog_map *map = gateway_map(call->gateway);
+    struct catalog_map *map = gateway_map(call->base.gateway);
     json_begin_object(w);
     json_key(w, "collections");
     json_begin_array(w);
     for (size_t i = 0; i < map->collections_len; i++) {
         if (catalog_is_pending(map->collections[i]) ||
-            !caller_covers(call->caller, slice_from_str(map->collections[i]->name))) {
+            !caller_covers(call->base.caller, slice_from_str(map->collections[i]->name))) {
             continue;
         }
         json_begin_object(w);
@@ -39,8 +39,8 @@ enum shoal_err rest_list_collections(struct rest_call *call)
 
 enum shoal_err rest_collection_exists(struct rest_call *call)
 {
-    struct catalog_map *map = gateway_map(call->gateway);
-    bool exists = catalog_map_resolve(map, rest_param(call, 0)) != NULL;
+    struct catalog_map *map = gateway_map(call->base.gateway);
+    bool exists = catalog_map_resolve(map, call->base.names[0]) != NULL;
     catalog_map_unref(map);
     json_begin_object(&call->w);
     json_member_bool(&call->w, "exists", exists);
@@ -56,12 +56,12 @@ enum shoal_err rest_create_collection(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_settings_read(body, call->arena, &settings, &call->why);
+    rc = rest_settings_read(body, call->base.arena, &settings, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = gateway_create_collection(call->gateway, rest_param(call, 0), &settings,
-                                   call->ctx.deadline_ns, &call->why);
+    rc = gateway_create_collection(call->base.gateway, call->base.names[0], &settings,
+                                   call->base.ctx.deadline_ns, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -107,8 +107,8 @@ enum shoal_err rest_update_collection(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = gateway_change_collection(call->gateway, rest_param(call, 0), apply_change, &change,
-                                   call->ctx.deadline_ns, &call->why);
+    rc = gateway_change_collection(call->base.gateway, call->base.names[0], apply_change, &change,
+                                   call->base.ctx.deadline_ns, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -125,8 +125,8 @@ enum shoal_err rest_update_collection(struct rest_call *call)
 /* One that is not there is no error: the answer is false. */
 enum shoal_err rest_delete_collection(struct rest_call *call)
 {
-    enum shoal_err rc = gateway_delete_collection(call->gateway, rest_param(call, 0),
-                                                  call->ctx.deadline_ns, &call->why);
+    enum shoal_err rc = gateway_delete_collection(call->base.gateway, call->base.names[0],
+                                                  call->base.ctx.deadline_ns, &call->base.why);
     if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
         return rc;
     }
@@ -138,11 +138,11 @@ enum shoal_err rest_delete_collection(struct rest_call *call)
 
 static enum shoal_err maintain(struct rest_call *call, enum query_maintenance what)
 {
-    enum shoal_err rc = rest_collection(call, &call->collection);
+    enum shoal_err rc = call_collection(&call->base, &call->base.collection);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = query_maintain(call->collection, &call->ctx, what, &call->why);
+    rc = query_maintain(call->base.collection, &call->base.ctx, what, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -293,11 +293,11 @@ static void put_info(struct json_writer *w, const struct query_info *info,
 static enum shoal_err read_settings(struct rest_call *call, struct collection_settings *out,
                                     size_t *replicas)
 {
-    struct catalog_map *map = gateway_map(call->gateway);
-    struct slice name = rest_param(call, 0);
+    struct catalog_map *map = gateway_map(call->base.gateway);
+    struct slice name = call->base.names[0];
     const struct catalog_collection *c = catalog_map_resolve(map, name);
-    enum shoal_err rc = c == NULL ? refuse_no_collection(&call->why, name)
-                                  : rest_settings_of(c, call->arena, out, &call->why);
+    enum shoal_err rc = c == NULL ? refuse_no_collection(&call->base.why, name)
+                                  : rest_settings_of(c, call->base.arena, out, &call->base.why);
     *replicas = c == NULL ? 0 : c->shards[0].replicas_len;
     catalog_map_unref(map);
     return rc;
@@ -308,11 +308,11 @@ static enum shoal_err hide_others(struct rest_call *call, struct query_info *inf
 {
     struct collection *own = NULL;
     uint64_t points = 0;
-    enum shoal_err rc = rest_collection(call, &own);
+    enum shoal_err rc = call_collection(&call->base, &own);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = query_count(own, &call->ctx, NULL, &points, &call->why);
+    rc = query_count(own, &call->base.ctx, NULL, &points, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -334,26 +334,26 @@ enum shoal_err rest_get_collection(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_settings_warn(&settings, replicas, call->arena, &warning);
+    rc = rest_settings_warn(&settings, replicas, call->base.arena, &warning);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    uint64_t deadline_ns = clock_mono_ns(call->ctx.clock) + INFO_WAIT_NS;
-    if (deadline_ns > call->ctx.deadline_ns) {
-        deadline_ns = call->ctx.deadline_ns;
+    uint64_t deadline_ns = clock_mono_ns(call->base.ctx.clock) + INFO_WAIT_NS;
+    if (deadline_ns > call->base.ctx.deadline_ns) {
+        deadline_ns = call->base.ctx.deadline_ns;
     }
-    rc = gateway_collection_info(call->gateway, rest_param(call, 0), deadline_ns, call->arena,
-                                 &info, &call->why);
+    rc = gateway_collection_info(call->base.gateway, call->base.names[0], deadline_ns,
+                                 call->base.arena, &info, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (caller_shares(call->caller, rest_param(call, 0))) {
+    if (caller_shares(call->base.caller, call->base.names[0])) {
         rc = hide_others(call, &info);
         if (rc != SHOAL_OK) {
             return rc;
         }
     }
     put_info(&call->w, &info, &settings, &warning);
-    call->coverage = info.coverage;
+    call->base.coverage = info.coverage;
     return SHOAL_OK;
 }

@@ -23,28 +23,28 @@ static enum shoal_err find_model(struct rest_call *call, const struct rest_docum
                                  struct served_model *out)
 {
     const int quoted = (int)(d->model.len < QUOTE_MAX ? d->model.len : QUOTE_MAX);
-    const uint32_t dim = call->collection->schema.spaces[d->space].dim;
+    const uint32_t dim = call->base.collection->schema.spaces[d->space].dim;
     struct errbuf why = { .code = SHOAL_OK };
     if (is_bm25(d->model)) {
-        return err_set(&call->why, SHOAL_EINVAL,
+        return err_set(&call->base.why, SHOAL_EINVAL,
                        "the model " BM25 " makes sparse vectors; the "
                        "vector \"%s\" is dense",
-                       call->collection->schema.spaces[d->space].name);
+                       call->base.collection->schema.spaces[d->space].name);
     }
-    enum shoal_err rc = model_router_find(gateway_model_router(call->gateway), MODEL_EMBEDDER,
+    enum shoal_err rc = model_router_find(gateway_model_router(call->base.gateway), MODEL_EMBEDDER,
                                           d->model, out, &why);
     if (rc == SHOAL_EUNAVAILABLE || d->model.len == 0) {
-        return err_set(&call->why, SHOAL_EINVAL,
+        return err_set(&call->base.why, SHOAL_EINVAL,
                        "no embedder \"%.*s\" is served here (GET /v1/models lists those that are): "
                        "%s",
                        quoted, d->model.data, err_why(&why, rc));
     }
     if (rc != SHOAL_OK) {
-        return err_set(&call->why, rc, "%s", err_why(&why, rc));
+        return err_set(&call->base.why, rc, "%s", err_why(&why, rc));
     }
     if (out->dim != dim) {
         rc = refuse_vector_dim(&why, dim, out->dim);
-        return err_set(&call->why, rc, "%s from the model \"%.*s\"", why.text, quoted,
+        return err_set(&call->base.why, rc, "%s from the model \"%.*s\"", why.text, quoted,
                        d->model.data);
     }
     return SHOAL_OK;
@@ -82,13 +82,14 @@ static enum shoal_err embed_batch(struct rest_call *call, const struct rest_docu
             return rc;
         }
     }
-    enum shoal_err rc = metered_embed(gateway_model_router(call->gateway), &call->ctx, first->model,
-                                      texts, len, &vectors, &dim, &tokens, &call->why);
+    enum shoal_err rc = metered_embed(gateway_model_router(call->base.gateway), &call->base.ctx,
+                                      first->model, texts, len, &vectors, &dim, &tokens,
+                                      &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     if (dim != model.dim) {
-        return err_set(&call->why, SHOAL_EPROTO,
+        return err_set(&call->base.why, SHOAL_EPROTO,
                        "an embedder of %" PRIu32 " components gave %" PRIu32, model.dim, dim);
     }
     for (size_t i = 0; i < len; i++) {
@@ -99,7 +100,7 @@ static enum shoal_err embed_batch(struct rest_call *call, const struct rest_docu
 
 enum shoal_err rest_embed_here(struct rest_call *call, const struct rest_documents *documents)
 {
-    return documents->first == NULL || rest_may_wait(call) ? SHOAL_OK : SHOAL_EBUSY;
+    return documents->first == NULL || call_may_wait(&call->base) ? SHOAL_OK : SHOAL_EBUSY;
 }
 
 enum shoal_err rest_embed(struct rest_call *call, const struct rest_documents *documents)
@@ -111,6 +112,6 @@ enum shoal_err rest_embed(struct rest_call *call, const struct rest_documents *d
     for (const struct rest_document *d = documents->first; d != NULL && rc == SHOAL_OK;) {
         rc = embed_batch(call, d, &d);
     }
-    rest_lap(call, REST_STAGE_EMBED);
+    call_lap(&call->base, STAGE_EMBED);
     return rc;
 }

@@ -30,9 +30,9 @@ enum shoal_err rest_facet(struct rest_call *call)
     static const struct json_key keys[] = {
         { REST_TO_PATH("key", struct query_facet, key), .required = true },
         { REST_TO_LIMIT("limit", struct query_facet, limit) },
-        { REST_TO_FILTER("filter", struct query_facet, filter) },
+        { REQUEST_FILTER("filter", struct query_facet, filter) },
         { JSON_TO_BOOL("exact", struct facet_body, exact) },
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
     struct rest_points points;
     struct facet_body body = { .q = { .limit = REST_LIMIT_DEFAULT } };
@@ -48,11 +48,11 @@ enum shoal_err rest_facet(struct rest_call *call)
     const struct strict_read read = {
         .limit = body.q.limit, .exact = body.exact, .filter = body.q.filter, .cost = 1
     };
-    rc = strict_hold_read(rest_strict(call), &read);
+    rc = strict_hold_read(call_strict(&call->base), &read);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = query_facet(points.collection, &call->ctx, &body.q, &facets, &call->why);
+    rc = query_facet(points.collection, &call->base.ctx, &body.q, &facets, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -46,11 +46,11 @@ static enum shoal_err answer(struct rest_call *call, const struct collection *c,
     };
     struct json_writer *w = &call->w;
     struct query_grouped found;
-    enum shoal_err rc = query_group(c, &call->ctx, &q, &found, &call->why);
+    enum shoal_err rc = query_group(c, &call->base.ctx, &q, &found, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    call->coverage = found.coverage;
+    call->base.coverage = found.coverage;
     json_begin_object(w);
     json_key(w, "groups");
     json_begin_array(w);
@@ -81,7 +81,7 @@ static enum shoal_err run(struct rest_call *call, rest_parse_groups_fn *parse)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = strict_hold_groups(rest_strict(call), &g.query.plan.root, g.key, g.size);
+    rc = strict_hold_groups(call_strict(&call->base), &g.query.plan.root, g.key, g.size);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -64,7 +64,7 @@ enum shoal_err rest_create_index(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = strict_hold_index(rest_strict(call), b.name);
+    rc = strict_hold_index(call_strict(&call->base), b.name);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -73,6 +73,6 @@ enum shoal_err rest_create_index(struct rest_call *call)
 
 enum shoal_err rest_delete_index(struct rest_call *call)
 {
-    const struct index_body b = { .name = rest_param(call, 1) };
+    const struct index_body b = { .name = call->base.names[1] };
     return write_index(call, OP_DELETE_INDEX, &b);
 }

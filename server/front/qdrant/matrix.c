@@ -14,11 +14,11 @@
 static enum shoal_err parse(struct json_reader *r, struct json_value body, struct query_sample *out)
 {
     static const struct json_key keys[] = {
-        { REST_TO_FILTER("filter", struct query_sample, filter) },
+        { REQUEST_FILTER("filter", struct query_sample, filter) },
         { JSON_TO_U32("sample", struct query_sample, len, 2, SEARCH_K_MAX) },
         { REST_TO_LIMIT("limit", struct query_sample, near) },
         { JSON_TO(uint32_t, "using", struct query_sample, space, rest_take_using) },
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
     struct json_value using;
     *out = (struct query_sample){ .len = SAMPLE_DEFAULT, .near = NEAR_DEFAULT };
@@ -40,18 +40,18 @@ static enum shoal_err find(struct rest_call *call, struct query_matrix *out)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (q.len > SAMPLE_QUICK_MAX && !rest_may_wait(call)) {
+    if (q.len > SAMPLE_QUICK_MAX && !call_may_wait(&call->base)) {
         return SHOAL_EBUSY;
     }
     const struct strict_read read = { .limit = (uint64_t)q.len * q.near,
                                       .filter = q.filter,
                                       .cost = 1 };
-    rc = strict_hold_read(rest_strict(call), &read);
+    rc = strict_hold_read(call_strict(&call->base), &read);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = query_matrix(points.collection, &call->ctx, &q, out, &call->why);
-    call->coverage = out->coverage;
+    rc = query_matrix(points.collection, &call->base.ctx, &q, out, &call->base.why);
+    call->base.coverage = out->coverage;
     return rc;
 }
 

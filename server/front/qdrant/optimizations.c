@@ -40,7 +40,7 @@ static struct slice without_spaces(struct slice s)
 
 static enum shoal_err take_names(struct rest_call *call, struct optional_lists *out)
 {
-    struct slice rest = call->args.with;
+    struct slice rest = call->base.options.with;
     *out = (struct optional_lists){ .queued = false };
     while (rest.len > 0) {
         const char *comma = memchr(rest.data, ',', rest.len);
@@ -53,8 +53,8 @@ static enum shoal_err take_names(struct rest_call *call, struct optional_lists *
         } else if (slice_is(name, "completed")) {
             out->completed = true;
         } else {
-            return err_refuse(&call->why, "query argument with: queued, completed and "
-                                          "idle_segments are known, with commas between");
+            return err_refuse(&call->base.why, "query argument with: queued, completed and "
+                                               "idle_segments are known, with commas between");
         }
         rest = comma == NULL ? slice_make(NULL, 0) : slice_make(comma + 1, rest.len - len - 1);
     }
@@ -191,15 +191,15 @@ enum shoal_err rest_get_optimizations(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_collection(call, &call->collection);
+    rc = call_collection(&call->base, &call->base.collection);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = query_segments(call->collection, &call->ctx, &shards, &call->why);
+    rc = query_segments(call->base.collection, &call->base.ctx, &shards, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct segment_lists t = { .shards = shards, .len = call->collection->shards_len };
+    const struct segment_lists t = { .shards = shards, .len = call->base.collection->shards_len };
     json_begin_object(w);
     put_summary(w, &t);
     put_tasks(w, &t, "running", true);

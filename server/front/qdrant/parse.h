@@ -64,11 +64,6 @@ static inline const struct rest_scope *rest_scope(const struct json_reader *r)
     return r->context;
 }
 
-/* The part of the scope's collection that "shard_key" of a body chooses; all of it without one. It
- * lives in the arena. SHOAL_EINVAL and SHOAL_ENOTFOUND as collection_choose. */
-SHOAL_MUST_CHECK enum shoal_err rest_take_part(struct json_reader *r, struct json_value body,
-                                               const struct collection **out);
-
 /* --- queries -------------------------------------------------------------------------------- */
 
 /* A question by which a model orders the points that were found, going by a text in their payload.
@@ -87,7 +82,7 @@ struct rest_query {
 
 struct rest_queries {
     const struct rest_query *list;
-    const struct collection *const *among; /* for each: what rest_take_part says */
+    const struct collection *const *among; /* for each: what request_read_part says */
     size_t len;                            /* 0..REST_BATCH_MAX */
 };
 

@@ -261,7 +261,7 @@ enum shoal_err rest_take_lookup(struct json_reader *r, struct json_value v, stru
     static const struct json_key keys[] = {
         { JSON_TO_TEXT("collection", struct input_lookup, collection), .required = true },
         { JSON_BY("vector", lookup_vector) },
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
     const struct rest_scope *here = rest_scope(r);
     struct input_lookup l = { .has_vector = false };
@@ -279,7 +279,7 @@ enum shoal_err rest_take_lookup(struct json_reader *r, struct json_value v, stru
     const struct rest_scope there = { .schema = &node->lookup.collection->schema,
                                       .collection = node->lookup.collection };
     struct json_reader reader = { .arena = r->arena, .why = r->why, .context = &there };
-    rc = rest_take_part(&reader, v, &node->lookup.collection);
+    rc = request_read_part(&reader, v, there.collection, &node->lookup.collection);
     if (rc != SHOAL_OK) {
         return rc;
     }

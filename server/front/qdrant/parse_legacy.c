@@ -3,7 +3,7 @@
 
 /* What all three have. A limit is required. */
 #define LEGACY_KEYS                                                                              \
-    { REST_TO_FILTER("filter", struct query_node, filter) },                                     \
+    { REQUEST_FILTER("filter", struct query_node, filter) },                                     \
         { JSON_TO(struct query_params, "params", struct query_node, params, rest_take_params) }, \
         { REST_TO_LIMIT("limit", struct query_node, limit), .required = true },                  \
         { REST_TO_LIMIT("top", struct query_node, limit), .alias = true },                       \

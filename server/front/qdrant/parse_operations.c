@@ -46,7 +46,7 @@ static enum shoal_err parse_operation(struct json_reader *r, struct json_value v
     if (rc != SHOAL_OK) {
         return json_at(r, rc, name);
     }
-    rc = rest_take_part(r, body, among);
+    rc = request_read_part(r, body, rest_scope(r)->collection, among);
     return rc == SHOAL_OK ? rc : json_at(r, rc, name);
 }
 

@@ -55,7 +55,7 @@ static enum shoal_err take_quantization(struct json_reader *r, struct json_value
 static enum shoal_err take_idf(struct json_reader *r, struct json_value v, void *out)
 {
     static const struct json_key keys[] = {
-        { REST_TO_FILTER("corpus", struct query_params, idf_corpus), .required = true },
+        { REQUEST_FILTER("corpus", struct query_params, idf_corpus), .required = true },
     };
     struct slice word;
     if (json_string(v, &word)) {

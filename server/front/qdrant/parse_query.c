@@ -187,7 +187,7 @@ static enum shoal_err take_searches(struct json_reader *r, struct json_value v, 
         if (rc != SHOAL_OK) {
             return json_at_index(r, rc, i);
         }
-        rc = rest_take_part(r, item, &parts[i]);
+        rc = request_read_part(r, item, rest_scope(r)->collection, &parts[i]);
         if (rc != SHOAL_OK) {
             return json_at_index(r, rc, i);
         }

@@ -37,7 +37,7 @@ SHOAL_MUST_CHECK enum shoal_err rest_read_query(struct json_reader *r, struct js
 #define REST_NODE_KEYS                                                                 \
     { JSON_BY("prefetch", rest_node_prefetch) }, { JSON_BY("query", rest_take_kind) }, \
         { JSON_BY("using", json_take_seen) },                                          \
-        { REST_TO_FILTER("filter", struct query_node, filter) },                       \
+        { REQUEST_FILTER("filter", struct query_node, filter) },                       \
         { REST_TO_PARAMS("params", struct query_node, params) },                       \
         { REST_TO_LIMIT("limit", struct query_node, limit) },                          \
         { JSON_BY("score_threshold", rest_node_threshold) },                           \
@@ -49,7 +49,7 @@ SHOAL_MUST_CHECK enum shoal_err rest_read_query(struct json_reader *r, struct js
         { REST_TO_SPACES("with_vector", struct rest_query, plan.what.spaces) },                 \
         { REST_TO_SPACES("with_vectors", struct rest_query, plan.what.spaces), .alias = true }, \
     {                                                                                           \
-        REST_SHARD_KEY                                                                          \
+        REQUEST_SHARD_KEY                                                                       \
     }
 
 json_take_fn rest_node_prefetch;

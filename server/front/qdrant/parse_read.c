@@ -13,7 +13,7 @@ enum shoal_err rest_parse_retrieve(struct json_reader *r, struct json_value body
         { REST_TO_SELECT("with_payload", struct rest_retrieve, payload) },
         { REST_TO_SPACES("with_vector", struct rest_retrieve, spaces) },
         { REST_TO_SPACES("with_vectors", struct rest_retrieve, spaces), .alias = true },
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
     *out = (struct rest_retrieve){ 0 };
     return JSON_READ(r, body, keys, out);
@@ -34,12 +34,12 @@ enum shoal_err rest_parse_scroll(struct json_reader *r, struct json_value body,
     static const struct json_key keys[] = {
         { JSON_BY("offset", scroll_offset) },
         { REST_TO_LIMIT("limit", struct rest_scroll, limit) },
-        { REST_TO_FILTER("filter", struct rest_scroll, filter) },
+        { REQUEST_FILTER("filter", struct rest_scroll, filter) },
         { REST_TO_SELECT("with_payload", struct rest_scroll, payload) },
         { REST_TO_SPACES("with_vector", struct rest_scroll, spaces) },
         { REST_TO_SPACES("with_vectors", struct rest_scroll, spaces), .alias = true },
         { JSON_TO(struct rest_order, "order_by", struct rest_scroll, order, rest_take_order_by) },
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
     *out = (struct rest_scroll){ .limit = REST_LIMIT_DEFAULT,
                                  .payload = { .kind = REST_SELECT_ALL } };
@@ -61,9 +61,9 @@ enum shoal_err rest_parse_count(struct json_reader *r, struct json_value body,
                                 struct rest_count *out)
 {
     static const struct json_key keys[] = {
-        { REST_TO_FILTER("filter", struct rest_count, filter) },
+        { REQUEST_FILTER("filter", struct rest_count, filter) },
         { JSON_TO_BOOL("exact", struct rest_count, exact) },
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
     *out = (struct rest_count){ .exact = true };
     return JSON_READ(r, body, keys, out);

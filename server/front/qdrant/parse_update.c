@@ -290,7 +290,7 @@ static enum shoal_err take_update_mode(struct json_reader *r, struct json_value 
 static enum shoal_err take_update_filter(struct json_reader *r, struct json_value v, void *out)
 {
     struct upsert *u = out;
-    return rest_take_filter(r, v, &u->op->filter);
+    return request_take_filter(r, v, &u->op->filter);
 }
 
 enum shoal_err rest_parse_upsert(struct json_reader *r, struct json_value body, struct op *out)
@@ -300,7 +300,7 @@ enum shoal_err rest_parse_upsert(struct json_reader *r, struct json_value body, 
         { JSON_BY("batch", take_batch) },
         { JSON_BY("update_mode", take_update_mode) },
         { JSON_BY("update_filter", take_update_filter) },
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
     struct upsert u = { .op = out };
     *out = (struct op){ .kind = OP_UPSERT };
@@ -346,8 +346,8 @@ enum shoal_err rest_parse_update_vectors(struct json_reader *r, struct json_valu
 {
     static const struct json_key keys[] = {
         { JSON_BY("points", take_new_vectors), .required = true },
-        { REST_TO_FILTER("update_filter", struct op, filter) },
-        { REST_SHARD_KEY },
+        { REQUEST_FILTER("update_filter", struct op, filter) },
+        { REQUEST_SHARD_KEY },
     };
     *out = (struct op){ .kind = OP_UPDATE_VECTORS };
     rest_fill_dims(r, out);
@@ -382,7 +382,7 @@ static enum shoal_err select_filter(struct json_reader *r, struct json_value v, 
 {
     struct selection *s = out;
     s->filter = true;
-    return rest_take_filter(r, v, &s->op->filter);
+    return request_take_filter(r, v, &s->op->filter);
 }
 
 /* Walks `keys`, of which two are "points" and "filter": exactly one of them is to be given. */
@@ -415,7 +415,7 @@ static enum shoal_err parse_selector(struct json_reader *r, struct json_value bo
     static const struct json_key keys[] = {
         { JSON_BY("points", select_points) },
         { JSON_BY("filter", select_filter) },
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
     return walk_selection(r, body, keys, sizeof(keys) / sizeof(keys[0]), kind, out);
 }
@@ -448,7 +448,7 @@ enum shoal_err rest_parse_delete_vectors(struct json_reader *r, struct json_valu
         { JSON_BY("vectors", take_spaces), .alias = true },
         { JSON_BY("points", select_points) },
         { JSON_BY("filter", select_filter) },
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
     return walk_selection(r, body, keys, sizeof(keys) / sizeof(keys[0]), OP_DELETE_VECTORS, out);
 }
@@ -512,7 +512,7 @@ enum shoal_err rest_parse_payload(struct json_reader *r, struct json_value body,
         { JSON_BY("points", select_points) },
         { JSON_BY("filter", select_filter) },
         { JSON_BY("key", check_place) }, /* of no meaning where all is overwritten */
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
     struct json_value key;
     assert(kind == OP_SET_PAYLOAD || kind == OP_OVERWRITE_PAYLOAD);
@@ -531,7 +531,7 @@ enum shoal_err rest_parse_delete_payload(struct json_reader *r, struct json_valu
         { JSON_BY("keys", take_payload_keys), .required = true },
         { JSON_BY("points", select_points) },
         { JSON_BY("filter", select_filter) },
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
     return walk_selection(r, body, keys, sizeof(keys) / sizeof(keys[0]), OP_DELETE_PAYLOAD, out);
 }

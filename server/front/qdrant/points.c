@@ -6,14 +6,14 @@
 static enum shoal_err lookup(void *arg, struct slice name, const struct collection **out,
                              struct errbuf *why)
 {
-    return rest_other_collection(arg, name, out, why);
+    return call_other_collection(arg, name, out, why);
 }
 
 enum shoal_err rest_points_begin(struct rest_call *call, struct rest_points *out)
 {
     *out = (struct rest_points){ 0 };
     struct collection *all = NULL;
-    enum shoal_err rc = rest_collection(call, &all);
+    enum shoal_err rc = call_collection(&call->base, &all);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -25,19 +25,20 @@ enum shoal_err rest_points_begin(struct rest_call *call, struct rest_points *out
                                       .collection = all,
                                       .documents = &out->documents,
                                       .lookup = lookup,
-                                      .lookup_arg = call };
-    out->reader = (struct json_reader){
-        .arena = call->arena, .why = &call->why, .ignored = &call->ignored, .context = &out->scope
-    };
-    rc = rest_take_part(&out->reader, out->body, &out->collection);
-    rest_lap(call, REST_STAGE_PARSE);
+                                      .lookup_arg = &call->base };
+    out->reader = (struct json_reader){ .arena = call->base.arena,
+                                        .why = &call->base.why,
+                                        .ignored = &call->ignored,
+                                        .context = &out->scope };
+    rc = request_read_part(&out->reader, out->body, all, &out->collection);
+    call_lap(&call->base, STAGE_PARSE);
     return rc;
 }
 
 enum shoal_err rest_points_at(struct rest_call *call, enum shoal_err rc, const char *place,
                               size_t index)
 {
-    return err_at(&call->why, rc, "%s[%zu]", place, index);
+    return err_at(&call->base.why, rc, "%s[%zu]", place, index);
 }
 
 struct shard_fetch rest_points_fetch(const struct rest_select *payload, uint32_t spaces)
@@ -50,7 +51,7 @@ enum shoal_err rest_points_missing(struct rest_call *call, const struct point_id
 {
     char text[POINT_ID_TEXT_MAX];
     (void)point_id_print(id, text);
-    return err_set(&call->why, SHOAL_ENOTFOUND, "No point with id %s found", text);
+    return err_set(&call->base.why, SHOAL_ENOTFOUND, "No point with id %s found", text);
 }
 
 static void put_sparse(struct json_writer *w, const struct sparse_vector *v)
@@ -116,7 +117,7 @@ static enum shoal_err put_parts(struct rest_call *call, const struct collection 
         if (rc != SHOAL_OK) {
             char text[POINT_ID_TEXT_MAX];
             (void)point_id_print(id, text);
-            return err_set(&call->why, rc, "the payload of point %s: %s", text, err_text(rc));
+            return err_set(&call->base.why, rc, "the payload of point %s: %s", text, err_text(rc));
         }
     }
     if (vectors != NULL) {
@@ -171,7 +172,7 @@ enum shoal_err rest_put_hit(struct rest_call *call, const struct collection *c,
 void rest_put_written(struct rest_call *call, const struct query_written *written)
 {
     struct json_writer *w = &call->w;
-    const char *unseen = call->args.wait ? "wait_timeout" : "acknowledged";
+    const char *unseen = call->base.options.wait ? "wait_timeout" : "acknowledged";
     json_begin_object(w);
     json_member_u64(w, "operation_id", written->operation_id);
     json_member_str(w, "status", written->visible ? "completed" : unseen);
@@ -183,12 +184,12 @@ enum shoal_err rest_write_payload(struct rest_call *call, enum op_kind kind, str
     struct collection *c = NULL;
     struct query_written written;
     struct op op = { .kind = kind, .payloads = &payload };
-    enum shoal_err rc = rest_collection(call, &c);
+    enum shoal_err rc = call_collection(&call->base, &c);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rest_operation_id(call, op.id);
-    rc = query_write(c, &call->ctx, &op, rest_until(call), &written, &call->why);
+    call_write_id(&call->base, op.id);
+    rc = query_write(c, &call->base.ctx, &op, call_until(&call->base), &written, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -1,11 +1,13 @@
 /* What the handlers of points share: how they begin, and how points look in an answer.
  *
- * Threads: as core/call.h. */
+ * Threads: as server/front/http/call.h. */
 #ifndef SHOAL_SERVER_FRONT_QDRANT_POINTS_H
 #define SHOAL_SERVER_FRONT_QDRANT_POINTS_H
 
 #include "server/front/http/call.h"
 #include "server/front/qdrant/parse.h"
+#include "server/service/points.h"
+#include "server/service/request.h"
 
 /* A request about a collection's points. */
 struct rest_points {
@@ -43,12 +45,6 @@ SHOAL_MUST_CHECK enum shoal_err rest_put_hit(struct rest_call *call, const struc
 SHOAL_MUST_CHECK enum shoal_err rest_admit_ops(struct rest_call *call,
                                                const struct rest_documents *documents,
                                                const struct op *ops, size_t len);
-/* Writes with an operation id of the request's own. `nth` tells the operations of one request
- * apart, so that each is applied once when the request is repeated. As query_write; the call's
- * arena is not used, that of its context is. */
-SHOAL_MUST_CHECK enum shoal_err rest_write_op(struct rest_call *call, const struct collection *c,
-                                              struct op *op, uint64_t nth,
-                                              struct query_written *out);
 /* What came of a write: {"operation_id", "status"}. */
 void rest_put_written(struct rest_call *call, const struct query_written *written);
 /* An operation on all shards that is one payload, and what came of it. */

@@ -25,30 +25,30 @@ enum shoal_err rest_get_point(struct rest_call *call)
     struct collection *collection = NULL;
     struct point_id id;
     struct query_records records;
-    enum shoal_err rc = rest_collection(call, &collection);
+    enum shoal_err rc = call_collection(&call->base, &collection);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct slice text = rest_param(call, 1);
+    struct slice text = call->base.names[1];
     if (point_id_parse(text, &id) != SHOAL_OK) {
-        return err_set(&call->why, SHOAL_EINVAL,
+        return err_set(&call->base.why, SHOAL_EINVAL,
                        "value %.*s is not a valid point ID, valid values are either an unsigned "
                        "integer or a UUID",
                        (int)(text.len < 80 ? text.len : 80), text.data);
     }
-    rc = strict_hold_read(rest_strict(call), &(struct strict_read){ .cost = 1 });
+    rc = strict_hold_read(call_strict(&call->base), &(struct strict_read){ .cost = 1 });
     if (rc != SHOAL_OK) {
         return rc;
     }
     const struct shard_fetch what = rest_points_fetch(&all, SPACES_ALL);
-    rc = query_fetch(collection, &call->ctx, &id, 1, &what, &records, &call->why);
+    rc = query_fetch(collection, &call->base.ctx, &id, 1, &what, &records, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     if (records.len == 0) {
         return rest_points_missing(call, &id);
     }
-    return rest_put_record(call, call->collection, &records.records[0], NULL, &all);
+    return rest_put_record(call, call->base.collection, &records.records[0], NULL, &all);
 }
 
 enum shoal_err rest_retrieve_points(struct rest_call *call)
@@ -64,13 +64,13 @@ enum shoal_err rest_retrieve_points(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = strict_hold_read(rest_strict(call), &(struct strict_read){ .cost = r.ids.len });
+    rc = strict_hold_read(call_strict(&call->base), &(struct strict_read){ .cost = r.ids.len });
     if (rc != SHOAL_OK) {
         return rc;
     }
     const struct shard_fetch what = rest_points_fetch(&r.payload, r.spaces);
-    rc = query_fetch(points.collection, &call->ctx, r.ids.list, r.ids.len, &what, &records,
-                     &call->why);
+    rc = query_fetch(points.collection, &call->base.ctx, r.ids.list, r.ids.len, &what, &records,
+                     &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -129,7 +129,7 @@ static enum shoal_err scroll_in_order(struct rest_call *call, const struct colle
                                    .filter = s->filter,
                                    .what = rest_points_fetch(&s->payload, s->spaces) };
     struct query_ordered page;
-    enum shoal_err rc = query_order(c, &call->ctx, &q, &page, &call->why);
+    enum shoal_err rc = query_order(c, &call->base.ctx, &q, &page, &call->base.why);
     return rc == SHOAL_OK ? put_ordered(call, c, &page, &s->payload) : rc;
 }
 
@@ -147,7 +147,7 @@ enum shoal_err rest_scroll_points(struct rest_call *call)
         return rc;
     }
     const struct strict_read read = { .limit = s.limit, .filter = s.filter, .cost = 1 };
-    rc = strict_hold_read(rest_strict(call), &read);
+    rc = strict_hold_read(call_strict(&call->base), &read);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -158,7 +158,7 @@ enum shoal_err rest_scroll_points(struct rest_call *call)
                                     .limit = s.limit,
                                     .filter = s.filter,
                                     .what = rest_points_fetch(&s.payload, s.spaces) };
-    rc = query_scroll(points.collection, &call->ctx, &q, &page, &call->why);
+    rc = query_scroll(points.collection, &call->base.ctx, &q, &page, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -179,11 +179,11 @@ enum shoal_err rest_count_points(struct rest_call *call)
         return rc;
     }
     const struct strict_read read = { .exact = c.exact, .filter = c.filter, .cost = 1 };
-    rc = strict_hold_read(rest_strict(call), &read);
+    rc = strict_hold_read(call_strict(&call->base), &read);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = query_count(points.collection, &call->ctx, c.filter, &count, &call->why);
+    rc = query_count(points.collection, &call->base.ctx, c.filter, &count, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -8,27 +8,11 @@
 
 #include <inttypes.h>
 
-enum shoal_err rest_write_op(struct rest_call *call, const struct collection *c, struct op *op,
-                             uint64_t nth, struct query_written *out)
-{
-    *out = (struct query_written){ .visible = true };
-    if (op->points_len == 0 && (op->filter == NULL || op_carries_vectors(op->kind))) {
-        return SHOAL_OK; /* an empty list of points: nothing to do */
-    }
-    rest_operation_id(call, op->id);
-    for (size_t i = 0; i < sizeof(nth); i++) {
-        op->id[i] ^= (uint8_t)(nth >> 8 * i);
-    }
-    enum shoal_err rc = query_write(c, &call->ctx, op, rest_until(call), out, &call->why);
-    rest_lap(call, REST_STAGE_SHARDS);
-    return rc;
-}
-
 enum shoal_err rest_admit_ops(struct rest_call *call, const struct rest_documents *documents,
                               const struct op *ops, size_t len)
 {
     const enum shoal_err rc = rest_embed(call, documents);
-    return rc == SHOAL_OK ? strict_hold_updates(rest_strict(call), ops, len) : rc;
+    return rc == SHOAL_OK ? strict_hold_updates(call_strict(&call->base), ops, len) : rc;
 }
 
 typedef enum shoal_err parse_op(struct json_reader *r, struct json_value body, struct op *out);
@@ -43,7 +27,7 @@ static enum shoal_err update(struct rest_call *call, parse_op *parse)
         return rc;
     }
     rc = parse(&points.reader, points.body, &op);
-    rest_lap(call, REST_STAGE_PLAN);
+    call_lap(&call->base, STAGE_PLAN);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -51,7 +35,7 @@ static enum shoal_err update(struct rest_call *call, parse_op *parse)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_write_op(call, points.collection, &op, 0, &written);
+    rc = points_write(&call->base, points.collection, &op, 0, &written);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -101,7 +101,7 @@ enum shoal_err rest_rerank(struct rest_call *call, const struct query_context *c
     struct json_path path;
     struct slice texts[RANKING_TEXTS_MAX];
     float likely[RANKING_TEXTS_MAX];
-    enum shoal_err rc = json_path_parse(by->field, ctx->arena, &path, &call->why);
+    enum shoal_err rc = json_path_parse(by->field, ctx->arena, &path, &call->base.why);
     if (rc != SHOAL_OK || found->len == 0) {
         return rc;
     }
@@ -112,7 +112,8 @@ enum shoal_err rest_rerank(struct rest_call *call, const struct query_context *c
             return rc;
         }
     }
-    rc = ranking_read(call->gateway, ctx, by->question, texts, found->len, likely, &call->why);
+    rc = ranking_read(call->base.gateway, ctx, by->question, texts, found->len, likely,
+                      &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -55,18 +55,18 @@ static enum shoal_err read_start(struct rest_call *call, struct json_value v,
         { JSON_TO_U64("peer_id", struct resharding, peer, 1, UINT64_MAX) },
         { JSON_BY("shard_key", take_key) },
     };
-    struct json_reader r = { .why = &call->why, .manner = JSON_OF_SETTINGS };
+    struct json_reader r = { .why = &call->base.why, .manner = JSON_OF_SETTINGS };
     const enum shoal_err rc = JSON_READ(&r, v, keys, out);
     if (rc != SHOAL_OK) {
         return json_at(&r, rc, SLICE_LIT("start_resharding"));
     }
     if (slice_is(out->direction, "down")) {
-        return err_set(&call->why, SHOAL_EUNSUPPORTED,
+        return err_set(&call->base.why, SHOAL_EUNSUPPORTED,
                        "shards are split, not merged: \"direction\" can only be \"up\"");
     }
-    return slice_is(out->direction, "up")
-               ? SHOAL_OK
-               : err_set(&call->why, SHOAL_EINVAL, "start_resharding: direction: must be \"up\"");
+    return slice_is(out->direction, "up") ? SHOAL_OK
+                                          : err_set(&call->base.why, SHOAL_EINVAL,
+                                                    "start_resharding: direction: must be \"up\"");
 }
 
 /* The one with the most slots among those of the key; NULL: there is none. */
@@ -100,28 +100,29 @@ static const struct catalog_shard *find_split(const struct catalog_collection *c
 static enum shoal_err change(struct rest_call *call, const struct resharding *start)
 {
     struct buf command;
-    struct catalog_map *m = gateway_map(call->gateway);
-    const struct catalog_collection *c = catalog_map_resolve(m, rest_param(call, 0));
+    struct catalog_map *m = gateway_map(call->base.gateway);
+    const struct catalog_collection *c = catalog_map_resolve(m, call->base.names[0]);
     const struct catalog_shard *shard = NULL;
     enum shoal_err rc = SHOAL_OK;
     buf_init(&command, CATALOG_COMMAND_MAX);
     if (c == NULL) {
-        rc = refuse_no_collection(&call->why, rest_param(call, 0));
+        rc = refuse_no_collection(&call->base.why, call->base.names[0]);
         goto done;
     }
     shard = start != NULL ? find_largest(c, start->key) : find_split(c);
     if (shard == NULL) {
         rc = start != NULL && start->key != NULL
-                 ? refuse_no_key(&call->why, start->key)
-                 : err_refuse(&call->why, "no shard of collection `%s` is being split", c->name);
+                 ? refuse_no_key(&call->base.why, start->key)
+                 : err_refuse(&call->base.why, "no shard of collection `%s` is being split",
+                              c->name);
         goto done;
     }
     rc = catalog_command_split(&command, slice_from_str(c->name), shard->id, start != NULL ? 2 : 0);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = gateway_change_cluster(call->gateway, buf_slice(&command), call->ctx.deadline_ns,
-                                &call->why);
+    rc = gateway_change_cluster(call->base.gateway, buf_slice(&command), call->base.ctx.deadline_ns,
+                                &call->base.why);
     if (rc == SHOAL_OK) {
         json_put_bool(&call->w, true);
     }

@@ -5,44 +5,32 @@
  * of its worst search. With ?trace=true how each search was done stands there, too. */
 #include "base/pool_each.h"
 #include "base/thread.h"
-#include "server/collection/strict_hold.h"
 #include "server/front/http/trace.h"
 #include "server/front/qdrant/embed.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/points.h"
 #include "server/front/qdrant/rerank.h"
+#include "server/service/points.h"
 
 #include <stdatomic.h>
 
-static void cover(struct rest_call *call, struct query_coverage c)
-{
-    struct query_coverage *worst = &call->coverage;
-    if (worst->asked == 0 || c.answered < worst->answered) {
-        *worst = c;
-    }
-}
-
 /* Runs one query and puts its hits: in an object with "points", or alone as the older form has
  * it. */
-static enum shoal_err answer(struct rest_call *call, const struct query_context *ctx,
-                             const struct collection *c, const struct rest_query *q, bool alone)
+static enum shoal_err answer(struct rest_call *call, const struct collection *c,
+                             const struct rest_query *q, bool alone)
 {
     struct query_answer found;
-    enum shoal_err rc = query_run(c, ctx, &q->plan, &found, &call->why);
-    rest_lap(call, REST_STAGE_SHARDS);
-    call->stage_ns[REST_STAGE_SHARDS] -= found.merge_ns;
-    call->stage_ns[REST_STAGE_MERGE] += found.merge_ns;
+    enum shoal_err rc = points_query(&call->base, c, &q->plan, &found);
     if (rc != SHOAL_OK) {
         return rc;
     }
     if (q->rerank.question.len > 0) {
-        rc = rest_rerank(call, ctx, &q->rerank, &found);
+        rc = rest_rerank(call, &call->base.ctx, &q->rerank, &found);
         if (rc != SHOAL_OK) {
             return rc;
         }
     }
     struct json_writer *w = &call->w;
-    cover(call, found.coverage);
     rc = rest_trace_add(call, &found);
     if (rc != SHOAL_OK) {
         return rc;
@@ -62,20 +50,20 @@ static enum shoal_err answer(struct rest_call *call, const struct query_context 
     if (!alone) {
         json_end_object(w);
     }
-    rest_lap(call, REST_STAGE_WRITE);
+    call_lap(&call->base, STAGE_WRITE);
     return SHOAL_OK;
 }
 
 static enum shoal_err hold(struct rest_call *call, const struct rest_query *list, size_t len)
 {
-    const struct query_node **roots = arena_array(call->arena, len, sizeof(*roots));
+    const struct query_node **roots = arena_array(call->base.arena, len, sizeof(*roots));
     if (roots == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
         roots[i] = &list[i].plan.root;
     }
-    return strict_hold_queries(rest_strict(call), roots, len);
+    return strict_hold_queries(call_strict(&call->base), roots, len);
 }
 
 static enum shoal_err run_one(struct rest_call *call, rest_parse_query_fn *parse, bool alone)
@@ -87,7 +75,7 @@ static enum shoal_err run_one(struct rest_call *call, rest_parse_query_fn *parse
         return rc;
     }
     rc = parse(&points.reader, points.body, &q);
-    rest_lap(call, REST_STAGE_PLAN);
+    call_lap(&call->base, STAGE_PLAN);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -103,7 +91,7 @@ static enum shoal_err run_one(struct rest_call *call, rest_parse_query_fn *parse
     if (rc != SHOAL_OK) {
         return rc;
     }
-    return answer(call, &call->ctx, points.collection, &q, alone);
+    return answer(call, points.collection, &q, alone);
 }
 
 /* --- batches ---------------------------------------------------------------------------------- */
@@ -112,7 +100,7 @@ static enum shoal_err run_one(struct rest_call *call, rest_parse_query_fn *parse
 struct searched {
     struct buf text;
     struct query_coverage coverage;
-    uint64_t stage_ns[REST_STAGES_LEN];
+    uint64_t stage_ns[STAGES_LEN];
     enum shoal_err rc;
     struct errbuf why;
 };
@@ -140,19 +128,19 @@ static bool search_part(void *arg, size_t i, unsigned worker)
     struct search_batch *b = arg;
     struct searched *s = &b->searched[i];
     struct rest_call own = *b->call;
-    own.ctx.arena = &b->scratch[worker];
-    own.why = (struct errbuf){ 0 };
-    own.coverage = (struct query_coverage){ 0 };
-    own.lap_ns = clock_mono_ns(own.ctx.clock);
-    memset(own.stage_ns, 0, sizeof(own.stage_ns));
+    own.base.ctx.arena = &b->scratch[worker];
+    own.base.why = (struct errbuf){ 0 };
+    own.base.coverage = (struct query_coverage){ 0 };
+    own.base.lap_ns = clock_mono_ns(own.base.ctx.clock);
+    memset(own.base.stage_ns, 0, sizeof(own.base.stage_ns));
     json_writer_init(&own.w, &s->text);
-    s->rc = answer(&own, &own.ctx, b->queries->among[i], &b->queries->list[i], b->alone);
+    s->rc = answer(&own, b->queries->among[i], &b->queries->list[i], b->alone);
     s->rc = s->rc == SHOAL_OK ? add_up(b, &s->text) : s->rc;
-    s->why = own.why;
-    s->coverage = own.coverage;
-    memcpy(s->stage_ns, own.stage_ns, sizeof(s->stage_ns));
+    s->why = own.base.why;
+    s->coverage = own.base.coverage;
+    memcpy(s->stage_ns, own.base.stage_ns, sizeof(s->stage_ns));
     arena_reset(&b->scratch[worker]);
-    if (own.args.trace) {
+    if (own.base.options.trace) {
         b->call->traces = own.traces;
         b->call->last_trace = own.last_trace;
     }
@@ -166,18 +154,18 @@ static enum shoal_err put_answers(struct rest_call *call, const struct search_ba
     for (size_t i = 0; i < b->queries->len; i++) {
         struct searched *s = &b->searched[i];
         if (s->rc != SHOAL_OK) {
-            call->why = s->why;
+            call->base.why = s->why;
             return rest_points_at(call, s->rc, "searches", i);
         }
-        cover(call, s->coverage);
-        for (size_t k = 0; k < REST_STAGES_LEN; k++) {
-            call->stage_ns[k] += s->stage_ns[k];
+        call_cover(&call->base, &s->coverage);
+        for (size_t k = 0; k < STAGES_LEN; k++) {
+            call->base.stage_ns[k] += s->stage_ns[k];
         }
         json_put_raw(&call->w, buf_slice(&s->text));
         buf_release(&s->text);
     }
     json_end_array(&call->w);
-    rest_lap(call, REST_STAGE_WRITE);
+    call_lap(&call->base, STAGE_WRITE);
     return SHOAL_OK;
 }
 
@@ -185,13 +173,13 @@ static enum shoal_err put_answers(struct rest_call *call, const struct search_ba
 static enum shoal_err answer_all(struct rest_call *call, const struct rest_queries *queries,
                                  bool alone)
 {
-    const unsigned helpers = call->args.trace ? 0 : thread_cores() - 1;
+    const unsigned helpers = call->base.options.trace ? 0 : thread_cores() - 1;
     struct search_batch b = {
         .call = call,
         .queries = queries,
         .alone = alone,
-        .searched = arena_array(call->arena, queries->len, sizeof(*b.searched)),
-        .scratch = arena_array(call->arena, helpers + 1, sizeof(*b.scratch)),
+        .searched = arena_array(call->base.arena, queries->len, sizeof(*b.searched)),
+        .scratch = arena_array(call->base.arena, helpers + 1, sizeof(*b.scratch)),
     };
     if (b.searched == NULL || b.scratch == NULL) {
         return SHOAL_ENOMEM;
@@ -200,10 +188,11 @@ static enum shoal_err answer_all(struct rest_call *call, const struct rest_queri
         buf_init(&b.searched[i].text, call->body->max);
     }
     for (unsigned i = 0; i <= helpers; i++) {
-        arena_init(&b.scratch[i], call->arena->max);
+        arena_init(&b.scratch[i], call->base.arena->max);
     }
     pool_each(call->req->pool, helpers, queries->len, search_part, &b);
-    call->lap_ns = clock_mono_ns(call->ctx.clock); /* the searches know how long they took */
+    call->base.lap_ns = clock_mono_ns(
+        call->base.ctx.clock); /* the searches know how long they took */
     enum shoal_err rc = put_answers(call, &b);
     for (unsigned i = 0; i <= helpers; i++) {
         arena_release(&b.scratch[i]);
@@ -223,7 +212,7 @@ static enum shoal_err run_batch(struct rest_call *call, rest_parse_query_fn *par
         return rc;
     }
     rc = rest_parse_batch(&points.reader, points.body, parse, &queries);
-    rest_lap(call, REST_STAGE_PLAN);
+    call_lap(&call->base, STAGE_PLAN);
     if (rc != SHOAL_OK) {
         return rc;
     }

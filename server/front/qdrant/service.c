@@ -1,7 +1,6 @@
 /* Routes about the process itself: what it is, how it is, and what it counts. */
+#include "server/cluster/cluster_view.h"
 #include "server/front/http/call.h"
-#include "server/front/http/cluster_view.h"
-#include "server/front/http/run.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/status.h"
 #include "server/models/model_router.h"
@@ -19,18 +18,12 @@ enum shoal_err rest_get_root(struct rest_call *call)
     json_begin_object(&call->w);
     json_member_str(&call->w, "title", "shoal - vector search engine");
     json_member_str(&call->w, "version", API_VERSION);
-    json_member_str(&call->w, "shoal", call->config->version);
+    json_member_str(&call->w, "shoal", call->base.service->config.version);
     json_end_object(&call->w);
     return SHOAL_OK;
 }
 
 /* --- health --------------------------------------------------------------------------------- */
-
-static bool is_ready(struct rest_call *call)
-{
-    const struct rest_config *config = call->config;
-    return config->ready == NULL ? gateway_ready(call->gateway) : config->ready(config->arg);
-}
 
 static enum shoal_err answer_text(struct rest_call *call, unsigned status, const char *text)
 {
@@ -50,10 +43,10 @@ enum shoal_err rest_get_health(struct rest_call *call)
 
 enum shoal_err rest_get_ready(struct rest_call *call)
 {
-    if (is_ready(call)) {
+    if (service_is_ready(call->base.service)) {
         return answer_text(call, 200, "all shards are ready");
     }
-    const char *reason = gateway_unready(call->gateway);
+    const char *reason = gateway_unready(call->base.gateway);
     return answer_text(call, 503,
                        reason != NULL ? reason
                                       : "some shards are not ready, or this process is stopping");
@@ -66,10 +59,10 @@ enum shoal_err rest_get_metrics(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (call->config->observe != NULL) {
-        call->config->observe(call->config->arg);
+    if (call->base.service->config.observe != NULL) {
+        call->base.service->config.observe(call->base.service->config.arg);
     }
-    rc = metrics_print(gateway_metrics(call->gateway), out);
+    rc = metrics_print(gateway_metrics(call->base.gateway), out);
     return rc == SHOAL_OK ? rest_print_known_metrics(call, out) : rc;
 }
 
@@ -122,11 +115,11 @@ static void put_collection(struct rest_call *call, const struct cluster_view *v,
     const char *name = c->name;
     struct query_info info;
     struct errbuf why = { 0 };
-    uint64_t until_ns = clock_mono_ns(call->ctx.clock) + STATUS_WAIT_MS * UINT64_C(1000000);
+    uint64_t until_ns = clock_mono_ns(call->base.ctx.clock) + STATUS_WAIT_MS * UINT64_C(1000000);
     enum shoal_err rc = gateway_collection_info(
-        call->gateway, slice_from_str(name),
-        until_ns < call->ctx.deadline_ns ? until_ns : call->ctx.deadline_ns, call->arena, &info,
-        &why);
+        call->base.gateway, slice_from_str(name),
+        until_ns < call->base.ctx.deadline_ns ? until_ns : call->base.ctx.deadline_ns,
+        call->base.arena, &info, &why);
     json_begin_object(w);
     json_member_str(w, "name", name);
     json_member_str(w, "status", rc == SHOAL_OK ? rest_status_name(info.sum.status) : "red");
@@ -144,15 +137,15 @@ enum shoal_err rest_get_status(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
     struct cluster_view view;
-    cluster_view_take(&view, call);
+    cluster_view_take(&view, call->base.gateway);
     const struct catalog_map *m = view.map;
     json_begin_object(w);
-    json_member_str(w, "version", call->config->version);
-    json_member_str(w, "name", call->config->name);
-    json_member_str(w, "roles", call->config->roles);
-    json_member_bool(w, "ready", is_ready(call));
+    json_member_str(w, "version", call->base.service->config.version);
+    json_member_str(w, "name", call->base.service->config.name);
+    json_member_str(w, "roles", call->base.service->config.roles);
+    json_member_bool(w, "ready", service_is_ready(call->base.service));
     put_nodes(w, &view);
-    put_models(w, gateway_model_router(call->gateway));
+    put_models(w, gateway_model_router(call->base.gateway));
     json_key(w, "collections");
     json_begin_array(w);
     for (size_t i = 0; i < m->collections_len; i++) {

@@ -12,7 +12,7 @@ enum shoal_err rest_list_shard_keys(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
     struct collection *c = NULL;
-    enum shoal_err rc = rest_collection(call, &c);
+    enum shoal_err rc = call_collection(&call->base, &c);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -117,16 +117,16 @@ typedef enum shoal_err change_fn(struct gateway *g, const struct catalog_key *ke
 static enum shoal_err change(struct rest_call *call, change_fn *fn, struct json_value v)
 {
     struct key_body body;
-    enum shoal_err rc = read_body(v, &body, &call->why);
+    enum shoal_err rc = read_body(v, &body, &call->base.why);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    const struct catalog_key key = { .collection = rest_param(call, 0),
+    const struct catalog_key key = { .collection = call->base.names[0],
                                      .key = slice_from_str(body.key),
                                      .shards_len = body.shards,
                                      .nodes = body.nodes,
                                      .nodes_len = body.nodes_len };
-    rc = fn(call->gateway, &key, call->ctx.deadline_ns, &call->why);
+    rc = fn(call->base.gateway, &key, call->base.ctx.deadline_ns, &call->base.why);
     if (rc != SHOAL_OK) {
         goto done;
     }

@@ -19,11 +19,11 @@
 #include <unistd.h>
 
 /* Of a request that does not say: a snapshot takes as long as it takes. */
-#define WAIT_NS (REST_TIMEOUT_S_MAX * UINT64_C(1000000000))
+#define WAIT_NS (CALL_TIMEOUT_S_MAX * UINT64_C(1000000000))
 
 static bool is_of_collection(const struct rest_call *call)
 {
-    return strncmp(call->route->pattern, "/collections/", 13) == 0;
+    return strncmp(call->base.operation->path, "/collections/", 13) == 0;
 }
 
 /* Of an alias the collection that it stands for. A name that is neither stays as it is. */
@@ -32,38 +32,38 @@ static struct slice collection_of(const struct rest_call *call)
     if (!is_of_collection(call)) {
         return SLICE_LIT("");
     }
-    struct slice name = rest_param(call, 0);
-    struct catalog_map *m = gateway_map(call->gateway);
+    struct slice name = call->base.names[0];
+    struct catalog_map *m = gateway_map(call->base.gateway);
     const struct catalog_collection *c = catalog_map_resolve(m, name);
-    const char *copy = c == NULL ? NULL : arena_strndup(call->arena, c->name, strlen(c->name));
+    const char *copy = c == NULL ? NULL : arena_strndup(call->base.arena, c->name, strlen(c->name));
     catalog_map_unref(m);
     return copy == NULL ? name : slice_from_str(copy);
 }
 
 static bool is_of_shard(const struct rest_call *call)
 {
-    return strstr(call->route->pattern, "/shards/") != NULL;
+    return strstr(call->base.operation->path, "/shards/") != NULL;
 }
 
 static struct slice name_of(const struct rest_call *call)
 {
-    return rest_param(call, is_of_shard(call) ? 2 : is_of_collection(call) ? 1 : 0);
+    return call->base.names[is_of_shard(call) ? 2 : is_of_collection(call) ? 1 : 0];
 }
 
 static enum shoal_err check_shard(struct rest_call *call)
 {
-    struct catalog_map *m = gateway_map(call->gateway);
-    const struct slice name = rest_param(call, 0);
-    const struct slice shard = rest_param(call, 1);
+    struct catalog_map *m = gateway_map(call->base.gateway);
+    const struct slice name = call->base.names[0];
+    const struct slice shard = call->base.names[1];
     const struct catalog_collection *c = catalog_map_resolve(m, name);
     enum shoal_err rc = SHOAL_OK;
     if (c == NULL) {
-        rc = refuse_no_collection(&call->why, name);
+        rc = refuse_no_collection(&call->base.why, name);
     } else if (catalog_serving_len(c) > 1) {
-        rc = err_set(&call->why, SHOAL_EUNSUPPORTED,
+        rc = err_set(&call->base.why, SHOAL_EUNSUPPORTED,
                      "snapshots of one shard of several; take one of the collection");
     } else if (!slice_is(shard, "0")) {
-        rc = err_set(&call->why, SHOAL_ENOTFOUND, "Shard %.*s not found", (int)shard.len,
+        rc = err_set(&call->base.why, SHOAL_ENOTFOUND, "Shard %.*s not found", (int)shard.len,
                      shard.data);
     }
     catalog_map_unref(m);
@@ -72,9 +72,9 @@ static enum shoal_err check_shard(struct rest_call *call)
 
 static enum shoal_err get_snapshots(struct rest_call *call, struct snapshots **out)
 {
-    *out = call->config->snapshots;
+    *out = call->base.service->config.snapshots;
     if (*out == NULL) {
-        return err_set(&call->why, SHOAL_EUNSUPPORTED, "this process keeps no snapshots");
+        return err_set(&call->base.why, SHOAL_EUNSUPPORTED, "this process keeps no snapshots");
     }
     return is_of_shard(call) ? check_shard(call) : SHOAL_OK;
 }
@@ -149,7 +149,7 @@ static enum shoal_err accept_later(struct rest_call *call, struct snapshots *s, 
     }
     l->base.run = run_later;
     l->snapshots = s;
-    l->clock = call->ctx.clock;
+    l->clock = call->base.ctx.clock;
     l->collection = mem_strndup(collection.data, collection.len);
     l->path = path == NULL ? NULL : mem_strdup(path);
     (void)snprintf(l->sha256, sizeof(l->sha256), "%.*s", (int)sha256.len, sha256.data);
@@ -179,15 +179,16 @@ enum shoal_err rest_create_snapshot(struct rest_call *call)
         return rc;
     }
     if (is_of_collection(call)) {
-        rc = rest_collection(call, &call->collection);
+        rc = call_collection(&call->base, &call->base.collection);
         if (rc != SHOAL_OK) {
             return rc;
         }
     }
-    if (call->args.no_wait) {
+    if (call->base.options.no_wait) {
         return accept_later(call, s, NULL, SLICE_LIT(""));
     }
-    rc = snapshots_create(s, collection_of(call), rest_patient_deadline(call), &file, &call->why);
+    rc = snapshots_create(s, collection_of(call), call_patient_deadline(&call->base), &file,
+                          &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -204,7 +205,7 @@ enum shoal_err rest_list_snapshots(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = snapshots_list(s, collection_of(call), call->arena, &files, &len, &call->why);
+    rc = snapshots_list(s, collection_of(call), call->base.arena, &files, &len, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -223,11 +224,11 @@ enum shoal_err rest_delete_snapshot(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = snapshots_delete(s, collection_of(call), name_of(call), &call->why);
+    rc = snapshots_delete(s, collection_of(call), name_of(call), &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (call->args.no_wait) { /* it is gone, but who does not wait expects this */
+    if (call->base.options.no_wait) { /* it is gone, but who does not wait expects this */
         rest_accepted(call);
     } else {
         json_put_bool(&call->w, true);
@@ -238,13 +239,13 @@ enum shoal_err rest_delete_snapshot(struct rest_call *call)
 static enum shoal_err answer_file(struct rest_call *call, const char *path, struct slice name)
 {
     struct stat st;
-    char *disposition = arena_alloc(call->arena, SNAPSHOT_NAME_MAX + 40);
+    char *disposition = arena_alloc(call->base.arena, SNAPSHOT_NAME_MAX + 40);
     if (disposition == NULL) {
         return SHOAL_ENOMEM;
     }
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0 || fstat(fd, &st) != 0) {
-        const enum shoal_err rc = err_errno(&call->why, errno, "cannot open the snapshot");
+        const enum shoal_err rc = err_errno(&call->base.why, errno, "cannot open the snapshot");
         if (fd >= 0) {
             close(fd);
         }
@@ -267,9 +268,9 @@ enum shoal_err rest_get_snapshot(struct rest_call *call)
         return rc;
     }
     if (call->res == NULL) {
-        return err_set(&call->why, SHOAL_EUNSUPPORTED, "files are downloaded by HTTP");
+        return err_set(&call->base.why, SHOAL_EUNSUPPORTED, "files are downloaded by HTTP");
     }
-    rc = snapshots_find(s, collection_of(call), name_of(call), path, &call->why);
+    rc = snapshots_find(s, collection_of(call), name_of(call), path, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -288,31 +289,32 @@ enum shoal_err rest_stream_snapshot(struct rest_call *call)
         return rc;
     }
     if (call->res == NULL) {
-        return err_set(&call->why, SHOAL_EUNSUPPORTED, "files are downloaded by HTTP");
+        return err_set(&call->base.why, SHOAL_EUNSUPPORTED, "files are downloaded by HTTP");
     }
-    rc = snapshots_create(s, collection, rest_patient_deadline(call), &file, &call->why);
+    rc = snapshots_create(s, collection, call_patient_deadline(&call->base), &file,
+                          &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     const struct slice name = slice_from_str(file.name);
-    rc = snapshots_find(s, collection, name, path, &call->why);
+    rc = snapshots_find(s, collection, name, path, &call->base.why);
     if (rc == SHOAL_OK) {
         rc = answer_file(call, path, name);
     }
-    const enum shoal_err deleted = snapshots_delete(s, collection, name, &call->why);
+    const enum shoal_err deleted = snapshots_delete(s, collection, name, &call->base.why);
     return rc == SHOAL_OK ? deleted : rc;
 }
 
 static enum shoal_err recover(struct rest_call *call, struct snapshots *s, const char *path,
                               struct slice sha256)
 {
-    if (call->args.no_wait) {
+    if (call->base.options.no_wait) {
         return accept_later(call, s, path, sha256);
     }
     const struct slice collection = collection_of(call);
-    const uint64_t deadline_ns = rest_patient_deadline(call);
+    const uint64_t deadline_ns = call_patient_deadline(&call->base);
     const enum shoal_err rc = snapshots_recover(s, collection, path, sha256, deadline_ns,
-                                                &call->why);
+                                                &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -328,7 +330,7 @@ static enum shoal_err check_checksum(struct rest_call *call, struct slice sha256
 {
     return sha256.len == 0 || sha256.len == DIGEST_HEX_LEN
                ? SHOAL_OK
-               : err_set(&call->why, SHOAL_EVALIDATION,
+               : err_set(&call->base.why, SHOAL_EVALIDATION,
                          "checksum: must be %d hex digits (invalid_sha256_hash)", DIGEST_HEX_LEN);
 }
 
@@ -339,7 +341,7 @@ static enum shoal_err optional_text(struct rest_call *call, struct json_value bo
     *out = SLICE_LIT("");
     return !json_get(body, key, &v) || json_kind(v) == JSON_NULL || json_string(v, out)
                ? SHOAL_OK
-               : err_refuse(&call->why, "%s: must be a string", key);
+               : err_refuse(&call->base.why, "%s: must be a string", key);
 }
 
 enum shoal_err rest_recover_snapshot(struct rest_call *call)
@@ -363,7 +365,7 @@ enum shoal_err rest_recover_snapshot(struct rest_call *call)
         return rc;
     }
     if (location.len == 0) {
-        return err_refuse(&call->why, "location: a file:// URL is wanted");
+        return err_refuse(&call->base.why, "location: a file:// URL is wanted");
     }
     rc = optional_text(call, body, "checksum", &sha256);
     if (rc != SHOAL_OK) {
@@ -379,9 +381,9 @@ enum shoal_err rest_recover_snapshot(struct rest_call *call)
     }
     if (priority.len > 0 && !slice_is(priority, "no_sync") && !slice_is(priority, "snapshot") &&
         !slice_is(priority, "replica")) {
-        return err_refuse(&call->why, "priority: must be no_sync, snapshot or replica");
+        return err_refuse(&call->base.why, "priority: must be no_sync, snapshot or replica");
     }
-    rc = snapshots_locate(s, location, path, &call->why);
+    rc = snapshots_locate(s, location, path, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -398,19 +400,19 @@ enum shoal_err rest_upload_snapshot(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = check_checksum(call, call->args.checksum);
+    rc = check_checksum(call, call->base.options.checksum);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_upload_take(call->req, upload, &call->why);
+    rc = rest_upload_take(call->req, upload, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = snapshots_keep_upload(s, collection_of(call), upload, path, &call->why);
+    rc = snapshots_keep_upload(s, collection_of(call), upload, path, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = recover(call, s, path, call->args.checksum);
+    rc = recover(call, s, path, call->base.options.checksum);
     if (rc == SHOAL_EINVAL) {
         (void)unlink(path);
     }

@@ -87,11 +87,6 @@ enum shoal_err rest_take_ids(struct json_reader *r, struct json_value v, void *i
     return rc;
 }
 
-enum shoal_err rest_take_filter(struct json_reader *r, struct json_value v, void *filter_out)
-{
-    return filter_parse(v, r->arena, filter_out, r->why);
-}
-
 enum shoal_err rest_take_with_payload(struct json_reader *r, struct json_value v, void *select_out)
 {
     return rest_select_parse(v, r->arena, select_out, r->why);
@@ -144,81 +139,4 @@ enum shoal_err rest_take_with_vector(struct json_reader *r, struct json_value v,
     }
     *spaces = all ? SPACES_ALL : 0;
     return SHOAL_OK;
-}
-
-/* --- parts of a collection -------------------------------------------------------------------- */
-
-static enum shoal_err take_shard_key(struct json_reader *r, struct json_value v, void *out)
-{
-    struct slice text;
-    uint64_t number;
-    return json_string(v, &text) || json_u64(v, &number)
-               ? json_keep(r, v, out)
-               : json_wrong(r, v, "a shard key: a text or a whole number");
-}
-
-struct shard_choice {
-    struct slice target, fallback;
-};
-
-/* A key, an array of keys, or {"target", "fallback"}. */
-static enum shoal_err take_shard_keys(struct json_reader *r, struct json_value v,
-                                      struct collection_keys *out)
-{
-    static const struct json_key keys[] = {
-        { JSON_TO(struct slice, "target", struct shard_choice, target, take_shard_key),
-          .required = true },
-        { JSON_TO(struct slice, "fallback", struct shard_choice, fallback, take_shard_key),
-          .required = true },
-    };
-    struct shard_choice *choice = arena_array(r->arena, 1, sizeof(*choice));
-    void *room = NULL;
-    if (choice == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    *out = (struct collection_keys){ .list = &choice->target, .len = 1 };
-    if (json_kind(v) == JSON_OBJECT) {
-        enum shoal_err rc = JSON_READ(r, v, keys, choice);
-        out->fallback = choice->fallback;
-        return rc;
-    }
-    if (json_kind(v) != JSON_ARRAY) {
-        return take_shard_key(r, v, &choice->target);
-    }
-    enum shoal_err rc = json_room(r, v, "shard keys", COLLECTION_SHARDS_MAX, sizeof(*out->list),
-                                  &room, &out->len);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct slice *next = room;
-    struct json_value item;
-    out->list = room;
-    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
-        rc = take_shard_key(r, item, next++); /* whose place is that of them all */
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    return out->len > 0 ? SHOAL_OK : err_set(r->why, SHOAL_EINVAL, "Empty shard keys selection");
-}
-
-enum shoal_err rest_take_part(struct json_reader *r, struct json_value body,
-                              const struct collection **out)
-{
-    struct json_value v;
-    struct collection_keys keys;
-    const struct collection *all = rest_scope(r)->collection;
-    *out = all;
-    if (!json_given(body, "shard_key", &v)) {
-        return SHOAL_OK;
-    }
-    enum shoal_err rc = take_shard_keys(r, v, &keys);
-    if (rc != SHOAL_OK) {
-        return json_at(r, rc, SLICE_LIT("shard_key"));
-    }
-    if (all == NULL) {
-        return SHOAL_OK;
-    }
-    rc = collection_choose(all, &keys, r->arena, out, r->why);
-    return rc == SHOAL_OK ? rc : json_at(r, rc, SLICE_LIT("shard_key"));
 }

@@ -7,13 +7,13 @@
 
 #include "server/catalog/refusals.h"
 #include "server/front/qdrant/parse.h"
+#include "server/service/request.h"
 
 /* --- values --------------------------------------------------------------------------------- */
 
-json_take_fn rest_take_limit;  /* a uint32_t from 1 */
-json_take_fn rest_take_id;     /* a struct point_id */
-json_take_fn rest_take_path;   /* a struct slice: a checked path into a payload (json_path.h) */
-json_take_fn rest_take_filter; /* a const struct filter * */
+json_take_fn rest_take_limit; /* a uint32_t from 1 */
+json_take_fn rest_take_id;    /* a struct point_id */
+json_take_fn rest_take_path;  /* a struct slice: a checked path into a payload (json_path.h) */
 json_take_fn rest_take_with_payload; /* a struct rest_select */
 json_take_fn
     rest_take_with_vector; /* true, false, or names: a uint32_t with a bit for each space */
@@ -26,13 +26,9 @@ json_take_fn rest_take_ids; /* a struct rest_ids */
 /* Entries of tables of keys for these. */
 #define REST_TO_LIMIT(key, s, member) JSON_TO(uint32_t, key, s, member, rest_take_limit)
 #define REST_TO_PATH(key, s, member) JSON_TO(struct slice, key, s, member, rest_take_path)
-#define REST_TO_FILTER(key, s, member) \
-    JSON_TO(const struct filter *, key, s, member, rest_take_filter)
 #define REST_TO_SELECT(key, s, member) \
     JSON_TO(struct rest_select, key, s, member, rest_take_with_payload)
 #define REST_TO_SPACES(key, s, member) JSON_TO(uint32_t, key, s, member, rest_take_with_vector)
-/* Read before the others, by rest_take_part(). */
-#define REST_SHARD_KEY .name = "shard_key", .take = json_take_seen
 
 /* --- vectors -------------------------------------------------------------------------------- */
 

@@ -3,11 +3,10 @@
 #include "base/clock.h"
 #include "server/collection/memory_use.h"
 #include "server/front/http/call.h"
-#include "server/front/http/collection_tallies.h"
-#include "server/front/http/route_tallies.h"
-#include "server/front/http/run.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/status.h"
+#include "server/service/collection_tallies.h"
+#include "server/service/route_tallies.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,13 +17,13 @@
 #define ENDPOINT_MAX 128
 
 /* "/collections/{c}/points" -> "/collections/{collection_name}/points" */
-static void print_endpoint(const struct route *route, char out[ENDPOINT_MAX])
+static void print_endpoint(const struct operation *route, char out[ENDPOINT_MAX])
 {
     static const char ours[] = "/collections/{c}";
     const size_t len = sizeof(ours) - 1;
-    const bool named = strncmp(route->pattern, ours, len) == 0;
+    const bool named = strncmp(route->path, ours, len) == 0;
     (void)snprintf(out, ENDPOINT_MAX, "%s%s", named ? "/collections/{collection_name}" : "",
-                   route->pattern + (named ? len : 0));
+                   route->path + (named ? len : 0));
 }
 
 static size_t count_collections(const struct catalog_map *m)
@@ -41,12 +40,12 @@ static size_t count_collections(const struct catalog_map *m)
 static void put_app(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
-    char startup[REST_TIME_MAX];
+    char startup[JSON_TIME_MAX];
     json_key(w, "app");
     json_begin_object(w);
     json_member_str(w, "name", "shoal");
-    json_member_str(w, "version", call->config->version);
-    if (call->args.details_level > 0) {
+    json_member_str(w, "version", call->base.service->config.version);
+    if (call->base.options.details_level > 0) {
         static const char *const never[] = { "debug",         "service_debug_feature",
                                              "recovery_mode", "gpu",
                                              "rocksdb",       "staging" };
@@ -57,7 +56,7 @@ static void put_app(struct rest_call *call)
         }
         json_end_object(w);
     }
-    rest_print_time(rest_started_s(call->rest), startup);
+    json_print_time(call->base.service->started_s, startup);
     json_member_str(w, "startup", startup);
     json_end_object(w);
 }
@@ -68,7 +67,7 @@ static enum shoal_err put_collections(struct rest_call *call, const struct catal
     json_key(w, "collections");
     json_begin_object(w);
     json_member_u64(w, "number_of_collections", count_collections(m));
-    const enum shoal_err rc = call->args.details_level > 0
+    const enum shoal_err rc = call->base.options.details_level > 0
                                   ? rest_put_telemetry_of_collections(call, m)
                                   : SHOAL_OK;
     json_end_object(w);
@@ -104,7 +103,7 @@ static void put_machine(struct json_writer *w)
 
 struct responses {
     struct json_writer *w;
-    const struct route *last; /* whose object is open; NULL: none */
+    const struct operation *last; /* whose object is open; NULL: none */
 };
 
 static void put_response(void *arg, const struct route_tally *t)
@@ -117,7 +116,7 @@ static void put_response(void *arg, const struct route_tally *t)
             json_end_object(r->w);
         }
         print_endpoint(t->route, endpoint);
-        (void)snprintf(text, sizeof(text), "%s %s", http_method_name(t->route->method), endpoint);
+        (void)snprintf(text, sizeof(text), "%s %s", t->route->method, endpoint);
         json_key(r->w, text);
         json_begin_object(r->w);
         r->last = t->route;
@@ -128,7 +127,7 @@ static void put_response(void *arg, const struct route_tally *t)
     json_member_u64(r->w, "count", t->count);
     json_member_f64(r->w, "avg_duration_micros", (double)t->total_us / (double)t->count);
     json_member_u64(r->w, "total_duration_micros", t->total_us);
-    rest_print_time(t->last_s, text);
+    json_print_time(t->last_s, text);
     json_member_str(r->w, "last_responded", text);
     json_end_object(r->w);
 }
@@ -143,7 +142,7 @@ static void put_requests(struct rest_call *call)
     json_begin_object(w);
     json_key(w, "responses");
     json_begin_object(w);
-    route_tallies_each(rest_by_route(call->rest), put_response, &r);
+    route_tallies_each(call->base.service->by_operation, put_response, &r);
     if (r.last != NULL) {
         json_end_object(w);
     }
@@ -161,9 +160,9 @@ static void put_requests(struct rest_call *call)
 enum shoal_err rest_get_telemetry(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
-    struct catalog_map *m = gateway_map(call->gateway);
+    struct catalog_map *m = gateway_map(call->base.gateway);
     json_begin_object(w);
-    json_member_str(w, "id", call->config->name);
+    json_member_str(w, "id", call->base.service->config.name);
     put_app(call);
     const enum shoal_err rc = put_collections(call, m);
     json_key(w, "cluster");
@@ -171,7 +170,7 @@ enum shoal_err rest_get_telemetry(struct rest_call *call)
     json_member_bool(w, "enabled", m->nodes_len > 1);
     json_end_object(w);
     put_requests(call);
-    if (call->args.details_level > 0) {
+    if (call->base.options.details_level > 0) {
         put_machine(w);
     }
     json_key(w, "quota"); /* none is ever exceeded: /quotas */
@@ -201,15 +200,15 @@ static void print_label(struct buf *out, const char *value)
 
 static void print_points(struct rest_call *call, const struct catalog_map *m, struct buf *out)
 {
-    const uint64_t deadline_ns = clock_mono_ns(call->ctx.clock) + COLLECTIONS_WAIT_NS;
+    const uint64_t deadline_ns = clock_mono_ns(call->base.ctx.clock) + COLLECTIONS_WAIT_NS;
     begin_family(out, "collection_points", "gauge", "approximate amount of points per collection");
     for (size_t i = 0; i < m->collections_len; i++) {
         const char *name = m->collections[i]->name;
         struct query_info info;
         struct errbuf why = { 0 };
         if (catalog_is_pending(m->collections[i]) ||
-            gateway_collection_info(call->gateway, slice_from_str(name), deadline_ns, call->arena,
-                                    &info, &why) != SHOAL_OK) {
+            gateway_collection_info(call->base.gateway, slice_from_str(name), deadline_ns,
+                                    call->base.arena, &info, &why) != SHOAL_OK) {
             continue; /* what does not answer has no number */
         }
         (void)buf_append_str(out, "collection_points{id=\"");
@@ -219,13 +218,13 @@ static void print_points(struct rest_call *call, const struct catalog_map *m, st
 }
 
 /* One series, up to its value. */
-static void print_series(struct buf *out, const char *name, const struct route *route,
+static void print_series(struct buf *out, const char *name, const struct operation *route,
                          unsigned status, const char *collection)
 {
     char endpoint[ENDPOINT_MAX];
     print_endpoint(route, endpoint);
-    (void)buf_printf(out, "%s{method=\"%s\",endpoint=\"%s\",status=\"%u\"", name,
-                     http_method_name(route->method), endpoint, status);
+    (void)buf_printf(out, "%s{method=\"%s\",endpoint=\"%s\",status=\"%u\"", name, route->method,
+                     endpoint, status);
     if (collection != NULL) {
         (void)buf_append_str(out, ",collection=\"");
         print_label(out, collection);
@@ -277,26 +276,27 @@ static bool print_mean_of(void *arg, const struct collection_tally *t)
 static void print_responses(struct rest_call *call, const struct catalog_map *m, struct buf *out)
 {
     struct by_collection b = { .map = m, .out = out };
-    const bool by_collection = call->args.per_collection;
+    const bool by_collection = call->base.options.per_collection;
     begin_family(out, TOTAL, "counter", "total number of responses");
     if (by_collection) {
-        collection_tallies_each(rest_by_collection(call->rest), print_total_of, &b);
+        collection_tallies_each(call->base.service->by_collection, print_total_of, &b);
     } else {
-        route_tallies_each(rest_by_route(call->rest), print_total, out);
+        route_tallies_each(call->base.service->by_operation, print_total, out);
     }
     begin_family(out, MEAN, "gauge", "average response duration");
     if (by_collection) {
-        collection_tallies_each(rest_by_collection(call->rest), print_mean_of, &b);
+        collection_tallies_each(call->base.service->by_collection, print_mean_of, &b);
     } else {
-        route_tallies_each(rest_by_route(call->rest), print_mean, out);
+        route_tallies_each(call->base.service->by_operation, print_mean, out);
     }
 }
 
 enum shoal_err rest_print_known_metrics(struct rest_call *call, struct buf *out)
 {
-    struct catalog_map *m = gateway_map(call->gateway);
+    struct catalog_map *m = gateway_map(call->base.gateway);
     begin_family(out, "app_info", "gauge", "information about the server");
-    (void)buf_printf(out, "app_info{name=\"shoal\",version=\"%s\"} 1\n", call->config->version);
+    (void)buf_printf(out, "app_info{name=\"shoal\",version=\"%s\"} 1\n",
+                     call->base.service->config.version);
     begin_family(out, "collections_total", "gauge", "number of collections");
     (void)buf_printf(out, "collections_total %zu\n", count_collections(m));
     begin_family(out, "cluster_enabled", "gauge", "is cluster support enabled");

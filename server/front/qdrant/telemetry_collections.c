@@ -8,7 +8,6 @@
  * has and is not counted here is null. */
 #include "base/clock.h"
 #include "server/front/http/call.h"
-#include "server/front/http/run.h"
 #include "server/front/qdrant/settings.h"
 #include "server/front/qdrant/status.h"
 
@@ -166,7 +165,7 @@ static void put_named(const struct telemetry *t, const struct catalog_collection
     put_null(t->w, "init_time_ms");
     json_key(t->w, "config");
     rest_put_config(t->w, settings);
-    if (t->call->args.details_level >= LEVEL_SHARDS) {
+    if (t->call->base.options.details_level >= LEVEL_SHARDS) {
         put_shards(t, c, info);
     }
 }
@@ -178,15 +177,15 @@ static enum shoal_err put_collection(const struct telemetry *t, const struct cat
     struct collection_settings settings;
     struct collection *collection = NULL;
     struct query_info info = { .coverage = { 0 } };
-    const uint32_t level = t->call->args.details_level;
+    const uint32_t level = t->call->base.options.details_level;
     arena_init(&arena, SETTINGS_ARENA_MAX);
-    const enum shoal_err rc = rest_settings_of(c, &arena, &settings, &t->call->why);
+    const enum shoal_err rc = rest_settings_of(c, &arena, &settings, &t->call->base.why);
     if (rc != SHOAL_OK) {
         arena_release(&arena);
         return rc;
     }
     if (level != LEVEL_NAMES &&
-        gateway_collection(t->call->gateway, slice_from_str(c->name), &collection, &why) ==
+        gateway_collection(t->call->base.gateway, slice_from_str(c->name), &collection, &why) ==
             SHOAL_OK &&
         query_info(collection, &t->ctx, &info, &why) != SHOAL_OK) {
         (void)snprintf(info.sum.trouble, sizeof(info.sum.trouble), "%.200s", why.text);
@@ -206,9 +205,10 @@ static enum shoal_err put_collection(const struct telemetry *t, const struct cat
 enum shoal_err rest_put_telemetry_of_collections(struct rest_call *call,
                                                  const struct catalog_map *m)
 {
-    struct telemetry t = { .call = call, .w = &call->w, .map = m, .ctx = call->ctx };
-    const uint64_t until_ns = clock_mono_ns(call->ctx.clock) + WAIT_NS;
-    t.ctx.deadline_ns = until_ns < call->ctx.deadline_ns ? until_ns : call->ctx.deadline_ns;
+    struct telemetry t = { .call = call, .w = &call->w, .map = m, .ctx = call->base.ctx };
+    const uint64_t until_ns = clock_mono_ns(call->base.ctx.clock) + WAIT_NS;
+    t.ctx.deadline_ns = until_ns < call->base.ctx.deadline_ns ? until_ns
+                                                              : call->base.ctx.deadline_ns;
     enum shoal_err rc = SHOAL_OK;
     json_key(t.w, "collections");
     json_begin_array(t.w);

@@ -138,39 +138,40 @@ static enum shoal_err read_drop(struct json_reader *r, struct json_value v, stru
     return JSON_READ(r, v, keys, out);
 }
 
-struct operation {
+struct transfer_kind {
     const char *name;
     enum shoal_err (*read)(struct json_reader *r, struct json_value v, struct transfer *out);
     plan_fn *plan;
 };
 
-static enum shoal_err run_operation(struct rest_call *call, const struct operation *o,
+static enum shoal_err run_operation(struct rest_call *call, const struct transfer_kind *o,
                                     struct json_value v)
 {
     struct transfer t = { 0 };
-    struct json_reader r = { .why = &call->why, .manner = JSON_OF_SETTINGS };
+    struct json_reader r = { .why = &call->base.why, .manner = JSON_OF_SETTINGS };
     enum shoal_err rc = o->read(&r, v, &t);
     if (rc != SHOAL_OK) {
         return json_at(&r, rc, slice_from_str(o->name));
     }
-    struct catalog_map *m = gateway_map(call->gateway);
-    const struct slice name = rest_param(call, 0);
+    struct catalog_map *m = gateway_map(call->base.gateway);
+    const struct slice name = call->base.names[0];
     const struct catalog_collection *c = catalog_map_resolve(m, name);
     if (c == NULL) {
-        rc = refuse_no_collection(&call->why, name);
+        rc = refuse_no_collection(&call->base.why, name);
         goto done;
     }
     if (t.shard >= catalog_serving_len(c)) {
-        rc = refuse_no_shard(&call->why, t.shard, c->name);
+        rc = refuse_no_shard(&call->base.why, t.shard, c->name);
         goto done;
     }
     struct catalog_move move = { .collection = slice_from_str(c->name),
                                  .shard = c->shards[t.shard].id };
-    rc = o->plan(&t, &c->shards[t.shard], &move, &call->why);
+    rc = o->plan(&t, &c->shards[t.shard], &move, &call->base.why);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = gateway_move_replica(call->gateway, &move, call->ctx.deadline_ns, &call->why);
+    rc = gateway_move_replica(call->base.gateway, &move, call->base.ctx.deadline_ns,
+                              &call->base.why);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -182,19 +183,19 @@ done:
 
 enum shoal_err rest_transfer(struct rest_call *call, struct json_value body)
 {
-    static const struct operation operations[] = {
+    static const struct transfer_kind kinds[] = {
         { "move_shard", read_transfer, plan_move },
         { "replicate_shard", read_transfer, plan_replicate },
         { "drop_replica", read_drop, plan_drop },
         { "abort_transfer", read_transfer, plan_abort },
     };
     struct json_value v;
-    for (size_t i = 0; i < sizeof(operations) / sizeof(operations[0]); i++) {
-        if (json_given(body, operations[i].name, &v)) {
-            return run_operation(call, &operations[i], v);
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if (json_given(body, kinds[i].name, &v)) {
+            return run_operation(call, &kinds[i], v);
         }
     }
-    return err_set(&call->why, SHOAL_EUNSUPPORTED,
+    return err_set(&call->base.why, SHOAL_EUNSUPPORTED,
                    "of the cluster's operations move_shard, replicate_shard, drop_replica, "
                    "abort_transfer, create_sharding_key and drop_sharding_key are supported");
 }

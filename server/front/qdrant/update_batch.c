@@ -57,8 +57,8 @@ static enum shoal_err begin(struct update_batch *b)
     while (b->named_len < 2 * points) {
         b->named_len *= 2;
     }
-    b->named = arena_array(b->call->arena, b->named_len, sizeof(*b->named));
-    b->done = arena_array(b->call->arena, u->len, sizeof(*b->done));
+    b->named = arena_array(b->call->base.arena, b->named_len, sizeof(*b->named));
+    b->done = arena_array(b->call->base.arena, u->len, sizeof(*b->done));
     return b->named == NULL || b->done == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
@@ -104,7 +104,7 @@ static enum shoal_err find_points(struct update_batch *b, size_t len, bool *out)
     for (size_t i = 0; i < len; i++) {
         ids_max += ops[i].points_len;
     }
-    struct point_id *ids = arena_array(call->arena, ids_max, sizeof(*ids));
+    struct point_id *ids = arena_array(call->base.arena, ids_max, sizeof(*ids));
     size_t ids_len = 0;
     if (ids == NULL) {
         return SHOAL_ENOMEM;
@@ -117,8 +117,8 @@ static enum shoal_err find_points(struct update_batch *b, size_t len, bool *out)
     }
     struct query_records found = { 0 };
     enum shoal_err rc = ids_len == 0 ? SHOAL_OK
-                                     : query_fetch(b->updates->among[b->first], &call->ctx, ids,
-                                                   ids_len, &nothing, &found, &call->why);
+                                     : query_fetch(b->updates->among[b->first], &call->base.ctx,
+                                                   ids, ids_len, &nothing, &found, &call->base.why);
     *out = found.len == ids_len && b->updates->among[b->first]->groups_len == 1;
     return rc;
 }
@@ -130,10 +130,10 @@ static bool write_part(void *arg, size_t i, unsigned worker)
     const size_t at = b->first + i;
     struct done *d = &b->done[at];
     struct rest_call own = *b->call;
-    own.ctx.arena = &b->scratch[worker];
-    own.why = (struct errbuf){ 0 };
-    d->rc = rest_write_op(&own, b->updates->among[at], &b->updates->ops[at], at, &d->written);
-    d->why = own.why;
+    own.base.ctx.arena = &b->scratch[worker];
+    own.base.why = (struct errbuf){ 0 };
+    d->rc = points_write(&own.base, b->updates->among[at], &b->updates->ops[at], at, &d->written);
+    d->why = own.base.why;
     arena_reset(&b->scratch[worker]);
     return d->rc == SHOAL_OK;
 }
@@ -145,9 +145,9 @@ static enum shoal_err put_done(struct update_batch *b, size_t len)
     for (size_t i = b->first; i < b->first + len; i++) {
         const struct done *d = &b->done[i];
         if (d->rc != SHOAL_OK) {
-            call->why = d->why;
+            call->base.why = d->why;
             return i == 0 ? rest_points_at(call, d->rc, "operations", i)
-                          : err_prefix(&call->why, d->rc,
+                          : err_prefix(&call->base.why, d->rc,
                                        "operations[%zu], after those before it were applied", i);
         }
         rest_put_written(call, &d->written);
@@ -171,7 +171,7 @@ static enum shoal_err write_all(struct update_batch *b)
             }
         }
         pool_each(b->call->req->pool, there ? WRITERS_MAX - 1 : 0, len, write_part, b);
-        rest_lap(b->call, REST_STAGE_SHARDS);
+        call_lap(&b->call->base, STAGE_SHARDS);
         rc = put_done(b, len);
         if (rc != SHOAL_OK) {
             return rc;
@@ -191,7 +191,7 @@ enum shoal_err rest_update_batch(struct rest_call *call)
         return rc;
     }
     rc = rest_parse_update_batch(&points.reader, points.body, &updates);
-    rest_lap(call, REST_STAGE_PLAN);
+    call_lap(&call->base, STAGE_PLAN);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -201,7 +201,7 @@ enum shoal_err rest_update_batch(struct rest_call *call)
     }
     struct update_batch b = { .call = call, .updates = &updates };
     for (unsigned i = 0; i < WRITERS_MAX; i++) {
-        arena_init(&b.scratch[i], call->arena->max);
+        arena_init(&b.scratch[i], call->base.arena->max);
     }
     json_begin_array(&call->w);
     rc = write_all(&b);

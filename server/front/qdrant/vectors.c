@@ -15,7 +15,7 @@ enum shoal_err rest_tell_vectors(struct rest_call *call, enum shard_until until,
     struct buf text;
     struct json_writer w;
     struct op op = { .kind = OP_SET_SCHEMA };
-    enum shoal_err rc = rest_collection(call, &c);
+    enum shoal_err rc = call_collection(&call->base, &c);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -28,12 +28,12 @@ enum shoal_err rest_tell_vectors(struct rest_call *call, enum shard_until until,
     }
     const struct slice payload = buf_slice(&text);
     op.payloads = &payload;
-    rest_operation_id(call, op.id);
-    rc = query_write(c, &call->ctx, &op, until, out, &call->why);
+    call_write_id(&call->base, op.id);
+    rc = query_write(c, &call->base.ctx, &op, until, out, &call->base.why);
 done:
     buf_release(&text);
     return rc == SHOAL_OK ? rc
-                          : err_prefix(&call->why, rc,
+                          : err_prefix(&call->base.why, rc,
                                        "the collection is changed, but not all of its shards know "
                                        "it yet");
 }
@@ -41,7 +41,7 @@ done:
 static enum shoal_err answer(struct rest_call *call)
 {
     struct query_written written;
-    const enum shoal_err rc = rest_tell_vectors(call, rest_until(call), &written);
+    const enum shoal_err rc = rest_tell_vectors(call, call_until(&call->base), &written);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -51,21 +51,21 @@ static enum shoal_err answer(struct rest_call *call)
 
 enum shoal_err rest_create_vector(struct rest_call *call)
 {
-    struct rest_vector wanted = { .name = rest_param(call, 1) };
+    struct rest_vector wanted = { .name = call->base.names[1] };
     enum shoal_err rc = rest_body(call, &wanted.body);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = gateway_change_collection(call->gateway, rest_param(call, 0), rest_add_vector, &wanted,
-                                   call->ctx.deadline_ns, &call->why);
+    rc = gateway_change_collection(call->base.gateway, call->base.names[0], rest_add_vector,
+                                   &wanted, call->base.ctx.deadline_ns, &call->base.why);
     return rc == SHOAL_OK ? answer(call) : rc;
 }
 
 enum shoal_err rest_delete_vector(struct rest_call *call)
 {
-    struct slice name = rest_param(call, 1);
-    const enum shoal_err rc = gateway_change_collection(call->gateway, rest_param(call, 0),
-                                                        rest_drop_vector, &name,
-                                                        call->ctx.deadline_ns, &call->why);
+    struct slice name = call->base.names[1];
+    const enum shoal_err rc = gateway_change_collection(
+        call->base.gateway, call->base.names[0], rest_drop_vector, &name,
+        call->base.ctx.deadline_ns, &call->base.why);
     return rc == SHOAL_OK ? answer(call) : rc;
 }

@@ -18,7 +18,7 @@ static enum shoal_err merge_event(struct rest_call *call, struct slice json)
     struct json_doc *doc = NULL;
     struct json_value type;
     struct slice word = { NULL, 0 };
-    enum shoal_err rc = json_parse(json, &doc, &call->why);
+    enum shoal_err rc = json_parse(json, &doc, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -44,7 +44,7 @@ static bool on_event(void *arg, struct slice json)
     struct ask_response *a = arg;
     if (!a->as_events) {
         a->rc = merge_event(a->call, json);
-    } else if (!a->call->events_begun) {
+    } else if (!a->call->base.is_streaming) {
         a->rc = rest_events_begin(a->call);
     }
     if (a->rc == SHOAL_OK && a->as_events) {
@@ -56,8 +56,8 @@ static bool on_event(void *arg, struct slice json)
 static bool is_gone(void *arg)
 {
     struct ask_response *a = arg;
-    if (rest_is_unwanted(a->call)) {
-        a->rc = err_set(&a->call->why, SHOAL_ECANCELED, "the client has gone");
+    if (call_is_abandoned(&a->call->base)) {
+        a->rc = err_set(&a->call->base.why, SHOAL_ECANCELED, "the client has gone");
     }
     return a->rc != SHOAL_OK;
 }
@@ -66,7 +66,7 @@ static enum shoal_err answer(struct rest_call *call, const struct collection *c,
                              struct ask_request *request)
 {
     struct ask_response a = { .call = call,
-                              .as_events = request->stream || rest_wants_events(call) };
+                              .as_events = request->stream || call->base.wants_events };
     uint64_t tokens = 0;
     enum shoal_err rc = rest_part_reserve_answer(call, request);
     if (rc != SHOAL_OK) {
@@ -76,8 +76,8 @@ static enum shoal_err answer(struct rest_call *call, const struct collection *c,
         json_begin_object(&call->w);
     }
     const struct ask_listener l = { .emit = on_event, .is_gone = is_gone, .arg = &a };
-    rc = ask_run(call->gateway, c, &call->ctx, request, &l, &tokens, &call->why);
-    rest_settle_tokens(call, tokens);
+    rc = ask_run(call->base.gateway, c, &call->base.ctx, request, &l, &tokens, &call->base.why);
+    call_settle_tokens(&call->base, tokens);
     if (!a.as_events) {
         json_end_object(&call->w);
     }
@@ -93,7 +93,7 @@ enum shoal_err rest_ask(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = ask_parse(body, call->arena, &request, &call->why);
+    rc = ask_parse(body, call->base.arena, &request, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -1,7 +1,6 @@
 #include "server/backup/backups.h"
 #include "base/json/json_read.h"
 #include "server/front/http/call.h"
-#include "server/front/http/run.h"
 #include "server/front/v1/backups_handlers.h"
 
 #include <inttypes.h>
@@ -20,7 +19,7 @@ static const struct json_key restore_keys[] = {
 static enum shoal_err read_body(struct rest_call *call, const struct json_key *keys, size_t len,
                                 void *out)
 {
-    struct json_reader r = { .why = &call->why, .manner = JSON_OF_SETTINGS };
+    struct json_reader r = { .why = &call->base.why, .manner = JSON_OF_SETTINGS };
     struct json_value body;
     const enum shoal_err rc = rest_body_or_empty(call, &body);
     return rc == SHOAL_OK ? json_read_closed(&r, body, keys, len, out) : rc;
@@ -28,17 +27,18 @@ static enum shoal_err read_body(struct rest_call *call, const struct json_key *k
 
 static enum shoal_err get_backups(struct rest_call *call, struct backups **out)
 {
-    *out = call->config->backups;
-    return *out != NULL ? SHOAL_OK
-                        : err_set(&call->why, SHOAL_EUNSUPPORTED, "this process makes no backups");
+    *out = call->base.service->config.backups;
+    return *out != NULL
+               ? SHOAL_OK
+               : err_set(&call->base.why, SHOAL_EUNSUPPORTED, "this process makes no backups");
 }
 
 static void put_backup(struct json_writer *w, const struct backup *b)
 {
-    char created[REST_TIME_MAX];
+    char created[JSON_TIME_MAX];
     char cluster[17];
     uint64_t bytes = 0;
-    rest_print_time(b->created_s, created);
+    json_print_time(b->created_s, created);
     json_member_str(w, "name", b->name);
     json_member_str(w, "created", created);
     json_member_bool(w, "scheduled", b->is_scheduled);
@@ -99,7 +99,7 @@ enum shoal_err rest_list_backups(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = backups_list(backups, call->arena, &list, &len, &call->why);
+    rc = backups_list(backups, call->base.arena, &list, &len, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -118,7 +118,7 @@ enum shoal_err rest_create_backup(struct rest_call *call)
     struct backups *backups;
     struct backup made;
     struct backup_request request = { .collection = { "", 0 },
-                                      .deadline_ns = rest_patient_deadline(call) };
+                                      .deadline_ns = call_patient_deadline(&call->base) };
     uint64_t sent = 0;
     enum shoal_err rc = get_backups(call, &backups);
     if (rc != SHOAL_OK) {
@@ -128,7 +128,7 @@ enum shoal_err rest_create_backup(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = backups_create(backups, &request, call->arena, &made, &sent, &call->why);
+    rc = backups_create(backups, &request, call->base.arena, &made, &sent, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -146,9 +146,9 @@ enum shoal_err rest_restore_backup(struct rest_call *call)
 {
     struct backups *backups;
     struct backup_report report;
-    struct restore_request request = { .name = rest_param(call, 0),
+    struct restore_request request = { .name = call->base.names[0],
                                        .collection = { "", 0 },
-                                       .deadline_ns = rest_patient_deadline(call) };
+                                       .deadline_ns = call_patient_deadline(&call->base) };
     enum shoal_err rc = get_backups(call, &backups);
     if (rc != SHOAL_OK) {
         return rc;
@@ -158,9 +158,9 @@ enum shoal_err rest_restore_backup(struct rest_call *call)
         return rc;
     }
     if (request.tenants_only && request.collection.len > 0) {
-        return err_refuse(&call->why, "give either collection or tenants_only");
+        return err_refuse(&call->base.why, "give either collection or tenants_only");
     }
-    rc = backups_restore(backups, &request, call->arena, &report, &call->why);
+    rc = backups_restore(backups, &request, call->base.arena, &report, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -178,7 +178,8 @@ enum shoal_err rest_delete_backup(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = backups_remove(backups, rest_param(call, 0), rest_patient_deadline(call), &call->why);
+    rc = backups_remove(backups, call->base.names[0], call_patient_deadline(&call->base),
+                        &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

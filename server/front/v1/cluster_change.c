@@ -8,8 +8,8 @@
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/refusals.h"
+#include "server/cluster/cluster_view.h"
 #include "server/front/http/call.h"
-#include "server/front/http/cluster_view.h"
 #include "server/front/v1/cluster_handlers.h"
 #include "server/front/v1/steps.h"
 
@@ -50,7 +50,7 @@ static enum shoal_err refuse_node(const struct cluster_change *c, struct slice n
                                m->nodes[i].name);
         at += n > 0 ? (size_t)n : 0;
     }
-    return err_set(&c->call->why, SHOAL_EINVAL, "there is no node \"%.*s\"; there are: %s",
+    return err_set(&c->call->base.why, SHOAL_EINVAL, "there is no node \"%.*s\"; there are: %s",
                    (int)(name.len < 64 ? name.len : 64), name.data == NULL ? "" : name.data, names);
 }
 
@@ -81,7 +81,7 @@ static enum shoal_err read_words(const struct cluster_change *c, const char *nam
                                  const struct json_key *keys, size_t keys_len,
                                  struct cluster_words *out)
 {
-    struct json_reader r = { .why = &c->call->why, .manner = JSON_OF_SETTINGS };
+    struct json_reader r = { .why = &c->call->base.why, .manner = JSON_OF_SETTINGS };
     *out = (struct cluster_words){ .shard = 0 };
     const enum shoal_err rc = json_read_closed(&r, c->body, keys, keys_len, out);
     return rc == SHOAL_OK ? rc : json_at(&r, rc, slice_from_str(name));
@@ -101,11 +101,11 @@ static enum shoal_err find_shard(const struct cluster_change *c, const struct cl
 {
     *of = catalog_map_resolve(c->view.map, words->collection);
     if (*of == NULL) {
-        return refuse_no_collection(&c->call->why, words->collection);
+        return refuse_no_collection(&c->call->base.why, words->collection);
     }
     return words->shard < catalog_serving_len(*of)
                ? SHOAL_OK
-               : refuse_no_shard(&c->call->why, words->shard, (*of)->name);
+               : refuse_no_shard(&c->call->base.why, words->shard, (*of)->name);
 }
 
 static enum shoal_err print_split(struct cluster_change *c)
@@ -209,7 +209,8 @@ static enum shoal_err print_rebalance(struct cluster_change *c)
 {
     advise_splits(c);
     size_t len = 0;
-    struct catalog_step *steps = arena_array(c->call->arena, CATALOG_STEPS_MAX, sizeof(*steps));
+    struct catalog_step *steps = arena_array(c->call->base.arena, CATALOG_STEPS_MAX,
+                                             sizeof(*steps));
     if (steps == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -239,7 +240,7 @@ static enum shoal_err print_command(struct cluster_change *c, struct json_value 
             return operations[i].print(c);
         }
     }
-    return err_set(&c->call->why, SHOAL_EINVAL,
+    return err_set(&c->call->base.why, SHOAL_EINVAL,
                    "give one of move, split, drain, remove, rebalance, cancel and recover");
 }
 
@@ -250,14 +251,14 @@ static enum shoal_err read_dry_run(struct rest_call *call, struct json_value bod
     *out = false;
     return !json_given(body, "dry_run", &v) || json_bool(v, out)
                ? SHOAL_OK
-               : err_set(&call->why, SHOAL_EINVAL, "dry_run: must be true or false");
+               : err_set(&call->base.why, SHOAL_EINVAL, "dry_run: must be true or false");
 }
 
 static enum shoal_err run(struct cluster_change *c, struct json_value body, bool dry_run)
 {
     struct rest_call *call = c->call;
     size_t len = 0;
-    struct catalog_step *steps = arena_array(call->arena, CATALOG_STEPS_MAX, sizeof(*steps));
+    struct catalog_step *steps = arena_array(call->base.arena, CATALOG_STEPS_MAX, sizeof(*steps));
     if (steps == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -270,13 +271,13 @@ static enum shoal_err run(struct cluster_change *c, struct json_value body, bool
         return rc;
     }
     rc = catalog_preview(c->view.map, buf_slice(&c->command), steps, CATALOG_STEPS_MAX, &len,
-                         &call->why);
+                         &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     if (!dry_run) {
-        rc = gateway_change_cluster(call->gateway, buf_slice(&c->command), call->ctx.deadline_ns,
-                                    &call->why);
+        rc = gateway_change_cluster(call->base.gateway, buf_slice(&c->command),
+                                    call->base.ctx.deadline_ns, &call->base.why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -312,7 +313,7 @@ enum shoal_err rest_change_cluster(struct rest_call *call)
         return cluster_recover(call, c.body, dry_run);
     }
     buf_init(&c.command, CATALOG_COMMAND_MAX);
-    cluster_view_take(&c.view, call);
+    cluster_view_take(&c.view, call->base.gateway);
     rc = run(&c, body, dry_run);
     cluster_view_release(&c.view);
     buf_release(&c.command);

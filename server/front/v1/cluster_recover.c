@@ -2,6 +2,7 @@
  * POST /cluster/recover and forced removal of a peer. Only a request that names the lost nodes may
  * replace a shard by an empty one, for its sender has seen the plan. */
 #include "server/cluster/recovery.h"
+#include "server/front/http/args.h"
 #include "server/front/http/call.h"
 #include "server/front/v1/cluster_handlers.h"
 
@@ -107,9 +108,10 @@ static enum shoal_err recover(struct rest_call *call, const struct recovery *r,
     if (!recovery_is_needed(r)) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = names == NULL ? check_unnamed(r, &call->why)
-                                            : check_named(r, *names, &call->why);
-    return rc == SHOAL_OK ? recovery_run(call->gateway, &call->ctx, r, &call->why) : rc;
+    const enum shoal_err rc = names == NULL ? check_unnamed(r, &call->base.why)
+                                            : check_named(r, *names, &call->base.why);
+    return rc == SHOAL_OK ? recovery_run(call->base.gateway, &call->base.ctx, r, &call->base.why)
+                          : rc;
 }
 
 enum shoal_err cluster_recover(struct rest_call *call, struct json_value options, bool dry_run)
@@ -118,11 +120,11 @@ enum shoal_err cluster_recover(struct rest_call *call, struct json_value options
     const bool has_names = json_kind(options) == JSON_OBJECT && json_given(options, "lost", &names);
     if (json_kind(options) != JSON_OBJECT || json_len(options) > (has_names ? 1u : 0u) ||
         (has_names && json_kind(names) != JSON_ARRAY)) {
-        return err_set(&call->why, SHOAL_EINVAL,
+        return err_set(&call->base.why, SHOAL_EINVAL,
                        "recover: must be {}, or {\"lost\": [the names of the lost nodes]}");
     }
     struct recovery r;
-    enum shoal_err rc = recovery_plan(call->gateway, &call->ctx, &r, &call->why);
+    enum shoal_err rc = recovery_plan(call->base.gateway, &call->base.ctx, &r, &call->base.why);
     if (rc == SHOAL_OK && !dry_run) {
         rc = recover(call, &r, has_names ? &names : NULL);
     }
@@ -136,7 +138,7 @@ enum shoal_err cluster_recover(struct rest_call *call, struct json_value options
 enum shoal_err rest_recover_cluster(struct rest_call *call)
 {
     struct recovery r;
-    enum shoal_err rc = recovery_plan(call->gateway, &call->ctx, &r, &call->why);
+    enum shoal_err rc = recovery_plan(call->base.gateway, &call->base.ctx, &r, &call->base.why);
     if (rc == SHOAL_OK) {
         rc = recover(call, &r, NULL);
     }
@@ -152,7 +154,7 @@ enum shoal_err rest_recover_cluster(struct rest_call *call)
 static enum shoal_err recover_without(struct rest_call *call, uint64_t node, bool *is_done)
 {
     struct recovery r;
-    enum shoal_err rc = recovery_plan(call->gateway, &call->ctx, &r, &call->why);
+    enum shoal_err rc = recovery_plan(call->base.gateway, &call->base.ctx, &r, &call->base.why);
     *is_done = rc == SHOAL_OK && recovery_is_needed(&r) &&
                catalog_recovery_is_lost(&r.plan, node) &&
                (r.plan.founder != 0 || recovery_find_empty(&r) == NULL);
@@ -166,17 +168,17 @@ static enum shoal_err recover_without(struct rest_call *call, uint64_t node, boo
 enum shoal_err rest_remove_peer(struct rest_call *call)
 {
     uint64_t node = 0;
-    const struct slice id = rest_param(call, 0);
+    const struct slice id = call->base.names[0];
     if (!rest_read_number(id, UINT32_MAX, &node)) {
-        return err_refuse(&call->why, "\"%.*s\" is no peer's id", (int)(id.len < 40 ? id.len : 40),
-                          id.data);
+        return err_refuse(&call->base.why, "\"%.*s\" is no peer's id",
+                          (int)(id.len < 40 ? id.len : 40), id.data);
     }
     bool is_done = false;
-    const bool is_silent = call->args.force && gateway_is_silent(call->gateway, node);
+    const bool is_silent = call->base.options.force && gateway_is_silent(call->base.gateway, node);
     enum shoal_err rc = is_silent ? recover_without(call, node, &is_done) : SHOAL_OK;
     if (rc == SHOAL_OK && !is_done) {
-        rc = gateway_remove_node(call->gateway, node, call->args.force, call->ctx.deadline_ns,
-                                 &call->why);
+        rc = gateway_remove_node(call->base.gateway, node, call->base.options.force,
+                                 call->base.ctx.deadline_ns, &call->base.why);
     }
     if (rc == SHOAL_OK) {
         json_put_bool(&call->w, true);

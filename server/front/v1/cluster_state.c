@@ -2,8 +2,8 @@
  * copies. */
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/cluster/cluster_view.h"
 #include "server/front/http/call.h"
-#include "server/front/http/cluster_view.h"
 #include "server/front/v1/cluster_handlers.h"
 #include "server/front/v1/steps.h"
 
@@ -57,7 +57,7 @@ static enum shoal_err put_moving(struct rest_call *call, const struct catalog_ma
     for (size_t i = 0; i < m->collections_len; i++) {
         max += m->collections[i]->shards_len;
     }
-    struct catalog_step *steps = arena_array(call->arena, max + 1, sizeof(*steps));
+    struct catalog_step *steps = arena_array(call->base.arena, max + 1, sizeof(*steps));
     if (steps == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -96,7 +96,7 @@ enum shoal_err rest_get_cluster_state(struct rest_call *call)
     struct json_writer *w = &call->w;
     struct cluster_view view;
     struct cluster_sizes sizes;
-    cluster_view_take(&view, call);
+    cluster_view_take(&view, call->base.gateway);
     enum shoal_err rc = cluster_sizes_take(&sizes, call, view.map);
     if (rc != SHOAL_OK) {
         goto done;

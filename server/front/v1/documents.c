@@ -50,26 +50,26 @@ static enum shoal_err read_settings(struct rest_call *call, struct json_value bo
     struct buf text;
     struct json_doc *doc = NULL;
     if (json_kind(body) != JSON_OBJECT) {
-        return err_set(&call->why, SHOAL_EINVAL, "the body must be an object");
+        return err_set(&call->base.why, SHOAL_EINVAL, "the body must be an object");
     }
     if (json_given(body, "embedder", &named) && !json_string(named, &embedder)) {
-        return err_set(&call->why, SHOAL_EINVAL, "embedder: must be the name of a model");
+        return err_set(&call->base.why, SHOAL_EINVAL, "embedder: must be the name of a model");
     }
-    enum shoal_err rc = model_router_find(gateway_model_router(call->gateway), MODEL_EMBEDDER,
-                                          embedder, &model, &call->why);
+    enum shoal_err rc = model_router_find(gateway_model_router(call->base.gateway), MODEL_EMBEDDER,
+                                          embedder, &model, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     buf_init(&text, SETTINGS_TEXT_MAX);
-    rc = print_settings(body, &model, &text, &call->why);
+    rc = print_settings(body, &model, &text, &call->base.why);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = json_parse(buf_slice(&text), &doc, &call->why);
+    rc = json_parse(buf_slice(&text), &doc, &call->base.why);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = rest_settings_read(json_root(doc), call->arena, out, &call->why);
+    rc = rest_settings_read(json_root(doc), call->base.arena, out, &call->base.why);
 done:
     json_free(doc);
     buf_release(&text);
@@ -88,7 +88,8 @@ enum shoal_err rest_create_documents(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = documents_create(call->gateway, rest_param(call, 0), &settings, &call->ctx, &call->why);
+    rc = documents_create(call->base.gateway, call->base.names[0], &settings, &call->base.ctx,
+                          &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -98,28 +99,9 @@ enum shoal_err rest_create_documents(struct rest_call *call)
 
 /* --- use -------------------------------------------------------------------------------------- */
 
-/* Between two tries of a request that has met the split of a shard. */
-#define SPLIT_PAUSE_NS UINT64_C(50000000)
-
 typedef enum shoal_err documents_fn(struct gateway *g, struct strict_request r,
                                     struct json_value body, const uint8_t op_id[OP_ID_LEN],
                                     struct json_writer *out);
-
-/* Waits for the map that has the new shards, and drops what the call holds of the old one. */
-static bool outlasts_split(struct rest_call *call)
-{
-    const uint64_t next_ns = clock_mono_ns(call->ctx.clock) + SPLIT_PAUSE_NS;
-    if (!atomic_exchange(&call->ctx.stats->met_split, false) || next_ns >= call->ctx.deadline_ns) {
-        return false;
-    }
-    clock_pause_until(call->ctx.clock, next_ns);
-    err_clear(&call->why);
-    json_free(call->doc);
-    call->doc = NULL;
-    collection_unref(call->collection);
-    call->collection = NULL;
-    return true;
-}
 
 /* All tries have one id, so a document that one of them has written is not written again. */
 static enum shoal_err run_documents(struct rest_call *call, documents_fn *fn)
@@ -128,17 +110,11 @@ static enum shoal_err run_documents(struct rest_call *call, documents_fn *fn)
     const struct collection *c = NULL;
     uint8_t op_id[OP_ID_LEN];
     enum shoal_err rc = rest_part_begin(call, &body, &c);
-    if (rc == SHOAL_OK) {
-        rest_operation_id(call, op_id);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    while (rc == SHOAL_OK) {
-        rc = fn(call->gateway, rest_part_strict(call, c), body, op_id, &call->w);
-        if (rc != SHOAL_EUNAVAILABLE || !outlasts_split(call)) {
-            return rc;
-        }
-        rc = rest_part_begin(call, &body, &c);
-    }
-    return rc;
+    call_write_id(&call->base, op_id);
+    return fn(call->base.gateway, rest_part_strict(call, c), body, op_id, &call->w);
 }
 
 enum shoal_err rest_put_documents(struct rest_call *call)
@@ -152,7 +128,7 @@ enum shoal_err rest_check_documents(struct rest_call *call)
     const struct collection *c = NULL;
     const enum shoal_err rc = rest_part_begin(call, &body, &c);
     return rc == SHOAL_OK
-               ? documents_check(call->gateway, rest_part_strict(call, c), body, &call->w)
+               ? documents_check(call->base.gateway, rest_part_strict(call, c), body, &call->w)
                : rc;
 }
 
@@ -184,14 +160,14 @@ static enum shoal_err take_offset(struct json_reader *r, struct json_value v, vo
 static const struct json_key list_keys[] = {
     { JSON_TO_U32("limit", struct document_query, limit, 1, DOCUMENTS_MAX) },
     { JSON_BY("offset", take_offset) },
-    { REST_TO_FILTER("filter", struct document_query, filter) },
-    { REST_SHARD_KEY },
+    { REQUEST_FILTER("filter", struct document_query, filter) },
+    { REQUEST_SHARD_KEY },
 };
 
 static const struct json_key show_keys[] = {
     { JSON_TO_TEXT("document", struct document_query, document), .required = true },
     { JSON_TO_U32("offset", struct document_query, part, 0, DOCUMENT_PARTS_MAX) },
-    { REST_SHARD_KEY },
+    { REQUEST_SHARD_KEY },
 };
 
 static enum shoal_err take_body(struct rest_call *call, const struct json_key *keys, size_t len,
@@ -202,7 +178,7 @@ static enum shoal_err take_body(struct rest_call *call, const struct json_key *k
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct json_reader r = { .arena = call->arena, .why = &call->why };
+    struct json_reader r = { .arena = call->base.arena, .why = &call->base.why };
     return json_read_closed(&r, body, keys, len, out);
 }
 
@@ -227,14 +203,16 @@ enum shoal_err rest_list_documents(struct rest_call *call)
 enum shoal_err rest_get_documents(struct rest_call *call)
 {
     struct collection *c = NULL;
-    struct document_query w = { .limit = call->args.limit == 0 ? DOCUMENTS_LIST_DEFAULT
-                                                               : call->args.limit,
-                                .has_offset = call->args.offset.len > 0 };
-    enum shoal_err rc = w.has_offset ? point_id_parse(call->args.offset, &w.offset) : SHOAL_OK;
+    struct document_query w = { .limit = call->base.options.limit == 0 ? DOCUMENTS_LIST_DEFAULT
+                                                                       : call->base.options.limit,
+                                .has_offset = call->base.options.offset.len > 0 };
+    enum shoal_err rc = w.has_offset ? point_id_parse(call->base.options.offset, &w.offset)
+                                     : SHOAL_OK;
     if (rc != SHOAL_OK) {
-        return err_set(&call->why, SHOAL_EINVAL, "offset: must be the \"next_offset\" of a page");
+        return err_set(&call->base.why, SHOAL_EINVAL,
+                       "offset: must be the \"next_offset\" of a page");
     }
-    rc = rest_collection(call, &c);
+    rc = call_collection(&call->base, &c);
     return rc == SHOAL_OK ? list(call, c, &w) : rc;
 }
 
@@ -252,13 +230,14 @@ enum shoal_err rest_get_document(struct rest_call *call)
 {
     struct collection *c = NULL;
     struct point_id part = point_id_num(0);
-    if (call->args.offset.len > 0 &&
-        (point_id_parse(call->args.offset, &part) != SHOAL_OK || part.kind != POINT_ID_NUM ||
-         part.value.num > DOCUMENT_PARTS_MAX)) {
-        return err_set(&call->why, SHOAL_EINVAL, "offset: must be the \"next_offset\" of a page");
+    if (call->base.options.offset.len > 0 &&
+        (point_id_parse(call->base.options.offset, &part) != SHOAL_OK ||
+         part.kind != POINT_ID_NUM || part.value.num > DOCUMENT_PARTS_MAX)) {
+        return err_set(&call->base.why, SHOAL_EINVAL,
+                       "offset: must be the \"next_offset\" of a page");
     }
-    enum shoal_err rc = rest_collection(call, &c);
-    return rc == SHOAL_OK ? documents_show(rest_part_strict(call, c), rest_param(call, 1),
+    enum shoal_err rc = call_collection(&call->base, &c);
+    return rc == SHOAL_OK ? documents_show(rest_part_strict(call, c), call->base.names[1],
                                            (uint32_t)part.value.num, &call->w)
                           : rc;
 }

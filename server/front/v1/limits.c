@@ -2,7 +2,7 @@
  */
 #include "base/json/json_read.h"
 #include "limit/loans.h"
-#include "server/front/http/run.h"
+#include "server/front/http/call.h"
 #include "server/front/v1/access_handlers.h"
 #include "server/limits/usage.h"
 
@@ -76,7 +76,7 @@ static enum shoal_err read_check(struct rest_call *call, struct check_words *out
         { JSON_TO_BOOL("reserve", struct check_words, reserve) },
         { JSON_TO_BOOL("refuse", struct check_words, refuse) },
     };
-    struct json_reader r = { .why = &call->why, .manner = JSON_OF_SETTINGS };
+    struct json_reader r = { .why = &call->base.why, .manner = JSON_OF_SETTINGS };
     struct json_value body;
     struct json_value cost;
     *out = (struct check_words){ .reserve = false };
@@ -92,14 +92,14 @@ static enum shoal_err read_check(struct rest_call *call, struct check_words *out
         out->cost.amount[LIMIT_REQUESTS] = 1;
     }
     if (out->key.len > KEY_MAX) {
-        return err_set(&call->why, SHOAL_EVALIDATION, "key: over %d bytes", KEY_MAX);
+        return err_set(&call->base.why, SHOAL_EVALIDATION, "key: over %d bytes", KEY_MAX);
     }
     if (out->limits.len > 0 && out->key.len == 0) {
-        return err_set(&call->why, SHOAL_EVALIDATION,
+        return err_set(&call->base.why, SHOAL_EVALIDATION,
                        "limits: they are for a key of yours; name it in \"key\"");
     }
     if (out->cost.amount[LIMIT_CONCURRENT_REQUESTS] > 0 && !out->reserve) {
-        return err_set(&call->why, SHOAL_EVALIDATION,
+        return err_set(&call->base.why, SHOAL_EVALIDATION,
                        "cost: concurrent_requests are held until they are settled: send "
                        "\"reserve\": true");
     }
@@ -124,28 +124,28 @@ static enum shoal_err find_who(struct rest_call *call, const struct check_words 
 {
     struct limit_rules *rules = NULL;
     struct buf name;
-    *out = *call->who;
+    *out = call->base.caller->who;
     if (words->key.len == 0) {
         return SHOAL_OK;
     }
     if (words->limits.len > 0) {
-        rules = arena_array(call->arena, 1, sizeof(*rules));
+        rules = arena_array(call->base.arena, 1, sizeof(*rules));
         if (rules == NULL) {
             return SHOAL_ENOMEM;
         }
-        const enum shoal_err rc = limit_rules_parse(words->limits, rules, &call->why);
+        const enum shoal_err rc = limit_rules_parse(words->limits, rules, &call->base.why);
         if (rc != SHOAL_OK) {
             return rc == SHOAL_EPARSE ? SHOAL_EVALIDATION : rc;
         }
     }
     *out = (struct limit_who){ .len = 1 };
     out->levels[0].kind = LIMIT_GUEST;
-    out->levels[0].rules = rules != NULL ? rules : rules_of_tenant(call->who);
+    out->levels[0].rules = rules != NULL ? rules : rules_of_tenant(&call->base.caller->who);
     buf_init(&name, LIMIT_TENANT_MAX);
-    (void)buf_append_slice(&name, call->tenant);
+    (void)buf_append_slice(&name, call->base.caller->tenant);
     (void)buf_append_str(&name, "/");
     (void)buf_append_slice(&name, words->key);
-    return buf_keep(&name, call->arena, &out->levels[0].name);
+    return buf_keep(&name, call->base.arena, &out->levels[0].name);
 }
 
 /* --- answering -------------------------------------------------------------------------------- */
@@ -209,12 +209,12 @@ static void put_decision(struct json_writer *w, const struct limit_decision *d,
 
 static enum shoal_err refuse_without_limits(struct rest_call *call)
 {
-    return err_set(&call->why, SHOAL_EUNSUPPORTED, "rate limits, which a server keeps");
+    return err_set(&call->base.why, SHOAL_EUNSUPPORTED, "rate limits, which a server keeps");
 }
 
 static enum shoal_err need_limiter(struct rest_call *call)
 {
-    return gateway_limiter(call->gateway) != NULL ? SHOAL_OK : refuse_without_limits(call);
+    return gateway_limiter(call->base.gateway) != NULL ? SHOAL_OK : refuse_without_limits(call);
 }
 
 enum shoal_err rest_check_limits(struct rest_call *call)
@@ -222,8 +222,8 @@ enum shoal_err rest_check_limits(struct rest_call *call)
     struct check_words words;
     struct limit_who who;
     char id[LOAN_ID_LEN + 1];
-    struct limit_decision *d = arena_array(call->arena, 1, sizeof(*d));
-    struct limiter *limiter = gateway_limiter(call->gateway);
+    struct limit_decision *d = arena_array(call->base.arena, 1, sizeof(*d));
+    struct limiter *limiter = gateway_limiter(call->base.gateway);
     enum shoal_err rc = d == NULL ? SHOAL_ENOMEM : need_limiter(call);
     if (rc != SHOAL_OK) {
         return rc;
@@ -236,27 +236,27 @@ enum shoal_err rest_check_limits(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = budget_ask(limiter, &who, &words.cost, call->ctx.clock, d);
+    rc = budget_ask(limiter, &who, &words.cost, call->base.ctx.clock, d);
     if (rc == SHOAL_ELIMITED) {
-        call->retry_after_s = SHARE_RETRY_S;
-        return err_set(&call->why, rc,
+        call->base.retry_after_s = SHARE_RETRY_S;
+        return err_set(&call->base.why, rc,
                        "key: this tenant has as many keys counted as its share of the server "
                        "allows; a key leaves when its budget is full again");
     }
     if (rc != SHOAL_OK) {
-        return err_set(&call->why, rc, "the limits cannot be asked: %s", err_text(rc));
+        return err_set(&call->base.why, rc, "the limits cannot be asked: %s", err_text(rc));
     }
-    call->told = d;
+    call->base.told = d;
     if (!d->allowed && words.refuse) {
-        return limit_refuse(d, &call->why);
+        return limit_refuse(d, &call->base.why);
     }
     const bool is_open = d->allowed && words.reserve;
     if (is_open) {
-        rc = loans_add(rest_loans(call->rest), call->tenant, &who, &d->reservation,
-                       clock_mono_ns(call->ctx.clock), id);
+        rc = loans_add(call->base.service->loans, call->base.caller->tenant, &who, &d->reservation,
+                       clock_mono_ns(call->base.ctx.clock), id);
     }
     if (rc != SHOAL_OK) {
-        return err_set(&call->why, rc, "too many reservations are open; settle them");
+        return err_set(&call->base.why, rc, "too many reservations are open; settle them");
     }
     put_decision(&call->w, d, is_open ? id : NULL);
     return SHOAL_OK;
@@ -269,7 +269,7 @@ enum shoal_err rest_settle_limits(struct rest_call *call)
         { JSON_TO(struct limit_cost, "used", struct settle_words, used, take_cost),
           .required = true },
     };
-    struct json_reader r = { .why = &call->why, .manner = JSON_OF_SETTINGS };
+    struct json_reader r = { .why = &call->base.why, .manner = JSON_OF_SETTINGS };
     struct settle_words words = { .reservation = { NULL, 0 } };
     struct json_value body;
     enum shoal_err rc = need_limiter(call);
@@ -284,10 +284,10 @@ enum shoal_err rest_settle_limits(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = loans_settle(rest_loans(call->rest), call->tenant, words.reservation, &words.used,
-                      clock_mono_ns(call->ctx.clock));
+    rc = loans_settle(call->base.service->loans, call->base.caller->tenant, words.reservation,
+                      &words.used, clock_mono_ns(call->base.ctx.clock));
     if (rc != SHOAL_OK) {
-        return err_set(&call->why, rc,
+        return err_set(&call->base.why, rc,
                        "no such reservation; it is settled already, or %u s are over", LOANS_S);
     }
     json_put_bool(&call->w, true);
@@ -314,17 +314,19 @@ static void put_use(struct json_writer *w, const struct limit_use *use)
 static enum shoal_err list_uses(struct rest_call *call, struct slice tenant)
 {
     struct limit_uses uses = { .tenant = tenant,
-                               .max = call->args.limit == 0 ? USES_DEFAULT : call->args.limit };
+                               .max = call->base.options.limit == 0 ? USES_DEFAULT
+                                                                    : call->base.options.limit };
     if (uses.max > USAGE_USES_MAX) {
-        return err_set(&call->why, SHOAL_EVALIDATION, "query argument limit: must be from 1 to %u",
-                       USAGE_USES_MAX);
+        return err_set(&call->base.why, SHOAL_EVALIDATION,
+                       "query argument limit: must be from 1 to %u", USAGE_USES_MAX);
     }
-    if (call->config->usage == NULL) {
+    if (call->base.service->config.usage == NULL) {
         return refuse_without_limits(call);
     }
-    uses.list = arena_array(call->arena, uses.max, sizeof(*uses.list));
-    const enum shoal_err rc = uses.list == NULL ? SHOAL_ENOMEM
-                                                : usage_gather(call->config->usage, &uses);
+    uses.list = arena_array(call->base.arena, uses.max, sizeof(*uses.list));
+    const enum shoal_err rc = uses.list == NULL
+                                  ? SHOAL_ENOMEM
+                                  : usage_gather(call->base.service->config.usage, &uses);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -344,7 +346,7 @@ enum shoal_err rest_list_limits(struct rest_call *call)
 /* The catalog need not know the tenant: a JWT may name any. */
 enum shoal_err rest_list_limits_of_tenant(struct rest_call *call)
 {
-    const struct slice name = rest_param(call, 0);
-    const enum shoal_err rc = catalog_tenant_check_name(name, &call->why);
+    const struct slice name = call->base.names[0];
+    const enum shoal_err rc = catalog_tenant_check_name(name, &call->base.why);
     return rc == SHOAL_OK ? list_uses(call, name) : rc;
 }

@@ -45,11 +45,11 @@ static enum shoal_err parse_search(struct rest_call *call, struct json_value bod
     static const struct json_key keys[] = {
         { JSON_TO(struct slice, "text", struct passages_query, text, take_text) },
         { JSON_TO(uint32_t, "limit", struct passages_query, limit, take_limit) },
-        { REST_TO_FILTER("filter", struct passages_query, filter) },
+        { REQUEST_FILTER("filter", struct passages_query, filter) },
         { JSON_BY("rerank", take_rerank) },
-        { REST_SHARD_KEY },
+        { REQUEST_SHARD_KEY },
     };
-    struct json_reader r = { .arena = call->arena, .why = &call->why };
+    struct json_reader r = { .arena = call->base.arena, .why = &call->base.why };
     *out = (struct passages_query){ .limit = ASK_PASSAGES_DEFAULT };
     if (json_kind(body) != JSON_OBJECT) {
         return err_set(r.why, SHOAL_EPARSE, "the body must be an object with a \"text\"");
@@ -72,7 +72,7 @@ static void print_passages(struct rest_call *call, const struct passages *found)
     passages_print_timings(w, found);
     json_end_object(w);
     json_end_object(w);
-    call->coverage = found->coverage;
+    call->base.coverage = found->coverage;
 }
 
 enum shoal_err rest_search_passages(struct rest_call *call)
@@ -80,7 +80,7 @@ enum shoal_err rest_search_passages(struct rest_call *call)
     struct json_value body;
     const struct collection *c = NULL;
     struct passages_query q;
-    struct passages *found = arena_array(call->arena, 1, sizeof(*found));
+    struct passages *found = arena_array(call->base.arena, 1, sizeof(*found));
     if (found == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -96,7 +96,7 @@ enum shoal_err rest_search_passages(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = passages_find(call->gateway, c, &call->ctx, &q, found, &call->why);
+    rc = passages_find(call->base.gateway, c, &call->base.ctx, &q, found, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

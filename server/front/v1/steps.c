@@ -13,15 +13,15 @@ static enum shoal_err take_sizes(struct rest_call *call, const struct catalog_co
 {
     struct query_info info;
     struct errbuf why = { 0 };
-    const uint64_t until_ns = clock_mono_ns(call->ctx.clock) + SIZE_WAIT_NS;
-    struct catalog_size *sizes = arena_array(call->arena, c->shards_len, sizeof(*sizes));
+    const uint64_t until_ns = clock_mono_ns(call->base.ctx.clock) + SIZE_WAIT_NS;
+    struct catalog_size *sizes = arena_array(call->base.arena, c->shards_len, sizeof(*sizes));
     if (sizes == NULL) {
         return SHOAL_ENOMEM;
     }
     const enum shoal_err rc = gateway_collection_info(
-        call->gateway, slice_from_str(c->name),
-        until_ns < call->ctx.deadline_ns ? until_ns : call->ctx.deadline_ns, call->arena, &info,
-        &why);
+        call->base.gateway, slice_from_str(c->name),
+        until_ns < call->base.ctx.deadline_ns ? until_ns : call->base.ctx.deadline_ns,
+        call->base.arena, &info, &why);
     for (size_t i = 0; rc == SHOAL_OK && i < c->shards_len && i < info.coverage.asked; i++) {
         if (info.shards[i].answered) {
             sizes[i] =
@@ -36,7 +36,7 @@ static enum shoal_err take_sizes(struct rest_call *call, const struct catalog_co
 enum shoal_err cluster_sizes_take(struct cluster_sizes *sizes, struct rest_call *call,
                                   const struct catalog_map *m)
 {
-    sizes->collections = arena_array(call->arena, m->collections_len + 1,
+    sizes->collections = arena_array(call->base.arena, m->collections_len + 1,
                                      sizeof(*sizes->collections));
     if (sizes->collections == NULL) {
         return SHOAL_ENOMEM;

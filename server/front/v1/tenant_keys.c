@@ -22,13 +22,13 @@ struct key_change {
 
 static uint64_t wall_s(const struct rest_call *call)
 {
-    return clock_wall_ns(call->ctx.clock) / 1000000000u;
+    return clock_wall_ns(call->base.ctx.clock) / 1000000000u;
 }
 
 static enum shoal_err change(struct key_change *c, tenant_edit_fn *edit)
 {
-    return gateway_change_tenant(c->call->gateway, rest_param(c->call, 0), edit, c,
-                                 c->call->ctx.deadline_ns, &c->call->why);
+    return gateway_change_tenant(c->call->base.gateway, c->call->base.names[0], edit, c,
+                                 c->call->base.ctx.deadline_ns, &c->call->base.why);
 }
 
 static void answer_with_key(struct key_change *c)
@@ -72,7 +72,7 @@ static enum shoal_err take_patterns(struct json_reader *r, struct json_value v, 
     }
     (void)buf_append(&text, "", 1);
     words->patterns = text.failed == SHOAL_OK
-                          ? arena_strndup(words->call->arena, text.data, text.len)
+                          ? arena_strndup(words->call->base.arena, text.data, text.len)
                           : NULL;
     buf_release(&text);
     return words->patterns == NULL ? SHOAL_ENOMEM : SHOAL_OK;
@@ -83,7 +83,7 @@ static enum shoal_err take_right(struct rest_call *call, struct slice word, enum
     *out = ACCESS_WRITE;
     return word.len == 0 || access_right_find(word, out)
                ? SHOAL_OK
-               : err_set(&call->why, SHOAL_EINVAL,
+               : err_set(&call->base.why, SHOAL_EINVAL,
                          "access: must be \"read\", \"write\" or \"manage\"");
 }
 
@@ -97,7 +97,7 @@ static enum shoal_err read_key(struct key_change *c)
         { JSON_TO_BOOL("all_points", struct key_words, all_points) },
     };
     struct rest_call *call = c->call;
-    struct json_reader r = { .why = &call->why, .manner = JSON_OF_SETTINGS };
+    struct json_reader r = { .why = &call->base.why, .manner = JSON_OF_SETTINGS };
     struct key_words words = { .call = call, .patterns = "" };
     struct json_value body;
     enum shoal_err rc = rest_body_or_empty(call, &body);
@@ -120,7 +120,7 @@ static enum shoal_err read_key(struct key_change *c)
     }
     if (c->key.right == ACCESS_MANAGE && !c->key.all_points) {
         return err_set(
-            &call->why, SHOAL_EINVAL,
+            &call->base.why, SHOAL_EINVAL,
             "access: \"manage\" wants all_points, too: a change of a collection concerns "
             "all who share it");
     }
@@ -137,7 +137,7 @@ static enum shoal_err add_key(void *arg, struct catalog_tenant *t, struct errbuf
     }
     do {
         c->key.id[0] = '\0';
-        access_draw(gateway_rand(c->call->gateway), t->name, &c->key, c->text);
+        access_draw(gateway_rand(c->call->base.gateway), t->name, &c->key, c->text);
     } while (catalog_tenant_key(t, slice_from_str(c->key.id)) != NULL);
     t->keys[t->keys_len++] = c->key;
     return SHOAL_OK;
@@ -178,8 +178,8 @@ static enum shoal_err keep_key(struct key_change *c, const struct access_key *k)
         len += strlen(k->patterns + len) + 1;
     }
     c->key = *k;
-    c->key.patterns = arena_strndup(c->call->arena, k->patterns, len);
-    c->key.limits = arena_strndup(c->call->arena, k->limits, strlen(k->limits));
+    c->key.patterns = arena_strndup(c->call->base.arena, k->patterns, len);
+    c->key.limits = arena_strndup(c->call->base.arena, k->limits, strlen(k->limits));
     return c->key.patterns == NULL || c->key.limits == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
@@ -198,7 +198,7 @@ static enum shoal_err rotate_key(void *arg, struct catalog_tenant *t, struct err
     k->former_until_s = k->expires_s != 0 && k->expires_s < until_s ? k->expires_s : until_s;
     k->created_s = c->now_s;
     k->expires_s = life_s == 0 ? 0 : c->now_s + life_s;
-    access_draw(gateway_rand(c->call->gateway), t->name, k, c->text);
+    access_draw(gateway_rand(c->call->base.gateway), t->name, k, c->text);
     return keep_key(c, k);
 }
 
@@ -208,9 +208,9 @@ enum shoal_err rest_rotate_key(struct rest_call *call)
         { JSON_TO_U64("grace_s", struct key_change, grace_s, 0, LIFE_S_MAX) },
     };
     struct key_change c = {
-        .call = call, .id = rest_param(call, 1), .now_s = wall_s(call), .grace_s = GRACE_S
+        .call = call, .id = call->base.names[1], .now_s = wall_s(call), .grace_s = GRACE_S
     };
-    struct json_reader r = { .why = &call->why, .manner = JSON_OF_SETTINGS };
+    struct json_reader r = { .why = &call->base.why, .manner = JSON_OF_SETTINGS };
     struct json_value body;
     enum shoal_err rc = rest_body_or_empty(call, &body);
     if (rc != SHOAL_OK) {
@@ -240,7 +240,7 @@ static enum shoal_err revoke_key(void *arg, struct catalog_tenant *t, struct err
 
 enum shoal_err rest_revoke_key(struct rest_call *call)
 {
-    struct key_change c = { .call = call, .id = rest_param(call, 1) };
+    struct key_change c = { .call = call, .id = call->base.names[1] };
     const enum shoal_err rc = change(&c, revoke_key);
     if (rc == SHOAL_OK) {
         json_put_bool(&call->w, true);

@@ -2,7 +2,7 @@
 #include "base/flows.h"
 #include "base/json/json_read.h"
 #include "server/catalog/catalog_command.h"
-#include "server/front/http/run.h"
+#include "server/front/http/call.h"
 #include "server/front/v1/access_handlers.h"
 #include "server/front/v1/show.h"
 
@@ -14,13 +14,13 @@
 
 static void put_time(struct json_writer *w, const char *key, uint64_t since_1970_s)
 {
-    char text[REST_TIME_MAX];
+    char text[JSON_TIME_MAX];
     if (since_1970_s == 0) {
         json_key(w, key);
         json_put_null(w);
         return;
     }
-    rest_print_time(since_1970_s, text);
+    json_print_time(since_1970_s, text);
     json_member_str(w, key, text);
 }
 
@@ -68,15 +68,16 @@ void access_put_tenant(struct json_writer *w, const struct catalog_tenant *t)
 enum shoal_err rest_list_tenants(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
-    const uint32_t limit = call->args.limit == 0 ? TENANTS_DEFAULT : call->args.limit;
+    const uint32_t limit = call->base.options.limit == 0 ? TENANTS_DEFAULT
+                                                         : call->base.options.limit;
     if (limit > TENANTS_SHOWN_MAX) {
-        return err_set(&call->why, SHOAL_EVALIDATION, "query argument limit: must be from 1 to %u",
-                       TENANTS_SHOWN_MAX);
+        return err_set(&call->base.why, SHOAL_EVALIDATION,
+                       "query argument limit: must be from 1 to %u", TENANTS_SHOWN_MAX);
     }
-    struct catalog_map *m = gateway_map(call->gateway);
+    struct catalog_map *m = gateway_map(call->base.gateway);
     size_t at = 0;
     while (at < m->tenants_len &&
-           slice_compare(slice_from_str(m->tenants[at]->name), call->args.offset) < 0) {
+           slice_compare(slice_from_str(m->tenants[at]->name), call->base.options.offset) < 0) {
         at++;
     }
     json_begin_object(w);
@@ -99,13 +100,13 @@ enum shoal_err rest_list_tenants(struct rest_call *call)
 
 enum shoal_err rest_get_tenant(struct rest_call *call)
 {
-    struct catalog_map *m = gateway_map(call->gateway);
-    const struct catalog_tenant *t = catalog_tenants_find(m, rest_param(call, 0));
+    struct catalog_map *m = gateway_map(call->base.gateway);
+    const struct catalog_tenant *t = catalog_tenants_find(m, call->base.names[0]);
     enum shoal_err rc = SHOAL_OK;
     if (t != NULL) {
         access_put_tenant(&call->w, t);
     } else {
-        rc = catalog_tenants_refuse(&call->why, rest_param(call, 0));
+        rc = catalog_tenants_refuse(&call->base.why, call->base.names[0]);
     }
     catalog_map_unref(m);
     return rc;
@@ -127,11 +128,11 @@ enum shoal_err access_take_limits(struct rest_call *call, struct slice text, con
     if (text.len == 0) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = limit_rules_parse(text, &rules, &call->why);
+    const enum shoal_err rc = limit_rules_parse(text, &rules, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_EPARSE ? SHOAL_EVALIDATION : rc;
     }
-    *out = arena_strndup(call->arena, text.data, text.len);
+    *out = arena_strndup(call->base.arena, text.data, text.len);
     return *out == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
@@ -145,7 +146,7 @@ static enum shoal_err edit_tenant(void *arg, struct catalog_tenant *t, struct er
         t->weight = words->weight;
     }
     if (words->parent.data != NULL) {
-        t->parent = arena_strndup(call->arena, words->parent.data, words->parent.len);
+        t->parent = arena_strndup(call->base.arena, words->parent.data, words->parent.len);
         if (t->parent == NULL) {
             return SHOAL_ENOMEM;
         }
@@ -161,7 +162,7 @@ static enum shoal_err read_words(struct rest_call *call, struct tenant_words *ou
         { JSON_TO_TEXT("parent", struct tenant_words, parent) },
         { JSON_TO_U32("weight", struct tenant_words, weight, 1, FLOW_WEIGHT_MAX) },
     };
-    struct json_reader r = { .why = &call->why, .manner = JSON_OF_SETTINGS };
+    struct json_reader r = { .why = &call->base.why, .manner = JSON_OF_SETTINGS };
     struct json_value body;
     *out = (struct tenant_words){ .call = call };
     const enum shoal_err rc = rest_body_or_empty(call, &body);
@@ -170,7 +171,7 @@ static enum shoal_err read_words(struct rest_call *call, struct tenant_words *ou
 
 enum shoal_err rest_create_tenant(struct rest_call *call)
 {
-    const struct slice name = rest_param(call, 0);
+    const struct slice name = call->base.names[0];
     struct tenant_words words;
     struct buf command;
     struct catalog_tenant t = { .parent = "", .limits = "" };
@@ -178,20 +179,20 @@ enum shoal_err rest_create_tenant(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = catalog_tenant_check_name(name, &call->why);
+    rc = catalog_tenant_check_name(name, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    t.name = arena_strndup(call->arena, name.data, name.len);
-    rc = t.name == NULL ? SHOAL_ENOMEM : edit_tenant(&words, &t, &call->why);
+    t.name = arena_strndup(call->base.arena, name.data, name.len);
+    rc = t.name == NULL ? SHOAL_ENOMEM : edit_tenant(&words, &t, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     buf_init(&command, CATALOG_COMMAND_MAX);
     rc = catalog_command_tenant(&command, &t);
     if (rc == SHOAL_OK) {
-        rc = gateway_change_cluster(call->gateway, buf_slice(&command), call->ctx.deadline_ns,
-                                    &call->why);
+        rc = gateway_change_cluster(call->base.gateway, buf_slice(&command),
+                                    call->base.ctx.deadline_ns, &call->base.why);
     }
     buf_release(&command);
     return rc == SHOAL_OK ? rest_get_tenant(call) : rc;
@@ -204,8 +205,8 @@ enum shoal_err rest_change_tenant(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = gateway_change_tenant(call->gateway, rest_param(call, 0), edit_tenant, &words,
-                               call->ctx.deadline_ns, &call->why);
+    rc = gateway_change_tenant(call->base.gateway, call->base.names[0], edit_tenant, &words,
+                               call->base.ctx.deadline_ns, &call->base.why);
     return rc == SHOAL_OK ? rest_get_tenant(call) : rc;
 }
 
@@ -213,10 +214,10 @@ enum shoal_err rest_delete_tenant(struct rest_call *call)
 {
     struct buf command;
     buf_init(&command, CATALOG_COMMAND_MAX);
-    enum shoal_err rc = catalog_command_drop_tenant(&command, rest_param(call, 0));
+    enum shoal_err rc = catalog_command_drop_tenant(&command, call->base.names[0]);
     if (rc == SHOAL_OK) {
-        rc = gateway_change_cluster(call->gateway, buf_slice(&command), call->ctx.deadline_ns,
-                                    &call->why);
+        rc = gateway_change_cluster(call->base.gateway, buf_slice(&command),
+                                    call->base.ctx.deadline_ns, &call->base.why);
     }
     buf_release(&command);
     if (rc == SHOAL_OK) {

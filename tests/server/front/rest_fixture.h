@@ -50,6 +50,7 @@ struct rest_fixture {
     struct limiter *limiter;
     struct gateway *gateway;
     struct operator_keys keys;
+    struct service *service;
     struct rest *rest;
     struct http_server *server;
     struct http_client client;
@@ -250,16 +251,15 @@ static inline void start_rest(struct rest_fixture *f, const char *limits)
         .rand = rand_system(),
     };
     must(gateway_new(&gateway, &f->gateway), &why);
-    const struct rest_config config = { .gateway = f->gateway,
-                                        .routes = rest_routes,
-                                        .routes_len = rest_routes_len,
-                                        .version = "1.2.3",
-                                        .name = "test",
-                                        .roles = "gateway",
-                                        .keys = f->keys,
-                                        .ready = fixture_ready,
-                                        .arg = f };
-    must(rest_new(&config, &f->rest, &why), &why);
+    const struct service_config config = { .gateway = f->gateway,
+                                           .version = "1.2.3",
+                                           .name = "test",
+                                           .roles = "gateway",
+                                           .keys = f->keys,
+                                           .ready = fixture_ready,
+                                           .arg = f };
+    must(service_new(&config, &f->service), &why);
+    must(rest_new(f->service, rest_routes, rest_routes_len, &f->rest, &why), &why);
     const struct http_config http = { .address = "127.0.0.1:0",
                                       .app = rest_http_app(f->rest),
                                       .clock = clock_real(),
@@ -304,7 +304,9 @@ static inline int rest_teardown(void **state)
     struct rest_fixture *f = *state;
     http_client_close(&f->client);
     http_server_free(f->server);
+    service_stop(f->service);
     rest_free(f->rest);
+    service_free(f->service);
     gateway_free(f->gateway);
     directory_close(f->directory);
     limiter_free(f->limiter);

@@ -89,12 +89,15 @@ static enum shoal_err identify(void *arg, struct slice credential, struct arena 
 }
 
 /* Holds the thread of a search or an upsert, as the shards of another node would. */
-static void note_and_last(void *arg, const struct front_note *note)
+static void points_last(void *arg, struct transport_exchange *x, const struct frame *frame,
+                        uint64_t deadline_ns)
 {
     struct fixture *f = arg;
-    (void)note;
+    (void)frame;
+    (void)deadline_ns;
     set(f, &f->inside);
     await(f, &f->let_go);
+    transport_answer(x, SLICE_LIT("late"));
 }
 
 static int setup(void **state)
@@ -124,7 +127,7 @@ static int setup(void **state)
                                             .clock = clock_real() };
     must(front_nng_open(&front, &f->front, &why), &why);
     f->routes = (struct front_routes){
-        .call = last, .identify = identify, .note = note_and_last, .arg = f
+        .call = last, .identify = identify, .points = points_last, .arg = f
     };
     const struct front_nng_parts parts = { .engine = f->engine,
                                            .model_router = f->model_router,

@@ -401,7 +401,7 @@ static void test_a_stream_of_the_wire_gets_the_pieces(void **state)
                            "{\"error\":{\"message\":\"Not supported: input as numbers of tokens"));
     assert_int_equal(open_stream(f, streams, "/nowhere", "", &id, &why), SHOAL_ENOTFOUND);
     buf_release(&text);
-    rest_stop(f->rest);
+    service_stop(f->service);
     streams_free(streams);
 }
 

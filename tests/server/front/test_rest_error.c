@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "server/front/http/error.h"
+#include "server/service/service.h"
 
 #include <string.h>
 
@@ -98,7 +99,7 @@ static void test_every_code_has_the_status_that_clients_act_upon(void **state)
     };
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        assert_int_equal(rest_error_status(cases[i].code), cases[i].status);
+        assert_int_equal(service_status(cases[i].code), cases[i].status);
     }
 }
 

@@ -46,7 +46,6 @@ struct fixture {
     struct http_request req;
     struct http_field field;
     struct slice segments[4];
-    struct route route;
     struct gateway *gateway;   /* has a clock and little else */
     struct http_response *res; /* NULL: as over the wire */
 };
@@ -198,7 +197,7 @@ static int setup(void **state)
     arena_init(&f->arena, 16u << 20);
     buf_init(&f->body, 1u << 20);
     const struct gateway_config clocked = { .clock = clock_real() };
-    if (collection_new(&config, &f->call.collection) != SHOAL_OK ||
+    if (collection_new(&config, &f->call.base.collection) != SHOAL_OK ||
         gateway_new(&clocked, &f->gateway) != SHOAL_OK) {
         return -1;
     }
@@ -209,8 +208,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     struct fixture *f = *state;
-    json_free(f->call.doc);
-    collection_unref(f->call.collection);
+    call_release(&f->call.base);
     gateway_free(f->gateway);
     arena_release(&f->arena);
     buf_release(&f->body);
@@ -223,8 +221,8 @@ static void put(struct fixture *f, const char *id, float score, const char *payl
 {
     struct point_id pid;
     assert_int_equal(point_id_parse(slice_from_str(id), &pid), SHOAL_OK);
-    struct script *s =
-        f->scripts[collection_shard_of(f->call.collection, &f->call.collection->groups[0], &pid)];
+    struct script *s = f->scripts[collection_shard_of(f->call.base.collection,
+                                                      &f->call.base.collection->groups[0], &pid)];
     assert_true(s->len < ROOM);
     s->scores[s->len] = score;
     s->records[s->len++] = (struct shard_record){
@@ -245,31 +243,34 @@ static void put_some(struct fixture *f)
 
 static enum shoal_err run(struct fixture *f, route_fn *handle, const char *body)
 {
-    struct collection *collection = f->call.collection;
-    json_free(f->call.doc);
+    struct collection *collection = f->call.base.collection;
+    f->call.base.collection = NULL;
+    call_release(&f->call.base);
     buf_reset(&f->body);
     f->field = (struct http_field){ SLICE_LIT("idempotency-key"), SLICE_LIT("key") };
-    f->route.pattern = "/collections/{c}/points/{id}";
     f->req = (struct http_request){ .body = slice_from_str(body),
                                     .segments = f->segments,
                                     .segments_len = LEN(f->segments),
                                     .fields = &f->field,
                                     .fields_len = 1 };
-    const struct rest_args args = { .wait = f->call.args.wait,
-                                    .timeout_s = f->call.args.timeout_s };
-    static const struct caller operator= { .kind = CALLER_OPERATOR };
-    f->call = (struct rest_call){ .route = &f->route,
-                                  .caller = &operator,
-                                  .req = & f->req,
-                                  .collection = collection,
-                                  .gateway = f->gateway,
+    const struct call_options options = { .wait = f->call.base.options.wait,
+                                          .timeout_s = f->call.base.options.timeout_s };
+    static const struct caller trusted = { .kind = CALLER_OPERATOR };
+    f->call = (struct rest_call){ .base = { .caller = &trusted,
+                                            .names = { f->segments[1], f->segments[3] },
+                                            .collection = collection,
+                                            .gateway = f->gateway,
+                                            .arena = &f->arena,
+                                            .is_on_fast_lane = f->res != NULL,
+                                            .options = options },
+                                  .req = &f->req,
                                   .res = f->res,
-                                  .arena = &f->arena,
-                                  .args = args,
                                   .body = &f->body };
-    f->call.ctx = (struct query_context){ .clock = clock_real(),
-                                          .deadline_ns = clock_mono_ns(clock_real()) + 60000000000u,
-                                          .arena = &f->arena };
+    rest_take_write_id(&f->call);
+    f->call.base.ctx = (struct query_context){ .clock = clock_real(),
+                                               .deadline_ns = clock_mono_ns(clock_real()) +
+                                                              60000000000u,
+                                               .arena = &f->arena };
     json_writer_init(&f->call.w, &f->body);
     return handle(&f->call);
 }
@@ -279,7 +280,7 @@ static void answers(struct fixture *f, route_fn *handle, const char *body, const
     enum shoal_err rc = run(f, handle, body);
     if (rc != SHOAL_OK || !slice_is(buf_slice(&f->body), expected)) {
         fail_msg("%s\n  expected %s\n  got %s %.*s %s", body, expected, err_word(rc),
-                 (int)f->body.len, f->body.data, f->call.why.text);
+                 (int)f->body.len, f->body.data, f->call.base.why.text);
     }
 }
 
@@ -287,7 +288,7 @@ static void refuses(struct fixture *f, route_fn *handle, const char *body, enum 
                     const char *text)
 {
     assert_int_equal(run(f, handle, body), code);
-    assert_string_equal(f->call.why.text, text);
+    assert_string_equal(f->call.base.why.text, text);
 }
 
 /* --- searches ------------------------------------------------------------------------------- */
@@ -314,8 +315,8 @@ static void test_a_query_answers_in_its_form(void **state)
             ",\"payload\":{},\"vector\":[0.19,-3.0]") "," HIT("3", "0.7",
                                                               ",\"payload\":{\"n\":3},\"vector\":["
                                                               "0.19,-3.0]") "]}");
-    assert_int_equal(f->call.coverage.asked, SHARDS);
-    assert_int_equal(f->call.coverage.answered, SHARDS);
+    assert_int_equal(f->call.base.coverage.asked, SHARDS);
+    assert_int_equal(f->call.base.coverage.answered, SHARDS);
     answers(f, rest_search_points, "{\"vector\":[1,2],\"limit\":1}", "[" HIT("1", "0.9", "") "]");
     answers(f, rest_query_points_batch,
             "{\"searches\":[{\"query\":[1,2],\"limit\":1},{\"limit\":1}]}",
@@ -354,16 +355,16 @@ static void test_an_answer_tells_what_it_covers(void **state)
     put_some(f);
     f->scripts[1]->rc = SHOAL_EUNAVAILABLE;
     assert_int_equal(run(f, rest_query_points, "{\"query\":[1,2]}"), SHOAL_OK);
-    assert_int_equal(f->call.coverage.asked, SHARDS);
-    assert_int_equal(f->call.coverage.answered, SHARDS - 1);
+    assert_int_equal(f->call.base.coverage.asked, SHARDS);
+    assert_int_equal(f->call.base.coverage.answered, SHARDS - 1);
     assert_int_equal(run(f, rest_query_points_batch, "{\"searches\":[{\"query\":[1,2]}]}"),
                      SHOAL_OK);
-    assert_int_equal(f->call.coverage.answered, SHARDS - 1);
+    assert_int_equal(f->call.base.coverage.answered, SHARDS - 1);
     f->scripts[0]->rc = SHOAL_EUNAVAILABLE;
     assert_int_equal(run(f, rest_query_points, "{\"query\":[1,2]}"), SHOAL_EUNAVAILABLE);
     assert_int_equal(run(f, rest_query_points, "{}"), SHOAL_EUNAVAILABLE);
     assert_int_equal(run(f, rest_query_points_batch, "{\"searches\":[{}]}"), SHOAL_EUNAVAILABLE);
-    assert_memory_equal(f->call.why.text, "searches[0]: ", strlen("searches[0]: "));
+    assert_memory_equal(f->call.base.why.text, "searches[0]: ", strlen("searches[0]: "));
 }
 
 /* A batch of many would else have the server keep as many answers of the largest size. */
@@ -392,7 +393,7 @@ static void free_rules(void *rules)
 static void allow_one_read(struct fixture *f)
 {
     struct strict_mode *rules = NULL;
-    struct collection *c = f->call.collection;
+    struct collection *c = f->call.base.collection;
     const struct shard_options options = { .revision = 1 };
     struct arena arena;
     struct limit_settings limits = { .enabled = true, .max = { [STRICT_READ_RATE] = 1 } };
@@ -426,10 +427,10 @@ static void test_a_text_to_embed_counts_once_against_the_rates(void **state)
         struct http_response res = { .conn = (struct http_conn *)(void *)&any };
         f->res = &res;
         assert_int_equal(run(f, cases[i].handle, cases[i].body), SHOAL_EBUSY);
-        assert_true(res.to_slow_lane);
+        assert_true(f->call.base.is_deferred);
     }
     f->res = NULL;
-    assert_int_equal(strict_mode_take(f->call.collection->rules, STRICT_READS, 1,
+    assert_int_equal(strict_mode_take(f->call.base.collection->rules, STRICT_READS, 1,
                                       clock_mono_ns(clock_real()), &wait_s, &why),
                      SHOAL_OK);
 }
@@ -473,7 +474,7 @@ static void test_one_point_by_its_path(void **state)
 static void test_one_point_has_all_its_vectors(void **state)
 {
     struct fixture *f = *state;
-    struct schema *schema = &f->call.collection->schema;
+    struct schema *schema = &f->call.base.collection->schema;
     put(f, "3", 0.7f, "");
     snprintf(schema->spaces[0].name, sizeof(schema->spaces[0].name), "a");
     schema->spaces[schema->spaces_len] = schema->spaces[0];
@@ -498,11 +499,11 @@ static void test_updates_tell_how_far_they_came(void **state)
     struct fixture *f = *state;
     const char *body = "{\"points\":[{\"id\":1,\"vector\":[1,2]}]}";
     answers(f, rest_upsert_points, body, "{\"operation_id\":41,\"status\":\"acknowledged\"}");
-    f->call.args.wait = true;
+    f->call.base.options.wait = true;
     answers(f, rest_upsert_points, body, "{\"operation_id\":42,\"status\":\"completed\"}");
-    f->call.args.timeout_s = 1; /* the script's shards are late for whom time is short */
+    f->call.base.options.timeout_s = 1; /* the script's shards are late for whom time is short */
     answers(f, rest_upsert_points, body, "{\"operation_id\":43,\"status\":\"wait_timeout\"}");
-    f->call.args.timeout_s = 0;
+    f->call.base.options.timeout_s = 0;
     answers(f, rest_upsert_points, "{\"points\":[]}",
             "{\"operation_id\":0,\"status\":\"completed\"}");
     static const struct {

@@ -7,23 +7,18 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
+#include "server/front/http/args.h"
 #include "server/front/http/route.h"
 
 #include <string.h>
 
-static enum shoal_err handle(struct rest_call *call)
-{
-    (void)call;
-    return SHOAL_OK;
-}
-
-static const struct route table[] = {
-    { HTTP_GET, "/", handle, NEEDS_READ, 0, 0, ROUTE_BARE, NULL },
-    { HTTP_GET, "/things", handle, NEEDS_READ, 0, 0, ROUTE_RESULT, NULL },
-    { HTTP_GET, "/things/all", handle, NEEDS_READ, 0, ROUTE_FREE, ROUTE_RESULT, NULL },
-    { HTTP_GET, "/things/{t}", handle, NEEDS_READ, 0, 0, ROUTE_RESULT, NULL },
-    { HTTP_PUT, "/things/{t}", handle, NEEDS_READ, 0, 0, ROUTE_RESULT, NULL },
-    { HTTP_POST, "/things/{t}/parts/{p}", handle, NEEDS_READ, 0, 0, ROUTE_RESULT, NULL },
+static const struct operation table[] = {
+    { .method = "GET", .path = "/" },
+    { .method = "GET", .path = "/things" },
+    { .method = "GET", .path = "/things/all" },
+    { .method = "GET", .path = "/things/{t}" },
+    { .method = "PUT", .path = "/things/{t}" },
+    { .method = "POST", .path = "/things/{t}/parts/{p}" },
 };
 #define TABLE_LEN (sizeof(table) / sizeof(table[0]))
 
@@ -65,24 +60,24 @@ static struct route_match find(struct fixture *f, enum http_method method, const
 static void test_a_path_finds_its_route(void **state)
 {
     struct fixture *f = *state;
-    assert_ptr_equal(find(f, HTTP_GET, "/").route, &table[0]);
-    assert_ptr_equal(find(f, HTTP_GET, "/things").route, &table[1]);
-    assert_ptr_equal(find(f, HTTP_GET, "/things/").route, &table[1]);
-    assert_ptr_equal(find(f, HTTP_GET, "/things/all").route, &table[2]);
-    assert_ptr_equal(find(f, HTTP_GET, "/things/one?x=y").route, &table[3]);
-    assert_ptr_equal(find(f, HTTP_PUT, "/things/all").route, &table[4]);
-    assert_null(find(f, HTTP_GET, "/thing").route);
-    assert_null(find(f, HTTP_GET, "/things/one/parts").route);
-    assert_null(find(f, HTTP_POST, "/things//parts/3").route);
+    assert_ptr_equal(find(f, HTTP_GET, "/").operation, &table[0]);
+    assert_ptr_equal(find(f, HTTP_GET, "/things").operation, &table[1]);
+    assert_ptr_equal(find(f, HTTP_GET, "/things/").operation, &table[1]);
+    assert_ptr_equal(find(f, HTTP_GET, "/things/all").operation, &table[2]);
+    assert_ptr_equal(find(f, HTTP_GET, "/things/one?x=y").operation, &table[3]);
+    assert_ptr_equal(find(f, HTTP_PUT, "/things/all").operation, &table[4]);
+    assert_null(find(f, HTTP_GET, "/thing").operation);
+    assert_null(find(f, HTTP_GET, "/things/one/parts").operation);
+    assert_null(find(f, HTTP_POST, "/things//parts/3").operation);
 }
 
 static void test_parts_are_decoded_and_keep_their_slashes(void **state)
 {
     struct fixture *f = *state;
     struct route_match m = find(f, HTTP_POST, "/things/a%2Fb%20c/parts/7");
-    assert_ptr_equal(m.route, &table[5]);
-    assert_true(slice_is(route_param(m.route, &f->req, 0), "a/b c"));
-    assert_true(slice_is(route_param(m.route, &f->req, 1), "7"));
+    assert_ptr_equal(m.operation, &table[5]);
+    assert_true(slice_is(m.names[0], "a/b c"));
+    assert_true(slice_is(m.names[1], "7"));
 }
 
 static void test_other_methods_of_a_path_are_told(void **state)
@@ -90,7 +85,7 @@ static void test_other_methods_of_a_path_are_told(void **state)
     struct fixture *f = *state;
     char text[ROUTE_ALLOW_MAX];
     struct route_match m = find(f, HTTP_DELETE, "/things/one");
-    assert_null(m.route);
+    assert_null(m.operation);
     assert_int_equal(m.methods, 1u << HTTP_GET | 1u << HTTP_PUT);
     route_print_methods(m.methods, text);
     assert_string_equal(text, "GET, HEAD, PUT");
@@ -101,7 +96,7 @@ static void test_other_methods_of_a_path_are_told(void **state)
 /* --- arguments ------------------------------------------------------------------------------ */
 
 static enum shoal_err args(struct fixture *f, const char *target, unsigned known,
-                           struct rest_args *out)
+                           struct call_options *out)
 {
     assert_int_equal(http_request_set_target(&f->req, slice_from_str(target), &f->why), SHOAL_OK);
     return rest_args_parse(&f->req, known, out, &f->why);
@@ -110,16 +105,16 @@ static enum shoal_err args(struct fixture *f, const char *target, unsigned known
 static void test_known_arguments_are_read(void **state)
 {
     struct fixture *f = *state;
-    struct rest_args a;
-    assert_int_equal(args(f, "/x?wait=true&ordering=strong&timeout=7", REST_ARGS_WRITE, &a),
+    struct call_options a;
+    assert_int_equal(args(f, "/x?wait=true&ordering=strong&timeout=7", OPTIONS_WRITE, &a),
                      SHOAL_OK);
     assert_true(a.wait);
     assert_int_equal(a.timeout_s, 7);
-    assert_int_equal(args(f, "/x?consistency=majority", REST_ARGS_READ, &a), SHOAL_OK);
-    assert_int_equal(args(f, "/x?consistency=3", REST_ARGS_READ, &a), SHOAL_OK);
-    assert_int_equal(args(f, "/x?wait=false", REST_ARGS_WRITE, &a), SHOAL_OK);
+    assert_int_equal(args(f, "/x?consistency=majority", OPTIONS_READ, &a), SHOAL_OK);
+    assert_int_equal(args(f, "/x?consistency=3", OPTIONS_READ, &a), SHOAL_OK);
+    assert_int_equal(args(f, "/x?wait=false", OPTIONS_WRITE, &a), SHOAL_OK);
     assert_false(a.wait);
-    assert_int_equal(args(f, "/x", REST_ARGS_WRITE, &a), SHOAL_OK);
+    assert_int_equal(args(f, "/x", OPTIONS_WRITE, &a), SHOAL_OK);
     assert_int_equal(a.timeout_s, 0);
 }
 
@@ -144,13 +139,13 @@ static void test_arguments_that_would_be_lost_are_refused(void **state)
         { "/x?wait=true&wait=true", SHOAL_EINVAL },
     };
     struct fixture *f = *state;
-    struct rest_args a;
+    struct call_options a;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        if (args(f, cases[i].target, REST_ARGS_WRITE, &a) != cases[i].rc) {
+        if (args(f, cases[i].target, OPTIONS_WRITE, &a) != cases[i].rc) {
             fail_msg("%s", cases[i].target);
         }
     }
-    assert_int_equal(args(f, "/x?consistency=0", REST_ARGS_READ, &a), SHOAL_EINVAL);
+    assert_int_equal(args(f, "/x?consistency=0", OPTIONS_READ, &a), SHOAL_EINVAL);
 }
 
 #define WITH(test) cmocka_unit_test_setup_teardown(test, setup, teardown)

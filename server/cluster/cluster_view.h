@@ -2,10 +2,10 @@
  * of nodes and copies comes from here.
  *
  * Threads: none of its own. */
-#ifndef SHOAL_SERVER_FRONT_HTTP_CLUSTER_VIEW_H
-#define SHOAL_SERVER_FRONT_HTTP_CLUSTER_VIEW_H
+#ifndef SHOAL_SERVER_CLUSTER_CLUSTER_VIEW_H
+#define SHOAL_SERVER_CLUSTER_CLUSTER_VIEW_H
 
-#include "server/front/http/call.h"
+#include "server/gateway/gateway.h"
 
 struct cluster_view {
     struct catalog_map *map; /* a reference */
@@ -13,7 +13,7 @@ struct cluster_view {
 };
 
 /* Waits up to half a second for nodes that do not answer. */
-void cluster_view_take(struct cluster_view *v, struct rest_call *call);
+void cluster_view_take(struct cluster_view *v, struct gateway *g);
 void cluster_view_release(struct cluster_view *v);
 
 /* "up", "away", "lost" (its copies are made anew elsewhere), "leaving", "draining" or "full". */

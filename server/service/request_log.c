@@ -1,11 +1,11 @@
-#include "server/front/http/request_log.h"
+#include "server/service/request_log.h"
 
 #include "base/disk.h"
 #include "base/json/json.h"
+#include "base/json/json_type.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
-#include "server/front/http/run.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -123,10 +123,10 @@ static void put_tokens(struct json_writer *w, const struct limit_cost *used)
 static void put_line(struct buf *out, const struct request_note *n, uint64_t now_s,
                      uint64_t left_out)
 {
-    char time[REST_TIME_MAX];
+    char time[JSON_TIME_MAX];
     char path[3 * PATH_BYTES_MAX];
     struct json_writer w;
-    rest_print_time(now_s, time);
+    json_print_time(now_s, time);
     json_writer_init(&w, out);
     json_begin_object(&w);
     json_member_str(&w, "time", time);

@@ -12,8 +12,8 @@
  * says so once.
  *
  * Threads: new, reopen and free from one thread; add from any. */
-#ifndef SHOAL_SERVER_FRONT_HTTP_REQUEST_LOG_H
-#define SHOAL_SERVER_FRONT_HTTP_REQUEST_LOG_H
+#ifndef SHOAL_SERVER_SERVICE_REQUEST_LOG_H
+#define SHOAL_SERVER_SERVICE_REQUEST_LOG_H
 
 #include "base/clock.h"
 #include "base/err.h"

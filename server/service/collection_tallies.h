@@ -3,11 +3,11 @@
  * nothing.
  *
  * Threads: any. */
-#ifndef SHOAL_SERVER_FRONT_HTTP_COLLECTION_TALLIES_H
-#define SHOAL_SERVER_FRONT_HTTP_COLLECTION_TALLIES_H
+#ifndef SHOAL_SERVER_SERVICE_COLLECTION_TALLIES_H
+#define SHOAL_SERVER_SERVICE_COLLECTION_TALLIES_H
 
 #include "base/err.h"
-#include "server/front/http/route.h"
+#include "server/service/operation.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -20,7 +20,7 @@ struct collection_tallies;
 
 struct collection_tally {
     const char *collection;
-    const struct route *route;
+    const struct operation *route;
     unsigned status;
     uint64_t count; /* 1.. */
     uint64_t total_us;
@@ -31,7 +31,7 @@ void collection_tallies_free(struct collection_tallies *t); /* NULL is fine */
 
 /* One request. Without memory it is not counted. */
 void collection_tallies_add(struct collection_tallies *t, const char *collection,
-                            const struct route *route, unsigned status, uint64_t took_ns);
+                            const struct operation *route, unsigned status, uint64_t took_ns);
 /* Calls `each` for all, in no order, under a lock that requests wait for. Those for which it
  * returns false are dropped. */
 typedef bool collection_tally_fn(void *arg, const struct collection_tally *tally);

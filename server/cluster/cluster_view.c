@@ -1,14 +1,14 @@
-#include "server/front/http/cluster_view.h"
+#include "server/cluster/cluster_view.h"
 
 #include "server/catalog/replica_placement.h"
 
 /* Of a list that people read. */
 #define SHORT_MAX_TOLD 1000
 
-void cluster_view_take(struct cluster_view *v, struct rest_call *call)
+void cluster_view_take(struct cluster_view *v, struct gateway *g)
 {
-    v->map = gateway_map(call->gateway);
-    gateway_hear_nodes(call->gateway, v->map, v->answers);
+    v->map = gateway_map(g);
+    gateway_hear_nodes(g, v->map, v->answers);
 }
 
 void cluster_view_release(struct cluster_view *v)
@@ -100,10 +100,10 @@ static void set_gauge(struct gateway *g, const char *name, const char *help, siz
 
 void cluster_view_observe(struct gateway *g)
 {
-    struct cluster_view v = { .map = gateway_map(g) };
+    struct cluster_view v;
     size_t away = 0;
     size_t lacking = 0;
-    gateway_hear_nodes(g, v.map, v.answers);
+    cluster_view_take(&v, g);
     for (size_t i = 0; i < v.map->nodes_len; i++) {
         away += !v.answers[i];
     }

@@ -1,4 +1,4 @@
-#include "server/front/http/collection_tallies.h"
+#include "server/service/collection_tallies.h"
 
 #include "base/hash.h"
 #include "base/mem.h"
@@ -81,7 +81,7 @@ static struct tallied_collection *find_or_make(struct collection_tallies *t,
 }
 
 void collection_tallies_add(struct collection_tallies *t, const char *collection,
-                            const struct route *route, unsigned status, uint64_t took_ns)
+                            const struct operation *route, unsigned status, uint64_t took_ns)
 {
     const struct collection_tally key = { .collection = collection,
                                           .route = route,

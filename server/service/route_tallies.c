@@ -1,7 +1,7 @@
-#include "server/front/http/route_tallies.h"
+#include "server/service/route_tallies.h"
 
 #include "base/mem.h"
-#include "server/front/http/call.h"
+#include "server/service/call.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -22,27 +22,24 @@ struct route_stats {
     struct tally tallies[STATUSES_LEN];
     struct metric_counter *_Atomic by_status[STATUSES_LEN];
     struct metric_histogram *_Atomic seconds;
-    struct metric_histogram *_Atomic stages[REST_STAGES_LEN];
+    struct metric_histogram *_Atomic stages[STAGES_LEN];
 };
 
 struct route_tallies {
-    const struct route *routes;
-    size_t routes_len;
     struct metrics *metrics;
     const struct clock *clock;
     struct route_stats stats[]; /* one a route, and one for what has none */
 };
 
-enum shoal_err route_tallies_new(const struct route *routes, size_t len, struct metrics *metrics,
-                                 const struct clock *clock, struct route_tallies **out)
+enum shoal_err route_tallies_new(struct metrics *metrics, const struct clock *clock,
+                                 struct route_tallies **out)
 {
-    struct route_tallies *t = mem_calloc(1, sizeof(*t) + (len + 1) * sizeof(t->stats[0]));
+    struct route_tallies *t = mem_calloc(1, sizeof(*t) +
+                                                (operation_table_len + 1) * sizeof(t->stats[0]));
     *out = t;
     if (t == NULL) {
         return SHOAL_ENOMEM;
     }
-    t->routes = routes;
-    t->routes_len = len;
     t->metrics = metrics;
     t->clock = clock;
     return SHOAL_OK;
@@ -53,14 +50,14 @@ void route_tallies_free(struct route_tallies *t)
     mem_free(t);
 }
 
-static struct metric_counter *make_counter(struct route_tallies *t, const struct route *route,
+static struct metric_counter *make_counter(struct route_tallies *t, const struct operation *route,
                                            unsigned status)
 {
     char text[16];
     snprintf(text, sizeof(text), "%u", status);
     const struct metric_label labels[] = {
-        { "method", route == NULL ? "any" : http_method_name(route->method) },
-        { "route", route == NULL ? "none" : route->pattern },
+        { "method", route == NULL ? "any" : route->method },
+        { "route", route == NULL ? "none" : route->path },
         { "status", text },
     };
     const struct metric_desc desc = { .name = "shoal_rest_requests_total",
@@ -73,12 +70,12 @@ static struct metric_counter *make_counter(struct route_tallies *t, const struct
 }
 
 /* Of the whole request, or of a stage of its handler. */
-static struct metric_histogram *make_seconds(struct route_tallies *t, const struct route *route,
+static struct metric_histogram *make_seconds(struct route_tallies *t, const struct operation *route,
                                              const char *stage)
 {
     const struct metric_label labels[] = {
-        { "method", route == NULL ? "any" : http_method_name(route->method) },
-        { "route", route == NULL ? "none" : route->pattern },
+        { "method", route == NULL ? "any" : route->method },
+        { "route", route == NULL ? "none" : route->path },
         { "stage", stage },
     };
     const struct metric_desc whole = { .name = "shoal_rest_request_seconds",
@@ -95,11 +92,28 @@ static struct metric_histogram *make_seconds(struct route_tallies *t, const stru
     return seconds;
 }
 
-void route_tallies_add(struct route_tallies *t, const struct route *route, unsigned status,
-                       uint64_t took_ns)
+static void add_stages(struct route_tallies *t, struct route_stats *stats,
+                       const struct operation *route, const uint64_t *stage_ns)
+{
+    static const char *const names[] = { "parse", "plan", "embed", "shards", "merge", "write" };
+    for (size_t i = 0; i < STAGES_LEN; i++) {
+        if (stage_ns[i] == 0) {
+            continue;
+        }
+        struct metric_histogram *seconds = stats->stages[i];
+        if (seconds == NULL) {
+            seconds = make_seconds(t, route, names[i]);
+            stats->stages[i] = seconds;
+        }
+        metric_observe(seconds, (double)stage_ns[i] / 1e9);
+    }
+}
+
+void route_tallies_add(struct route_tallies *t, const struct operation *route, unsigned status,
+                       uint64_t took_ns, const uint64_t *stage_ns)
 {
     struct route_stats *stats =
-        &t->stats[route == NULL ? t->routes_len : (size_t)(route - t->routes)];
+        &t->stats[route == NULL ? operation_table_len : (size_t)(route - operation_table)];
     size_t i = 0;
     while (i < STATUSES_LEN && statuses[i] != status) {
         i++;
@@ -117,6 +131,7 @@ void route_tallies_add(struct route_tallies *t, const struct route *route, unsig
         seconds = make_seconds(t, route, NULL);
         stats->seconds = seconds;
     }
+    add_stages(t, stats, route, stage_ns);
     metric_add(counter, 1);
     metric_observe(seconds, (double)took_ns / 1e9);
     if (i < STATUSES_LEN) {
@@ -127,32 +142,14 @@ void route_tallies_add(struct route_tallies *t, const struct route *route, unsig
     }
 }
 
-void route_tallies_add_stages(struct route_tallies *t, const struct route *route,
-                              const uint64_t *stage_ns)
-{
-    static const char *const names[] = { "parse", "plan", "embed", "shards", "merge", "write" };
-    struct route_stats *stats = &t->stats[route - t->routes];
-    for (size_t i = 0; i < REST_STAGES_LEN; i++) {
-        if (stage_ns[i] == 0) {
-            continue;
-        }
-        struct metric_histogram *seconds = stats->stages[i];
-        if (seconds == NULL) {
-            seconds = make_seconds(t, route, names[i]);
-            stats->stages[i] = seconds;
-        }
-        metric_observe(seconds, (double)stage_ns[i] / 1e9);
-    }
-}
-
 void route_tallies_each(const struct route_tallies *t, route_tally_fn *each, void *arg)
 {
-    for (size_t i = 0; i < t->routes_len * STATUSES_LEN; i++) {
+    for (size_t i = 0; i < operation_table_len * STATUSES_LEN; i++) {
         const struct route_stats *stats = &t->stats[i / STATUSES_LEN];
         const struct tally *tally = &stats->tallies[i % STATUSES_LEN];
         const struct metric_counter *counter = stats->by_status[i % STATUSES_LEN];
         const struct route_tally told = {
-            .route = &t->routes[i / STATUSES_LEN],
+            .route = &operation_table[i / STATUSES_LEN],
             .status = statuses[i % STATUSES_LEN],
             .count = metric_counter_value(counter),
             .total_us = atomic_load_explicit(&tally->total_us, memory_order_relaxed),

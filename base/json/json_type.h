@@ -1,0 +1,97 @@
+/* JSON types: one description of a C value, from which it is read, written and given a JSON Schema.
+ * A reply that is written by its type cannot drift from its schema.
+ *
+ *     static const struct json_key page_keys[] = {
+ *         { JSON_OUT_LIST("tenants", struct page, list, len, tenant_type) },
+ *         { JSON_OUT("next_offset", struct page, next), .if_empty = JSON_AS_NULL },
+ *     };
+ *     static const struct json_type page_type = { JSON_OBJECT_TYPE(struct page, page_keys) };
+ *
+ * The keys of a request are those of base/json/json_read.h. The standard takers tell their type
+ * themselves; a key with another taker names it in `.type`. The keys of a reply are the JSON_OUT
+ * entries below.
+ *
+ * Threads: types are constant. */
+#ifndef SHOAL_BASE_JSON_JSON_TYPE_H
+#define SHOAL_BASE_JSON_JSON_TYPE_H
+
+#include "base/json/json_read.h"
+
+/* A type has one of `keys`, `variants`, `words` and `schema`. */
+struct json_type {
+    size_t size; /* of the C value */
+    /* An object. A key without a name stands for the members of its own type. */
+    const struct json_key *keys;
+    size_t keys_len;
+    /* One of several objects. The value begins with an enum, which is the index here. A variant's
+     * key has no taker, and its name is written as the member "type". */
+    const struct json_key *variants;
+    size_t variants_len;
+    /* An enum, which is written as the word at its index. NULL ends the list. */
+    const char *const *words;
+    /* Any other value: its JSON Schema, and how it is written. */
+    const char *schema;
+    void (*write)(struct json_writer *w, const void *value);
+
+    /* The rest is for json_type_read. */
+    enum json_manner manner;
+    const void *defaults; /* NULL: zeros */
+    json_take_fn *take;   /* reads the whole value in the place of the keys */
+};
+
+#define JSON_OBJECT_TYPE(s, list) \
+    .size = sizeof(s), .keys = (list), .keys_len = sizeof(list) / sizeof((list)[0])
+#define JSON_VARIANT_TYPE(s, list) \
+    .size = sizeof(s), .variants = (list), .variants_len = sizeof(list) / sizeof((list)[0])
+#define JSON_WORD_TYPE(list) .size = sizeof(unsigned), .words = (list)
+
+extern const struct json_type json_bool_type;
+extern const struct json_type json_u32_type;
+extern const struct json_type json_u64_type;
+extern const struct json_type json_f32_type;
+extern const struct json_type json_f64_type;
+extern const struct json_type json_slice_type;
+extern const struct json_type json_str_type;   /* a const char *; NULL and "" are empty */
+extern const struct json_type json_chars_type; /* an array of char with a terminator */
+extern const struct json_type json_raw_type;   /* a struct slice that has any JSON text */
+extern const struct json_type json_time_type;  /* a uint64_t of seconds since 1970, as RFC 3339 */
+
+/* A member whose C type says how it is written. */
+#define JSON_OUT(key, s, member) \
+    .name = (key), .at = offsetof(s, member),                    \
+    .type = _Generic(&((s *)0)->member,                          \
+                bool *: &json_bool_type,                         \
+                uint32_t *: &json_u32_type,                      \
+                uint64_t *: &json_u64_type,                      \
+                float *: &json_f32_type,                         \
+                double *: &json_f64_type,                        \
+                struct slice *: &json_slice_type,                \
+                const char **: &json_str_type,                   \
+                char **: &json_str_type,                         \
+                char(*)[sizeof(((s *)0)->member)]: &json_chars_type)
+/* A member of the given type. */
+#define JSON_OUT_AS(key, s, member, of) .name = (key), .at = offsetof(s, member), .type = &(of)
+/* A value that is made of the whole struct, by a type that is given that struct. */
+#define JSON_OUT_BY(key, of) .name = (key), .type = &(of)
+/* A pointer to a value. NULL is empty. */
+#define JSON_OUT_POINTER(key, s, member, of) JSON_OUT_AS(key, s, member, of), .form = JSON_POINTER
+/* A pointer to `len` values; an array of them in the struct; a pointer to `len` pointers. */
+#define JSON_OUT_LIST(key, s, member, len, of) \
+    JSON_OUT_AS(key, s, member, of), .form = JSON_LIST, .len_at = JSON_PLACE(size_t, s, len)
+#define JSON_OUT_ARRAY(key, s, member, len, of) \
+    JSON_OUT_AS(key, s, member, of), .form = JSON_INLINE_LIST, .len_at = JSON_PLACE(size_t, s, len)
+#define JSON_OUT_POINTERS(key, s, member, len, of) \
+    JSON_OUT_AS(key, s, member, of), .form = JSON_POINTER_LIST, .len_at = JSON_PLACE(size_t, s, len)
+
+/* Fills `out` with the defaults, then with `v`. Unknown keys are refused. Errors as json_read. */
+SHOAL_MUST_CHECK enum shoal_err json_type_read(struct json_reader *r, const struct json_type *t,
+                                               struct json_value v, void *out);
+void json_type_write(struct json_writer *w, const struct json_type *t, const void *value);
+/* Writes the type's JSON Schema (draft 2020-12). */
+void json_type_describe(struct json_writer *w, const struct json_type *t);
+
+/* As "2026-01-31T12:00:00Z". */
+#define JSON_TIME_MAX 32
+void json_print_time(uint64_t since_1970_s, char out[JSON_TIME_MAX]);
+
+#endif

@@ -1,0 +1,184 @@
+#include "server/service/call.h"
+
+#include "server/service/operation_id.h"
+
+#include <assert.h>
+#include <string.h>
+
+/* --- what a call holds ------------------------------------------------------------------------ */
+
+struct call_cleanup {
+    void (*release)(void *thing);
+    void *thing;
+    struct call_cleanup *next;
+};
+
+enum shoal_err call_defer(struct call *call, void (*release)(void *thing), void *thing)
+{
+    struct call_cleanup *c = arena_alloc(call->arena, sizeof(*c));
+    if (c == NULL) {
+        release(thing);
+        return SHOAL_ENOMEM;
+    }
+    *c = (struct call_cleanup){ .release = release, .thing = thing, .next = call->cleanups };
+    call->cleanups = c;
+    return SHOAL_OK;
+}
+
+void call_release(struct call *call)
+{
+    for (; call->cleanups != NULL; call->cleanups = call->cleanups->next) {
+        call->cleanups->release(call->cleanups->thing);
+    }
+    collection_unref(call->collection);
+    call->collection = NULL;
+    call->part = NULL;
+}
+
+struct slice call_collection_name(const struct call *call)
+{
+    const bool is_named = strstr(call->operation->path, "collections/{c}") != NULL;
+    return is_named ? call->names[0] : (struct slice){ 0 };
+}
+
+enum shoal_err call_collection(struct call *call, struct collection **out)
+{
+    const struct slice name = call->names[0];
+    enum shoal_err rc = SHOAL_OK;
+    if (call->collection == NULL && name.len > CATALOG_NAME_MAX) {
+        rc = err_set_about(&call->why, ERR_ABOUT_REQUEST, SHOAL_EVALIDATION,
+                           "Validation error in path parameters: [collection_name: a name of %zu "
+                           "bytes; names have up to %d]",
+                           name.len, CATALOG_NAME_MAX);
+    } else if (call->collection == NULL) {
+        rc = caller_collection(call->caller, call->gateway, name, &call->collection, &call->why);
+    }
+    *out = call->collection;
+    return rc;
+}
+
+static void release_collection(void *collection)
+{
+    collection_unref(collection);
+}
+
+enum shoal_err call_other_collection(struct call *call, struct slice name,
+                                     const struct collection **out, struct errbuf *why)
+{
+    struct collection *c = NULL;
+    *out = NULL;
+    for (const struct call_cleanup *held = call->cleanups; held != NULL; held = held->next) {
+        c = held->thing;
+        if (held->release == release_collection && slice_is(name, c->name)) {
+            *out = c;
+            return SHOAL_OK;
+        }
+    }
+    enum shoal_err rc = caller_collection(call->caller, call->gateway, name, &c, why);
+    if (rc == SHOAL_ENOTFOUND) {
+        return err_set(why, rc, "Collection %.*s not found", (int)name.len, name.data);
+    }
+    rc = rc == SHOAL_OK ? call_defer(call, release_collection, c) : rc;
+    *out = rc == SHOAL_OK ? c : NULL;
+    return rc;
+}
+
+static void release_map(void *map)
+{
+    catalog_map_unref(map);
+}
+
+struct catalog_map *call_map(struct call *call)
+{
+    struct catalog_map *m = gateway_map(call->gateway);
+    return call_defer(call, release_map, m) == SHOAL_OK ? m : NULL;
+}
+
+void call_cover(struct call *call, const struct query_coverage *coverage)
+{
+    if (call->coverage.asked == 0 || coverage->answered < call->coverage.answered) {
+        call->coverage = *coverage;
+    }
+}
+
+/* --- time ------------------------------------------------------------------------------------- */
+
+void call_lap(struct call *call, enum call_stage stage)
+{
+    const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
+    call->stage_ns[stage] += now_ns - call->lap_ns;
+    call->lap_ns = now_ns;
+}
+
+bool call_may_wait(struct call *call)
+{
+    call->is_deferred = call->is_on_fast_lane;
+    return !call->is_deferred;
+}
+
+uint64_t call_patient_deadline(const struct call *call)
+{
+    return call->options.timeout_s > 0 ? call->ctx.deadline_ns
+                                       : call->start_ns + CALL_TIMEOUT_S_MAX * UINT64_C(1000000000);
+}
+
+bool call_is_abandoned(struct call *call)
+{
+    return call->front != NULL && call->front->is_abandoned(call);
+}
+
+/* --- writes and limits ------------------------------------------------------------------------ */
+
+void call_write_id(const struct call *call, uint8_t out[OP_ID_LEN])
+{
+    memcpy(out, call->write_id != NULL ? call->write_id : call->drawn_id, OP_ID_LEN);
+    if (call->write_id != NULL && !operation_ids_are_former(call->gateway)) {
+        operation_id_bind(call->caller, call->collection, out);
+    }
+}
+
+enum shard_until call_until(const struct call *call)
+{
+    if (call->options.wait) {
+        return call->options.timeout_s > 0 ? SHARD_IN_TIME : SHARD_VISIBLE;
+    }
+    return call->options.durable_is_enough ? SHARD_DURABLE : SHARD_SOON;
+}
+
+struct strict_request call_strict(struct call *call)
+{
+    return (struct strict_request){ .collection = call->part != NULL ? call->part
+                                                                     : call->collection,
+                                    .ctx = &call->ctx,
+                                    .timeout_s = call->options.timeout_s,
+                                    .retry_after_s = &call->retry_after_s,
+                                    .why = &call->why };
+}
+
+enum shoal_err call_reserve_tokens(struct call *call, uint32_t wanted, uint32_t *granted)
+{
+    const struct limit_cost cost = { .amount = { [LIMIT_GENERATED_TOKENS] = wanted },
+                                     .some = LIMIT_GENERATED_TOKENS,
+                                     .least = CALL_ANSWER_TOKENS_MIN };
+    struct limit_reservation *taken = &call->answer_tokens;
+    const enum shoal_err rc = budget_take(call->ctx.budget, &cost, taken, &call->why);
+    *granted = rc == SHOAL_OK ? (uint32_t)taken->cost.amount[LIMIT_GENERATED_TOKENS] : wanted;
+    assert(*granted <= wanted);
+    return rc;
+}
+
+void call_settle_tokens(struct call *call, uint64_t actual)
+{
+    const struct limit_cost cost = { .amount = { [LIMIT_GENERATED_TOKENS] = actual } };
+    call->ctx.used->amount[LIMIT_GENERATED_TOKENS] += actual;
+    budget_settle(call->ctx.budget, &call->answer_tokens, &cost);
+}
+
+/* --- streamed replies ------------------------------------------------------------------------- */
+
+enum shoal_err call_emit(struct call *call, const void *event)
+{
+    assert(call->operation->handler->event != NULL);
+    return call->front != NULL ? call->front->emit(call, event)
+                               : err_set(&call->why, SHOAL_EUNSUPPORTED, "a streamed reply");
+}

@@ -1,0 +1,83 @@
+/* The operation that describes all others. */
+#include "server/service/call.h"
+
+const char *const option_names[OPTIONS_LEN] = {
+    "wait", "ordering",      "timeout",        "consistency", "priority", "checksum", "trace",
+    "with", "details_level", "per_collection", "limit",       "offset",   "force"
+};
+
+static const char *const right_words[] = {
+    [NEEDS_UNSAID] = "unsaid", [NEEDS_NOTHING] = "none",          [NEEDS_READ] = "read",
+    [NEEDS_WRITE] = "write",   [NEEDS_WHOLE] = "read_collection", [NEEDS_INDEX] = "index",
+    [NEEDS_MANAGE] = "manage", [NEEDS_OPERATOR] = "operator",     NULL
+};
+static const struct json_type right_type = { JSON_WORD_TYPE(right_words) };
+
+static void write_options(struct json_writer *w, const void *value)
+{
+    json_begin_array(w);
+    for (unsigned i = 0; i < OPTIONS_LEN; i++) {
+        if ((*(const unsigned *)value >> i & 1) != 0) {
+            json_put_str(w, option_names[i]);
+        }
+    }
+    json_end_array(w);
+}
+
+static const struct json_type options_type = {
+    .schema = "{\"type\":\"array\",\"items\":{\"type\":\"string\"}}", .write = write_options
+};
+
+static void write_schema(struct json_writer *w, const void *value)
+{
+    json_type_describe(w, value);
+}
+
+static const struct json_type schema_type = { .schema = "{\"type\":\"object\"}",
+                                              .write = write_schema };
+
+static const struct json_key handler_keys[] = {
+    { JSON_OUT("summary", struct handler, summary), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("not_supported", struct handler, missing), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_POINTER("request", struct handler, request, schema_type),
+      .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_POINTER("reply", struct handler, reply, schema_type), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_POINTER("event", struct handler, event, schema_type), .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type handler_type = { JSON_OBJECT_TYPE(struct handler, handler_keys) };
+
+static const struct json_key operation_keys[] = {
+    { JSON_OUT("name", struct operation, name) },
+    { JSON_OUT("method", struct operation, method) },
+    { JSON_OUT("path", struct operation, path) },
+    { JSON_OUT_AS("right", struct operation, right, right_type) },
+    { JSON_OUT_AS("options", struct operation, options, options_type) },
+    { JSON_OUT_POINTER(NULL, struct operation, handler, handler_type), .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type operation_type = { JSON_OBJECT_TYPE(struct operation,
+                                                                  operation_keys) };
+
+struct operation_list {
+    const struct operation *list;
+    size_t len;
+};
+
+static const struct json_key list_keys[] = {
+    { JSON_OUT_LIST("operations", struct operation_list, list, len, operation_type) },
+};
+static const struct json_type list_type = { JSON_OBJECT_TYPE(struct operation_list, list_keys) };
+
+static enum shoal_err list_operations(struct call *call, const void *request, void *reply)
+{
+    (void)call;
+    (void)request;
+    *(struct operation_list *)reply = (struct operation_list){ operation_table,
+                                                               operation_table_len };
+    return SHOAL_OK;
+}
+
+const struct handler list_operations_handler = {
+    .summary = "Lists all operations with their rights and JSON Schemas.",
+    .reply = &list_type,
+    .run = list_operations,
+};

@@ -1,0 +1,82 @@
+/* Operations: everything that a client can ask of Shoal, whichever front brings it. The table is in
+ * operations.c; GET /v1/operations shows it with the schemas.
+ *
+ * Threads: all of this is constant. */
+#ifndef SHOAL_SERVER_SERVICE_OPERATION_H
+#define SHOAL_SERVER_SERVICE_OPERATION_H
+
+#include "base/json/json_type.h"
+#include "server/auth/caller.h"
+
+struct call;
+
+enum operation_flag {
+    OPERATION_READS = 1,   /* It changes nothing, so the read-only key may call it. */
+    OPERATION_INLINE = 2,  /* It never blocks and is never limited, so it is answered at once. */
+    OPERATION_SLOW = 4,    /* It may take seconds: it is kept from searches, and has more time. */
+    OPERATION_WAITS = 8,   /* It waits for the catalog or every shard: it is kept from searches. */
+    OPERATION_FREE = 16,   /* It is not counted against anybody's limits. */
+    OPERATION_LISTS = 32,  /* It tells what the map has, and is refused while there is none. */
+    OPERATION_UPLOAD = 64, /* Its body is a file, which goes to disk. */
+    OPERATION_CLUSTER = 128,   /* It is refused where there is only one node. */
+    OPERATION_REPEATABLE = 256 /* It writes, and is run again if it meets the split of a shard. */
+};
+
+/* What may be said beside a request's body. Over HTTP these are the arguments of the query. */
+enum option_flag {
+    OPTION_WAIT = 1,
+    OPTION_ORDERING = 2,
+    OPTION_TIMEOUT = 4,
+    OPTION_CONSISTENCY = 8,
+    OPTION_PRIORITY = 16,
+    OPTION_CHECKSUM = 32,
+    OPTION_TRACE = 64,
+    OPTION_WITH = 128,
+    OPTION_DETAILS = 256,
+    OPTION_PER_COLLECTION = 512,
+    OPTION_LIMIT = 1024,
+    OPTION_OFFSET = 2048,
+    OPTION_FORCE = 4096
+};
+#define OPTIONS_LEN 13
+#define OPTIONS_WRITE (OPTION_WAIT | OPTION_ORDERING | OPTION_TIMEOUT)
+#define OPTIONS_READ (OPTION_TIMEOUT | OPTION_CONSISTENCY)
+#define OPTIONS_SEARCH (OPTIONS_READ | OPTION_TRACE)
+#define OPTIONS_PAGE (OPTION_TIMEOUT | OPTION_LIMIT | OPTION_OFFSET)
+/* The name of the option 1 << i. */
+extern const char *const option_names[OPTIONS_LEN];
+
+struct handler {
+    const char *summary;
+    /* The body, or NULL if there is none. Its takers find the call in their reader's context. */
+    const struct json_type *request;
+    const struct json_type *reply;
+    const struct json_type *event; /* what call_emit is given; NULL: the reply never streams */
+    bool body_is_optional;
+    /* If set, call->part is looked up before the body is read, by the body's "shard_key". */
+    bool in_collection;
+    /* `reply` is zeroed. What it points to must live as long as the call. An error's text goes to
+     * call->why. */
+    enum shoal_err (*run)(struct call *call, const void *request, void *reply);
+    const char *missing; /* if set, the operation is not built, and this names the feature */
+};
+
+struct operation {
+    const char *name;
+    /* How HTTP spells it. Metrics and logs name it so, whichever front brought it. Each part in
+     * braces is one of the call's names. */
+    const char *method;
+    const char *path;
+    enum caller_need right;
+    unsigned options;              /* enum option_flag, or-ed */
+    unsigned flags;                /* enum operation_flag, or-ed */
+    const struct handler *handler; /* NULL: see operations.c */
+};
+
+extern const struct operation operation_table[];
+extern const size_t operation_table_len;
+
+/* Returns NULL if there is no such operation. */
+const struct operation *operation_named(const char *name);
+
+#endif

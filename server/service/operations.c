@@ -1,0 +1,265 @@
+/* The table of all operations. To add one, write its handler beside those of its subject, and give
+ * it a row here. Every front then serves it, with its right, its limits, its metrics and its
+ * schema.
+ *
+ * An operation without a handler is one of Qdrant's API. Its bodies are a dialect that only a front
+ * can read (server/front/routes.c), and that front calls the typed functions beneath. */
+#include "server/service/operation.h"
+
+#include <string.h>
+
+#define READS OPERATION_READS
+#define INLINE OPERATION_INLINE
+#define SLOW OPERATION_SLOW
+#define WAITS OPERATION_WAITS
+#define FREE OPERATION_FREE
+#define LISTS OPERATION_LISTS
+#define UPLOAD OPERATION_UPLOAD
+#define CLUSTER OPERATION_CLUSTER
+#define REPEATABLE OPERATION_REPEATABLE
+
+extern const struct handler list_operations_handler;
+
+static const struct handler no_cluster_telemetry = {
+    .missing = "telemetry of a cluster; each node has its own at /metrics"
+};
+static const struct handler no_partial_snapshots = {
+    .missing = "partial snapshots; a snapshot has everything"
+};
+static const struct handler no_completions = {
+    .missing = "completions without a chat; use /v1/chat/completions"
+};
+static const struct handler no_responses = { .missing = "responses; use /v1/chat/completions" };
+
+/* A literal path stands before a pattern that it would fit as well. */
+const struct operation operation_table[] = {
+    /* the process */
+    { "get_root", "GET", "/", NEEDS_NOTHING, 0, READS | INLINE, NULL },
+    { "get_health", "GET", "/healthz", NEEDS_NOTHING, 0, READS | INLINE, NULL },
+    { "get_liveness", "GET", "/livez", NEEDS_NOTHING, 0, READS | INLINE, NULL },
+    { "get_ready", "GET", "/readyz", NEEDS_NOTHING, 0, READS | INLINE, NULL },
+    { "get_metrics", "GET", "/metrics", NEEDS_OPERATOR, OPTION_PER_COLLECTION, READS | FREE, NULL },
+    { "get_telemetry", "GET", "/telemetry", NEEDS_OPERATOR, OPTION_DETAILS, READS | FREE, NULL },
+    { "get_status", "GET", "/v1/status", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE, NULL },
+    { "list_operations", "GET", "/v1/operations", NEEDS_READ, 0, READS | FREE,
+      &list_operations_handler },
+
+    /* collections */
+    { "list_collections", "GET", "/collections", NEEDS_READ, OPTION_TIMEOUT, READS | LISTS, NULL },
+    { "get_collection", "GET", "/collections/{c}", NEEDS_READ, OPTION_TIMEOUT, READS, NULL },
+    { "collection_exists", "GET", "/collections/{c}/exists", NEEDS_READ, OPTION_TIMEOUT,
+      READS | LISTS, NULL },
+    { "create_collection", "PUT", "/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, WAITS, NULL },
+    { "delete_collection", "DELETE", "/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, WAITS,
+      NULL },
+    { "update_collection", "PATCH", "/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, WAITS, NULL },
+    { "create_index", "PUT", "/collections/{c}/index", NEEDS_INDEX, OPTIONS_WRITE, WAITS, NULL },
+    { "delete_index", "DELETE", "/collections/{c}/index/{field}", NEEDS_INDEX, OPTIONS_WRITE, WAITS,
+      NULL },
+    { "create_vector", "PUT", "/collections/{c}/vectors/{name}", NEEDS_MANAGE, OPTIONS_WRITE, WAITS,
+      NULL },
+    { "delete_vector", "DELETE", "/collections/{c}/vectors/{name}", NEEDS_MANAGE, OPTIONS_WRITE,
+      WAITS, NULL },
+    { "list_aliases", "GET", "/aliases", NEEDS_READ, OPTION_TIMEOUT, READS | LISTS, NULL },
+    { "list_collection_aliases", "GET", "/collections/{c}/aliases", NEEDS_READ, OPTION_TIMEOUT,
+      READS, NULL },
+    { "change_aliases", "POST", "/collections/aliases", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+      NULL },
+
+    /* points */
+    { "upsert_points", "PUT", "/collections/{c}/points", NEEDS_WRITE, OPTIONS_WRITE, SLOW, NULL },
+    { "delete_points", "POST", "/collections/{c}/points/delete", NEEDS_WRITE, OPTIONS_WRITE, 0,
+      NULL },
+    { "set_payload", "POST", "/collections/{c}/points/payload", NEEDS_WRITE, OPTIONS_WRITE, 0,
+      NULL },
+    { "overwrite_payload", "PUT", "/collections/{c}/points/payload", NEEDS_WRITE, OPTIONS_WRITE, 0,
+      NULL },
+    { "delete_payload", "POST", "/collections/{c}/points/payload/delete", NEEDS_WRITE,
+      OPTIONS_WRITE, 0, NULL },
+    { "clear_payload", "POST", "/collections/{c}/points/payload/clear", NEEDS_WRITE, OPTIONS_WRITE,
+      0, NULL },
+    { "update_batch", "POST", "/collections/{c}/points/batch", NEEDS_WRITE, OPTIONS_WRITE, SLOW,
+      NULL },
+    { "update_vectors", "PUT", "/collections/{c}/points/vectors", NEEDS_WRITE, OPTIONS_WRITE, SLOW,
+      NULL },
+    { "delete_vectors", "POST", "/collections/{c}/points/vectors/delete", NEEDS_WRITE,
+      OPTIONS_WRITE, SLOW, NULL },
+    { "retrieve_points", "POST", "/collections/{c}/points", NEEDS_READ, OPTIONS_READ, READS, NULL },
+    { "get_point", "GET", "/collections/{c}/points/{id}", NEEDS_READ, OPTIONS_READ, READS, NULL },
+    { "scroll_points", "POST", "/collections/{c}/points/scroll", NEEDS_READ, OPTIONS_READ, READS,
+      NULL },
+    { "count_points", "POST", "/collections/{c}/points/count", NEEDS_READ, OPTIONS_READ, READS,
+      NULL },
+
+    /* searches */
+    { "query_points", "POST", "/collections/{c}/points/query", NEEDS_READ, OPTIONS_SEARCH, READS,
+      NULL },
+    { "query_points_batch", "POST", "/collections/{c}/points/query/batch", NEEDS_READ,
+      OPTIONS_SEARCH, READS, NULL },
+    { "search_points", "POST", "/collections/{c}/points/search", NEEDS_READ, OPTIONS_SEARCH, READS,
+      NULL },
+    { "search_points_batch", "POST", "/collections/{c}/points/search/batch", NEEDS_READ,
+      OPTIONS_SEARCH, READS, NULL },
+    { "query_groups", "POST", "/collections/{c}/points/query/groups", NEEDS_READ, OPTIONS_READ,
+      READS, NULL },
+    { "search_groups", "POST", "/collections/{c}/points/search/groups", NEEDS_READ, OPTIONS_READ,
+      READS, NULL },
+    { "matrix_pairs", "POST", "/collections/{c}/points/search/matrix/pairs", NEEDS_READ,
+      OPTIONS_READ, READS, NULL },
+    { "matrix_offsets", "POST", "/collections/{c}/points/search/matrix/offsets", NEEDS_READ,
+      OPTIONS_READ, READS, NULL },
+    { "recommend_points", "POST", "/collections/{c}/points/recommend", NEEDS_READ, OPTIONS_SEARCH,
+      READS, NULL },
+    { "recommend_points_batch", "POST", "/collections/{c}/points/recommend/batch", NEEDS_READ,
+      OPTIONS_SEARCH, READS, NULL },
+    { "recommend_groups", "POST", "/collections/{c}/points/recommend/groups", NEEDS_READ,
+      OPTIONS_READ, READS, NULL },
+    { "discover_points", "POST", "/collections/{c}/points/discover", NEEDS_READ, OPTIONS_SEARCH,
+      READS, NULL },
+    { "discover_points_batch", "POST", "/collections/{c}/points/discover/batch", NEEDS_READ,
+      OPTIONS_SEARCH, READS, NULL },
+    { "facet", "POST", "/collections/{c}/facet", NEEDS_READ, OPTIONS_READ, READS, NULL },
+
+    /* snapshots and the cluster */
+    { "list_full_snapshots", "GET", "/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, READS, NULL },
+    { "create_full_snapshot", "POST", "/snapshots", NEEDS_OPERATOR, OPTION_WAIT | OPTION_TIMEOUT,
+      SLOW, NULL },
+    { "get_full_snapshot", "GET", "/snapshots/{s}", NEEDS_OPERATOR, OPTION_TIMEOUT, READS, NULL },
+    { "delete_full_snapshot", "DELETE", "/snapshots/{s}", NEEDS_OPERATOR,
+      OPTION_WAIT | OPTION_TIMEOUT, 0, NULL },
+    { "list_snapshots", "GET", "/collections/{c}/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, READS,
+      NULL },
+    { "create_snapshot", "POST", "/collections/{c}/snapshots", NEEDS_OPERATOR,
+      OPTION_WAIT | OPTION_TIMEOUT, SLOW, NULL },
+    { "recover_snapshot", "PUT", "/collections/{c}/snapshots/recover", NEEDS_OPERATOR,
+      OPTION_WAIT | OPTION_TIMEOUT | OPTION_PRIORITY, SLOW, NULL },
+    { "upload_snapshot", "POST", "/collections/{c}/snapshots/upload", NEEDS_OPERATOR,
+      OPTION_WAIT | OPTION_TIMEOUT | OPTION_PRIORITY | OPTION_CHECKSUM, SLOW | UPLOAD, NULL },
+    { "get_snapshot", "GET", "/collections/{c}/snapshots/{s}", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      READS, NULL },
+    { "delete_snapshot", "DELETE", "/collections/{c}/snapshots/{s}", NEEDS_OPERATOR,
+      OPTION_WAIT | OPTION_TIMEOUT, 0, NULL },
+    { "list_backups", "GET", "/v1/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | SLOW, NULL },
+    { "create_backup", "POST", "/v1/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW, NULL },
+    { "restore_backup", "POST", "/v1/snapshots/{s}/restore", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
+      NULL },
+    { "delete_backup", "DELETE", "/v1/snapshots/{s}", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW, NULL },
+    { "get_cluster", "GET", "/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE, NULL },
+    { "get_cluster_state", "GET", "/v1/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
+      NULL },
+    { "change_cluster", "POST", "/v1/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW, NULL },
+    { "recover_cluster", "POST", "/cluster/recover", NEEDS_OPERATOR, OPTION_TIMEOUT, CLUSTER | SLOW,
+      NULL },
+    { "remove_peer", "DELETE", "/cluster/peer/{p}", NEEDS_OPERATOR, OPTION_TIMEOUT | OPTION_FORCE,
+      CLUSTER | SLOW, NULL },
+    { "get_cluster_telemetry", "GET", "/cluster/telemetry", NEEDS_OPERATOR, 0, READS,
+      &no_cluster_telemetry },
+    { "get_collection_cluster", "GET", "/collections/{c}/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      READS, NULL },
+    { "change_collection_cluster", "POST", "/collections/{c}/cluster", NEEDS_OPERATOR,
+      OPTION_TIMEOUT, SLOW, NULL },
+    { "list_shard_keys", "GET", "/collections/{c}/shards", NEEDS_WHOLE, OPTION_TIMEOUT, READS,
+      NULL },
+    { "create_shard_key", "PUT", "/collections/{c}/shards", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW,
+      NULL },
+    { "delete_shard_key", "POST", "/collections/{c}/shards/delete", NEEDS_MANAGE, OPTION_TIMEOUT,
+      SLOW, NULL },
+    { "stream_snapshot", "GET", "/collections/{c}/shards/{s}/snapshot", NEEDS_OPERATOR,
+      OPTION_TIMEOUT, READS | SLOW, NULL },
+    { "list_shard_snapshots", "GET", "/collections/{c}/shards/{s}/snapshots", NEEDS_OPERATOR,
+      OPTION_TIMEOUT, READS, NULL },
+    { "create_shard_snapshot", "POST", "/collections/{c}/shards/{s}/snapshots", NEEDS_OPERATOR,
+      OPTION_WAIT | OPTION_TIMEOUT, SLOW, NULL },
+    { "recover_shard_snapshot", "PUT", "/collections/{c}/shards/{s}/snapshots/recover",
+      NEEDS_OPERATOR, OPTION_WAIT | OPTION_TIMEOUT | OPTION_PRIORITY, SLOW, NULL },
+    { "upload_shard_snapshot", "POST", "/collections/{c}/shards/{s}/snapshots/upload",
+      NEEDS_OPERATOR, OPTION_WAIT | OPTION_TIMEOUT | OPTION_PRIORITY | OPTION_CHECKSUM,
+      SLOW | UPLOAD, NULL },
+    { "get_shard_snapshot", "GET", "/collections/{c}/shards/{s}/snapshots/{n}", NEEDS_OPERATOR,
+      OPTION_TIMEOUT, READS, NULL },
+    { "delete_shard_snapshot", "DELETE", "/collections/{c}/shards/{s}/snapshots/{n}",
+      NEEDS_OPERATOR, OPTION_WAIT | OPTION_TIMEOUT, 0, NULL },
+    { "partial_snapshot_create", "POST", "/collections/{c}/shards/{s}/snapshot/partial/create",
+      NEEDS_OPERATOR, 0, 0, &no_partial_snapshots },
+    { "partial_snapshot_recover", "POST", "/collections/{c}/shards/{s}/snapshot/partial/recover",
+      NEEDS_OPERATOR, 0, 0, &no_partial_snapshots },
+    { "partial_snapshot_recover_from", "POST",
+      "/collections/{c}/shards/{s}/snapshot/partial/recover_from", NEEDS_OPERATOR, 0, 0,
+      &no_partial_snapshots },
+    { "partial_snapshot_manifest", "GET", "/collections/{c}/shards/{s}/snapshot/partial/manifest",
+      NEEDS_OPERATOR, 0, READS, &no_partial_snapshots },
+
+    /* rate limits, also for other programs */
+    { "list_limits", "GET", "/v1/limits", NEEDS_OPERATOR, OPTION_TIMEOUT | OPTION_LIMIT,
+      READS | FREE | WAITS, NULL },
+    { "list_limits_of_tenant", "GET", "/v1/tenants/{t}/limits", NEEDS_OPERATOR,
+      OPTION_TIMEOUT | OPTION_LIMIT, READS | FREE | WAITS, NULL },
+    { "check_limits", "POST", "/v1/limits/check", NEEDS_READ, OPTION_TIMEOUT, READS | FREE, NULL },
+    { "settle_limits", "POST", "/v1/limits/settle", NEEDS_READ, OPTION_TIMEOUT, READS | FREE,
+      NULL },
+
+    /* tenants and their keys */
+    { "list_tenants", "GET", "/v1/tenants", NEEDS_OPERATOR, OPTIONS_PAGE, READS | FREE | LISTS,
+      NULL },
+    { "get_tenant", "GET", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE, NULL },
+    { "create_tenant", "PUT", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS, NULL },
+    { "change_tenant", "PATCH", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS, NULL },
+    { "delete_tenant", "DELETE", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS, NULL },
+    { "create_key", "POST", "/v1/tenants/{t}/keys", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS, NULL },
+    { "rotate_key", "POST", "/v1/tenants/{t}/keys/{k}/rotate", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      WAITS, NULL },
+    { "revoke_key", "DELETE", "/v1/tenants/{t}/keys/{k}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+      NULL },
+
+    /* maintenance */
+    { "get_optimizations", "GET", "/collections/{c}/optimizations", NEEDS_WHOLE, OPTION_WITH, READS,
+      NULL },
+    { "list_issues", "GET", "/issues", NEEDS_OPERATOR, 0, READS | FREE, NULL },
+    { "clear_issues", "DELETE", "/issues", NEEDS_OPERATOR, 0, FREE, NULL },
+    { "get_quotas", "GET", "/quotas", NEEDS_OPERATOR, 0, READS | FREE, NULL },
+    { "put_quotas", "PUT", "/quotas", NEEDS_OPERATOR, 0, FREE, NULL },
+    { "optimize_collection", "POST", "/v1/collections/{c}/optimize", NEEDS_MANAGE, OPTION_TIMEOUT,
+      SLOW, NULL },
+    { "verify_collection", "POST", "/v1/collections/{c}/verify", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW,
+      NULL },
+
+    /* documents and questions */
+    { "create_documents", "PUT", "/v1/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW, NULL },
+    { "put_documents", "PUT", "/v1/collections/{c}/documents", NEEDS_WRITE, OPTION_TIMEOUT,
+      SLOW | REPEATABLE, NULL },
+    { "check_documents", "POST", "/v1/collections/{c}/documents/check", NEEDS_READ, OPTION_TIMEOUT,
+      READS, NULL },
+    { "delete_documents", "POST", "/v1/collections/{c}/documents/delete", NEEDS_WRITE,
+      OPTION_TIMEOUT, REPEATABLE, NULL },
+    { "get_documents", "GET", "/v1/collections/{c}/documents", NEEDS_READ,
+      OPTIONS_PAGE | OPTION_CONSISTENCY, READS, NULL },
+    { "list_documents", "POST", "/v1/collections/{c}/documents/list", NEEDS_READ, OPTIONS_READ,
+      READS, NULL },
+    { "get_document", "GET", "/v1/collections/{c}/documents/{id}", NEEDS_READ,
+      OPTIONS_READ | OPTION_OFFSET, READS, NULL },
+    { "show_document", "POST", "/v1/collections/{c}/documents/show", NEEDS_READ, OPTIONS_READ,
+      READS, NULL },
+    { "search_passages", "POST", "/v1/collections/{c}/search", NEEDS_READ, OPTIONS_READ,
+      READS | SLOW, NULL },
+    { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_READ, READS | SLOW, NULL },
+
+    /* OpenAI's API */
+    { "chat", "POST", "/v1/chat/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW, NULL },
+    { "embeddings", "POST", "/v1/embeddings", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW, NULL },
+    { "get_models", "GET", "/v1/models", NEEDS_READ, 0, READS | FREE, NULL },
+    { "get_model", "GET", "/v1/models/{m}", NEEDS_READ, 0, READS | FREE, NULL },
+    { "complete", "POST", "/v1/completions", NEEDS_READ, 0, 0, &no_completions },
+    { "respond", "POST", "/v1/responses", NEEDS_READ, 0, 0, &no_responses },
+};
+
+const size_t operation_table_len = sizeof(operation_table) / sizeof(operation_table[0]);
+
+const struct operation *operation_named(const char *name)
+{
+    for (size_t i = 0; i < operation_table_len; i++) {
+        if (strcmp(operation_table[i].name, name) == 0) {
+            return &operation_table[i];
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,107 @@
+#include "server/service/request.h"
+
+#include "shard/filter/filter.h"
+
+const struct json_type request_filter_type = { .schema = "{\"type\":\"object\"}" };
+const struct json_type request_shard_key_type = {
+    .schema = "{\"type\":[\"string\",\"integer\",\"array\",\"object\"]}"
+};
+
+enum shoal_err request_take_filter(struct json_reader *r, struct json_value v, void *filter_out)
+{
+    return filter_parse(v, r->arena, filter_out, r->why);
+}
+
+static enum shoal_err take_shard_key(struct json_reader *r, struct json_value v, void *out)
+{
+    struct slice text;
+    uint64_t number;
+    return json_string(v, &text) || json_u64(v, &number)
+               ? json_keep(r, v, out)
+               : json_wrong(r, v, "a shard key: a text or a whole number");
+}
+
+struct shard_choice {
+    struct slice target, fallback;
+};
+
+/* A key, an array of keys, or {"target", "fallback"}. */
+static enum shoal_err take_shard_keys(struct json_reader *r, struct json_value v,
+                                      struct collection_keys *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_TO(struct slice, "target", struct shard_choice, target, take_shard_key),
+          .required = true },
+        { JSON_TO(struct slice, "fallback", struct shard_choice, fallback, take_shard_key),
+          .required = true },
+    };
+    struct shard_choice *choice = arena_array(r->arena, 1, sizeof(*choice));
+    void *room = NULL;
+    if (choice == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *out = (struct collection_keys){ .list = &choice->target, .len = 1 };
+    if (json_kind(v) == JSON_OBJECT) {
+        enum shoal_err rc = JSON_READ(r, v, keys, choice);
+        out->fallback = choice->fallback;
+        return rc;
+    }
+    if (json_kind(v) != JSON_ARRAY) {
+        return take_shard_key(r, v, &choice->target);
+    }
+    enum shoal_err rc = json_room(r, v, "shard keys", COLLECTION_SHARDS_MAX, sizeof(*out->list),
+                                  &room, &out->len);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct slice *next = room;
+    struct json_value item;
+    out->list = room;
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
+        rc = take_shard_key(r, item, next++); /* whose place is that of them all */
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    return out->len > 0 ? SHOAL_OK : err_set(r->why, SHOAL_EINVAL, "Empty shard keys selection");
+}
+
+enum shoal_err request_read_part(struct json_reader *r, struct json_value body,
+                                 const struct collection *all, const struct collection **out)
+{
+    struct json_value v;
+    struct collection_keys keys;
+    *out = all;
+    if (!json_given(body, "shard_key", &v)) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = take_shard_keys(r, v, &keys);
+    if (rc != SHOAL_OK) {
+        return json_at(r, rc, SLICE_LIT("shard_key"));
+    }
+    if (all == NULL) {
+        return SHOAL_OK;
+    }
+    rc = collection_choose(all, &keys, r->arena, out, r->why);
+    return rc == SHOAL_OK ? rc : json_at(r, rc, SLICE_LIT("shard_key"));
+}
+
+enum shoal_err request_read(struct call *call, const struct json_value *body, void **out)
+{
+    const struct handler *h = call->operation->handler;
+    struct json_reader r = { .arena = call->arena, .why = &call->why, .context = call };
+    struct collection *all = NULL;
+    *out = NULL;
+    enum shoal_err rc = h->in_collection ? call_collection(call, &all) : SHOAL_OK;
+    call->part = all;
+    if (rc != SHOAL_OK || h->request == NULL) {
+        return rc;
+    }
+    rc = h->in_collection ? request_read_part(&r, *body, all, &call->part) : SHOAL_OK;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    r.key = NULL;
+    *out = arena_alloc(call->arena, h->request->size);
+    return *out == NULL ? SHOAL_ENOMEM : json_type_read(&r, h->request, *body, *out);
+}

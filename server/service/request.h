@@ -1,0 +1,31 @@
+/* Requests as JSON: how a body becomes the typed request of its handler, and the members that many
+ * bodies have.
+ *
+ * Threads: as call.h. */
+#ifndef SHOAL_SERVER_SERVICE_REQUEST_H
+#define SHOAL_SERVER_SERVICE_REQUEST_H
+
+#include "server/service/call.h"
+
+/* Reads the body by the type of the call's handler, into the call's arena. The body must live as
+ * long as the call. Without such a type, `body` is not looked at and *out is NULL. */
+SHOAL_MUST_CHECK enum shoal_err request_read(struct call *call, const struct json_value *body,
+                                             void **out);
+
+/* Gives the part of `all` that the body's "shard_key" chooses; without one, that is `all`. If `all`
+ * is NULL, the keys are only checked. */
+SHOAL_MUST_CHECK enum shoal_err request_read_part(struct json_reader *r, struct json_value body,
+                                                  const struct collection *all,
+                                                  const struct collection **out);
+extern const struct json_type request_shard_key_type;
+/* The entry for that key, which request_read_part has read before the others. */
+#define REQUEST_SHARD_KEY \
+    .name = "shard_key", .take = json_take_seen, .type = &request_shard_key_type
+
+json_take_fn request_take_filter;
+extern const struct json_type request_filter_type;
+#define REQUEST_FILTER(key, s, member)                                   \
+    JSON_TO(const struct filter *, key, s, member, request_take_filter), \
+        .type = &request_filter_type
+
+#endif

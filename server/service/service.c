@@ -1,0 +1,431 @@
+#include "server/service/service.h"
+
+#include "base/mem.h"
+#include "limit/loans.h"
+#include "server/gateway/gateway_session.h"
+#include "server/service/collection_tallies.h"
+#include "server/service/route_tallies.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define NS_PER_MS UINT64_C(1000000)
+#define NS_PER_S UINT64_C(1000000000)
+/* A call that met a split pauses so long for the next map. */
+#define RETRY_PAUSE_NS (10 * NS_PER_MS)
+/* The log shows at most so much of a path that the service spells itself. */
+#define SPELLED_PATH_MAX 512
+
+static bool has_flag(const struct call *call, unsigned flags)
+{
+    return (call->operation->flags & flags) != 0;
+}
+
+static uint64_t wall_s(const struct service *s)
+{
+    return clock_wall_ns(gateway_clock(s->config.gateway)) / NS_PER_S;
+}
+
+void service_begin(struct service *s, struct call *call, const struct operation *operation,
+                   struct arena *arena, uint64_t deadline_ns)
+{
+    const struct clock *clock = gateway_clock(s->config.gateway);
+    *call = (struct call){ .service = s,
+                           .gateway = s->config.gateway,
+                           .operation = operation,
+                           .arena = arena,
+                           .ctx = { .clock = clock, .deadline_ns = deadline_ns, .arena = arena },
+                           .start_ns = clock_mono_ns(clock) };
+}
+
+/* --- admit ------------------------------------------------------------------------------------ */
+
+enum shoal_err service_identify(struct service *s, struct slice credential, struct arena *arena,
+                                struct caller *out, struct errbuf *why)
+{
+    struct catalog_map *m = caller_wants_map(credential) ? gateway_map(s->config.gateway) : NULL;
+    if (m != NULL && m->epoch == 0) { /* A client that is told 401 gives its key up. */
+        catalog_map_unref(m);
+        *out = (struct caller){ .name = "" };
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "this process is starting and knows no tenants yet; repeat later");
+    }
+    (void)pthread_rwlock_rdlock(&s->keys_lock);
+    enum shoal_err rc = caller_identify(&s->config.keys, m, credential, wall_s(s), arena, out, why);
+    (void)pthread_rwlock_unlock(&s->keys_lock);
+    /* An old map may have a key that was revoked, and may lack one that was made. */
+    const bool is_by_map = rc == SHOAL_OK ? out->kind == CALLER_TENANT : access_is_key(credential);
+    if (is_by_map && gateway_check_keys(s->config.gateway, why) != SHOAL_OK) {
+        rc = SHOAL_EUNAVAILABLE;
+    }
+    catalog_map_unref(m);
+    if (rc != SHOAL_OK) {
+        out->name[0] = '\0';
+    }
+    return rc;
+}
+
+static enum shoal_err authenticate(struct call *call, struct slice credential, bool is_trusted)
+{
+    struct caller *caller = arena_array(call->arena, 1, sizeof(*caller));
+    call->ctx.used = arena_array(call->arena, 1, sizeof(*call->ctx.used));
+    if (caller == NULL || call->ctx.used == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    call->caller = caller;
+    if ((is_trusted && credential.len == 0) ||
+        (call->operation != NULL && call->operation->right == NEEDS_NOTHING)) {
+        caller_trust(caller);
+        return SHOAL_OK;
+    }
+    return service_identify(call->service, credential, call->arena, caller, &call->why);
+}
+
+enum shoal_err service_authorise(struct call *call)
+{
+    const struct operation *op = call->operation;
+    if (op->right == NEEDS_NOTHING || call->caller->kind == CALLER_OPERATOR) {
+        return SHOAL_OK;
+    }
+    if (call->caller->kind == CALLER_READER) {
+        return has_flag(call, OPERATION_READS)
+                   ? SHOAL_OK
+                   : err_set(&call->why, SHOAL_EDENIED,
+                             "this key is for reading; %s %s needs the other one", op->method,
+                             op->path);
+    }
+    return caller_check(call->caller, op->right, call_collection_name(call), &call->why);
+}
+
+static enum shoal_err check_support(struct call *call)
+{
+    const struct handler *handler = call->operation->handler;
+    if (handler != NULL && handler->missing != NULL) {
+        return err_set(&call->why, SHOAL_EUNSUPPORTED, "%s", handler->missing);
+    }
+    if (!has_flag(call, OPERATION_CLUSTER)) {
+        return SHOAL_OK;
+    }
+    struct catalog_map *m = gateway_map(call->gateway);
+    const bool is_alone = m->nodes_len <= 1;
+    catalog_map_unref(m);
+    return is_alone
+               ? err_set(&call->why, SHOAL_EUNSUPPORTED, "the server is running in standalone mode")
+               : SHOAL_OK;
+}
+
+/* A wait in a limit's queue is not taken from the server's own deadline. It cannot move the
+ * deadline of a client. */
+static enum shoal_err limit(struct call *call)
+{
+    struct limiter *limiter = gateway_limiter(call->gateway);
+    if (limiter == NULL || has_flag(call, OPERATION_INLINE | OPERATION_FREE) ||
+        !limiter_has_rules(limiter, &call->caller->who)) {
+        return SHOAL_OK;
+    }
+    call->ctx.budget = arena_array(call->arena, 1, sizeof(*call->ctx.budget));
+    if (call->ctx.budget == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    uint64_t wait_ns;
+    budget_init(call->ctx.budget, limiter, &call->caller->who, call->ctx.clock);
+    const enum shoal_err rc = budget_begin(call->ctx.budget, &wait_ns, &call->why);
+    if (wait_ns > 0) {
+        call->begin_at_ns = clock_mono_ns(call->ctx.clock) + wait_ns;
+        call->ctx.deadline_ns += call->deadline_is_given ? 0 : wait_ns;
+    }
+    return rc;
+}
+
+enum shoal_err service_admit(struct call *call, struct slice credential, bool is_trusted)
+{
+    enum shoal_err rc = authenticate(call, credential, is_trusted);
+    if (rc != SHOAL_OK || call->operation == NULL) {
+        return rc == SHOAL_OK ? SHOAL_ENOTFOUND : rc;
+    }
+    call->ctx.flow = call->caller->flow;
+    rc = service_authorise(call);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    call->is_authorised = true;
+    rc = check_support(call);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (has_flag(call, OPERATION_SLOW) && !call->deadline_is_given) {
+        call->ctx.deadline_ns = call->start_ns + SERVICE_SLOW_TIMEOUT_MS * NS_PER_MS;
+    }
+    return limit(call);
+}
+
+/* --- run -------------------------------------------------------------------------------------- */
+
+/* Applies the options, and waits for the call's turn unless the front has done so. */
+static void prepare(struct call *call)
+{
+    if (call->options.timeout_s > 0) {
+        call->ctx.deadline_ns = call->start_ns + call->options.timeout_s * NS_PER_S;
+    }
+    call->ctx.latest = call->options.latest;
+    /* A trace tells how many points there are, other tenants' too. */
+    call->options.trace = call->options.trace &&
+                          !caller_shares(call->caller, call_collection_name(call));
+    call->is_deferred = false;
+    if (!has_flag(call, OPERATION_READS) && call->write_id == NULL) {
+        const struct rand_source *source = gateway_rand(call->gateway);
+        source->fill(source->arg, call->drawn_id, sizeof(call->drawn_id));
+    }
+    if (call->begin_at_ns > 0) {
+        clock_pause_until(call->ctx.clock, call->begin_at_ns < call->ctx.deadline_ns
+                                               ? call->begin_at_ns
+                                               : call->ctx.deadline_ns);
+    }
+}
+
+/* Does the checks that may block, which service_admit had to leave out. */
+static enum shoal_err enter(struct call *call)
+{
+    const struct slice collection = call_collection_name(call);
+    enum shoal_err rc = budget_enter(call->ctx.budget, call->request_bytes, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = caller_confirm(call->caller, call->gateway, &call->ctx, &call->why);
+    if (rc == SHOAL_OK && has_flag(call, OPERATION_LISTS)) {
+        rc = gateway_check_map(call->gateway, &call->why);
+    }
+    const bool needs_latest = call->options.latest || call->operation->right == NEEDS_WRITE;
+    if (rc == SHOAL_OK && collection.len > 0 && needs_latest) {
+        rc = gateway_confirm_alias(call->gateway, collection, call->ctx.deadline_ns, &call->why);
+    }
+    return rc;
+}
+
+/* A shard that is being replaced by its parts refuses writes and consistent reads. The call is run
+ * again with the next map. */
+static bool retries(struct call *call, enum shoal_err rc)
+{
+    const bool met_split = atomic_exchange(&call->ctx.stats->met_split, false);
+    if (rc != SHOAL_EUNAVAILABLE || !met_split || call->is_streaming ||
+        (call->operation->right != NEEDS_READ && !has_flag(call, OPERATION_REPEATABLE))) {
+        return false;
+    }
+    const uint64_t next_ns = clock_mono_ns(call->ctx.clock) + RETRY_PAUSE_NS;
+    if (next_ns >= call->ctx.deadline_ns) {
+        return false;
+    }
+    clock_pause_until(call->ctx.clock, next_ns);
+    err_clear(&call->why);
+    call_release(call);
+    return true;
+}
+
+static enum shoal_err run_work(struct call *call, service_work_fn *work)
+{
+    enum shoal_err rc = enter(call);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    call->lap_ns = clock_mono_ns(call->ctx.clock);
+    do {
+        rc = work(call);
+    } while (retries(call, rc));
+    /* A process without a map must not say that a collection does not exist. */
+    if (rc == SHOAL_ENOTFOUND && call_collection_name(call).len > 0 &&
+        gateway_check_map(call->gateway, &call->why) != SHOAL_OK) {
+        rc = SHOAL_EUNAVAILABLE;
+    }
+    return rc;
+}
+
+static enum shoal_err run_in_budget(struct call *call, service_work_fn *work)
+{
+    struct query_stats stats = { .work = 0 }; /* outside the call, which threads of a batch copy */
+    call->ctx.stats = &stats;
+    const enum shoal_err rc = run_work(call, work);
+    budget_add_work(call->ctx.budget, stats.work, stats.points);
+    budget_leave(call->ctx.budget, call->reply_bytes, !call->is_deferred);
+    call->ctx.stats = NULL;
+    if (call->is_deferred) {
+        err_clear(&call->why);
+        call_release(call);
+    }
+    return rc;
+}
+
+enum shoal_err service_run(struct call *call, service_work_fn *work)
+{
+    char text[SESSION_TEXT_MAX];
+    struct session session;
+    assert(call->caller != NULL && call->operation != NULL);
+    prepare(call);
+    if (call->ctx.session != NULL) {
+        return run_in_budget(call, work);
+    }
+    call->ctx.session = &session;
+    enum shoal_err rc = gateway_session_init(call->gateway, call->session, &session, &call->why);
+    if (rc == SHOAL_OK) {
+        rc = run_in_budget(call, work);
+    }
+    if (rc == SHOAL_OK && session.has_written) {
+        session_print(&session, text);
+        call->next_session = arena_strndup(call->arena, text, strlen(text));
+    }
+    call->ctx.session = NULL;
+    session_release(&session);
+    return rc;
+}
+
+/* --- finish ----------------------------------------------------------------------------------- */
+
+unsigned service_status(enum shoal_err rc)
+{
+    switch (rc) {
+    case SHOAL_OK: return 200;
+    case SHOAL_EINVAL:
+    case SHOAL_EPARSE: return 400;
+    case SHOAL_ENOKEY: return 401;
+    case SHOAL_EDENIED: return 403;
+    case SHOAL_ENOTFOUND: return 404;
+    case SHOAL_ETIMEOUT: return 408;
+    case SHOAL_EEXISTS:
+    case SHOAL_ECONFLICT:
+    case SHOAL_ESESSION: return 409;
+    case SHOAL_ETOOBIG: return 413;
+    case SHOAL_EVALIDATION: return 422;
+    case SHOAL_ELIMITED: return 429;
+    case SHOAL_EUNSUPPORTED: return 501;
+    case SHOAL_EBUSY:
+    case SHOAL_ENOMEM:
+    case SHOAL_ECANCELED:
+    case SHOAL_EUNAVAILABLE:
+    case SHOAL_ENOTLEADER: return 503;
+    case SHOAL_EFULL: return 507;
+    default: return 500;
+    }
+}
+
+/* Returns the operation's path with the call's names in the place of the braces. */
+static struct slice spell_path(const struct call *call, char out[SPELLED_PATH_MAX])
+{
+    const struct slice *name = call->names;
+    size_t len = 0;
+    for (const char *at = call->operation->path; *at != '\0';) {
+        const size_t part = *at == '{' ? strcspn(at, "}") + 1 : strcspn(at, "{");
+        len = slice_put(out, SPELLED_PATH_MAX, len, *at == '{' ? *name++ : slice_make(at, part));
+        at += part;
+    }
+    return slice_from_str(out);
+}
+
+static void audit(const struct call *call, unsigned status, uint64_t took_ns)
+{
+    char path[SPELLED_PATH_MAX];
+    const struct operation *op = call->operation;
+    const enum caller_need right = op == NULL ? NEEDS_READ : op->right;
+    const struct request_note note = {
+        .who = call->caller == NULL ? "" : call->caller->name,
+        .from = call->peer == NULL ? "nng" : call->peer,
+        .method = call->method != NULL || op == NULL ? call->method : op->method,
+        .target = call->method != NULL || op == NULL ? call->target : spell_path(call, path),
+        .rules = call->is_authorised && !has_flag(call, OPERATION_READS) && right != NEEDS_READ &&
+                 right != NEEDS_WRITE,
+        .is_probe = right == NEEDS_NOTHING,
+        .status = status,
+        .took_ns = took_ns,
+        .used = call->ctx.used,
+    };
+    request_log_add(call->service->config.log, &note);
+}
+
+void service_finish(struct call *call, unsigned status)
+{
+    const struct service *s = call->service;
+    const uint64_t took_ns = clock_mono_ns(call->ctx.clock) - call->start_ns;
+    route_tallies_add(s->by_operation, call->is_authorised ? call->operation : NULL, status,
+                      took_ns, call->stage_ns);
+    if (call->collection != NULL) {
+        collection_tallies_add(s->by_collection, call->collection->name, call->operation, status,
+                               took_ns);
+    }
+    if (s->config.log != NULL) {
+        audit(call, status, took_ns);
+    }
+    call_release(call);
+}
+
+enum shoal_err service_call(struct call *call, struct slice credential, bool is_trusted,
+                            service_work_fn *work)
+{
+    enum shoal_err rc = service_admit(call, credential, is_trusted);
+    if (rc == SHOAL_OK) {
+        rc = service_run(call, work);
+    }
+    service_finish(call, service_status(rc));
+    return rc;
+}
+
+/* --- the service ------------------------------------------------------------------------------ */
+
+enum shoal_err service_new(const struct service_config *config, struct service **out)
+{
+    struct gateway *g = config->gateway;
+    struct service *s = mem_calloc(1, sizeof(*s));
+    *out = NULL;
+    if (s == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    s->config = *config;
+    s->upsert = operation_named("upsert_points");
+    s->search = operation_named("search_points");
+    s->started_s = wall_s(s);
+    (void)pthread_rwlock_init(&s->keys_lock, NULL);
+    if (route_tallies_new(gateway_metrics(g), gateway_clock(g), &s->by_operation) != SHOAL_OK ||
+        collection_tallies_new(&s->by_collection) != SHOAL_OK ||
+        (gateway_limiter(g) != NULL &&
+         loans_new(gateway_limiter(g), gateway_rand(g), &s->loans) != SHOAL_OK)) {
+        service_free(s);
+        return SHOAL_ENOMEM;
+    }
+    *out = s;
+    return SHOAL_OK;
+}
+
+void service_set_keys(struct service *s, struct operator_keys keys)
+{
+    (void)pthread_rwlock_wrlock(&s->keys_lock);
+    s->config.keys = keys;
+    (void)pthread_rwlock_unlock(&s->keys_lock);
+}
+
+bool service_is_open(struct service *s)
+{
+    (void)pthread_rwlock_rdlock(&s->keys_lock);
+    const bool is_open = s->config.keys.full == NULL && s->config.keys.read_only == NULL;
+    (void)pthread_rwlock_unlock(&s->keys_lock);
+    return is_open;
+}
+
+bool service_is_ready(const struct service *s)
+{
+    return s->config.ready == NULL ? gateway_ready(s->config.gateway)
+                                   : s->config.ready(s->config.arg);
+}
+
+void service_stop(struct service *s)
+{
+    atomic_store_explicit(&s->is_stopping, true, memory_order_relaxed);
+}
+
+void service_free(struct service *s)
+{
+    if (s == NULL) {
+        return;
+    }
+    loans_free(s->loans);
+    collection_tallies_free(s->by_collection);
+    route_tallies_free(s->by_operation);
+    (void)pthread_rwlock_destroy(&s->keys_lock);
+    mem_free(s);
+}
