@@ -1,10 +1,12 @@
 /* BM25: a sparse vector of a text, made without a model: what the Qdrant server makes of documents
  * whose model is "qdrant/bm25", so that vectors of either can be searched with the other.
  *
- *     text -> tokens (shard/field/text_rules.h; stems and stop words of English unless told
- * otherwise) token -> index: MurmurHash3 (32 bits, seed 0), its sign dropped of a stored text: the
- * value of an index is count * (k + 1) / (count + k * (1 - b + b * tokens / avg_len)), as in
- * Robertson and Zaragoza, 2009 of a query: 1 for every index
+ * - A text is cut into tokens by shard/field/text_rules.h, with the stems and stop words of English
+ *   unless the request names others.
+ * - A token's index is its MurmurHash3 (32 bits, seed 0) without the sign.
+ * - In a stored text an index has the value of Robertson and Zaragoza, 2009:
+ *   count * (k + 1) / (count + k * (1 - b + b * tokens / avg_len)).
+ * - In a query every index has the value 1.
  *
  * How rare a word is comes in when it is asked for: the vector's modifier idf (query/idf.h).
  *
