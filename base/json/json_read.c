@@ -319,13 +319,6 @@ enum shoal_err json_take_seen(struct json_reader *r, struct json_value v, void *
     return SHOAL_OK;
 }
 
-enum shoal_err json_take_bool_hint(struct json_reader *r, struct json_value v, void *unused)
-{
-    bool hint = false;
-    (void)unused;
-    return json_take_bool(r, v, &hint);
-}
-
 enum shoal_err json_take_object_hint(struct json_reader *r, struct json_value v, void *unused)
 {
     (void)unused;

@@ -181,7 +181,6 @@ json_take_fn json_take_text; /* a struct slice */
 /* These store nothing. json_take_seen takes any value, which another step reads; hints change no
  * result, so only their type is checked. */
 json_take_fn json_take_seen;
-json_take_fn json_take_bool_hint;
 json_take_fn json_take_object_hint;
 
 #endif

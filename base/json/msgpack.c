@@ -41,35 +41,17 @@ void mp_put_u64(struct mp_writer *w, uint64_t v)
     put_token(w, mpack_pack_uint(v));
 }
 
-void mp_put_i64(struct mp_writer *w, int64_t v)
-{
-    put_token(w, v >= 0 ? mpack_pack_uint((uint64_t)v) : mpack_pack_sint(v));
-}
-
-/* Built by hand: the library's own packing takes a double and chooses the width by its value. */
-static mpack_token_t float_token(uint64_t bits, mpack_uint32_t width)
-{
-    mpack_token_t token;
-    memset(&token, 0, sizeof(token));
-    token.type = MPACK_TOKEN_FLOAT;
-    token.length = width;
-    token.data.value.lo = (mpack_uint32_t)bits;
-    token.data.value.hi = (mpack_uint32_t)(bits >> 32);
-    return token;
-}
-
+/* The token is built by hand: the library takes a double and chooses the width by its value. */
 void mp_put_f32(struct mp_writer *w, float v)
 {
+    mpack_token_t token;
     uint32_t bits;
     memcpy(&bits, &v, sizeof(bits));
-    put_token(w, float_token(bits, 4));
-}
-
-void mp_put_f64(struct mp_writer *w, double v)
-{
-    uint64_t bits;
-    memcpy(&bits, &v, sizeof(bits));
-    put_token(w, float_token(bits, 8));
+    memset(&token, 0, sizeof(token));
+    token.type = MPACK_TOKEN_FLOAT;
+    token.length = sizeof(bits);
+    token.data.value.lo = bits;
+    put_token(w, token);
 }
 
 /* Lengths are 32 bits in the format. */
@@ -108,11 +90,6 @@ void mp_put_bin(struct mp_writer *w, const void *data, size_t len)
 void mp_put_array(struct mp_writer *w, uint32_t count)
 {
     put_token(w, mpack_pack_array(count));
-}
-
-void mp_put_map(struct mp_writer *w, uint32_t count)
-{
-    put_token(w, mpack_pack_map(count));
 }
 
 /* --- reader --------------------------------------------------------------------------------- */
@@ -175,65 +152,19 @@ uint64_t mp_get_u64(struct mp_reader *r)
     return (uint64_t)t.data.value.hi << 32 | t.data.value.lo;
 }
 
-uint64_t mp_get_u64_max(struct mp_reader *r, uint64_t max)
-{
-    uint64_t v = mp_get_u64(r);
-    if (v > max) {
-        (void)fail(r);
-        return 0;
-    }
-    return v;
-}
-
-int64_t mp_get_i64(struct mp_reader *r)
-{
-    mpack_token_t t;
-    if (!get_token(r, &t)) {
-        return 0;
-    }
-    uint64_t u = (uint64_t)t.data.value.hi << 32 | t.data.value.lo;
-    if (t.type == MPACK_TOKEN_SINT) {
-        return (int64_t)mpack_unpack_sint(t);
-    }
-    if (t.type != MPACK_TOKEN_UINT || u > INT64_MAX) {
-        (void)fail(r);
-        return 0;
-    }
-    return (int64_t)u;
-}
-
-static bool get_float(struct mp_reader *r, mpack_uint32_t width, uint64_t *bits)
-{
-    mpack_token_t t;
-    if (!get_token(r, &t)) {
-        return false;
-    }
-    if (t.type != MPACK_TOKEN_FLOAT || t.length != width) {
-        return fail(r);
-    }
-    *bits = (uint64_t)t.data.value.hi << 32 | t.data.value.lo;
-    return true;
-}
-
 float mp_get_f32(struct mp_reader *r)
 {
-    uint64_t bits;
-    if (!get_float(r, 4, &bits)) {
+    mpack_token_t t;
+    float v = 0;
+    if (!get_token(r, &t)) {
         return 0;
     }
-    uint32_t low = (uint32_t)bits;
-    float v;
-    memcpy(&v, &low, sizeof(v));
-    return v;
-}
-
-double mp_get_f64(struct mp_reader *r)
-{
-    uint64_t bits;
-    double v = 0;
-    if (get_float(r, 8, &bits)) {
-        memcpy(&v, &bits, sizeof(v));
+    if (t.type != MPACK_TOKEN_FLOAT || t.length != sizeof(v)) {
+        (void)fail(r);
+        return 0;
     }
+    const uint32_t bits = (uint32_t)t.data.value.lo;
+    memcpy(&v, &bits, sizeof(v));
     return v;
 }
 
@@ -263,29 +194,18 @@ struct slice mp_get_bin(struct mp_reader *r, size_t len_max)
     return get_bytes(r, MPACK_TOKEN_BIN, len_max);
 }
 
-static uint32_t get_count(struct mp_reader *r, mpack_token_type_t type, uint32_t count_max,
-                          size_t values_each)
+uint32_t mp_get_array(struct mp_reader *r, uint32_t count_max)
 {
     mpack_token_t t;
     if (!get_token(r, &t)) {
         return 0;
     }
     /* Every value takes at least one byte. */
-    if (t.type != type || t.length > count_max || t.length > left(r) / values_each) {
+    if (t.type != MPACK_TOKEN_ARRAY || t.length > count_max || t.length > left(r)) {
         (void)fail(r);
         return 0;
     }
     return t.length;
-}
-
-uint32_t mp_get_array(struct mp_reader *r, uint32_t count_max)
-{
-    return get_count(r, MPACK_TOKEN_ARRAY, count_max, 1);
-}
-
-uint32_t mp_get_map(struct mp_reader *r, uint32_t count_max)
-{
-    return get_count(r, MPACK_TOKEN_MAP, count_max, 2);
 }
 
 bool mp_get_nil(struct mp_reader *r)

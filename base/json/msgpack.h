@@ -1,7 +1,7 @@
 /* MessagePack: a writer that appends to a buf, and a reader of borrowed bytes.
  *
  * The reader allocates nothing: strings and binaries are slices of the input. It checks the count
- * of an array or a map against the bytes that are left. After the first error every call returns a
+ * of an array against the bytes that are left. After the first error every call returns a
  * zero value, and mp_reader_finish returns the error.
  *
  * Threads: a writer or reader belongs to one thread at a time. */
@@ -27,15 +27,12 @@ void mp_writer_init(struct mp_writer *w, struct buf *out);
 void mp_put_nil(struct mp_writer *w);
 void mp_put_bool(struct mp_writer *w, bool v);
 void mp_put_u64(struct mp_writer *w, uint64_t v);
-void mp_put_i64(struct mp_writer *w, int64_t v);
 void mp_put_f32(struct mp_writer *w, float v);
-void mp_put_f64(struct mp_writer *w, double v);
 void mp_put_str(struct mp_writer *w, struct slice s);
 void mp_put_cstr(struct mp_writer *w, const char *s);
 void mp_put_bin(struct mp_writer *w, const void *data, size_t len);
-/* The caller then writes `count` values, or `count` pairs of key and value. */
+/* The caller then writes `count` values. */
 void mp_put_array(struct mp_writer *w, uint32_t count);
-void mp_put_map(struct mp_writer *w, uint32_t count);
 
 struct mp_reader {
     const uint8_t *at;
@@ -46,17 +43,12 @@ struct mp_reader {
 void mp_reader_init(struct mp_reader *r, struct slice bytes);
 bool mp_get_bool(struct mp_reader *r);
 uint64_t mp_get_u64(struct mp_reader *r);
-/* Fails when the value is over `max`. */
-uint64_t mp_get_u64_max(struct mp_reader *r, uint64_t max);
-int64_t mp_get_i64(struct mp_reader *r);
 float mp_get_f32(struct mp_reader *r);
-double mp_get_f64(struct mp_reader *r);
 /* Fails over len_max. Borrowed from the input. */
 struct slice mp_get_str(struct mp_reader *r, size_t len_max);
 struct slice mp_get_bin(struct mp_reader *r, size_t len_max);
 /* Fails over count_max, or when fewer bytes remain than that many values need. */
 uint32_t mp_get_array(struct mp_reader *r, uint32_t count_max);
-uint32_t mp_get_map(struct mp_reader *r, uint32_t count_max);
 /* Whether the next value is nil, which is then consumed. */
 bool mp_get_nil(struct mp_reader *r);
 /* Whether the next value is a binary. Consumes nothing. */

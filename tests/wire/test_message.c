@@ -202,7 +202,7 @@ static void test_fields_of_a_later_version_are_skipped(void **state)
     mp_put_bool(&w, true);
     mp_put_u64(&w, 7);
     mp_put_u64(&w, 0);
-    mp_put_map(&w, 1);
+    (void)buf_append_str(&head, "\x81"); /* a map of one pair */
     mp_put_cstr(&w, "new");
     mp_put_array(&w, 2);
     mp_put_nil(&w);

@@ -171,10 +171,9 @@ void http_server_observe(struct http_server *s);
 SHOAL_MUST_CHECK enum shoal_err http_stream_begin(struct http_response *res,
                                                   struct http_stream **out);
 /* Waits while more than HTTP_STREAM_BYTES_MAX are unsent. False when the client has gone, the
- * server stops or the deadline (real monotonic clock) has passed: stop producing. */
+ * server stops or the deadline (real monotonic clock) has passed: stop producing. A client that has
+ * vanished is noticed at the second push after that, so producers that are silent for long push a
+ * comment now and then. */
 bool http_stream_push(struct http_stream *st, struct slice piece, uint64_t deadline_ns);
-/* True when the client is known to have gone. A client that vanished shows at the second push after
- * that; producers that are silent for long push a comment now and then. */
-bool http_stream_is_gone(struct http_stream *st);
 
 #endif

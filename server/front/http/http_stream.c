@@ -80,14 +80,6 @@ bool http_stream_push(struct http_stream *st, struct slice piece, uint64_t deadl
     return ok;
 }
 
-bool http_stream_is_gone(struct http_stream *st)
-{
-    mutex_lock(&st->mutex);
-    bool gone = st->gone;
-    mutex_unlock(&st->mutex);
-    return gone;
-}
-
 /* libmicrohttpd does not look at a connection that rests. Over TLS a client says that it goes
  * before it does, which nobody reads meanwhile. */
 static bool is_hung_up(const struct http_conn *c)
