@@ -1,7 +1,7 @@
 /* Log rescue: a log.mdb with damaged pages is written anew from what can be read of it. All groups
  * of the process share the file, and most need little of it: what their machines have applied is of
  * no use to them any more. So one lost page is the matter of the groups whose latest entries were
- * in it, and these say so when they are opened (rlog_node.c). */
+ * in it, and these say so when they are opened (rlog_load.c). */
 #ifndef SHOAL_SHARD_LOG_RESCUE_H
 #define SHOAL_SHARD_LOG_RESCUE_H
 

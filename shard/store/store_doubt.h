@@ -4,10 +4,11 @@
  * other stores with it; and one that LMDB can live with may hide entries, so that what is there is
  * said not to be. So pages are checked:
  *
- *     before LMDB has the file     those of tables with DOUBT_TREE_PAGES at most, always: 2.5 us
- * for each; all, when the file is in doubt before LMDB goes to a key    those that lead there
- * (store_look.c), until all were checked while it is in use           all, soon after the opening,
- * by whoever has the time: store_scrub
+ * - Before LMDB has the file, the tables of at most DOUBT_TREE_PAGES pages are always checked,
+ *   which takes 2.5 us a page. All pages are checked then if the file is in doubt.
+ * - Before LMDB goes to a key, the pages that lead there are checked (store_look.c), until all
+ *   pages have been.
+ * - While the file is in use, store_scrub checks all pages, soon after the opening.
  *
  * A file is in doubt when `<path>-doubt` lies beside it. A process that a fault has ended leaves
  * that (server/crash_mark.h), and so does a store in which a page was met that cannot be used. What
