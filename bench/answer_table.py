@@ -58,18 +58,17 @@ class Row:
     what: str
     part: int
     whole: int
-    aim: str
 
     def __str__(self) -> str:
         share = f"{self.part / self.whole:.2f}" if self.whole else "-"
-        return f"{self.what:66} {share:>5}  {f'{self.part} of {self.whole}':>10}  aim {self.aim}"
+        return f"{self.what:66} {share:>5}  {f'{self.part} of {self.whole}':>10}"
 
 
 def search_rows(verdicts: list[Verdict]) -> list[Row]:
     answerable = [v for v in verdicts if v.answerable]
     return [
-        Row("right paragraph first", sum(v.first for v in answerable), len(answerable), ".98"),
-        Row("right paragraph found", sum(v.found for v in answerable), len(answerable), "1"),
+        Row("right paragraph first", sum(v.first for v in answerable), len(answerable)),
+        Row("right paragraph found", sum(v.found for v in answerable), len(answerable)),
     ]
 
 
@@ -83,17 +82,17 @@ def answer_rows(verdicts: list[Verdict]) -> list[Row]:
     quotes = sum(not (v.right or v.abstained or v.sentences) for v in answerable)
     return [
         Row("the answer's own words contain the right answer",
-            sum(v.right for v in answerable), len(answerable), ".82"),
+            sum(v.right for v in answerable), len(answerable)),
         Row("sentences marked supported that are right",
-            sum(s.is_right for s in supported), len(supported), ".95"),
+            sum(s.is_right for s in supported), len(supported)),
         Row("wrong sentences that are marked, or not shown",
-            sum(not s.is_supported for s in wrong) + quotes, len(wrong) + quotes, ".95"),
+            sum(not s.is_supported for s in wrong) + quotes, len(wrong) + quotes),
         Row("abstains though the right passage was found",
-            sum(v.abstained for v in found), len(found), ".03 at most"),
+            sum(v.abstained for v in found), len(found)),
         Row("abstains when the subject is there but not the answer",
-            sum(v.abstained for v in others), len(others), ".92"),
+            sum(v.abstained for v in others), len(others)),
         Row("good answers: the right one, and nothing wrong beside it",
-            sum(v.good for v in answerable), len(answerable), "10 of 12 on Shoal's docs"),
+            sum(v.good for v in answerable), len(answerable)),
     ]
 
 
@@ -108,8 +107,7 @@ def show_table(verdicts: list[Verdict]) -> list[Row]:
     for row in table:
         say(str(row))
     if were_asked:
-        say(f"{'first token, median':66} {first_token_ms(verdicts):5.0f}  {'ms':>10}  "
-            "aim 1000 at most, on two idle cores")
+        say(f"{'first token, median':66} {first_token_ms(verdicts):5.0f}  {'ms':>10}")
     return table
 
 
