@@ -23,7 +23,7 @@ ANSWER_WAIT_S = 300
 
 @dataclass
 class Asked:
-    """A question and what came back: the members of an answer that docs/http-api.md lists. After a
+    """A question and what came back: the members of an answer that docs/answers.md lists. After a
     search alone there are only passages."""
 
     question: Question

@@ -1,5 +1,6 @@
 """The documentation beside the programs: what its pages show is run, in their order and then once
-more, and prints what stands below it; each option has its line; links lead somewhere.
+more, and prints what stands below it; each option has its line; the links, source paths and
+messages that pages name exist.
 
 In what is printed, "..." stands for anything, and numbers with a point may differ."""
 
@@ -14,7 +15,16 @@ import pytest
 from shoald import ALL_ROLES, BIN, SLOWDOWN, Shoald, scaled
 
 ROOT = pathlib.Path(__file__).parents[2]
-PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").glob("*.md"))]
+PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "bench/README.md",
+         ROOT / "deps/README.md", *sorted((ROOT / "docs").rglob("*.md"))]
+PRODUCT = ("base", "index", "wire", "limit", "shard", "query", "text", "slm", "extract", "sync",
+           "server", "client")
+TOP = "|".join((*PRODUCT, "python", "tests", "bench", "deps", "cmake", "scripts", "docs",
+                "packaging", "examples"))
+# A directory or a file that is named from the root; "text/html" and "tests/<room>" are neither.
+SOURCE_PATH = re.compile(rf"(?<![\w/.-])(?:{TOP})/(?:[\w-]+/)*(?:[\w-]+\.[a-z]+\b|(?![\w<*]))")
+SOURCE_NAME = re.compile(r"(?<![\w/.*<>-])\w+\.(?:c|h|cpp|py|sh)\b")
+MAP_WORDS_MAX = 2500
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.M | re.S)
 HELP = re.compile(r"^  --([\w-]+).*?  \[\w+\](?: \(default: (.*)\))?$", re.M)
 REQUEST = re.compile(r"^(GET|PUT|POST|PATCH|DELETE) (\S+)((?:\n +.*)*)", re.M)
@@ -69,7 +79,7 @@ class Reader:
                 text = text.replace(there, here)
             if language == "c":
                 (self.folder / "example.c").write_text(text)
-            elif text.startswith("shoald "):
+            elif re.search(r"^shoald ", text, re.M):
                 continue  # a server, which does not end
             elif language in programs:
                 printed, ran = self.run([*programs[language], text]), ran + 1
@@ -117,10 +127,11 @@ def reader(installed, tmp_path):
 @pytest.mark.skipif(SLOWDOWN > 1, reason="a program in C would need the sanitizer, too")
 @pytest.mark.parametrize("page, examples", [
     ("README.md", 3), ("docs/tour.md", 5), ("docs/command-line.md", 5), ("docs/collections.md", 6),
-    ("docs/filters.md", 3), ("docs/libshoal.md", 1), ("docs/operation.md", 2),
-    ("docs/backups.md", 1)])
+    ("docs/filters.md", 3), ("docs/libshoal.md", 1), ("docs/operation.md", 1),
+    ("docs/backups.md", 3), ("docs/access.md", 2), ("docs/answers.md", 1), ("docs/points.md", 1),
+    ("docs/cluster.md", 1), ("docs/sizing-and-tuning.md", 3), ("docs/troubleshooting.md", 1)])
 def test_examples_run_twice_and_print_what_the_page_says(reader, page, examples):
-    if page in ("docs/operation.md", "docs/backups.md"):  # they speak of the README's collection
+    if page == "docs/backups.md":  # it speaks of the README's collection
         reader.server.ok("PUT", "/collections/books", {"vectors": {"size": 4, "distance": "Dot"}})
     for is_first in (True, False):
         assert reader.read(page, is_first) >= examples
@@ -139,9 +150,51 @@ def anchors(page):
         yield re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_links_lead_somewhere(page):
     for target, anchor in re.findall(r"\]\((?!https?:)([^)#]*)#?([^)]*)\)", page.read_text()):
         other = page.parent / target if target else page
         assert other.exists(), target
         assert not anchor or anchor in anchors(other), f"{target}#{anchor}"
+
+
+def named_sources(text):
+    """The paths from the root that a text names, and the source files that it names alone."""
+    return set(SOURCE_PATH.findall(text)), set(SOURCE_NAME.findall(text))
+
+
+def test_source_paths_are_recognised():
+    text = "See base/err.h, `server/rag/` (gone.c), but not text/html or tests/<room>/test_*.c."
+    assert named_sources(text) == ({"base/err.h", "server/rag/"}, {"gone.c"})
+
+
+def test_source_paths_exist():
+    names = {path.name for top in TOP.split("|") for path in (ROOT / top).rglob("*")}
+    names |= {"example.c", "program.c", "llama.cpp", "part_NAME.py"}  # These are not our files.
+    missing = []
+    for page in PAGES:
+        paths, alone = named_sources(page.read_text())
+        missing += [f"{page.name}: {path}" for path in paths if not (ROOT / path).exists()]
+        missing += [f"{page.name}: {name}" for name in alone - names]
+    assert not missing, "\n".join(missing)
+
+
+def test_troubleshooting_quotes_messages_of_the_code():
+    """A quote is what stands in backticks in a table's first column and has several words."""
+    code = "".join(path.read_text() for top in PRODUCT for path in (ROOT / top).rglob("*.[ch]"))
+    code = re.sub(r'"\s*\n\s*"', "", code)  # a message may be broken over lines
+    cells = re.findall(r"^\| (.*?) \|", (ROOT / "docs/troubleshooting.md").read_text(), re.M)
+    quotes = [quote for cell in cells for quote in re.findall(r"`(.*?)`", cell)
+              if " " in quote and not quote.startswith("shoal ")]
+    assert len(quotes) > 30
+    assert [quote for quote in quotes if quote not in code] == []
+
+
+def test_the_readme_lists_every_page_and_the_map_is_short():
+    readme = (ROOT / "README.md").read_text()
+    architecture = (ROOT / "docs/ARCHITECTURE.md").read_text()
+    for page in (ROOT / "docs").glob("*.md"):
+        assert f"(docs/{page.name})" in readme
+    for page in (ROOT / "docs/internals").glob("*.md"):
+        assert f"(internals/{page.name})" in architecture
+    assert len(architecture.split()) <= MAP_WORDS_MAX
