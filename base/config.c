@@ -21,7 +21,6 @@ struct value {
     char *text; /* owned; NULL: unset */
     bool set;   /* by file, environment or flag */
     uint64_t number;
-    double real;
 };
 
 struct config {
@@ -115,14 +114,10 @@ static enum shoal_err parse_value(const struct config_option *o, const char *tex
     static const struct config_unit times[] = {
         { "ms", 1 }, { "s", 1e3 }, { "m", 60e3 }, { "h", 3600e3 }, { "d", 86400e3 }
     };
-    const char *rest;
     switch (o->kind) {
     case CONFIG_STRING: return SHOAL_OK;
     case CONFIG_BOOL:
         return parse_bool(text, &v->number) ? SHOAL_OK : bad(o, text, "true or false", why);
-    case CONFIG_F64:
-        return parse_number(text, &v->real, &rest) && *rest == '\0' ? SHOAL_OK
-                                                                    : bad(o, text, "a number", why);
     case CONFIG_U64:
         if (!parse_whole(text, &v->number)) {
             return bad(o, text, "a whole number", why);
@@ -436,11 +431,6 @@ bool config_bool(const struct config *c, const char *key)
 uint64_t config_u64(const struct config *c, const char *key)
 {
     return get(c, key)->number;
-}
-
-double config_f64(const struct config *c, const char *key)
-{
-    return get(c, key)->real;
 }
 
 bool config_is_set(const struct config *c, const char *key)

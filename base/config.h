@@ -22,7 +22,6 @@ enum config_kind {
     CONFIG_STRING,
     CONFIG_BOOL,
     CONFIG_U64,
-    CONFIG_F64,
     CONFIG_BYTES,      /* 64KiB, 1.5GiB, 100MB, plain digits */
     CONFIG_DURATION_MS /* 250ms, 5s, 2m, 1h, 7d; a bare number is refused, but for 0 */
 };
@@ -59,8 +58,7 @@ const char *config_string(const struct config *c,
                           const char *key); /* NULL when unset; of any kind */
 bool config_bool(const struct config *c, const char *key);
 uint64_t config_u64(const struct config *c, const char *key); /* also BYTES and DURATION_MS */
-double config_f64(const struct config *c, const char *key);
-bool config_is_set(const struct config *c, const char *key); /* by file, environment or flag */
+bool config_is_set(const struct config *c, const char *key);  /* by file, environment or flag */
 size_t config_args(const struct config *c, const char *const **out);
 
 /* Appends the options' part of --help: flags, environment names, defaults, wrapped at 80. */

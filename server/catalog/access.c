@@ -104,12 +104,3 @@ bool access_fits(const char *pattern, struct slice name)
     }
     return pattern[strspn(pattern, "*")] == '\0';
 }
-
-bool access_covers(const struct access_key *key, struct slice collection)
-{
-    bool covers = key->patterns[0] == '\0';
-    for (const char *p = key->patterns; *p != '\0' && !covers; p += strlen(p) + 1) {
-        covers = access_fits(p, collection);
-    }
-    return covers;
-}

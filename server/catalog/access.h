@@ -34,8 +34,6 @@ SHOAL_MUST_CHECK enum shoal_err access_find(const struct catalog_map *m, struct 
                                             uint64_t now_s, struct access_found *out,
                                             struct errbuf *why);
 
-/* Whether the key is for a collection of this name. */
-bool access_covers(const struct access_key *key, struct slice collection);
 /* '*' stands for any text, also none. */
 bool access_fits(const char *pattern, struct slice name);
 

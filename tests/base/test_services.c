@@ -21,7 +21,6 @@ static const struct config_option table[] = {
     { .key = "name", .kind = CONFIG_STRING, .fallback = "shoal", .help = "A name." },
     { .key = "fast", .kind = CONFIG_BOOL, .fallback = "false", .help = "Be fast." },
     { .key = "threads", .kind = CONFIG_U64, .fallback = "4", .min = 1, .max = 64, .help = "N." },
-    { .key = "ratio", .kind = CONFIG_F64, .fallback = "0.5", .help = "R." },
     { .key = "body-max", .kind = CONFIG_BYTES, .fallback = "1MiB", .help = "B." },
     { .key = "timeout", .kind = CONFIG_DURATION_MS, .fallback = "5s", .help = "T." },
 };
@@ -77,12 +76,17 @@ static void test_mistakes_are_told(void **state)
         const char *flag;
         const char *says;
     } cases[] = {
-        { "--nmae=x", "did you mean \"name\"" },  { "--threads=0", "out of range" },
-        { "--threads=65", "out of range" },       { "--threads=x", "not a whole number" },
-        { "--threads=-1", "not a whole number" }, { "--timeout=5", "not a time" },
-        { "--body-max=5XB", "not a size" },       { "--fast=maybe", "not true or false" },
-        { "--ratio=a", "not a number" },          { "--name", "wants a value" },
-        { "--zzzzzzzz=1", "see --help" },         { "--foo=1", "see --help" },
+        { "--nmae=x", "did you mean \"name\"" },
+        { "--threads=0", "out of range" },
+        { "--threads=65", "out of range" },
+        { "--threads=x", "not a whole number" },
+        { "--threads=-1", "not a whole number" },
+        { "--timeout=5", "not a time" },
+        { "--body-max=5XB", "not a size" },
+        { "--fast=maybe", "not true or false" },
+        { "--name", "wants a value" },
+        { "--zzzzzzzz=1", "see --help" },
+        { "--foo=1", "see --help" },
     };
     struct config *c = config();
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

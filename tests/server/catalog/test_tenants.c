@@ -270,10 +270,6 @@ static void test_patterns_name_collections(void **state)
             fail_msg("%s and %s", cases[i].pattern, cases[i].name);
         }
     }
-    const struct access_key some = { .patterns = "a*\0b\0" };
-    const struct access_key all = { .patterns = "" };
-    assert_true(access_covers(&some, SLICE_LIT("b")) && access_covers(&all, SLICE_LIT("c")));
-    assert_false(access_covers(&some, SLICE_LIT("c")));
 }
 
 int main(void)

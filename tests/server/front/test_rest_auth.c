@@ -200,7 +200,8 @@ static void check_routes(const struct access_key *key, unsigned opened, enum sho
     for (size_t i = 0; i < rest_routes_len; i++) {
         const struct route *r = &rest_routes[i];
         const bool in_collection = strstr(r->pattern, "collections/{c}") != NULL;
-        const bool covered = !in_collection || access_covers(key, SLICE_LIT(NAME));
+        const bool covered = !in_collection || key->patterns[0] == '\0' ||
+                             access_fits(key->patterns, SLICE_LIT(NAME));
         const bool may = (opened & 1u << r->need) != 0 && (covered || r->need == NEEDS_NOTHING);
         const enum shoal_err rc = check_in(&both, m, "api-key", text, r);
         if (rc != (may ? SHOAL_OK : r->need == NEEDS_NOTHING ? SHOAL_OK : refused)) {
