@@ -9,9 +9,9 @@
 
 #include "base/log.h"
 #include "tests/support/heap.h"
+#include "tests/support/transport_mem.h"
 #include "tests/wire/transport_support.h"
 #include "wire/breaker.h"
-#include "wire/transport_mem.h"
 
 #define MS UINT64_C(1000000)
 #define ROOM 32

@@ -9,8 +9,8 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "tests/support/transport_mem.h"
 #include "wire/raft_post.h"
-#include "wire/transport_mem.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* The network in memory: order, deadlines, losses, cuts, and runs that repeat. */
 #include "base/mem.h"
 #include "tests/support/heap.h"
-#include "wire/transport_mem.h"
+#include "tests/support/transport_mem.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,8 +2,8 @@
  * the next pieces are under way before they are wanted. */
 #include "server/node/piece_reader.h"
 #include "tests/support/seed.h"
+#include "tests/support/transport_mem.h"
 #include "wire/message.h"
-#include "wire/transport_mem.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,7 +4,7 @@
  * A call reserves all it may come to need before it is taken (its copy of the request, its reply,
  * places for its three events), so that nothing can fail half-way. It lives until its callback has
  * run and no event and no exchange name it any more; `refs` counts these. */
-#include "wire/transport_mem.h"
+#include "tests/support/transport_mem.h"
 
 #include "base/mem.h"
 #include "base/thread.h"
