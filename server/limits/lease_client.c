@@ -1,9 +1,9 @@
-/* The thread collects what is to be sent, and sends it in one call for each owner. Answers come on
- * the transport's threads, which hand them to the limiter; the thread frees the calls.
+/* The thread collects the limiter's requests and sends one call to each owner. Replies arrive on
+ * the transport's threads, which hand them to the limiter. The thread then frees the calls.
  *
- * Who owns a budget follows from the list of nodes. Each list that was in force lately is kept,
- * since an owner has to know since when it has been one: while a node joins or leaves, budgets that
- * stay where they were keep their buckets. */
+ * The owner of a budget follows from the list of nodes. The last few lists are kept, because an
+ * owner must know how long it has been one: when a node joins or leaves, the budgets that do not
+ * move keep their buckets. */
 #include "server/limits/lease_client.h"
 
 #include "base/mem.h"
@@ -11,7 +11,7 @@
 #include "limit/lease.h"
 #include "limit/lease_redis.h"
 #include "server/limits/lease_text.h"
-#include "wire/message.h"
+#include "wire/json_call.h"
 
 #include <assert.h>
 #include <string.h>
@@ -21,24 +21,24 @@
 #define BUDGETS_MAX 1000000
 #define VIEWS_MAX 8
 #define NS_PER_MS UINT64_C(1000000)
-/* Between two looks at the leases; where nothing is leased, at whether the process stops. */
+/* The thread sleeps so long between two looks at the leases, and longer while there are none. */
 #define SOON_NS (20 * NS_PER_MS)
 #define IDLE_NS (200 * NS_PER_MS)
 
-/* The nodes at a time. */
+/* The list of nodes as it was from some time on. */
 struct view {
     uint64_t since_ns;
     size_t len;
     uint64_t ids[CATALOG_NODES_MAX];
 };
 
-struct lease_client_call {
-    struct lease_client_call *next; /* of those under way, or of those that have ended */
-    struct lease_client *lease_client;
+struct lease_call {
+    struct lease_call *next; /* in the list `sent` or `ended` */
+    struct lease_client *client;
     struct channel_peer peer;
     uint64_t node;
-    bool is_told; /* the limiter knows how it ended; guarded by the lease client's mutex */
-    size_t len;   /* 0: it only asks whether the node is there */
+    bool is_told; /* The limiter knows the outcome. The client's mutex guards this. */
+    size_t len;   /* 0: the call is only a probe */
     struct lease_place places[BATCH];
 };
 
@@ -50,16 +50,16 @@ struct lease_client {
     struct thread thread;
     struct mutex mutex;
     struct cond changed;
+    _Atomic bool is_stopping;
     /* guarded by mutex */
-    bool is_stopping;
-    struct lease_client_call *sent; /* under way */
-    struct lease_client_call *ended;
+    struct lease_call *sent; /* under way */
+    struct lease_call *ended;
     size_t silent_len;
     uint64_t silent[CATALOG_NODES_MAX]; /* nodes that did not answer the last time */
-    uint64_t own_id;                    /* of this node; 0: it is none */
+    uint64_t own_id;                    /* this node's id; 0: the process is no node */
     size_t views_len;
     struct view views[VIEWS_MAX]; /* the latest first */
-    /* the thread's own */
+    /* used by the thread alone */
     struct lease_ask asks[BATCH];
     struct lease_place places[BATCH];
 };
@@ -73,9 +73,8 @@ static uint64_t owner_in(const struct view *v, const struct lease_ask *ask)
                                                slice_make(ask->name, ask->name_len), &ask->rule)];
 }
 
-/* Since when this node has owned the budget without a break, as far as is known. False: it does
- * not.
- */
+/* Finds since when this node has owned the budget without a break, as far as the lists go back.
+ * Returns false if it is not the owner. */
 static bool owned_since(struct lease_client *c, const struct lease_ask *ask, uint64_t *since_ns)
 {
     mutex_lock(&c->mutex);
@@ -97,7 +96,8 @@ static bool is_same(const struct view *v, const struct catalog_map *m)
     return v->len == m->nodes_len;
 }
 
-/* Returns how many gateways there are: the nodes, and this process if it is none. */
+/* Notes the present nodes. Returns the number of gateways: the nodes, and this process if it is no
+ * node. */
 static size_t follow_nodes(struct lease_client *c, const struct catalog_map *m)
 {
     uint64_t own_id = 0;
@@ -121,8 +121,8 @@ static size_t follow_nodes(struct lease_client *c, const struct catalog_map *m)
 }
 
 /* --- nodes that do not answer -------------------------------------------------------------------
- * Of such a node the limiter is told at once, so that no request waits for it, and an empty call
- * asks whether it is back. */
+ * A request for such a node fails at once, so that no client waits for it. An empty call probes
+ * whether the node is back. */
 
 static bool is_silent(const struct lease_client *c, uint64_t node)
 {
@@ -151,14 +151,14 @@ static void set_silent(struct lease_client *c, uint64_t node, bool silent)
 
 static bool is_asked(const struct lease_client *c, uint64_t node)
 {
-    const struct lease_client_call *call = c->sent;
+    const struct lease_call *call = c->sent;
     while (call != NULL && call->node != node) {
         call = call->next;
     }
     return call != NULL;
 }
 
-static void tell_away(struct lease_client *c, const struct lease_place *places, size_t len)
+static void report_unanswered(struct lease_client *c, const struct lease_place *places, size_t len)
 {
     const uint64_t now_ns = clock_mono_ns(c->config.clock);
     for (size_t i = 0; i < len; i++) {
@@ -166,7 +166,7 @@ static void tell_away(struct lease_client *c, const struct lease_place *places, 
     }
 }
 
-/* Tells of every other call to the node that it is in vain. The calls themselves end later. */
+/* Reports the node's other calls as unanswered. The calls themselves end later. */
 static void give_up(struct lease_client *c, uint64_t node)
 {
     struct lease_place places[BATCH];
@@ -174,8 +174,7 @@ static void give_up(struct lease_client *c, uint64_t node)
     while (len > 0) {
         len = 0;
         mutex_lock(&c->mutex);
-        for (struct lease_client_call *call = c->sent; call != NULL && len == 0;
-             call = call->next) {
+        for (struct lease_call *call = c->sent; call != NULL && len == 0; call = call->next) {
             if (call->node == node && !call->is_told) {
                 call->is_told = true;
                 len = call->len;
@@ -183,24 +182,21 @@ static void give_up(struct lease_client *c, uint64_t node)
             }
         }
         mutex_unlock(&c->mutex);
-        tell_away(c, places, len);
+        report_unanswered(c, places, len);
     }
 }
 
 /* --- sending ---------------------------------------------------------------------------------- */
 
-static void take_replies(struct lease_client_call *call, struct slice message)
+static void take_replies(struct lease_call *call, struct slice message)
 {
-    struct arena arena;
-    struct slice json;
     struct json_doc *doc = NULL;
     struct json_value v;
-    struct limiter *limiter = call->lease_client->config.limiter;
-    const uint64_t now_ns = clock_mono_ns(call->lease_client->config.clock);
+    struct limiter *limiter = call->client->config.limiter;
+    const uint64_t now_ns = clock_mono_ns(call->client->config.clock);
     size_t n = 0;
-    arena_init(&arena, ANSWER_MAX);
-    if (message.len > 0 && wire_read_json(message, &arena, &json, NULL) == SHOAL_OK &&
-        json_parse(json, &doc, NULL) == SHOAL_OK && json_kind(json_root(doc)) == JSON_ARRAY) {
+    if (message.len > 0 && json_call_parse(message, &doc, NULL) == SHOAL_OK &&
+        json_kind(json_root(doc)) == JSON_ARRAY) {
         for (struct json_iter it = json_iter(json_root(doc));
              n < call->len && json_next(&it, NULL, &v); n++) {
             struct lease_reply reply;
@@ -208,14 +204,13 @@ static void take_replies(struct lease_client_call *call, struct slice message)
             limiter_lease_answer(limiter, &call->places[n], is_reply ? &reply : NULL, now_ns);
         }
     }
-    tell_away(call->lease_client, call->places + n, call->len - n);
+    report_unanswered(call->client, call->places + n, call->len - n);
     json_free(doc);
-    arena_release(&arena);
 }
 
-static void take_from_sent(struct lease_client *c, struct lease_client_call *call)
+static void take_from_sent(struct lease_client *c, struct lease_call *call)
 {
-    struct lease_client_call **link = &c->sent;
+    struct lease_call **link = &c->sent;
     assert(mutex_is_held(&c->mutex));
     while (*link != call) {
         link = &(*link)->next;
@@ -225,8 +220,8 @@ static void take_from_sent(struct lease_client *c, struct lease_client_call *cal
 
 static void on_reply(void *arg, enum shoal_err rc, struct transport_reply *reply)
 {
-    struct lease_client_call *call = arg;
-    struct lease_client *c = call->lease_client;
+    struct lease_call *call = arg;
+    struct lease_client *c = call->client;
     mutex_lock(&c->mutex);
     const bool is_told = call->is_told;
     call->is_told = true;
@@ -247,23 +242,23 @@ static void on_reply(void *arg, enum shoal_err rc, struct transport_reply *reply
     mutex_unlock(&c->mutex);
 }
 
-/* The peer is given back here, because that may wait for the transport's threads. */
+/* Peers are released here and not in on_reply, since that may wait for the transport's threads. */
 static void free_ended(struct lease_client *c)
 {
     mutex_lock(&c->mutex);
-    struct lease_client_call *ended = c->ended;
+    struct lease_call *ended = c->ended;
     c->ended = NULL;
     mutex_unlock(&c->mutex);
     while (ended != NULL) {
-        struct lease_client_call *next = ended->next;
+        struct lease_call *next = ended->next;
         ended->peer.release(ended->peer.arg);
         mem_free(ended);
         ended = next;
     }
 }
 
-/* On failure nothing was sent, and the limiter has been told so. */
-static void post(struct lease_client *c, struct lease_client_call *call, const char *url,
+/* Sends the call. If that fails, it reports the requests as unanswered and frees the call. */
+static void post(struct lease_client *c, struct lease_call *call, const char *url,
                  const struct buf *json)
 {
     struct buf message;
@@ -297,7 +292,7 @@ static void post(struct lease_client *c, struct lease_client_call *call, const c
     call->peer.release(call->peer.arg);
 fail:
     buf_release(&message);
-    tell_away(c, call->places, call->len);
+    report_unanswered(c, call->places, call->len);
     mem_free(call);
 }
 
@@ -311,17 +306,17 @@ static void answer_self(struct lease_client *c, size_t i)
     limiter_lease_answer(c->config.limiter, &c->places[i], ok ? &reply : NULL, now_ns);
 }
 
-/* All asks that are for this node, in one call. */
+/* Sends all requests for this node in one call. */
 static void send_to(struct lease_client *c, const struct catalog_node *node, const uint64_t *owners,
                     size_t len)
 {
     struct json_writer w;
     struct buf json;
-    struct lease_client_call *call = mem_alloc(sizeof(*call));
+    struct lease_call *call = mem_alloc(sizeof(*call));
     if (call == NULL) {
-        return; /* as if it was lost */
+        return; /* The limiter treats the requests as lost. */
     }
-    *call = (struct lease_client_call){ .lease_client = c, .node = node->id };
+    *call = (struct lease_call){ .client = c, .node = node->id };
     buf_init(&json, ANSWER_MAX);
     json_writer_init(&w, &json);
     json_begin_array(&w);
@@ -336,17 +331,17 @@ static void send_to(struct lease_client *c, const struct catalog_node *node, con
     const bool silent = is_silent(c, node->id);
     const bool asked = is_asked(c, node->id);
     mutex_unlock(&c->mutex);
-    if (call->len == 0 || (silent && asked)) {
-        tell_away(c, call->places, call->len);
-        mem_free(call);
-    } else if (silent) {
-        tell_away(c, call->places, call->len);
+    const bool is_sent = call->len > 0 && !(silent && asked);
+    if (silent) { /* The call becomes a probe. */
+        report_unanswered(c, call->places, call->len);
         call->len = 0;
         buf_reset(&json);
         (void)buf_append_str(&json, "[]");
+    }
+    if (is_sent) {
         post(c, call, catalog_node_address(node).text, &json);
     } else {
-        post(c, call, catalog_node_address(node).text, &json);
+        mem_free(call);
     }
     buf_release(&json);
 }
@@ -385,16 +380,8 @@ static void ask_redis(struct lease_client *c, size_t len)
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
-static bool is_stopping(struct lease_client *c)
-{
-    mutex_lock(&c->mutex);
-    const bool stopping = c->is_stopping;
-    mutex_unlock(&c->mutex);
-    return stopping;
-}
-
-/* Until there is something to do. An idle limiter has nothing to give back. */
-static void rest(struct lease_client *c, size_t gateways, uint64_t epoch)
+/* An idle limiter has no leases to return, so the thread may sleep longer. */
+static void await_work(struct lease_client *c, size_t gateways, uint64_t epoch)
 {
     const uint64_t now_ns = clock_mono_ns(c->config.clock);
     struct limiter *limiter = c->config.limiter;
@@ -402,7 +389,7 @@ static void rest(struct lease_client *c, size_t gateways, uint64_t epoch)
         limiter_lease_await(limiter, c->config.clock,
                             now_ns + (limiter_tenants(limiter) > 0 ? SOON_NS : IDLE_NS));
     } else if (directory_wait(c->config.directory, epoch, now_ns + IDLE_NS) == SHOAL_ECANCELED) {
-        limiter_lease_await(limiter, c->config.clock, now_ns + IDLE_NS); /* the process stops */
+        limiter_lease_await(limiter, c->config.clock, now_ns + IDLE_NS); /* The process stops. */
     }
 }
 
@@ -411,11 +398,11 @@ static void run(void *arg)
     struct lease_client *c = arg;
     struct limiter *limiter = c->config.limiter;
     size_t gateways = 1;
-    while (!is_stopping(c)) {
+    while (!c->is_stopping) {
         struct catalog_map *m = directory_map(c->config.directory);
         size_t now_gateways = follow_nodes(c, m);
         if (c->redis != NULL && now_gateways == 1) {
-            now_gateways = 2; /* it is there because there are others */
+            now_gateways = 2; /* Redis is only named when there are other gateways. */
         }
         if (now_gateways != gateways) {
             gateways = now_gateways;
@@ -434,7 +421,7 @@ static void run(void *arg)
         const uint64_t epoch = m->epoch;
         catalog_map_unref(m);
         free_ended(c);
-        rest(c, gateways, epoch);
+        await_work(c, gateways, epoch);
     }
 }
 
@@ -465,7 +452,7 @@ enum shoal_err lease_client_answer(struct lease_client *c, struct slice json, st
                 SHOAL_OK) {
             lease_text_put_reply(&w, &reply);
         } else {
-            json_put_null(&w); /* as if it had not answered */
+            json_put_null(&w); /* The sender treats this as no answer. */
         }
     }
     json_end_array(&w);
@@ -521,10 +508,8 @@ void lease_client_free(struct lease_client *c)
     if (c == NULL) {
         return;
     }
-    mutex_lock(&c->mutex);
     c->is_stopping = true;
-    mutex_unlock(&c->mutex);
-    limiter_set_gateways(c->config.limiter, 1); /* wakes the thread */
+    limiter_set_gateways(c->config.limiter, 1); /* This wakes the thread. */
     thread_join(&c->thread);
     mutex_lock(&c->mutex);
     while (c->sent != NULL) {

@@ -1,7 +1,7 @@
-/* Courier: carries what the limiter of this process has to say to the owners of budgets, and
- * answers as an owner what others say (limit/lease.h). The processes with shards own the budgets,
- * as the catalog names them; while this one is alone there is nothing to carry. Or a Redis server
- * owns them all.
+/* Lease client: the network half of the rate limiter (limit/lease.h). It sends the limiter's
+ * requests for leases to the owners of the budgets, and answers such requests for the budgets that
+ * this process owns. The owners are the nodes that the catalog names, or else one Redis server.
+ * While a process is alone and has no Redis, there is nothing to send.
  *
  * Threads: one of its own. */
 #ifndef SHOAL_SERVER_LIMITS_LEASE_CLIENT_H
@@ -15,10 +15,10 @@
 struct lease_client;
 
 struct lease_client_config {
-    struct limiter *limiter; /* outlives it, as do the others */
+    struct limiter *limiter; /* This and the other members outlive the client. */
     struct directory *directory;
     struct peers *peers;
-    const char *redis; /* the server that owns all budgets (lease_redis.h); NULL: nodes do */
+    const char *redis; /* the server that owns all budgets (lease_redis.h); NULL: the nodes do */
     const struct clock *clock;
     const struct rand_source *rand;
 };
@@ -26,14 +26,14 @@ struct lease_client_config {
 /* SHOAL_ENOMEM, SHOAL_EBUSY (no thread). */
 SHOAL_MUST_CHECK enum shoal_err lease_client_new(const struct lease_client_config *config,
                                                  struct lease_client **out, struct errbuf *why);
-/* Waits for calls under way. NULL is fine. */
+/* Waits for the calls that are under way. NULL is fine. */
 void lease_client_free(struct lease_client *c);
 
-/* The call "limits.lease" of another process. SHOAL_EPARSE; SHOAL_EINVAL: it is not for this one.
- */
+/* Answers another process's call "limits.lease". A request for a budget that this process does not
+ * own is answered with null. SHOAL_EPARSE, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err lease_client_answer(struct lease_client *c, struct slice json,
                                                     struct buf *out, struct errbuf *why);
-/* What tells who uses what; lives as long as the lease client. */
+/* Returns the sources for reports of usage. They live as long as the client. */
 const struct usage_sources *lease_client_usage(const struct lease_client *c);
 
 #endif

@@ -1,22 +1,10 @@
 #include "server/limits/lease_text.h"
 
+#include "base/json/json_members.h"
+
 #include <string.h>
 
 #define RULE_TEXT_MAX 512
-
-static uint64_t number_of(struct json_value v, const char *key)
-{
-    struct json_value member;
-    uint64_t n = 0;
-    return json_get(v, key, &member) && json_u64(member, &n) ? n : 0;
-}
-
-static struct slice text_of(struct json_value v, const char *key)
-{
-    struct json_value member;
-    struct slice text = { "", 0 };
-    return json_get(v, key, &member) && json_string(member, &text) ? text : SLICE_LIT("");
-}
 
 /* Members of the object that is open. */
 static void put_budget(struct json_writer *w, enum limit_kind kind, struct slice name,
@@ -35,12 +23,13 @@ static enum shoal_err read_budget(struct json_value v, enum limit_kind *kind, st
                                   struct limit_rule *rule, struct errbuf *why)
 {
     struct limit_rules rules;
-    const uint64_t number = number_of(v, "kind");
-    *name = text_of(v, "name");
+    const uint64_t number = json_u64_or(v, "kind", 0);
+    *name = json_string_or(v, "name", "");
     if (name->len > LIMIT_TENANT_MAX || number >= LIMIT_KINDS_LEN) {
         return err_set(why, SHOAL_EPARSE, "an ask about no budget");
     }
-    if (limit_rules_parse(text_of(v, "rule"), &rules, why) != SHOAL_OK || rules.len != 1) {
+    if (limit_rules_parse(json_string_or(v, "rule", ""), &rules, why) != SHOAL_OK ||
+        rules.len != 1) {
         return err_set(why, SHOAL_EPARSE, "an ask about no rule");
     }
     *kind = (enum limit_kind)number;
@@ -101,12 +90,12 @@ enum shoal_err lease_text_read_ask(struct json_value v, struct lease_ask *out, s
     if (json_get(v, "returns", &member) && json_kind(member) == JSON_ARRAY) {
         read_returns(member, out);
     }
-    out->owed = number_of(v, "owed");
-    out->back = number_of(v, "back");
-    out->back_ms = number_of(v, "back_ms");
-    out->need = number_of(v, "need");
-    out->want = number_of(v, "want");
-    (void)(json_get(v, "some", &member) && json_bool(member, &out->some));
+    out->owed = json_u64_or(v, "owed", 0);
+    out->back = json_u64_or(v, "back", 0);
+    out->back_ms = json_u64_or(v, "back_ms", 0);
+    out->need = json_u64_or(v, "need", 0);
+    out->want = json_u64_or(v, "want", 0);
+    out->some = json_is_true(v, "some");
     return SHOAL_OK;
 }
 
@@ -123,11 +112,11 @@ void lease_text_put_reply(struct json_writer *w, const struct lease_reply *reply
 
 bool lease_text_read_reply(struct json_value v, struct lease_reply *out)
 {
-    *out = (struct lease_reply){ .id = number_of(v, "id"),
-                                 .amount = number_of(v, "amount"),
-                                 .left = number_of(v, "left"),
-                                 .retry_after_ms = number_of(v, "retry_after_ms"),
-                                 .wait_us = number_of(v, "wait_us") };
+    *out = (struct lease_reply){ .id = json_u64_or(v, "id", 0),
+                                 .amount = json_u64_or(v, "amount", 0),
+                                 .left = json_u64_or(v, "left", 0),
+                                 .retry_after_ms = json_u64_or(v, "retry_after_ms", 0),
+                                 .wait_us = json_u64_or(v, "wait_us", 0) };
     return json_kind(v) == JSON_OBJECT;
 }
 
@@ -143,12 +132,12 @@ void lease_text_put_use(struct json_writer *w, const struct limit_use *use)
 
 bool lease_text_read_use(struct json_value v, struct slice *who, struct limit_use *out)
 {
-    const uint64_t source = number_of(v, "source");
+    const uint64_t source = json_u64_or(v, "source", 0);
     if (source >= LIMIT_SOURCES_LEN) {
         return false;
     }
     *out = (struct limit_use){ .source = (enum limit_source)source,
-                               .remaining = number_of(v, "remaining"),
-                               .reset_after_ms = number_of(v, "reset_after_ms") };
+                               .remaining = json_u64_or(v, "remaining", 0),
+                               .reset_after_ms = json_u64_or(v, "reset_after_ms", 0) };
     return read_budget(v, &out->kind, who, &out->rule, NULL) == SHOAL_OK;
 }

@@ -1,5 +1,5 @@
-/* Bookkeeper: borrows from the quotas of days and months that the catalog counts, for the limiter
- * of this process (limit/ledger.h).
+/* Quota client: the catalog counts the daily and monthly quotas (limit/ledger.h). This client
+ * reserves parts of them for the limiter of this process, and returns what was not used.
  *
  * Threads: one of its own, since the catalog may take a while to answer. */
 #ifndef SHOAL_SERVER_LIMITS_QUOTA_CLIENT_H
@@ -10,16 +10,15 @@
 
 struct quota_client;
 
-/* All outlive it. SHOAL_ENOMEM, SHOAL_EBUSY (no thread). */
+/* The arguments outlive the client. SHOAL_ENOMEM, SHOAL_EBUSY (no thread). */
 SHOAL_MUST_CHECK enum shoal_err quota_client_new(struct limiter *limiter,
                                                  struct directory *directory,
                                                  const struct clock *clock,
                                                  struct quota_client **out, struct errbuf *why);
-/* From now on nothing is borrowed in advance, and what was is given back: the process ends, but
- * there may be requests under way. Returns when it is given back, or the catalog does not answer.
- */
-void quota_client_drain(struct quota_client *b);
+/* Returns all reservations and makes no more in advance, for a process that ends while requests may
+ * be under way. Blocks until the catalog has taken them back or has failed to answer. */
+void quota_client_drain(struct quota_client *c);
 /* Waits for the thread. NULL is fine. */
-void quota_client_free(struct quota_client *b);
+void quota_client_free(struct quota_client *c);
 
 #endif

@@ -6,7 +6,7 @@
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_tenants.h"
 #include "server/limits/lease_text.h"
-#include "wire/message.h"
+#include "wire/json_call.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -81,7 +81,6 @@ enum shoal_err usage_answer(const struct usage_sources *u, struct slice json, st
                             struct errbuf *why)
 {
     struct json_doc *doc = NULL;
-    struct json_value v;
     struct json_writer w;
     struct limit_uses uses = { .list = NULL };
     uint64_t max = 0;
@@ -89,7 +88,7 @@ enum shoal_err usage_answer(const struct usage_sources *u, struct slice json, st
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (!json_get(json_root(doc), "tenant", &v) || !json_string(v, &uses.tenant) ||
+    if (!json_get_string(json_root(doc), "tenant", &uses.tenant) ||
         !json_get_u64(json_root(doc), "max", &max) || max == 0 || max > USAGE_USES_MAX) {
         rc = err_set(why, SHOAL_EPARSE, USAGE_CALL ": wants a tenant and how many at most");
         goto done;
@@ -159,14 +158,10 @@ static void end_call(struct usage_call *call, struct limit_uses *uses)
 {
     struct transport_reply *reply = NULL;
     struct json_doc *doc = NULL;
-    struct arena arena;
-    struct slice json;
     struct json_value v;
     struct limit_use use;
-    arena_init(&arena, MESSAGE_MAX);
     if (transport_call_end(&call->pending, &reply, NULL) == SHOAL_OK &&
-        wire_read_json(transport_reply_bytes(reply), &arena, &json, NULL) == SHOAL_OK &&
-        json_parse(json, &doc, NULL) == SHOAL_OK) {
+        json_call_parse(transport_reply_bytes(reply), &doc, NULL) == SHOAL_OK) {
         for (struct json_iter it = json_iter(json_root(doc)); json_next(&it, NULL, &v);) {
             struct slice who;
             if (lease_text_read_use(v, &who, &use)) {
@@ -175,7 +170,6 @@ static void end_call(struct usage_call *call, struct limit_uses *uses)
         }
     }
     json_free(doc);
-    arena_release(&arena);
     transport_reply_free(reply);
     call->peer.release(call->peer.arg);
 }
