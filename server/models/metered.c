@@ -9,7 +9,7 @@ static void count(const struct query_context *ctx, const struct limit_cost *used
     }
 }
 
-enum shoal_err metered_embed(struct model_router *g, const struct query_context *ctx,
+enum shoal_err metered_embed(struct model_router *router, const struct query_context *ctx,
                              struct slice model, const struct slice *texts, size_t len,
                              const float **vectors, uint32_t *dim, uint64_t *tokens,
                              struct errbuf *why)
@@ -25,14 +25,14 @@ enum shoal_err metered_embed(struct model_router *g, const struct query_context 
     }
     *tokens = 0;
     const struct model_wait wait = { ctx->deadline_ns, ctx->flow };
-    rc = model_router_embed(g, model, texts, len, wait, ctx->arena, vectors, dim, tokens, why);
+    rc = model_router_embed(router, model, texts, len, wait, ctx->arena, vectors, dim, tokens, why);
     const struct limit_cost used = { .amount = { [LIMIT_EMBEDDED_TOKENS] = *tokens } };
     count(ctx, &used);
     budget_settle(ctx->budget, &guess, &used);
     return rc;
 }
 
-enum shoal_err metered_generate(struct model_router *g, const struct query_context *ctx,
+enum shoal_err metered_generate(struct model_router *router, const struct query_context *ctx,
                                 const struct generate_request *request,
                                 const struct generate_listener *listener,
                                 struct generate_stats *stats, struct errbuf *why)
@@ -45,7 +45,7 @@ enum shoal_err metered_generate(struct model_router *g, const struct query_conte
     }
     struct generate_request whose = *request;
     whose.flow = ctx->flow;
-    rc = model_router_generate(g, &whose, listener, stats, why);
+    rc = model_router_generate(router, &whose, listener, stats, why);
     const struct limit_cost used = { .amount = { [LIMIT_PROMPT_TOKENS] = stats->prompt_tokens } };
     count(ctx, &used);
     budget_settle(ctx->budget, &guess, &used);

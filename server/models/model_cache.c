@@ -1,6 +1,10 @@
-/* A model is absent, busy (being loaded or freed, by one thread, without the lock) or loaded. It is
- * freed only while nobody has it on loan. One that is not on this machine is away until it has been
- * pulled; that may take long, so who asks for it is told and does not wait. */
+/* A slot of the cache goes through these states:
+ *
+ *     missing   The file is not on this machine. A download may take long, so a request is told how
+ *               far it is and does not wait.
+ *     asleep    The file is here, and the model is not in memory.
+ *     busy      One thread loads or frees the model, without the lock. Requests wait.
+ *     loaded    The model can be used. It is freed only while it has no users. */
 #include "server/models/model_cache.h"
 
 #include "base/clock.h"
@@ -19,46 +23,50 @@
 #include <string.h>
 #include <sys/stat.h>
 
-enum model_place { PLACE_AWAY, PLACE_ABSENT, PLACE_BUSY, PLACE_LOADED };
+_Static_assert(PULL_STATE_MAX == SERVED_MODEL_FETCH_MAX, "the state of a download is told whole");
+
+enum slot_state { SLOT_MISSING, SLOT_ASLEEP, SLOT_BUSY, SLOT_LOADED };
 
 struct model_cache_slot {
-    struct listed_model file; /* without a path until it is pulled; else immutable */
-    bool is_default;          /* the first of its kind */
-    bool in_store;            /* it is on the model_cache because the store lists it */
+    struct listed_model file; /* It gets its path when it is pulled, and is otherwise immutable. */
+    bool is_default;          /* It is the first of its kind. */
+    bool in_store;            /* It is in the cache because the store lists it. */
 
-    /* under the model_cache's lock */
-    bool removed; /* from the store: nobody gets it any more */
-    bool stale;   /* the store has another file of the name: to be freed */
-    enum model_place place;
-    struct model_handle loan;   /* loaded: what borrowers get */
-    struct model_info info;     /* from the file's head until it is loaded */
-    uint32_t read_tokens_per_s; /* of a generator, when it fell asleep */
-    unsigned borrowers;
+    /* guarded by the cache's lock */
+    bool removed; /* The store no longer lists it, so no request gets it. */
+    bool stale;   /* The store has another file of this name, so it is to be freed. */
+    enum slot_state state;
+    struct model_handle handle; /* what its users get while it is loaded */
+    struct model_info info;     /* It comes from the file's head until the model is loaded. */
+    uint32_t read_tokens_per_s; /* a generator's speed when it fell asleep */
+    unsigned users;
     uint64_t used_ns;
-    uint64_t retry_ns; /* after a failure: not before */
-    struct errbuf why; /* of that failure, or how far it is on its way; the loading thread's while
-                          it is busy, as the next */
+    uint64_t retry_ns;          /* After a failure it is not loaded before this time. */
+    char fetch[PULL_STATE_MAX]; /* how far its download is, or "failed" */
+
+    /* While the slot is busy, these belong to the thread that loads it. */
+    struct errbuf why; /* why it cannot be used: a failure, or its download */
     struct model_seal seal;
-    char fetch[PULL_STATE_MAX]; /* while it is away: how far it is, or "failed" */
 };
 
 struct model_cache {
     const struct clock *clock;
     uint32_t threads;
     uint64_t idle_ms;
-    char store[DISK_PATH_MAX];  /* "": none */
-    struct timespec store_seen; /* when its list was changed last; of the thread that tidies */
+    size_t first_len;           /* how many models there were at the start */
+    char store[DISK_PATH_MAX];  /* empty: none */
+    struct timespec store_seen; /* when its list last changed; only the tidying thread uses it */
     struct mutex lock;
-    struct cond changed; /* a model is no longer busy */
-    bool stopped;        /* nothing is loaded any more */
+    struct cond changed; /* A slot is no longer busy, or the cache has stopped. */
+    /* guarded by lock */
+    bool stopped;
     size_t len;
-    size_t first_len; /* at the beginning; immutable */
     struct model_cache_slot models[MODELS_MAX];
 };
 
-static uint64_t now_ns(const struct model_cache *s)
+static uint64_t now_ns(const struct model_cache *cache)
 {
-    return clock_mono_ns(s->clock);
+    return clock_mono_ns(cache->clock);
 }
 
 /* --- one model, without the lock -------------------------------------------------------------- */
@@ -98,22 +106,19 @@ static enum shoal_err load(const struct listed_model *file, struct model_seal *s
     return rc;
 }
 
-static void unload(struct model_handle *loan)
+static void unload(struct model_handle *handle)
 {
-    generator_close(loan->generator);
-    embedder_close(loan->embedder);
-    reader_close(loan->reader);
-    reranker_close(loan->reranker);
-    loan->generator = NULL;
-    loan->embedder = NULL;
-    loan->reader = NULL;
-    loan->reranker = NULL;
+    generator_close(handle->generator);
+    embedder_close(handle->embedder);
+    reader_close(handle->reader);
+    reranker_close(handle->reranker);
+    *handle = (struct model_handle){ .from = handle->from };
 }
 
 /* --- open and close --------------------------------------------------------------------------- */
 
-/* What is known of a model before it is loaded. A file that is damaged stays on the model_cache:
- * who asks for the model is told what is wrong with it. */
+/* Reads what can be known of a model before it is loaded. A damaged file stays in the cache, so
+ * that a request for it is told what is wrong. */
 static void describe(struct model_cache_slot *m)
 {
     struct errbuf why = { 0 };
@@ -128,7 +133,7 @@ static void describe(struct model_cache_slot *m)
     }
 }
 
-/* Under the lock, or before the model_cache is shared. */
+/* The caller holds the lock, or the cache is not shared yet. */
 static void set_fetch_state(struct model_cache_slot *m, const char *state)
 {
     (void)snprintf(m->fetch, sizeof(m->fetch), "%s", state);
@@ -144,126 +149,128 @@ static bool is_below(const char *dir, const char *path)
 enum shoal_err model_cache_open(const struct model_cache_config *config, struct model_cache **out)
 {
     const struct models *models = config->models;
-    struct model_cache *s = *out = mem_calloc(1, sizeof(*s));
-    if (s == NULL) {
+    struct model_cache *cache = *out = mem_calloc(1, sizeof(*cache));
+    if (cache == NULL) {
         return SHOAL_ENOMEM;
     }
     const struct slice any = { NULL, 0 };
-    s->clock = config->clock;
-    s->threads = config->threads;
-    s->idle_ms = config->idle_ms;
-    (void)snprintf(s->store, sizeof(s->store), "%s", config->store == NULL ? "" : config->store);
-    mutex_init(&s->lock);
-    cond_init(&s->changed);
+    cache->clock = config->clock;
+    cache->threads = config->threads;
+    cache->idle_ms = config->idle_ms;
+    (void)snprintf(cache->store, sizeof(cache->store), "%s",
+                   config->store == NULL ? "" : config->store);
+    mutex_init(&cache->lock);
+    cond_init(&cache->changed);
     for (size_t i = 0; i < models->len; i++) {
-        struct model_cache_slot *m = &s->models[s->len++];
+        struct model_cache_slot *m = &cache->models[cache->len++];
         m->file = models->files[i];
-        m->place = m->file.path[0] == '\0' ? PLACE_AWAY : PLACE_ABSENT;
+        m->state = m->file.path[0] == '\0' ? SLOT_MISSING : SLOT_ASLEEP;
         m->is_default = store_find(models, m->file.kind, any) == &models->files[i];
-        m->in_store = !m->is_default && is_below(s->store, m->file.path);
-        if (m->place != PLACE_AWAY) {
+        m->in_store = !m->is_default && is_below(cache->store, m->file.path);
+        if (m->state != SLOT_MISSING) {
             describe(m);
         } else {
             m->info.dim = m->file.dim;
-            m->info.context_tokens = GENERATOR_CONTEXT_DEFAULT; /* a guess, until it is here */
+            m->info.context_tokens = GENERATOR_CONTEXT_DEFAULT; /* This is a guess. */
             set_fetch_state(m, PULL_WAITING);
         }
     }
-    s->first_len = s->len;
+    cache->first_len = cache->len;
     return SHOAL_OK;
 }
 
-void model_cache_stop(struct model_cache *s)
+void model_cache_stop(struct model_cache *cache)
 {
-    mutex_lock(&s->lock);
-    s->stopped = true;
-    cond_broadcast(&s->changed);
-    mutex_unlock(&s->lock);
+    mutex_lock(&cache->lock);
+    cache->stopped = true;
+    cond_broadcast(&cache->changed);
+    mutex_unlock(&cache->lock);
 }
 
-void model_cache_close(struct model_cache *s)
+void model_cache_close(struct model_cache *cache)
 {
-    if (s == NULL) {
+    if (cache == NULL) {
         return;
     }
-    for (size_t i = 0; i < s->len; i++) {
-        unload(&s->models[i].loan); /* a generator's last callbacks return their loans */
-        assert(s->models[i].borrowers == 0);
+    for (size_t i = 0; i < cache->len; i++) {
+        unload(&cache->models[i].handle); /* A generator's last callbacks release it. */
+        assert(cache->models[i].users == 0);
     }
-    cond_release(&s->changed);
-    mutex_release(&s->lock);
-    mem_free(s);
+    cond_release(&cache->changed);
+    mutex_release(&cache->lock);
+    mem_free(cache);
 }
 
-/* --- loans ------------------------------------------------------------------------------------ */
+/* --- use -------------------------------------------------------------------------------------- */
 
-/* Under the lock. */
-static struct model_cache_slot *find_model(struct model_cache *s, enum model_kind kind,
+/* The caller holds the lock. */
+static struct model_cache_slot *find_model(struct model_cache *cache, enum model_kind kind,
                                            struct slice name)
 {
-    for (size_t i = 0; i < s->len; i++) {
-        const struct listed_model *file = &s->models[i].file;
-        if (file->kind == kind && !s->models[i].removed &&
+    for (size_t i = 0; i < cache->len; i++) {
+        const struct listed_model *file = &cache->models[i].file;
+        if (file->kind == kind && !cache->models[i].removed &&
             (name.len == 0 || slice_is(name, file->name))) {
-            return &s->models[i];
+            return &cache->models[i];
         }
     }
     return NULL;
 }
 
-/* Under the lock, which is free while it loads. */
-static enum shoal_err load_model(struct model_cache *s, struct model_cache_slot *m,
+/* The caller holds the lock, which is given up while the model loads. */
+static enum shoal_err load_model(struct model_cache *cache, struct model_cache_slot *m,
                                  struct errbuf *why)
 {
-    if (s->stopped) {
+    if (cache->stopped) {
         return err_set(why, SHOAL_ECANCELED, "the generator is closing");
     }
-    if (now_ns(s) < m->retry_ns) {
+    if (now_ns(cache) < m->retry_ns) {
         return err_set(why, SHOAL_EUNAVAILABLE, "%s", m->why.text);
     }
-    assert(m->place == PLACE_ABSENT && m->borrowers == 0);
-    struct model_handle loan = { .from = m };
+    assert(m->state == SLOT_ASLEEP && m->users == 0);
+    struct model_handle handle = { .from = m };
     struct model_info info = m->info;
-    m->place = PLACE_BUSY;
-    mutex_unlock(&s->lock);
-    const uint64_t start_ns = now_ns(s);
-    const enum shoal_err rc = load(&m->file, &m->seal, s->clock, s->threads, &loan, &info, &m->why);
-    mutex_lock(&s->lock);
-    m->place = rc == SHOAL_OK ? PLACE_LOADED : PLACE_ABSENT;
-    cond_broadcast(&s->changed);
+    m->state = SLOT_BUSY;
+    mutex_unlock(&cache->lock);
+    const uint64_t start_ns = now_ns(cache);
+    const enum shoal_err rc = load(&m->file, &m->seal, cache->clock, cache->threads, &handle, &info,
+                                   &m->why);
+    mutex_lock(&cache->lock);
+    m->state = rc == SHOAL_OK ? SLOT_LOADED : SLOT_ASLEEP;
+    cond_broadcast(&cache->changed);
     if (rc != SHOAL_OK) {
-        m->retry_ns = now_ns(s) + MODEL_CACHE_RETRY_MS * UINT64_C(1000000);
+        m->retry_ns = now_ns(cache) + MODEL_CACHE_RETRY_MS * UINT64_C(1000000);
         (void)err_prefix(&m->why, rc, "%s cannot be loaded", m->file.name);
         log_error("model cannot be loaded", LOG_ERR(rc, &m->why));
         return err_set(why, SHOAL_EUNAVAILABLE, "%s", m->why.text);
     }
-    m->loan = loan;
+    m->handle = handle;
     m->info = info;
     log_info("model loaded", LOG_STR("model", m->file.name),
-             LOG_U64("ms", (now_ns(s) - start_ns) / 1000000));
+             LOG_U64("ms", (now_ns(cache) - start_ns) / 1000000));
     return SHOAL_OK;
 }
 
-enum shoal_err model_cache_acquire(struct model_cache *s, enum model_kind kind, struct slice name,
-                                   uint64_t deadline_ns, struct model_handle *out,
-                                   struct errbuf *why)
+enum shoal_err model_cache_acquire(struct model_cache *cache, enum model_kind kind,
+                                   struct slice name, uint64_t deadline_ns,
+                                   struct model_handle *out, struct errbuf *why)
 {
     *out = (struct model_handle){ .from = NULL };
-    mutex_lock(&s->lock);
-    struct model_cache_slot *m = find_model(s, kind, name);
+    mutex_lock(&cache->lock);
+    struct model_cache_slot *m = find_model(cache, kind, name);
     if (m == NULL) {
-        mutex_unlock(&s->lock);
+        mutex_unlock(&cache->lock);
         return err_set(why, SHOAL_EUNAVAILABLE, "this generator has no %s%s%.*s",
                        model_kind_word(kind), name.len > 0 ? " " : "", (int)name.len,
                        name.len > 0 ? name.data : "");
     }
     enum shoal_err rc = SHOAL_OK;
-    while (m->place != PLACE_LOADED) {
-        if (m->place == PLACE_AWAY) {
+    while (m->state != SLOT_LOADED) {
+        if (m->state == SLOT_MISSING) {
             rc = err_set(why, SHOAL_EUNAVAILABLE, "%s", err_why(&m->why, SHOAL_EUNAVAILABLE));
-        } else if (m->place == PLACE_ABSENT) {
-            rc = load_model(s, m, why);
-        } else if (!clock_wait_until(s->clock, &s->changed, &s->lock, deadline_ns)) {
+        } else if (m->state == SLOT_ASLEEP) {
+            rc = load_model(cache, m, why);
+        } else if (!clock_wait_until(cache->clock, &cache->changed, &cache->lock, deadline_ns)) {
             rc = err_set(why, SHOAL_ETIMEOUT, "%s is still being loaded: try again in a moment",
                          m->file.name);
         }
@@ -271,46 +278,46 @@ enum shoal_err model_cache_acquire(struct model_cache *s, enum model_kind kind, 
             goto done;
         }
     }
-    m->borrowers++;
-    *out = m->loan;
+    m->users++;
+    *out = m->handle;
 done:
-    mutex_unlock(&s->lock);
+    mutex_unlock(&cache->lock);
     return rc;
 }
 
-void model_cache_release(struct model_cache *s, const struct model_handle *loan)
+void model_cache_release(struct model_cache *cache, const struct model_handle *handle)
 {
-    struct model_cache_slot *m = loan->from;
-    mutex_lock(&s->lock);
-    assert(m->borrowers > 0);
-    m->borrowers--;
-    m->used_ns = now_ns(s);
-    mutex_unlock(&s->lock);
+    struct model_cache_slot *m = handle->from;
+    mutex_lock(&cache->lock);
+    assert(m->users > 0);
+    m->users--;
+    m->used_ns = now_ns(cache);
+    mutex_unlock(&cache->lock);
 }
 
-/* Under the lock, of a model that is loaded. */
+/* The caller holds the lock, and the model is loaded. */
 static uint32_t read_speed(const struct model_cache_slot *m)
 {
-    return m->loan.generator == NULL ? 0 : generator_read_tokens_per_s(m->loan.generator);
+    return m->handle.generator == NULL ? 0 : generator_read_tokens_per_s(m->handle.generator);
 }
 
-/* --- upkeep ----------------------------------------------------------------------------------- */
+/* --- downloads -------------------------------------------------------------------------------- */
 
-static void load_defaults(struct model_cache *s)
+static void load_defaults(struct model_cache *cache)
 {
-    for (size_t i = 0; i < s->first_len; i++) {
-        struct model_handle loan;
-        const struct listed_model *file = &s->models[i].file;
-        if (s->models[i].is_default &&
-            model_cache_acquire(s, file->kind, slice_from_str(file->name), UINT64_MAX, &loan,
+    for (size_t i = 0; i < cache->first_len; i++) {
+        struct model_handle handle;
+        const struct listed_model *file = &cache->models[i].file;
+        if (cache->models[i].is_default &&
+            model_cache_acquire(cache, file->kind, slice_from_str(file->name), UINT64_MAX, &handle,
                                 NULL) == SHOAL_OK) {
-            model_cache_release(s, &loan); /* a failure was logged */
+            model_cache_release(cache, &handle); /* A failure has been logged. */
         }
     }
 }
 
 struct fetching {
-    struct model_cache *model_cache;
+    struct model_cache *cache;
     struct model_cache_slot *model;
 };
 
@@ -320,14 +327,14 @@ static bool on_progress(void *arg, const char *step, uint64_t done, uint64_t tot
     char state[PULL_STATE_MAX];
     (void)snprintf(state, sizeof(state), "%.72s, %" PRIu64 " of %" PRIu64 " MB", step,
                    done / 1000000, total / 1000000);
-    mutex_lock(&f->model_cache->lock);
+    mutex_lock(&f->cache->lock);
     set_fetch_state(f->model, total == 0 ? step : state);
-    const bool going = !f->model_cache->stopped;
-    mutex_unlock(&f->model_cache->lock);
+    const bool going = !f->cache->stopped;
+    mutex_unlock(&f->cache->lock);
     return going;
 }
 
-/* Whether the user's store has a file of this model; `out` may be NULL. */
+/* Returns whether the user's store has a file of this model. `out` may be NULL. */
 static bool is_pulled(const struct listed_model *file, struct listed_model *out)
 {
     char dir[DISK_PATH_MAX];
@@ -346,16 +353,16 @@ static bool is_pulled(const struct listed_model *file, struct listed_model *out)
 
 /* Tries the download once; the next try resumes it. With `is_new` the store did not have the model
  * at the start, so a file that it has now was fetched by another process and will do. */
-static enum shoal_err pull(struct model_cache *s, struct model_cache_slot *m, bool is_new)
+static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m, bool is_new)
 {
     char dir[DISK_PATH_MAX];
-    struct fetching fetching = { .model_cache = s, .model = m };
+    struct fetching fetching = { .cache = cache, .model = m };
     const struct pull_config config = {
         .reference = m->file.source,
         .dir = dir,
         .progress = on_progress,
         .arg = &fetching,
-        .clock = s->clock,
+        .clock = cache->clock,
     };
     struct errbuf why = { 0 };
     struct listed_model *pulled = mem_calloc(1, sizeof(*pulled));
@@ -373,11 +380,11 @@ static enum shoal_err pull(struct model_cache *s, struct model_cache_slot *m, bo
                      model_kind_word(m->file.kind));
     }
 done:
-    mutex_lock(&s->lock);
+    mutex_lock(&cache->lock);
     if (rc == SHOAL_OK) {
         memcpy(m->file.path, pulled->path, sizeof(m->file.path));
         memcpy(m->file.sha256, pulled->sha256, sizeof(m->file.sha256));
-        m->place = PLACE_ABSENT;
+        m->state = SLOT_ASLEEP;
         m->fetch[0] = '\0';
         describe(m);
     } else if (rc == SHOAL_EBUSY) {
@@ -387,7 +394,7 @@ done:
         (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s" PULL_FAILED "%s", m->file.name,
                       err_why(&why, rc));
     }
-    mutex_unlock(&s->lock);
+    mutex_unlock(&cache->lock);
     if (rc != SHOAL_OK && rc != SHOAL_ECANCELED && rc != SHOAL_EBUSY) {
         log_error("a model cannot be fetched", LOG_ERR(rc, &why));
     }
@@ -395,157 +402,162 @@ done:
     return rc;
 }
 
-/* Whether the model is still to be pulled. */
-static bool is_wanted(struct model_cache *s, const struct model_cache_slot *m)
+/* Returns whether the model is still to be pulled. */
+static bool is_wanted(struct model_cache *cache, const struct model_cache_slot *m)
 {
-    mutex_lock(&s->lock);
-    const bool wanted = m->place == PLACE_AWAY && !s->stopped;
-    mutex_unlock(&s->lock);
+    mutex_lock(&cache->lock);
+    const bool wanted = m->state == SLOT_MISSING && !cache->stopped;
+    mutex_unlock(&cache->lock);
     return wanted;
 }
 
-/* False when the model_cache was stopped first. */
-static bool pause_pull(struct model_cache *s, uint64_t until_ns)
+/* Returns false if the cache was stopped first. */
+static bool pause_pull(struct model_cache *cache, uint64_t until_ns)
 {
-    mutex_lock(&s->lock);
-    while (!s->stopped && clock_wait_until(s->clock, &s->changed, &s->lock, until_ns)) {
+    mutex_lock(&cache->lock);
+    while (!cache->stopped &&
+           clock_wait_until(cache->clock, &cache->changed, &cache->lock, until_ns)) {
     }
-    const bool going = !s->stopped;
-    mutex_unlock(&s->lock);
+    const bool going = !cache->stopped;
+    mutex_unlock(&cache->lock);
     return going;
 }
 
-/* A model that cannot be had holds up no other. One that another process is fetching does: the
- * first in the list is needed first, and would have to wait for the others' downloads. */
-void model_cache_load_defaults(struct model_cache *s)
+/* A download that fails holds up no other. One that another process is making does: the first model
+ * in the list is needed first, and would otherwise have to wait for the downloads behind it. */
+void model_cache_load_defaults(struct model_cache *cache)
 {
     bool is_new[MODELS_MAX] = { false };
     const uint64_t ms = 1000000;
-    load_defaults(s);
-    for (size_t i = 0; i < s->first_len; i++) {
-        is_new[i] = is_wanted(s, &s->models[i]) && !is_pulled(&s->models[i].file, NULL);
+    load_defaults(cache);
+    for (size_t i = 0; i < cache->first_len; i++) {
+        is_new[i] = is_wanted(cache, &cache->models[i]) && !is_pulled(&cache->models[i].file, NULL);
     }
     bool failed = false;
     do {
         bool pulled = false;
         failed = false;
-        for (size_t i = 0; i < s->first_len; i++) {
-            if (!is_wanted(s, &s->models[i])) {
+        for (size_t i = 0; i < cache->first_len; i++) {
+            if (!is_wanted(cache, &cache->models[i])) {
                 continue;
             }
-            enum shoal_err rc = pull(s, &s->models[i], is_new[i]);
-            while (rc == SHOAL_EBUSY && pause_pull(s, now_ns(s) + MODEL_CACHE_PULL_LOOK_MS * ms)) {
-                rc = pull(s, &s->models[i], is_new[i]);
+            enum shoal_err rc = pull(cache, &cache->models[i], is_new[i]);
+            while (rc == SHOAL_EBUSY &&
+                   pause_pull(cache, now_ns(cache) + MODEL_CACHE_PULL_LOOK_MS * ms)) {
+                rc = pull(cache, &cache->models[i], is_new[i]);
             }
             pulled = pulled || rc == SHOAL_OK;
             failed = failed || rc != SHOAL_OK;
         }
         if (pulled) {
-            load_defaults(s);
+            load_defaults(cache);
         }
-    } while (failed && pause_pull(s, now_ns(s) + MODEL_CACHE_PULL_AGAIN_MS * ms));
+    } while (failed && pause_pull(cache, now_ns(cache) + MODEL_CACHE_PULL_AGAIN_MS * ms));
 }
 
-/* Takes a model of the store's list, new or pulled again. False when it has to wait until the one
- * of before is freed. Under the lock. */
-static bool take_in(struct model_cache *s, const struct listed_model *file)
+/* --- the store, and eviction ------------------------------------------------------------------ */
+
+/* Takes in a model of the store's list, which may be new or pulled again. Returns false if its
+ * earlier version has to be freed first. The caller holds the lock. */
+static bool take_in(struct model_cache *cache, const struct listed_model *file)
 {
     size_t i = 0;
-    while (i < s->len && strcmp(s->models[i].file.name, file->name) != 0) {
+    while (i < cache->len && strcmp(cache->models[i].file.name, file->name) != 0) {
         i++;
     }
-    struct model_cache_slot *m = &s->models[i];
-    if (i == MODELS_MAX || (i < s->len && !m->in_store)) {
-        return true; /* no room, or one that came with the program has the name */
+    struct model_cache_slot *m = &cache->models[i];
+    if (i == MODELS_MAX || (i < cache->len && !m->in_store)) {
+        return true; /* There is no room, or a model that came with the program has the name. */
     }
     m->removed = false;
-    if (i < s->len && strcmp(m->file.sha256, file->sha256) == 0) {
+    if (i < cache->len && strcmp(m->file.sha256, file->sha256) == 0) {
         return true;
     }
-    if (i < s->len && m->place != PLACE_ABSENT) {
+    if (i < cache->len && m->state != SLOT_ASLEEP) {
         m->stale = true;
         return false;
     }
-    *m = (struct model_cache_slot){ .file = *file, .in_store = true, .place = PLACE_ABSENT };
-    s->len += i == s->len;
+    *m = (struct model_cache_slot){ .file = *file, .in_store = true, .state = SLOT_ASLEEP };
+    cache->len += i == cache->len;
     describe(m);
     return true;
 }
 
-bool model_cache_follow_store(struct model_cache *s)
+bool model_cache_follow_store(struct model_cache *cache)
 {
     char path[DISK_PATH_MAX];
     struct stat st = { .st_size = 0 };
-    if (s->store[0] == '\0' ||
-        disk_join(path, sizeof(path), s->store, STORE_LIST_NAME) != SHOAL_OK ||
-        stat(path, &st) != 0 || memcmp(&st.st_mtim, &s->store_seen, sizeof(s->store_seen)) == 0) {
+    if (cache->store[0] == '\0' ||
+        disk_join(path, sizeof(path), cache->store, STORE_LIST_NAME) != SHOAL_OK ||
+        stat(path, &st) != 0 ||
+        memcmp(&st.st_mtim, &cache->store_seen, sizeof(cache->store_seen)) == 0) {
         return false;
     }
     struct models *list = mem_calloc(1, sizeof(*list));
-    if (list == NULL || store_read(s->store, list, NULL) != SHOAL_OK) {
+    if (list == NULL || store_read(cache->store, list, NULL) != SHOAL_OK) {
         mem_free(list);
-        return false; /* the next time it may be whole */
+        return false; /* The list may be whole the next time. */
     }
-    s->store_seen = st.st_mtim;
-    mutex_lock(&s->lock);
-    for (size_t i = 0; i < s->len; i++) {
-        s->models[i].removed = s->models[i].in_store;
+    cache->store_seen = st.st_mtim;
+    mutex_lock(&cache->lock);
+    for (size_t i = 0; i < cache->len; i++) {
+        cache->models[i].removed = cache->models[i].in_store;
     }
     for (size_t i = 0; i < list->len; i++) {
-        if (!take_in(s, &list->files[i])) {
-            s->store_seen = (struct timespec){ .tv_sec = 0 }; /* it is looked at again */
+        if (!take_in(cache, &list->files[i])) {
+            cache->store_seen = (struct timespec){ .tv_sec = 0 }; /* The list is read again. */
         }
     }
-    mutex_unlock(&s->lock);
+    mutex_unlock(&cache->lock);
     mem_free(list);
-    return s->store_seen.tv_sec != 0;
+    return cache->store_seen.tv_sec != 0;
 }
 
-void model_cache_tidy(struct model_cache *s)
+void model_cache_tidy(struct model_cache *cache)
 {
-    (void)model_cache_follow_store(s);
-    mutex_lock(&s->lock);
-    for (size_t i = 0; i < s->len; i++) {
-        struct model_cache_slot *m = &s->models[i];
-        const bool wanted = s->idle_ms == 0 ||
-                            now_ns(s) - m->used_ns < s->idle_ms * UINT64_C(1000000);
-        if (m->place != PLACE_LOADED || m->borrowers > 0 || (wanted && !m->removed && !m->stale)) {
+    (void)model_cache_follow_store(cache);
+    mutex_lock(&cache->lock);
+    for (size_t i = 0; i < cache->len; i++) {
+        struct model_cache_slot *m = &cache->models[i];
+        const bool wanted = cache->idle_ms == 0 ||
+                            now_ns(cache) - m->used_ns < cache->idle_ms * UINT64_C(1000000);
+        if (m->state != SLOT_LOADED || m->users > 0 || (wanted && !m->removed && !m->stale)) {
             continue;
         }
-        m->place = PLACE_BUSY;
+        m->state = SLOT_BUSY;
         m->read_tokens_per_s = read_speed(m);
-        mutex_unlock(&s->lock);
-        unload(&m->loan);
+        mutex_unlock(&cache->lock);
+        unload(&m->handle);
         mem_return_free();
         log_info("model freed", LOG_STR("model", m->file.name));
-        mutex_lock(&s->lock);
-        m->place = PLACE_ABSENT;
+        mutex_lock(&cache->lock);
+        m->state = SLOT_ASLEEP;
         m->stale = false;
-        cond_broadcast(&s->changed);
+        cond_broadcast(&cache->changed);
     }
-    mutex_unlock(&s->lock);
+    mutex_unlock(&cache->lock);
 }
 
-size_t model_cache_list(struct model_cache *s, struct model_cache_entry *out)
+size_t model_cache_list(struct model_cache *cache, struct served_model *out)
 {
     size_t len = 0;
-    mutex_lock(&s->lock);
-    for (size_t i = 0; i < s->len; i++) {
-        const struct model_cache_slot *m = &s->models[i];
+    mutex_lock(&cache->lock);
+    for (size_t i = 0; i < cache->len; i++) {
+        const struct model_cache_slot *m = &cache->models[i];
         if (m->removed) {
             continue;
         }
-        out[len++] = (struct model_cache_entry){
-            .name = m->file.name,
+        out[len++] = (struct served_model){
             .kind = m->file.kind,
             .dim = m->info.dim,
-            .context_tokens = m->info.context_tokens,
+            .context = m->info.context_tokens,
             .parameters = m->info.parameters,
-            .read_tokens_per_s = m->place == PLACE_LOADED ? read_speed(m) : m->read_tokens_per_s,
-            .asleep = m->place == PLACE_ABSENT,
+            .read_tokens_per_s = m->state == SLOT_LOADED ? read_speed(m) : m->read_tokens_per_s,
+            .asleep = m->state == SLOT_ASLEEP,
         };
+        memcpy(out[len - 1].name, m->file.name, sizeof(m->file.name));
         memcpy(out[len - 1].fetch, m->fetch, sizeof(m->fetch));
     }
-    mutex_unlock(&s->lock);
+    mutex_unlock(&cache->lock);
     return len;
 }

@@ -2,12 +2,9 @@
 
 #include "base/mem.h"
 #include "base/thread.h"
-#include "wire/message.h"
-
-#include <string.h>
+#include "wire/json_call.h"
 
 #define EVERY_MS 1000
-#define ANSWER_MAX (1u << 20)
 
 struct model_discovery {
     struct model_router *model_router;
@@ -17,92 +14,55 @@ struct model_discovery {
     struct thread thread;
     struct mutex mutex;
     struct cond changed;
-    /* guarded by mutex */
-    bool stopping;
-    struct transport_peer *asked; /* a call to it is under way; NULL: none is */
+    _Atomic bool stopping;        /* It is set under the mutex. */
+    struct transport_peer *asked; /* the peer of the call under way, or NULL; guarded by mutex */
 };
 
-static enum shoal_err take_answer(struct model_discovery *f, struct slice message,
-                                  struct errbuf *why)
+/* Notes the peer, so that stopping can end the call to it. Returns false if it is too late. */
+static bool note_call(struct model_discovery *d, struct transport_peer *peer)
 {
-    struct arena arena;
-    struct slice json;
-    struct json_doc *doc = NULL;
-    arena_init(&arena, ANSWER_MAX);
-    enum shoal_err rc = wire_read_json(message, &arena, &json, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = json_parse(json, &doc, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = model_router_register_remote(f->model_router, json_root(doc), why);
-done:
-    json_free(doc);
-    arena_release(&arena);
-    return rc;
-}
-
-/* False when the finder stops, which ends the call. */
-static bool note_call(struct model_discovery *f, struct transport_peer *peer)
-{
-    mutex_lock(&f->mutex);
-    f->asked = peer;
-    const bool going = !f->stopping;
-    mutex_unlock(&f->mutex);
+    mutex_lock(&d->mutex);
+    d->asked = peer;
+    const bool going = !d->stopping;
+    mutex_unlock(&d->mutex);
     return going;
 }
 
-/* One that does not answer, or is of a version that knows no such call, has no models for us. */
-static void ask_gateway(struct model_discovery *f, const char *url)
+/* A gateway that does not answer, or whose version knows no such call, offers no models. */
+static void ask_gateway(struct model_discovery *d, const char *url)
 {
     struct channel_peer peer;
-    struct buf request;
-    struct transport_reply *reply = NULL;
-    const struct wire_meta meta = { .timeout_ms = EVERY_MS };
-    const struct wire_call call = { .op = SLICE_LIT("generator.list"), .json = SLICE_LIT("{}") };
-    if (peers_get(f->peers, url, &peer, NULL) != SHOAL_OK) {
+    struct json_doc *reply = NULL;
+    if (peers_get(d->peers, url, &peer, NULL) != SHOAL_OK) {
         return;
     }
-    buf_init(&request, ANSWER_MAX);
-    if (wire_encode_call(&request, WIRE_CALL, &meta, &call) == SHOAL_OK &&
-        note_call(f, peer.peer) &&
-        transport_call_wait(peer.peer, buf_slice(&request), EVERY_MS, &reply, NULL) == SHOAL_OK) {
-        (void)take_answer(f, transport_reply_bytes(reply), NULL);
-        transport_reply_free(reply);
+    if (note_call(d, peer.peer) && json_call_wait(peer.peer, "generator.list", SLICE_LIT("{}"),
+                                                  EVERY_MS, &reply, NULL) == SHOAL_OK) {
+        (void)model_router_register_remote(d->model_router, json_root(reply), NULL);
     }
-    (void)note_call(f, NULL);
-    buf_release(&request);
+    (void)note_call(d, NULL);
+    json_free(reply);
     peer.release(peer.arg);
-}
-
-static bool is_stopping(struct model_discovery *f)
-{
-    mutex_lock(&f->mutex);
-    const bool stopping = f->stopping;
-    mutex_unlock(&f->mutex);
-    return stopping;
 }
 
 static void run(void *arg)
 {
-    struct model_discovery *f = arg;
-    while (!is_stopping(f)) {
-        const uint64_t until_ns = clock_mono_ns(f->clock) + EVERY_MS * UINT64_C(1000000);
-        struct catalog_map *m = directory_map(f->directory);
-        for (size_t i = 0; i < m->nodes_len && !is_stopping(f); i++) {
-            if (!directory_is_self(f->directory, &m->nodes[i])) {
-                ask_gateway(f, catalog_node_address(&m->nodes[i]).text);
+    struct model_discovery *d = arg;
+    while (!d->stopping) {
+        const uint64_t until_ns = clock_mono_ns(d->clock) + EVERY_MS * UINT64_C(1000000);
+        struct catalog_map *m = directory_map(d->directory);
+        for (size_t i = 0; i < m->nodes_len && !d->stopping; i++) {
+            if (!directory_is_self(d->directory, &m->nodes[i])) {
+                ask_gateway(d, catalog_node_address(&m->nodes[i]).text);
             }
         }
         catalog_map_unref(m);
-        mutex_lock(&f->mutex);
+        mutex_lock(&d->mutex);
         bool in_time = true;
-        while (!f->stopping && in_time) {
-            in_time = clock_wait_until(f->clock, &f->changed, &f->mutex, until_ns);
+        while (!d->stopping && in_time) {
+            in_time = clock_wait_until(d->clock, &d->changed, &d->mutex, until_ns);
         }
-        mutex_unlock(&f->mutex);
+        mutex_unlock(&d->mutex);
     }
 }
 
@@ -111,37 +71,37 @@ enum shoal_err model_discovery_new(struct model_router *model_router, struct dir
                                    struct model_discovery **out, struct errbuf *why)
 {
     *out = NULL;
-    struct model_discovery *f = mem_calloc(1, sizeof(*f));
-    if (f == NULL) {
+    struct model_discovery *d = mem_calloc(1, sizeof(*d));
+    if (d == NULL) {
         return SHOAL_ENOMEM;
     }
-    f->model_router = model_router;
-    f->directory = directory;
-    f->peers = peers;
-    f->clock = clock;
-    mutex_init(&f->mutex);
-    cond_init(&f->changed);
-    const enum shoal_err rc = thread_start(&f->thread, "models", run, f, why);
+    d->model_router = model_router;
+    d->directory = directory;
+    d->peers = peers;
+    d->clock = clock;
+    mutex_init(&d->mutex);
+    cond_init(&d->changed);
+    const enum shoal_err rc = thread_start(&d->thread, "models", run, d, why);
     if (rc != SHOAL_OK) {
-        model_discovery_free(f);
+        model_discovery_free(d);
         return rc;
     }
-    *out = f;
+    *out = d;
     return SHOAL_OK;
 }
 
-void model_discovery_free(struct model_discovery *f)
+void model_discovery_free(struct model_discovery *d)
 {
-    if (f == NULL) {
+    if (d == NULL) {
         return;
     }
-    mutex_lock(&f->mutex);
-    f->stopping = true;
-    transport_peer_close(f->asked);
-    cond_broadcast(&f->changed);
-    mutex_unlock(&f->mutex);
-    thread_join(&f->thread);
-    cond_release(&f->changed);
-    mutex_release(&f->mutex);
-    mem_free(f);
+    mutex_lock(&d->mutex);
+    d->stopping = true;
+    transport_peer_close(d->asked);
+    cond_broadcast(&d->changed);
+    mutex_unlock(&d->mutex);
+    thread_join(&d->thread);
+    cond_release(&d->changed);
+    mutex_release(&d->mutex);
+    mem_free(d);
 }

@@ -1,5 +1,5 @@
-/* Model finder: asks the other gateways of the cluster every second which models their generators
- * have, so that this one can use them, too.
+/* Model discovery: asks the other gateways of the cluster every second which models their workers
+ * have, and registers each gateway as a remote worker with this one's router.
  *
  * Threads: one of its own. */
 #ifndef SHOAL_SERVER_MODELS_MODEL_DISCOVERY_H
@@ -10,13 +10,14 @@
 
 struct model_discovery;
 
-/* All outlive it. */
+/* The router, the directory, the peers and the clock outlive it. */
 SHOAL_MUST_CHECK enum shoal_err model_discovery_new(struct model_router *model_router,
                                                     struct directory *directory,
                                                     struct peers *peers, const struct clock *clock,
                                                     struct model_discovery **out,
                                                     struct errbuf *why);
-/* Nobody else calls other processes any more: it hangs up on the one that it asks. NULL is fine. */
-void model_discovery_free(struct model_discovery *f);
+/* Closes the connection to the gateway that is being asked, so nothing else may still be calling
+ * other processes. NULL is fine. */
+void model_discovery_free(struct model_discovery *d);
 
 #endif

@@ -1,5 +1,6 @@
 #include "server/models/model_router.h"
 
+#include "base/json/json_members.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "server/models/model_router_private.h"
@@ -9,6 +10,9 @@
 #include <string.h>
 #include <strings.h>
 
+#define NS_PER_MS UINT64_C(1000000)
+#define STALE_NS (MODEL_ROUTER_STALE_MS * NS_PER_MS)
+
 struct worker_entry {
     char name[MODEL_ROUTER_NAME_MAX + 1];
     char url[256];
@@ -16,295 +20,278 @@ struct worker_entry {
     struct served_model models[MODEL_WORKER_MODELS_MAX];
     size_t models_len;
     uint64_t seen_ns;
-    bool elsewhere; /* it is another gateway, which has the models */
-    bool lost;      /* a call found it gone; until it registers again */
-    unsigned busy;  /* requests under way: keeps it from being replaced */
+    bool is_remote;    /* It is another gateway. */
+    bool is_lost;      /* A call has found it gone, and it has not registered since. */
+    unsigned requests; /* While any are under way, the entry is not freed. */
 };
 
+/* A router is one of the two views of a registry. */
 struct model_router {
-    struct model_router *own; /* model_router_local(): holds nothing but `all` */
-    struct model_router *all; /* of such a one; else NULL */
+    struct worker_registry *registry;
+    bool is_local;
+};
+
+struct worker_registry {
+    struct model_router all;
+    struct model_router local;
     struct peers *peers;
     const struct clock *clock;
-    enum shoal_err (*start)(void *arg,
-                            struct errbuf *why); /* model_router_on_need(); may be NULL */
+    enum shoal_err (*start)(void *arg, struct errbuf *why); /* may be NULL */
     void *start_arg;
     struct mutex mutex;
-    struct cond changed; /* one has registered, or the waits end */
-    /* under mutex */
-    struct worker_entry *list[MODEL_ROUTER_WORKERS_MAX];
+    struct cond changed; /* A worker has registered, or none is expected any more. */
+    /* guarded by mutex */
+    const struct placement_policy *policy;
+    struct worker_entry *workers[MODEL_ROUTER_WORKERS_MAX];
     size_t len;
-    char expected[MODEL_ROUTER_NAME_MAX + 1]; /* "": none */
+    char expected[MODEL_ROUTER_NAME_MAX + 1]; /* empty: none */
 };
-
-static struct model_router *whole(struct model_router *g)
-{
-    return g->all == NULL ? g : g->all;
-}
-
-struct model_router *model_router_local(struct model_router *g)
-{
-    return g->own;
-}
-
-const struct clock *model_router__clock(const struct model_router *g)
-{
-    return g->all == NULL ? g->clock : g->all->clock;
-}
 
 enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
                                 struct model_router **out)
 {
-    *out = mem_calloc(1, sizeof(**out));
-    if (*out == NULL) {
+    *out = NULL;
+    struct worker_registry *r = mem_calloc(1, sizeof(*r));
+    if (r == NULL) {
         return SHOAL_ENOMEM;
     }
-    (*out)->own = mem_calloc(1, sizeof(**out));
-    if ((*out)->own == NULL) {
-        mem_free(*out);
-        *out = NULL;
-        return SHOAL_ENOMEM;
-    }
-    (*out)->own->all = *out;
-    (*out)->peers = peers;
-    (*out)->clock = clock;
-    mutex_init(&(*out)->mutex);
-    cond_init(&(*out)->changed);
+    r->all = (struct model_router){ .registry = r };
+    r->local = (struct model_router){ .registry = r, .is_local = true };
+    r->peers = peers;
+    r->clock = clock;
+    mutex_init(&r->mutex);
+    cond_init(&r->changed);
+    model_router_set_policy(&r->all, &placement_fewest_requests);
+    *out = &r->all;
     return SHOAL_OK;
 }
 
-static void generator_free(struct worker_entry *gen)
+static void worker_free(struct worker_entry *worker)
 {
-    if (gen->peer.release != NULL) {
-        gen->peer.release(gen->peer.arg);
-    }
-    mem_free(gen);
+    assert(worker->requests == 0);
+    worker->peer.release(worker->peer.arg);
+    mem_free(worker);
 }
 
-void model_router_free(struct model_router *g)
+void model_router_free(struct model_router *router)
 {
-    if (g == NULL) {
+    if (router == NULL) {
         return;
     }
-    for (size_t i = 0; i < g->len; i++) {
-        assert(g->list[i]->busy == 0);
-        generator_free(g->list[i]);
+    struct worker_registry *r = router->registry;
+    for (size_t i = 0; i < r->len; i++) {
+        worker_free(r->workers[i]);
     }
-    cond_release(&g->changed);
-    mutex_release(&g->mutex);
-    mem_free(g->own);
-    mem_free(g);
+    cond_release(&r->changed);
+    mutex_release(&r->mutex);
+    mem_free(r);
 }
 
-/* --- registration --------------------------------------------------------------------------- */
-
-bool model_router__text(struct json_value v, const char *key, char *out, size_t out_len)
+struct model_router *model_router_local(struct model_router *router)
 {
-    struct json_value member;
-    struct slice s;
-    if (!json_get(v, key, &member) || !json_string(member, &s) || s.len == 0 || s.len >= out_len) {
+    return &router->registry->local;
+}
+
+const struct clock *model_router__clock(const struct model_router *router)
+{
+    return router->registry->clock;
+}
+
+void model_router_set_policy(struct model_router *router, const struct placement_policy *policy)
+{
+    mutex_lock(&router->registry->mutex);
+    router->registry->policy = policy;
+    mutex_unlock(&router->registry->mutex);
+}
+
+void model_router_expect(struct model_router *router, const char *name)
+{
+    struct worker_registry *r = router->registry;
+    mutex_lock(&r->mutex);
+    (void)snprintf(r->expected, sizeof(r->expected), "%s", name);
+    cond_broadcast(&r->changed);
+    mutex_unlock(&r->mutex);
+}
+
+void model_router_stop(struct model_router *router)
+{
+    model_router_expect(router, "");
+}
+
+void model_router_on_need(struct model_router *router,
+                          enum shoal_err (*start)(void *arg, struct errbuf *why), void *arg)
+{
+    router->registry->start = start;
+    router->registry->start_arg = arg;
+}
+
+/* --- registration ----------------------------------------------------------------------------- */
+
+/* Returns false if a model was skipped, because it was not understood or found no room. */
+static bool parse_models(struct json_value list, struct worker_entry *out)
+{
+    struct json_value v;
+    bool has_all = true;
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        const bool is_taken = out->models_len < MODEL_WORKER_MODELS_MAX &&
+                              served_model_parse(v, &out->models[out->models_len]);
+        out->models_len += is_taken;
+        has_all = has_all && is_taken;
+    }
+    return has_all;
+}
+
+static bool parse_registration(struct json_value v, struct worker_entry *out)
+{
+    struct json_value list;
+    if (!json_copy_string(v, "name", out->name, sizeof(out->name)) ||
+        !json_copy_string(v, "url", out->url, sizeof(out->url)) || !json_get(v, "models", &list) ||
+        !parse_models(list, out)) {
         return false;
     }
-    memcpy(out, s.data, s.len);
-    out[s.len] = '\0';
+    if (json_get(v, "more_models", &list)) {
+        (void)parse_models(list, out);
+    }
     return true;
 }
 
-uint64_t model_router__u64(struct json_value v, const char *key)
+/* The new worker takes the place of one that is idle and has long been silent, if there is one. */
+static enum shoal_err add_worker(struct worker_registry *r, const struct worker_entry *seen,
+                                 struct errbuf *why)
 {
-    struct json_value member;
-    uint64_t n = 0;
-    return json_get(v, key, &member) && json_u64(member, &n) ? n : 0;
-}
-
-static bool parse_model(struct json_value v, struct served_model *out)
-{
-    char kind[16];
-    if (!model_router__text(v, "name", out->name, sizeof(out->name)) ||
-        !model_router__text(v, "kind", kind, sizeof(kind))) {
-        return false;
+    size_t at = 0;
+    assert(mutex_is_held(&r->mutex));
+    while (at < r->len && (r->workers[at]->requests > 0 ||
+                           seen->seen_ns <= r->workers[at]->seen_ns + 2 * STALE_NS)) {
+        at++;
     }
-    out->dim = (uint32_t)model_router__u64(v, "dim");
-    out->context = (uint32_t)model_router__u64(v, "context");
-    out->parameters = model_router__u64(v, "parameters");
-    out->read_tokens_per_s = (uint32_t)model_router__u64(v, "read_tokens_per_s");
-    (void)model_router__text(v, "fetch", out->fetch, sizeof(out->fetch));
-    struct json_value asleep;
-    out->asleep = json_get(v, "asleep", &asleep) && json_bool(asleep, &out->asleep) && out->asleep;
-    return model_kind_of(slice_from_str(kind), &out->kind) &&
-           (out->kind != MODEL_EMBEDDER || out->dim > 0);
-}
-
-static bool parse_generator(struct json_value v, struct worker_entry *out)
-{
-    struct json_value models;
-    struct json_value m;
-    if (!model_router__text(v, "name", out->name, sizeof(out->name)) ||
-        !model_router__text(v, "url", out->url, sizeof(out->url)) ||
-        !json_get(v, "models", &models)) {
-        return false;
+    struct worker_entry *worker = at < MODEL_ROUTER_WORKERS_MAX ? mem_alloc(sizeof(*worker)) : NULL;
+    if (worker == NULL) {
+        return SHOAL_EFULL;
     }
-    for (struct json_iter it = json_iter(models); json_next(&it, NULL, &m);) {
-        if (out->models_len == MODEL_WORKER_MODELS_MAX ||
-            !parse_model(m, &out->models[out->models_len])) {
-            return false;
-        }
-        out->models_len++;
-    }
-    if (!json_get(v, "more_models", &models)) {
-        return true;
-    }
-    for (struct json_iter it = json_iter(models); json_next(&it, NULL, &m);) {
-        if (out->models_len < MODEL_WORKER_MODELS_MAX) {
-            out->models_len += parse_model(m, &out->models[out->models_len]);
-        }
-    }
-    return true;
-}
-
-/* A free place: that of a generator long silent and idle, or a new one. */
-static size_t find_place(struct model_router *g, uint64_t now)
-{
-    for (size_t i = 0; i < g->len; i++) {
-        if (g->list[i]->busy == 0 &&
-            now - g->list[i]->seen_ns > 2 * MODEL_ROUTER_STALE_MS * (uint64_t)1000000) {
-            generator_free(g->list[i]);
-            g->list[i] = NULL;
-            return i;
-        }
-    }
-    return g->len;
-}
-
-static enum shoal_err add_generator(struct model_router *g, const struct worker_entry *seen,
-                                    struct errbuf *why)
-{
-    size_t at = find_place(g, seen->seen_ns);
-    struct worker_entry *gen = at < MODEL_ROUTER_WORKERS_MAX ? mem_calloc(1, sizeof(*gen)) : NULL;
-    enum shoal_err rc = gen == NULL ? SHOAL_EFULL : SHOAL_OK;
+    *worker = *seen;
+    const enum shoal_err rc = peers_get(r->peers, worker->url, &worker->peer, why);
     if (rc != SHOAL_OK) {
-        goto fail;
+        mem_free(worker);
+        return rc;
     }
-    *gen = *seen;
-    rc = peers_get(g->peers, gen->url, &gen->peer, why);
-    if (rc != SHOAL_OK) {
-        goto fail;
+    if (at < r->len) {
+        worker_free(r->workers[at]);
+    } else {
+        r->len++;
     }
-    g->list[at] = gen;
-    g->len += at == g->len;
+    r->workers[at] = worker;
     return SHOAL_OK;
-fail:
-    mem_free(gen);
-    if (at < g->len) { /* the place was emptied: close the gap */
-        g->list[at] = g->list[--g->len];
-    }
-    return rc;
 }
 
-static enum shoal_err take_registration(struct model_router *g, struct json_value arg,
-                                        bool elsewhere, struct errbuf *why)
+static enum shoal_err take_registration(struct worker_registry *r, struct json_value arg,
+                                        bool is_remote, struct errbuf *why)
 {
-    struct worker_entry seen = { .seen_ns = clock_mono_ns(g->clock), .elsewhere = elsewhere };
-    if (!parse_generator(arg, &seen)) {
+    struct worker_entry seen = { .seen_ns = clock_mono_ns(r->clock), .is_remote = is_remote };
+    if (!parse_registration(arg, &seen)) {
         return err_set(why, SHOAL_EPROTO, "generator.register: name, url or models are malformed");
     }
     enum shoal_err rc = SHOAL_OK;
     struct worker_entry *known = NULL;
-    mutex_lock(&g->mutex);
-    for (size_t i = 0; i < g->len; i++) {
-        if (strcmp(g->list[i]->url, seen.url) == 0) {
-            known = g->list[i];
+    mutex_lock(&r->mutex);
+    for (size_t i = 0; i < r->len; i++) {
+        if (strcmp(r->workers[i]->url, seen.url) == 0) {
+            known = r->workers[i];
         }
     }
     if (known != NULL) {
         known->seen_ns = seen.seen_ns;
-        known->lost = false;
+        known->is_lost = false;
         known->models_len = seen.models_len;
         memcpy(known->models, seen.models, sizeof(seen.models));
-    } else if (!elsewhere || seen.models_len > 0) {
-        rc = add_generator(g, &seen, why);
+    } else if (!is_remote || seen.models_len > 0) {
+        rc = add_worker(r, &seen, why);
     }
-    cond_broadcast(&g->changed);
-    mutex_unlock(&g->mutex);
+    cond_broadcast(&r->changed);
+    mutex_unlock(&r->mutex);
     return rc;
 }
 
-enum shoal_err model_router_register(struct model_router *g, struct json_value arg,
+enum shoal_err model_router_register(struct model_router *router, struct json_value arg,
                                      struct errbuf *why)
 {
-    return take_registration(g, arg, false, why);
+    return take_registration(router->registry, arg, false, why);
 }
 
-enum shoal_err model_router_register_remote(struct model_router *g, struct json_value arg,
+enum shoal_err model_router_register_remote(struct model_router *router, struct json_value arg,
                                             struct errbuf *why)
 {
-    return take_registration(g, arg, true, why);
+    return take_registration(router->registry, arg, true, why);
 }
 
-void model_router_print(struct model_router *own, const char *name, const char *url,
+/* --- the models of live workers --------------------------------------------------------------- */
+
+static bool is_usable(const struct model_router *router, const struct worker_entry *worker,
+                      uint64_t now_ns)
+{
+    return !worker->is_lost && now_ns <= worker->seen_ns + STALE_NS &&
+           !(router->is_local && worker->is_remote);
+}
+
+size_t model_router_list(struct model_router *router, struct served_model *out, size_t max)
+{
+    struct worker_registry *r = router->registry;
+    const uint64_t now_ns = clock_mono_ns(r->clock);
+    size_t len = 0;
+    mutex_lock(&r->mutex);
+    for (size_t i = 0; i < r->len; i++) {
+        const struct worker_entry *worker = r->workers[i];
+        for (size_t k = 0; k < worker->models_len && is_usable(router, worker, now_ns); k++) {
+            size_t at = 0;
+            while (at < len && strcmp(out[at].name, worker->models[k].name) != 0) {
+                at++;
+            }
+            if (at < len) {
+                out[at].asleep = out[at].asleep && worker->models[k].asleep;
+            } else if (len < max) {
+                out[len++] = worker->models[k];
+            }
+        }
+    }
+    mutex_unlock(&r->mutex);
+    return len;
+}
+
+void model_router_print(struct model_router *local, const char *name, const char *url,
                         struct json_writer *w)
 {
     struct served_model models[MODEL_WORKER_MODELS_MAX];
-    const size_t len = model_router_list(own, models, MODEL_WORKER_MODELS_MAX);
+    const size_t len = model_router_list(local, models, MODEL_WORKER_MODELS_MAX);
     json_begin_object(w);
     json_member_str(w, "name", name);
     json_member_str(w, "url", url);
     json_key(w, "models");
     json_begin_array(w);
     for (size_t i = 0; i < len; i++) {
-        json_begin_object(w);
-        json_member_str(w, "name", models[i].name);
-        json_member_str(w, "kind", model_kind_word(models[i].kind));
-        json_member_u64(w, "dim", models[i].dim);
-        json_member_u64(w, "context", models[i].context);
-        json_member_u64(w, "parameters", models[i].parameters);
-        json_member_u64(w, "read_tokens_per_s", models[i].read_tokens_per_s);
-        json_member_bool(w, "asleep", models[i].asleep);
-        json_end_object(w);
+        models[i].fetch[0] = '\0'; /* A gateway reports only the downloads of its own workers. */
+        served_model_put(w, &models[i]);
     }
     json_end_array(w);
     json_end_object(w);
 }
 
-void model_router_expect(struct model_router *g, const char *name)
-{
-    mutex_lock(&g->mutex);
-    snprintf(g->expected, sizeof(g->expected), "%s", name);
-    mutex_unlock(&g->mutex);
-}
+/* --- routing ---------------------------------------------------------------------------------- */
 
-void model_router_on_need(struct model_router *g,
-                          enum shoal_err (*start)(void *arg, struct errbuf *why), void *arg)
-{
-    g->start = start;
-    g->start_arg = arg;
-}
-
-void model_router_stop(struct model_router *g)
-{
-    mutex_lock(&g->mutex);
-    g->expected[0] = '\0';
-    cond_broadcast(&g->changed);
-    mutex_unlock(&g->mutex);
-}
-
-/* --- choosing ------------------------------------------------------------------------------- */
-
-/* "all-minilm-l6-v2" is also found as "sentence-transformers/all-MiniLM-L6-v2", as hubs and those
- * who take models from them write it. */
+/* "all-minilm-l6-v2" is also found as "sentence-transformers/all-MiniLM-L6-v2", which is how hubs
+ * and their clients write it. */
 static bool is_named(struct slice name, const char *model)
 {
-    const char *slash = name.len == 0 ? NULL : memrchr(name.data, '/', name.len);
+    const char *slash = memrchr(name.data, '/', name.len);
     const size_t before = slash == NULL ? 0 : (size_t)(slash + 1 - name.data);
     return name.len - before == strlen(model) &&
            strncasecmp(name.data + before, model, name.len - before) == 0;
 }
 
-static const struct served_model *has_model(const struct worker_entry *gen, enum model_kind kind,
-                                            struct slice name)
+static const struct served_model *find_model(const struct worker_entry *worker,
+                                             enum model_kind kind, struct slice name)
 {
-    for (size_t i = 0; i < gen->models_len; i++) {
-        const struct served_model *m = &gen->models[i];
+    for (size_t i = 0; i < worker->models_len; i++) {
+        const struct served_model *m = &worker->models[i];
         if (m->kind == kind && (name.len == 0 || is_named(name, m->name))) {
             return m;
         }
@@ -312,172 +299,199 @@ static const struct served_model *has_model(const struct worker_entry *gen, enum
     return NULL;
 }
 
-static bool is_live(const struct worker_entry *gen, uint64_t now)
+/* Lets the placement policy choose among the live workers that have the model. Returns NULL if
+ * there is none. */
+static struct worker_entry *choose_worker(const struct model_router *router,
+                                          const struct placement_request *wanted)
 {
-    return !gen->lost && now - gen->seen_ns <= MODEL_ROUTER_STALE_MS * (uint64_t)1000000;
+    const struct worker_registry *r = router->registry;
+    const uint64_t now_ns = clock_mono_ns(r->clock);
+    struct placement_candidate candidates[MODEL_ROUTER_WORKERS_MAX];
+    struct worker_entry *entries[MODEL_ROUTER_WORKERS_MAX];
+    size_t len = 0;
+    assert(mutex_is_held(&r->mutex));
+    for (size_t i = 0; i < r->len; i++) {
+        struct worker_entry *worker = r->workers[i];
+        const struct served_model *model = find_model(worker, wanted->kind, wanted->model);
+        if (model != NULL && is_usable(router, worker, now_ns)) {
+            entries[len] = worker;
+            candidates[len++] = (struct placement_candidate){ .name = worker->name,
+                                                              .model = model,
+                                                              .requests = worker->requests,
+                                                              .is_remote = worker->is_remote };
+        }
+    }
+    if (len == 0) {
+        return NULL;
+    }
+    const size_t chosen = r->policy->choose(wanted, candidates, len);
+    assert(chosen < len);
+    return entries[chosen];
 }
 
-static enum shoal_err refuse_without_model(enum model_kind kind, struct slice name,
-                                           struct errbuf *why)
+/* Returns whether a worker is expected and is not there. */
+static bool is_awaited(const struct worker_registry *r)
 {
-    static const char *const wanted[] = {
+    const uint64_t now_ns = clock_mono_ns(r->clock);
+    assert(mutex_is_held(&r->mutex));
+    for (size_t i = 0; i < r->len; i++) {
+        if (strcmp(r->workers[i]->name, r->expected) == 0 &&
+            is_usable(&r->all, r->workers[i], now_ns)) {
+            return false;
+        }
+    }
+    return r->expected[0] != '\0';
+}
+
+static enum shoal_err refuse(const struct placement_request *wanted, bool is_starting,
+                             struct errbuf *why)
+{
+    static const char *const kinds[] = {
         [MODEL_EMBEDDER] = "an embedding model",
         [MODEL_GENERATOR] = "a language model",
         [MODEL_READER] = "a reading model",
         [MODEL_RERANKER] = "a reranking model",
     };
+    const struct slice name = wanted->model;
+    if (is_starting) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "the models are still starting: try again in a moment; the log says what "
+                       "keeps them");
+    }
     return err_set(why, SHOAL_EUNAVAILABLE,
                    "no generator with %s%s%.*s is running; start one with "
                    "`shoald --roles generator --join URL`, or give shoald a model directory "
                    "(--models)",
-                   wanted[kind], name.len > 0 ? " " : "", (int)name.len,
+                   kinds[wanted->kind], name.len > 0 ? " " : "", (int)name.len,
                    name.data == NULL ? "" : name.data);
 }
 
-/* Of two generators with the model: whether the first is likely to answer sooner. */
-static bool is_sooner(const struct worker_entry *a, const struct served_model *a_model,
-                      const struct worker_entry *b, const struct served_model *b_model)
+/* Chooses a worker and counts the request there, after waiting for an expected worker if need be.
+ * Returns NULL, with the reason in `why`, if no worker has the model. */
+static struct worker_entry *open_route(struct model_router *router, const struct model_call *call,
+                                       struct model_route *out, struct errbuf *why)
 {
-    if (a->busy != b->busy) {
-        return a->busy < b->busy;
-    }
-    return a_model->asleep != b_model->asleep ? b_model->asleep : b->elsewhere && !a->elsewhere;
-}
-
-/* The live generator with the model that is likely to answer first; NULL when there is none. Under
- * the mutex. */
-static struct worker_entry *choose_generator(struct model_router *g, bool own_only,
-                                             enum model_kind kind, struct slice name,
-                                             struct served_model *model)
-{
-    uint64_t now = clock_mono_ns(g->clock);
-    struct worker_entry *best = NULL;
-    for (size_t i = 0; i < g->len; i++) {
-        struct worker_entry *gen = g->list[i];
-        const struct served_model *m = has_model(gen, kind, name);
-        if (m == NULL || !is_live(gen, now) || (own_only && gen->elsewhere)) {
-            continue;
-        }
-        if (best == NULL || is_sooner(gen, m, best, model)) {
-            best = gen;
-            *model = *m;
-        }
-    }
-    return best;
-}
-
-/* Whether a generator is to come and has not. Under the mutex. */
-static bool is_awaited(const struct model_router *g)
-{
-    uint64_t now = clock_mono_ns(g->clock);
-    for (size_t i = 0; i < g->len; i++) {
-        if (strcmp(g->list[i]->name, g->expected) == 0 && is_live(g->list[i], now)) {
-            return false;
-        }
-    }
-    return g->expected[0] != '\0';
-}
-
-enum shoal_err model_router__pick(struct model_router *g, enum model_kind kind, struct slice name,
-                                  uint64_t deadline_ns, struct model_route *out, struct errbuf *why)
-{
-    const bool own_only = g->all != NULL;
-    g = whole(g);
-    const enum shoal_err rc = g->start == NULL ? SHOAL_OK : g->start(g->start_arg, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    const struct slice any = { NULL, 0 };
-    const uint64_t start_until_ns = clock_mono_ns(g->clock) +
-                                    MODEL_ROUTER_START_MS * UINT64_C(1000000);
-    const uint64_t until_ns = deadline_ns < start_until_ns ? deadline_ns : start_until_ns;
+    struct worker_registry *r = router->registry;
+    const struct placement_request *wanted = &call->wanted;
+    const uint64_t started_ns = clock_mono_ns(r->clock) + MODEL_ROUTER_START_MS * NS_PER_MS;
+    const uint64_t until_ns = call->deadline_ns < started_ns ? call->deadline_ns : started_ns;
     bool in_time = true;
-    mutex_lock(&g->mutex);
-    struct worker_entry *gen = choose_generator(g, own_only, kind, name, &out->model);
-    while (gen == NULL && in_time && is_awaited(g)) {
-        in_time = clock_wait_until(g->clock, &g->changed, &g->mutex, until_ns);
-        gen = choose_generator(g, own_only, kind, name, &out->model);
+    mutex_lock(&r->mutex);
+    struct worker_entry *worker = choose_worker(router, wanted);
+    while (worker == NULL && in_time && is_awaited(r)) {
+        in_time = clock_wait_until(r->clock, &r->changed, &r->mutex, until_ns);
+        worker = choose_worker(router, wanted);
     }
-    if (gen != NULL) {
-        gen->busy++;
-        out->clock = g->clock;
-        out->from = gen;
-        out->name = gen->name;
-        out->peer = gen->peer.peer;
-        out->is_default = strcmp(has_model(gen, kind, any)->name, out->model.name) == 0;
+    if (worker == NULL) {
+        mutex_unlock(&r->mutex);
+        (void)refuse(wanted, !in_time, why);
+        return NULL;
     }
-    mutex_unlock(&g->mutex);
-    if (gen != NULL) {
-        return SHOAL_OK;
-    }
-    return in_time ? refuse_without_model(kind, name, why)
-                   : err_set(why, SHOAL_EUNAVAILABLE,
-                             "the models are still starting: try again in a moment; the log says "
-                             "what keeps them");
+    const struct served_model *model = find_model(worker, wanted->kind, wanted->model);
+    const struct served_model *first = find_model(worker, wanted->kind, SLICE_LIT(""));
+    worker->requests++;
+    *out = (struct model_route){ .worker = worker->name,
+                                 .peer = worker->peer.peer,
+                                 .model = *model,
+                                 .is_default = strcmp(first->name, model->name) == 0,
+                                 .clock = r->clock,
+                                 .deadline_ns = call->deadline_ns };
+    mutex_unlock(&r->mutex);
+    buf_init(&out->request, WIRE_MESSAGE_MAX);
+    return worker;
 }
 
-void model_router__release(struct model_router *g, const struct model_route *pick)
+static void close_route(struct worker_registry *r, struct worker_entry *worker,
+                        struct model_route *route)
 {
-    g = whole(g);
-    mutex_lock(&g->mutex);
-    assert(pick->from->busy > 0);
-    pick->from->busy--;
-    mutex_unlock(&g->mutex);
+    transport_reply_free(route->reply);
+    buf_release(&route->request);
+    mutex_lock(&r->mutex);
+    assert(worker->requests > 0);
+    worker->requests--;
+    mutex_unlock(&r->mutex);
 }
 
-bool model_router__gives_up(struct model_router *g, const struct model_route *pick,
-                            enum model_kind kind, enum shoal_err rc)
+/* Returns whether another worker has the model. If so, the one that failed is left out until it
+ * registers again. The last worker with a model is never left out. */
+static bool fail_over(struct model_router *router, struct worker_entry *failed,
+                      const struct served_model *model)
 {
-    const bool own_only = g->all != NULL;
-    struct served_model model;
-    if (rc != SHOAL_EUNAVAILABLE) {
-        return false;
-    }
-    g = whole(g);
-    mutex_lock(&g->mutex);
-    pick->from->lost = true;
-    const bool has_other = choose_generator(g, own_only, kind, slice_from_str(pick->model.name),
-                                            &model) != NULL;
-    pick->from->lost = has_other;
-    mutex_unlock(&g->mutex);
+    const struct placement_request same = { model->kind, slice_from_str(model->name) };
+    mutex_lock(&router->registry->mutex);
+    failed->is_lost = true;
+    const bool has_other = choose_worker(router, &same) != NULL;
+    failed->is_lost = has_other;
+    mutex_unlock(&router->registry->mutex);
     return has_other;
 }
 
-enum shoal_err model_router_find(struct model_router *g, enum model_kind kind, struct slice name,
-                                 struct served_model *out, struct errbuf *why)
+enum shoal_err model_router__run(struct model_router *router, const struct model_call *call,
+                                 struct errbuf *why)
 {
-    struct model_route pick;
-    const enum shoal_err rc = model_router__pick(g, kind, name, UINT64_MAX, &pick, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    struct worker_registry *r = router->registry;
+    enum shoal_err rc = r->start == NULL ? SHOAL_OK : r->start(r->start_arg, why);
+    for (bool again = rc == SHOAL_OK; again;) {
+        struct model_route route;
+        err_clear(why);
+        struct worker_entry *worker = open_route(router, call, &route, why);
+        if (worker == NULL) {
+            return SHOAL_EUNAVAILABLE;
+        }
+        rc = call->attempt(&route, call->arg, why);
+        again = rc == SHOAL_EUNAVAILABLE && !route.is_last &&
+                fail_over(router, worker, &route.model);
+        if (!again && call->finish != NULL) {
+            call->finish(&route, call->arg);
+        }
+        close_route(r, worker, &route);
     }
-    *out = pick.model;
-    model_router__release(g, &pick);
+    return rc;
+}
+
+static enum shoal_err copy_model(struct model_route *route, void *out, struct errbuf *why)
+{
+    (void)why;
+    *(struct served_model *)out = route->model;
     return SHOAL_OK;
 }
 
-size_t model_router_list(struct model_router *g, struct served_model *out, size_t max)
+enum shoal_err model_router_find(struct model_router *router, enum model_kind kind,
+                                 struct slice name, struct served_model *out, struct errbuf *why)
 {
-    const bool own_only = g->all != NULL;
-    g = whole(g);
-    uint64_t now = clock_mono_ns(g->clock);
-    size_t n = 0;
-    mutex_lock(&g->mutex);
-    for (size_t i = 0; i < g->len; i++) {
-        const struct worker_entry *gen = g->list[i];
-        const bool counts = is_live(gen, now) && !(own_only && gen->elsewhere);
-        for (size_t k = 0; counts && k < gen->models_len; k++) {
-            size_t seen = 0;
-            while (seen < n && strcmp(out[seen].name, gen->models[k].name) != 0) {
-                seen++;
-            }
-            if (seen < n) {
-                out[seen].asleep = out[seen].asleep && gen->models[k].asleep;
-            } else if (n < max) {
-                out[n++] = gen->models[k];
-            }
-        }
+    const struct model_call call = {
+        .wanted = { kind, name }, .deadline_ns = UINT64_MAX, .attempt = copy_model, .arg = out
+    };
+    return model_router__run(router, &call, why);
+}
+
+/* --- frames on a route ------------------------------------------------------------------------ */
+
+struct wire_meta model_route__meta(const struct model_route *route)
+{
+    const uint64_t now_ns = clock_mono_ns(route->clock);
+    const uint64_t ms = now_ns < route->deadline_ns ? (route->deadline_ns - now_ns) / NS_PER_MS + 1
+                                                    : 0;
+    return (struct wire_meta){ .timeout_ms = (uint32_t)ms };
+}
+
+enum shoal_err model_route__send(struct model_route *route, enum shoal_err encoded,
+                                 struct slice *reply, struct errbuf *why)
+{
+    if (encoded != SHOAL_OK) {
+        return encoded;
     }
-    mutex_unlock(&g->mutex);
-    return n;
+    const uint32_t timeout_ms = model_route__meta(route).timeout_ms;
+    transport_reply_free(route->reply);
+    route->reply = NULL;
+    const enum shoal_err rc = timeout_ms == 0
+                                  ? err_set(why, SHOAL_ETIMEOUT, "the deadline has passed")
+                                  : transport_call_wait(route->peer, buf_slice(&route->request),
+                                                        timeout_ms, &route->reply, why);
+    buf_reset(&route->request);
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, rc, "generator %s", route->worker);
+    }
+    *reply = transport_reply_bytes(route->reply);
+    return SHOAL_OK;
 }

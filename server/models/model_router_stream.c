@@ -1,268 +1,224 @@
-/* Generation: a stream that is asked for its pieces until it ends. */
+/* The inference call "generate": the router opens a stream at a worker and asks for its pieces
+ * until the text ends. If the worker is lost, the next one is told what has been said so far. */
+#include "base/json/json_members.h"
 #include "server/models/model_router_private.h"
-#include "wire/message.h"
 
 #include <assert.h>
 #include <stdio.h>
-#include <string.h>
 
-/* One wait for pieces of a stream. After each the listener is asked whether it is still there. */
+/* The longest wait for pieces. After each wait the listener is asked whether it is still there. */
 #define NEXT_WAIT_MS 1000
-/* Scratch of one stream reply. */
-#define STREAM_ARENA_MAX (8u << 20)
+#define CANCEL_WAIT_MS 1000
+/* This bounds the scratch of one reply, and the text that can go on at another worker. */
+#define STREAM_BYTES_MAX (8u << 20)
 
 struct generation_stream {
-    struct model_route pick;
-    uint64_t stream;
-    uint32_t from;    /* pieces already handed out */
-    struct buf said;  /* by a generator that was lost, and by this one */
-    uint32_t earlier; /* pieces of those that were lost */
+    const struct generate_request *request;
     const struct generate_listener *listener;
     struct generate_stats *stats;
     uint64_t begun_ns;
-    bool canceled;
-    bool ended;
+    struct arena scratch;
+    struct buf said;  /* the text of all workers so far */
+    uint32_t earlier; /* how many pieces came from workers that were lost */
+    bool is_canceled;
+    /* The rest describes the present worker's stream. */
+    uint64_t id;
+    uint32_t pieces; /* how many were handed out */
+    bool is_open;
+    bool has_ended;
 };
 
-/* The tokens that the answer may still have, when some of it was generated elsewhere. */
+/* Returns how many tokens the text may still have after a lost worker has generated some. */
 static uint64_t tokens_left(struct slice json, uint32_t generated)
 {
     struct json_doc *doc = NULL;
     uint64_t max = 0;
     if (json_parse(json, &doc, NULL) == SHOAL_OK) {
-        max = model_router__u64(json_root(doc), "max_tokens");
+        max = json_u64_or(json_root(doc), "max_tokens", 0);
     }
     json_free(doc);
-    return max == 0 ? 0 : max > generated ? max - generated : 1;
+    if (max == 0) {
+        return 0;
+    }
+    return max > generated ? max - generated : 1;
 }
 
-/* The request with what is added to it before its own members: of two the first counts. `model` may
- * be NULL: the generator's first. */
-static enum shoal_err print_request(const struct generation_stream *n,
-                                    const struct generate_request *request, const char *model,
-                                    struct buf *out)
+/* Prints the request behind the members that the router adds. When two members have one name, the
+ * worker reads the first. */
+static enum shoal_err print_request(const struct generation_stream *s,
+                                    const struct model_route *route, struct buf *out)
 {
     struct json_writer w;
-    const struct slice json = request->json;
-    assert(json.len > 2 && json.data[0] == '{'); /* an object with members */
+    const struct slice json = s->request->json;
+    assert(json.len > 2 && json.data[0] == '{'); /* It is an object with members. */
     json_writer_init(&w, out);
     json_begin_object(&w);
-    if (model != NULL) {
-        json_member_str(&w, "model", model);
+    if (!route->is_default) {
+        json_member_str(&w, "model", route->model.name);
     }
-    if (request->flow != 0) {
-        json_member_u64(&w, "flow", request->flow);
+    if (s->request->flow != 0) {
+        json_member_u64(&w, "flow", s->request->flow);
     }
-    if (n->said.len > 0) {
-        json_member_string(&w, "begun", buf_slice(&n->said));
-        json_member_u64(&w, "max_tokens", tokens_left(json, n->earlier));
+    if (s->said.len > 0) {
+        json_member_string(&w, "begun", buf_slice(&s->said));
+        json_member_u64(&w, "max_tokens", tokens_left(json, s->earlier));
     }
     json_end_object(&w);
     if (out->failed == SHOAL_OK) {
-        out->len--; /* the members go on */
+        out->len--; /* The request's own members follow in place of the brace. */
         (void)buf_append_str(out, out->len > 1 ? "," : "");
     }
     return buf_append_slice(out, slice_make(json.data + 1, json.len - 1));
 }
 
-static enum shoal_err open_stream(struct generation_stream *n,
-                                  const struct generate_request *request, const char *model,
+static enum shoal_err open_stream(struct generation_stream *s, struct model_route *route,
                                   struct errbuf *why)
 {
-    struct buf message;
     struct buf json;
-    struct arena arena;
-    buf_init(&message, WIRE_MESSAGE_MAX);
-    arena_init(&arena, STREAM_ARENA_MAX);
-    const struct wire_meta meta = { .timeout_ms = model_router__ms_left(&n->pick,
-                                                                        request->deadline_ns) };
-    struct transport_reply *reply = NULL;
+    struct slice reply = { 0 };
     buf_init(&json, WIRE_MESSAGE_MAX);
-    enum shoal_err rc = print_request(n, request, model, &json);
-    if (rc != SHOAL_OK) {
-        goto done;
+    enum shoal_err rc = print_request(s, route, &json);
+    if (rc == SHOAL_OK) {
+        const struct wire_meta meta = model_route__meta(route);
+        const struct wire_call call = { .op = SLICE_LIT("generate"),
+                                        .json = buf_slice(&json),
+                                        .flow = s->request->flow };
+        rc = wire_encode_call(&route->request, WIRE_STREAM_OPEN, &meta, &call);
     }
-    const struct wire_call call = { .op = SLICE_LIT("generate"),
-                                    .json = buf_slice(&json),
-                                    .flow = request->flow };
-    rc = wire_encode_call(&message, WIRE_STREAM_OPEN, &meta, &call);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = model_router__ask(&n->pick, &message, request->deadline_ns, &reply, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = wire_read_stream_id(transport_reply_bytes(reply), &arena, &n->stream, why);
-done:
-    transport_reply_free(reply);
-    arena_release(&arena);
     buf_release(&json);
-    buf_release(&message);
-    return rc;
+    rc = model_route__send(route, rc, &reply, why);
+    return rc == SHOAL_OK ? wire_read_stream_id(reply, &s->scratch, &s->id, why) : rc;
 }
 
-/* The generator's last word on a generation. */
-static enum shoal_err take_end(struct generation_stream *n, struct json_value v, struct errbuf *why)
+/* Takes the last piece, in which the worker tells how the generation has ended. */
+static enum shoal_err take_end(struct generation_stream *s, const struct model_route *route,
+                               struct json_value v, struct errbuf *why)
 {
-    struct json_value error;
-    struct slice text;
-    n->ended = true;
-    n->stats->prompt_tokens = model_router__u64(v, "prompt_tokens");
-    n->stats->generated_tokens = model_router__u64(v, "generated_tokens");
-    (void)model_router__text(v, "finish", n->stats->finish, sizeof(n->stats->finish));
-    if (json_get(v, "error", &error) && json_string(error, &text)) {
-        return err_set(why, err_from_number((unsigned)model_router__u64(v, "code")),
-                       "generator %s: %.*s", n->pick.name, (int)text.len, text.data);
+    struct slice error;
+    s->has_ended = true;
+    s->stats->prompt_tokens = json_u64_or(v, "prompt_tokens", 0);
+    s->stats->generated_tokens = json_u64_or(v, "generated_tokens", 0);
+    (void)json_copy_string(v, "finish", s->stats->finish, sizeof(s->stats->finish));
+    if (json_get_string(v, "error", &error)) {
+        return err_set(why, err_from_number(json_u32_or(v, "code", 0)), "generator %s: %.*s",
+                       route->worker, (int)error.len, error.data);
     }
     return SHOAL_OK;
 }
 
-/* A piece is {"text": ".."} or the end {"finish": "..", ..}. */
-static enum shoal_err take_piece(struct generation_stream *n, struct slice json, struct errbuf *why)
+static enum shoal_err take_piece(struct generation_stream *s, const struct model_route *route,
+                                 struct slice json, struct errbuf *why)
 {
     struct json_doc *doc = NULL;
+    struct slice text;
     enum shoal_err rc = json_parse(json, &doc, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct json_value v;
-    struct slice text;
-    if (json_get(json_root(doc), "text", &v) && json_string(v, &text)) {
-        if (n->stats->first_token_ns == 0) {
-            n->stats->first_token_ns = clock_mono_ns(n->pick.clock) - n->begun_ns;
+    if (json_get_string(json_root(doc), "text", &text)) {
+        if (s->stats->first_token_ns == 0) {
+            s->stats->first_token_ns = clock_mono_ns(route->clock) - s->begun_ns;
         }
-        (void)buf_append_slice(&n->said, text); /* without it an answer cannot go on elsewhere */
-        n->canceled = n->canceled || !n->listener->piece(n->listener->arg, text);
+        (void)buf_append_slice(&s->said, text); /* A failure only rules out failing over. */
+        s->is_canceled = !s->listener->piece(s->listener->arg, text);
     } else {
-        rc = take_end(n, json_root(doc), why);
+        rc = take_end(s, route, json_root(doc), why);
     }
     json_free(doc);
     return rc;
 }
 
-static enum shoal_err take_reply(struct generation_stream *n, struct slice message,
-                                 struct errbuf *why)
-{
-    struct arena arena;
-    arena_init(&arena, STREAM_ARENA_MAX);
-    struct wire_stream_pieces msg;
-    enum shoal_err rc = wire_read_stream_pieces(message, &arena, &msg, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    for (uint32_t i = 0; i < msg.pieces_len && !n->canceled; i++) {
-        rc = take_piece(n, msg.pieces[i], why);
-        n->from++;
-        if (rc != SHOAL_OK) {
-            goto done;
-        }
-    }
-    if (msg.done && !n->ended && !n->canceled) {
-        rc = err_set(why, SHOAL_EUNAVAILABLE, "generator %s gave the answer up", n->pick.name);
-    }
-done:
-    arena_release(&arena);
-    return rc;
-}
-
-static enum shoal_err fetch_pieces(struct generation_stream *n, uint64_t deadline_ns,
+static enum shoal_err fetch_pieces(struct generation_stream *s, struct model_route *route,
                                    struct errbuf *why)
 {
-    struct buf message;
-    buf_init(&message, 4096);
-    uint32_t left = model_router__ms_left(&n->pick, deadline_ns);
-    const struct wire_meta meta = { .timeout_ms = left };
+    struct wire_stream_pieces got;
+    struct slice reply = { 0 };
+    const struct wire_meta meta = model_route__meta(route);
+    const uint32_t half_ms = meta.timeout_ms / 2;
     const struct wire_stream_ref ref = {
-        .stream = n->stream,
-        .from = n->from,
-        .wait_ms = left / 2 < NEXT_WAIT_MS ? left / 2 : NEXT_WAIT_MS,
+        .stream = s->id,
+        .from = s->pieces,
+        .wait_ms = half_ms < NEXT_WAIT_MS ? half_ms : NEXT_WAIT_MS,
     };
-    struct transport_reply *reply = NULL;
-    enum shoal_err rc = wire_encode_stream_ref(&message, WIRE_STREAM_NEXT, &meta, &ref);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = model_router__ask(&n->pick, &message, deadline_ns, &reply, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = take_reply(n, transport_reply_bytes(reply), why);
-done:
-    transport_reply_free(reply);
-    buf_release(&message);
-    return rc;
-}
-
-/* Best effort: a generator that does not hear it gives up by itself when nobody asks. */
-static void cancel_stream(struct generation_stream *n)
-{
-    struct buf message;
-    buf_init(&message, 4096);
-    const struct wire_meta meta = { .timeout_ms = 1000 };
-    const struct wire_stream_ref ref = { .stream = n->stream };
-    struct transport_reply *reply = NULL;
-    if (wire_encode_stream_ref(&message, WIRE_STREAM_CANCEL, &meta, &ref) == SHOAL_OK &&
-        transport_call_wait(n->pick.peer, buf_slice(&message), 1000, &reply, NULL) == SHOAL_OK) {
-        transport_reply_free(reply);
-    }
-    buf_release(&message);
-}
-
-/* By one generator, from what was said before to the end. *again: it was lost, and another one can
- * go on. */
-static enum shoal_err generate_once(struct model_router *g, struct generation_stream *n,
-                                    const struct generate_request *request, bool *again,
-                                    struct errbuf *why)
-{
-    *again = false;
-    enum shoal_err rc = model_router__pick(g, MODEL_GENERATOR, request->model, request->deadline_ns,
-                                           &n->pick, why);
+    enum shoal_err rc = model_route__send(
+        route, wire_encode_stream_ref(&route->request, WIRE_STREAM_NEXT, &meta, &ref), &reply, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    n->from = 0;
-    n->ended = false;
-    rc = open_stream(n, request, n->pick.is_default ? NULL : n->pick.model.name, why);
-    const bool opened = rc == SHOAL_OK;
-    while (rc == SHOAL_OK && !n->ended && !n->canceled) {
-        rc = fetch_pieces(n, request->deadline_ns, why);
-        n->canceled = n->canceled || (!n->ended && n->listener->is_gone(n->listener->arg));
+    arena_reset(&s->scratch);
+    rc = wire_read_stream_pieces(reply, &s->scratch, &got, why);
+    for (uint32_t i = 0; rc == SHOAL_OK && i < got.pieces_len && !s->is_canceled; i++) {
+        rc = take_piece(s, route, got.pieces[i], why);
+        s->pieces++;
     }
-    *again = !n->canceled && n->said.failed == SHOAL_OK &&
-             model_router__gives_up(g, &n->pick, MODEL_GENERATOR, rc);
-    if (opened && !n->ended && !*again) {
-        cancel_stream(n);
+    if (rc == SHOAL_OK && got.done && !s->has_ended && !s->is_canceled) {
+        return err_set(why, SHOAL_EUNAVAILABLE, "generator %s gave the answer up", route->worker);
     }
-    model_router__release(g, &n->pick);
     return rc;
 }
 
-enum shoal_err model_router_generate(struct model_router *g, const struct generate_request *request,
+/* Lets one worker generate the rest of the text. */
+static enum shoal_err attempt_generate(struct model_route *route, void *arg, struct errbuf *why)
+{
+    struct generation_stream *s = arg;
+    s->earlier += s->pieces;
+    s->pieces = 0;
+    s->has_ended = false;
+    enum shoal_err rc = open_stream(s, route, why);
+    s->is_open = rc == SHOAL_OK;
+    while (rc == SHOAL_OK && !s->has_ended && !s->is_canceled) {
+        rc = fetch_pieces(s, route, why);
+        s->is_canceled = s->is_canceled ||
+                         (!s->has_ended && s->listener->is_gone(s->listener->arg));
+    }
+    route->is_last = s->is_canceled || s->said.failed != SHOAL_OK;
+    return rc;
+}
+
+/* Cancels a stream that has not ended, also after the request's deadline. A worker that does not
+ * hear this gives up by itself when nobody asks for pieces. */
+static void cancel_stream(struct model_route *route, void *arg)
+{
+    const struct generation_stream *s = arg;
+    const struct wire_meta meta = { .timeout_ms = CANCEL_WAIT_MS };
+    const struct wire_stream_ref ref = { .stream = s->id };
+    struct transport_reply *reply = NULL;
+    buf_reset(&route->request);
+    if (s->is_open && !s->has_ended &&
+        wire_encode_stream_ref(&route->request, WIRE_STREAM_CANCEL, &meta, &ref) == SHOAL_OK &&
+        transport_call_wait(route->peer, buf_slice(&route->request), CANCEL_WAIT_MS, &reply,
+                            NULL) == SHOAL_OK) {
+        transport_reply_free(reply);
+    }
+}
+
+enum shoal_err model_router_generate(struct model_router *router,
+                                     const struct generate_request *request,
                                      const struct generate_listener *listener,
                                      struct generate_stats *stats, struct errbuf *why)
 {
-    const struct clock *clock = model_router__clock(g);
+    const struct clock *clock = model_router__clock(router);
+    struct generation_stream s = {
+        .request = request, .listener = listener, .stats = stats, .begun_ns = clock_mono_ns(clock)
+    };
+    const struct model_call call = { .wanted = { MODEL_GENERATOR, request->model },
+                                     .deadline_ns = request->deadline_ns,
+                                     .attempt = attempt_generate,
+                                     .finish = cancel_stream,
+                                     .arg = &s };
     *stats = (struct generate_stats){ 0 };
-    struct generation_stream n = { .listener = listener,
-                                   .stats = stats,
-                                   .begun_ns = clock_mono_ns(clock) };
-    bool again = true;
-    enum shoal_err rc = SHOAL_OK;
-    buf_init(&n.said, STREAM_ARENA_MAX);
-    while (again) {
-        err_clear(why);
-        n.earlier += n.from;
-        rc = generate_once(g, &n, request, &again, why);
+    arena_init(&s.scratch, STREAM_BYTES_MAX);
+    buf_init(&s.said, STREAM_BYTES_MAX);
+    const enum shoal_err rc = model_router__run(router, &call, why);
+    if (s.is_canceled) {
+        (void)snprintf(stats->finish, sizeof(stats->finish), "canceled");
     }
-    if (n.canceled) {
-        snprintf(stats->finish, sizeof(stats->finish), "canceled");
+    if (!s.has_ended) { /* The worker has told no count, but each piece is at least one token. */
+        stats->generated_tokens = s.pieces;
     }
-    if (!n.ended) { /* nobody told: a piece is a token at least */
-        stats->generated_tokens = n.from;
-    }
-    stats->generated_tokens += n.earlier;
-    stats->total_ns = clock_mono_ns(clock) - n.begun_ns;
-    buf_release(&n.said);
+    stats->generated_tokens += s.earlier;
+    stats->total_ns = clock_mono_ns(clock) - s.begun_ns;
+    buf_release(&s.said);
+    arena_release(&s.scratch);
     return rc;
 }

@@ -1,7 +1,7 @@
 #include "server/models/model_worker.h"
 
 #include "base/clock.h"
-#include "base/json/json.h"
+#include "base/json/json_members.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/pool.h"
@@ -11,40 +11,38 @@
 #include "slm/embedder.h"
 #include "slm/reader.h"
 #include "slm/reranker.h"
-#include "wire/message.h"
+#include "wire/json_call.h"
 #include "wire/streams.h"
 
-#include <math.h>
-
-/* Embedding calls that run, and that wait, at once: they block their thread. */
+/* So many calls run, and so many wait, at once. A call blocks its thread. */
 #define CALL_THREADS 8
 #define CALL_QUEUE_MAX 256
 #define REGISTER_MS 1000
 #define DEFAULT_TIMEOUT_MS 60000
+#define NS_PER_MS UINT64_C(1000000)
 #define ARENA_MAX (64u << 20)
-/* Models in the first list of a registration: as many as every gateway has room for. */
-#define MODEL_WORKER_MODELS_FIRST_MAX 16
+/* Gateways of every version have room for so many models in the first list of a registration. */
+#define FIRST_LIST_MAX 16
 
 struct model_worker {
     const struct clock *clock;
-    struct transport *transport;
     struct transport_listener *listener;
     struct transport_peer *gateway;
     const char *name;
     const char *advertise; /* NULL: the listener's address */
-    struct model_cache *model_cache;
+    struct model_cache *cache;
     struct streams *streams;
     struct pool *pool;
-    struct thread loads;     /* the first models, and ends */
-    struct thread registers; /* every second */
+    struct thread loads;     /* It loads the default models, and ends. */
+    struct thread registers; /* It registers every second. */
     struct mutex mutex;
     struct cond stop;
-    bool stopping; /* mutex */
+    bool stopping; /* guarded by mutex */
 };
 
-struct generator_job {
+struct worker_job {
     struct pool_job base;
-    struct model_worker *role;
+    struct model_worker *worker;
     struct transport_exchange *exchange;
     struct slice message;
 };
@@ -52,7 +50,7 @@ struct generator_job {
 static uint64_t deadline_of(const struct model_worker *r, const struct frame *f)
 {
     const uint64_t timeout_ms = f->timeout_ms == 0 ? DEFAULT_TIMEOUT_MS : f->timeout_ms;
-    return clock_mono_ns(r->clock) + timeout_ms * 1000000u;
+    return clock_mono_ns(r->clock) + timeout_ms * NS_PER_MS;
 }
 
 /* --- embed ---------------------------------------------------------------------------------- */
@@ -65,19 +63,19 @@ static enum shoal_err embed(struct model_worker *r, const struct frame *f, struc
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct model_handle loan;
+    struct model_handle handle;
     const uint64_t deadline_ns = deadline_of(r, f);
-    rc = model_cache_acquire(r->model_cache, MODEL_EMBEDDER, msg.model, deadline_ns, &loan, why);
+    rc = model_cache_acquire(r->cache, MODEL_EMBEDDER, msg.model, deadline_ns, &handle, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const uint32_t dim = embedder_info(loan.embedder)->dim;
+    const uint32_t dim = embedder_info(handle.embedder)->dim;
     float *vectors = arena_array(arena, (size_t)msg.texts_len * dim, sizeof(*vectors));
     struct embedded_text *each = arena_array(arena, msg.texts_len, sizeof(*each));
     rc = vectors == NULL || each == NULL ? SHOAL_ENOMEM
-                                         : embedder_embed(loan.embedder, msg.texts, msg.texts_len,
+                                         : embedder_embed(handle.embedder, msg.texts, msg.texts_len,
                                                           deadline_ns, vectors, each, why);
-    model_cache_release(r->model_cache, &loan);
+    model_cache_release(r->cache, &handle);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -90,35 +88,24 @@ static enum shoal_err embed(struct model_worker *r, const struct frame *f, struc
 
 /* --- calls ---------------------------------------------------------------------------------- */
 
-/* A call takes an object of JSON and prints another. */
-typedef enum shoal_err call_fn(struct model_worker *r, struct json_value arg, uint64_t deadline_ns,
-                               struct json_writer *out, struct errbuf *why);
-
-static bool take_text(struct json_value arg, const char *key, struct slice *out)
-{
-    struct json_value v;
-    return json_get(arg, key, &v) && json_string(v, out);
-}
-
 static enum shoal_err read_text(struct model_worker *r, struct json_value arg, uint64_t deadline_ns,
                                 struct json_writer *out, struct errbuf *why)
 {
-    struct slice model = { NULL, 0 };
+    const struct slice model = json_string_or(arg, "model", "");
     struct slice question;
     struct slice text;
-    struct model_handle loan;
+    struct model_handle handle;
     struct reader_answer found;
-    if (!take_text(arg, "question", &question) || !take_text(arg, "text", &text)) {
+    if (!json_get_string(arg, "question", &question) || !json_get_string(arg, "text", &text)) {
         return err_set(why, SHOAL_EPROTO, "read: wants a question and a text");
     }
-    (void)take_text(arg, "model", &model);
-    enum shoal_err rc = model_cache_acquire(r->model_cache, MODEL_READER, model, deadline_ns, &loan,
+    enum shoal_err rc = model_cache_acquire(r->cache, MODEL_READER, model, deadline_ns, &handle,
                                             why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = reader_find(loan.reader, question, text, deadline_ns, &found, why);
-    model_cache_release(r->model_cache, &loan);
+    rc = reader_find(handle.reader, question, text, deadline_ns, &found, why);
+    model_cache_release(r->cache, &handle);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -146,35 +133,33 @@ static enum shoal_err take_texts(struct json_value list, struct slice *texts, si
     return SHOAL_OK;
 }
 
-/* {"question", "texts": [..], "within_ms"} -> {"scores": [..]}, null for a text that was not begun
- * within that time. */
+/* A text that was not begun within "within_ms" scores NaN, which is printed as null. */
 static enum shoal_err rank_texts(struct model_worker *r, struct json_value arg,
                                  uint64_t deadline_ns, struct json_writer *out, struct errbuf *why)
 {
     const struct slice any = { NULL, 0 };
-    struct json_value v;
     struct json_value list;
     struct slice question;
     struct slice texts[RERANKER_TEXTS_MAX];
     float scores[RERANKER_TEXTS_MAX];
-    struct model_handle loan;
-    uint64_t within_ms = 0;
+    struct model_handle handle;
+    uint32_t within_ms = 0;
     size_t len = 0;
-    if (!take_text(arg, "question", &question) || !json_get(arg, "texts", &list) ||
-        !json_get(arg, "within_ms", &v) || !json_u64(v, &within_ms) || within_ms > UINT32_MAX) {
+    if (!json_get_string(arg, "question", &question) || !json_get(arg, "texts", &list) ||
+        !json_get_u32(arg, "within_ms", &within_ms)) {
         return err_set(why, SHOAL_EPROTO, "rank: wants a question, texts and a time");
     }
     enum shoal_err rc = take_texts(list, texts, &len, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = model_cache_acquire(r->model_cache, MODEL_RERANKER, any, deadline_ns, &loan, why);
+    rc = model_cache_acquire(r->cache, MODEL_RERANKER, any, deadline_ns, &handle, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = reranker_score(loan.reranker, question, texts, len,
-                        clock_mono_ns(r->clock) + within_ms * 1000000u, scores, why);
-    model_cache_release(r->model_cache, &loan);
+    rc = reranker_score(handle.reranker, question, texts, len,
+                        clock_mono_ns(r->clock) + within_ms * NS_PER_MS, scores, why);
+    model_cache_release(r->cache, &handle);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -182,91 +167,64 @@ static enum shoal_err rank_texts(struct model_worker *r, struct json_value arg,
     json_key(out, "scores");
     json_begin_array(out);
     for (size_t i = 0; i < len; i++) {
-        if (isnan(scores[i])) {
-            json_put_null(out);
-        } else {
-            json_put_f32(out, scores[i]);
-        }
+        json_put_f32(out, scores[i]);
     }
     json_end_array(out);
     json_end_object(out);
     return SHOAL_OK;
 }
 
-static const struct {
-    const char *name;
-    call_fn *run;
-} calls[] = {
-    { "read", read_text },
-    { "rank", rank_texts },
-};
+static enum shoal_err answer_in_json(struct model_worker *r, const struct frame *f, bool is_read,
+                                     struct json_value arg, struct buf *reply, struct errbuf *why)
+{
+    struct buf text;
+    struct json_writer out;
+    buf_init(&text, WIRE_MESSAGE_MAX);
+    json_writer_init(&out, &text);
+    enum shoal_err rc = (is_read ? read_text : rank_texts)(r, arg, deadline_of(r, f), &out, why);
+    if (rc == SHOAL_OK) {
+        const struct slice json = buf_slice(&text);
+        rc = text.failed != SHOAL_OK ? text.failed
+                                     : wire_reply_json(reply, f->kind, f->trace_id, &json);
+    }
+    buf_release(&text);
+    return rc;
+}
 
+static enum shoal_err generate(struct model_worker *r, const struct frame *f, struct json_value arg,
+                               struct arena *arena, struct buf *reply, struct errbuf *why)
+{
+    const struct generation_config config = { .model_cache = r->cache, .streams = r->streams };
+    const uint64_t deadline_ns = f->timeout_ms == 0 ? UINT64_MAX : deadline_of(r, f);
+    uint64_t id = 0;
+    const enum shoal_err rc = generation_open(&config, arg, deadline_ns, arena, &id, why);
+    return rc != SHOAL_OK ? rc : wire_reply_stream_id(reply, f->kind, f->trace_id, &id);
+}
+
+/* Runs a request whose argument is JSON: "read", "rank", or the stream "generate". */
 static enum shoal_err run_call(struct model_worker *r, const struct frame *f, struct arena *arena,
                                struct buf *reply, struct errbuf *why)
 {
     struct wire_call call;
     struct json_doc *doc = NULL;
-    struct buf text;
-    struct json_writer out;
     enum shoal_err rc = wire_decode_call(f, arena, &call, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    size_t i = 0;
-    while (i < sizeof(calls) / sizeof(calls[0]) && !slice_is(call.op, calls[i].name)) {
-        i++;
-    }
-    if (i == sizeof(calls) / sizeof(calls[0])) {
-        return err_set(why, SHOAL_EPROTO, "unknown call \"%.*s\"", (int)call.op.len, call.op.data);
+    const bool is_stream = f->kind == WIRE_STREAM_OPEN;
+    const bool is_read = slice_is(call.op, "read");
+    if (is_stream ? !slice_is(call.op, "generate") : !is_read && !slice_is(call.op, "rank")) {
+        return err_set(why, SHOAL_EPROTO, "unknown %s \"%.*s\"", is_stream ? "stream" : "call",
+                       (int)call.op.len, call.op.data);
     }
     rc = json_parse(call.json, &doc, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    buf_init(&text, WIRE_MESSAGE_MAX);
-    json_writer_init(&out, &text);
-    rc = calls[i].run(r, json_root(doc), deadline_of(r, f), &out, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = text.failed;
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    const struct slice json = buf_slice(&text);
-    rc = wire_reply_json(reply, f->kind, f->trace_id, &json);
-done:
-    buf_release(&text);
+    rc = is_stream ? generate(r, f, json_root(doc), arena, reply, why)
+                   : answer_in_json(r, f, is_read, json_root(doc), reply, why);
     json_free(doc);
     return rc;
-}
-
-/* --- generate ------------------------------------------------------------------------------- */
-
-static enum shoal_err generate(struct model_worker *r, const struct frame *f, struct arena *arena,
-                               struct buf *reply, struct errbuf *why)
-{
-    struct wire_call call;
-    struct json_doc *doc = NULL;
-    uint64_t id = 0;
-    enum shoal_err rc = wire_decode_call(f, arena, &call, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (!slice_is(call.op, "generate")) {
-        return err_set(why, SHOAL_EPROTO, "unknown stream \"%.*s\"", (int)call.op.len,
-                       call.op.data);
-    }
-    rc = json_parse(call.json, &doc, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    const struct generation_config config = { .model_cache = r->model_cache,
-                                              .streams = r->streams };
-    const uint64_t deadline_ns = f->timeout_ms == 0 ? UINT64_MAX : deadline_of(r, f);
-    rc = generation_open(&config, json_root(doc), deadline_ns, arena, &id, why);
-    json_free(doc);
-    return rc != SHOAL_OK ? rc : wire_reply_stream_id(reply, f->kind, f->trace_id, &id);
 }
 
 /* --- dispatch ------------------------------------------------------------------------------- */
@@ -276,29 +234,29 @@ static enum shoal_err do_request(struct model_worker *r, const struct frame *f, 
 {
     switch ((enum wire_kind)f->kind) {
     case WIRE_EMBED: return embed(r, f, arena, reply, why);
-    case WIRE_CALL: return run_call(r, f, arena, reply, why);
-    case WIRE_STREAM_OPEN: return generate(r, f, arena, reply, why);
+    case WIRE_CALL:
+    case WIRE_STREAM_OPEN: return run_call(r, f, arena, reply, why);
     default: return err_set(why, SHOAL_EUNSUPPORTED, "a generator does not take such messages");
     }
 }
 
 static void run_job(void *arg)
 {
-    struct generator_job *job = arg;
+    struct worker_job *job = arg;
     struct frame f = { 0 };
     struct arena arena;
     struct buf reply;
     struct errbuf why = { 0 };
     enum shoal_err rc = frame_decode(job->message, &f, &why);
     if (rc == SHOAL_OK && (f.kind == WIRE_STREAM_NEXT || f.kind == WIRE_STREAM_CANCEL)) {
-        streams_answer(job->role->streams, job->exchange, &f);
+        streams_answer(job->worker->streams, job->exchange, &f);
         mem_free(job);
         return;
     }
     arena_init(&arena, ARENA_MAX);
     buf_init(&reply, WIRE_MESSAGE_MAX);
     if (rc == SHOAL_OK) {
-        rc = do_request(job->role, &f, &arena, &reply, &why);
+        rc = do_request(job->worker, &f, &arena, &reply, &why);
     }
     if (rc != SHOAL_OK) {
         buf_reset(&reply);
@@ -319,7 +277,7 @@ static void refuse(struct transport_exchange *x, enum shoal_err rc, const char *
     buf_release(&reply);
 }
 
-/* Of a message that cannot be read it is 0; run_job tells what is wrong. */
+/* Returns the fair queue of a request, or 0 if it cannot be read. run_job reports that. */
 static uint64_t flow_of(const struct frame *f)
 {
     struct arena arena;
@@ -343,15 +301,14 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
         refuse(x, SHOAL_EDENIED, "only processes of the cluster may ask a generator");
         return;
     }
-    struct generator_job *job = mem_alloc(sizeof(*job));
+    struct worker_job *job = mem_alloc(sizeof(*job));
     enum shoal_err rc = SHOAL_ENOMEM;
     if (job != NULL) {
-        *job = (struct generator_job){
-            .base = { .turn.flow = flow_of(&f), .run = run_job, .arg = job },
-            .role = r,
-            .exchange = x,
-            .message = message
-        };
+        *job =
+            (struct worker_job){ .base = { .turn.flow = flow_of(&f), .run = run_job, .arg = job },
+                                 .worker = r,
+                                 .exchange = x,
+                                 .message = message };
         rc = pool_submit(r->pool, &job->base);
     }
     if (rc != SHOAL_OK) {
@@ -362,40 +319,19 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
 
 /* --- registration --------------------------------------------------------------------------- */
 
-/* A gateway of before other kinds refuses a list that has one, and a longer list than it has room
- * for. What it would refuse is in a second list, which it does not look at. */
-static bool is_known_to_all(const struct model_cache_entry *m, size_t before)
-{
-    return m->kind <= MODEL_READER && before < MODEL_WORKER_MODELS_FIRST_MAX;
-}
-
-static void put_model(struct json_writer *w, const struct model_cache_entry *m)
-{
-    json_begin_object(w);
-    json_member_str(w, "name", m->name);
-    json_member_str(w, "kind", model_kind_word(m->kind));
-    json_member_u64(w, "dim", m->dim);
-    json_member_u64(w, "context", m->context_tokens);
-    json_member_u64(w, "parameters", m->parameters);
-    json_member_u64(w, "read_tokens_per_s", m->read_tokens_per_s);
-    json_member_bool(w, "asleep", m->asleep);
-    if (m->fetch[0] != '\0') {
-        json_member_str(w, "fetch", m->fetch);
-    }
-    json_end_object(w);
-}
-
-static void put_models(struct json_writer *w, const struct model_cache_entry *models, size_t len,
+/* Prints one of the two lists. A gateway of an earlier version refuses a first list that is too
+ * long or has a later kind of model. Such models go into the second list, which it ignores. */
+static void put_models(struct json_writer *w, const struct served_model *models, size_t len,
                        bool known_to_all)
 {
     size_t known = 0;
     json_begin_array(w);
     for (size_t i = 0; i < len; i++) {
         const bool usable = models[i].kind != MODEL_EMBEDDER || models[i].dim > 0;
-        const bool is_known = is_known_to_all(&models[i], known);
+        const bool is_known = models[i].kind <= MODEL_READER && known < FIRST_LIST_MAX;
         known += is_known;
         if (usable && is_known == known_to_all) {
-            put_model(w, &models[i]);
+            served_model_put(w, &models[i]);
         }
     }
     json_end_array(w);
@@ -403,8 +339,8 @@ static void put_models(struct json_writer *w, const struct model_cache_entry *mo
 
 static void print_registration(struct model_worker *r, struct buf *out)
 {
-    struct model_cache_entry models[MODELS_MAX];
-    const size_t len = model_cache_list(r->model_cache, models);
+    struct served_model models[MODELS_MAX];
+    const size_t len = model_cache_list(r->cache, models);
     struct json_writer w;
     json_writer_init(&w, out);
     json_begin_object(&w);
@@ -420,51 +356,32 @@ static void print_registration(struct model_worker *r, struct buf *out)
 
 static enum shoal_err register_once(struct model_worker *r, struct errbuf *why)
 {
-    struct buf registration;
-    struct buf message;
-    struct arena arena;
-    struct slice json;
-    struct transport_reply *reply = NULL;
-    buf_init(&registration, 1u << 16);
-    buf_init(&message, 1u << 20);
-    arena_init(&arena, 1u << 20);
-    print_registration(r, &registration);
-    const struct wire_meta meta = { .timeout_ms = REGISTER_MS };
-    const struct wire_call call = { .op = SLICE_LIT("generator.register"),
-                                    .json = buf_slice(&registration) };
-    enum shoal_err rc = registration.failed;
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = wire_encode_call(&message, WIRE_CALL, &meta, &call);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = transport_call_wait(r->gateway, buf_slice(&message), REGISTER_MS, &reply, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = wire_read_json(transport_reply_bytes(reply), &arena, &json, why);
-done:
-    transport_reply_free(reply);
-    arena_release(&arena);
-    buf_release(&message);
-    buf_release(&registration);
+    struct buf json;
+    struct json_doc *reply = NULL;
+    buf_init(&json, 1u << 16);
+    print_registration(r, &json);
+    const enum shoal_err rc = json.failed != SHOAL_OK
+                                  ? json.failed
+                                  : json_call_wait(r->gateway, "generator.register",
+                                                   buf_slice(&json), REGISTER_MS, &reply, why);
+    json_free(reply);
+    buf_release(&json);
     return rc;
 }
 
-/* Waits until the next registration is due, or the store has changed. False when it is to stop. */
+/* Waits until the next registration is due or the store has changed. Returns false when the worker
+ * stops. */
 static bool await_registration(struct model_worker *r)
 {
     bool stopping = false;
     for (unsigned waited_ms = 0; waited_ms < REGISTER_MS && !stopping; waited_ms += STORE_LOOK_MS) {
-        const uint64_t until_ns = clock_mono_ns(r->clock) + STORE_LOOK_MS * UINT64_C(1000000);
+        const uint64_t until_ns = clock_mono_ns(r->clock) + STORE_LOOK_MS * NS_PER_MS;
         mutex_lock(&r->mutex);
         while (!r->stopping && clock_wait_until(r->clock, &r->stop, &r->mutex, until_ns)) {
         }
         stopping = r->stopping;
         mutex_unlock(&r->mutex);
-        if (model_cache_follow_store(r->model_cache)) {
+        if (model_cache_follow_store(r->cache)) {
             break;
         }
     }
@@ -486,7 +403,7 @@ static void keep_registered(void *arg)
             told = true;
         }
         known = rc == SHOAL_OK;
-        model_cache_tidy(r->model_cache);
+        model_cache_tidy(r->cache);
     } while (await_registration(r));
 }
 
@@ -495,7 +412,7 @@ static void keep_registered(void *arg)
 static void load_first_models(void *arg)
 {
     const struct model_worker *r = arg;
-    model_cache_load_defaults(r->model_cache);
+    model_cache_load_defaults(r->cache);
 }
 
 static enum shoal_err open_parts(struct model_worker *r, const struct model_worker_config *config,
@@ -509,7 +426,7 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
                                                     .idle_ms = config->idle_ms,
                                                     .store = config->store,
                                                     .clock = config->clock };
-    enum shoal_err rc = model_cache_open(&model_cache, &r->model_cache);
+    enum shoal_err rc = model_cache_open(&model_cache, &r->cache);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -550,7 +467,6 @@ enum shoal_err model_worker_open(const struct model_worker_config *config,
         return SHOAL_ENOMEM;
     }
     r->clock = config->clock;
-    r->transport = config->transport;
     r->name = config->name;
     r->advertise = config->advertise;
     mutex_init(&r->mutex);
@@ -578,18 +494,18 @@ void model_worker_close(struct model_worker *r)
     r->stopping = true;
     cond_broadcast(&r->stop);
     mutex_unlock(&r->mutex);
-    if (r->model_cache != NULL) {
-        model_cache_stop(r->model_cache);
+    if (r->cache != NULL) {
+        model_cache_stop(r->cache);
     }
     transport_peer_close(r->gateway);
     thread_join(&r->registers);
     thread_join(&r->loads);
-    /* No call may reach the models while they close; their last callbacks finish the streams, and
-     * the listener waits for what is parked there. */
+    /* No call may reach the models while they close. Their last callbacks finish the streams, and
+     * the listener waits for the requests that are parked at those. */
     if (r->pool != NULL) {
         pool_stop(r->pool);
     }
-    model_cache_close(r->model_cache);
+    model_cache_close(r->cache);
     transport_peer_free(r->gateway);
     streams_free(r->streams);
     transport_listener_free(r->listener);

@@ -1,15 +1,12 @@
 #include "server/models/model_worker_generate.h"
 
-#include "base/json/json.h"
+#include "base/json/json_members.h"
 #include "base/mem.h"
-#include "slm/generator.h"
 
-#include <string.h>
-
-/* One on its way: what its callbacks need. */
+/* What the callbacks of one generation need. */
 struct generation_run {
     struct model_cache *model_cache;
-    struct model_handle loan;
+    struct model_handle handle;
     struct stream *stream;
 };
 
@@ -36,21 +33,16 @@ static bool is_unwanted(void *arg)
     return stream_is_canceled(run->stream);
 }
 
-static const char *finish_word(enum finish finish)
-{
-    static const char *const words[] = { "stop", "length", "canceled", "deadline", "failed" };
-    return words[finish];
-}
-
 static void on_end(void *arg, const struct generation_end *end)
 {
+    static const char *const finishes[] = { "stop", "length", "canceled", "deadline", "failed" };
     struct generation_run *run = arg;
     struct buf json;
     struct json_writer w;
     buf_init(&json, 1u << 16);
     json_writer_init(&w, &json);
     json_begin_object(&w);
-    json_member_str(&w, "finish", finish_word(end->finish));
+    json_member_str(&w, "finish", finishes[end->finish]);
     json_member_u64(&w, "prompt_tokens", end->prompt_tokens);
     json_member_u64(&w, "cached_tokens", end->cached_tokens);
     json_member_u64(&w, "generated_tokens", end->generated_tokens);
@@ -60,30 +52,15 @@ static void on_end(void *arg, const struct generation_end *end)
     }
     json_end_object(&w);
     if (json.failed == SHOAL_OK) {
-        (void)stream_push(run->stream,
-                          buf_slice(&json)); /* a cancelled stream hears nothing more */
+        (void)stream_push(run->stream, buf_slice(&json)); /* A cancelled stream drops it. */
     }
     buf_release(&json);
     stream_finish(run->stream);
-    model_cache_release(run->model_cache, &run->loan);
+    model_cache_release(run->model_cache, &run->handle);
     mem_free(run);
 }
 
 /* --- what goes in ----------------------------------------------------------------------------- */
-
-static double number_or(struct json_value v, const char *key, double fallback)
-{
-    struct json_value member;
-    double d = fallback;
-    return json_get(v, key, &member) && json_f64(member, &d) ? d : fallback;
-}
-
-static uint64_t whole_or(struct json_value v, const char *key, uint64_t max, uint64_t fallback)
-{
-    struct json_value member;
-    uint64_t n = 0;
-    return json_get(v, key, &member) && json_u64(member, &n) && n <= max ? n : fallback;
-}
 
 static enum shoal_err parse_messages(struct json_value list, struct arena *arena,
                                      struct generator_request *out, struct errbuf *why)
@@ -97,12 +74,10 @@ static enum shoal_err parse_messages(struct json_value list, struct arena *arena
         return SHOAL_ENOMEM;
     }
     struct json_value v;
-    struct json_value role;
-    struct json_value content;
     size_t i = 0;
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v); i++) {
-        if (!json_get(v, "role", &role) || !json_string(role, &messages[i].role) ||
-            !json_get(v, "content", &content) || !json_string(content, &messages[i].content)) {
+        if (!json_get_string(v, "role", &messages[i].role) ||
+            !json_get_string(v, "content", &messages[i].content)) {
             return err_set(why, SHOAL_EINVAL, "messages[%zu] wants a role and a content", i);
         }
     }
@@ -157,17 +132,18 @@ static enum shoal_err parse_request(struct json_value v, struct arena *arena,
     if (json_get(v, "begun", &begun) && !json_string(begun, &out->begun)) {
         return err_set(why, SHOAL_EINVAL, "begun: no string");
     }
-    out->messages_constant = (size_t)whole_or(v, "messages_constant", out->messages_len, 0);
-    out->flow = whole_or(v, "flow", UINT64_MAX, 0);
-    out->max_tokens = (uint32_t)whole_or(v, "max_tokens", UINT32_MAX, 0);
-    out->temperature = (float)number_or(v, "temperature", -1);
-    out->top_k = (uint32_t)whole_or(v, "top_k", UINT32_MAX, 0);
-    out->top_p = (float)number_or(v, "top_p", 0);
-    out->seed = (uint32_t)whole_or(v, "seed", UINT32_MAX, 0);
+    const uint32_t constant = json_u32_or(v, "messages_constant", 0);
+    out->messages_constant = constant <= out->messages_len ? constant : 0;
+    out->flow = json_u64_or(v, "flow", 0);
+    out->max_tokens = json_u32_or(v, "max_tokens", 0);
+    out->temperature = (float)json_f64_or(v, "temperature", -1);
+    out->top_k = json_u32_or(v, "top_k", 0);
+    out->top_p = (float)json_f64_or(v, "top_p", 0);
+    out->seed = json_u32_or(v, "seed", 0);
     return SHOAL_OK;
 }
 
-/* Opens the stream and hands the request on. The run is the generator's from then on. */
+/* Opens the stream and submits the request. After that on_end frees the run. */
 static enum shoal_err start(struct generation_run *run, struct generator_request *request,
                             struct streams *streams, uint64_t *id_out, struct errbuf *why)
 {
@@ -177,7 +153,7 @@ static enum shoal_err start(struct generation_run *run, struct generator_request
     }
     request->arg = run;
     struct stream *stream = run->stream;
-    rc = generator_submit(run->loan.generator, request, why);
+    rc = generator_submit(run->handle.generator, request, why);
     if (rc != SHOAL_OK) {
         (void)streams_cancel(streams, *id_out);
         stream_finish(stream);
@@ -207,7 +183,7 @@ enum shoal_err generation_open(const struct generation_config *config, struct js
         return SHOAL_ENOMEM;
     }
     run->model_cache = config->model_cache;
-    rc = model_cache_acquire(run->model_cache, MODEL_GENERATOR, model, deadline_ns, &run->loan,
+    rc = model_cache_acquire(run->model_cache, MODEL_GENERATOR, model, deadline_ns, &run->handle,
                              why);
     if (rc != SHOAL_OK) {
         mem_free(run);
@@ -215,7 +191,7 @@ enum shoal_err generation_open(const struct generation_config *config, struct js
     }
     rc = start(run, &parsed, config->streams, id_out, why);
     if (rc != SHOAL_OK) {
-        model_cache_release(run->model_cache, &run->loan);
+        model_cache_release(run->model_cache, &run->handle);
         mem_free(run);
     }
     return rc;

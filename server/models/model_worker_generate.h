@@ -1,33 +1,32 @@
-/* Generation: a request for text, from the JSON that the wire brings to the pieces of a stream.
+/* The worker's side of the call "generate": a request in JSON becomes a stream of pieces.
  *
- *     {"messages": [{"role", "content"}], "messages_constant", "max_tokens", "temperature",
- * "top_k", "top_p", "seed", "stop", "model", "begun": what was said of the answer elsewhere}
- *     -> pieces {"text": ".."}, then {"finish": "stop" | "length" | "canceled" | "deadline" |
- *        "failed", "prompt_tokens", "cached_tokens", "generated_tokens", "code", "error"}
+ *     request   {"messages": [{"role", "content"}], "messages_constant", "max_tokens", "stop",
+ *                "temperature", "top_k", "top_p", "seed", "model", "flow", "begun"}
+ *     pieces    {"text"}
+ *     the last  {"finish": "stop" | "length" | "canceled" | "deadline" | "failed",
+ *                "prompt_tokens", "cached_tokens", "generated_tokens", "code", "error"}
  *
- * Without "model" the first on the model_cache generates. Temperature, top_k and top_p that are not
- * given are those that the model advises.
+ * "begun" is the text that a lost worker has already generated. Without "model" the default model
+ * generates. Where temperature, top_k or top_p is missing, the model's own advice is used.
  *
  * Threads: any. */
 #ifndef SHOAL_SERVER_MODELS_MODEL_WORKER_GENERATE_H
 #define SHOAL_SERVER_MODELS_MODEL_WORKER_GENERATE_H
 
 #include "base/arena.h"
-#include "base/err.h"
-#include "base/json/json.h"
 #include "server/models/model_cache.h"
+#include "slm/generator.h"
 #include "wire/streams.h"
 
-#include <stdint.h>
-
-/* Where the text comes from, and where it goes. Both outlive every generation. */
+/* Both outlive every generation. */
 struct generation_config {
     struct model_cache *model_cache;
     struct streams *streams;
 };
 
-/* Waits until the model is loaded, and for nothing else. `request` and `arena` are used during the
- * call. SHOAL_EINVAL; what model_cache_acquire and generator_submit return. */
+/* Starts a generation and returns the id of its stream. It waits only until the model is loaded,
+ * and keeps neither the request nor the arena. SHOAL_EINVAL, and the errors of model_cache_acquire
+ * and generator_submit. */
 SHOAL_MUST_CHECK enum shoal_err generation_open(const struct generation_config *config,
                                                 struct json_value request, uint64_t deadline_ns,
                                                 struct arena *arena, uint64_t *id_out,

@@ -1,4 +1,4 @@
-/* Models: which files this process's generator may load, by its options.
+/* Models: the list of files that this process's model worker may load, by its options.
  *
  * Threads: none; read at start-up. */
 #ifndef SHOAL_SERVER_MODELS_MODELS_H

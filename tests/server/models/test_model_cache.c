@@ -77,7 +77,7 @@ static enum shoal_err take(struct model_cache *s, const char *name, struct model
 static void test_a_model_is_loaded_when_it_is_named(void **state)
 {
     struct model_cache *s = *state;
-    struct model_cache_entry list[MODELS_MAX];
+    struct served_model list[MODELS_MAX];
     struct model_handle first;
     struct model_handle second;
     struct model_handle again;
@@ -117,7 +117,7 @@ static void advance_ms(uint64_t ms)
 
 static bool is_asleep(struct model_cache *s, size_t at)
 {
-    struct model_cache_entry list[MODELS_MAX];
+    struct served_model list[MODELS_MAX];
     assert_true(at < model_cache_list(s, list));
     return list[at].asleep;
 }

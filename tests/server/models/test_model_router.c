@@ -1,4 +1,4 @@
-/* The gateway's list of generators: who registers, and who is waited for. */
+/* The model router: registration, placement, and waiting for an expected worker. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "server/models/model_router.h"
+#include "server/models/scheduler_placement.h"
 #include "wire/transport.h"
 
 #include <string.h>
@@ -121,6 +122,78 @@ static void test_a_model_that_is_awake_is_preferred(void **state)
     assert_true(m.asleep);
 }
 
+/* Registers a worker whose model t has this context, by which a test tells where a call went. */
+static void register_worker(struct fixture *f, unsigned context, bool is_remote)
+{
+    struct json_doc *doc = NULL;
+    struct buf text;
+    buf_init(&text, 1u << 16);
+    assert_int_equal(buf_printf(&text,
+                                "{\"name\":\"w%u\",\"url\":\"tcp://127.0.0.1:%u\",\"models\":["
+                                "{\"name\":\"t\",\"kind\":\"generator\",\"context\":%u}]}",
+                                context, context, context),
+                     SHOAL_OK);
+    assert_int_equal(json_parse(buf_slice(&text), &doc, NULL), SHOAL_OK);
+    assert_int_equal((is_remote ? model_router_register_remote
+                                : model_router_register)(f->model_router, json_root(doc), NULL),
+                     SHOAL_OK);
+    json_free(doc);
+    buf_release(&text);
+}
+
+static size_t choose_longest_context(const struct placement_request *request,
+                                     const struct placement_candidate *candidates, size_t len)
+{
+    size_t best = 0;
+    assert_int_equal(request->kind, MODEL_GENERATOR);
+    assert_true(slice_is(request->model, "t"));
+    for (size_t i = 1; i < len; i++) {
+        best = candidates[i].model->context > candidates[best].model->context ? i : best;
+    }
+    return best;
+}
+
+static void test_another_placement_policy_is_obeyed(void **state)
+{
+    static const struct placement_policy longest_context = { .choose = choose_longest_context };
+    struct fixture *f = *state;
+    struct served_model m;
+    register_worker(f, 4, false);
+    clock_manual_advance_ns(&f->clock, MODEL_ROUTER_STALE_MS * UINT64_C(1000000) + 1);
+    register_worker(f, 3, true);
+    register_worker(f, 1, false);
+    register_worker(f, 2, false);
+    assert_int_equal(find(f, MODEL_GENERATOR, "t", &m), SHOAL_OK);
+    assert_int_equal(m.context, 1);
+    model_router_set_policy(f->model_router, &longest_context);
+    assert_int_equal(find(f, MODEL_GENERATOR, "t", &m), SHOAL_OK);
+    assert_int_equal(m.context, 3); /* The silent worker is no candidate. */
+    assert_int_equal(model_router_find(model_router_local(f->model_router), MODEL_GENERATOR,
+                                       SLICE_LIT("t"), &m, NULL),
+                     SHOAL_OK);
+    assert_int_equal(m.context, 2); /* In the local view the remote one is none either. */
+}
+
+static void test_the_default_policy_weighs_requests_then_memory_then_distance(void **state)
+{
+    const struct served_model awake = { .asleep = false };
+    const struct served_model asleep = { .asleep = true };
+    const struct placement_request request = { .kind = MODEL_GENERATOR };
+    /* Each of the first four is better than all before it. The last is as good as the fourth. */
+    const struct placement_candidate list[] = {
+        { .model = &awake, .requests = 1 },
+        { .model = &asleep },
+        { .model = &awake, .is_remote = true },
+        { .model = &awake },
+        { .model = &awake },
+    };
+    (void)state;
+    for (size_t len = 1; len <= 5; len++) {
+        assert_int_equal(placement_fewest_requests.choose(&request, list, len),
+                         len < 5 ? len - 1 : 3);
+    }
+}
+
 static void test_a_silent_generator_is_not_used(void **state)
 {
     struct fixture *f = *state;
@@ -201,6 +274,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_kinds_of_a_later_version_are_passed_over, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_model_that_is_awake_is_preferred, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_another_placement_policy_is_obeyed, setup, teardown),
+        cmocka_unit_test(test_the_default_policy_weighs_requests_then_memory_then_distance),
         cmocka_unit_test_setup_teardown(test_a_silent_generator_is_not_used, setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_expected_generator_is_waited_for, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_wait_ends_when_the_generator_does_not_come, setup,

@@ -1,0 +1,32 @@
+#include "server/models/served_model.h"
+
+#include "base/json/json_members.h"
+
+void served_model_put(struct json_writer *w, const struct served_model *model)
+{
+    json_begin_object(w);
+    json_member_str(w, "name", model->name);
+    json_member_str(w, "kind", model_kind_word(model->kind));
+    json_member_u64(w, "dim", model->dim);
+    json_member_u64(w, "context", model->context);
+    json_member_u64(w, "parameters", model->parameters);
+    json_member_u64(w, "read_tokens_per_s", model->read_tokens_per_s);
+    json_member_bool(w, "asleep", model->asleep);
+    if (model->fetch[0] != '\0') {
+        json_member_str(w, "fetch", model->fetch);
+    }
+    json_end_object(w);
+}
+
+bool served_model_parse(struct json_value v, struct served_model *out)
+{
+    *out = (struct served_model){ .dim = json_u32_or(v, "dim", 0),
+                                  .context = json_u32_or(v, "context", 0),
+                                  .parameters = json_u64_or(v, "parameters", 0),
+                                  .read_tokens_per_s = json_u32_or(v, "read_tokens_per_s", 0),
+                                  .asleep = json_is_true(v, "asleep") };
+    (void)json_copy_string(v, "fetch", out->fetch, sizeof(out->fetch));
+    return json_copy_string(v, "name", out->name, sizeof(out->name)) &&
+           model_kind_of(json_string_or(v, "kind", ""), &out->kind) &&
+           (out->kind != MODEL_EMBEDDER || out->dim > 0);
+}

@@ -1,0 +1,30 @@
+/* Served model: what a worker tells about one of its models, and the JSON in which it does so.
+ *
+ * Threads: pure functions. */
+#ifndef SHOAL_SERVER_MODELS_SERVED_MODEL_H
+#define SHOAL_SERVER_MODELS_SERVED_MODEL_H
+
+#include "base/json/json.h"
+#include "slm/engine.h"
+
+#define SERVED_MODEL_FETCH_MAX 128
+
+struct served_model {
+    char name[MODEL_NAME_MAX + 1];
+    enum model_kind kind;
+    uint32_t dim;        /* the dimension of an embedder's vectors */
+    uint32_t context;    /* in tokens */
+    uint64_t parameters; /* 0: not known */
+    /* How many tokens of a prompt a language model reads in a second on its machine; 0: not known.
+     */
+    uint32_t read_tokens_per_s;
+    bool asleep; /* It is not in memory, so the next request waits until it is loaded. */
+    /* How far its download is, or "failed". Empty when the file is on the worker's machine. */
+    char fetch[SERVED_MODEL_FETCH_MAX];
+};
+
+void served_model_put(struct json_writer *w, const struct served_model *model);
+/* Returns false if the name is missing, the kind is unknown, or an embedder has no dimension. */
+bool served_model_parse(struct json_value v, struct served_model *out);
+
+#endif
