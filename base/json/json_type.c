@@ -184,9 +184,11 @@ static const struct json_type *type_of(const struct json_key *key)
     static const struct {
         json_take_fn *take;
         const struct json_type *type;
-    } standard[] = { { json_take_bool, &json_bool_type }, { json_take_bool_hint, &json_bool_type },
-                     { json_take_u32, &json_u32_type },   { json_take_u64, &json_u64_type },
-                     { json_take_f32, &json_f32_type },   { json_take_text, &json_slice_type } };
+    } standard[] = { { json_take_bool, &json_bool_type },
+                     { json_take_u32, &json_u32_type },
+                     { json_take_u64, &json_u64_type },
+                     { json_take_f32, &json_f32_type },
+                     { json_take_text, &json_slice_type } };
     for (size_t i = 0; key->type == NULL && i < sizeof(standard) / sizeof(standard[0]); i++) {
         if (standard[i].take == key->take) {
             return standard[i].type;
