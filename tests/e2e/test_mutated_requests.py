@@ -4,6 +4,7 @@ collection that nobody names stays as it is. SHOAL_TEST_SEED repeats a run, SHOA
 how many requests of each kind are sent."""
 
 import http.client
+import json
 import os
 import random
 import re
@@ -12,6 +13,7 @@ import time
 import pytest
 from every_route import MODEL_REQUESTS, REQUESTS
 from mutate import mutated, unchanged
+from schemas import faults, reply_faults
 from shoald import ALL_ROLES, Shoald, scaled
 from victims import Victims
 
@@ -40,8 +42,7 @@ def victims_apart(tmp_path_factory):
 
 
 def test_every_route_has_its_requests(victims):
-    operations = victims.server.ok("GET", "/v1/operations")["operations"]
-    built = {f"{o['method']} {o['path']}" for o in operations if "not_supported" not in o}
+    built = {name for name, o in victims.operations.items() if "not_supported" not in o}
     assert len(built) > 70
     # Where there is one process these are refused; test_transfers.py and test_recovery.py ask them.
     of_clusters = {"DELETE /cluster/peer/{p}", "POST /cluster/recover"}
@@ -60,8 +61,14 @@ def elsewhere(r, target):
     return "/".join(parts) + "?" + query
 
 
-def ask(victims, method, target, text, form=False):
+def fits(name, target):
+    path = re.sub(r"\{\w+\}", "[^/]+", name.split(" ")[1])
+    return re.fullmatch(path, target.partition("?")[0])
+
+
+def ask(victims, name, target, text, form=False):
     """Status of one request, and what tells how to repeat it and what came back."""
+    method = name.split(" ")[0]
     target = victims.fill(target.encode()).decode()
     headers = {"Content-Type": "multipart/form-data; boundary=line"} if form else {}
     said = f"{method} {target}\n{(text or b'')[:3000]}\n"
@@ -78,6 +85,9 @@ def ask(victims, method, target, text, form=False):
         assert isinstance(answer, dict), said
         told = answer.get("error") or answer["status"]
         assert told["code"] and (told.get("message") or told.get("error")), said
+    # A changed path may name another operation.
+    if status == 200 and "reply" in victims.operations[name] and fits(name, target):
+        assert not reply_faults(victims.operations[name], answer), said
     return status, said
 
 
@@ -92,7 +102,7 @@ def send_all(victims, table, seed):
         text = text and re.sub(rb'(s?_number":)25[56]', rb"\g<1>5", text)
         if r.random() < (0.8 if body is None else 0.1):
             target = elsewhere(r, target)
-        ask(victims, name.split(" ")[0], target, text, form=isinstance(body, str))
+        ask(victims, name, target, text, form=isinstance(body, str))
 
 
 def hold(victims, table):
@@ -110,7 +120,9 @@ def check_valid(victims, table):
     for name, (target, *bodies) in table.items():
         for body in bodies:
             text = body if body is None else unchanged(body).encode()
-            status, said = ask(victims, name.split(" ")[0], target, text, isinstance(body, str))
+            if body is not None and name.split(" ")[1].startswith("/v1/") and "reply" in victims.operations[name]:
+                assert not faults(victims.operations[name]["request"], json.loads(text)), name
+            status, said = ask(victims, name, target, text, isinstance(body, str))
             if status >= 300:
                 refused.append(said)
     assert not refused, "\n".join(refused)

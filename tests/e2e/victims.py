@@ -17,6 +17,8 @@ class Victims:
     def __init__(self, server):
         self.server = server
         self.places = {}
+        self.operations = {f"{o['method']} {o['path']}": o
+                           for o in server.ok("GET", "/v1/operations")["operations"]}
         self.make("control")
         server.ok("PUT", "/collections/control/points?wait=true", {"points": POINTS})
         self.control = self.state()

@@ -1,0 +1,183 @@
+"""The same requests through every front have the same results, metrics, limits and log lines."""
+
+import contextlib
+import ctypes
+import importlib
+import json
+import os
+import pathlib
+import sys
+
+import pytest
+from shoald import SLOWDOWN, Shoald, until
+
+pytestmark = pytest.mark.skipif(SLOWDOWN > 1, reason="Python would need the sanitizer, too")
+
+OPERATOR, READER = "operators-key", "readers-key"
+OK, INVALID, NOT_FOUND, LIMITED, DENIED, NO_KEY = 0, 2, 7, 15, 16, 21
+SETTINGS = {"vectors": {"size": 2, "distance": "Dot"}, "shard_number": 2,
+            "strict_mode_config": {"enabled": True, "max_query_limit": 50}}
+OF_SERVERS = ["http json", "nng json", "nng binary"]
+FRONTS = [*OF_SERVERS, "embedded json", "embedded binary"]
+
+
+@pytest.fixture(scope="module")
+def c():
+    """The Python package's bindings, over the libshoal of this build."""
+    os.environ["SHOAL_LIBRARY"] = os.environ["SHOAL_LIB_DIR"] + "/libshoal-embedded.so"
+    sys.path.insert(0, str(pathlib.Path(__file__).parents[2] / "python"))
+    sys.dont_write_bytecode = True
+    return importlib.import_module("shoal._library")
+
+
+class JsonFront:
+    """A handle of libshoal that calls routes. Each request returns a status and a result."""
+
+    def __init__(self, c, url, key):
+        self.c, self.handle, self.why = c, c.Handle(), c.Why()
+        options = c.Options(api_key=key and key.encode())
+        assert c.lib.shoal_open(url.encode(), options, self.handle, self.why) == OK, self.why.value
+
+    def close(self):
+        self.c.lib.shoal_close(self.handle)
+
+    def call(self, method, path, body=None):
+        text = ctypes.c_void_p()
+        status = self.c.lib.shoal_call(self.handle, method.encode(), path.encode(),
+                                       body and json.dumps(body).encode(), text, self.why)
+        result = json.loads(ctypes.string_at(text))["result"] if status == OK else None
+        self.c.lib.shoal_text_free(text)
+        return status, result
+
+    def upsert(self, name, number, vector, payload):
+        body = {"points": [{"id": number, "vector": vector, "payload": payload}]}
+        return self.call("PUT", f"/collections/{name}/points?wait=true", body)[0], None
+
+    def search(self, name, vector, limit=10, where=None):
+        body = {"vector": vector, "limit": limit, "filter": where, "with_payload": True}
+        status, hits = self.call("POST", f"/collections/{name}/points/search", body)
+        return status, hits and [(h["id"], h["score"], h["payload"]) for h in hits]
+
+    def counted(self):
+        """Returns how many upserts and searches the metrics have, by status."""
+        told = self.call("GET", "/telemetry?details_level=3")[1]["requests"]["rest"]["responses"]
+        return {(route.split()[0], int(status)): n["count"]
+                for route, statuses in told.items() if "/points" in route
+                for status, n in statuses.items()}
+
+
+class BinaryFront(JsonFront):
+    def upsert(self, name, number, vector, payload):
+        row = (ctypes.c_float * len(vector))(*vector)
+        points = self.c.Points(len=1, dim=len(vector), ids=ctypes.pointer(self.c.Id(number=number)),
+                               vectors=ctypes.addressof(row), wait=True,
+                               payloads=(ctypes.c_char_p * 1)(json.dumps(payload).encode()))
+        return self.c.lib.shoal_upsert(self.handle, name.encode(), points, self.why), None
+
+    def search(self, name, vector, limit=10, where=None):
+        row = (ctypes.c_float * len(vector))(*vector)
+        search = self.c.Search(vector=ctypes.addressof(row), dim=len(vector), limit=limit,
+                               filter=where and json.dumps(where).encode(), with_payload=True)
+        found = ctypes.POINTER(self.c.Hits)()
+        status = self.c.lib.shoal_search(self.handle, name.encode(), search, found, self.why)
+        hits = found.contents.hits[:found.contents.len] if found else None
+        result = hits and [(h.id.number, h.score, json.loads(h.payload or "{}")) for h in hits]
+        self.c.lib.shoal_hits_free(found)
+        return status, result
+
+
+@pytest.fixture
+def server(tmp_path):
+    with Shoald(tmp_path / "data", args=[
+            "--api-key", OPERATOR, "--read-only-api-key", READER, "--cluster-secret",
+            "what the processes share", "--audit-log", tmp_path / "audit", "--request-log",
+            tmp_path / "requests"]) as started:
+        yield started
+
+
+@pytest.fixture
+def connect(c, front, request, tmp_path):
+    """Opens handles of the front under test, each with the key that it is given."""
+    carrier, encoding = front.split()
+    url = f"file://{tmp_path}/embedded"
+    has_keys = carrier != "embedded"
+    if has_keys:
+        server = request.getfixturevalue("server")
+        url = f"http://{server.http}" if carrier == "http" else server.nng.replace("tcp", "shoal")
+    with contextlib.ExitStack() as opened:
+        kind = JsonFront if encoding == "json" else BinaryFront
+        yield lambda key: opened.enter_context(contextlib.closing(kind(c, url, key if has_keys else None)))
+
+
+@pytest.mark.parametrize("front", FRONTS)
+def test_results_and_metrics(connect):
+    db = connect(OPERATOR)
+    assert db.call("PUT", "/collections/notes", SETTINGS) == (OK, True)
+    red = {"must": [{"key": "colour", "match": {"value": "red"}}]}
+    assert [
+        db.upsert("notes", 1, [1, 0], {"colour": "red"}),
+        db.upsert("notes", 2, [0, 2], {"colour": "blue"}),
+        db.upsert("notes", 3, [1, 2, 3], {}),
+        db.upsert("nowhere", 3, [1, 2], {}),
+        db.search("notes", [1, 1]),
+        db.search("notes", [1, 1], where=red),
+        db.search("notes", [1, 1, 1]),
+        db.search("notes", [1, 1], limit=51),
+        db.search("nowhere", [1, 1]),
+    ] == [
+        (OK, None), (OK, None), (INVALID, None), (NOT_FOUND, None),
+        (OK, [(2, 2, {"colour": "blue"}), (1, 1, {"colour": "red"})]),
+        (OK, [(1, 1, {"colour": "red"})]),
+        (INVALID, None), (INVALID, None), (NOT_FOUND, None),
+    ]
+    assert db.counted() == {("PUT", 200): 2, ("PUT", 400): 1, ("PUT", 404): 1,
+                            ("POST", 200): 2, ("POST", 400): 2, ("POST", 404): 1}
+
+
+@pytest.mark.parametrize("front", FRONTS)
+def test_the_limits_of_a_collection(connect):
+    db = connect(OPERATOR)
+    strict = {"enabled": True, "read_rate_limit": 1, "write_rate_limit": 1}
+    assert db.call("PUT", "/collections/notes",
+                   {**SETTINGS, "shard_number": 1, "strict_mode_config": strict})[0] == OK
+    assert [db.upsert("notes", 1, [1, 0], {})[0] for _ in range(2)] == [OK, LIMITED]
+    assert [db.search("notes", [1, 0])[0] for _ in range(2)] == [OK, LIMITED]
+    assert db.counted() == {("PUT", 200): 1, ("PUT", 429): 1, ("POST", 200): 1, ("POST", 429): 1}
+
+
+def logged(path, count):
+    def lines():
+        found = [json.loads(line) for line in path.read_text().splitlines() if "/points" in line]
+        return len(found) >= count and found
+
+    return [(line["who"], line["method"], line["path"], line["status"]) for line in until(lines)]
+
+
+# The embedded library has neither keys nor logs: its caller is the operator.
+@pytest.mark.parametrize("front", OF_SERVERS)
+def test_keys_limits_and_log_lines(connect, front, server, tmp_path):
+    db = connect(OPERATOR)
+    assert db.call("PUT", "/collections/notes", SETTINGS)[0] == OK
+    assert db.upsert("notes", 9, [5, 5], {"tenant": "bob"})[0] == OK
+    assert db.call("PUT", "/v1/tenants/ada", {"limits": "all=requests:2/h"})[0] == OK
+    key = db.call("POST", "/v1/tenants/ada/keys", {"access": "write", "collections": ["notes"]})[1]
+    ada, reader, stranger = connect(key["key"]), connect(READER), connect("guessed")
+    no_key = DENIED if front == "http json" else NO_KEY  # as libshoal reads the status 401
+    assert [
+        ada.upsert("notes", 1, [1, 0], {}),
+        ada.search("other", [1, 1]),
+        ada.search("notes", [1, 1]),
+        ada.search("notes", [1, 1]),
+        reader.upsert("notes", 2, [1, 0], {}),
+        stranger.search("notes", [1, 1]),
+    ] == [(OK, None), (DENIED, None), (OK, [(1, 1, {"tenant": "ada"})]), (LIMITED, None),
+          (DENIED, None), (no_key, None)]
+    who, points = f"ada/{key['id']}", "/collections/notes/points"
+    refused = [(who, "POST", "/collections/other/points/search", 403),
+               (who, "POST", f"{points}/search", 429), ("reader", "PUT", points, 403),
+               ("unknown", "POST", f"{points}/search", 401)]
+    assert logged(tmp_path / "audit", 4) == refused
+    assert logged(tmp_path / "requests", 7) == [
+        ("operator", "PUT", points, 200), (who, "PUT", points, 200), refused[0],
+        (who, "POST", f"{points}/search", 200), *refused[1:]]
+    assert db.counted() == {("PUT", 200): 2, ("POST", 200): 1, ("POST", 429): 1}
