@@ -129,37 +129,15 @@ static enum shoal_err make_call(struct call *call, service_work_fn *work, struct
     return rc;
 }
 
-static struct slice vector_name(const char *name)
-{
-    return slice_from_str(name == NULL ? "" : name);
-}
-
 static enum shoal_err upsert(struct call *call)
 {
-    const struct shoal_points *points = ((struct embedded_call *)call)->points;
-    struct point_id *ids = arena_array(call->arena, points->len, sizeof(*ids));
-    struct slice *payloads = arena_array(call->arena, points->len, sizeof(*payloads));
-    struct vectors *vectors = arena_array(call->arena, points->len, sizeof(*vectors));
-    if (ids == NULL || payloads == NULL || vectors == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    vectors_rows(vectors, 0, points->vectors, points->len, points->dim);
-    for (size_t i = 0; i < points->len; i++) {
-        ids[i] = id_from_public(&points->ids[i]);
-        if (points->payloads != NULL) {
-            payloads[i] = slice_from_str(points->payloads[i]);
-        }
-    }
-    const struct points_upsert request = {
-        .len = (uint32_t)points->len,
-        .ids = ids,
-        .payloads = payloads,
-        .spaces = { .len = 1,
-                    .list[0] = { vector_name(points->vector_name), VECTOR_DENSE, points->dim } },
-        .vectors = vectors,
-    };
+    struct wire_upsert msg = { .points_len = 0 };
     struct query_written written;
-    return points_upsert(call, &request, &written);
+    const enum shoal_err rc = upsert_from_public(((struct embedded_call *)call)->points,
+                                                 call->arena, &msg);
+    const struct points_upsert request = { msg.points_len, msg.ids, msg.payloads, msg.spaces,
+                                           msg.vectors };
+    return rc == SHOAL_OK ? points_upsert(call, &request, &written) : rc;
 }
 
 static enum shoal_err embedded_upsert(struct backend *b, const char *collection,
@@ -179,49 +157,15 @@ static enum shoal_err embedded_upsert(struct backend *b, const char *collection,
     return make_call(&call.base, upsert, why);
 }
 
-static enum shoal_err take_hits(const struct query_answer *answer, uint32_t space, uint32_t dim,
-                                struct shoal_hits **out)
-{
-    struct hits *h = NULL;
-    struct shoal_hit *room = NULL;
-    enum shoal_err rc = hits_new(answer->len, &h, &room);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t i = 0; i < answer->len; i++) {
-        const struct query_hit *from = &answer->hits[i];
-        room[i].id = id_to_public(&from->id);
-        room[i].score = from->score;
-        room[i].version = from->version;
-        rc = hits_set_payload(h, &room[i], from->payload);
-        if (rc != SHOAL_OK) {
-            goto fail;
-        }
-        if (from->vectors != NULL) {
-            rc = hits_set_vector(h, &room[i], from->vectors->of[space], dim);
-            if (rc != SHOAL_OK) {
-                goto fail;
-            }
-        }
-    }
-    h->pub.shards_asked = answer->coverage.asked;
-    h->pub.shards_answered = answer->coverage.answered;
-    *out = &h->pub;
-    return SHOAL_OK;
-fail:
-    shoal_hits_free(&h->pub);
-    return rc;
-}
-
 static enum shoal_err search(struct call *base)
 {
     const struct embedded_call *call = (struct embedded_call *)base;
     const struct shoal_search *s = call->search;
     const struct points_search request = {
-        .using = vector_name(s->vector_name),
+        .using = slice_from_str(s->vector_name),
         .kind = VECTOR_DENSE,
         .dim = s->dim,
-        .filter = slice_from_str(s->filter == NULL ? "" : s->filter),
+        .filter = slice_from_str(s->filter),
         .with_vector = s->with_vector,
         .search = { .vector = s->vector,
                     .k = s->limit,
@@ -230,10 +174,9 @@ static enum shoal_err search(struct call *base)
                     .threshold = s->score_threshold != NULL ? *s->score_threshold : 0,
                     .what.with_payload = s->with_payload },
     };
-    struct query_answer answer;
-    uint32_t space = 0;
-    const enum shoal_err rc = points_search(base, &request, &answer, &space);
-    return rc == SHOAL_OK ? take_hits(&answer, space, s->dim, call->hits) : rc;
+    struct shard_answer answer;
+    const enum shoal_err rc = points_search(base, &request, &answer);
+    return rc == SHOAL_OK ? hits_from_answer(&answer, s->vector_name, call->hits) : rc;
 }
 
 static enum shoal_err embedded_search(struct backend *b, const char *collection,

@@ -144,3 +144,74 @@ enum shoal_err hits_read(struct json_value list, const char *vector_name, struct
     *out = &h->pub;
     return SHOAL_OK;
 }
+
+/* The vector of the name that was searched in. */
+static enum shoal_err take_searched_vector(struct hits *h, struct shoal_hit *hit,
+                                           const struct vector_spaces *spaces,
+                                           const struct vectors *vectors, const char *name)
+{
+    for (uint32_t i = 0; vectors != NULL && i < spaces->len; i++) {
+        if (slice_is(spaces->list[i].name, name == NULL ? "" : name)) {
+            return hits_set_vector(h, hit, vectors->of[i], spaces->list[i].dim);
+        }
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err hits_from_answer(const struct shard_answer *reply, const char *name,
+                                struct shoal_hits **out)
+{
+    struct hits *h = NULL;
+    struct shoal_hit *room = NULL;
+    enum shoal_err rc = hits_new(reply->len, &h, &room);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (uint32_t i = 0; i < reply->len; i++) {
+        const struct shard_record *from = &reply->records[i];
+        room[i].id = id_to_public(&from->id);
+        room[i].score = from->score;
+        room[i].version = from->version;
+        rc = hits_set_payload(h, &room[i], from->payload);
+        if (rc != SHOAL_OK) {
+            goto fail;
+        }
+        rc = take_searched_vector(h, &room[i], &reply->spaces, from->vectors, name);
+        if (rc != SHOAL_OK) {
+            goto fail;
+        }
+    }
+    h->pub.shards_asked = reply->shards_asked;
+    h->pub.shards_answered = reply->shards_answered;
+    *out = &h->pub;
+    return SHOAL_OK;
+fail:
+    shoal_hits_free(&h->pub);
+    return rc;
+}
+
+enum shoal_err upsert_from_public(const struct shoal_points *points, struct arena *arena,
+                                  struct wire_upsert *msg)
+{
+    struct point_id *ids = arena_array(arena, points->len, sizeof(*ids));
+    struct slice *payloads = arena_array(arena, points->len, sizeof(*payloads));
+    struct vectors *vectors = arena_array(arena, points->len, sizeof(*vectors));
+    if (ids == NULL || payloads == NULL || vectors == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    vectors_rows(vectors, 0, points->vectors, points->len, points->dim);
+    for (size_t i = 0; i < points->len; i++) {
+        ids[i] = id_from_public(&points->ids[i]);
+        if (points->payloads != NULL) {
+            payloads[i] = slice_from_str(points->payloads[i]);
+        }
+    }
+    msg->points_len = (uint32_t)points->len;
+    msg->spaces.len = 1;
+    msg->spaces.list[0].name = slice_from_str(points->vector_name);
+    msg->spaces.list[0].dim = points->dim;
+    msg->ids = ids;
+    msg->vectors = vectors;
+    msg->payloads = payloads;
+    return SHOAL_OK;
+}

@@ -7,6 +7,7 @@
 #include "base/json/json.h"
 #include "base/point/point_id.h"
 #include "client/shoal.h"
+#include "wire/message.h"
 
 /* The public struct first, so that one pointer serves for both. */
 struct hits {
@@ -25,6 +26,13 @@ enum shoal_err hits_set_vector(struct hits *h, struct shoal_hit *hit, const floa
 enum shoal_err hits_read(struct json_value list, const char *vector_name, struct shoal_hits **out,
                          struct errbuf *why);
 
+/* The same from the answer to a binary search. */
+enum shoal_err hits_from_answer(const struct shard_answer *reply, const char *name,
+                                struct shoal_hits **out);
+
+/* Fills the points of the message, which then point into `points` and the arena. SHOAL_ENOMEM. */
+enum shoal_err upsert_from_public(const struct shoal_points *points, struct arena *arena,
+                                  struct wire_upsert *msg);
 struct shoal_id id_to_public(const struct point_id *id);
 struct point_id id_from_public(const struct shoal_id *id);
 

@@ -103,12 +103,44 @@ static enum shoal_err resolve_search(struct call *call, const struct points_sear
                : filter_parse_text(request->filter, call->arena, &out->filter, &call->why);
 }
 
+static enum shoal_err make_answer(struct call *call, const struct query_answer *found,
+                                  bool with_vector, struct shard_answer *out)
+{
+    const struct schema *schema = &call->collection->schema;
+    *out = (struct shard_answer){
+        .records = arena_array(call->arena, found->len, sizeof(*out->records)),
+        .len = found->len,
+        .spaces.len = with_vector ? schema->spaces_len : 0,
+        .shards_asked = found->coverage.asked,
+        .shards_answered = found->coverage.answered,
+        .took_ns = call->lap_ns - call->start_ns,
+    };
+    if (out->records == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < found->len; i++) {
+        const struct query_hit *h = &found->hits[i];
+        out->records[i] = (struct shard_record){ .id = h->id,
+                                                 .version = h->version,
+                                                 .score = h->score,
+                                                 .payload = h->payload,
+                                                 .vectors = h->vectors };
+    }
+    for (uint32_t i = 0; i < out->spaces.len; i++) {
+        const struct space *s = &schema->spaces[i];
+        out->spaces.list[i] = (struct vector_space){ slice_from_str(s->name), s->kind, s->dim };
+    }
+    memcpy(out->plan.text, found->shards[0].plan, sizeof(out->plan.text));
+    return SHOAL_OK;
+}
+
 enum shoal_err points_search(struct call *call, const struct points_search *request,
-                             struct query_answer *out, uint32_t *space)
+                             struct shard_answer *out)
 {
     struct collection *c = NULL;
     struct query_search search;
     struct query_input input;
+    struct query_answer found;
     enum shoal_err rc = call_collection(call, &c);
     if (rc != SHOAL_OK) {
         return rc;
@@ -117,9 +149,12 @@ enum shoal_err points_search(struct call *call, const struct points_search *requ
     if (rc != SHOAL_OK) {
         return rc;
     }
-    *space = search.space;
     const struct query_plan plan = query_search_plan(&search, &input);
     const struct query_node *root = &plan.root;
     rc = strict_hold_queries(call_strict(call), &root, 1);
-    return rc == SHOAL_OK ? points_query(call, c, &plan, out) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = points_query(call, c, &plan, &found);
+    return rc == SHOAL_OK ? make_answer(call, &found, request->with_vector, out) : rc;
 }

@@ -39,9 +39,9 @@ struct points_search {
     bool with_vector;
     struct query_search search; /* but for its space, its filter and the spaces to fetch */
 };
-/* *space is the number under which the hits have their vectors. */
+/* The hits are the records of `out`, in the call's arena. They live as long as the work runs. */
 SHOAL_MUST_CHECK enum shoal_err points_search(struct call *call,
                                               const struct points_search *request,
-                                              struct query_answer *out, uint32_t *space);
+                                              struct shard_answer *out);
 
 #endif

@@ -3,8 +3,8 @@
 #include "base/mem.h"
 #include "limit/loans.h"
 #include "server/gateway/gateway_session.h"
-#include "server/service/collection_tallies.h"
-#include "server/service/route_tallies.h"
+#include "server/service/collection_counters.h"
+#include "server/service/operation_counters.h"
 
 #include <assert.h>
 #include <string.h>
@@ -343,11 +343,11 @@ void service_finish(struct call *call, unsigned status)
 {
     const struct service *s = call->service;
     const uint64_t took_ns = clock_mono_ns(call->ctx.clock) - call->start_ns;
-    route_tallies_add(s->by_operation, call->is_authorised ? call->operation : NULL, status,
-                      took_ns, call->stage_ns);
+    operation_counters_add(s->by_operation, call->is_authorised ? call->operation : NULL, status,
+                           took_ns, call->stage_ns);
     if (call->collection != NULL) {
-        collection_tallies_add(s->by_collection, call->collection->name, call->operation, status,
-                               took_ns);
+        collection_counters_add(s->by_collection, call->collection->name, call->operation, status,
+                                took_ns);
     }
     if (s->config.log != NULL) {
         audit(call, status, took_ns);
@@ -381,8 +381,9 @@ enum shoal_err service_new(const struct service_config *config, struct service *
     s->search = operation_named("search_points");
     s->started_s = wall_s(s);
     (void)pthread_rwlock_init(&s->keys_lock, NULL);
-    if (route_tallies_new(gateway_metrics(g), gateway_clock(g), &s->by_operation) != SHOAL_OK ||
-        collection_tallies_new(&s->by_collection) != SHOAL_OK ||
+    if (operation_counters_new(gateway_metrics(g), gateway_clock(g), &s->by_operation) !=
+            SHOAL_OK ||
+        collection_counters_new(&s->by_collection) != SHOAL_OK ||
         (gateway_limiter(g) != NULL &&
          loans_new(gateway_limiter(g), gateway_rand(g), &s->loans) != SHOAL_OK)) {
         service_free(s);
@@ -424,8 +425,8 @@ void service_free(struct service *s)
         return;
     }
     loans_free(s->loans);
-    collection_tallies_free(s->by_collection);
-    route_tallies_free(s->by_operation);
+    collection_counters_free(s->by_collection);
+    operation_counters_free(s->by_operation);
     (void)pthread_rwlock_destroy(&s->keys_lock);
     mem_free(s);
 }

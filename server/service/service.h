@@ -47,8 +47,8 @@ struct service {
     struct service_config config;
     pthread_rwlock_t keys_lock; /* over config.keys */
     struct loans *loans;        /* what other programs have to settle; NULL: there is no limiter */
-    struct route_tallies *by_operation;
-    struct collection_tallies *by_collection;
+    struct operation_counters *by_operation;
+    struct collection_counters *by_collection;
     const struct operation *upsert, *search; /* as which binary fronts call points.h */
     uint64_t started_s;                      /* since 1970 */
     atomic_bool is_stopping;

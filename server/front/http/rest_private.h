@@ -1,4 +1,4 @@
-/* What the two carriers of the HTTP API share: HTTP in rest.c, and NNG in wire.c. */
+/* What the two carriers of the HTTP API share: HTTP in rest.c, and NNG in rest_nng.c. */
 #ifndef SHOAL_SERVER_FRONT_HTTP_REST_PRIVATE_H
 #define SHOAL_SERVER_FRONT_HTTP_REST_PRIVATE_H
 

@@ -50,45 +50,6 @@ static enum shoal_err upsert(struct call *base)
     return reply_with(call, SHARD_WRITE, &answer);
 }
 
-static struct vector_spaces spaces_of(const struct schema *schema)
-{
-    struct vector_spaces spaces = { .len = schema->spaces_len };
-    for (uint32_t i = 0; i < spaces.len; i++) {
-        spaces.list[i].name = slice_from_str(schema->spaces[i].name);
-        spaces.list[i].kind = schema->spaces[i].kind;
-        spaces.list[i].dim = schema->spaces[i].dim;
-    }
-    return spaces;
-}
-
-static enum shoal_err reply_hits(struct points_call *call, const struct query_answer *answer,
-                                 bool with_vectors)
-{
-    struct shard_answer reply = {
-        .records = arena_array(call->base.arena, answer->len, sizeof(*reply.records)),
-        .len = answer->len,
-        .shards_asked = answer->coverage.asked,
-        .shards_answered = answer->coverage.answered,
-        .took_ns = clock_mono_ns(call->base.ctx.clock) - call->base.start_ns,
-    };
-    if (reply.records == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < answer->len; i++) {
-        const struct query_hit *h = &answer->hits[i];
-        reply.records[i] = (struct shard_record){ .id = h->id,
-                                                  .version = h->version,
-                                                  .score = h->score,
-                                                  .payload = h->payload,
-                                                  .vectors = h->vectors };
-    }
-    memcpy(reply.plan.text, answer->shards[0].plan, sizeof(reply.plan.text));
-    if (with_vectors) {
-        reply.spaces = spaces_of(&call->base.collection->schema);
-    }
-    return reply_with(call, SHARD_SEARCH, &reply);
-}
-
 static enum shoal_err search(struct call *base)
 {
     struct points_call *call = (struct points_call *)base;
@@ -113,10 +74,9 @@ static enum shoal_err search(struct call *base)
                     .what.with_payload = msg->of.what.with_payload,
                     .complete_only = msg->complete_only },
     };
-    struct query_answer answer;
-    uint32_t space = 0;
-    const enum shoal_err rc = points_search(base, &request, &answer, &space);
-    return rc == SHOAL_OK ? reply_hits(call, &answer, request.with_vector) : rc;
+    struct shard_answer answer;
+    const enum shoal_err rc = points_search(base, &request, &answer);
+    return rc == SHOAL_OK ? reply_with(call, SHARD_SEARCH, &answer) : rc;
 }
 
 /* Decodes the frame, and tells the call what the service needs of it. */

@@ -5,8 +5,8 @@
 #include "server/front/http/call.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/status.h"
-#include "server/service/collection_tallies.h"
-#include "server/service/route_tallies.h"
+#include "server/service/collection_counters.h"
+#include "server/service/operation_counters.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -106,20 +106,20 @@ struct responses {
     const struct operation *last; /* whose object is open; NULL: none */
 };
 
-static void put_response(void *arg, const struct route_tally *t)
+static void put_response(void *arg, const struct operation_count *t)
 {
     struct responses *r = arg;
     char text[ENDPOINT_MAX + 16];
     char endpoint[ENDPOINT_MAX];
-    if (r->last != t->route) {
+    if (r->last != t->operation) {
         if (r->last != NULL) {
             json_end_object(r->w);
         }
-        print_endpoint(t->route, endpoint);
-        (void)snprintf(text, sizeof(text), "%s %s", t->route->method, endpoint);
+        print_endpoint(t->operation, endpoint);
+        (void)snprintf(text, sizeof(text), "%s %s", t->operation->method, endpoint);
         json_key(r->w, text);
         json_begin_object(r->w);
-        r->last = t->route;
+        r->last = t->operation;
     }
     (void)snprintf(text, sizeof(text), "%u", t->status);
     json_key(r->w, text);
@@ -142,7 +142,7 @@ static void put_requests(struct rest_call *call)
     json_begin_object(w);
     json_key(w, "responses");
     json_begin_object(w);
-    route_tallies_each(call->base.service->by_operation, put_response, &r);
+    operation_counters_each(call->base.service->by_operation, put_response, &r);
     if (r.last != NULL) {
         json_end_object(w);
     }
@@ -236,15 +236,15 @@ static void print_series(struct buf *out, const char *name, const struct operati
 #define TOTAL "rest_responses_total"
 #define MEAN "rest_responses_avg_duration_seconds"
 
-static void print_total(void *arg, const struct route_tally *t)
+static void print_total(void *arg, const struct operation_count *t)
 {
-    print_series(arg, TOTAL, t->route, t->status, NULL);
+    print_series(arg, TOTAL, t->operation, t->status, NULL);
     (void)buf_printf(arg, "%" PRIu64 "\n", t->count);
 }
 
-static void print_mean(void *arg, const struct route_tally *t)
+static void print_mean(void *arg, const struct operation_count *t)
 {
-    print_series(arg, MEAN, t->route, t->status, NULL);
+    print_series(arg, MEAN, t->operation, t->status, NULL);
     (void)buf_printf(arg, "%.17g\n", (double)t->total_us * 1e-6 / (double)t->count);
 }
 
@@ -254,21 +254,21 @@ struct by_collection {
 };
 
 /* What is gone is dropped. */
-static bool print_total_of(void *arg, const struct collection_tally *t)
+static bool print_total_of(void *arg, const struct collection_count *t)
 {
     const struct by_collection *b = arg;
     if (catalog_map_resolve(b->map, slice_from_str(t->collection)) == NULL) {
         return false;
     }
-    print_series(b->out, TOTAL, t->route, t->status, t->collection);
+    print_series(b->out, TOTAL, t->operation, t->status, t->collection);
     (void)buf_printf(b->out, "%" PRIu64 "\n", t->count);
     return true;
 }
 
-static bool print_mean_of(void *arg, const struct collection_tally *t)
+static bool print_mean_of(void *arg, const struct collection_count *t)
 {
     const struct by_collection *b = arg;
-    print_series(b->out, MEAN, t->route, t->status, t->collection);
+    print_series(b->out, MEAN, t->operation, t->status, t->collection);
     (void)buf_printf(b->out, "%.17g\n", (double)t->total_us * 1e-6 / (double)t->count);
     return true;
 }
@@ -279,15 +279,15 @@ static void print_responses(struct rest_call *call, const struct catalog_map *m,
     const bool by_collection = call->base.options.per_collection;
     begin_family(out, TOTAL, "counter", "total number of responses");
     if (by_collection) {
-        collection_tallies_each(call->base.service->by_collection, print_total_of, &b);
+        collection_counters_each(call->base.service->by_collection, print_total_of, &b);
     } else {
-        route_tallies_each(call->base.service->by_operation, print_total, out);
+        operation_counters_each(call->base.service->by_operation, print_total, out);
     }
     begin_family(out, MEAN, "gauge", "average response duration");
     if (by_collection) {
-        collection_tallies_each(call->base.service->by_collection, print_mean_of, &b);
+        collection_counters_each(call->base.service->by_collection, print_mean_of, &b);
     } else {
-        route_tallies_each(call->base.service->by_operation, print_mean, out);
+        operation_counters_each(call->base.service->by_operation, print_mean, out);
     }
 }
 

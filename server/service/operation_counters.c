@@ -1,4 +1,4 @@
-#include "server/service/route_tallies.h"
+#include "server/service/operation_counters.h"
 
 #include "base/mem.h"
 #include "server/service/call.h"
@@ -13,29 +13,29 @@ static const unsigned statuses[] = { 200, 202, 400, 401, 403, 404, 405, 408,
 
 /* What by_status does not tell. Relaxed atomics: what is read of them together may be one request
  * apart. */
-struct tally {
+struct call_times {
     atomic_uint_fast64_t total_us, last_s;
 };
 
-/* Metrics are made when first needed, so that /metrics tells of routes that are used. */
-struct route_stats {
-    struct tally tallies[STATUSES_LEN];
+/* Metrics are made when first needed, so that /metrics tells of operations that are used. */
+struct operation_stats {
+    struct call_times times[STATUSES_LEN];
     struct metric_counter *_Atomic by_status[STATUSES_LEN];
     struct metric_histogram *_Atomic seconds;
     struct metric_histogram *_Atomic stages[STAGES_LEN];
 };
 
-struct route_tallies {
+struct operation_counters {
     struct metrics *metrics;
     const struct clock *clock;
-    struct route_stats stats[]; /* one a route, and one for what has none */
+    struct operation_stats stats[]; /* one for each operation, and one for none */
 };
 
-enum shoal_err route_tallies_new(struct metrics *metrics, const struct clock *clock,
-                                 struct route_tallies **out)
+enum shoal_err operation_counters_new(struct metrics *metrics, const struct clock *clock,
+                                      struct operation_counters **out)
 {
-    struct route_tallies *t = mem_calloc(1, sizeof(*t) +
-                                                (operation_table_len + 1) * sizeof(t->stats[0]));
+    struct operation_counters *t = mem_calloc(1, sizeof(*t) + (operation_table_len + 1) *
+                                                                  sizeof(t->stats[0]));
     *out = t;
     if (t == NULL) {
         return SHOAL_ENOMEM;
@@ -45,19 +45,19 @@ enum shoal_err route_tallies_new(struct metrics *metrics, const struct clock *cl
     return SHOAL_OK;
 }
 
-void route_tallies_free(struct route_tallies *t)
+void operation_counters_free(struct operation_counters *t)
 {
     mem_free(t);
 }
 
-static struct metric_counter *make_counter(struct route_tallies *t, const struct operation *route,
-                                           unsigned status)
+static struct metric_counter *make_counter(struct operation_counters *t,
+                                           const struct operation *operation, unsigned status)
 {
     char text[16];
     snprintf(text, sizeof(text), "%u", status);
     const struct metric_label labels[] = {
-        { "method", route == NULL ? "any" : route->method },
-        { "route", route == NULL ? "none" : route->path },
+        { "method", operation == NULL ? "any" : operation->method },
+        { "route", operation == NULL ? "none" : operation->path },
         { "status", text },
     };
     const struct metric_desc desc = { .name = "shoal_rest_requests_total",
@@ -69,13 +69,13 @@ static struct metric_counter *make_counter(struct route_tallies *t, const struct
     return counter;
 }
 
-/* Of the whole request, or of a stage of its handler. */
-static struct metric_histogram *make_seconds(struct route_tallies *t, const struct operation *route,
-                                             const char *stage)
+/* Without a stage, the histogram is that of the whole request. */
+static struct metric_histogram *make_seconds(struct operation_counters *t,
+                                             const struct operation *operation, const char *stage)
 {
     const struct metric_label labels[] = {
-        { "method", route == NULL ? "any" : route->method },
-        { "route", route == NULL ? "none" : route->path },
+        { "method", operation == NULL ? "any" : operation->method },
+        { "route", operation == NULL ? "none" : operation->path },
         { "stage", stage },
     };
     const struct metric_desc whole = { .name = "shoal_rest_request_seconds",
@@ -92,8 +92,8 @@ static struct metric_histogram *make_seconds(struct route_tallies *t, const stru
     return seconds;
 }
 
-static void add_stages(struct route_tallies *t, struct route_stats *stats,
-                       const struct operation *route, const uint64_t *stage_ns)
+static void add_stages(struct operation_counters *t, struct operation_stats *stats,
+                       const struct operation *operation, const uint64_t *stage_ns)
 {
     static const char *const names[] = { "parse", "plan", "embed", "shards", "merge", "write" };
     for (size_t i = 0; i < STAGES_LEN; i++) {
@@ -102,18 +102,18 @@ static void add_stages(struct route_tallies *t, struct route_stats *stats,
         }
         struct metric_histogram *seconds = stats->stages[i];
         if (seconds == NULL) {
-            seconds = make_seconds(t, route, names[i]);
+            seconds = make_seconds(t, operation, names[i]);
             stats->stages[i] = seconds;
         }
         metric_observe(seconds, (double)stage_ns[i] / 1e9);
     }
 }
 
-void route_tallies_add(struct route_tallies *t, const struct operation *route, unsigned status,
-                       uint64_t took_ns, const uint64_t *stage_ns)
+void operation_counters_add(struct operation_counters *t, const struct operation *operation,
+                            unsigned status, uint64_t took_ns, const uint64_t *stage_ns)
 {
-    struct route_stats *stats =
-        &t->stats[route == NULL ? operation_table_len : (size_t)(route - operation_table)];
+    struct operation_stats *stats =
+        &t->stats[operation == NULL ? operation_table_len : (size_t)(operation - operation_table)];
     size_t i = 0;
     while (i < STATUSES_LEN && statuses[i] != status) {
         i++;
@@ -121,39 +121,40 @@ void route_tallies_add(struct route_tallies *t, const struct operation *route, u
     /* Two threads may both make a series: the registry gives both the same. */
     struct metric_counter *counter = i < STATUSES_LEN ? stats->by_status[i] : NULL;
     if (counter == NULL) {
-        counter = make_counter(t, route, status);
+        counter = make_counter(t, operation, status);
         if (i < STATUSES_LEN) {
             stats->by_status[i] = counter;
         }
     }
     struct metric_histogram *seconds = stats->seconds;
     if (seconds == NULL) {
-        seconds = make_seconds(t, route, NULL);
+        seconds = make_seconds(t, operation, NULL);
         stats->seconds = seconds;
     }
-    add_stages(t, stats, route, stage_ns);
+    add_stages(t, stats, operation, stage_ns);
     metric_add(counter, 1);
     metric_observe(seconds, (double)took_ns / 1e9);
     if (i < STATUSES_LEN) {
-        struct tally *tally = &stats->tallies[i];
-        atomic_fetch_add_explicit(&tally->total_us, took_ns / 1000, memory_order_relaxed);
-        atomic_store_explicit(&tally->last_s, clock_wall_ns(t->clock) / 1000000000u,
+        struct call_times *counted = &stats->times[i];
+        atomic_fetch_add_explicit(&counted->total_us, took_ns / 1000, memory_order_relaxed);
+        atomic_store_explicit(&counted->last_s, clock_wall_ns(t->clock) / 1000000000u,
                               memory_order_relaxed);
     }
 }
 
-void route_tallies_each(const struct route_tallies *t, route_tally_fn *each, void *arg)
+void operation_counters_each(const struct operation_counters *t, operation_count_fn *each,
+                             void *arg)
 {
     for (size_t i = 0; i < operation_table_len * STATUSES_LEN; i++) {
-        const struct route_stats *stats = &t->stats[i / STATUSES_LEN];
-        const struct tally *tally = &stats->tallies[i % STATUSES_LEN];
+        const struct operation_stats *stats = &t->stats[i / STATUSES_LEN];
+        const struct call_times *counted = &stats->times[i % STATUSES_LEN];
         const struct metric_counter *counter = stats->by_status[i % STATUSES_LEN];
-        const struct route_tally told = {
-            .route = &operation_table[i / STATUSES_LEN],
+        const struct operation_count told = {
+            .operation = &operation_table[i / STATUSES_LEN],
             .status = statuses[i % STATUSES_LEN],
             .count = metric_counter_value(counter),
-            .total_us = atomic_load_explicit(&tally->total_us, memory_order_relaxed),
-            .last_s = atomic_load_explicit(&tally->last_s, memory_order_relaxed),
+            .total_us = atomic_load_explicit(&counted->total_us, memory_order_relaxed),
+            .last_s = atomic_load_explicit(&counted->last_s, memory_order_relaxed),
         };
         if (told.count > 0) {
             each(arg, &told);
