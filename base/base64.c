@@ -2,6 +2,15 @@
 
 #include <nettle/base64.h>
 
+void base64_encode(struct slice bytes, struct buf *out)
+{
+    const size_t len = BASE64_ENCODE_RAW_LENGTH(bytes.len);
+    if (len > 0 && buf_reserve(out, len) == SHOAL_OK) {
+        base64_encode_raw(out->data + out->len, bytes.len, (const uint8_t *)bytes.data);
+        out->len += len;
+    }
+}
+
 static enum shoal_err decode(struct base64_decode_ctx *ctx, struct slice text, struct arena *arena,
                              struct slice *out)
 {

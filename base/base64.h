@@ -3,8 +3,12 @@
 #define SHOAL_BASE_BASE64_H
 
 #include "base/arena.h"
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/slice.h"
+
+/* Appends the bytes in base64, with padding. A failure is kept in out->failed. */
+void base64_encode(struct slice bytes, struct buf *out);
 
 /* Into the arena; white space is passed over. SHOAL_EPARSE, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err base64_decode(struct slice text, struct arena *arena,

@@ -38,8 +38,26 @@ static void test_what_is_decoded(void **state)
     }
 }
 
+static void test_encoding_appends_with_padding_and_within_the_limit(void **state)
+{
+    (void)state;
+    static const char *const texts[] = { "", "f", "fo", "foo" };
+    struct buf out;
+    buf_init(&out, 15);
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        base64_encode(slice_from_str(texts[i]), &out);
+    }
+    assert_true(slice_is(buf_slice(&out), "Zg==Zm8=Zm9v"));
+    base64_encode(SLICE_LIT("f"), &out);
+    assert_int_equal(out.failed, SHOAL_ETOOBIG);
+    buf_release(&out);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(test_what_is_decoded) };
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_what_is_decoded),
+        cmocka_unit_test(test_encoding_appends_with_padding_and_within_the_limit),
+    };
     return cmocka_run_group_tests_name("base64", tests, NULL, NULL);
 }
