@@ -136,8 +136,8 @@ const struct route rest_routes[] = {
     /* OpenAI's API */
     { "chat", rest_chat, ROUTE_OPENAI },
     { "embeddings", rest_embeddings, ROUTE_OPENAI },
-    { "get_models", rest_get_models, ROUTE_OPENAI },
-    { "get_model", rest_get_model, ROUTE_OPENAI },
+    { "get_models", NULL, ROUTE_OPENAI },
+    { "get_model", NULL, ROUTE_OPENAI },
     { "complete", NULL, ROUTE_OPENAI },
     { "respond", NULL, ROUTE_OPENAI },
 };

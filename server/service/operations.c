@@ -19,6 +19,7 @@
 #define REPEATABLE OPERATION_REPEATABLE
 
 extern const struct handler list_operations_handler;
+extern const struct handler embeddings_handler, get_models_handler, get_model_handler;
 
 static const struct handler no_cluster_telemetry = {
     .missing = "telemetry of a cluster; each node has its own at /metrics"
@@ -245,9 +246,10 @@ const struct operation operation_table[] = {
 
     /* OpenAI's API */
     { "chat", "POST", "/v1/chat/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW, NULL },
-    { "embeddings", "POST", "/v1/embeddings", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW, NULL },
-    { "get_models", "GET", "/v1/models", NEEDS_READ, 0, READS | FREE, NULL },
-    { "get_model", "GET", "/v1/models/{m}", NEEDS_READ, 0, READS | FREE, NULL },
+    { "embeddings", "POST", "/v1/embeddings", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW,
+      &embeddings_handler },
+    { "get_models", "GET", "/v1/models", NEEDS_READ, 0, READS | FREE, &get_models_handler },
+    { "get_model", "GET", "/v1/models/{m}", NEEDS_READ, 0, READS | FREE, &get_model_handler },
     { "complete", "POST", "/v1/completions", NEEDS_READ, 0, 0, &no_completions },
     { "respond", "POST", "/v1/responses", NEEDS_READ, 0, 0, &no_responses },
 };

@@ -18,7 +18,7 @@ void chat_answer_init(struct chat_answer *a, struct rest_call *call,
         .call = call,
         .request = request,
         .model = model,
-        .created = openai_created(call),
+        .created = clock_wall_ns(call->base.ctx.clock) / 1000000000u,
         .as_events = request->stream || call->base.wants_events,
     };
     snprintf(a->id, sizeof(a->id), "chatcmpl-%016" PRIx64,
@@ -60,6 +60,13 @@ static void put_usage(struct json_writer *w, const struct chat_end *end)
     json_member_u64(w, "completion_tokens", end->generated_tokens);
     json_member_u64(w, "total_tokens", end->prompt_tokens + end->generated_tokens);
     json_end_object(w);
+}
+
+static void put_ignored(struct json_writer *w, struct slice argument)
+{
+    if (argument.data != NULL) {
+        json_member_string(w, "ignored", argument);
+    }
 }
 
 static void put_citations(struct json_writer *w, const struct chat_end *end)
@@ -118,7 +125,7 @@ static bool send_chunk(struct chat_answer *a, enum chat_chunk kind, struct slice
         json_put_null(&w);
     }
     if (kind == CHUNK_ROLE) {
-        openai_put_ignored(&w, a->request->ignored);
+        put_ignored(&w, a->request->ignored);
     } else if (kind == CHUNK_FINISH) {
         put_citations(&w, end);
     }
@@ -183,7 +190,7 @@ static void put_answer(struct chat_answer *a, const struct chat_end *end)
     json_end_array(w);
     put_usage(w, end);
     put_citations(w, end);
-    openai_put_ignored(w, a->request->ignored);
+    put_ignored(w, a->request->ignored);
     json_end_object(w);
 }
 

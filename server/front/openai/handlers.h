@@ -4,10 +4,7 @@
 
 #include "server/front/http/route.h"
 
-/* openai.c, embeddings.c */
 route_fn rest_chat;
 route_fn rest_embeddings;
-route_fn rest_get_models;
-route_fn rest_get_model;
 
 #endif

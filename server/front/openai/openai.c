@@ -5,7 +5,47 @@
 #include "server/front/openai/chat_answer.h"
 #include "server/front/openai/handlers.h"
 #include "server/models/metered.h"
+#include "server/service/embeddings.h"
 #include "slm/generator.h"
+
+#include <assert.h>
+
+/* Reads the body by the keys of the operation's request and by `more`, which only this dialect has.
+ * Any other argument has no effect, and *ignored gets the name of the first. The operation itself
+ * says what is missing. */
+static enum shoal_err read_body(struct rest_call *call, const struct json_key *more,
+                                size_t more_len, void *out, struct slice *ignored)
+{
+    const struct json_type *type = call->base.operation->handler->request;
+    struct json_key keys[JSON_KEYS_MAX];
+    struct json_value body;
+    struct json_reader r = { .arena = call->base.arena,
+                             .why = &call->base.why,
+                             .manner = type->manner,
+                             .ignored = ignored };
+    const enum shoal_err rc = rest_body(call, &body);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (json_kind(body) != JSON_OBJECT) {
+        return err_set(r.why, SHOAL_EINVAL, "the body must be an object");
+    }
+    const size_t len = type->keys_len + more_len;
+    assert(len <= JSON_KEYS_MAX);
+    for (size_t i = 0; i < len; i++) {
+        keys[i] = i < type->keys_len ? type->keys[i] : more[i - type->keys_len];
+        keys[i].required = false;
+    }
+    return json_read(&r, body, keys, len, out);
+}
+
+enum shoal_err rest_embeddings(struct rest_call *call)
+{
+    static const struct json_key user = { JSON_BY("user", json_take_seen) };
+    struct embeddings_request request = { 0 };
+    const enum shoal_err rc = read_body(call, &user, 1, &request, &request.ignored);
+    return rc == SHOAL_OK ? rest_reply(call, &request) : rc;
+}
 
 static bool on_piece(void *arg, struct slice text)
 {
@@ -96,7 +136,7 @@ enum shoal_err rest_chat(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = openai_find_model(call, MODEL_GENERATOR, request.model, &model);
+    rc = models_choose(&call->base, MODEL_GENERATOR, request.model, &model);
     if (rc == SHOAL_OK) {
         return answer_by_model(call, &request, &model);
     }

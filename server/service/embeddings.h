@@ -1,0 +1,61 @@
+/* Embeddings: texts become vectors, either for the client or in the place of the vectors of a write
+ * or a search. The tokens are charged to the call's budget.
+ *
+ * Threads: as call.h. Embedding blocks. */
+#ifndef SHOAL_SERVER_SERVICE_EMBEDDINGS_H
+#define SHOAL_SERVER_SERVICE_EMBEDDINGS_H
+
+#include "server/service/models.h"
+
+/* This is OpenAI's limit for the texts of one request. */
+#define EMBEDDINGS_INPUTS_MAX 2048
+
+struct embeddings_request {
+    struct slice model; /* as models_choose takes it */
+    const struct slice *inputs;
+    size_t inputs_len;    /* 1..EMBEDDINGS_INPUTS_MAX */
+    uint64_t dimensions;  /* 0: the model's own */
+    bool as_base64;       /* It is passed on to each embedding, for whoever encodes the reply. */
+    struct slice ignored; /* an argument without effect, which the reply names; no data: none */
+};
+
+struct embedding {
+    uint32_t index; /* of its input */
+    uint32_t dim;
+    const float *vector;
+    bool as_base64;
+};
+
+struct embeddings_reply {
+    struct embedding *list;
+    size_t len;
+    struct served_model model;
+    uint64_t tokens;
+    struct slice ignored;
+};
+
+/* Errors are those of models_choose and metered_embed. SHOAL_EINVAL: there is no input.
+ * SHOAL_EUNSUPPORTED: the model has another dimension. */
+SHOAL_MUST_CHECK enum shoal_err embeddings_create(struct call *call,
+                                                  const struct embeddings_request *request,
+                                                  struct embeddings_reply *out);
+
+/* A text that stands for a dense vector of the call's collection. A front lists these while it
+ * decodes a request, and puts their rows into its ops and plans. */
+struct text_vector {
+    struct slice text;
+    struct slice model;
+    uint32_t space;
+    float *row; /* has room for the space's dimension */
+    struct text_vector *next;
+};
+
+/* Returns SHOAL_EBUSY if there are texts and the call may not wait here (call_may_wait). Ask this
+ * before anything is counted against the request, or it will be counted twice. */
+SHOAL_MUST_CHECK enum shoal_err embeddings_may_fill(struct call *call,
+                                                    const struct text_vector *list);
+/* Fills the rows of the list, which may be NULL. Errors are those of embeddings_may_fill and
+ * metered_embed. SHOAL_EINVAL: no embedder has that name, or its vectors do not fit the space. */
+SHOAL_MUST_CHECK enum shoal_err embeddings_fill(struct call *call, const struct text_vector *list);
+
+#endif

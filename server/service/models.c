@@ -1,0 +1,114 @@
+#include "server/service/models.h"
+
+#define LISTED_MODELS_MAX 64
+/* An error's text repeats at most so many bytes of a name. */
+#define QUOTE_MAX 200
+
+/* The list shows the kinds in this order. */
+static const enum model_kind kinds[] = { MODEL_GENERATOR, MODEL_EMBEDDER, MODEL_READER,
+                                         MODEL_RERANKER };
+#define KINDS_LEN (sizeof(kinds) / sizeof(kinds[0]))
+
+static const char *const abilities[] = { [MODEL_GENERATOR] = "chats",
+                                         [MODEL_EMBEDDER] = "makes embeddings",
+                                         [MODEL_READER] = "finds words in a text",
+                                         [MODEL_RERANKER] = "ranks texts" };
+
+static int quoted(struct slice name)
+{
+    return (int)(name.len < QUOTE_MAX ? name.len : QUOTE_MAX);
+}
+
+enum shoal_err models_choose(struct call *call, enum model_kind kind, struct slice name,
+                             struct served_model *out)
+{
+    struct model_router *router = gateway_model_router(call->gateway);
+    const struct slice any = { NULL, 0 };
+    struct served_model other;
+    name = slice_is(name, "default") ? any : name;
+    const enum shoal_err rc = model_router_find(router, kind, name, out, &call->why);
+    if (rc != SHOAL_EUNAVAILABLE || name.len == 0 ||
+        model_router_find(router, kind, any, &other, NULL) != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < KINDS_LEN; i++) {
+        if (model_router_find(router, kinds[i], name, out, NULL) == SHOAL_OK) {
+            return err_set(&call->why, SHOAL_ENOTFOUND,
+                           "The model `%.*s` %s and does nothing else; `%s` %s", quoted(name),
+                           name.data, abilities[kinds[i]], other.name, abilities[kind]);
+        }
+    }
+    return err_set(&call->why, SHOAL_ENOTFOUND,
+                   "The model `%.*s` does not exist here; `%s` does, and GET /v1/models lists all",
+                   quoted(name), name.data, other.name);
+}
+
+/* Lists the served models, and leaves room for `more` entries behind them. */
+static enum shoal_err list_served(struct call *call, size_t more, struct model_list *out)
+{
+    struct served_model *served = arena_array(call->arena, LISTED_MODELS_MAX, sizeof(*served));
+    *out = (struct model_list){ .entries = arena_array(call->arena, LISTED_MODELS_MAX + more,
+                                                       sizeof(*out->entries)) };
+    if (served == NULL || out->entries == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const size_t len = model_router_list(gateway_model_router(call->gateway), served,
+                                         LISTED_MODELS_MAX);
+    for (size_t k = 0; k < KINDS_LEN; k++) {
+        for (size_t i = 0; i < len; i++) {
+            if (served[i].kind == kinds[k]) {
+                out->entries[out->len++] = (struct model_entry){ served[i].name,
+                                                                 model_kind_word(kinds[k]) };
+            }
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* A collection of documents names the model that makes its vectors. */
+static bool has_documents(struct call *call, const char *name)
+{
+    struct collection *c = NULL;
+    if (caller_collection(call->caller, call->gateway, slice_from_str(name), &c, NULL) !=
+        SHOAL_OK) {
+        return false;
+    }
+    const bool has_embedder = c->embedder[0] != '\0';
+    collection_unref(c);
+    return has_embedder;
+}
+
+enum shoal_err models_list(struct call *call, struct model_list *out)
+{
+    const struct catalog_map *map = call_map(call);
+    if (map == NULL || list_served(call, map->collections_len, out) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < map->collections_len; i++) {
+        const struct catalog_collection *c = map->collections[i];
+        if (!catalog_is_pending(c) && has_documents(call, c->name)) {
+            out->entries[out->len++] = (struct model_entry){ c->name, "collection" };
+        }
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err models_get(struct call *call, struct slice name, struct model_entry *out)
+{
+    struct model_list served;
+    if (list_served(call, 0, &served) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < served.len; i++) {
+        if (slice_is(name, served.entries[i].name)) {
+            *out = served.entries[i];
+            return SHOAL_OK;
+        }
+    }
+    if (caller_collection(call->caller, call->gateway, name, &call->collection, NULL) != SHOAL_OK) {
+        return err_set(&call->why, SHOAL_ENOTFOUND, "The model `%.*s` does not exist here",
+                       quoted(name), name.data);
+    }
+    *out = (struct model_entry){ call->collection->name, "collection" };
+    return SHOAL_OK;
+}

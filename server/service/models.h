@@ -1,0 +1,33 @@
+/* Models as clients see them: which ones there are, and which one a request means. A collection of
+ * documents counts as a model too, because it answers chats (chat.h).
+ *
+ * Threads: as call.h. */
+#ifndef SHOAL_SERVER_SERVICE_MODELS_H
+#define SHOAL_SERVER_SERVICE_MODELS_H
+
+#include "server/models/model_router.h"
+#include "server/service/call.h"
+
+struct model_entry {
+    const char *name;
+    const char *kind; /* a model_kind_word, or "collection" */
+};
+
+struct model_list {
+    struct model_entry *entries;
+    size_t len;
+};
+
+/* Lists the served models, and then the caller's collections of documents. Chat models come first,
+ * because many programs chat with the first entry. */
+SHOAL_MUST_CHECK enum shoal_err models_list(struct call *call, struct model_list *out);
+/* Finds the model or the collection that has exactly this name. SHOAL_ENOTFOUND. */
+SHOAL_MUST_CHECK enum shoal_err models_get(struct call *call, struct slice name,
+                                           struct model_entry *out);
+/* Chooses the model that a request names. An empty name or "default" means the default of the kind.
+ * SHOAL_ENOTFOUND: only other models of that kind are served, and the text names one.
+ * SHOAL_EUNAVAILABLE: no model of that kind is served. */
+SHOAL_MUST_CHECK enum shoal_err models_choose(struct call *call, enum model_kind kind,
+                                              struct slice name, struct served_model *out);
+
+#endif
