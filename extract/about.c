@@ -1,23 +1,11 @@
 #include "extract/about.h"
 
+#include "base/scan.h"
 #include "extract/letter.h"
-#include "extract/lines.h"
 
 #include <stdbool.h>
 #include <stdio.h>
 #include <strings.h>
-
-static bool is_one_of(struct slice text, const char *const *words, size_t len)
-{
-    for (size_t i = 0; i < len; i++) {
-        if (text.len == strlen(words[i]) && strncasecmp(text.data, words[i], text.len) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-#define IS_ONE_OF(text, words) is_one_of(text, words, sizeof(words) / sizeof((words)[0]))
 
 /* "report_final2.docx" */
 static bool is_file_name(struct slice text)
@@ -28,7 +16,7 @@ static bool is_file_name(struct slice text)
                                            "wpd", "txt",  "html", "htm", "cdr",  "ai" };
     const char *dot = memrchr(text.data, '.', text.len);
     return dot != NULL &&
-           IS_ONE_OF(slice_make(dot + 1, (size_t)(text.data + text.len - dot - 1)), endings);
+           WORD_IS_AMONG(slice_make(dot + 1, (size_t)(text.data + text.len - dot - 1)), endings);
 }
 
 /* "Document1", "Slide 1" */
@@ -80,7 +68,7 @@ void about__title(struct markup *out, struct slice text)
         }
     }
     struct slice word = without_number(text);
-    if (word.len > 0 && !is_file_name(text) && !IS_ONE_OF(word, empty)) {
+    if (word.len > 0 && !is_file_name(text) && !WORD_IS_AMONG(word, empty)) {
         markup_title(out, text);
     }
 }
@@ -114,7 +102,7 @@ void about__author(struct markup *out, struct slice text)
         "unregistered user",
     };
     text = line_trim(text);
-    if (without_number(text).len > 0 && !IS_ONE_OF(without_number(text), nobody)) {
+    if (without_number(text).len > 0 && !WORD_IS_AMONG(without_number(text), nobody)) {
         markup_meta(out, "author", text);
     }
 }

@@ -2,6 +2,7 @@
 
 #include "base/json/json.h"
 #include "extract/encoding_face.h"
+#include "text/utf8.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -97,18 +98,8 @@ static uint16_t find_wide(struct slice bytes)
 /* Bytes of the character of UTF-8 that stands here; 0 when there is none. */
 static size_t character_len(const unsigned char *at, size_t left)
 {
-    size_t len = at[0] < 0x80 ? 1 : at[0] < 0xC2 ? 0 : at[0] < 0xE0 ? 2 : at[0] < 0xF0 ? 3 : 4;
-    if (len == 0 || len > left || at[0] > 0xF4) {
-        return 0;
-    }
-    for (size_t i = 1; i < len; i++) {
-        if ((at[i] & 0xC0) != 0x80) {
-            return 0;
-        }
-    }
-    bool is_wrong = (at[0] == 0xE0 && at[1] < 0xA0) || (at[0] == 0xED && at[1] >= 0xA0) ||
-                    (at[0] == 0xF0 && at[1] < 0x90) || (at[0] == 0xF4 && at[1] >= 0x90);
-    return is_wrong ? 0 : len;
+    const struct utf8_step step = utf8_step((const char *)at, left);
+    return step.kind == UTF8_CHAR ? step.len : 0;
 }
 
 /* Logs and mailboxes gather lines from many programs, and some cut a character in two. */

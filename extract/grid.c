@@ -1,6 +1,6 @@
 #include "extract/grid.h"
 
-#include "extract/lines.h"
+#include "base/scan.h"
 
 #include <assert.h>
 #include <stdbool.h>

@@ -1,7 +1,7 @@
 #include "extract/html_parts.h"
 
+#include "base/scan.h"
 #include "extract/extract.h"
-#include "extract/lines.h"
 
 #include <ctype.h>
 

@@ -2,8 +2,8 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/scan.h"
 #include "extract/html_parts.h"
-#include "extract/lines.h"
 #include "extract/part_writer.h"
 #include "extract/prose.h"
 #include "extract/text_parts.h"

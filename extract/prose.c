@@ -1,7 +1,7 @@
 #include "extract/prose.h"
 
 #include "base/buf.h"
-#include "extract/lines.h"
+#include "base/scan.h"
 
 #define WRAP_BYTES_MIN 50
 #define WRAP_BYTES_MAX 132 /* nobody wraps at more; then each line is a paragraph's own */

@@ -1,7 +1,7 @@
 #include "extract/text_parts.h"
 
+#include "base/scan.h"
 #include "extract/extract.h"
-#include "extract/lines.h"
 
 #include <assert.h>
 #include <string.h>
@@ -44,16 +44,6 @@ static size_t run_of(struct slice line, char c)
     return len;
 }
 
-static bool is_only(struct slice line, const char *chars)
-{
-    for (size_t i = 0; i < line.len; i++) {
-        if (line.data[i] == '\0' || strchr(chars, line.data[i]) == NULL) {
-            return false;
-        }
-    }
-    return line.len > 0;
-}
-
 /* A line that is too long to be repeated is forgotten. */
 static void keep(struct buf *b, const char *before, struct slice line)
 {
@@ -82,7 +72,7 @@ static void set_heading(struct text_parts *t, size_t level, struct slice text)
  * the line belongs to them. */
 static bool is_setting(struct text_parts *t, struct slice line)
 {
-    bool is_rule = line.len == 3 && (is_only(line, "-") || is_only(line, "+"));
+    bool is_rule = line.len == 3 && (line_has_only(line, "-") || line_has_only(line, "+"));
     if (t->line == 1 && is_rule) {
         t->settings_rule = line.data[0];
         keep(&t->settings, "", line);
@@ -135,12 +125,13 @@ static void look_at(struct text_parts *t, struct slice whole_line)
     bool has_bar = memchr(line.data, '|', line.len) != NULL;
     bool is_heading = marks > 0 && marks <= TEXT_LEVELS &&
                       (marks == line.len || line.data[marks] == ' ');
-    bool is_underline = before.len > 0 && !in_table && (is_only(line, "=") || is_only(line, "-"));
+    bool is_underline = before.len > 0 && !in_table &&
+                        (line_has_only(line, "=") || line_has_only(line, "-"));
     if (is_heading) {
         set_heading(t, marks, line_trim(slice_make(line.data + marks, line.len - marks)));
     } else if (is_underline) {
         set_heading(t, line.data[0] == '=' ? 1 : 2, before);
-    } else if (before.len > 0 && !in_table && has_bar && is_only(line, "|-: \t")) {
+    } else if (before.len > 0 && !in_table && has_bar && line_has_only(line, "|-: \t")) {
         keep(&t->columns, "", before);
         buf_append_slice(&t->columns, line);
         buf_append_char(&t->columns, '\n');

@@ -1,6 +1,7 @@
 #include "sync/address.h"
 
 #include "base/mem.h"
+#include "base/scan.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -50,14 +51,6 @@ char *address_of(const char *path)
     return address;
 }
 
-static int digit_of(char c)
-{
-    return c >= '0' && c <= '9'   ? c - '0'
-           : c >= 'A' && c <= 'F' ? c - 'A' + 10
-           : c >= 'a' && c <= 'f' ? c - 'a' + 10
-                                  : -1;
-}
-
 char *address_path(struct slice address)
 {
     if (address.len <= SCHEME_LEN || memcmp(address.data, SCHEME "/", SCHEME_LEN + 1) != 0) {
@@ -67,9 +60,9 @@ char *address_path(struct slice address)
     size_t n = 0;
     for (size_t i = SCHEME_LEN; path != NULL && i < address.len; i++) {
         const char *c = address.data + i;
-        const bool escaped = *c == '%' && i + 2 < address.len && digit_of(c[1]) >= 0 &&
-                             digit_of(c[2]) >= 0;
-        path[n++] = escaped ? (char)(digit_of(c[1]) * 16 + digit_of(c[2])) : *c;
+        const bool escaped = *c == '%' && i + 2 < address.len && hex_value(c[1]) >= 0 &&
+                             hex_value(c[2]) >= 0;
+        path[n++] = escaped ? (char)(hex_value(c[1]) * 16 + hex_value(c[2])) : *c;
         i += escaped ? 2 : 0;
     }
     if (path != NULL) {

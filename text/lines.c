@@ -1,5 +1,6 @@
 #include "text/lines.h"
 
+#include "base/scan.h"
 #include "text/utf8.h"
 
 #include <string.h>
@@ -142,8 +143,7 @@ struct lines text_lines_of(struct slice paragraph)
     struct slice last = first;
     size_t len = 0;
     for (size_t at = 0; at < paragraph.len;) {
-        const char *newline = memchr(paragraph.data + at, '\n', paragraph.len - at);
-        size_t end = newline == NULL ? paragraph.len : (size_t)(newline - paragraph.data);
+        size_t end = line_end(paragraph, at);
         struct slice line = trimmed(slice_make(paragraph.data + at, end - at));
         size_t columns = text_lines_columns(line);
         enum begins begins = how_begins(line);

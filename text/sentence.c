@@ -11,6 +11,7 @@
  * capital alone says nothing there ("the U.S. Army"). */
 #include "text/sentence.h"
 
+#include "base/scan.h"
 #include "text/utf8.h"
 
 #include <stdint.h>
@@ -312,12 +313,6 @@ bool sentence_block_begins(struct slice text, size_t at)
     bool bullet = g.code == '-' || g.code == '*' || g.code == '+' || g.code == 0x2022 ||
                   g.code == 0x2023 || g.code == 0x25E6 || g.code == 0xB7;
     return bullet && blank_or_end(text, end);
-}
-
-static size_t line_end(struct slice text, size_t at)
-{
-    const char *newline = at >= text.len ? NULL : memchr(text.data + at, '\n', text.len - at);
-    return newline == NULL ? text.len : (size_t)(newline - text.data);
 }
 
 /* A bar between blanks parts two cells of a row. */

@@ -4,6 +4,7 @@
  * Writing a point again changes nothing, so an import that was broken off may be repeated; it tells
  * by which --skip it goes on where it ended. */
 #include "client/cli/import.h"
+#include "base/scan.h"
 #include "client/cli/import_list.h"
 #include "client/cli/transfer.h"
 
@@ -60,17 +61,6 @@ static int look_at_first(struct import *in, struct slice point)
                           in->batch.what));
     }
     return import_ensure_collection(in);
-}
-
-static struct slice trim(struct slice line)
-{
-    while (line.len > 0 && strchr(" \t\r", line.data[0]) != NULL) {
-        line = slice_make(line.data + 1, line.len - 1);
-    }
-    while (line.len > 0 && strchr(" \t\r", line.data[line.len - 1]) != NULL) {
-        line.len--;
-    }
-    return line;
 }
 
 /* What programs write for numbers that JSON does not have; NULL: the text has none outside its
@@ -139,7 +129,7 @@ static int import_lines(struct import *in, uint64_t lines_before)
             code = import_fail(&why, rc);
             break;
         }
-        line = trim(line);
+        line = line_strip(line, " \t\r");
         code = lines.no > in->skip && line.len > 0 ? add_point(in, line, lines.no) : CLI_OK;
     }
     line_reader_release(&lines);

@@ -1,7 +1,7 @@
 #include "extract/data/csv.h"
 
 #include "base/mem.h"
-#include "extract/lines.h"
+#include "base/scan.h"
 
 #define CELL_BYTES_MAX (1u << 20) /* in quotes; a longer one has lost its end */
 #define RECORD_BYTES_MAX (64u << 20)

@@ -3,9 +3,9 @@
  * Above the column names people write titles and dates, and programs notes: lines of one cell,
  * which become paragraphs. The first record with several cells has the column names, unless it
  * looks like the records below it. */
+#include "base/scan.h"
 #include "extract/data/csv.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 
 #include <ctype.h>
 

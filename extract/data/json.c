@@ -8,8 +8,8 @@
  * grow with the file. What is no JSON, such as settings with comments, keeps its lines. */
 #include "base/json/json.h"
 #include "base/buf.h"
+#include "base/scan.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 
 #include <inttypes.h>
 

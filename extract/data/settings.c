@@ -2,8 +2,8 @@
  * "[server]" of INI and TOML, and in YAML the keys above longer blocks. The lines stand as they
  * are.
  */
+#include "base/scan.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 
 #define HEADINGS_MAX 6
 #define LONG_VALUE_LINES 12 /* from here on a key of YAML is a heading */

@@ -1,8 +1,8 @@
 /* Text whose lines count: programs, queries, logs, XML. The lines stand as they are. A new block
  * begins behind an empty line where a line is not indented, so that a function stays whole, and
  * with it the comment right above. */
+#include "base/scan.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 
 /* A script says who runs it. */
 bool kind__is_source(struct slice bytes)

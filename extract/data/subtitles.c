@@ -2,8 +2,8 @@
  * begins. Subtitles made by machines roll: a line comes again with the next one, and is taken once.
  */
 #include "base/buf.h"
+#include "base/scan.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 
 #include <ctype.h>
 

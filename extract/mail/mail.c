@@ -3,9 +3,9 @@
  * A mail is its subject, who wrote it when to whom, the text once even if it was sent in two forms,
  * and its attachments, each converted as a file of its own kind would be. A signature is left out,
  * quoted lines stay, marked by ">". In a mailbox each mail stands under its subject. */
+#include "base/scan.h"
 #include "extract/encoding.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 #include "extract/mail/mime.h"
 #include "extract/prose.h"
 

@@ -1,6 +1,6 @@
 #include "extract/mail/mime.h"
 
-#include "extract/lines.h"
+#include "base/scan.h"
 #include "extract/mail/mime_text.h"
 
 #include <assert.h>

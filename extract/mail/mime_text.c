@@ -1,24 +1,17 @@
 #include "extract/mail/mime_text.h"
 
+#include "base/scan.h"
 #include "extract/encoding.h"
-#include "extract/lines.h"
 #include "extract/mail/mime.h"
 
 #include <assert.h>
 #include <ctype.h>
 
-static int hex_digit(char c)
-{
-    static const char digits[] = "0123456789abcdef";
-    const char *at = c == '\0' ? NULL : strchr(digits, tolower((unsigned char)c));
-    return at == NULL ? -1 : (int)(at - digits);
-}
-
 /* The byte that two digits stand for, at `at`; -1 when these are none. */
 static int hex_byte(struct slice text, size_t at)
 {
-    int high = at + 1 < text.len ? hex_digit(text.data[at]) : -1;
-    int low = at + 1 < text.len ? hex_digit(text.data[at + 1]) : -1;
+    int high = at + 1 < text.len ? hex_value(text.data[at]) : -1;
+    int low = at + 1 < text.len ? hex_value(text.data[at + 1]) : -1;
     return high < 0 || low < 0 ? -1 : 16 * high + low;
 }
 

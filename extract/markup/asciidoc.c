@@ -1,8 +1,8 @@
 /* AsciiDoc. Lines up to an empty one are a paragraph; a line of four signs ("----") opens a block
  * that the same line ends. Blocks of code keep their lines, the text in others is read like any
  * other. */
+#include "base/scan.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 #include "extract/markup/paragraph.h"
 
 #include <ctype.h>

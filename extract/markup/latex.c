@@ -1,8 +1,8 @@
 /* LaTeX: sections become headings, lists and tables what they are, listings and formulas stay as
  * they are written. What stands before the document is for the program that sets it, except for
  * title, author and date. */
+#include "base/scan.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 #include "extract/markup/paragraph.h"
 #include "extract/markup/tex_text.h"
 

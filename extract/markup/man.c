@@ -1,8 +1,8 @@
 /* Manual pages: the macros of man(7), and of mdoc(7) what tells text from form. A line that begins
  * with a dot is a macro: ".SH" makes a heading, ".TP" an item whose term is the next line, ".nf"
  * begins lines that stand. What macros of fonts and names are given is text. */
+#include "base/scan.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 #include "extract/markup/paragraph.h"
 
 #include <ctype.h>

@@ -2,8 +2,8 @@
  * of code. Pictures are left out. */
 #include "base/buf.h"
 #include "base/json/json.h"
+#include "base/scan.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 
 #define TEXT_BYTES_MAX (256u << 20)
 #define OUTPUT_BYTES_MAX (16u << 10) /* of one; a longer one is a log or a dump of data */

@@ -1,6 +1,6 @@
 #include "extract/markup/paragraph.h"
 
-#include "extract/lines.h"
+#include "base/scan.h"
 
 #include <stdio.h>
 

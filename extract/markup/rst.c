@@ -1,8 +1,8 @@
 /* reStructuredText. A region is the lines with at least some indent; what stands in a list, a note
  * or a definition is a region of its own, read by the same function. A title is a line that is
  * underlined (perhaps overlined, too); the order in which the styles appear gives their levels. */
+#include "base/scan.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 #include "extract/markup/paragraph.h"
 #include "extract/markup/rst_table.h"
 

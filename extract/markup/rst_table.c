@@ -3,6 +3,8 @@
  * above it are names. A cell may have several lines. */
 #include "extract/markup/rst_table.h"
 
+#include "base/scan.h"
+
 #include <assert.h>
 
 #define COLUMNS_MAX 64
@@ -20,23 +22,13 @@ struct rst_table {
     struct paragraph *paragraph;
 };
 
-static bool has_only(struct slice line, const char *chars)
-{
-    for (size_t i = 0; i < line.len; i++) {
-        if (line.data[i] == '\0' || strchr(chars, line.data[i]) == NULL) {
-            return false;
-        }
-    }
-    return line.len > 0;
-}
-
 bool rst_table__begins(struct slice line)
 {
     line = line_trim(line);
     if (line.len > 4 && line.data[0] == '+') {
-        return line.data[line.len - 1] == '+' && has_only(line, "+-=");
+        return line.data[line.len - 1] == '+' && line_has_only(line, "+-=");
     }
-    return has_only(line, "= ") && memchr(line.data, ' ', line.len) != NULL;
+    return line_has_only(line, "= ") && memchr(line.data, ' ', line.len) != NULL;
 }
 
 /* The bytes of some characters; `begin` and `end` count these. */
@@ -92,7 +84,7 @@ static void add_line(struct rst_table *t, struct slice line)
             first--;
         }
         assert(first <= i && i < t->len);
-        if (text.len > 0 && !has_only(text, "+-")) { /* else a border within the row */
+        if (text.len > 0 && !line_has_only(text, "+-")) { /* else a border within the row */
             buf_append_str(&t->cells[first], t->cells[first].len > 0 ? "\n" : "");
             buf_append_slice(&t->cells[first], text);
         }
@@ -136,10 +128,10 @@ static bool has_names(struct text_lines lines, bool is_grid)
         if (line.len == 0 && is_grid) {
             break;
         }
-        if (is_grid && has_only(line, "+=")) {
+        if (is_grid && line_has_only(line, "+=")) {
             return true;
         }
-        if (!is_grid && has_only(line, "= ")) {
+        if (!is_grid && line_has_only(line, "= ")) {
             borders++;
             if (line_is_blank(lines_peek(&lines))) {
                 break;
@@ -160,7 +152,7 @@ void rst_table__put(struct text_lines *lines, struct paragraph *p)
     read_border(&t, lines->line);
     for (struct text_lines next = *lines; lines_next(&next); *lines = next) {
         struct slice line = line_trim(next.line);
-        bool is_border = has_only(line, t.is_grid ? "+-=" : "= ");
+        bool is_border = line_has_only(line, t.is_grid ? "+-=" : "= ");
         if (line.len == 0 && t.is_grid) {
             break;
         }

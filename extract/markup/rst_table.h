@@ -2,7 +2,7 @@
 #ifndef SHOAL_EXTRACT_MARKUP_RST_TABLE_H
 #define SHOAL_EXTRACT_MARKUP_RST_TABLE_H
 
-#include "extract/lines.h"
+#include "base/scan.h"
 #include "extract/markup/paragraph.h"
 
 #include <stdbool.h>

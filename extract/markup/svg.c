@@ -1,7 +1,7 @@
 /* SVG: the labels of a drawing, each a paragraph. All else in it is lines and colours. */
 #include "base/buf.h"
+#include "base/scan.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 
 #define LABEL_BYTES_MAX (1u << 20)
 

@@ -1,6 +1,6 @@
 #include "extract/markup/tex_text.h"
 
-#include "extract/lines.h"
+#include "base/scan.h"
 
 #include <assert.h>
 #include <ctype.h>

@@ -5,9 +5,9 @@
  * becomes a table, those within it text of their cell. What was deleted but is still there for
  * review, hidden text and tables of contents are left out. */
 #include "base/mem.h"
+#include "base/scan.h"
 #include "extract/grid.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 #include "extract/office/docx_list.h"
 #include "extract/office/docx_style.h"
 #include "extract/office/office.h"
@@ -375,16 +375,9 @@ static bool is_on(const char *value) /* of a property; without a value it holds 
  * programs, and measures of the page. */
 static bool is_left_out(const char *name)
 {
-    static const char *const names[] = { "w:del",        "w:moveFrom",    "w:pPrChange",
-                                         "w:rPrChange",  "w:tblPrChange", "w:trPrChange",
-                                         "w:tcPrChange", "w:sectPr",      "w:tabs",
-                                         "mc:Fallback",  "w:rubyPr",      "w:rt" };
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (strcmp(name, names[i]) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return line_is_one_of(slice_from_str(name),
+                          "w:del w:moveFrom w:pPrChange w:rPrChange w:tblPrChange w:trPrChange "
+                          "w:tcPrChange w:sectPr w:tabs mc:Fallback w:rubyPr w:rt");
 }
 
 static void open_in_run(struct docx *d, struct docx_paragraph *p, struct xml *xml, const char *name)

@@ -5,9 +5,9 @@
 #include "extract/office/odf.h"
 
 #include "base/mem.h"
+#include "base/scan.h"
 #include "extract/grid.h"
 #include "extract/kind.h"
-#include "extract/lines.h"
 #include "extract/office/odf_text.h"
 #include "extract/office/office.h"
 

@@ -4,12 +4,12 @@
  * readers that do not know it. Properties hold until their group ends. A group may be a place of
  * its own: a table of fonts, a footnote, a picture; what is not known is left out. */
 #include "base/mem.h"
+#include "base/scan.h"
 #include "extract/about.h"
 #include "extract/encoding.h"
 #include "extract/grid.h"
 #include "extract/kind.h"
 #include "extract/letter.h"
-#include "extract/lines.h"
 #include "extract/office/rtf_token.h"
 
 #include <assert.h>

@@ -1,13 +1,9 @@
 #include "extract/office/rtf_token.h"
 
+#include "base/scan.h"
+
 #include <assert.h>
 #include <string.h>
-
-static int hex_digit(char c)
-{
-    char lower = (char)(c | 0x20);
-    return c >= '0' && c <= '9' ? c - '0' : lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-}
 
 static struct rtf_token take_word(const char *at, const char *end, const char **rest)
 {
@@ -46,11 +42,10 @@ static struct rtf_token take_control(const char *at, const char *end, const char
         return (struct rtf_token){ .kind = RTF_END };
     }
     *rest = at + 1;
-    if (*at == '\'' && end - at > 2 && hex_digit(at[1]) >= 0 && hex_digit(at[2]) >= 0) {
+    if (*at == '\'' && end - at > 2 && hex_value(at[1]) >= 0 && hex_value(at[2]) >= 0) {
         *rest = at + 3;
         return (struct rtf_token){ .kind = RTF_BYTE,
-                                   .byte = (char)(hex_digit(at[1]) << 4 | hex_digit(at[2])),
-                                   .is_escaped = true };
+                                   .byte = (char)(hex_value(at[1]) << 4 | hex_value(at[2])) };
     }
     if (*at == '\\' || *at == '{' || *at == '}') {
         return (struct rtf_token){ .kind = RTF_BYTE, .byte = *at };

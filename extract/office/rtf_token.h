@@ -18,7 +18,6 @@ struct rtf_token {
     long number;             /* behind the word; 1 where there is none, so that "\b" is "\b1" */
     bool has_number;
     char byte;
-    bool is_escaped; /* "\'e4": a byte that may belong to a character of two */
 };
 
 /* Takes the next one from *text. Line breaks mean nothing, and binary data is skipped. */

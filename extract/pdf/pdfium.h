@@ -23,7 +23,6 @@ typedef struct {
     float left, top, right, bottom;
 } FS_RECTF;
 
-#define FPDF_ERR_FORMAT 3
 #define FPDF_ERR_PASSWORD 4
 #define FPDF_ERR_SECURITY 5
 #define FPDF_PAGEOBJ_IMAGE 3

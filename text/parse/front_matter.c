@@ -6,6 +6,7 @@
 #include "text/parse/front_matter.h"
 
 #include "base/json/json.h"
+#include "base/scan.h"
 #include "text/clean.h"
 
 #include <string.h>
@@ -21,22 +22,9 @@ struct front_matter_reader {
     struct buf value; /* of several lines */
 };
 
-static struct slice trimmed(struct slice s)
-{
-    while (s.len > 0 && (unsigned char)s.data[0] <= ' ') {
-        s = slice_make(s.data + 1, s.len - 1);
-    }
-    while (s.len > 0 && (unsigned char)s.data[s.len - 1] <= ' ') {
-        s.len--;
-    }
-    return s;
-}
-
 static struct slice line_at(struct slice text, size_t at)
 {
-    const char *newline = at >= text.len ? NULL : memchr(text.data + at, '\n', text.len - at);
-    size_t end = newline == NULL ? text.len : (size_t)(newline - text.data);
-    return slice_make(text.data + at, end - at);
+    return slice_make(text.data + at, line_end(text, at) - at);
 }
 
 /* "key: .." or "key = ..": *key and what stands behind the sign. */
@@ -55,7 +43,7 @@ static bool split_key(struct slice line, struct slice *key, struct slice *rest)
                    (line.data[sign] == ':' &&
                     (sign + 1 == line.len || (unsigned char)line.data[sign + 1] <= ' ')));
     *key = slice_make(line.data, end);
-    *rest = is_key ? trimmed(slice_make(line.data + sign + 1, line.len - sign - 1)) : line;
+    *rest = is_key ? line_trim(slice_make(line.data + sign + 1, line.len - sign - 1)) : line;
     return is_key;
 }
 
@@ -117,7 +105,7 @@ static size_t quoted_len(struct slice s)
 
 static void put_scalar(struct front_matter_reader *r, struct slice value)
 {
-    value = trimmed(value);
+    value = line_trim(value);
     if (value.len == 0) {
         return;
     }
@@ -140,7 +128,7 @@ static void put_list(struct front_matter_reader *r, struct slice list)
         }
         put_scalar(r, slice_make(list.data, end));
         end += end < list.len && list.data[end] == ',';
-        list = trimmed(slice_make(list.data + end, list.len - end));
+        list = line_trim(slice_make(list.data + end, list.len - end));
     }
 }
 
@@ -159,12 +147,12 @@ static void read_below(struct front_matter_reader *r, bool is_text)
     r->value.len = 0;
     while (r->at < r->text.len && is_below(line_at(r->text, r->at))) {
         struct slice line = line_at(r->text, r->at);
-        struct slice inner = trimmed(line);
+        struct slice inner = line_trim(line);
         struct slice key;
         r->at += line.len + 1;
         bool is_item = !is_text && inner.len > 1 && inner.data[0] == '-' && inner.data[1] == ' ';
         if (is_item) {
-            inner = trimmed(slice_make(inner.data + 1, inner.len - 1));
+            inner = line_trim(slice_make(inner.data + 1, inner.len - 1));
         }
         if (!is_text && split_key(inner, &key, &inner) && !slice_is(key, "name")) {
             continue;
@@ -186,7 +174,7 @@ static void read_value(struct front_matter_reader *r, struct slice rest)
     if (rest.len > 0 && rest.data[0] == '[') {
         const char *end = memchr(rest.data, ']', (size_t)(r->text.data + r->text.len - rest.data));
         size_t len = end == NULL ? rest.len : (size_t)(end + 1 - rest.data);
-        put_list(r, trimmed(slice_make(rest.data + 1, len - 1)));
+        put_list(r, line_trim(slice_make(rest.data + 1, len - 1)));
         while (end != NULL && r->text.data + r->at <= end) {
             r->at += line_at(r->text, r->at).len + 1;
         }
@@ -223,7 +211,7 @@ static void read_all(struct front_matter_reader *r)
         struct slice rest;
         r->at += line.len + 1;
         if (line.len > 0 && line.data[0] == '[') { /* Zola's tags are in a table of their own */
-            r->is_skipped = !slice_is(trimmed(line), "[taxonomies]");
+            r->is_skipped = !slice_is(line_trim(line), "[taxonomies]");
         } else if (split_key(line, &r->key, &rest) && !r->is_skipped) {
             read_value(r, rest);
         }
@@ -239,7 +227,7 @@ static bool begins_with_key(struct slice text)
     struct slice rest;
     for (size_t at = 0; at < text.len;) {
         struct slice line = line_at(text, at);
-        if (trimmed(line).len > 0 && line.data[0] != '#') {
+        if (line_trim(line).len > 0 && line.data[0] != '#') {
             return split_key(line, &key, &rest) || line.data[0] == '[';
         }
         at += line.len + 1;
@@ -249,7 +237,7 @@ static bool begins_with_key(struct slice text)
 
 struct slice front_matter__take(struct slice source, struct outline *o)
 {
-    struct slice mark = trimmed(line_at(source, 0));
+    struct slice mark = line_trim(line_at(source, 0));
     size_t begin = line_at(source, 0).len + 1;
     size_t end = begin;
     uint32_t lines = 1;
@@ -259,8 +247,8 @@ struct slice front_matter__take(struct slice source, struct outline *o)
     for (struct slice line = mark; end < source.len; end += line.len + 1) {
         line = line_at(source, end);
         lines++;
-        bool is_end = slice_equal(trimmed(line), mark) ||
-                      (mark.data[0] == '-' && slice_is(trimmed(line), "..."));
+        bool is_end = slice_equal(line_trim(line), mark) ||
+                      (mark.data[0] == '-' && slice_is(line_trim(line), "..."));
         if (is_end || end > FRONT_MATTER_BYTES_MAX) {
             break;
         }

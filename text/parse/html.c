@@ -48,19 +48,13 @@ struct found {
     struct html_hosts hosts;
 };
 
-static const char *attribute(const GumboNode *element, const char *name)
-{
-    const GumboAttribute *a = gumbo_get_attribute(&element->v.element.attributes, name);
-    return a == NULL ? "" : a->value;
-}
-
 /* <meta name="author" content="Ada">, also by "property", "http-equiv" or "itemprop". */
 static void take_metadata(const GumboNode *node, struct metadata *to)
 {
     static const char *const names[] = { "name", "property", "http-equiv", "itemprop" };
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        metadata__put(to, slice_from_str(attribute(node, names[i])),
-                      slice_from_str(attribute(node, "content")));
+        metadata__put(to, slice_from_str(html__attribute(node, names[i])),
+                      slice_from_str(html__attribute(node, "content")));
     }
 }
 
@@ -68,13 +62,14 @@ static void take_metadata(const GumboNode *node, struct metadata *to)
 static void take_host(const GumboNode *node, struct found *found)
 {
     const char *address = "";
-    if (strcasecmp(attribute(node, "property"), "og:type") == 0) {
-        found->is_article = strcasecmp(attribute(node, "content"), "article") == 0;
+    if (strcasecmp(html__attribute(node, "property"), "og:type") == 0) {
+        found->is_article = strcasecmp(html__attribute(node, "content"), "article") == 0;
     }
-    if (html__is(node, GUMBO_TAG_BASE) || strcasecmp(attribute(node, "rel"), "canonical") == 0) {
-        address = attribute(node, "href");
-    } else if (strcasecmp(attribute(node, "property"), "og:url") == 0) {
-        address = attribute(node, "content");
+    if (html__is(node, GUMBO_TAG_BASE) ||
+        strcasecmp(html__attribute(node, "rel"), "canonical") == 0) {
+        address = html__attribute(node, "href");
+    } else if (strcasecmp(html__attribute(node, "property"), "og:url") == 0) {
+        address = html__attribute(node, "content");
     }
     if (found->host.len == 0) {
         found->host = html__host(slice_from_str(address));
@@ -85,7 +80,8 @@ static void look_at(const GumboNode *node, struct found *found, struct outline *
 {
     switch (node->v.element.tag) {
     case GUMBO_TAG_HTML:
-        metadata__put(&o->metadata, SLICE_LIT("lang"), slice_from_str(attribute(node, "lang")));
+        metadata__put(&o->metadata, SLICE_LIT("lang"),
+                      slice_from_str(html__attribute(node, "lang")));
         break;
     case GUMBO_TAG_META: take_metadata(node, &o->metadata); /* fall through */
     case GUMBO_TAG_LINK:                                    /* fall through */
@@ -103,9 +99,9 @@ static void look_at(const GumboNode *node, struct found *found, struct outline *
         break;
     default: break;
     }
-    found->is_markdown = found->is_markdown || attribute(node, "data-sourcepos")[0] != '\0';
+    found->is_markdown = found->is_markdown || html__attribute(node, "data-sourcepos")[0] != '\0';
     found->has_places = found->has_places || html__has_place(node);
-    if (strcasecmp(attribute(node, "itemprop"), "articleBody") == 0) {
+    if (strcasecmp(html__attribute(node, "itemprop"), "articleBody") == 0) {
         found->bodies++;
         found->body = node;
     }

@@ -126,6 +126,13 @@ static inline bool html__is(const GumboNode *node, GumboTag tag)
     return node->type == GUMBO_NODE_ELEMENT && node->v.element.tag == tag;
 }
 
+/* Returns "" if the element has no such attribute. */
+static inline const char *html__attribute(const GumboNode *element, const char *name)
+{
+    const GumboAttribute *a = gumbo_get_attribute(&element->v.element.attributes, name);
+    return a == NULL ? "" : a->value;
+}
+
 static inline const GumboNode *html__child(const GumboNode *node, unsigned i)
 {
     return node->v.element.children.data[i];

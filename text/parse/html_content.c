@@ -9,6 +9,7 @@
  * A page with little prose, an index or a form, is left as it is. */
 #include "text/parse/html.h"
 
+#include "base/scan.h"
 #include "text/clean.h"
 
 #include <assert.h>
@@ -56,16 +57,6 @@ struct class_words {
     size_t beside;
 };
 
-static bool is_among(const char *const *list, size_t len, const char *word, size_t word_len)
-{
-    for (size_t i = 0; i < len; i++) {
-        if (strlen(list[i]) == word_len && strncasecmp(list[i], word, word_len) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static struct class_words count_words(const char *name)
 {
     struct class_words words = { .all = 0 };
@@ -76,23 +67,17 @@ static struct class_words count_words(const char *name)
             len++;
         }
         words.all += len > 0;
-        words.places += is_among(places, sizeof(places) / sizeof(places[0]), p, len);
-        words.beside += is_among(beside, sizeof(beside) / sizeof(beside[0]), p, len);
+        words.places += WORD_IS_AMONG(slice_make(p, len), places);
+        words.beside += WORD_IS_AMONG(slice_make(p, len), beside);
         p += len > 0 ? len : 1;
     }
     return words;
 }
 
-static const char *attribute(const GumboNode *element, const char *name)
-{
-    const GumboAttribute *a = gumbo_get_attribute(&element->v.element.attributes, name);
-    return a == NULL ? "" : a->value;
-}
-
 /* An id of many words, or of a section, is that of its heading. */
 static bool is_beside(const struct content_node *part)
 {
-    const char *class = attribute(part->node, "class");
+    const char *class = html__attribute(part->node, "class");
     GumboTag tag = part->node->v.element.tag;
     switch (tag) {
     case GUMBO_TAG_DIV:     /* fall through */
@@ -110,7 +95,7 @@ static bool is_beside(const struct content_node *part)
     }
     bool is_section = tag == GUMBO_TAG_SECTION || strstr(class, "sect") != NULL;
     struct class_words of_class = count_words(class);
-    struct class_words of_id = count_words(attribute(part->node, "id"));
+    struct class_words of_id = count_words(html__attribute(part->node, "id"));
     if (is_section || of_id.all > 2) {
         of_id = (struct class_words){ .all = 0 };
     }
@@ -131,7 +116,7 @@ static size_t count_text(const char *text)
 static size_t look_at(struct finder *f, GumboNode *node, size_t parent, size_t *own)
 {
     size_t at = f->parts.len / sizeof(struct content_node);
-    bool is_link = html__is(node, GUMBO_TAG_A) && attribute(node, "href")[0] != '\0';
+    bool is_link = html__is(node, GUMBO_TAG_A) && html__attribute(node, "href")[0] != '\0';
     struct content_node part = { .node = node, .parent = parent, .anchors = is_link };
     bool is_block = html__is_block(node);
     size_t block = 0;

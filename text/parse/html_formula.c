@@ -18,16 +18,10 @@ static const char *const frames[] = { "katex",           "MathJax",       "MathJ
 static const char *const pictures[] = { "mwe-math-fallback-image-inline",
                                         "mwe-math-fallback-image-display", "tex", "latex", "math" };
 
-static const char *attribute(const GumboNode *element, const char *name)
-{
-    const GumboAttribute *a = gumbo_get_attribute(&element->v.element.attributes, name);
-    return a == NULL ? "" : a->value;
-}
-
 static bool has_class(const GumboNode *element, const char *const *classes, size_t len)
 {
     static const char blanks[] = " \t\r\n\f";
-    const char *value = attribute(element, "class");
+    const char *value = html__attribute(element, "class");
     for (const char *p = value + strspn(value, blanks); *p != '\0'; p += strspn(p, blanks)) {
         size_t word = strcspn(p, blanks);
         for (size_t i = 0; i < len; i++) {
@@ -261,12 +255,13 @@ static bool is_annotation(const GumboNode *node)
 
 static bool is_picture(const GumboNode *node)
 {
-    return html__is(node, GUMBO_TAG_IMG) && attribute(node, "alt")[0] != '\0';
+    return html__is(node, GUMBO_TAG_IMG) && html__attribute(node, "alt")[0] != '\0';
 }
 
 static bool is_tex_script(const GumboNode *node)
 {
-    return html__is(node, GUMBO_TAG_SCRIPT) && strncmp(attribute(node, "type"), "math/tex", 8) == 0;
+    return html__is(node, GUMBO_TAG_SCRIPT) &&
+           strncmp(html__attribute(node, "type"), "math/tex", 8) == 0;
 }
 
 static void put_tex(struct html_walk *w, const char *tex)
@@ -327,7 +322,7 @@ bool html__formula(struct html_walk *w, const GumboNode *node)
     }
     if (html__is(node, GUMBO_TAG_IMG) &&
         has_class(node, pictures, sizeof(pictures) / sizeof(pictures[0]))) {
-        put_tex(w, attribute(node, "alt"));
+        put_tex(w, html__attribute(node, "alt"));
         return true;
     }
     bool is_frame = is_named(node, "mjx-container") ||
@@ -343,7 +338,7 @@ bool html__formula(struct html_walk *w, const GumboNode *node)
     if (math != NULL) {
         put_math(w, math);
     } else if (picture != NULL) {
-        put_tex(w, attribute(picture, "alt"));
+        put_tex(w, html__attribute(picture, "alt"));
     } else {
         return false; /* spans alone: read them */
     }

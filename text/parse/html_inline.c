@@ -9,6 +9,7 @@
  * picture, or the file. */
 #include "text/parse/html.h"
 
+#include "base/scan.h"
 #include "text/clean.h"
 
 #include <string.h>
@@ -21,12 +22,6 @@
     4 /* of a picture's text within a link; those of buttons and badges are \
          shorter */
 
-static const char *attribute(const GumboNode *element, const char *name)
-{
-    const GumboAttribute *a = gumbo_get_attribute(&element->v.element.attributes, name);
-    return a == NULL ? "" : a->value;
-}
-
 static struct slice text_since(const struct html_walk *w, size_t begin)
 {
     return begin < w->raw.len ? slice_make(w->raw.data + begin, w->raw.len - begin)
@@ -35,24 +30,7 @@ static struct slice text_since(const struct html_walk *w, size_t begin)
 
 static struct slice trimmed(struct slice s)
 {
-    static const char edges[] = " \t\r\n\f.,;:!()[]\"'";
-    while (s.len > 0 && strchr(edges, s.data[0]) != NULL) {
-        s = slice_make(s.data + 1, s.len - 1);
-    }
-    while (s.len > 0 && strchr(edges, s.data[s.len - 1]) != NULL) {
-        s.len--;
-    }
-    return s;
-}
-
-static bool is_among(const char *const *list, size_t len, struct slice word)
-{
-    for (size_t i = 0; i < len; i++) {
-        if (strlen(list[i]) == word.len && strncasecmp(list[i], word.data, word.len) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return line_strip(s, " \t\r\n\f.,;:!()[]\"'");
 }
 
 /* --- links ---------------------------------------------------------------------------------- */
@@ -82,7 +60,7 @@ static bool points_only(struct slice text)
         "\xE8\xBF\x99\xE9\x87\x8C" /* Chinese */,
         "\xE6\xAD\xA4\xE5\xA4\x84",
     };
-    return is_among(words, sizeof(words) / sizeof(words[0]), text);
+    return WORD_IS_AMONG(text, words);
 }
 
 /* The address without what nobody says of it: "https://www.", the last slash, a mail's subject. */
@@ -125,7 +103,7 @@ static bool begins_with(struct slice s, const char *prefix)
 
 void html__count_link(struct html_hosts *hosts, const GumboNode *link)
 {
-    struct slice host = html__host(trimmed(slice_from_str(attribute(link, "href"))));
+    struct slice host = html__host(trimmed(slice_from_str(html__attribute(link, "href"))));
     size_t i = 0;
     while (i < hosts->len && !slice_equal(hosts->list[i].name, host)) {
         i++;
@@ -161,8 +139,7 @@ static bool is_file(struct slice text, struct slice target)
     size_t len = dot == NULL ? 0 : (size_t)(name.data + name.len - dot);
     return len > 2 && len < 9 && memmem(text.data, text.len, name.data, name.len) == NULL &&
            memchr(name.data, '?', name.len) == NULL && memchr(name.data, '#', name.len) == NULL &&
-           memchr(name.data, ':', name.len) == NULL &&
-           !is_among(pages, sizeof(pages) / sizeof(pages[0]), slice_make(dot, len));
+           memchr(name.data, ':', name.len) == NULL && !WORD_IS_AMONG(slice_make(dot, len), pages);
 }
 
 static bool is_kept(const struct html_walk *w, struct slice text, struct slice target)
@@ -184,7 +161,7 @@ void html__link(struct html_walk *w, const GumboNode *node)
 {
     size_t begin = w->raw.len;
     size_t block = w->blocks;
-    struct slice target = slice_from_str(attribute(node, "href"));
+    struct slice target = slice_from_str(html__attribute(node, "href"));
     while (target.len > 0 && (unsigned char)target.data[0] <= ' ') {
         target = slice_make(target.data + 1, target.len - 1);
     }
@@ -239,13 +216,13 @@ static bool says_something(const struct html_walk *w, struct slice alt)
     struct slice word = last == NULL
                             ? alt
                             : slice_make(last + 1, (size_t)(alt.data + alt.len - last - 1));
-    return alt.len > 1 && !is_among(kinds, sizeof(kinds) / sizeof(kinds[0]), word) &&
-           !is_file_name(alt) && (w->links == 0 || count_words(alt) >= LINKED_WORDS_MIN);
+    return alt.len > 1 && !WORD_IS_AMONG(word, kinds) && !is_file_name(alt) &&
+           (w->links == 0 || count_words(alt) >= LINKED_WORDS_MIN);
 }
 
 void html__image(struct html_walk *w, const GumboNode *node)
 {
-    struct slice alt = trimmed(slice_from_str(attribute(node, "alt")));
+    struct slice alt = trimmed(slice_from_str(html__attribute(node, "alt")));
     if (w->names == 0 && says_something(w, alt) &&
         (w->caption.len == 0 ||
          memmem(w->caption.data, w->caption.len, alt.data, alt.len) == NULL)) {
@@ -343,8 +320,7 @@ bool html__is_placeholder(const struct html_walk *w, const GumboNode *node)
     return node->v.element.tag == GUMBO_TAG_UNKNOWN &&
            node->v.element.tag_namespace == GUMBO_NAMESPACE_HTML && tag.length > 2 &&
            tag.data[tag.length - 2] != '/' && memchr(tag.data, '=', tag.length) == NULL &&
-           !is_among(elements, sizeof(elements) / sizeof(elements[0]),
-                     slice_make(tag.data, tag.length)) &&
+           !WORD_IS_AMONG(slice_make(tag.data, tag.length), elements) &&
            (!has_end(node) || is_sample(w, tag));
 }
 

@@ -1,3 +1,4 @@
+#include "base/scan.h"
 #include "text/parse/html.h"
 
 #include <string.h>
@@ -16,22 +17,12 @@ static const char *const classes[] = {
 
 static const char *const roles[] = { "navigation", "search", "menu", "menubar", "contentinfo" };
 
-static bool among(const char *const *list, size_t len, const char *word, size_t word_len)
-{
-    for (size_t i = 0; i < len; i++) {
-        if (strlen(list[i]) == word_len && strncasecmp(list[i], word, word_len) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool has_class_of_navigation(const char *value)
 {
     static const char blanks[] = " \t\r\n\f";
     for (const char *p = value + strspn(value, blanks); *p != '\0'; p += strspn(p, blanks)) {
         size_t len = strcspn(p, blanks);
-        if (among(classes, sizeof(classes) / sizeof(classes[0]), p, len)) {
+        if (WORD_IS_AMONG(slice_make(p, len), classes)) {
             return true;
         }
         p += len;
@@ -82,7 +73,7 @@ static bool attribute_leaves_out(const GumboAttribute *a)
         return strcasecmp(a->value, "true") == 0;
     }
     if (strcasecmp(a->name, "role") == 0) {
-        return among(roles, sizeof(roles) / sizeof(roles[0]), a->value, strlen(a->value));
+        return WORD_IS_AMONG(slice_from_str(a->value), roles);
     }
     if (strcasecmp(a->name, "style") == 0) {
         return style_hides(a->value);

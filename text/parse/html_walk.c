@@ -4,6 +4,7 @@
  * the block it stands before. In flat mode no block ends: what would be one is a word's end. */
 #include "text/parse/html.h"
 
+#include "base/scan.h"
 #include "text/clean.h"
 #include "text/lines.h"
 
@@ -67,8 +68,7 @@ static void put_lines(struct html_walk *w, struct buf *block)
     struct slice before = slice_make(NULL, 0);
     struct place place = w->place;
     for (size_t at = 0; at < text.len;) {
-        const char *newline = memchr(text.data + at, '\n', text.len - at);
-        size_t end = newline == NULL ? text.len : (size_t)(newline - text.data);
+        size_t end = line_end(text, at);
         struct slice line = slice_make(text.data + at, end - at);
         if (before.len == 0) {
             buf_append_slice(block, line);

@@ -2,6 +2,7 @@
  * calls have no argument, so the heap of the parse under way is a variable of the thread. */
 #include "text/parse/markdown.h"
 
+#include "base/scan.h"
 #include "text/document.h"
 #include "text/parse/markdown_math.h"
 #include "text/parse/parse_heap.h"
@@ -83,13 +84,9 @@ static struct slice bare_name(const char *tag)
     static const char *const left_open[] = { "br", "hr", "wbr", "p",  "li", "td",
                                              "th", "tr", "dt",  "dd", "img" };
     struct slice name = slice_make(tag + 1, strcspn(tag + 1, " />\t\n"));
-    for (size_t i = 0; i < sizeof(left_open) / sizeof(left_open[0]); i++) {
-        if (strlen(left_open[i]) == name.len &&
-            strncasecmp(left_open[i], name.data, name.len) == 0) {
-            return slice_make(NULL, 0);
-        }
-    }
-    return tag[0] == '<' && name.data[name.len] == '>' ? name : slice_make(NULL, 0);
+    return !WORD_IS_AMONG(name, left_open) && tag[0] == '<' && name.data[name.len] == '>'
+               ? name
+               : slice_make(NULL, 0);
 }
 
 static bool is_closed(cmark_node *node, struct slice name)

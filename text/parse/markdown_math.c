@@ -4,6 +4,8 @@
  */
 #include "text/parse/markdown_math.h"
 
+#include "base/scan.h"
+
 #include <stdbool.h>
 #include <string.h>
 
@@ -15,10 +17,10 @@ static bool begins_with(struct slice s, size_t at, const char *prefix)
     return s.len - at >= len && memcmp(s.data + at, prefix, len) == 0;
 }
 
-static size_t line_end(struct slice s, size_t at)
+static size_t next_line(struct slice s, size_t at)
 {
-    const char *newline = at < s.len ? memchr(s.data + at, '\n', s.len - at) : NULL;
-    return newline == NULL ? s.len : (size_t)(newline - s.data) + 1;
+    const size_t end = line_end(s, at);
+    return end + (end < s.len);
 }
 
 /* Where the block of code ends that begins with the line at `at`; `at` when there is none. */
@@ -29,19 +31,19 @@ static size_t code_end(struct slice s, size_t at)
         fence++;
     }
     if (fence == at + 4 || (at < s.len && s.data[at] == '\t')) {
-        return line_end(s, at);
+        return next_line(s, at);
     }
     const char *marks = begins_with(s, fence, "```") ? "```" : "~~~";
     if (!begins_with(s, fence, marks)) {
         return at;
     }
-    for (at = line_end(s, at); at < s.len; at = line_end(s, at)) {
+    for (at = next_line(s, at); at < s.len; at = next_line(s, at)) {
         size_t inner = at;
         while (inner < s.len && s.data[inner] == ' ') {
             inner++;
         }
         if (begins_with(s, inner, marks)) {
-            return line_end(s, at);
+            return next_line(s, at);
         }
     }
     return s.len;

@@ -1,6 +1,7 @@
 #include "text/parse/metadata.h"
 
 #include "base/json/json.h"
+#include "base/scan.h"
 #include "text/clean.h"
 #include "text/utf8.h"
 
@@ -90,8 +91,7 @@ static size_t rank_of(struct slice name)
 static bool has_line(struct slice lines, struct slice line)
 {
     for (size_t at = 0; at < lines.len;) {
-        const char *newline = memchr(lines.data + at, '\n', lines.len - at);
-        size_t end = newline == NULL ? lines.len : (size_t)(newline - lines.data);
+        size_t end = line_end(lines, at);
         if (slice_equal(slice_make(lines.data + at, end - at), line)) {
             return true;
         }
@@ -156,8 +156,7 @@ static void put_tags(struct json_writer *w, struct slice lines)
 {
     json_begin_array(w);
     for (size_t at = 0; at < lines.len;) {
-        const char *newline = memchr(lines.data + at, '\n', lines.len - at);
-        size_t end = newline == NULL ? lines.len : (size_t)(newline - lines.data);
+        size_t end = line_end(lines, at);
         json_put_string(w, slice_make(lines.data + at, end - at));
         at = end + 1;
     }

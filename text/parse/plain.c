@@ -8,6 +8,7 @@
  * stands alone is the title. */
 #include "text/parse/plain.h"
 
+#include "base/scan.h"
 #include "text/clean.h"
 #include "text/lines.h"
 #include "text/sentence.h"
@@ -67,8 +68,7 @@ static bool read_paragraph(struct plain_reader *r)
 {
     r->paragraph.len = 0;
     while (r->at < r->source.len) {
-        const char *newline = memchr(r->source.data + r->at, '\n', r->source.len - r->at);
-        size_t end = newline == NULL ? r->source.len : (size_t)(newline - r->source.data);
+        size_t end = line_end(r->source, r->at);
         struct line line = { .text = slice_make(r->source.data + r->at, end - r->at),
                              .number = r->number };
         if (is_blank(line.text) && r->paragraph.len > 0) {
@@ -157,8 +157,7 @@ static unsigned count_numbers(struct slice line)
 static struct slice peek(const struct plain_reader *r)
 {
     for (size_t at = r->at; at < r->source.len;) {
-        const char *newline = memchr(r->source.data + at, '\n', r->source.len - at);
-        size_t end = newline == NULL ? r->source.len : (size_t)(newline - r->source.data);
+        size_t end = line_end(r->source, at);
         struct slice line = slice_make(r->source.data + at, end - at);
         if (!is_blank(line)) {
             return line;

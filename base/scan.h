@@ -1,6 +1,6 @@
-/* Lines: going through a text line by line, and what is asked of a line. Private to the room. */
-#ifndef SHOAL_EXTRACT_LINES_H
-#define SHOAL_EXTRACT_LINES_H
+/* Scan: going through a text line by line, and what is asked of a line or a word. Threads: any. */
+#ifndef SHOAL_BASE_SCAN_H
+#define SHOAL_BASE_SCAN_H
 
 #include "base/slice.h"
 
@@ -44,6 +44,15 @@ static inline struct slice lines_peek(const struct text_lines *l)
     return lines_next(&copy) ? copy.line : slice_make("", 0);
 }
 
+/* Returns where the line ends that goes through `at`: at its newline, or at the end of the text. */
+static inline size_t line_end(struct slice text, size_t at)
+{
+    const char *newline = at >= text.len
+                              ? NULL
+                              : (const char *)memchr(text.data + at, '\n', text.len - at);
+    return newline == NULL ? text.len : (size_t)(newline - text.data);
+}
+
 static inline bool line_has_blank(struct slice line, size_t at)
 {
     return (unsigned char)line.data[at] <= ' ';
@@ -73,6 +82,29 @@ static inline struct slice line_trim(struct slice line)
     return line_from(line, line_indent(line));
 }
 
+/* Takes these characters, and NUL, off both ends. */
+static inline struct slice line_strip(struct slice s, const char *chars)
+{
+    while (s.len > 0 && strchr(chars, s.data[0]) != NULL) {
+        s = slice_make(s.data + 1, s.len - 1);
+    }
+    while (s.len > 0 && strchr(chars, s.data[s.len - 1]) != NULL) {
+        s.len--;
+    }
+    return s;
+}
+
+/* Returns whether the line is not empty and has no other characters than these. */
+static inline bool line_has_only(struct slice line, const char *chars)
+{
+    for (size_t i = 0; i < line.len; i++) {
+        if (line.data[i] == '\0' || strchr(chars, line.data[i]) == NULL) {
+            return false;
+        }
+    }
+    return line.len > 0;
+}
+
 static inline bool line_is_blank(struct slice line)
 {
     return line_indent(line) == line.len;
@@ -99,6 +131,25 @@ static inline bool line_is_one_of(struct slice word, const char *list)
         }
         list = blank + 1;
     }
+}
+
+/* Returns whether the word is in the array. Case does not count. */
+#define WORD_IS_AMONG(word, array) word_is_among(word, array, sizeof(array) / sizeof((array)[0]))
+static inline bool word_is_among(struct slice word, const char *const *list, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (strlen(list[i]) == word.len && strncasecmp(list[i], word.data, word.len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the value of a hexadecimal digit, or -1. */
+static inline int hex_value(char c)
+{
+    const char lower = (char)(c | 0x20);
+    return c >= '0' && c <= '9' ? c - '0' : lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
 }
 
 /* How often the first character stands at the beginning. */
