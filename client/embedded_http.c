@@ -317,8 +317,7 @@ static void put_vector(struct json_writer *w, const char *name, const float *v, 
 static void put_points(struct json_writer *w, const struct shoal_points *points)
 {
     json_begin_object(w);
-    json_key(w, "points");
-    json_begin_array(w);
+    json_open_array(w, "points");
     for (size_t i = 0; i < points->len; i++) {
         const char *payload = points->payloads == NULL ? NULL : points->payloads[i];
         json_begin_object(w);
@@ -383,8 +382,7 @@ static void put_search(struct json_writer *w, const struct shoal_search *s)
         json_member_str(w, "using", s->vector_name);
     }
     json_member_u64(w, "limit", s->limit);
-    json_key(w, "params");
-    json_begin_object(w);
+    json_open_object(w, "params");
     json_member_bool(w, "exact", s->exact);
     if (s->ef != 0) {
         json_member_u64(w, "hnsw_ef", s->ef);
@@ -407,8 +405,6 @@ static enum shoal_err take_hits(struct slice json, const char *vector_name, stru
     struct json_doc *doc = NULL;
     struct json_value v;
     struct json_value points;
-    uint64_t asked = 0;
-    uint64_t answered = 0;
     enum shoal_err rc = json_parse(json, &doc, why);
     if (rc != SHOAL_OK) {
         goto done;
@@ -422,10 +418,8 @@ static enum shoal_err take_hits(struct slice json, const char *vector_name, stru
         goto done;
     }
     if (json_get(json_root(doc), "coverage", &v)) {
-        (void)(json_get(v, "shards_asked", &points) && json_u64(points, &asked));
-        (void)(json_get(v, "shards_answered", &points) && json_u64(points, &answered));
-        (*out)->shards_asked = (uint32_t)asked;
-        (*out)->shards_answered = (uint32_t)answered;
+        (*out)->shards_asked = (uint32_t)json_u64_or(v, "shards_asked", 0);
+        (*out)->shards_answered = (uint32_t)json_u64_or(v, "shards_answered", 0);
     }
 done:
     json_free(doc);

@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json/json.h"
+#include "base/json/json_body.h"
 #include "base/rand.h"
 #include "client/backend.h"
 #include "client/shoal.h"

@@ -21,21 +21,13 @@ static void put_cost(struct json_writer *w, const char *key, const struct shoal_
         { "prompt_tokens", cost->prompt_tokens },
         { "generated_tokens", cost->generated_tokens },
     };
-    json_key(w, key);
-    json_begin_object(w);
+    json_open_object(w, key);
     for (size_t i = 0; i < sizeof(amounts) / sizeof(amounts[0]); i++) {
         if (amounts[i].amount > 0) {
             json_member_u64(w, amounts[i].unit, amounts[i].amount);
         }
     }
     json_end_object(w);
-}
-
-static uint64_t number_of(struct json_value v, const char *key, uint64_t otherwise)
-{
-    struct json_value member;
-    uint64_t n = 0;
-    return json_get(v, key, &member) && json_u64(member, &n) ? n : otherwise;
 }
 
 static enum shoal_err read_decision(struct json_value result, struct shoal_limits *out,
@@ -46,8 +38,8 @@ static enum shoal_err read_decision(struct json_value result, struct shoal_limit
     if (!json_get(result, "allowed", &v) || !json_bool(v, &out->allowed)) {
         return err_set(why, SHOAL_EPROTO, "the server did not say whether it is allowed");
     }
-    out->wait_ms = number_of(result, "wait_ms", 0);
-    out->retry_after_ms = number_of(result, "retry_after_ms", SHOAL_LIMIT_NEVER);
+    out->wait_ms = json_u64_or(result, "wait_ms", 0);
+    out->retry_after_ms = json_u64_or(result, "retry_after_ms", SHOAL_LIMIT_NEVER);
     if (json_get(result, "reservation", &v) && json_string(v, &reservation)) {
         (void)snprintf(out->reservation, sizeof(out->reservation), "%.*s", (int)reservation.len,
                        reservation.data);
@@ -64,9 +56,7 @@ int shoal_limits_check(struct shoal *db, const struct shoal_limits_ask *ask,
     struct json_doc *doc = NULL;
     struct json_value result;
     *out = (struct shoal_limits){ .allowed = false };
-    buf_init(&body, BODY_MAX);
-    json_writer_init(&w, &body);
-    json_begin_object(&w);
+    json_begin_body(&w, &body, BODY_MAX);
     if (ask->key != NULL) {
         json_member_str(&w, "key", ask->key);
     }
@@ -94,9 +84,7 @@ int shoal_limits_settle(struct shoal *db, const char *reservation, const struct 
     struct buf body;
     struct json_doc *doc = NULL;
     struct json_value result;
-    buf_init(&body, BODY_MAX);
-    json_writer_init(&w, &body);
-    json_begin_object(&w);
+    json_begin_body(&w, &body, BODY_MAX);
     json_member_str(&w, "reservation", reservation);
     put_cost(&w, "used", used);
     json_end_object(&w);

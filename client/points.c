@@ -56,17 +56,9 @@ int shoal_upsert(struct shoal *db, const char *collection, const struct shoal_po
     return handle__finish(upsert(db, collection, points, op_id, &err), &err, why);
 }
 
-static void begin_body(struct json_writer *w, struct buf *body)
-{
-    buf_init(body, HANDLE_BODY_MAX);
-    json_writer_init(w, body);
-    json_begin_object(w);
-}
-
 static void put_ids(struct json_writer *w, const char *key, const struct shoal_id *ids, size_t len)
 {
-    json_key(w, key);
-    json_begin_array(w);
+    json_open_array(w, key);
     for (size_t i = 0; i < len; i++) {
         id__put(w, &ids[i]);
     }
@@ -86,7 +78,7 @@ static int delete_points(struct shoal *db, const char *collection, const struct 
     struct errbuf err = { 0 };
     struct buf body;
     struct json_writer w;
-    begin_body(&w, &body);
+    json_begin_body(&w, &body, HANDLE_BODY_MAX);
     if (filter == NULL) {
         put_ids(&w, "points", ids, len);
     } else {
@@ -122,7 +114,7 @@ int shoal_count(struct shoal *db, const char *collection, const char *filter, ui
     struct errbuf err = { 0 };
     struct buf body;
     struct json_writer w;
-    begin_body(&w, &body);
+    json_begin_body(&w, &body, HANDLE_BODY_MAX);
     json_member_bool(&w, "exact", true);
     put_filter(&w, filter);
     json_end_object(&w);
@@ -167,7 +159,7 @@ int shoal_get(struct shoal *db, const char *collection, const struct shoal_id *i
     struct errbuf err = { 0 };
     struct buf body;
     struct json_writer w;
-    begin_body(&w, &body);
+    json_begin_body(&w, &body, HANDLE_BODY_MAX);
     put_ids(&w, "ids", ids, len);
     json_member_bool(&w, "with_payload", with_payload);
     json_member_bool(&w, "with_vector", with_vector);
@@ -207,7 +199,7 @@ int shoal_scroll(struct shoal *db, const char *collection, const struct shoal_id
     struct errbuf err = { 0 };
     struct buf body;
     struct json_writer w;
-    begin_body(&w, &body);
+    json_begin_body(&w, &body, HANDLE_BODY_MAX);
     json_member_u64(&w, "limit", limit == 0 ? DEFAULT_LIMIT : limit);
     json_member_bool(&w, "with_payload", with_payload);
     json_member_bool(&w, "with_vector", with_vector);

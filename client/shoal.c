@@ -231,12 +231,6 @@ void shoal_text_free(char *text)
 
 /* --- collections ---------------------------------------------------------------------------- */
 
-static void put_u64(struct json_writer *w, const char *key, uint64_t v)
-{
-    json_key(w, key);
-    json_put_u64(w, v);
-}
-
 int shoal_collection_create(struct shoal *db, const char *name, const struct shoal_collection *c,
                             char *why)
 {
@@ -248,26 +242,20 @@ int shoal_collection_create(struct shoal *db, const char *name, const struct sho
         return handle__finish(err_set(&err, SHOAL_EINVAL, "unknown datatype"), &err, why);
     }
     struct buf body;
-    buf_init(&body, HANDLE_BODY_MAX);
     struct json_writer w;
-    json_writer_init(&w, &body);
-    json_begin_object(&w);
-    json_key(&w, "vectors");
-    json_begin_object(&w);
-    put_u64(&w, "size", c->dim);
-    json_key(&w, "distance");
-    json_put_str(&w, distances[c->distance]);
+    json_begin_body(&w, &body, HANDLE_BODY_MAX);
+    json_open_object(&w, "vectors");
+    json_member_u64(&w, "size", c->dim);
+    json_member_str(&w, "distance", distances[c->distance]);
     if (c->datatype != SHOAL_FLOAT32) {
-        json_key(&w, "datatype");
-        json_put_str(&w, datatypes[c->datatype]);
+        json_member_str(&w, "datatype", datatypes[c->datatype]);
     }
     json_end_object(&w);
-    put_u64(&w, "shard_number", c->shards == 0 ? 1 : c->shards);
+    json_member_u64(&w, "shard_number", c->shards == 0 ? 1 : c->shards);
     if (c->m != 0 || c->ef_construction != 0) {
-        json_key(&w, "hnsw_config");
-        json_begin_object(&w);
-        put_u64(&w, "m", c->m == 0 ? 16 : c->m);
-        put_u64(&w, "ef_construct", c->ef_construction == 0 ? 100 : c->ef_construction);
+        json_open_object(&w, "hnsw_config");
+        json_member_u64(&w, "m", c->m == 0 ? 16 : c->m);
+        json_member_u64(&w, "ef_construct", c->ef_construction == 0 ? 100 : c->ef_construction);
         json_end_object(&w);
     }
     json_end_object(&w);
@@ -371,17 +359,13 @@ struct client_listener {
 static enum shoal_err take_error(struct slice event, struct errbuf *why)
 {
     struct json_doc *doc = NULL;
-    struct json_value v;
-    struct slice type;
-    struct slice code = { "", 0 };
-    struct slice message = SLICE_LIT("the answer failed");
     enum shoal_err rc = json_parse(event, &doc, why);
     if (rc != SHOAL_OK) {
         return err_prefix(why, SHOAL_EPROTO, "an event");
     }
-    if (json_get(json_root(doc), "type", &v) && json_string(v, &type) && slice_is(type, "error")) {
-        (void)(json_get(json_root(doc), "code", &v) && json_string(v, &code));
-        (void)(json_get(json_root(doc), "message", &v) && json_string(v, &message));
+    if (slice_is(json_text_or(json_root(doc), "type", ""), "error")) {
+        const struct slice code = json_text_or(json_root(doc), "code", "");
+        const struct slice message = json_text_or(json_root(doc), "message", "the answer failed");
         rc = err_set(why, err_from_word(code.data, code.len), "%.*s", (int)message.len,
                      message.data);
     }

@@ -13,9 +13,7 @@ static enum shoal_err call(struct shoal *db, const char *method, const char *pat
 {
     struct buf body;
     struct json_writer w;
-    buf_init(&body, HANDLE_BODY_MAX);
-    json_writer_init(&w, &body);
-    json_begin_object(&w);
+    json_begin_body(&w, &body, HANDLE_BODY_MAX);
     if (collection != NULL) {
         json_member_str(&w, "collection", collection);
     }

@@ -155,11 +155,8 @@ static enum shoal_err remove_some(struct ingest *in, const char *const *ids, siz
     if (len == 0) {
         return SHOAL_OK;
     }
-    buf_init(&body, BODY_MAX);
-    json_writer_init(&w, &body);
-    json_begin_object(&w);
-    json_key(&w, "documents");
-    json_begin_array(&w);
+    json_begin_body(&w, &body, BODY_MAX);
+    json_open_array(&w, "documents");
     for (size_t i = 0; i < len; i++) {
         json_put_str(&w, ids[i]);
     }
@@ -168,7 +165,7 @@ static enum shoal_err remove_some(struct ingest *in, const char *const *ids, siz
     json_end_object(&w);
     const enum shoal_err rc = in->store->call(in->store, STORE_DELETE, &body, &doc, &result, why);
     if (rc == SHOAL_OK) {
-        report_removed(&in->report, store_number(result, "deleted"));
+        report_removed(&in->report, json_u64_or(result, "deleted", 0));
     }
     json_free(doc);
     buf_release(&body);

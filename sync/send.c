@@ -95,8 +95,7 @@ static void print_body(struct sender *s, const struct send_text *texts, size_t l
     uint64_t files = 0;
     json_writer_init(&w, out);
     json_begin_object(&w);
-    json_key(&w, "documents");
-    json_begin_array(&w);
+    json_open_array(&w, "documents");
     for (size_t i = 0; i < len; i++) {
         put_document(&w, &texts[i]);
         files += texts[i].is_last;
@@ -115,7 +114,7 @@ static void print_body(struct sender *s, const struct send_text *texts, size_t l
 static void take_result(struct sender *s, const struct send_text *t, struct json_value v)
 {
     struct ingest_file *file = t->file;
-    const struct slice error = store_text(v, "error");
+    const struct slice error = json_text_or(v, "error", "");
     if (error.len > 0) {
         char why[ERRBUF_TEXT_MAX];
         (void)snprintf(why, sizeof(why), "%.*s", (int)error.len, error.data);
@@ -123,7 +122,7 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
         file->is_refused = true;
         file->is_settled = true; /* as long as it is as it is */
     }
-    const size_t chunks = (size_t)store_number(v, "chunks");
+    const size_t chunks = (size_t)json_u64_or(v, "chunks", 0);
     file->chunks += chunks;
     if (t->is_last && !file->is_refused) {
         report_stored(s->report, file->chunks);

@@ -7,7 +7,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/json/json.h"
+#include "base/json/json_body.h"
 
 /* A request may take so long: it embeds a batch, and may be the first that needs the model. */
 #define STORE_TIMEOUT_MS 600000
@@ -30,18 +30,5 @@ struct document_store {
                            const struct buf *request, struct json_doc **doc,
                            struct json_value *reply, struct errbuf *why);
 };
-
-/* These return a member of a reply, or an empty text or 0 if it is missing. */
-static inline struct slice store_text(struct json_value v, const char *key)
-{
-    struct slice s;
-    return json_get(v, key, &v) && json_string(v, &s) ? s : SLICE_LIT("");
-}
-
-static inline uint64_t store_number(struct json_value v, const char *key)
-{
-    uint64_t n;
-    return json_get(v, key, &v) && json_u64(v, &n) ? n : 0;
-}
 
 #endif

@@ -16,36 +16,22 @@
 
 /* --- asking --------------------------------------------------------------------------------- */
 
-static void put_match(struct json_writer *w, const char *key, const char *how, const char *value)
-{
-    json_begin_object(w);
-    json_key(w, "key");
-    json_put_str(w, key);
-    json_key(w, "match");
-    json_begin_object(w);
-    json_key(w, how);
-    json_put_str(w, value);
-    json_end_object(w);
-    json_end_object(w);
-}
-
 /* What was stored from below the folder; and what an earlier program has stored, whose ids begin
  * with the folder's path. */
 static void put_folder(struct json_writer *w, const struct ingest_folder *folder)
 {
     char prefix[4200];
     (void)snprintf(prefix, sizeof(prefix), "%s/", folder->address);
-    put_match(w, "source", "prefix",
-              strcmp(folder->address, "file:///") == 0 ? "file:///" : prefix);
+    json_put_match(w, "source", "prefix",
+                   strcmp(folder->address, "file:///") == 0 ? "file:///" : prefix);
     if (strcmp(folder->path, ".") == 0) {
         return; /* any id might be that of a file here */
     }
     (void)snprintf(prefix, sizeof(prefix), "%s/", folder->path);
     json_begin_object(w);
-    json_key(w, "must");
-    json_begin_array(w);
+    json_open_array(w, "must");
     json_put_raw(w, SLICE_LIT("{\"is_empty\":{\"key\":\"source\"}}"));
-    put_match(w, "document", "prefix", prefix);
+    json_put_match(w, "document", "prefix", prefix);
     json_end_array(w);
     json_end_object(w);
 }
@@ -53,12 +39,9 @@ static void put_folder(struct json_writer *w, const struct ingest_folder *folder
 static void begin_any(struct json_writer *w, const char *key)
 {
     json_begin_object(w);
-    json_key(w, "key");
-    json_put_str(w, key);
-    json_key(w, "match");
-    json_begin_object(w);
-    json_key(w, "any");
-    json_begin_array(w);
+    json_member_str(w, "key", key);
+    json_open_object(w, "match");
+    json_open_array(w, "any");
 }
 
 static void end_any(struct json_writer *w)
@@ -88,8 +71,7 @@ static void begin_filter(struct json_writer *w, struct buf *filter)
     buf_reset(filter);
     json_writer_init(w, filter);
     json_begin_object(w);
-    json_key(w, "should");
-    json_begin_array(w);
+    json_open_array(w, "should");
 }
 
 static void end_filter(struct json_writer *w)
@@ -123,10 +105,10 @@ static bool keep(struct stored *s, const struct ingest_files *files, struct json
         s->cap = cap;
     }
     struct stored_document *d = &s->list[s->len++];
-    const struct slice source = store_text(v, "source");
-    *d = (struct stored_document){ .id = copy(store_text(v, "id")),
+    const struct slice source = json_text_or(v, "source", "");
+    *d = (struct stored_document){ .id = copy(json_text_or(v, "id", "")),
                                    .address = copy(source),
-                                   .hash = copy(store_text(v, "hash")) };
+                                   .hash = copy(json_text_or(v, "hash", "")) };
     for (size_t i = 0; i < files->folders_len; i++) {
         const struct ingest_folder *folder = &files->folders[i];
         const size_t len = strlen(folder->path);
@@ -143,14 +125,11 @@ static void print_body(const struct stored_request *r, const char *offset, struc
     struct json_writer w;
     json_writer_init(&w, out);
     json_begin_object(&w);
-    json_key(&w, "limit");
-    json_put_u64(&w, DOCUMENTS_PER_PAGE);
+    json_member_u64(&w, "limit", DOCUMENTS_PER_PAGE);
     if (offset[0] != '\0') {
-        json_key(&w, "offset");
-        json_put_str(&w, offset);
+        json_member_str(&w, "offset", offset);
     }
-    json_key(&w, "filter");
-    json_put_raw(&w, buf_slice(&r->filter));
+    json_member_raw(&w, "filter", buf_slice(&r->filter));
     shard_key_put(&w, r->from->shard_key);
     json_end_object(&w);
 }
@@ -189,7 +168,7 @@ static enum shoal_err fetch(struct stored *s, struct stored_request *r, struct e
         struct json_doc *doc = NULL;
         struct json_value result;
         const enum shoal_err rc = fetch_page(s, r, offset, &doc, &result, why);
-        const struct slice next = rc == SHOAL_OK ? store_text(result, "next_offset")
+        const struct slice next = rc == SHOAL_OK ? json_text_or(result, "next_offset", "")
                                                  : (struct slice){ "", 0 };
         (void)snprintf(offset, sizeof(offset), "%.*s", (int)next.len, next.data);
         json_free(doc);

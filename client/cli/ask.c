@@ -13,10 +13,8 @@ static enum shoal_err print_body(const struct cli *cli, struct buf *out)
     struct json_writer w;
     json_writer_init(&w, out);
     json_begin_object(&w);
-    json_key(&w, "question");
-    json_put_str(&w, cli->words[1]);
-    json_key(&w, "limit");
-    json_put_u64(&w, config_u64(cli->options, "limit"));
+    json_member_str(&w, "question", cli->words[1]);
+    json_member_u64(&w, "limit", config_u64(cli->options, "limit"));
     cli_put_shard_key(&w, cli);
     json_end_object(&w);
     return buf_cstr(out) == NULL ? out->failed : SHOAL_OK;

@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "base/config.h"
-#include "base/json/json.h"
+#include "base/json/json_body.h"
 #include "client/shoal.h"
 
 struct cli {
@@ -58,6 +58,8 @@ const char *cli_api_key(const struct config *options);
 /* Calls a route and parses its answer; *result is its "result". On failure says why. */
 int cli_call(struct cli *cli, const char *method, const char *path, const char *body,
              struct json_doc **doc, struct json_value *result);
+/* Gets a route, and prints its result: as JSON with --json, else by `print`. */
+int cli_show(struct cli *cli, const char *path, int (*print)(struct json_value result));
 /* "/<prefix>/collections/<name><rest>" with the name percent-encoded; false when too long. */
 bool cli_path(char *out, size_t out_len, const char *prefix, const char *name, const char *rest);
 /* The member as text, or `fallback`; borrowed from the document. */

@@ -113,19 +113,6 @@ static int print_status(struct json_value result)
     return table_print(&t);
 }
 
-static int status(struct cli *cli)
-{
-    struct json_doc *doc = NULL;
-    struct json_value result;
-    int code = cli_call(cli, "GET", "/v1/cluster", NULL, &doc, &result);
-    if (code == CLI_OK) {
-        code = config_bool(cli->options, "json") ? cli_print_json(result, ANSWER_BYTES_MAX)
-                                                 : print_status(result);
-    }
-    json_free(doc);
-    return code;
-}
-
 /* --- changes ---------------------------------------------------------------------------------- */
 
 static int print_changes(struct json_value result, bool dry_run, bool waits)
@@ -227,11 +214,8 @@ static size_t take_shard(const struct cli *cli, struct slice *name, uint64_t *sh
 /* {"<operation>": {..}, "dry_run": ..}, of which the caller writes the inner part. */
 static void begin_change(struct json_writer *w, struct buf *body, const char *operation)
 {
-    buf_init(body, BODY_MAX);
-    json_writer_init(w, body);
-    json_begin_object(w);
-    json_key(w, operation);
-    json_begin_object(w);
+    json_begin_body(w, body, BODY_MAX);
+    json_open_object(w, operation);
 }
 
 static int end_change(struct cli *cli, struct json_writer *w, struct buf *body, bool only_shows)
@@ -295,7 +279,7 @@ int cli_cluster(struct cli *cli)
     };
     const char *verb = cli->words_len > 0 ? cli->words[0] : "";
     if (strcmp(verb, "status") == 0 && cli->words_len == 1) {
-        return status(cli);
+        return cli_show(cli, "/v1/cluster", print_status);
     }
     if (strcmp(verb, "recover") == 0 && cli->words_len == 1) {
         return cli_recover(cli);

@@ -15,8 +15,7 @@ static const char *print_create(struct cli *cli, uint64_t dim, struct buf *out)
     json_writer_init(&w, out);
     json_begin_object(&w);
     if (dim != 0) {
-        json_key(&w, "vectors");
-        json_begin_object(&w);
+        json_open_object(&w, "vectors");
         json_member_u64(&w, "size", dim);
         json_member_str(&w, "distance", cli_distance(cli));
         json_member_str(&w, "datatype", config_string(cli->options, "datatype"));
@@ -27,21 +26,28 @@ static const char *print_create(struct cli *cli, uint64_t dim, struct buf *out)
     return buf_cstr(out);
 }
 
-static int create(struct cli *cli, const char *name)
+/* Calls a route of the collection, whose result does not matter. */
+static int change(struct cli *cli, const char *method, const char *prefix, const char *name,
+                  const char *rest, const char *body)
 {
     char path[CLI_PATH_MAX];
-    uint64_t dim = config_u64(cli->options, "dim");
     struct json_doc *doc = NULL;
     struct json_value result;
-    if (!cli_path(path, sizeof(path), dim == 0 ? "/v1" : "", name, "")) {
-        return cli_fail("the name is too long");
-    }
+    const int code = cli_path(path, sizeof(path), prefix, name, rest)
+                         ? cli_call(cli, method, path, body, &doc, &result)
+                         : cli_fail("the name is too long");
+    json_free(doc);
+    return code;
+}
+
+static int create(struct cli *cli, const char *name)
+{
+    uint64_t dim = config_u64(cli->options, "dim");
     struct buf body;
     buf_init(&body, BODY_MAX);
     const char *text = print_create(cli, dim, &body);
     int code = text == NULL ? cli_fail(err_text(body.failed))
-                            : cli_call(cli, "PUT", path, text, &doc, &result);
-    json_free(doc);
+                            : change(cli, "PUT", dim == 0 ? "/v1" : "", name, "", text);
     buf_release(&body);
     if (code == CLI_OK) {
         printf("created %s\n", name);
@@ -49,23 +55,16 @@ static int create(struct cli *cli, const char *name)
     return code;
 }
 
-static int list(struct cli *cli)
+static int print_names(struct json_value result)
 {
-    struct json_doc *doc = NULL;
-    struct json_value result;
-    struct json_value collections;
     struct json_value c;
-    int code = cli_call(cli, "GET", "/collections", NULL, &doc, &result);
-    if (code == CLI_OK && config_bool(cli->options, "json")) {
-        code = cli_print_json(result, INFO_BYTES_MAX);
-    } else if (code == CLI_OK && json_get(result, "collections", &collections)) {
-        for (struct json_iter it = json_iter(collections); json_next(&it, NULL, &c);) {
+    if (json_get(result, "collections", &result)) {
+        for (struct json_iter it = json_iter(result); json_next(&it, NULL, &c);) {
             struct slice name = cli_text(c, "name", "?");
             printf("%.*s\n", (int)name.len, name.data);
         }
     }
-    json_free(doc);
-    return code;
+    return CLI_OK;
 }
 
 /* What the builders have to do, and what they wait for. */
@@ -138,14 +137,7 @@ static int info(struct cli *cli, const char *name)
 /* `settings` is the body of PATCH /collections/{c}: {"hnsw_config": {"m": 32}, ..}. */
 static int update(struct cli *cli, const char *name, const char *settings)
 {
-    char path[CLI_PATH_MAX];
-    struct json_doc *doc = NULL;
-    struct json_value result;
-    if (!cli_path(path, sizeof(path), "", name, "")) {
-        return cli_fail("the name is too long");
-    }
-    int code = cli_call(cli, "PATCH", path, settings, &doc, &result);
-    json_free(doc);
+    const int code = change(cli, "PATCH", "", name, "", settings);
     if (code == CLI_OK) {
         printf("updated %s\n", name);
     }
@@ -164,21 +156,14 @@ static int delete_one(struct cli *cli, const char *name)
 
 static int maintain(struct cli *cli, const char *verb, const char *name)
 {
-    char path[CLI_PATH_MAX];
     char last[16];
-    struct json_doc *doc = NULL;
-    struct json_value result;
     (void)snprintf(last, sizeof(last), "/%s", verb);
-    if (!cli_path(path, sizeof(path), "/v1", name, last)) {
-        return cli_fail("the name is too long");
-    }
-    int code = cli_call(cli, "POST", path, NULL, &doc, &result);
+    const int code = change(cli, "POST", "/v1", name, last, NULL);
     if (code == CLI_OK) {
         printf("%s: %s\n", name,
                strcmp(verb, "verify") == 0 ? "all that is stored is sound"
                                            : "nothing is left to optimize");
     }
-    json_free(doc);
     return code;
 }
 
@@ -190,7 +175,7 @@ int cli_collection(struct cli *cli)
         return update(cli, cli->words[1], cli->words[2]);
     }
     if (strcmp(verb, "list") == 0 && cli->words_len == 1) {
-        return list(cli);
+        return cli_show(cli, "/collections", print_names);
     }
     if (strcmp(verb, "create") == 0 && name != NULL) {
         return create(cli, name);

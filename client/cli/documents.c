@@ -19,13 +19,6 @@
 
 /* --- requests ------------------------------------------------------------------------------- */
 
-static void begin(struct json_writer *w, struct buf *body)
-{
-    buf_init(body, BODY_MAX);
-    json_writer_init(w, body);
-    json_begin_object(w);
-}
-
 /* Ends the body, sends it, and releases it. */
 static int send(struct cli *cli, const char *route, struct json_writer *w, struct buf *body,
                 struct json_doc **doc, struct json_value *result)
@@ -93,12 +86,10 @@ static int fetch_all(struct cli *cli, struct document_list *out)
         struct json_doc *doc = NULL;
         struct json_value result;
         struct json_value documents;
-        begin(&w, &body);
-        json_key(&w, "limit");
-        json_put_u64(&w, PAGE);
+        json_begin_body(&w, &body, BODY_MAX);
+        json_member_u64(&w, "limit", PAGE);
         if (offset.len > 0) {
-            json_key(&w, "offset");
-            json_put_string(&w, offset);
+            json_member_string(&w, "offset", offset);
         }
         const int code = send(cli, "/documents/list", &w, &body, &doc, &result);
         if (code != CLI_OK) {
@@ -179,11 +170,8 @@ static int print_json(const struct document_list *l)
 {
     struct buf text;
     struct json_writer w;
-    buf_init(&text, ANSWER_BYTES_MAX);
-    json_writer_init(&w, &text);
-    json_begin_object(&w);
-    json_key(&w, "documents");
-    json_begin_array(&w);
+    json_begin_body(&w, &text, ANSWER_BYTES_MAX);
+    json_open_array(&w, "documents");
     for (size_t i = 0; i < l->len; i++) {
         json_put_value(&w, l->documents[i]);
     }
@@ -220,19 +208,6 @@ static int list_documents(struct cli *cli)
 
 /* --- which one ------------------------------------------------------------------------------ */
 
-static void put_condition(struct json_writer *w, const char *key, const char *value)
-{
-    json_begin_object(w);
-    json_key(w, "key");
-    json_put_str(w, key);
-    json_key(w, "match");
-    json_begin_object(w);
-    json_key(w, "value");
-    json_put_str(w, value);
-    json_end_object(w);
-    json_end_object(w);
-}
-
 /* The id of the document that a word means, by mem_alloc. */
 static int find_id(struct cli *cli, const char *word, char **id)
 {
@@ -244,14 +219,12 @@ static int find_id(struct cli *cli, const char *word, char **id)
     struct json_value result;
     struct json_value list;
     struct json_value document;
-    begin(&w, &body);
-    json_key(&w, "filter");
-    json_begin_object(&w);
-    json_key(&w, "should");
-    json_begin_array(&w);
-    put_condition(&w, "document", word);
+    json_begin_body(&w, &body, BODY_MAX);
+    json_open_object(&w, "filter");
+    json_open_array(&w, "should");
+    json_put_match(&w, "document", "value", word);
     if (address != NULL) {
-        put_condition(&w, "source", address);
+        json_put_match(&w, "source", "value", address);
     }
     json_end_array(&w);
     json_end_object(&w);
@@ -348,11 +321,9 @@ static int show_document(struct cli *cli, const char *id)
         struct json_doc *doc = NULL;
         struct json_value result;
         struct json_value next;
-        begin(&w, &body);
-        json_key(&w, "document");
-        json_put_str(&w, id);
-        json_key(&w, "offset");
-        json_put_u64(&w, part);
+        json_begin_body(&w, &body, BODY_MAX);
+        json_member_str(&w, "document", id);
+        json_member_u64(&w, "offset", part);
         int code = send(cli, "/documents/show", &w, &body, &doc, &result);
         if (code == CLI_OK && as_json) {
             code = cli_print_json(result, ANSWER_BYTES_MAX);
@@ -374,9 +345,8 @@ static int delete_document(struct cli *cli, const char *id)
     struct json_writer w;
     struct json_doc *doc = NULL;
     struct json_value result;
-    begin(&w, &body);
-    json_key(&w, "documents");
-    json_begin_array(&w);
+    json_begin_body(&w, &body, BODY_MAX);
+    json_open_array(&w, "documents");
     json_put_str(&w, id);
     json_end_array(&w);
     const int code = send(cli, "/documents/delete", &w, &body, &doc, &result);

@@ -124,8 +124,7 @@ static void put_row(const struct import *in, struct json_writer *w, struct json_
         }
         json_end_object(w);
     }
-    json_key(w, "payload");
-    json_begin_object(w);
+    json_open_object(w, "payload");
     put_payload(in, w, row, column);
     json_end_object(w);
     json_end_object(w);

@@ -4,6 +4,7 @@
 #include "base/typo.h"
 #include "client/cli/cli.h"
 #include "client/cli/help.h"
+#include "client/handle.h"
 #include "sync/shard_key.h"
 
 #include <errno.h>
@@ -15,231 +16,96 @@
 #include <unistd.h>
 
 #define ENV_PREFIX "SHOALC_"
+#define SHOWN_BYTES_MAX (64u << 20)
 #define TEXT_BYTES_MAX (1u << 20)
 
+#define OPTION(name, type, value_name, default_text)                                  \
+    .key = (name), .kind = (type), .value = (value_name), .fallback = (default_text), \
+    .section = "Options"
+#define FLAG(name) OPTION(name, CONFIG_BOOL, NULL, "false")
+
 static const struct config_option table[] = {
-    { .key = "help",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Options",
-      .help = "Prints this text." },
-    { .key = "version",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Options",
-      .help = "Prints the version." },
-    { .key = "url",
-      .kind = CONFIG_STRING,
-      .fallback = "shoal://127.0.0.1:6334",
-      .value = "URL",
-      .section = "Options",
+    { FLAG("help"), .help = "Prints this text." },
+    { FLAG("version"), .help = "Prints the version." },
+    { OPTION("url", CONFIG_STRING, "URL", "shoal://127.0.0.1:6334"),
       .help = "The server: shoal://HOST:PORT of its --nng address, or http://HOST:PORT; or "
-              "file:///DIR, "
-              "a data directory that no server uses." },
-    { .key = "key",
-      .kind = CONFIG_STRING,
-      .value = "KEY",
-      .section = "Options",
+              "file:///DIR, a data directory that no server uses." },
+    { OPTION("key", CONFIG_STRING, "KEY", NULL),
       .help =
           "The access key that the server wants. Better in SHOALC_KEY than on the command line." },
-    { .key = "api-key",
-      .kind = CONFIG_STRING,
-      .value = "KEY",
-      .section = "Options",
+    { OPTION("api-key", CONFIG_STRING, "KEY", NULL),
       .help = "The same for an http:// address alone." },
-    { .key = "timeout",
-      .kind = CONFIG_DURATION_MS,
-      .fallback = "60s",
-      .value = "TIME",
-      .section = "Options",
-      .min = 1,
-      .max = 3600000,
+    { OPTION("timeout", CONFIG_DURATION_MS, "TIME", "60s"), .min = 1, .max = 3600000,
       .help =
           "How long one request may take (ingest: 1h unless given, since texts are embedded)." },
-    { .key = "vector",
-      .kind = CONFIG_STRING,
-      .value = "JSON",
-      .section = "Options",
+    { OPTION("vector", CONFIG_STRING, "JSON", NULL),
       .help = "search: numbers to search by, in the place of a text: 0.2,0.8." },
-    { .key = "rerank",
-      .kind = CONFIG_BOOL,
-      .section = "Options",
-      .help = "search: has a model read the ten best passages, or none; where in doubt unless "
-              "given." },
-    { .key = "consistency",
-      .kind = CONFIG_STRING,
-      .fallback = "one",
-      .value = "NAME",
-      .section = "Options",
+    { OPTION("rerank", CONFIG_BOOL, NULL, NULL),
+      .help =
+          "search: has a model read the ten best passages, or none; where in doubt unless given." },
+    { OPTION("consistency", CONFIG_STRING, "NAME", "one"),
       .help = "search, ask: one takes the answer of any replica; majority and leader have it show "
               "all that anybody was told is written." },
-    { .key = "json",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Options",
-      .help = "Prints answers as JSON." },
-    { .key = "dry-run",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Options",
-      .help = "cluster: shows what would happen, and changes nothing." },
-    { .key = "yes",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Options",
-      .help = "cluster recover: does not ask first." },
-    { .key = "limit",
-      .kind = CONFIG_U64,
-      .fallback = "5",
-      .value = "N",
-      .section = "Options",
-      .min = 1,
-      .max = 1000,
+    { FLAG("json"), .help = "Prints answers as JSON." },
+    { FLAG("dry-run"), .help = "cluster: shows what would happen, and changes nothing." },
+    { FLAG("yes"), .help = "cluster recover: does not ask first." },
+    { OPTION("limit", CONFIG_U64, "N", "5"), .min = 1, .max = 1000,
       .help = "search, ask: how many results or passages." },
-    { .key = "shards",
-      .kind = CONFIG_U64,
-      .fallback = "1",
-      .value = "N",
-      .section = "Options",
-      .min = 1,
-      .max = 256,
+    { OPTION("shards", CONFIG_U64, "N", "1"), .min = 1, .max = 256,
       .help = "collection create, ingest, import: shards of a new collection." },
-    { .key = "dim",
-      .kind = CONFIG_U64,
-      .value = "N",
-      .fallback = "0",
-      .section = "Options",
+    { OPTION("dim", CONFIG_U64, "N", "0"),
       .help = "collection create: components of a vector; without it the collection takes "
               "documents, embedded by the server." },
-    { .key = "distance",
-      .kind = CONFIG_STRING,
-      .fallback = "Cosine",
-      .value = "NAME",
-      .section = "Options",
+    { OPTION("distance", CONFIG_STRING, "NAME", "Cosine"),
       .help = "collection create, import: Cosine, Dot, Euclid or Manhattan." },
-    { .key = "format",
-      .kind = CONFIG_STRING,
-      .value = "NAME",
-      .section = "Options",
+    { OPTION("format", CONFIG_STRING, "NAME", NULL),
       .help = "export, import: jsonl, parquet, npy or fvecs, where the file's name does not say." },
-    { .key = "filter",
-      .kind = CONFIG_STRING,
-      .value = "JSON",
-      .section = "Options",
+    { OPTION("filter", CONFIG_STRING, "JSON", NULL),
       .help = "export: only the points that it lets through." },
-    { .key = "vector-name",
-      .kind = CONFIG_STRING,
-      .value = "NAME",
-      .section = "Options",
+    { OPTION("vector-name", CONFIG_STRING, "NAME", NULL),
       .help = "export, import: which one, of several vectors a point." },
-    { .key = "ids",
-      .kind = CONFIG_STRING,
-      .value = "FILE",
-      .section = "Options",
+    { OPTION("ids", CONFIG_STRING, "FILE", NULL),
       .help = "export, import of .npy and .fvecs: a .npy list with the ids of the vectors. Without "
               "it a vector's id is its row's number, from 0." },
-    { .key = "resume",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Options",
+    { FLAG("resume"),
       .help = "export to .jsonl: goes on with what an export left that was broken off." },
-    { .key = "skip",
-      .kind = CONFIG_U64,
-      .fallback = "0",
-      .value = "N",
-      .section = "Options",
+    { OPTION("skip", CONFIG_U64, "N", "0"),
       .help = "import: begins behind so many lines or rows." },
-    { .key = "shard-key",
-      .kind = CONFIG_STRING,
-      .value = "KEY",
-      .section = "Options",
+    { OPTION("shard-key", CONFIG_STRING, "KEY", NULL),
       .help = "ingest, search, ask: only the documents of this shard key, as of one tenant, region "
               "or month. ingest makes it when it is not there, in a collection that has such keys "
               "(\"sharding_method\": \"custom\") or is new." },
-    { .key = "sync",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Options",
+    { FLAG("sync"),
       .help =
           "ingest: removes the documents whose files are gone from the folders that are named." },
-    { .key = "watch",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Options",
+    { FLAG("watch"),
       .help = "ingest: goes on, as with --sync, whenever something in the folders changes." },
-    { .key = "name",
-      .kind = CONFIG_STRING,
-      .fallback = "stdin",
-      .value = "NAME",
-      .section = "Options",
+    { OPTION("name", CONFIG_STRING, "NAME", "stdin"),
       .help = "ingest: the id of a document that comes from standard input (\"-\")." },
-    { .key = "datatype",
-      .kind = CONFIG_STRING,
-      .fallback = "float32",
-      .value = "NAME",
-      .section = "Options",
+    { OPTION("datatype", CONFIG_STRING, "NAME", "float32"),
       .help = "collection create: as what vectors are kept: float32, float16 (half the room) or "
               "uint8 (a quarter, for whole numbers from 0 to 255)." },
-    { .key = "limits",
-      .kind = CONFIG_STRING,
-      .value = "RULES",
-      .section = "Options",
+    { OPTION("limits", CONFIG_STRING, "RULES", NULL),
       .help = "tenant, key create: how much it may use, as `shoald --limits` takes it: "
               "search=requests:100/s." },
-    { .key = "parent",
-      .kind = CONFIG_STRING,
-      .value = "TENANT",
-      .section = "Options",
+    { OPTION("parent", CONFIG_STRING, "TENANT", NULL),
       .help = "tenant: another tenant, whose limits it shares with others." },
-    { .key = "weight",
-      .kind = CONFIG_U64,
-      .fallback = "1",
-      .value = "N",
-      .section = "Options",
-      .min = 1,
-      .max = FLOW_WEIGHT_MAX,
+    { OPTION("weight", CONFIG_U64, "N", "1"), .min = 1, .max = FLOW_WEIGHT_MAX,
       .help = "tenant: how many of its requests begin in one turn, where requests wait." },
-    { .key = "read",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Options",
-      .help = "key create: the key changes nothing." },
-    { .key = "manage",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Options",
-      .help = "key create: the key also makes, changes and deletes collections." },
-    { .key = "collections",
-      .kind = CONFIG_STRING,
-      .value = "NAMES",
-      .section = "Options",
+    { FLAG("read"), .help = "key create: the key changes nothing." },
+    { FLAG("manage"), .help = "key create: the key also makes, changes and deletes collections." },
+    { OPTION("collections", CONFIG_STRING, "NAMES", NULL),
       .help = "key create: which ones the key is for, with commas; '*' stands for any text: "
               "'notes*,docs'. All unless given." },
-    { .key = "all-points",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Options",
+    { FLAG("all-points"),
       .help = "key create: for all points of these collections, and not only the tenant's own." },
-    { .key = "expires",
-      .kind = CONFIG_DURATION_MS,
-      .value = "TIME",
-      .section = "Options",
-      .min = 1000,
+    { OPTION("expires", CONFIG_DURATION_MS, "TIME", NULL), .min = 1000,
       .help = "key create: how long the key is good: 90d. For ever unless given." },
-    { .key = "grace",
-      .kind = CONFIG_DURATION_MS,
-      .value = "TIME",
-      .section = "Options",
+    { OPTION("grace", CONFIG_DURATION_MS, "TIME", NULL),
       .help = "key rotate: how long the former key goes on; 7d unless given, 0s ends it at once." },
-    { .key = "models",
-      .kind = CONFIG_STRING,
-      .value = "DIR",
-      .section = "Options",
+    { OPTION("models", CONFIG_STRING, "DIR", NULL),
       .help = "model: another directory than your own, ~/.local/share/shoal/models." },
-    { .key = "sha256",
-      .kind = CONFIG_STRING,
-      .value = "HEX",
-      .section = "Options",
+    { OPTION("sha256", CONFIG_STRING, "HEX", NULL),
       .help = "model pull: refuses weights (model.safetensors or a GGUF file) with another sum." },
 };
 
@@ -309,28 +175,27 @@ int cli_call(struct cli *cli, const char *method, const char *path, const char *
 
 bool cli_path(char *out, size_t out_len, const char *prefix, const char *name, const char *rest)
 {
-    int n = snprintf(out, out_len, "%s/collections/", prefix);
-    size_t at = (size_t)n;
-    for (const unsigned char *c = (const unsigned char *)name; *c != '\0'; c++) {
-        bool plain = (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') ||
-                     (*c >= '0' && *c <= '9') || strchr("-_.~", *c) != NULL;
-        if (at + 4 >= out_len) {
-            return false;
-        }
-        at += (size_t)snprintf(out + at, out_len - at, plain ? "%c" : "%%%02X", *c);
+    char path[HANDLE_PATH_MAX];
+    return handle__path(path, name, rest, NULL) == SHOAL_OK &&
+           (size_t)snprintf(out, out_len, "%s%s", prefix, path) < out_len;
+}
+
+int cli_show(struct cli *cli, const char *path, int (*print)(struct json_value result))
+{
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    int code = cli_call(cli, "GET", path, NULL, &doc, &result);
+    if (code == CLI_OK) {
+        code = config_bool(cli->options, "json") ? cli_print_json(result, SHOWN_BYTES_MAX)
+                                                 : print(result);
     }
-    n = snprintf(out + at, out_len - at, "%s", rest);
-    return at + (size_t)n < out_len;
+    json_free(doc);
+    return code;
 }
 
 struct slice cli_text(struct json_value v, const char *key, const char *fallback)
 {
-    struct json_value member;
-    struct slice s = slice_from_str(fallback);
-    if (json_get(v, key, &member)) {
-        (void)json_string(member, &s);
-    }
-    return s;
+    return json_text_or(v, key, fallback);
 }
 
 void cli_put_shard_key(struct json_writer *w, const struct cli *cli)

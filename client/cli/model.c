@@ -64,14 +64,10 @@ static int print_models_json(const struct models *m)
     for (size_t i = 0; i < m->len; i++) {
         const struct listed_model *f = &m->files[i];
         json_begin_object(&w);
-        json_key(&w, "name");
-        json_put_str(&w, f->name);
-        json_key(&w, "kind");
-        json_put_str(&w, model_kind_word(f->kind));
-        json_key(&w, "path");
-        json_put_str(&w, f->path);
-        json_key(&w, "source");
-        json_put_str(&w, f->source);
+        json_member_str(&w, "name", f->name);
+        json_member_str(&w, "kind", model_kind_word(f->kind));
+        json_member_str(&w, "path", f->path);
+        json_member_str(&w, "source", f->source);
         json_end_object(&w);
     }
     json_end_array(&w);

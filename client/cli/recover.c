@@ -84,11 +84,8 @@ static int carry_out(struct cli *cli, struct json_value plan, bool as_json)
 {
     struct json_writer w;
     struct buf body;
-    buf_init(&body, JSON_BYTES_MAX);
-    json_writer_init(&w, &body);
-    json_begin_object(&w);
-    json_key(&w, "recover");
-    json_begin_object(&w);
+    json_begin_body(&w, &body, JSON_BYTES_MAX);
+    json_open_object(&w, "recover");
     json_member_value(&w, "lost", list_of(plan, "lost"));
     json_end_object(&w);
     json_end_object(&w);

@@ -12,9 +12,7 @@
 static const char *print_body(const char *name, const char *flag, struct buf *out)
 {
     struct json_writer w;
-    buf_init(out, BODY_MAX);
-    json_writer_init(&w, out);
-    json_begin_object(&w);
+    json_begin_body(&w, out, BODY_MAX);
     if (name != NULL) {
         json_member_str(&w, "collection", name);
     }
@@ -92,24 +90,15 @@ static int create(struct cli *cli, const char *name, const char *flag)
     return code;
 }
 
-static int list(struct cli *cli)
+static int print_list(struct json_value result)
 {
-    struct json_doc *doc = NULL;
-    struct json_value result;
     struct json_value backup;
-    int code = cli_call(cli, "GET", "/v1/snapshots", NULL, &doc, &result);
-    if (code == CLI_OK && config_bool(cli->options, "json")) {
-        code = cli_print_json(result, LIST_BYTES_MAX);
-    } else if (code == CLI_OK) {
-        struct cli_table t;
-        table_init(&t, columns, 3);
-        for (struct json_iter it = json_iter(result); json_next(&it, NULL, &backup);) {
-            put_line(&t, backup);
-        }
-        code = table_print(&t);
+    struct cli_table t;
+    table_init(&t, columns, 3);
+    for (struct json_iter it = json_iter(result); json_next(&it, NULL, &backup);) {
+        put_line(&t, backup);
     }
-    json_free(doc);
-    return code;
+    return table_print(&t);
 }
 
 /* Names are of digits, letters and '-': they need no escapes. The caller frees *doc. */
@@ -206,7 +195,7 @@ int cli_snapshot(struct cli *cli)
         return create(cli, NULL, "adopt");
     }
     if (strcmp(what, "list") == 0 && n == 1) {
-        return list(cli);
+        return cli_show(cli, "/v1/snapshots", print_list);
     }
     if (strcmp(what, "restore") == 0 && (n == 2 || n == 3)) {
         return restore(cli, words[1], n == 3 ? words[2] : NULL, NULL);

@@ -167,9 +167,7 @@ int spaces_create(struct cli *cli, const char *collection, const struct cli_spac
     struct buf body;
     struct json_writer w;
     (void)cli_path(path, sizeof(path), "", collection, "");
-    buf_init(&body, BODY_MAX);
-    json_writer_init(&w, &body);
-    json_begin_object(&w);
+    json_begin_body(&w, &body, BODY_MAX);
     put_spaces(&w, s, false, cli_distance(cli));
     put_spaces(&w, s, true, NULL);
     json_member_u64(&w, "shard_number", config_u64(cli->options, "shards"));

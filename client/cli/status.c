@@ -102,17 +102,5 @@ static int print_status(struct json_value result)
 
 int cli_status(struct cli *cli)
 {
-    struct json_doc *doc = NULL;
-    struct json_value result;
-    if (cli->words_len != 0) {
-        return cli_usage("status");
-    }
-    int code = cli_call(cli, "GET", "/v1/status", NULL, &doc, &result);
-    if (code == CLI_OK && config_bool(cli->options, "json")) {
-        code = cli_print_json(result, STATUS_BYTES_MAX);
-    } else if (code == CLI_OK) {
-        code = print_status(result);
-    }
-    json_free(doc);
-    return code;
+    return cli->words_len != 0 ? cli_usage("status") : cli_show(cli, "/v1/status", print_status);
 }

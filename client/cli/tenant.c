@@ -61,9 +61,7 @@ static int send_tenant(struct cli *cli, const char *method, const char *done)
     if (!cli_tenant_path(path, name, strlen(name), "")) {
         return cli_refuse_tenant_name();
     }
-    buf_init(&body, BODY_MAX);
-    json_writer_init(&w, &body);
-    json_begin_object(&w);
+    json_begin_body(&w, &body, BODY_MAX);
     put_option(&w, cli, "limits");
     put_option(&w, cli, "parent");
     if (config_is_set(cli->options, "weight")) {
@@ -235,27 +233,21 @@ int cli_tenant(struct cli *cli)
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
+static int print_keys(struct json_value tenant)
+{
+    struct cli_table t;
+    table_init(&t, key_columns, KEY_COLUMNS);
+    put_keys(&t, tenant);
+    return table_print(&t);
+}
+
 /* Those of one tenant. */
 static int list_keys(struct cli *cli)
 {
     char path[CLI_PATH_MAX];
-    struct json_doc *doc = NULL;
-    struct json_value result;
     const char *name = cli->words[1];
-    if (!cli_tenant_path(path, name, strlen(name), "")) {
-        return cli_refuse_tenant_name();
-    }
-    int code = cli_call(cli, "GET", path, NULL, &doc, &result);
-    if (code == CLI_OK && config_bool(cli->options, "json")) {
-        code = cli_print_json(result, LIST_BYTES_MAX);
-    } else if (code == CLI_OK) {
-        struct cli_table t;
-        table_init(&t, key_columns, KEY_COLUMNS);
-        put_keys(&t, result);
-        code = table_print(&t);
-    }
-    json_free(doc);
-    return code;
+    return cli_tenant_path(path, name, strlen(name), "") ? cli_show(cli, path, print_keys)
+                                                         : cli_refuse_tenant_name();
 }
 
 /* The key alone goes to standard output, for programs that keep it. */
@@ -286,8 +278,7 @@ static struct slice next_name(const char **names)
 
 static void put_collections(struct json_writer *w, const char *names)
 {
-    json_key(w, "collections");
-    json_begin_array(w);
+    json_open_array(w, "collections");
     for (struct slice name = next_name(&names); name.len > 0; name = next_name(&names)) {
         json_put_string(w, name);
     }
@@ -318,9 +309,7 @@ static int create_key(struct cli *cli)
     if (names != NULL && names[strspn(names, ", ")] == '\0') { /* as of a variable without value */
         return cli_fail("--collections is empty; without the option the key is for all");
     }
-    buf_init(&body, BODY_MAX);
-    json_writer_init(&w, &body);
-    json_begin_object(&w);
+    json_begin_body(&w, &body, BODY_MAX);
     json_member_str(&w, "access",
                     manages                             ? "manage"
                     : config_bool(cli->options, "read") ? "read"
@@ -353,9 +342,7 @@ static int change_key(struct cli *cli, const char *method, const char *rest, tel
     if (!cli_tenant_path(path, word, (size_t)(id - word), tail)) {
         return cli_refuse_tenant_name();
     }
-    buf_init(&body, BODY_MAX);
-    json_writer_init(&w, &body);
-    json_begin_object(&w);
+    json_begin_body(&w, &body, BODY_MAX);
     put_seconds(&w, cli, "grace", "grace_s");
     json_end_object(&w);
     const int code = call_and_tell(cli, method, path, rest[0] == '\0' ? NULL : &body, tell);

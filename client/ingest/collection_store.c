@@ -86,9 +86,7 @@ static enum shoal_err ensure_key(const struct document_store *s, struct errbuf *
         return SHOAL_OK;
     }
     buf_init(&none, 1);
-    buf_init(&body, BODY_MAX);
-    json_writer_init(&w, &body);
-    json_begin_object(&w);
+    json_begin_body(&w, &body, BODY_MAX);
     shard_key_put(&w, s->shard_key);
     json_end_object(&w);
     enum shoal_err rc = handle__call(whole_of(s)->db, "GET", s->collection, "/shards", &none, &doc,
