@@ -58,10 +58,10 @@ enum shoal_err embeddings_create(struct call *call, const struct embeddings_requ
             return rc;
         }
         for (size_t i = 0; i < len; i++) {
-            out->list[at + i] = (struct embedding){ .index = (uint32_t)(at + i),
-                                                    .dim = dim,
-                                                    .vector = vectors + i * dim,
-                                                    .as_base64 = request->as_base64 };
+            out->list[at + i] = (struct text_embedding){ .index = (uint32_t)(at + i),
+                                                         .dim = dim,
+                                                         .vector = vectors + i * dim,
+                                                         .as_base64 = request->as_base64 };
         }
     }
     return SHOAL_OK;

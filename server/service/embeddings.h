@@ -19,7 +19,7 @@ struct embeddings_request {
     struct slice ignored; /* an argument without effect, which the reply names; no data: none */
 };
 
-struct embedding {
+struct text_embedding {
     uint32_t index; /* of its input */
     uint32_t dim;
     const float *vector;
@@ -27,7 +27,7 @@ struct embedding {
 };
 
 struct embeddings_reply {
-    struct embedding *list;
+    struct text_embedding *list;
     size_t len;
     struct served_model model;
     uint64_t tokens;

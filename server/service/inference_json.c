@@ -146,7 +146,7 @@ static const struct json_type embeddings_request_type = {
 /* Clients decode base64 as little-endian floats. */
 static void write_vector(struct json_writer *w, const void *value)
 {
-    const struct embedding *e = value;
+    const struct text_embedding *e = value;
     if (!e->as_base64) {
         json_put_floats(w, e->vector, e->dim);
         return;
@@ -164,10 +164,10 @@ static const struct json_type vector_type = {
 
 static const struct json_key embedding_keys[] = {
     { JSON_OUT_BY("object", const_embedding) },
-    { JSON_OUT("index", struct embedding, index) },
+    { JSON_OUT("index", struct text_embedding, index) },
     { JSON_OUT_BY("embedding", vector_type) },
 };
-static const struct json_type embedding_type = { JSON_OBJECT_TYPE(struct embedding,
+static const struct json_type embedding_type = { JSON_OBJECT_TYPE(struct text_embedding,
                                                                   embedding_keys) };
 
 static const struct json_key embeddings_usage_keys[] = {
