@@ -153,7 +153,7 @@ enum shoal_err documents_put(struct gateway *g, struct strict_request r, struct 
         return rc;
     }
     b.dim = b.collection->schema.spaces[b.space].dim;
-    rc = documents_parse(body, b.ctx, &b.in, r.why);
+    rc = documents_parse(body, gateway_parsers(g), b.collection, b.ctx, &b.in, r.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

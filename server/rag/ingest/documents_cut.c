@@ -1,16 +1,19 @@
 #include "server/rag/ingest/documents_cut.h"
 
 #include "extract/extract.h"
+#include "query/own.h"
 #include "server/rag/ingest/documents_head.h"
 #include "shard/state/op.h"
-#include "text/parse/parse.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #define METADATA_MAX (8u << 20)
+
+_Static_assert(OP_POINTS_MAX <= PARSER_CHUNKS_MAX, "a worker sends all chunks that can be stored");
 
 /* --- metadata ------------------------------------------------------------------------------- */
 
@@ -62,13 +65,6 @@ done:
 
 /* --- text ----------------------------------------------------------------------------------- */
 
-struct document_piece {
-    struct slice text;
-    const char *type;
-    uint32_t line;   /* of the file, with which it begins; 0: not known, or it says so itself */
-    uint32_t number; /* from 0, of the pieces of this document */
-};
-
 /* Makes room behind the chunks that are there. */
 static enum shoal_err append(struct document_in *d, const struct text_chunk *chunks, size_t len,
                              struct arena *arena)
@@ -88,61 +84,70 @@ static enum shoal_err append(struct document_in *d, const struct text_chunk *chu
     return SHOAL_OK;
 }
 
-static enum shoal_err cut(struct document_in *d, const struct document_piece *p,
-                          struct arena *arena, struct errbuf *why)
+static enum shoal_err parse(const struct documents_cutter *c, struct parser_job *jobs, size_t len,
+                            struct errbuf *why)
 {
-    enum document_format format;
-    struct document parsed;
-    struct text_chunk *chunks;
-    size_t len;
-    enum shoal_err rc = document_format_parse(slice_from_str(p->type), &format, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    const struct parser_request request = { .owner = c->owner,
+                                            .clock = c->ctx->clock,
+                                            .deadline_ns = c->ctx->deadline_ns,
+                                            .arena = c->ctx->arena };
+    return parser_pool_parse(c->parsers, &request, jobs, len, why);
+}
+
+/* Adds a parsed text to the document. `number` counts its texts from 0, and `line` is the line of
+ * the file with which this one begins, or 0. */
+static enum shoal_err add_text(struct document_in *d, const struct parser_job *parsed,
+                               uint32_t number, uint32_t line, struct arena *arena,
+                               struct errbuf *why)
+{
+    if (parsed->rc != SHOAL_OK) {
+        return parsed->why.len == 0
+                   ? parsed->rc
+                   : err_set(why, parsed->rc, "%.*s", (int)parsed->why.len, parsed->why.data);
     }
-    rc = document_parse(p->text, format, arena, &parsed, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    if (d->chunks_len + parsed->chunks_len > OP_POINTS_MAX) {
+        return d->data.data != NULL
+                   ? err_set(why, SHOAL_ETOOBIG,
+                             "over %d chunks; `shoal ingest` stores files of any size",
+                             OP_POINTS_MAX)
+                   : err_set(why, SHOAL_ETOOBIG, "%zu chunks; at most %d. Send it in parts",
+                             parsed->chunks_len, OP_POINTS_MAX);
     }
-    const struct chunk_config config = { .key = p->number == 0
-                                                    ? d->key
-                                                    : documents_key(d->key, p->number, arena) };
-    if (config.key.data == NULL) {
+    /* The ids are made here, so that a worker cannot name the points of another document. */
+    struct text_chunk *chunks = parsed->chunks;
+    const struct slice key = number == 0 ? d->key : documents_key(d->key, number, arena);
+    if (key.data == NULL || chunk_set_ids(chunks, parsed->chunks_len, key) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    rc = chunk_document(&parsed, &config, arena, &chunks, &len, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t i = 0; i < len; i++) {
+    for (size_t i = 0; i < parsed->chunks_len; i++) {
         chunks[i].begin += d->text_len;
         chunks[i].end += d->text_len;
-        chunks[i].line += chunks[i].line > 0 && p->line > 0 ? p->line - 1 : 0;
+        chunks[i].line += chunks[i].line > 0 && line > 0 ? line - 1 : 0;
     }
-    d->text_len += parsed.text.len;
-    d->title = d->title.len == 0 ? parsed.title : d->title;
-    rc = documents_merge(parsed.metadata, d->metadata, arena, &d->metadata);
-    return rc == SHOAL_OK ? append(d, chunks, len, arena) : rc;
+    d->text_len += parsed->text_len;
+    d->title = d->title.len == 0 ? parsed->title : d->title;
+    const enum shoal_err rc = documents_merge(parsed->metadata, d->metadata, arena, &d->metadata);
+    return rc == SHOAL_OK ? append(d, chunks, parsed->chunks_len, arena) : rc;
 }
 
 /* --- files ---------------------------------------------------------------------------------- */
 
 struct file_cutting {
+    const struct documents_cutter *cutter;
     struct document_in *document;
-    struct arena *arena;
 };
 
 static enum shoal_err on_part(void *arg, const struct extract_part *part, struct errbuf *why)
 {
-    struct file_cutting *c = arg;
-    const struct document_piece piece = {
-        .text = part->text, .type = part->type, .line = part->line, .number = part->number
-    };
-    enum shoal_err rc = cut(c->document, &piece, c->arena, why);
-    return rc == SHOAL_OK && c->document->chunks_len > OP_POINTS_MAX
-               ? err_set(why, SHOAL_ETOOBIG,
-                         "over %d chunks; `shoal ingest` stores files of any "
-                         "size",
-                         OP_POINTS_MAX)
+    const struct file_cutting *f = arg;
+    struct parser_job job = { .source = part->text };
+    enum shoal_err rc = document_format_parse(slice_from_str(part->type), &job.format, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = parse(f->cutter, &job, 1, why);
+    return rc == SHOAL_OK
+               ? add_text(f->document, &job, part->number, part->line, f->cutter->ctx->arena, why)
                : rc;
 }
 
@@ -159,11 +164,12 @@ static enum shoal_err put_bytes(int fd, struct slice bytes, struct errbuf *why)
     return lseek(fd, 0, SEEK_SET) == 0 ? SHOAL_OK : err_errno(why, errno, "data");
 }
 
-static enum shoal_err cut_file(struct document_in *d, const struct query_context *ctx,
+static enum shoal_err cut_file(const struct documents_cutter *cutter, struct document_in *d,
                                struct errbuf *why)
 {
+    const struct query_context *ctx = cutter->ctx;
     struct arena *arena = ctx->arena;
-    struct file_cutting c = { .document = d, .arena = arena };
+    struct file_cutting c = { .cutter = cutter, .document = d };
     const int fd = memfd_create("document", MFD_CLOEXEC);
     if (fd < 0) {
         return err_errno(why, errno, "data");
@@ -185,19 +191,58 @@ done:
 
 /* --- all ------------------------------------------------------------------------------------ */
 
-static enum shoal_err cut_text(struct document_in *d, struct arena *arena, struct errbuf *why)
+static enum shoal_err find_format(const struct document_in *d, enum document_format *out,
+                                  struct errbuf *why)
 {
-    const char *type = d->type.len == 0 ? "text/plain"
-                                        : arena_strndup(arena, d->type.data, d->type.len);
-    const struct document_piece piece = { .text = d->text, .type = type, .line = d->line };
-    return type == NULL ? SHOAL_ENOMEM : cut(d, &piece, arena, why);
+    return document_format_parse(d->type.len == 0 ? SLICE_LIT("text/plain") : d->type, out, why);
 }
 
-enum shoal_err documents_cut(struct document_in *d, const struct query_context *ctx,
+/* A worker is shared only by the requests of one tenant to the same points of one collection and
+ * shard key. The id of a shard stands for the last two, since no id is used twice. */
+static enum shoal_err name_owner(const struct collection *c, const struct query_context *ctx,
+                                 const char **out)
+{
+    struct buf name;
+    struct slice kept = { NULL, 0 };
+    buf_init(&name, METADATA_MAX);
+    (void)buf_printf(&name, "%" PRIu64 " %" PRIu64 " %zu ", ctx->flow, c->shards[0].id,
+                     c->groups_len);
+    (void)buf_append_slice(&name, collection_owner(c));
+    const enum shoal_err rc = buf_keep(&name, ctx->arena, &kept);
+    *out = kept.data;
+    return rc;
+}
+
+enum shoal_err documents_cut_begin(struct documents_cutter *out, struct parser_pool *parsers,
+                                   const struct collection *c, const struct query_context *ctx,
+                                   const struct document_in *list, size_t len, struct errbuf *why)
+{
+    *out = (struct documents_cutter){ .parsers = parsers, .ctx = ctx };
+    out->jobs = arena_array(ctx->arena, len, sizeof(*out->jobs));
+    if (out->jobs == NULL || name_owner(c, ctx, &out->owner) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        if (find_format(&list[i], &out->jobs[i].format, NULL) == SHOAL_OK) {
+            out->jobs[i].source = list[i].text;
+        }
+    }
+    return parse(out, out->jobs, len, why);
+}
+
+static enum shoal_err cut_text(const struct documents_cutter *c, struct document_in *d,
+                               struct errbuf *why)
+{
+    enum document_format format;
+    const enum shoal_err rc = find_format(d, &format, why);
+    return rc == SHOAL_OK ? add_text(d, &c->jobs[d->place], 0, d->line, c->ctx->arena, why) : rc;
+}
+
+enum shoal_err documents_cut(const struct documents_cutter *c, struct document_in *d,
                              struct errbuf *why)
 {
-    struct arena *arena = ctx->arena;
-    enum shoal_err rc = d->data.data != NULL ? cut_file(d, ctx, why) : cut_text(d, arena, why);
+    struct arena *arena = c->ctx->arena;
+    enum shoal_err rc = d->data.data != NULL ? cut_file(c, d, why) : cut_text(c, d, why);
     if (rc == SHOAL_OK && d->chunks_len == 0 && d->original.len > 0) {
         /* The original needs a head. A chunk without text gets no vector, and is no passage. */
         const struct text_chunk empty = { .heading = SLICE_LIT(""), .text = SLICE_LIT("") };
@@ -205,10 +250,6 @@ enum shoal_err documents_cut(struct document_in *d, const struct query_context *
     }
     if (rc != SHOAL_OK) {
         return rc;
-    }
-    if (d->chunks_len > OP_POINTS_MAX) {
-        return err_set(why, SHOAL_ETOOBIG, "%zu chunks; at most %d. Send it in parts",
-                       d->chunks_len, OP_POINTS_MAX);
     }
     d->points = arena_array(arena, d->chunks_len, sizeof(*d->points));
     if (d->points == NULL) {

@@ -1,20 +1,40 @@
 /* Documents cut: what is given of a document, to chunks with their points.
  *
  * A file of any kind is read by extract/extract.h, in a process of its own. Its parts, each a
- * document that can be read alone, become the chunks of one.
+ * document that can be read alone, become the chunks of one. Texts and parts are parsed and chunked
+ * by a worker of extract/parser/pool.h, so this process parses nothing that is foreign.
  *
  * Private to documents*.c. Threads: any; blocks while a file is read. Everything lies in the arena.
  */
 #ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_CUT_H
 #define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_CUT_H
 
+#include "extract/parser/pool.h"
 #include "server/rag/ingest/documents_parse.h"
+
+/* Holds the parsed texts of one request. */
+struct documents_cutter {
+    struct parser_pool *parsers;
+    const char *owner;
+    const struct query_context *ctx;
+    struct parser_job *jobs; /* by the place of the document */
+};
+
+/* Parses the texts of all documents at once; list[i].place is i, and a document that is all zeros
+ * costs nothing. Only the errors of parser_pool_parse() are returned: documents_cut() tells those
+ * of single documents. */
+SHOAL_MUST_CHECK enum shoal_err documents_cut_begin(struct documents_cutter *out,
+                                                    struct parser_pool *parsers,
+                                                    const struct collection *c,
+                                                    const struct query_context *ctx,
+                                                    const struct document_in *list, size_t len,
+                                                    struct errbuf *why);
 
 /* Fills in the chunks, their points and text_len, and what the document says of itself: its title,
  * unless one is given, and metadata beside those that are given. SHOAL_EUNSUPPORTED, SHOAL_ETOOBIG,
  * SHOAL_ENOMEM, and those of extract_file(). */
-SHOAL_MUST_CHECK enum shoal_err documents_cut(struct document_in *d,
-                                              const struct query_context *ctx, struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err documents_cut(const struct documents_cutter *c,
+                                              struct document_in *d, struct errbuf *why);
 
 /* The members of both JSON objects, either of which may be empty; those of `over` win. */
 SHOAL_MUST_CHECK enum shoal_err documents_merge(struct slice under, struct slice over,

@@ -219,20 +219,15 @@ static enum shoal_err check_new(const struct documents_in *in, const struct docu
     return SHOAL_OK;
 }
 
-static enum shoal_err take_next(struct json_value v, size_t place, const struct query_context *ctx,
-                                struct documents_in *out, struct errbuf *why)
+static enum shoal_err cut_next(const struct documents_cutter *cutter, struct documents_in *out,
+                               struct errbuf *why)
 {
     struct document_in *d = &out->list[out->len];
-    *d = (struct document_in){ .place = place };
-    enum shoal_err rc = take_document(v, ctx->arena, d, why);
+    enum shoal_err rc = check_new(out, d, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = check_new(out, d, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_cut(d, ctx, why);
+    rc = documents_cut(cutter, d, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -254,12 +249,13 @@ static enum shoal_err keep_refusal(size_t place, enum shoal_err code, const stru
     return r->why == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
-enum shoal_err documents_parse(struct json_value body, const struct query_context *ctx,
+enum shoal_err documents_parse(struct json_value body, struct parser_pool *parsers,
+                               const struct collection *c, const struct query_context *ctx,
                                struct documents_in *out, struct errbuf *why)
 {
     struct json_value list;
     struct json_value v;
-    size_t place = 0;
+    struct documents_cutter cutter;
     *out = (struct documents_in){ 0 };
     enum shoal_err rc = take_list(body, ctx->arena, &list, out, why);
     if (rc != SHOAL_OK) {
@@ -269,9 +265,23 @@ enum shoal_err documents_parse(struct json_value body, const struct query_contex
     if (rc != SHOAL_OK) {
         return rc;
     }
-    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v); place++) {
-        struct errbuf own = { 0 };
-        rc = take_next(v, place, ctx, out, &own);
+    struct errbuf *problems = arena_array(ctx->arena, json_len(list), sizeof(*problems));
+    size_t len = 0;
+    if (problems == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v); len++) {
+        out->list[len].place = len;
+        problems[len].code = take_document(v, ctx->arena, &out->list[len], &problems[len]);
+    }
+    rc = documents_cut_begin(&cutter, parsers, c, ctx, out->list, len, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t place = 0; place < len; place++) {
+        struct errbuf own = problems[place];
+        out->list[out->len] = out->list[place];
+        rc = own.code != SHOAL_OK ? own.code : cut_next(&cutter, out, &own);
         if (rc != SHOAL_OK && rc != SHOAL_ENOMEM && out->skip_errors) {
             rc = keep_refusal(place, rc, &own, ctx->arena, out);
         }

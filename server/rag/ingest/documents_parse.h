@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/json/json.h"
 #include "base/point/point_id.h"
+#include "extract/parser/pool.h"
 #include "query/query.h"
 #include "text/chunk/chunk.h"
 
@@ -76,7 +77,8 @@ struct documents_in {
  * key, an id twice), SHOAL_EVALIDATION (a length), and what documents_cut() gives. With
  * "skip_errors" those of single documents are in `refused` instead. Blocks while files are read, up
  * to the context's deadline. */
-SHOAL_MUST_CHECK enum shoal_err documents_parse(struct json_value body,
+SHOAL_MUST_CHECK enum shoal_err documents_parse(struct json_value body, struct parser_pool *parsers,
+                                                const struct collection *c,
                                                 const struct query_context *ctx,
                                                 struct documents_in *out, struct errbuf *why);
 /* {"documents": [{"id", "hash"}, ..]}, or with `bare` {"documents": [id, ..]}: then there are no

@@ -50,11 +50,24 @@ static void load(struct fixture *f, const char *json)
     }
 }
 
+static enum shoal_err parse_loaded(struct fixture *f)
+{
+    const struct query_context ctx = { .clock = clock_real(),
+                                       .deadline_ns = UINT64_MAX,
+                                       .arena = &f->arena };
+    const struct collection c = { .shards = &(struct collection_shard){ .id = 1 } };
+    struct parser_pool parsers;
+    parser_pool_init(&parsers);
+    const enum shoal_err rc = documents_parse(json_root(f->doc), &parsers, &c, &ctx, &f->in,
+                                              &f->why);
+    parser_pool_release(&parsers);
+    return rc;
+}
+
 static enum shoal_err parse(struct fixture *f, const char *json)
 {
-    const struct query_context ctx = { .clock = clock_real(), .arena = &f->arena };
     load(f, json);
-    return documents_parse(json_root(f->doc), &ctx, &f->in, &f->why);
+    return parse_loaded(f);
 }
 
 static void test_documents_are_read_and_cut(void **state)
@@ -213,13 +226,12 @@ static void test_too_many_documents_are_refused(void **state)
 static void test_each_failed_allocation_is_told(void **state)
 {
     struct fixture *f = *state;
-    const struct query_context ctx = { .clock = clock_real(), .arena = &f->arena };
     enum shoal_err rc = SHOAL_ENOMEM;
     load(f, "{\"documents\":[{\"id\":\"a\",\"text\":\"One. Two.\",\"metadata\":{\"k\":1}}]}");
     size_t live = mem_live();
     for (size_t nth = 0; rc == SHOAL_ENOMEM && nth < TEST_ALLOCS_MAX; nth++) {
         test_heap_fail_at(nth);
-        rc = documents_parse(json_root(f->doc), &ctx, &f->in, &f->why);
+        rc = parse_loaded(f);
         test_heap_fail_never();
         arena_release(&f->arena);
         assert_int_equal(mem_live(), live);
