@@ -130,8 +130,6 @@ const struct route rest_routes[] = {
     { "list_documents", rest_list_documents, ROUTE_RESULT },
     { "get_document", rest_get_document, ROUTE_RESULT },
     { "show_document", rest_show_document, ROUTE_RESULT },
-    { "search_passages", rest_search_passages, ROUTE_RESULT },
-    { "ask", rest_ask, ROUTE_RESULT },
 
     /* OpenAI's API */
     { "chat", rest_chat, ROUTE_OPENAI },

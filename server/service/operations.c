@@ -20,6 +20,7 @@
 
 extern const struct handler list_operations_handler;
 extern const struct handler embeddings_handler, get_models_handler, get_model_handler;
+extern const struct handler search_passages_handler, ask_handler;
 
 static const struct handler no_cluster_telemetry = {
     .missing = "telemetry of a cluster; each node has its own at /metrics"
@@ -241,8 +242,9 @@ const struct operation operation_table[] = {
     { "show_document", "POST", "/v1/collections/{c}/documents/show", NEEDS_READ, OPTIONS_READ,
       READS, NULL },
     { "search_passages", "POST", "/v1/collections/{c}/search", NEEDS_READ, OPTIONS_READ,
-      READS | SLOW, NULL },
-    { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_READ, READS | SLOW, NULL },
+      READS | SLOW, &search_passages_handler },
+    { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_READ, READS | SLOW,
+      &ask_handler },
 
     /* OpenAI's API */
     { "chat", "POST", "/v1/chat/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW, NULL },

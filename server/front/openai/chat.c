@@ -207,21 +207,19 @@ static enum shoal_err join_parts(struct json_reader *r, struct json_value parts,
     return out->failed;
 }
 
-static enum shoal_err put_content(struct json_reader *r, struct json_value content,
-                                  struct json_writer *w)
+static enum shoal_err take_content(struct json_reader *r, struct json_value content,
+                                   struct slice *out)
 {
-    struct slice text;
     struct buf joined;
-    if (json_string(content, &text)) {
-        json_put_string(w, text);
+    if (json_string(content, out)) {
         return SHOAL_OK;
     }
     if (json_kind(content) != JSON_ARRAY) {
         return json_wrong(r, content, "a string or a list of text parts");
     }
     buf_init(&joined, GENERATOR_PROMPT_BYTES_MAX);
-    const enum shoal_err rc = join_parts(r, content, &joined);
-    json_put_string(w, buf_slice(&joined));
+    enum shoal_err rc = join_parts(r, content, &joined);
+    rc = rc == SHOAL_OK ? buf_keep(&joined, r->arena, out) : rc;
     buf_release(&joined);
     return rc;
 }
@@ -229,7 +227,7 @@ static enum shoal_err put_content(struct json_reader *r, struct json_value conte
 /* A message may say nothing, as an assistant's does that only called a tool. It is left out: a
  * model that reads an empty answer of its own gives another one. */
 static enum shoal_err put_message(struct json_reader *r, struct json_value message,
-                                  struct json_writer *w)
+                                  struct json_writer *w, struct chat_request *out)
 {
     struct json_value v;
     struct slice word;
@@ -251,25 +249,30 @@ static enum shoal_err put_message(struct json_reader *r, struct json_value messa
     if (silent) {
         return SHOAL_OK;
     }
-    json_begin_object(w);
-    json_member_str(w, "role", role);
-    json_key(w, "content");
-    const enum shoal_err rc = put_content(r, v, w);
+    struct slice text;
+    const enum shoal_err rc = take_content(r, v, &text);
     if (rc != SHOAL_OK) {
         return json_at(r, rc, SLICE_LIT(".content"));
     }
+    if (strcmp(role, "user") == 0) {
+        out->earlier = out->question;
+        out->question = text;
+    }
+    json_begin_object(w);
+    json_member_str(w, "role", role);
+    json_member_string(w, "content", text);
     json_end_object(w);
     return SHOAL_OK;
 }
 
 static enum shoal_err put_messages(struct json_reader *r, struct json_value list,
-                                   struct json_writer *w)
+                                   struct json_writer *w, struct chat_request *out)
 {
     struct json_value message;
     size_t i = 0;
     json_begin_array(w);
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &message); i++) {
-        const enum shoal_err rc = put_message(r, message, w);
+        const enum shoal_err rc = put_message(r, message, w, out);
         if (rc != SHOAL_OK) {
             return json_at_index(r, rc, i);
         }
@@ -278,9 +281,10 @@ static enum shoal_err put_messages(struct json_reader *r, struct json_value list
     return SHOAL_OK;
 }
 
-static enum shoal_err take_messages(struct json_reader *r, struct json_value v, void *slice_out)
+static enum shoal_err take_messages(struct json_reader *r, struct json_value v, void *chat)
 {
-    struct slice *out = slice_out;
+    struct chat_request *request = &((struct chat *)chat)->request;
+    struct slice *out = &request->messages;
     struct json_writer w;
     struct buf list;
     if (json_kind(v) != JSON_ARRAY || json_len(v) == 0) {
@@ -292,7 +296,8 @@ static enum shoal_err take_messages(struct json_reader *r, struct json_value v, 
     }
     buf_init(&list, 2 * GENERATOR_PROMPT_BYTES_MAX);
     json_writer_init(&w, &list);
-    enum shoal_err rc = put_messages(r, v, &w);
+    request->question = request->earlier = (struct slice){ 0 };
+    enum shoal_err rc = put_messages(r, v, &w, request);
     if (rc != SHOAL_OK) {
         buf_release(&list);
         return rc;
@@ -396,7 +401,7 @@ static enum shoal_err take_tool_choice(struct json_reader *r, struct json_value 
 
 static const struct json_key arguments[] = {
     { JSON_TO_TEXT("model", struct chat, request.model) },
-    { JSON_TO(struct slice, "messages", struct chat, request.messages, take_messages) },
+    { JSON_BY("messages", take_messages) },
     { JSON_TO(uint32_t, "max_tokens", struct chat, request.max_tokens, take_max_tokens) },
     { JSON_TO(uint32_t, "max_completion_tokens", struct chat, request.max_tokens,
               take_max_tokens) },

@@ -35,9 +35,10 @@ struct chat_request {
     uint32_t seed;
     bool stream;
     bool include_usage;
-    struct slice messages; /* JSON: [{"role", "content"}] with plain texts */
-    struct slice stops;    /* JSON: [".."]; empty: none */
-    struct slice ignored;  /* the first argument without effect; data is NULL: none */
+    struct slice messages;          /* JSON: [{"role", "content"}] with plain texts */
+    struct slice question, earlier; /* the last two messages of the user */
+    struct slice stops;             /* JSON: [".."]; empty: none */
+    struct slice ignored;           /* the first argument without effect; data is NULL: none */
 };
 
 /* Texts lie in the arena or in the body. SHOAL_EINVAL (the form), SHOAL_EVALIDATION (a number out

@@ -14,8 +14,4 @@ route_fn rest_list_documents;
 route_fn rest_get_document;
 route_fn rest_show_document;
 
-/* passages.c, ask.c */
-route_fn rest_search_passages;
-route_fn rest_ask;
-
 #endif

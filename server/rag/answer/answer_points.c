@@ -44,7 +44,7 @@ size_t answer_points_cite(struct answer_points *p, struct passages *found,
     return p->cited_len++;
 }
 
-static void put_point(const struct answer_point *p, struct buf *out, struct ask_said *said,
+static void put_point(const struct answer_point *p, struct buf *out, struct answer_sentence *said,
                       size_t *said_len)
 {
     if (p->about.len > 0) {
@@ -57,17 +57,17 @@ static void put_point(const struct answer_point *p, struct buf *out, struct ask_
     }
     const size_t begin = out->len;
     quote_put_line(p->quote, out);
-    said[(*said_len)++] = (struct ask_said){ .begin = begin,
-                                             .end = out->len,
-                                             .cited = p->passage,
-                                             .supported = true,
-                                             .support = 1,
-                                             .quote = p->quote };
+    said[(*said_len)++] = (struct answer_sentence){ .begin = begin,
+                                                    .end = out->len,
+                                                    .citation = p->passage,
+                                                    .supported = true,
+                                                    .support = 1,
+                                                    .quote = p->quote };
     (void)buf_printf(out, " [%zu]", p->passage + 1);
 }
 
 enum shoal_err answer_points_put(const struct answer_points *p, struct buf *out,
-                                 struct ask_said *said, size_t *said_len)
+                                 struct answer_sentence *said, size_t *said_len)
 {
     *said_len = 0;
     if (p->heading.len > 0) {

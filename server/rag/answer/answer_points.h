@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "query/query.h"
 #include "server/gateway/gateway.h"
-#include "server/rag/answer/ask_reply.h"
+#include "server/rag/answer/answer.h"
 #include "server/rag/answer/question.h"
 #include "server/rag/retrieve/passages.h"
 
@@ -55,6 +55,6 @@ size_t answer_points_cite(struct answer_points *p, struct passages *found,
 /* Appends the answer's text, with the number of its passage behind each point, and what of it is
  * said on which ground: `said` has room for ANSWER_POINTS_MAX. */
 SHOAL_MUST_CHECK enum shoal_err answer_points_put(const struct answer_points *p, struct buf *out,
-                                                  struct ask_said *said, size_t *said_len);
+                                                  struct answer_sentence *said, size_t *said_len);
 
 #endif

@@ -8,13 +8,11 @@
 #include "server/models/model_router.h"
 #include "server/rag/answer/answer_points.h"
 #include "server/rag/answer/ask.h"
-#include "server/rag/answer/ask_reply.h"
 #include "server/rag/answer/evidence.h"
 #include "server/rag/answer/prompt.h"
 #include "server/rag/retrieve/passages.h"
 
 #define ANSWER_BYTES_MAX (1u << 20)
-#define ANSWER_NOTES_MAX 4
 /* From here on a small model may say it in its own words. */
 #define MODEL_SURE_MIN 0.65f
 
@@ -22,7 +20,9 @@ struct answer_run {
     struct gateway *gateway;
     const struct query_context *ctx;
     const struct ask_request *request;
-    struct ask_reply events;
+    const struct ask_listener *listener;
+    bool stopped; /* The listener has gone, and gets no more events. */
+    struct answer *out;
     struct slice question; /* the request's, or with what was asked before it */
     struct passages *passages;
     struct evidence evidence;
@@ -32,14 +32,8 @@ struct answer_run {
     bool is_single;   /* the model reads one passage, and says one sentence */
     struct buf draft; /* what the model has said */
     size_t judged;    /* bytes of it */
-    struct buf answer;
-    struct ask_said said[ASK_SAID_MAX];
-    size_t said_len;
-    struct slice notes[ANSWER_NOTES_MAX];
-    size_t notes_len;
-    bool abstained;
-    struct generate_stats stats;
-    uint64_t start_ns, prompt_ns, first_token_ns; /* the last from the request's beginning */
+    struct buf text;  /* of the answer so far */
+    uint64_t start_ns;
 };
 
 static inline uint64_t answer__now_ns(const struct answer_run *a)
@@ -53,17 +47,20 @@ static inline bool answer__has_few_words(const struct answer_run *a)
     return a->evidence.words.len < a->evidence.quote.len;
 }
 
+/* Hands an event to the listener, unless that has gone. */
+void answer__emit(struct answer_run *a, struct answer_event event);
 /* Adds to the answer and hands it out. */
 SHOAL_MUST_CHECK enum shoal_err answer__say(struct answer_run *a, struct slice text);
 /* The same as a statement of its own, `before` between it and the one before, with its ground. */
 SHOAL_MUST_CHECK enum shoal_err answer__state(struct answer_run *a, struct slice text,
-                                              const char *before, const struct ask_said *ground);
+                                              const char *before,
+                                              const struct answer_sentence *ground);
 /* The part of the passage that has the answer. */
 SHOAL_MUST_CHECK enum shoal_err answer__say_quote(struct answer_run *a);
 /* The sentence that has the words; of a table or a list the words, and the row they stand in. */
 SHOAL_MUST_CHECK enum shoal_err answer__say_words(struct answer_run *a);
 /* Has a language model answer from the passages, if one runs and may, and says of it what the
- * passages bear out. Nothing was said when a->said_len is 0. */
+ * passages bear out. Nothing was said when a->out->sentences_len is 0. */
 SHOAL_MUST_CHECK enum shoal_err answer__try_model(struct answer_run *a, struct errbuf *why);
 
 #endif

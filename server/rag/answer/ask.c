@@ -85,7 +85,7 @@ static enum shoal_err find_points_or_evidence(struct answer_run *a, const struct
 
 static enum shoal_err abstain(struct answer_run *a)
 {
-    a->abstained = true;
+    a->out->abstained = true;
     return answer__say(a, SLICE_LIT(ASK_ABSTAIN_TEXT));
 }
 
@@ -96,7 +96,7 @@ static enum shoal_err answer_points(struct answer_run *a, struct errbuf *why)
 {
     struct buf text;
     enum shoal_err rc = answer__try_model(a, why);
-    if (rc != SHOAL_OK || a->events.stopped || a->said_len > 0) {
+    if (rc != SHOAL_OK || a->stopped || a->out->sentences_len > 0) {
         return rc;
     }
     a->prompt.used_len = a->points.cited_len;
@@ -104,7 +104,7 @@ static enum shoal_err answer_points(struct answer_run *a, struct errbuf *why)
         a->prompt.used[i] = (uint32_t)i;
     }
     buf_init(&text, ANSWER_BYTES_MAX);
-    rc = answer_points_put(&a->points, &text, a->said, &a->said_len);
+    rc = answer_points_put(&a->points, &text, a->out->sentences, &a->out->sentences_len);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -133,7 +133,7 @@ static enum shoal_err answer_fact(struct answer_run *a, struct errbuf *why)
     if (!has_lines) {
         rc = answer__try_model(a, why);
     }
-    if (rc != SHOAL_OK || a->events.stopped || a->said_len > 0) {
+    if (rc != SHOAL_OK || a->stopped || a->out->sentences_len > 0) {
         return rc;
     }
     if (model_refuses(a) && a->evidence.words_sure < MODEL_SURE_MIN) {
@@ -151,10 +151,10 @@ static enum shoal_err note(struct answer_run *a, const char *text)
     if (copy == NULL) {
         return SHOAL_ENOMEM;
     }
-    assert(a->notes_len < ANSWER_NOTES_MAX);
-    a->notes[a->notes_len++] = slice_make(copy, strlen(text));
+    assert(a->out->notes_len < ANSWER_NOTES_MAX);
+    a->out->notes[a->out->notes_len++] = slice_make(copy, strlen(text));
     const enum shoal_err rc = answer__say(a, SLICE_LIT("\n\n"));
-    return rc == SHOAL_OK ? answer__say(a, a->notes[a->notes_len - 1]) : rc;
+    return rc == SHOAL_OK ? answer__say(a, a->out->notes[a->out->notes_len - 1]) : rc;
 }
 
 static enum shoal_err add_notes(struct answer_run *a, const struct collection *c)
@@ -189,26 +189,48 @@ static enum shoal_err add_notes(struct answer_run *a, const struct collection *c
 
 /* --- the whole ------------------------------------------------------------------------------ */
 
+static enum shoal_err list_citations(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    const size_t len = out->abstained ? 0 : a->prompt.used_len;
+    out->citations = arena_array(a->ctx->arena, len + 1, sizeof(*out->citations));
+    if (out->citations == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        out->citations[i] = a->passages->list[a->prompt.used[i]];
+        out->citations[i].number = i + 1;
+    }
+    out->citations_len = len;
+    return SHOAL_OK;
+}
+
 static enum shoal_err finish(struct answer_run *a)
 {
-    const struct ask_outcome o = {
-        .passages = a->passages,
-        .cited = a->prompt.used,
-        .cited_len = a->abstained ? 0 : a->prompt.used_len,
-        .answer = buf_slice(&a->answer),
-        .said = a->said,
-        .said_len = a->said_len,
-        .notes = a->notes,
-        .notes_len = a->notes_len,
-        .evidence = a->evidence,
-        .abstained = a->abstained,
-        .stats = &a->stats,
-        .prompt_ns = a->prompt_ns,
-        .first_token_ns = a->first_token_ns,
-        .total_ns = answer__now_ns(a) - a->start_ns,
-    };
-    const enum shoal_err rc = ask_reply_citations(&a->events, &o);
-    return rc == SHOAL_OK ? ask_reply_done(&a->events, &o) : rc;
+    struct answer *out = a->out;
+    const struct generate_stats *g = &out->generation;
+    enum shoal_err rc = list_citations(a);
+    rc = rc == SHOAL_OK ? buf_keep(&a->text, a->ctx->arena, &out->text) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        struct answer_sentence *s = &out->sentences[i];
+        s->text = slice_make(out->text.data + s->begin, s->end - s->begin);
+        out->supported += s->supported;
+    }
+    out->unsupported = out->sentences_len - out->supported;
+    out->evidence = a->evidence;
+    const char *reason = g->finish[0] == '\0' ? "stop" : g->finish; /* if no model was asked */
+    out->finish = out->abstained ? "abstained" : reason;
+    const uint64_t writing_ns = g->total_ns - g->first_token_ns;
+    if (g->generated_tokens > 1 && writing_ns > 0) {
+        out->tokens_per_second = (double)(g->generated_tokens - 1) * 1e9 / (double)writing_ns;
+    }
+    out->total_ns = answer__now_ns(a) - a->start_ns;
+    answer__emit(a, (struct answer_event){ .kind = ANSWER_CITATIONS });
+    answer__emit(a, (struct answer_event){ .kind = ANSWER_DONE });
+    return SHOAL_OK;
 }
 
 static enum shoal_err answer_question(struct answer_run *a, const struct collection *c, bool *begun,
@@ -219,10 +241,11 @@ static enum shoal_err answer_question(struct answer_run *a, const struct collect
         return rc;
     }
     *begun = true;
-    rc = ask_reply_passages(&a->events, a->passages);
-    if (rc != SHOAL_OK) {
-        return rc;
+    a->out->passages = *a->passages; /* The whole answer shows them as this event does. */
+    for (size_t i = 0; i < a->passages->len; i++) {
+        a->out->passages.list[i].number = i + 1;
     }
+    answer__emit(a, (struct answer_event){ .kind = ANSWER_PASSAGES });
     rc = a->points.len > 0 ? answer_points(a, why) : a->is_found ? answer_fact(a, why) : abstain(a);
     if (rc != SHOAL_OK) {
         return rc;
@@ -236,32 +259,32 @@ static enum shoal_err answer_question(struct answer_run *a, const struct collect
 
 enum shoal_err ask_run(struct gateway *g, const struct collection *c,
                        const struct query_context *ctx, const struct ask_request *request,
-                       const struct ask_listener *listener, uint64_t *tokens_out,
-                       struct errbuf *why)
+                       const struct ask_listener *listener, struct answer *out, struct errbuf *why)
 {
     struct answer_run *a = arena_array(ctx->arena, 1, sizeof(*a));
     struct passages *passages = arena_array(ctx->arena, 1, sizeof(*passages));
     bool begun = false;
+    memset(out, 0, sizeof(*out));
     if (a == NULL || passages == NULL) {
         return SHOAL_ENOMEM;
     }
     *a = (struct answer_run){ .gateway = g,
                               .ctx = ctx,
                               .request = request,
-                              .events = { .listener = listener },
+                              .listener = listener,
+                              .out = out,
                               .question = request->question,
                               .passages = passages };
     a->start_ns = answer__now_ns(a);
-    buf_init(&a->answer, ANSWER_BYTES_MAX);
+    buf_init(&a->text, ANSWER_BYTES_MAX);
     buf_init(&a->draft, ANSWER_BYTES_MAX);
     const enum shoal_err rc = answer_question(a, c, &begun, why);
     if (rc != SHOAL_OK && begun) {
-        ask_reply_error(&a->events, rc, why);
-    }
-    if (tokens_out != NULL) {
-        *tokens_out = a->stats.generated_tokens;
+        answer__emit(a, (struct answer_event){ .kind = ANSWER_ERROR,
+                                               .code = err_word(rc),
+                                               .message = err_why(why, rc) });
     }
     buf_release(&a->draft);
-    buf_release(&a->answer);
+    buf_release(&a->text);
     return rc;
 }

@@ -34,7 +34,7 @@ static enum shoal_err list_sources(const struct answer_run *a, struct arena *are
 
 /* Is it borne out by a passage, and has it the words that were found? */
 static enum shoal_err judge(const struct answer_run *a, struct slice sentence, struct arena *arena,
-                            struct ask_said *out, bool *holds, struct errbuf *why)
+                            struct answer_sentence *out, bool *holds, struct errbuf *why)
 {
     struct citation_source *sources = NULL;
     struct cited_sentence *checked = NULL;
@@ -58,8 +58,8 @@ static enum shoal_err judge(const struct answer_run *a, struct slice sentence, s
         return rc;
     }
     const struct slice text = sources[s->source].text;
-    *out = (struct ask_said){
-        .cited = s->source,
+    *out = (struct answer_sentence){
+        .citation = s->source,
         .supported = true,
         .support = s->support,
         .quote = slice_make(text.data + s->span_begin, s->span_end - s->span_begin),
@@ -77,7 +77,7 @@ static enum shoal_err judge_sentence(struct answer_run *a, struct slice sentence
                                      struct errbuf *why)
 {
     struct arena arena;
-    struct ask_said ground;
+    struct answer_sentence ground;
     bool holds = false;
     arena_init(&arena, CHECK_ARENA_MAX);
     enum shoal_err rc = judge(a, sentence, &arena, &ground, &holds, why);
@@ -118,15 +118,15 @@ static bool on_piece(void *arg, struct slice piece)
     if (l->rc == SHOAL_OK) {
         l->rc = judge_draft(l->ask, false, l->why);
     }
-    return l->rc == SHOAL_OK && !l->ask->events.stopped;
+    return l->rc == SHOAL_OK && !l->ask->stopped;
 }
 
 static bool is_gone(void *arg)
 {
     struct answer_run *a = ((struct listening *)arg)->ask;
-    const struct ask_listener *listener = a->events.listener;
-    a->events.stopped = a->events.stopped || listener->is_gone(listener->arg);
-    return a->events.stopped;
+    const struct ask_listener *listener = a->listener;
+    a->stopped = a->stopped || listener->is_gone(listener->arg);
+    return a->stopped;
 }
 
 static enum shoal_err build_prompt(struct answer_run *a, const struct served_model *model,
@@ -200,7 +200,7 @@ static enum shoal_err say_what_model_says(struct answer_run *a, const struct ser
     struct buf json;
     const uint64_t begun_ns = answer__now_ns(a);
     enum shoal_err rc = build_prompt(a, model, why);
-    a->prompt_ns = answer__now_ns(a) - begun_ns;
+    a->out->prompt_ns = answer__now_ns(a) - begun_ns;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -214,11 +214,11 @@ static enum shoal_err say_what_model_says(struct answer_run *a, const struct ser
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = metered_generate(gateway_model_router(a->gateway), a->ctx, &request, &listener, &a->stats,
-                          why);
+    rc = metered_generate(gateway_model_router(a->gateway), a->ctx, &request, &listener,
+                          &a->out->generation, why);
 done:
     buf_release(&json);
-    if (l.rc != SHOAL_OK || rc != SHOAL_OK || a->events.stopped) {
+    if (l.rc != SHOAL_OK || rc != SHOAL_OK || a->stopped) {
         return l.rc != SHOAL_OK ? l.rc : rc;
     }
     return judge_draft(a, true, why);

@@ -7,35 +7,44 @@
 /* From here on a few words of a row are said before it. */
 #define ROW_SURE_MIN 0.4f
 
+void answer__emit(struct answer_run *a, struct answer_event event)
+{
+    event.answer = a->out;
+    a->stopped = a->stopped || !a->listener->on_event(a->listener->arg, &event);
+}
+
 enum shoal_err answer__say(struct answer_run *a, struct slice text)
 {
-    if (a->first_token_ns == 0) {
-        a->first_token_ns = answer__now_ns(a) - a->start_ns;
+    if (a->out->first_token_ns == 0) {
+        a->out->first_token_ns = answer__now_ns(a) - a->start_ns;
     }
-    const enum shoal_err rc = buf_append_slice(&a->answer, text);
-    return rc == SHOAL_OK ? ask_reply_token(&a->events, text) : rc;
+    const enum shoal_err rc = buf_append_slice(&a->text, text);
+    if (rc == SHOAL_OK) {
+        answer__emit(a, (struct answer_event){ .kind = ANSWER_TOKEN, .token = text });
+    }
+    return rc;
 }
 
 enum shoal_err answer__state(struct answer_run *a, struct slice text, const char *before,
-                             const struct ask_said *ground)
+                             const struct answer_sentence *ground)
 {
-    const size_t gap = a->answer.len == 0 ? 0 : strlen(before);
+    const size_t gap = a->text.len == 0 ? 0 : strlen(before);
     struct buf whole;
     buf_init(&whole, ANSWER_BYTES_MAX);
     (void)buf_append(&whole, before, gap);
     (void)buf_append_slice(&whole, text);
-    const size_t begin = a->answer.len + gap;
+    const size_t begin = a->text.len + gap;
     enum shoal_err rc = whole.failed;
     if (rc != SHOAL_OK) {
         goto done;
     }
     rc = answer__say(a, buf_slice(&whole));
-    if (rc != SHOAL_OK || a->said_len == ASK_SAID_MAX) {
+    if (rc != SHOAL_OK || a->out->sentences_len == ANSWER_SENTENCES_MAX) {
         goto done;
     }
-    a->said[a->said_len] = *ground;
-    a->said[a->said_len].begin = begin;
-    a->said[a->said_len++].end = begin + text.len;
+    a->out->sentences[a->out->sentences_len] = *ground;
+    a->out->sentences[a->out->sentences_len].begin = begin;
+    a->out->sentences[a->out->sentences_len++].end = begin + text.len;
 done:
     buf_release(&whole);
     return rc;
@@ -45,7 +54,9 @@ enum shoal_err answer__say_quote(struct answer_run *a)
 {
     struct buf text;
     buf_init(&text, ANSWER_BYTES_MAX);
-    const struct ask_said ground = { .supported = true, .support = 1, .quote = a->evidence.quote };
+    const struct answer_sentence ground = { .supported = true,
+                                            .support = 1,
+                                            .quote = a->evidence.quote };
     enum shoal_err rc = quote_put(a->evidence.quote, a->ctx->arena, &text);
     if (rc != SHOAL_OK) {
         goto done;
@@ -59,7 +70,9 @@ done:
 enum shoal_err answer__say_words(struct answer_run *a)
 {
     const struct evidence *e = &a->evidence;
-    struct ask_said ground = { .supported = true, .support = e->words_sure, .quote = e->quote };
+    struct answer_sentence ground = { .supported = true,
+                                      .support = e->words_sure,
+                                      .quote = e->quote };
     struct buf text;
     bool is_prose = false;
     enum shoal_err rc = quote_is_prose(e->quote, a->ctx->arena, &is_prose);

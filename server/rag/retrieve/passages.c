@@ -189,6 +189,7 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     }
     out->coverage = answer.coverage;
     out->shards = answer.shards;
+    out->shards_len = answer.coverage.asked;
     out->search_ns = answer.search_ns;
     out->merge_ns = answer.merge_ns;
     out->fetch_ns = answer.fetch_ns;
@@ -209,7 +210,10 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     rc = ranking_sort(g, ctx, q->text, q->rerank, list, len, why);
     out->rank_ns = clock_mono_ns(clock) - found_ns;
     out->len = len < q->limit ? len : q->limit;
-    memcpy(out->list, list, out->len * sizeof(*list));
+    for (size_t i = 0; i < out->len; i++) {
+        out->list[i] = list[i];
+        out->list[i].number = i + 1;
+    }
     return rc;
 }
 
@@ -245,42 +249,77 @@ struct slice passage_heading(const struct passage *p, struct slice *above)
     return slice_make(last, (size_t)(end - last));
 }
 
-/* --- printing ------------------------------------------------------------------------------- */
+/* --- as JSON -------------------------------------------------------------------------------- */
 
-static void put_known(struct json_writer *w, const char *key, uint64_t number)
+static void write_id(struct json_writer *w, const void *id)
 {
-    if (number > 0) {
-        json_member_u64(w, key, number);
-    }
+    char text[POINT_ID_TEXT_MAX];
+    json_put_string(w, slice_make(text, point_id_print(id, text)));
 }
 
-void passage_print(struct json_writer *w, const struct passage *p, size_t number, bool with_text)
+static const struct json_type id_text_type = { .schema = "{\"type\":\"string\"}",
+                                               .write = write_id };
+
+static const struct json_key place_keys[] = {
+    { JSON_OUT("number", struct passage, number) },
+    { JSON_OUT("document", struct passage, document) },
+    { JSON_OUT("title", struct passage, title) },
+    { JSON_OUT("section", struct passage, section) },
+    { JSON_OUT("score", struct passage, score) },
+    { JSON_OUT("relevance", struct passage, relevance) },
+    { JSON_OUT_AS("id", struct passage, id, id_text_type) },
+    { JSON_OUT("begin", struct passage, begin) },
+    { JSON_OUT("end", struct passage, end) },
+    { JSON_OUT("source", struct passage, source), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("page", struct passage, page), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("line", struct passage, line), .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type place_type = { JSON_OBJECT_TYPE(struct passage, place_keys) };
+
+static const struct json_key passage_keys[] = {
+    { JSON_OUT_BY(NULL, place_type) },
+    { JSON_OUT("text", struct passage, text) },
+    { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT },
+};
+const struct json_type passage_type = { JSON_OBJECT_TYPE(struct passage, passage_keys) };
+
+static const struct json_key citation_keys[] = {
+    { JSON_OUT_BY(NULL, place_type) },
+    { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT },
+};
+const struct json_type passage_citation_type = { JSON_OBJECT_TYPE(struct passage, citation_keys) };
+
+static void write_ms(struct json_writer *w, const void *ns)
 {
-    char id[POINT_ID_TEXT_MAX];
-    size_t len = point_id_print(&p->id, id);
-    json_begin_object(w);
-    json_member_u64(w, "number", number);
-    json_member_string(w, "document", p->document);
-    json_member_string(w, "title", p->title);
-    json_member_string(w, "section", p->section);
-    json_member_f32(w, "score", p->score);
-    json_member_f32(w, "relevance", p->relevance);
-    json_member_string(w, "id", slice_make(id, len));
-    json_member_u64(w, "begin", p->begin);
-    json_member_u64(w, "end", p->end);
-    if (p->source.len > 0) {
-        json_member_string(w, "source", p->source);
-    }
-    put_known(w, "page", p->page);
-    put_known(w, "line", p->line);
-    if (with_text) {
-        json_member_string(w, "text", p->text);
-    }
-    if (p->quote.len > 0) {
-        json_member_string(w, "quote", p->quote);
-    }
-    json_end_object(w);
+    const uint64_t us = *(const uint64_t *)ns / 1000; /* Digits below this are noise. */
+    json_put_f64(w, (double)us / 1000.0);
 }
+
+const struct json_type passages_ms_type = { .schema = "{\"type\":\"number\"}", .write = write_ms };
+
+static const struct json_key shard_keys[] = {
+    { JSON_OUT("shard", struct query_shard_trace, shard) },
+    { JSON_OUT_AS("ms", struct query_shard_trace, took_ns, passages_ms_type) },
+    { JSON_OUT("plan", struct query_shard_trace, plan) },
+};
+static const struct json_type shard_type = { JSON_OBJECT_TYPE(struct query_shard_trace,
+                                                              shard_keys) };
+
+static const struct json_key timings_keys[] = {
+    { JSON_OUT_AS("embed_ms", struct passages, embed_ns, passages_ms_type) },
+    { JSON_OUT_AS("search_ms", struct passages, search_ns, passages_ms_type) },
+    { JSON_OUT_AS("merge_ms", struct passages, merge_ns, passages_ms_type) },
+    { JSON_OUT_AS("fetch_ms", struct passages, fetch_ns, passages_ms_type) },
+    { JSON_OUT_AS("rank_ms", struct passages, rank_ns, passages_ms_type) },
+    { JSON_OUT_LIST("shards", struct passages, shards, shards_len, shard_type) },
+};
+const struct json_type passages_timings_type = { JSON_OBJECT_TYPE(struct passages, timings_keys) };
+
+static const struct json_key passages_keys[] = {
+    { JSON_OUT_ARRAY("passages", struct passages, list, len, passage_type) },
+    { JSON_OUT_BY("timings", passages_timings_type) },
+};
+const struct json_type passages_type = { JSON_OBJECT_TYPE(struct passages, passages_keys) };
 
 static void put_ms(struct json_writer *w, const char *key, uint64_t ns)
 {

@@ -6,7 +6,7 @@
 #define SHOAL_SERVER_RAG_RETRIEVE_PASSAGES_H
 
 #include "base/err.h"
-#include "base/json/json.h"
+#include "base/json/json_type.h"
 #include "query/query.h"
 #include "server/gateway/gateway.h"
 #include "text/snippet.h"
@@ -15,8 +15,10 @@
 #include <stdint.h>
 
 #define PASSAGES_MAX 64
+#define PASSAGES_DEFAULT 5
 
 struct passage {
+    uint64_t number; /* its place in the list that shows it, from 1 */
     struct point_id id;
     float score;           /* cosine of its vector and the question's */
     float relevance;       /* 0..1: how likely it answers the question; falls along the list */
@@ -37,6 +39,7 @@ struct passages {
     size_t len;
     struct query_coverage coverage;
     const struct query_shard_trace *shards;
+    size_t shards_len;
     uint64_t embed_ns, search_ns, merge_ns, fetch_ns, rank_ns;
 };
 
@@ -65,11 +68,13 @@ SHOAL_MUST_CHECK enum shoal_err passages_find(struct gateway *g, const struct co
 /* The last of "Debian > Disks > Free space", or the title. *above (NULL: not wanted) is the one
  * before it, or empty. */
 struct slice passage_heading(const struct passage *p, struct slice *above);
-/* {"number", "document", "title", "section", "score", "relevance", "id", "begin", "end"}, with
- * "source", "page" and "line" where they are known, with the text when asked, and with its quote if
- * there is one. `number` counts from 1. */
-void passage_print(struct json_writer *w, const struct passage *p, size_t number, bool with_text);
-/* The times, as members of an object that is open. */
+
+extern const struct json_type passage_type;
+extern const struct json_type passage_citation_type; /* a passage without its text */
+extern const struct json_type passages_type;
+extern const struct json_type passages_timings_type; /* the times of a struct passages */
+extern const struct json_type passages_ms_type;      /* nanoseconds, written as milliseconds */
+
 void passages_print_timings(struct json_writer *w, const struct passages *p);
 
 #endif

@@ -1,0 +1,124 @@
+#include "server/rag/answer/answer.h"
+
+/* --- passages --------------------------------------------------------------------------------- */
+
+static void write_missing(struct json_writer *w, const void *value)
+{
+    const uint64_t *shards = value;
+    json_begin_array(w);
+    for (size_t i = 0; i < COVERAGE_NAMED_MAX && shards[i] != 0; i++) {
+        json_put_u64(w, shards[i]);
+    }
+    json_end_array(w);
+}
+
+static const struct json_type missing_type = {
+    .size = sizeof(uint64_t),
+    .schema = "{\"type\":\"array\",\"items\":{\"type\":\"integer\"}}",
+    .write = write_missing
+};
+
+static const struct json_key coverage_keys[] = {
+    { JSON_OUT("shards_asked", struct query_coverage, asked) },
+    { JSON_OUT("shards_answered", struct query_coverage, answered) },
+    { JSON_OUT_AS("shards_missing", struct query_coverage, missing, missing_type),
+      .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type coverage_type = { JSON_OBJECT_TYPE(struct query_coverage,
+                                                                 coverage_keys) };
+
+static const struct json_key passages_keys[] = {
+    { JSON_OUT_ARRAY("passages", struct answer, passages.list, passages.len, passage_type) },
+    { JSON_OUT_AS("coverage", struct answer, passages.coverage, coverage_type) },
+};
+static const struct json_type passages_part = { JSON_OBJECT_TYPE(struct answer, passages_keys) };
+
+/* --- citations -------------------------------------------------------------------------------- */
+
+static void write_from_one(struct json_writer *w, const void *index)
+{
+    json_put_u64(w, *(const size_t *)index + 1);
+}
+
+static const struct json_type from_one_type = { .schema = "{\"type\":\"integer\",\"minimum\":1}",
+                                                .write = write_from_one };
+
+static const struct json_key sentence_keys[] = {
+    { JSON_OUT("text", struct answer_sentence, text) },
+    { JSON_OUT_AS("passage", struct answer_sentence, citation, from_one_type) },
+    { JSON_OUT("supported", struct answer_sentence, supported) },
+    { JSON_OUT("support", struct answer_sentence, support) },
+    { JSON_OUT("quote", struct answer_sentence, quote) },
+};
+static const struct json_type sentence_type = { JSON_OBJECT_TYPE(struct answer_sentence,
+                                                                 sentence_keys) };
+
+static const struct json_key citations_keys[] = {
+    { JSON_OUT_LIST("citations", struct answer, citations, citations_len, passage_citation_type) },
+    { JSON_OUT_ARRAY("sentences", struct answer, sentences, sentences_len, sentence_type) },
+    { JSON_OUT("supported", struct answer, supported) },
+    { JSON_OUT("unsupported", struct answer, unsupported) },
+};
+static const struct json_type citations_part = { JSON_OBJECT_TYPE(struct answer, citations_keys) };
+
+/* --- the end ---------------------------------------------------------------------------------- */
+
+static const struct json_key evidence_keys[] = {
+    { JSON_OUT("sure", struct evidence, sure) },
+    { JSON_OUT("score", struct evidence, score) },
+    { JSON_OUT("words", struct evidence, words) },
+    { JSON_OUT("words_sure", struct evidence, words_sure) },
+};
+static const struct json_type evidence_type = { JSON_OBJECT_TYPE(struct evidence, evidence_keys) };
+
+static const struct json_key timings_keys[] = {
+    { JSON_OUT_AS(NULL, struct answer, passages, passages_timings_type) },
+    { JSON_OUT_AS("prompt_ms", struct answer, prompt_ns, passages_ms_type) },
+    { JSON_OUT_AS("first_token_ms", struct answer, first_token_ns, passages_ms_type) },
+    { JSON_OUT_AS("generate_ms", struct answer, generation.total_ns, passages_ms_type) },
+    { JSON_OUT_AS("total_ms", struct answer, total_ns, passages_ms_type) },
+    { JSON_OUT("prompt_tokens", struct answer, generation.prompt_tokens) },
+    { JSON_OUT("tokens", struct answer, generation.generated_tokens) },
+    { JSON_OUT("tokens_per_second", struct answer, tokens_per_second) },
+};
+static const struct json_type timings_type = { JSON_OBJECT_TYPE(struct answer, timings_keys) };
+
+static const struct json_key done_keys[] = {
+    { JSON_OUT("abstained", struct answer, abstained) },
+    { JSON_OUT("answer", struct answer, text) },
+    { JSON_OUT_ARRAY("notes", struct answer, notes, notes_len, json_slice_type) },
+    { JSON_OUT_AS("evidence", struct answer, evidence, evidence_type) },
+    { JSON_OUT("finish", struct answer, finish) },
+    { JSON_OUT_BY("timings", timings_type) },
+};
+static const struct json_type done_part = { JSON_OBJECT_TYPE(struct answer, done_keys) };
+
+/* --- the whole answer and its events ---------------------------------------------------------- */
+
+static const struct json_key answer_keys[] = {
+    { JSON_OUT_BY(NULL, passages_part) },
+    { JSON_OUT_BY(NULL, citations_part) },
+    { JSON_OUT_BY(NULL, done_part) },
+};
+const struct json_type answer_type = { JSON_OBJECT_TYPE(struct answer, answer_keys) };
+
+static const struct json_key token_keys[] = { { JSON_OUT("text", struct answer_event, token) } };
+static const struct json_type token_type = { JSON_OBJECT_TYPE(struct answer_event, token_keys) };
+
+static const struct json_key error_keys[] = {
+    { JSON_OUT("code", struct answer_event, code) },
+    { JSON_OUT("message", struct answer_event, message) },
+};
+static const struct json_type error_type = { JSON_OBJECT_TYPE(struct answer_event, error_keys) };
+
+static const struct json_key event_variants[] = {
+    [ANSWER_PASSAGES] = { JSON_OUT_POINTER("passages", struct answer_event, answer,
+                                           passages_part) },
+    [ANSWER_TOKEN] = { JSON_OUT_BY("token", token_type) },
+    [ANSWER_CITATIONS] = { JSON_OUT_POINTER("citations", struct answer_event, answer,
+                                            citations_part) },
+    [ANSWER_DONE] = { JSON_OUT_POINTER("done", struct answer_event, answer, done_part) },
+    [ANSWER_ERROR] = { JSON_OUT_BY("error", error_type) },
+};
+const struct json_type answer_event_type = { JSON_VARIANT_TYPE(struct answer_event,
+                                                               event_variants) };

@@ -1,0 +1,276 @@
+/* The operations that search documents by a text and answer questions from them. */
+#include "server/service/questions.h"
+
+#include "server/rag/answer/prompt.h"
+#include "server/service/request.h"
+
+#define ANSWER_TOKENS_MAX 100000u
+
+static enum shoal_err hold_to_strict_mode(struct call *call, uint32_t limit,
+                                          const struct filter *filter)
+{
+    const struct strict_request r = call_strict(call);
+    struct query_search q = { .k = limit, .filter = filter };
+    const enum shoal_err rc = passages_space(r.collection, &q.space, &call->why);
+    return rc == SHOAL_OK ? strict_hold_search(r, &q) : rc;
+}
+
+/* --- search_passages -------------------------------------------------------------------------- */
+
+/* Clients of this operation know its refusals without the kind of value that was given instead. */
+static enum shoal_err wrong(struct json_reader *r, const char *wanted)
+{
+    return err_set(r->why, SHOAL_EPARSE, "must be %s", wanted);
+}
+
+static enum shoal_err take_text(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    return json_string(v, slice_out) ? SHOAL_OK : wrong(r, "a string");
+}
+
+static enum shoal_err take_limit(struct json_reader *r, struct json_value v, void *u32_out)
+{
+    uint64_t n = 0;
+    if (!json_u64(v, &n)) {
+        return wrong(r, "a whole number");
+    }
+    *(uint32_t *)u32_out = n < UINT32_MAX ? (uint32_t)n : UINT32_MAX;
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_rerank(struct json_reader *r, struct json_value v, void *out)
+{
+    struct passages_query *q = out;
+    bool rerank = false;
+    if (!json_bool(v, &rerank)) {
+        return wrong(r, "true or false");
+    }
+    q->rerank = rerank ? PASSAGES_RERANK : PASSAGES_RERANK_NOT;
+    return SHOAL_OK;
+}
+
+static const struct json_key search_keys[] = {
+    { JSON_TO(struct slice, "text", struct passages_query, text, take_text),
+      .type = &json_slice_type },
+    { JSON_TO(uint32_t, "limit", struct passages_query, limit, take_limit), .min = 1,
+      .max = PASSAGES_MAX },
+    { REQUEST_FILTER("filter", struct passages_query, filter) },
+    { JSON_BY("rerank", take_rerank), .type = &json_bool_type },
+    { REQUEST_SHARD_KEY },
+};
+
+static enum shoal_err take_search(struct json_reader *r, struct json_value body, void *out)
+{
+    return json_kind(body) == JSON_OBJECT
+               ? JSON_READ_CLOSED(r, body, search_keys, out)
+               : err_set(r->why, SHOAL_EPARSE, "the body must be an object with a \"text\"");
+}
+
+static const struct json_type search_type = {
+    JSON_OBJECT_TYPE(struct passages_query, search_keys),
+    .defaults = &(const struct passages_query){ .limit = PASSAGES_DEFAULT },
+    .take = take_search,
+};
+
+static enum shoal_err search_passages(struct call *call, const void *request, void *reply)
+{
+    const struct passages_query *q = request;
+    struct passages *found = reply;
+    enum shoal_err rc = hold_to_strict_mode(call, q->limit, q->filter);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = passages_find(call->gateway, call->part, &call->ctx, q, found, &call->why);
+    if (rc == SHOAL_OK) {
+        call->coverage = found->coverage;
+    }
+    return rc;
+}
+
+const struct handler search_passages_handler = {
+    .summary = "Finds the passages of documents that fit a text, by hybrid search and reranking.",
+    .request = &search_type,
+    .reply = &passages_type,
+    .in_collection = true,
+    .run = search_passages,
+};
+
+/* --- a question from any front ---------------------------------------------------------------- */
+
+struct relay {
+    struct call *call;
+    service_answer_fn *on_event;
+    void *arg;
+    bool is_gone;
+};
+
+static bool relay_event(void *arg, const struct answer_event *event)
+{
+    const struct relay *r = arg;
+    return r->on_event == NULL || r->on_event(r->arg, event);
+}
+
+static bool relay_is_gone(void *arg)
+{
+    struct relay *r = arg;
+    r->is_gone = r->is_gone || call_is_abandoned(r->call);
+    return r->is_gone;
+}
+
+enum shoal_err service_ask(struct call *call, const struct ask_request *request,
+                           service_answer_fn *on_event, void *arg, struct answer *out)
+{
+    if (request->question.len == 0 || request->question.len > ASK_QUESTION_MAX) {
+        return err_set(&call->why, SHOAL_EVALIDATION, "question: must have 1 to %d bytes",
+                       ASK_QUESTION_MAX);
+    }
+    enum shoal_err rc = hold_to_strict_mode(call, request->limit, request->filter);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct ask_request granted = *request;
+    const uint32_t wanted = request->max_tokens != 0 ? request->max_tokens
+                                                     : PROMPT_ANSWER_TOKENS_DEFAULT;
+    uint32_t tokens = 0;
+    rc = call_reserve_tokens(call, wanted, &tokens);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (tokens < wanted) {
+        granted.max_tokens = tokens;
+    }
+    struct relay relay = { .call = call, .on_event = on_event, .arg = arg };
+    const struct ask_listener listener = { relay_event, relay_is_gone, &relay };
+    rc = ask_run(call->gateway, call_strict(call).collection, &call->ctx, &granted, &listener, out,
+                 &call->why);
+    call_settle_tokens(call, out->generation.generated_tokens);
+    return relay.is_gone ? err_set(&call->why, SHOAL_ECANCELED, "the client has gone") : rc;
+}
+
+/* --- ask -------------------------------------------------------------------------------------- */
+
+struct ask_body {
+    struct ask_request ask;
+    bool stream;
+};
+
+static enum shoal_err take_question(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    return json_string(v, slice_out) ? SHOAL_OK : json_wrong(r, v, "a text");
+}
+
+/* The user's last message is the question. The one before may tell what "it" refers to. */
+static enum shoal_err take_messages(struct json_reader *r, struct json_value list, void *out)
+{
+    struct ask_body *body = out;
+    struct json_value message;
+    struct json_value v;
+    size_t i = 0;
+    if (json_kind(list) != JSON_ARRAY) {
+        return json_wrong(r, list, "an array");
+    }
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &message); i++) {
+        struct slice role;
+        struct slice content;
+        if (!json_get(message, "role", &v) || !json_string(v, &role) ||
+            !json_get(message, "content", &v) || !json_string(v, &content)) {
+            return json_at_index(r, err_set(r->why, SHOAL_EINVAL, "wants a role and a content"), i);
+        }
+        if (slice_is(role, "user")) {
+            body->ask.earlier = body->ask.question;
+            body->ask.question = content;
+        }
+    }
+    return SHOAL_OK;
+}
+
+static const struct json_key message_keys[] = {
+    { .name = "role", .type = &json_slice_type },
+    { .name = "content", .type = &json_slice_type },
+};
+static const struct json_type message_type = { JSON_OBJECT_TYPE(struct ask_body, message_keys) };
+
+static enum shoal_err take_number(struct json_reader *r, struct json_value v, void *u32_out)
+{
+    uint64_t n = 0;
+    if (!json_u64(v, &n)) {
+        return json_wrong(r, v, "a whole number");
+    }
+    if (n > r->key->max) {
+        return err_set(r->why, SHOAL_EVALIDATION, "must be at most %u", (unsigned)r->key->max);
+    }
+    *(uint32_t *)u32_out = (uint32_t)n;
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_temperature(struct json_reader *r, struct json_value v, void *float_out)
+{
+    double number = 0;
+    if (!json_f64(v, &number) || number < 0 || number > 2) {
+        return json_wrong(r, v, "a number from 0 to 2");
+    }
+    *(float *)float_out = (float)number;
+    return SHOAL_OK;
+}
+
+#define TO_NUMBER(key, member, most) \
+    JSON_TO(uint32_t, key, struct ask_body, member, take_number), .max = (most)
+
+static const struct json_key ask_keys[] = {
+    { JSON_TO(struct slice, "question", struct ask_body, ask.question, take_question),
+      .type = &json_slice_type },
+    { JSON_BY("messages", take_messages), .type = &message_type, .form = JSON_LIST },
+    { TO_NUMBER("limit", ask.limit, PASSAGES_MAX), .min = 1 },
+    { TO_NUMBER("max_tokens", ask.max_tokens, ANSWER_TOKENS_MAX) },
+    { TO_NUMBER("seed", ask.seed, UINT32_MAX) },
+    { JSON_TO_BOOL("stream", struct ask_body, stream) },
+    { REQUEST_FILTER("filter", struct ask_body, ask.filter) },
+    { JSON_TO(float, "temperature", struct ask_body, ask.temperature, take_temperature),
+      .type = &json_f32_type },
+    { REQUEST_SHARD_KEY },
+};
+
+static enum shoal_err take_ask(struct json_reader *r, struct json_value body, void *out)
+{
+    return json_kind(body) == JSON_OBJECT
+               ? JSON_READ_CLOSED(r, body, ask_keys, out)
+               : err_set(r->why, SHOAL_EINVAL, "the body must be an object with a \"question\"");
+}
+
+static const struct json_type ask_type = {
+    JSON_OBJECT_TYPE(struct ask_body, ask_keys),
+    .manner = JSON_OF_SETTINGS,
+    .defaults = &(const struct ask_body){ .ask.limit = PASSAGES_DEFAULT },
+    .take = take_ask,
+};
+
+struct emitter {
+    struct call *call;
+    enum shoal_err rc;
+};
+
+static bool emit(void *arg, const struct answer_event *event)
+{
+    struct emitter *e = arg;
+    e->rc = call_emit(e->call, event);
+    return e->rc == SHOAL_OK;
+}
+
+/* A client that stops listening to the events is no failure of the call. */
+static enum shoal_err ask(struct call *call, const void *request, void *reply)
+{
+    const struct ask_body *body = request;
+    struct emitter e = { .call = call };
+    const bool streams = body->stream || call->wants_events;
+    const enum shoal_err rc = service_ask(call, &body->ask, streams ? emit : NULL, &e, reply);
+    return e.rc != SHOAL_OK && e.rc != SHOAL_ECANCELED ? e.rc : rc;
+}
+
+const struct handler ask_handler = {
+    .summary = "Answers a question from the documents, with citations, or abstains.",
+    .request = &ask_type,
+    .reply = &answer_type,
+    .event = &answer_event_type,
+    .in_collection = true,
+    .run = ask,
+};
