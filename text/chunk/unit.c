@@ -48,10 +48,15 @@ struct measure unit__measure(struct slice text)
     bool inside = false;
     for (size_t i = 0; i < text.len;) {
         bool blank = is_blank(text.data[i]);
-        struct utf8_step step = utf8_step(text.data + i, text.len - i);
         m.words += !blank && !inside;
-        m.weight += weight_of(step);
         inside = !blank;
+        if ((unsigned char)text.data[i] < 0x80) { /* most text needs no decoding */
+            m.weight++;
+            i++;
+            continue;
+        }
+        struct utf8_step step = utf8_step(text.data + i, text.len - i);
+        m.weight += weight_of(step);
         i += step.len;
     }
     return m;
