@@ -9,9 +9,6 @@
 #include "base/flows.h"
 #include "base/hash.h"
 #include "server/catalog/catalog_command.h"
-#include "server/front/http/auth.h"
-#include "server/front/http/run.h"
-#include "server/front/routes.h"
 #include "tests/server/front/rest_fixture.h"
 
 #define FULL "full-key"
@@ -23,44 +20,30 @@ static const struct operator_keys both = { .full = FULL, .read_only = READS };
 
 #define NAME "notes"
 
-/* A request that fits the route, with NAME for each part in braces. */
-static void make_request(const struct route *route, const struct http_field *field,
-                         struct http_request *req)
-{
-    static struct slice segments[HTTP_SEGMENTS_MAX];
-    *req = (struct http_request){ .fields = field, .fields_len = 1, .segments = segments };
-    for (const char *at = route->pattern; *at == '/' && at[1] != '\0';) {
-        const size_t len = strcspn(at + 1, "/");
-        segments[req->segments_len++] = at[1] == '{' ? SLICE_LIT(NAME) : slice_make(at + 1, len);
-        at += 1 + len;
-    }
-}
-
 static enum shoal_err check_in(const struct operator_keys *keys, const struct catalog_map *m,
-                               const char *name, const char *value, const struct route *route)
+                               const char *name, const char *value, const struct operation *route)
 {
     const struct http_field field = { .name = slice_from_str(name),
                                       .value = slice_from_str(value) };
-    struct http_request req;
+    const struct http_request req = { .fields = &field, .fields_len = 1 };
     struct caller caller;
     struct arena arena;
-    struct errbuf why = { 0 };
-    make_request(route, &field, &req);
+    struct call call = { .operation = route, .caller = &caller, .names = { SLICE_LIT(NAME) } };
     arena_init(&arena, 1u << 20);
-    enum shoal_err rc = route->need == NEEDS_NOTHING
+    enum shoal_err rc = route->right == NEEDS_NOTHING
                             ? SHOAL_OK
-                            : caller_identify(keys, m, rest_auth_credential(&req), 1000, &arena,
-                                              &caller, &why);
-    if (rc == SHOAL_OK && route->need != NEEDS_NOTHING) {
-        rc = rest_auth_check(&caller, &req, route, &why);
+                            : caller_identify(keys, m, rest_credential(&req), 1000, &arena, &caller,
+                                              &call.why);
+    if (rc == SHOAL_OK && route->right != NEEDS_NOTHING) {
+        rc = service_authorise(&call);
     }
     arena_release(&arena);
-    assert_true(rc == SHOAL_OK || why.text[0] != '\0');
+    assert_true(rc == SHOAL_OK || call.why.text[0] != '\0');
     return rc;
 }
 
 static enum shoal_err check(const struct operator_keys *keys, const char *name, const char *value,
-                            const struct route *route)
+                            const struct operation *route)
 {
     return check_in(keys, NULL, name, value, route);
 }
@@ -71,7 +54,7 @@ static bool starts_with(const char *text, const char *begin)
 }
 
 /* By hand, so that a flag set by mistake shows. */
-static bool changes_something(const struct route *r)
+static bool changes_something(const struct operation *r)
 {
     static const char *const reads[] = {
         "/collections/{c}/points", /* retrieve */
@@ -93,37 +76,42 @@ static bool changes_something(const struct route *r)
     };
     static const char *const v1[] = { "/search", "/ask", "/documents/check", "/documents/list",
                                       "/documents/show" };
-    if (r->method != HTTP_POST) {
-        return r->method != HTTP_GET;
+    if (strcmp(r->method, "POST") != 0) {
+        return strcmp(r->method, "GET") != 0;
     }
     for (size_t i = 0; i < sizeof(reads) / sizeof(reads[0]); i++) {
         bool prefix = reads[i][strlen(reads[i]) - 1] == '/' ||
                       strstr(reads[i], "points/r") != NULL || strstr(reads[i], "points/d") != NULL;
-        if (prefix ? starts_with(r->pattern, reads[i]) && strstr(r->pattern, "/delete") == NULL
-                   : strcmp(r->pattern, reads[i]) == 0) {
+        if (prefix ? starts_with(r->path, reads[i]) && strstr(r->path, "/delete") == NULL
+                   : strcmp(r->path, reads[i]) == 0) {
             return false;
         }
     }
     for (size_t i = 0; i < sizeof(v1) / sizeof(v1[0]); i++) {
-        const char *at = strstr(r->pattern, v1[i]);
-        if (starts_with(r->pattern, "/v1/") && at != NULL && strcmp(at, v1[i]) == 0) {
+        const char *at = strstr(r->path, v1[i]);
+        if (starts_with(r->path, "/v1/") && at != NULL && strcmp(at, v1[i]) == 0) {
             return false;
         }
     }
     return true;
 }
 
-static bool is_open(const struct route *r)
+static bool is_built(const struct operation *r)
 {
-    return strcmp(r->pattern, "/") == 0 || strcmp(r->pattern, "/healthz") == 0 ||
-           strcmp(r->pattern, "/livez") == 0 || strcmp(r->pattern, "/readyz") == 0;
+    return r->handler == NULL || r->handler->missing == NULL;
+}
+
+static bool is_open(const struct operation *r)
+{
+    return strcmp(r->path, "/") == 0 || strcmp(r->path, "/healthz") == 0 ||
+           strcmp(r->path, "/livez") == 0 || strcmp(r->path, "/readyz") == 0;
 }
 
 static void test_every_route_wants_the_right_key(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < rest_routes_len; i++) {
-        const struct route *r = &rest_routes[i];
+    for (size_t i = 0; i < operation_table_len; i++) {
+        const struct operation *r = &operation_table[i];
         enum shoal_err none = is_open(r) ? SHOAL_OK : SHOAL_ENOKEY;
         bool denied = check(&both, "api-key", READS, r) == SHOAL_EDENIED;
         bool bad = check(&both, "x", "y", r) != none || check(&both, "api-key", "", r) != none ||
@@ -134,11 +122,11 @@ static void test_every_route_wants_the_right_key(void **state)
                    check(&both, "api-key", FULL, r) != SHOAL_OK ||
                    check(&both, "authorization", "bearer " FULL, r) != SHOAL_OK;
         if (bad) {
-            fail_msg("%s %s", http_method_name(r->method), r->pattern);
+            fail_msg("%s %s", r->method, r->path);
         }
         /* A route that is not built has no arguments to tell by: it may be refused to a reader. */
-        if (r->handle != NULL && denied != changes_something(r)) {
-            fail_msg("%s %s with the read-only key", http_method_name(r->method), r->pattern);
+        if (is_built(r) && denied != changes_something(r)) {
+            fail_msg("%s %s with the read-only key", r->method, r->path);
         }
     }
 }
@@ -147,8 +135,8 @@ static void test_without_keys_everything_is_open(void **state)
 {
     static const struct operator_keys none = { 0 };
     (void)state;
-    for (size_t i = 0; i < rest_routes_len; i++) {
-        assert_int_equal(check(&none, "api-key", "anything", &rest_routes[i]), SHOAL_OK);
+    for (size_t i = 0; i < operation_table_len; i++) {
+        assert_int_equal(check(&none, "api-key", "anything", &operation_table[i]), SHOAL_OK);
     }
 }
 
@@ -156,8 +144,8 @@ static void test_a_key_for_reading_alone_closes_the_rest(void **state)
 {
     static const struct operator_keys reading = { .read_only = READS };
     (void)state;
-    for (size_t i = 0; i < rest_routes_len; i++) {
-        const struct route *r = &rest_routes[i];
+    for (size_t i = 0; i < operation_table_len; i++) {
+        const struct operation *r = &operation_table[i];
         assert_int_equal(check(&reading, "x", "y", r), is_open(r) ? SHOAL_OK : SHOAL_ENOKEY);
         assert_int_not_equal(check(&reading, "api-key", READS, r), SHOAL_ENOKEY);
     }
@@ -197,15 +185,15 @@ static void check_routes(const struct access_key *key, unsigned opened, enum sho
 {
     char text[ACCESS_TEXT_MAX];
     struct catalog_map *m = map_with_key(key, text);
-    for (size_t i = 0; i < rest_routes_len; i++) {
-        const struct route *r = &rest_routes[i];
-        const bool in_collection = strstr(r->pattern, "collections/{c}") != NULL;
+    for (size_t i = 0; i < operation_table_len; i++) {
+        const struct operation *r = &operation_table[i];
+        const bool in_collection = strstr(r->path, "collections/{c}") != NULL;
         const bool covered = !in_collection || key->patterns[0] == '\0' ||
                              access_fits(key->patterns, SLICE_LIT(NAME));
-        const bool may = (opened & 1u << r->need) != 0 && (covered || r->need == NEEDS_NOTHING);
+        const bool may = (opened & 1u << r->right) != 0 && (covered || r->right == NEEDS_NOTHING);
         const enum shoal_err rc = check_in(&both, m, "api-key", text, r);
-        if (rc != (may ? SHOAL_OK : r->need == NEEDS_NOTHING ? SHOAL_OK : refused)) {
-            fail_msg("%s %s: %s", http_method_name(r->method), r->pattern, err_text(rc));
+        if (rc != (may ? SHOAL_OK : r->right == NEEDS_NOTHING ? SHOAL_OK : refused)) {
+            fail_msg("%s %s: %s", r->method, r->path, err_text(rc));
         }
     }
     catalog_map_unref(m);
@@ -214,18 +202,17 @@ static void check_routes(const struct access_key *key, unsigned opened, enum sho
 static void test_every_route_says_what_it_needs(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < rest_routes_len; i++) {
-        const struct route *r = &rest_routes[i];
-        if (r->need == NEEDS_UNSAID) {
-            fail_msg("%s %s does not say what a key must be good for", http_method_name(r->method),
-                     r->pattern);
+    for (size_t i = 0; i < operation_table_len; i++) {
+        const struct operation *r = &operation_table[i];
+        if (r->right == NEEDS_UNSAID) {
+            fail_msg("%s %s does not say what a key must be good for", r->method, r->path);
         }
         /* What changes something is not for keys that only read. */
-        if (r->handle != NULL && changes_something(r) &&
-            (r->need == NEEDS_READ || r->need == NEEDS_WHOLE)) {
-            fail_msg("%s %s needs more than reading", http_method_name(r->method), r->pattern);
+        if (is_built(r) && changes_something(r) &&
+            (r->right == NEEDS_READ || r->right == NEEDS_WHOLE)) {
+            fail_msg("%s %s needs more than reading", r->method, r->path);
         }
-        assert_int_equal(r->need == NEEDS_NOTHING, is_open(r));
+        assert_int_equal(r->right == NEEDS_NOTHING, is_open(r));
     }
 }
 
