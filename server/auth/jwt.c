@@ -2,6 +2,7 @@
 
 #include "base/base64.h"
 #include "base/digest.h"
+#include "base/json/json_members.h"
 #include "base/json/json_read.h"
 #include "base/secret.h"
 
@@ -32,7 +33,10 @@ static bool split(struct slice token, struct jwt_parts *out)
 bool jwt_is(struct slice text)
 {
     struct jwt_parts p;
-    return text.len > 2 && memcmp(text.data, "ey", 2) == 0 && split(text, &p); /* {" */
+    /* A brace is encoded as "ey" before a quote or a blank, and as "ew" before a new line or a tab.
+     */
+    return text.len > 2 && text.data[0] == 'e' && (text.data[1] == 'y' || text.data[1] == 'w') &&
+           split(text, &p);
 }
 
 static enum shoal_err refuse(struct errbuf *why)
@@ -60,10 +64,9 @@ static struct json_doc *parse(struct slice part, struct arena *arena)
 static bool is_our_kind(struct slice header, struct arena *arena)
 {
     struct json_value v;
-    struct slice alg = { 0 };
     struct json_doc *doc = parse(header, arena);
-    const bool is = doc != NULL && json_get(json_root(doc), "alg", &v) && json_string(v, &alg) &&
-                    slice_is(alg, "HS256") && !json_get(json_root(doc), "crit", &v);
+    const bool is = doc != NULL && json_has_string(json_root(doc), "alg", "HS256") &&
+                    !json_get(json_root(doc), "crit", &v);
     json_free(doc);
     return is;
 }
@@ -151,12 +154,11 @@ static enum shoal_err check_claims(struct json_value claims, struct errbuf *why)
 
 static enum shoal_err check_times(struct json_value claims, double now, struct errbuf *why)
 {
-    struct json_value v;
     double seconds = 0;
-    if (json_get(claims, "exp", &v) && json_f64(v, &seconds) && now > seconds + JWT_LEEWAY_S) {
+    if (json_get_f64(claims, "exp", &seconds) && now > seconds + JWT_LEEWAY_S) {
         return err_set(why, SHOAL_ENOKEY, "this JWT is expired");
     }
-    if (json_get(claims, "nbf", &v) && json_f64(v, &seconds) && now + JWT_LEEWAY_S < seconds) {
+    if (json_get_f64(claims, "nbf", &seconds) && now + JWT_LEEWAY_S < seconds) {
         return err_set(why, SHOAL_ENOKEY, "this JWT is not good yet");
     }
     return SHOAL_OK;

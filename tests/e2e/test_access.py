@@ -185,6 +185,18 @@ def test_a_jwt_confines_to_payloads(cluster: list[Shoald]) -> None:
     assert ask(cluster[0], jwt, "PUT", "/collections/notes/points", {"points": [point]})[0] == 403
 
 
+def test_a_jwt_header_may_be_printed_with_any_white_space(cluster: list[Shoald]) -> None:
+    def part(data: bytes) -> str:
+        return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+
+    # The server knows a JWT by the brace with which it begins, so it refuses the last one.
+    for header, status in ((b'{\n  "alg": "HS256"\n}', 200), (b'{\t"alg": "HS256"}', 200),
+                           (b' {"alg": "HS256"}', 401)):
+        signed = f"{part(header)}.{part(b'{}')}"
+        signature = hmac.digest(OPERATOR["api-key"].encode(), signed.encode(), hashlib.sha256)
+        assert ask(cluster[0], f"{signed}.{part(signature)}", "GET", "/collections")[0] == status
+
+
 def test_a_jwt_that_nobody_signed_opens_nothing(cluster: list[Shoald]) -> None:
     good = token({})
     head, claims, signature = good.split(".")
