@@ -1,79 +1,50 @@
 #include "server/auth/caller.h"
 
-#include "base/secret.h"
 #include "query/own.h"
-#include "server/auth/caller_private.h"
-#include "server/auth/jwt.h"
+#include "server/auth/auth_method.h"
 #include "server/gateway/gateway.h"
 
 #include <assert.h>
-#include <stdio.h>
-#include <string.h>
 
-/* Whose names no tenant can have (catalog_tenant_check_name). */
-static void become(struct caller *out, enum caller_kind kind, struct slice tenant, const char *name)
-{
-    *out = (struct caller){ .kind = kind, .tenant = tenant, .who = limit_who_tenant(tenant) };
-    (void)snprintf(out->name, sizeof(out->name), "%s", name);
-}
+/* --- authentication --------------------------------------------------------------------------- */
 
-void caller_trust(struct caller *out)
-{
-    become(out, CALLER_OPERATOR, GATEWAY_TENANT_DEFAULT, "anybody");
-}
-
-/* --- use -------------------------------------------------------------------------------------- */
+/* The methods are tried in this order. A tenant's key comes first, because it confines its caller
+ * even on a server that is open to everybody. */
+static const struct auth_method *const methods[] = { &auth_tenant_key, &auth_operator_key,
+                                                     &auth_jwt };
+#define METHODS_LEN (sizeof(methods) / sizeof(methods[0]))
 
 bool caller_wants_map(struct slice credential)
 {
-    return access_is_key(credential) || jwt_is(credential);
-}
-
-static enum shoal_err identify_by_jwt(const struct operator_keys *keys, const struct catalog_map *m,
-                                      struct slice credential, uint64_t now_s, struct arena *arena,
-                                      struct caller *out, struct errbuf *why)
-{
-    struct json_doc *claims = NULL;
-    enum shoal_err rc = jwt_read(credential, slice_from_str(keys->full), now_s, arena, &claims,
-                                 why);
-    if (rc == SHOAL_OK) {
-        rc = caller__of_claims(m, json_root(claims), arena, out, why);
+    for (size_t i = 0; i < METHODS_LEN; i++) {
+        if (methods[i]->wants_map != NULL && methods[i]->wants_map(credential)) {
+            return true;
+        }
     }
-    json_free(claims);
-    return rc;
+    return false;
 }
 
 enum shoal_err caller_identify(const struct operator_keys *keys, const struct catalog_map *m,
                                struct slice credential, uint64_t now_s, struct arena *arena,
                                struct caller *out, struct errbuf *why)
 {
+    const struct auth_request request = { keys, m, credential, now_s, arena };
     caller_trust(out);
-    if (access_is_key(credential)) {
-        struct access_found found;
-        const enum shoal_err rc = access_find(m, credential, now_s, &found, why);
-        return rc == SHOAL_OK ? caller__of_key(m, &found, arena, out) : rc;
+    for (size_t i = 0; i < METHODS_LEN; i++) {
+        if (methods[i]->wants_map != NULL && !methods[i]->wants_map(credential)) {
+            continue;
+        }
+        const enum shoal_err rc = methods[i]->identify(&request, out, why);
+        if (rc != SHOAL_ENOTFOUND) {
+            return rc;
+        }
     }
-    if (keys->full == NULL && keys->read_only == NULL) {
-        return SHOAL_OK;
-    }
-    if (credential.len == 0) {
-        return err_set(why, SHOAL_ENOKEY,
-                       "Must provide an API key or an Authorization bearer token");
-    }
-    const bool full = secret_matches(slice_from_str(keys->full), credential);
-    const bool reads = secret_matches(slice_from_str(keys->read_only), credential);
-    if (!full && !reads) {
-        return identify_by_jwt(keys, m, credential, now_s, arena, out, why);
-    }
-    if (full) {
-        become(out, CALLER_OPERATOR, SLICE_LIT("api key"), "operator");
-    } else {
-        become(out, CALLER_READER, SLICE_LIT("read-only api key"), "reader");
-    }
-    return SHOAL_OK;
+    return err_set(why, SHOAL_ENOKEY, "Invalid API key or JWT");
 }
 
-/* NULL: none is for the collection. */
+/* --- collections ------------------------------------------------------------------------------ */
+
+/* Returns NULL if no grant is for the collection. */
 static const struct caller_grant *find_grant(const struct caller *c, struct slice collection)
 {
     for (size_t i = 0; i < c->grants_len; i++) {
