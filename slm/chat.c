@@ -20,18 +20,6 @@ static bool role_known(struct slice role)
     return slice_is(role, "system") || slice_is(role, "user") || slice_is(role, "assistant");
 }
 
-static const char *template_of(const struct model *m)
-{
-    return llama_model_chat_template(m->llama, NULL);
-}
-
-bool chat__supported(const struct model *m)
-{
-    const char *template = template_of(m);
-    const struct llama_chat_message probe = { .role = "user", .content = "x" };
-    return template != NULL && llama_chat_apply_template(template, &probe, 1, true, NULL, 0) > 0;
-}
-
 /* The template around marks, in the arena. */
 static enum shoal_err lay_out(const struct model *m, const struct chat_message *messages,
                               size_t len, struct arena *arena, struct slice *out,
@@ -58,7 +46,7 @@ static enum shoal_err lay_out(const struct model *m, const struct chat_message *
             return SHOAL_ENOMEM;
         }
     }
-    const char *template = template_of(m);
+    const char *template = llama_model_chat_template(m->llama, NULL);
     int32_t n = template == NULL ? -1
                                  : llama_chat_apply_template(template, marked, len, true, layout,
                                                              (int32_t)LAYOUT_BYTES_MAX);

@@ -19,9 +19,6 @@ struct chat_tokens {
     size_t constant_len; /* tokens before the first content that is not constant */
 };
 
-/* True when the model's file has a template that libllama knows. */
-bool chat__supported(const struct model *m);
-
 /* The messages of the request, and what was said of the answer. SHOAL_EINVAL roles;
  * SHOAL_EUNSUPPORTED the template; SHOAL_ETOOBIG; SHOAL_ENOMEM. On failure *out holds nothing. */
 SHOAL_MUST_CHECK enum shoal_err chat__tokenize(const struct model *m,

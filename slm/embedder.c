@@ -48,8 +48,7 @@ struct embed_call {
 /* Has all fields but the thread to itself. */
 struct worker {
     struct embedder *embedder;
-    struct llama_context *ctx;
-    struct llama_batch batch;
+    struct model_context context;
     struct thread thread;
 };
 
@@ -128,12 +127,7 @@ static void batch_put(struct llama_batch *b, const struct embed_call *c, size_t 
 {
     llama_pos pos = 0;
     for (uint32_t i = text_begin(c, text); i < c->ends[text]; i++, pos++) {
-        int32_t at = b->n_tokens++;
-        b->token[at] = c->tokens[i];
-        b->pos[at] = pos;
-        b->n_seq_id[at] = 1;
-        b->seq_id[at][0] = (llama_seq_id)seq;
-        b->logits[at] = 1;
+        model__batch_put(b, c->tokens[i], pos, (llama_seq_id)seq, true);
     }
 }
 
@@ -185,12 +179,12 @@ static void batch_run(struct worker *w, const struct batch_text *texts, size_t n
                       enum shoal_err *rcs)
 {
     if (w->embedder->clears_memory) {
-        llama_memory_clear(llama_get_memory(w->ctx), false);
+        llama_memory_clear(llama_get_memory(w->context.ctx), false);
     }
-    bool ok = llama_decode(w->ctx, w->batch) == 0;
+    bool ok = llama_decode(w->context.ctx, w->context.batch) == 0;
     uint32_t dim = w->embedder->model.info.dim;
     for (size_t i = 0; i < n; i++) {
-        const float *row = ok ? llama_get_embeddings_seq(w->ctx, (llama_seq_id)i) : NULL;
+        const float *row = ok ? llama_get_embeddings_seq(w->context.ctx, (llama_seq_id)i) : NULL;
         float *to = texts[i].call->vectors + texts[i].text * dim;
         rcs[i] = row != NULL && normalize(row, to, dim) ? SHOAL_OK : SHOAL_EIO;
     }
@@ -235,14 +229,14 @@ static void worker_run(void *arg)
         if (e->ring == NULL) {
             break; /* closing, and every call has been taken out */
         }
-        size_t n = batch_fill(e, &w->batch, texts);
+        size_t n = batch_fill(e, &w->context.batch, texts);
         const int32_t threads = threads_for_batch(e);
         e->running++;
         if (e->ring != NULL) {
             cond_signal(&e->work); /* the next worker, if one is idle */
         }
         mutex_unlock(&e->lock);
-        llama_set_n_threads(w->ctx, threads, threads);
+        llama_set_n_threads(w->context.ctx, threads, threads);
         batch_run(w, texts, n, rcs);
         mutex_lock(&e->lock);
         e->running--;
@@ -265,21 +259,19 @@ static enum shoal_err worker_start(struct embedder *e, struct worker *w, struct 
     params.kv_unified = true; /* one text may use the whole context */
     params.no_perf = true;
     w->embedder = e;
-    const enum shoal_err rc = model__context(&e->model, &params, &w->ctx, why);
+    const enum shoal_err rc = model__context_init(&e->model, &params, &w->context, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    enum llama_pooling_type pooling = llama_pooling_type(w->ctx);
+    enum llama_pooling_type pooling = llama_pooling_type(w->context.ctx);
     if (pooling == LLAMA_POOLING_TYPE_NONE || pooling == LLAMA_POOLING_TYPE_RANK) {
         return err_set(why, SHOAL_EINVAL,
                        "%s is no embedding model: its file names no pooling that makes one vector "
                        "of a text",
                        info->name);
     }
-    e->clears_memory = llama_get_memory(w->ctx) != NULL;
-    w->batch = llama_batch_init((int32_t)tokens, 0, 1);
-    return w->batch.token == NULL ? SHOAL_ENOMEM
-                                  : thread_start(&w->thread, "embedder", worker_run, w, why);
+    e->clears_memory = llama_get_memory(w->context.ctx) != NULL;
+    return thread_start(&w->thread, "embedder", worker_run, w, why);
 }
 
 static enum shoal_err start_workers(struct embedder *e, uint32_t threads, struct errbuf *why)
@@ -293,17 +285,6 @@ static enum shoal_err start_workers(struct embedder *e, uint32_t threads, struct
         rc = worker_start(e, &e->workers[i], why);
     }
     return rc;
-}
-
-static void worker_release(struct worker *w)
-{
-    thread_join(&w->thread);
-    if (w->batch.token != NULL) {
-        llama_batch_free(w->batch);
-    }
-    if (w->ctx != NULL) {
-        llama_free(w->ctx);
-    }
 }
 
 enum shoal_err embedder_open(const struct embedder_config *config, struct embedder **out,
@@ -361,7 +342,8 @@ void embedder_close(struct embedder *e)
     mutex_unlock(&e->lock);
     assert(e->ring == NULL && e->queued_texts == 0);
     for (size_t i = 0; i < WORKERS_MAX; i++) {
-        worker_release(&e->workers[i]);
+        thread_join(&e->workers[i].thread);
+        model__context_release(&e->workers[i].context);
     }
     model__release(&e->model);
     cond_release(&e->left);

@@ -45,8 +45,7 @@ struct generator {
     uint32_t context_tokens;
 
     /* the thread's own */
-    struct llama_context *ctx;
-    struct llama_batch batch;
+    struct model_context context;
     struct prefix_cache prefixes;
     bool keeps_prefixes;
     uint32_t cells_free;
@@ -139,13 +138,13 @@ static void retire(struct generator *g)
             continue;
         }
         assert(g->seq_used[s->seq]);
-        (void)llama_memory_seq_rm(llama_get_memory(g->ctx), s->seq, -1, -1);
+        (void)llama_memory_seq_rm(llama_get_memory(g->context.ctx), s->seq, -1, -1);
         mutex_lock(&g->lock); /* generator_submit counts them */
         g->active_len--;
         memmove(&g->active[i], &g->active[i + 1], (g->active_len - i) * sizeof(g->active[0]));
         mutex_unlock(&g->lock);
         g->seq_used[s->seq] = false;
-        assert(g->cells_free + sequence__cells(s) <= llama_n_ctx(g->ctx));
+        assert(g->cells_free + sequence__cells(s) <= llama_n_ctx(g->context.ctx));
         g->cells_free += sequence__cells(s);
         sequence__report(s, now_ns(g));
         sequence__free(s);
@@ -156,20 +155,20 @@ static void retire(struct generator *g)
 static bool fill_batch(struct generator *g)
 {
     uint32_t generating = 0;
-    g->batch.n_tokens = 0;
+    g->context.batch.n_tokens = 0;
     for (uint32_t i = 0; i < g->active_len; i++) {
         if (sequence__generating(g->active[i])) {
-            generating += sequence__feed(g->active[i], &g->batch, 1);
+            generating += sequence__feed(g->active[i], &g->context.batch, 1);
         }
     }
     uint32_t room = generating > 0 ? STEP_TOKENS_SHARED : STEP_TOKENS_ALONE;
     for (uint32_t i = 0; i < g->active_len; i++) {
         struct sequence *s = g->active[i];
         if (!sequence__generating(s)) {
-            room -= sequence__feed(s, &g->batch, room);
+            room -= sequence__feed(s, &g->context.batch, room);
         }
     }
-    assert((uint32_t)g->batch.n_tokens <= STEP_TOKENS_ALONE + g->sequences_max);
+    assert((uint32_t)g->context.batch.n_tokens <= STEP_TOKENS_ALONE + g->sequences_max);
     return generating == 0;
 }
 
@@ -177,7 +176,7 @@ static bool fill_batch(struct generator *g)
  * busy for a moment shall not count for long. */
 static void learn_speed(struct generator *g, uint64_t took_ns)
 {
-    const double tokens = g->batch.n_tokens;
+    const double tokens = g->context.batch.n_tokens;
     if (tokens < SPEED_TOKENS_MIN || took_ns == 0) {
         return;
     }
@@ -191,9 +190,9 @@ static void decode_batch(struct generator *g)
 {
     char why[96];
     const bool reads_alone = fill_batch(g);
-    assert(g->batch.n_tokens > 0);
+    assert(g->context.batch.n_tokens > 0);
     const uint64_t start_ns = now_ns(g);
-    int32_t rc = llama_decode(g->ctx, g->batch);
+    int32_t rc = llama_decode(g->context.ctx, g->context.batch);
     snprintf(why, sizeof(why), "libllama failed on a decode step (%d)", (int)rc);
     uint64_t now = now_ns(g);
     if (rc == DECODE_ABORTED) {
@@ -228,7 +227,7 @@ static bool take_in(struct generator *g)
     for (uint32_t i = 0; i < g->active_len; i++) {
         struct sequence *s = g->active[i];
         if (i >= before) {
-            sequence__admit(s, &g->model, g->ctx, s->seq, &g->prefixes, now_ns(g));
+            sequence__admit(s, &g->model, g->context.ctx, s->seq, &g->prefixes, now_ns(g));
         }
         sequence__check(s, closing, now_ns(g));
     }
@@ -238,18 +237,15 @@ static bool take_in(struct generator *g)
 /* How long it takes to read so many tokens that mean nothing; 0 when somebody came meanwhile. */
 static uint64_t read_nothing(struct generator *g, int32_t len)
 {
-    g->batch.n_tokens = len;
+    const int32_t words = llama_vocab_n_tokens(g->model.vocab);
+    g->context.batch.n_tokens = 0;
     for (int32_t at = 0; at < len; at++) {
-        g->batch.token[at] = at % llama_vocab_n_tokens(g->model.vocab);
-        g->batch.pos[at] = at;
-        g->batch.n_seq_id[at] = 1;
-        g->batch.seq_id[at][0] = 0;
-        g->batch.logits[at] = 0;
+        model__batch_put(&g->context.batch, at % words, at, 0, false);
     }
     const uint64_t start_ns = now_ns(g);
-    const bool read = llama_decode(g->ctx, g->batch) == 0;
+    const bool read = llama_decode(g->context.ctx, g->context.batch) == 0;
     const uint64_t took_ns = now_ns(g) - start_ns;
-    llama_memory_clear(llama_get_memory(g->ctx), false);
+    llama_memory_clear(llama_get_memory(g->context.ctx), false);
     return read ? took_ns : 0;
 }
 
@@ -309,24 +305,23 @@ static enum shoal_err make_context(struct generator *g, uint32_t threads, uint32
     params.no_perf = true;
     params.abort_callback = is_hurried;
     params.abort_callback_data = g;
-    const enum shoal_err rc = model__context(&g->model, &params, &g->ctx, why);
+    const enum shoal_err rc = model__context_init(&g->model, &params, &g->context, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (llama_get_memory(g->ctx) == NULL || llama_pooling_type(g->ctx) > LLAMA_POOLING_TYPE_NONE) {
+    if (llama_get_memory(g->context.ctx) == NULL ||
+        llama_pooling_type(g->context.ctx) > LLAMA_POOLING_TYPE_NONE) {
         return err_set(why, SHOAL_EINVAL, "%s is no generating model", g->model.info.name);
     }
-    g->cells_free = llama_n_ctx(g->ctx);
+    g->cells_free = llama_n_ctx(g->context.ctx);
     uint32_t trained = g->model.info.context_tokens;
     g->context_tokens = trained < g->cells_free ? trained : g->cells_free;
     g->model.info.context_tokens = g->context_tokens;
-    g->model.info.chat = chat__supported(&g->model);
     /* A part of a sequence can be taken up again only where its state is one cell a token. */
     g->keeps_prefixes = !llama_model_is_recurrent(g->model.llama) &&
                         !llama_model_is_hybrid(g->model.llama) &&
                         llama_model_n_swa(g->model.llama) == 0;
-    g->batch = llama_batch_init((int32_t)params.n_batch, 0, 1);
-    return g->batch.token == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    return SHOAL_OK;
 }
 
 static enum shoal_err check_config(const struct generator_config *config, struct errbuf *why)
@@ -400,12 +395,7 @@ void generator_close(struct generator *g)
     thread_join(&g->thread);
     assert(g->waiting.len == 0 && g->active_len == 0);
     prefix__release(&g->prefixes);
-    if (g->batch.token != NULL) {
-        llama_batch_free(g->batch);
-    }
-    if (g->ctx != NULL) {
-        llama_free(g->ctx);
-    }
+    model__context_release(&g->context);
     model__release(&g->model);
     cond_release(&g->work);
     mutex_release(&g->lock);

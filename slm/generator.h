@@ -17,7 +17,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "slm/engine.h"
+#include "slm/inference.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -68,7 +68,6 @@ struct generation_end {
     uint64_t queued_ns;      /* until it was admitted; 0 when it never was */
     uint64_t first_token_ns; /* until its first token; 0 when there was none */
     uint64_t total_ns;
-    double tokens_per_s; /* after the first token; 0 with less than two */
 };
 
 struct generator_request {

@@ -262,15 +262,28 @@ uint32_t model__threads(uint32_t configured)
     return configured < MODEL_THREADS_MAX ? configured : MODEL_THREADS_MAX;
 }
 
-enum shoal_err model__context(const struct model *m, const struct llama_context_params *params,
-                              struct llama_context **out, struct errbuf *why)
+enum shoal_err model__context_init(const struct model *m, const struct llama_context_params *params,
+                                   struct model_context *out, struct errbuf *why)
 {
     char reason[REASON_MAX];
-    take_reason(reason); /* what came before is not it */
-    *out = llama_init_from_model(m->llama, *params);
+    take_reason(reason); /* This drops the reason for an earlier failure. */
+    out->ctx = llama_init_from_model(m->llama, *params);
     take_reason(reason);
-    return *out != NULL ? SHOAL_OK
-                        : err_set(why, SHOAL_EINVAL, "libllama makes no context: %s", reason);
+    if (out->ctx == NULL) {
+        return err_set(why, SHOAL_EINVAL, "libllama makes no context: %s", reason);
+    }
+    out->batch = llama_batch_init((int32_t)params->n_batch, 0, 1);
+    return out->batch.token == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+void model__context_release(struct model_context *c)
+{
+    if (c->batch.token != NULL) {
+        llama_batch_free(c->batch);
+    }
+    if (c->ctx != NULL) {
+        llama_free(c->ctx);
+    }
 }
 
 /* --- tokens --------------------------------------------------------------------------------- */

@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "base/slice.h"
-#include "slm/engine.h"
+#include "slm/inference.h"
 
 #include <llama.h>
 #include <stdint.h>
@@ -28,10 +28,31 @@ void model__release(struct model *m);
 
 /* Number of threads for a config's value: itself, or thread_cores() for 0. */
 uint32_t model__threads(uint32_t configured);
-/* What a model computes in, freed by llama_free. SHOAL_EINVAL says what libllama does not like. */
-SHOAL_MUST_CHECK enum shoal_err model__context(const struct model *m,
-                                               const struct llama_context_params *params,
-                                               struct llama_context **out, struct errbuf *why);
+
+/* What a model computes in: libllama's context, and the batch of tokens that is given to it. */
+struct model_context {
+    struct llama_context *ctx;
+    struct llama_batch batch; /* It has room for params->n_batch tokens. */
+};
+/* The caller releases *out after a failure, too. SHOAL_EINVAL says what libllama does not like;
+ * SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err model__context_init(const struct model *m,
+                                                    const struct llama_context_params *params,
+                                                    struct model_context *out, struct errbuf *why);
+/* A zeroed context is fine. */
+void model__context_release(struct model_context *c);
+
+/* Appends a token at a position of a sequence. `has_output` asks for its logits or its vector. */
+static inline void model__batch_put(struct llama_batch *b, llama_token token, llama_pos pos,
+                                    llama_seq_id seq, bool has_output)
+{
+    const int32_t at = b->n_tokens++;
+    b->token[at] = token;
+    b->pos[at] = pos;
+    b->n_seq_id[at] = 1;
+    b->seq_id[at][0] = seq;
+    b->logits[at] = (int8_t)has_output;
+}
 
 /* Tokens of the text in a new array (mem_free), *len_out of them; `marks` adds the model's own
  * beginning and end, `control` lets text name control tokens. An empty text gives NULL and 0.

@@ -1,6 +1,6 @@
 /* The head of a GGUF file: keys with their values, and the shape of each tensor. Reading it takes
  * milliseconds, where loading the model takes seconds. */
-#include "slm/engine.h"
+#include "slm/inference.h"
 #include "slm/model.h"
 
 #include <gguf.h>

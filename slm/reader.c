@@ -9,8 +9,7 @@
 #include "slm/reader.h"
 
 #include "base/mem.h"
-#include "base/thread.h"
-#include "slm/model.h"
+#include "slm/cross_encoder.h"
 
 #include <assert.h>
 #include <float.h>
@@ -37,34 +36,24 @@
 _Static_assert(OVERLAP_TOKENS / 2 >= ANSWER_TOKENS_MAX, "answers end in the window they begin in");
 
 struct reader {
-    /* immutable after open */
-    struct model model;
-    const struct clock *clock;
-    bool refuses;       /* it has learnt that a text may have no answer */
-    bool is_byte_level; /* RoBERTa's tokens: any bytes, blanks too */
-    float *head;        /* dim weights for where an answer begins, and dim for where it ends */
-
-    struct mutex lock;
-    struct cond free; /* !busy */
-    bool busy;
-
-    /* of the call that set busy */
-    struct llama_context *ctx;
-    struct llama_batch batch;
+    struct cross_encoder encoder; /* It has one slot, with all threads. */
+    bool refuses;                 /* It has learnt that a text may have no answer. */
+    bool is_byte_level;           /* It has RoBERTa's tokens: any bytes, blanks too. */
+    float *head; /* dim weights for where an answer begins, and dim for where it ends */
 };
 
 /* --- open and close ------------------------------------------------------------------------- */
 
 static enum shoal_err read_head(struct reader *r, struct errbuf *why)
 {
-    const size_t len = 2 * (size_t)r->model.info.dim;
+    const size_t len = 2 * (size_t)r->encoder.model.info.dim;
     char *text = mem_calloc(1, HEAD_BYTES_MAX);
     r->head = mem_array(len, sizeof(*r->head));
     if (text == NULL || r->head == NULL) {
         mem_free(text);
         return SHOAL_ENOMEM;
     }
-    (void)llama_model_meta_val_str(r->model.llama, HEAD_KEY, text, HEAD_BYTES_MAX);
+    (void)llama_model_meta_val_str(r->encoder.model.llama, HEAD_KEY, text, HEAD_BYTES_MAX);
     size_t found = 0;
     char *end = NULL;
     for (char *at = text; found < len; at = end, found++) {
@@ -73,54 +62,33 @@ static enum shoal_err read_head(struct reader *r, struct errbuf *why)
             break;
         }
     }
-    r->refuses = llama_model_meta_val_str(r->model.llama, REFUSES_KEY, text, HEAD_BYTES_MAX) > 0;
-    r->is_byte_level = llama_vocab_type(r->model.vocab) == LLAMA_VOCAB_TYPE_BPE;
+    r->refuses = llama_model_meta_val_str(r->encoder.model.llama, REFUSES_KEY, text,
+                                          HEAD_BYTES_MAX) > 0;
+    r->is_byte_level = llama_vocab_type(r->encoder.model.vocab) == LLAMA_VOCAB_TYPE_BPE;
     mem_free(text);
     return found == len
                ? SHOAL_OK
                : err_set(why, SHOAL_EINVAL, "%s finds no answers: its file has no whole %s",
-                         r->model.info.name, HEAD_KEY);
-}
-
-static enum shoal_err make_context(struct reader *r, uint32_t threads, struct errbuf *why)
-{
-    struct model_info *info = &r->model.info;
-    if (info->context_tokens > CONTEXT_TOKENS_MAX) {
-        info->context_tokens = CONTEXT_TOKENS_MAX;
-    }
-    if (info->context_tokens < QUESTION_TOKENS_MAX + 2 * OVERLAP_TOKENS + MARKS_MAX) {
-        return err_set(why, SHOAL_EINVAL, "%s has no room for a question and a text", info->name);
-    }
-    struct llama_context_params params = llama_context_default_params();
-    params.n_ctx = params.n_batch = params.n_ubatch = info->context_tokens;
-    params.n_threads = params.n_threads_batch = (int32_t)threads;
-    params.embeddings = true;
-    params.pooling_type = LLAMA_POOLING_TYPE_NONE;
-    params.no_perf = true;
-    const enum shoal_err rc = model__context(&r->model, &params, &r->ctx, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    r->batch = llama_batch_init((int32_t)info->context_tokens, 0, 1);
-    return r->batch.token == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+                         r->encoder.model.info.name, HEAD_KEY);
 }
 
 enum shoal_err reader_open(const struct reader_config *config, struct reader **out,
                            struct errbuf *why)
 {
+    const struct cross_encoder_slots slots = {
+        .len = 1,
+        .threads_each = model__threads(config->threads),
+        .tokens_min = QUESTION_TOKENS_MAX + 2 * OVERLAP_TOKENS + MARKS_MAX,
+        .tokens_max = CONTEXT_TOKENS_MAX,
+        .pooling = LLAMA_POOLING_TYPE_NONE,
+    };
     *out = NULL;
-    assert(config->clock != NULL);
-    if (config->threads > MODEL_THREADS_MAX) {
-        return err_set(why, SHOAL_EINVAL, "threads: at most %d", MODEL_THREADS_MAX);
-    }
     struct reader *r = mem_calloc(1, sizeof(*r));
     if (r == NULL) {
         return SHOAL_ENOMEM;
     }
-    mutex_init(&r->lock);
-    cond_init(&r->free);
-    r->clock = config->clock;
-    enum shoal_err rc = model__open(&config->model, &r->model, why);
+    enum shoal_err rc = cross_encoder__init(&r->encoder, &config->model, config->clock,
+                                            config->threads, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -128,7 +96,7 @@ enum shoal_err reader_open(const struct reader_config *config, struct reader **o
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = make_context(r, model__threads(config->threads), why);
+    rc = cross_encoder__add_slots(&r->encoder, &slots, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -144,23 +112,14 @@ void reader_close(struct reader *r)
     if (r == NULL) {
         return;
     }
-    assert(!r->busy);
-    if (r->batch.token != NULL) {
-        llama_batch_free(r->batch);
-    }
-    if (r->ctx != NULL) {
-        llama_free(r->ctx);
-    }
+    cross_encoder__release(&r->encoder);
     mem_free(r->head);
-    model__release(&r->model);
-    cond_release(&r->free);
-    mutex_release(&r->lock);
     mem_free(r);
 }
 
 const struct model_info *reader_info(const struct reader *r)
 {
-    return &r->model.info;
+    return &r->encoder.model.info;
 }
 
 /* --- tokens and where they stand ------------------------------------------------------------ */
@@ -256,21 +215,11 @@ static enum shoal_err place_tokens(const struct reader *r, struct slice text, si
     if (out->list == NULL) {
         return SHOAL_ENOMEM;
     }
-    return r->is_byte_level ? place_byte_tokens(&r->model, text, max, out)
-                            : place_word_pieces(&r->model, text, max, out);
+    return r->is_byte_level ? place_byte_tokens(&r->encoder.model, text, max, out)
+                            : place_word_pieces(&r->encoder.model, text, max, out);
 }
 
 /* --- reading -------------------------------------------------------------------------------- */
-
-static void put(struct llama_batch *b, llama_token token)
-{
-    const int32_t at = b->n_tokens++;
-    b->token[at] = token;
-    b->pos[at] = at;
-    b->n_seq_id[at] = 1;
-    b->seq_id[at][0] = 0;
-    b->logits[at] = 1;
-}
 
 static float dot(const float *a, const float *b, uint32_t dim)
 {
@@ -304,33 +253,34 @@ static void take_best(const struct reader_window *w, const float *begins, const 
     }
 }
 
-static enum shoal_err read_window(struct reader *r, const struct placed_list *question,
-                                  const struct reader_window *w, struct reader_answer *best)
+static enum shoal_err read_window(const struct reader *r, struct model_context *slot,
+                                  const struct placed_list *question, const struct reader_window *w,
+                                  struct reader_answer *best)
 {
     float begins[CONTEXT_TOKENS_MAX];
     float ends[CONTEXT_TOKENS_MAX];
-    const struct llama_vocab *vocab = r->model.vocab;
-    const uint32_t dim = r->model.info.dim;
-    r->batch.n_tokens = 0;
-    put(&r->batch, llama_vocab_bos(vocab));
+    const struct llama_vocab *vocab = r->encoder.model.vocab;
+    const uint32_t dim = r->encoder.model.info.dim;
+    slot->batch.n_tokens = 0;
+    cross_encoder__put(slot, llama_vocab_bos(vocab));
     for (size_t i = 0; i < question->len; i++) {
-        put(&r->batch, question->list[i].token);
+        cross_encoder__put(slot, question->list[i].token);
     }
-    put(&r->batch, llama_vocab_sep(vocab));
+    cross_encoder__put(slot, llama_vocab_sep(vocab));
     if (r->is_byte_level) {
-        put(&r->batch, llama_vocab_sep(vocab));
+        cross_encoder__put(slot, llama_vocab_sep(vocab));
     }
-    const size_t first = (size_t)r->batch.n_tokens;
+    const size_t first = (size_t)slot->batch.n_tokens;
     for (size_t i = 0; i < w->len; i++) {
-        put(&r->batch, w->text[i].token);
+        cross_encoder__put(slot, w->text[i].token);
     }
-    put(&r->batch, llama_vocab_sep(vocab));
-    assert((uint32_t)r->batch.n_tokens <= r->model.info.context_tokens);
-    if (llama_decode(r->ctx, r->batch) != 0) {
+    cross_encoder__put(slot, llama_vocab_sep(vocab));
+    assert((uint32_t)slot->batch.n_tokens <= r->encoder.model.info.context_tokens);
+    if (llama_decode(slot->ctx, slot->batch) != 0) {
         return SHOAL_EIO;
     }
     for (size_t i = 0; i < first + w->len; i = i == 0 ? first : i + 1) {
-        const float *vector = llama_get_embeddings_ith(r->ctx, (int32_t)i);
+        const float *vector = llama_get_embeddings_ith(slot->ctx, (int32_t)i);
         if (vector == NULL) {
             return SHOAL_EIO;
         }
@@ -341,11 +291,11 @@ static enum shoal_err read_window(struct reader *r, const struct placed_list *qu
     return SHOAL_OK;
 }
 
-static enum shoal_err read_all(struct reader *r, const struct placed_list *question,
-                               const struct placed_list *text, uint64_t deadline_ns,
-                               struct reader_answer *best)
+static enum shoal_err read_all(const struct reader *r, struct model_context *slot,
+                               const struct placed_list *question, const struct placed_list *text,
+                               uint64_t deadline_ns, struct reader_answer *best)
 {
-    const size_t room = r->model.info.context_tokens - question->len - MARKS_MAX;
+    const size_t room = r->encoder.model.info.context_tokens - question->len - MARKS_MAX;
     enum shoal_err rc = SHOAL_OK;
     bool last = text->len == 0;
     for (size_t at = 0; rc == SHOAL_OK && !last; at += room - OVERLAP_TOKENS) {
@@ -355,31 +305,11 @@ static enum shoal_err read_all(struct reader *r, const struct placed_list *quest
                                          .len = len,
                                          .from = at == 0 ? 0 : OVERLAP_TOKENS / 2,
                                          .to = last ? len : len - OVERLAP_TOKENS / 2 };
-        rc = clock_mono_ns(r->clock) < deadline_ns ? read_window(r, question, &w, best)
-                                                   : SHOAL_ETIMEOUT;
+        rc = clock_mono_ns(r->encoder.clock) < deadline_ns
+                 ? read_window(r, slot, question, &w, best)
+                 : SHOAL_ETIMEOUT;
     }
     return rc;
-}
-
-/* False when the deadline passed first. */
-static bool take_turn(struct reader *r, uint64_t deadline_ns)
-{
-    mutex_lock(&r->lock);
-    while (r->busy && clock_wait_until(r->clock, &r->free, &r->lock, deadline_ns)) {
-    }
-    const bool taken = !r->busy;
-    r->busy = true;
-    mutex_unlock(&r->lock);
-    return taken;
-}
-
-static void end_turn(struct reader *r)
-{
-    mutex_lock(&r->lock);
-    assert(r->busy);
-    r->busy = false;
-    cond_signal(&r->free);
-    mutex_unlock(&r->lock);
 }
 
 enum shoal_err reader_find(struct reader *r, struct slice question, struct slice text,
@@ -396,12 +326,13 @@ enum shoal_err reader_find(struct reader *r, struct slice question, struct slice
     if (rc != SHOAL_OK) {
         goto done;
     }
-    if (!take_turn(r, deadline_ns)) {
+    struct model_context *slot = cross_encoder__acquire(&r->encoder, deadline_ns);
+    if (slot == NULL) {
         rc = SHOAL_ETIMEOUT;
         goto done;
     }
-    rc = read_all(r, &asked, &read, deadline_ns, out);
-    end_turn(r);
+    rc = read_all(r, slot, &asked, &read, deadline_ns, out);
+    cross_encoder__give_back(&r->encoder, slot);
     out->score = r->refuses ? out->score : RAW_SCALE * (out->score - RAW_HALF);
 done:
     mem_free(asked.list);

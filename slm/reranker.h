@@ -14,7 +14,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "slm/engine.h"
+#include "slm/inference.h"
 
 #include <stddef.h>
 #include <stdint.h>

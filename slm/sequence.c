@@ -187,10 +187,6 @@ void sequence__report(struct sequence *s, uint64_t now_ns)
     struct generation_end *e = &s->end;
     e->prompt_tokens = (uint32_t)s->prompt.len;
     e->total_ns = now_ns - s->submitted_ns;
-    uint64_t after_first = e->total_ns - e->first_token_ns;
-    if (e->generated_tokens > 1 && after_first > 0) {
-        e->tokens_per_s = (double)(e->generated_tokens - 1) * 1e9 / (double)after_first;
-    }
     e->why = e->rc == SHOAL_OK ? "" : err_why(&s->why, e->rc);
     s->on_end(s->arg, e);
 }
@@ -228,15 +224,10 @@ bool sequence__generating(const struct sequence *s)
 
 static void put(struct sequence *s, struct llama_batch *b, llama_token token, bool output)
 {
-    int32_t at = b->n_tokens++;
-    b->token[at] = token;
-    b->pos[at] = (llama_pos)s->past++;
-    b->n_seq_id[at] = 1;
-    b->seq_id[at][0] = s->seq;
-    b->logits[at] = output;
     if (output) {
-        s->at = at;
+        s->at = b->n_tokens;
     }
+    model__batch_put(b, token, (llama_pos)s->past++, s->seq, output);
 }
 
 uint32_t sequence__feed(struct sequence *s, struct llama_batch *batch, uint32_t room)

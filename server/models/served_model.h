@@ -5,7 +5,7 @@
 #define SHOAL_SERVER_MODELS_SERVED_MODEL_H
 
 #include "base/json/json.h"
-#include "slm/engine.h"
+#include "slm/inference.h"
 
 #define SERVED_MODEL_FETCH_MAX 128
 

@@ -11,7 +11,7 @@
 #define SHOAL_SLM_HUB_CONVERT_H
 
 #include "base/err.h"
-#include "slm/engine.h"
+#include "slm/inference.h"
 
 #include <stdint.h>
 

@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "base/json/json.h"
-#include "slm/engine.h"
+#include "slm/inference.h"
 
 #include <gguf.h>
 #include <stdbool.h>

@@ -16,7 +16,7 @@
 #include "base/disk.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "slm/engine.h"
+#include "slm/inference.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -3,7 +3,7 @@
 #include "query/collection.h"
 #include "server/catalog/refusals.h"
 #include "shard/field/schema.h"
-#include "slm/engine.h"
+#include "slm/inference.h"
 
 #include <stdio.h>
 #include <string.h>

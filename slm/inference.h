@@ -1,4 +1,12 @@
-/* Engine: what embedder, generator and reader share - model files and the set-up of libllama.
+/* Inference: slm/ runs small language models on llama.cpp, and slm/hub/ downloads and converts
+ * them. It knows nothing of documents or answers; those are in text/ and server/rag/.
+ *
+ *     embedder.h    turns texts into vectors
+ *     reranker.h    scores how well a text answers a question
+ *     reader.h      finds the words of a text that answer a question
+ *     generator.h   writes text
+ *
+ * This header has what the four share. Other processes reach them through server/models/.
  *
  * A model is one GGUF file. It is checked against a SHA-256 when the caller has one, since a model
  * is code in all but name; a file that is no GGUF, or that libllama refuses, gives SHOAL_EINVAL
@@ -7,8 +15,8 @@
  *
  * Threads: any. libllama is set up once, by the first model that is opened; its log lines go to our
  * log at debug, from whatever thread they come. */
-#ifndef SHOAL_SLM_ENGINE_H
-#define SHOAL_SLM_ENGINE_H
+#ifndef SHOAL_SLM_INFERENCE_H
+#define SHOAL_SLM_INFERENCE_H
 
 #include "base/err.h"
 #include "base/slice.h"
@@ -57,7 +65,6 @@ struct model_info {
     uint64_t file_bytes;
     uint32_t dim;            /* of an embedding, or of the hidden state */
     uint32_t context_tokens; /* what one request may use here: trained length or our limit */
-    bool chat;               /* has a chat template that we can apply */
     /* How its publisher draws words from it (general.sampling.* in the file). */
     float temperature;
     float top_p;

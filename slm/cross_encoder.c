@@ -1,0 +1,81 @@
+#include "slm/cross_encoder.h"
+
+#include <assert.h>
+
+enum shoal_err cross_encoder__init(struct cross_encoder *e, const struct model_file *file,
+                                   const struct clock *clock, uint32_t threads, struct errbuf *why)
+{
+    assert(clock != NULL);
+    mutex_init(&e->lock);
+    cond_init(&e->freed);
+    e->clock = clock;
+    if (threads > MODEL_THREADS_MAX) {
+        return err_set(why, SHOAL_EINVAL, "threads: at most %d", MODEL_THREADS_MAX);
+    }
+    return model__open(file, &e->model, why);
+}
+
+enum shoal_err cross_encoder__add_slots(struct cross_encoder *e,
+                                        const struct cross_encoder_slots *slots, struct errbuf *why)
+{
+    struct model_info *info = &e->model.info;
+    if (info->context_tokens > slots->tokens_max) {
+        info->context_tokens = slots->tokens_max;
+    }
+    if (info->context_tokens < slots->tokens_min) {
+        return err_set(why, SHOAL_EINVAL, "%s has no room for a question and a text", info->name);
+    }
+    struct llama_context_params params = llama_context_default_params();
+    params.n_ctx = params.n_batch = params.n_ubatch = info->context_tokens;
+    params.n_threads = params.n_threads_batch = (int32_t)slots->threads_each;
+    params.embeddings = true;
+    params.pooling_type = slots->pooling;
+    params.no_perf = true;
+    enum shoal_err rc = SHOAL_OK;
+    while (rc == SHOAL_OK && e->slots_len < slots->len && e->slots_len < CROSS_ENCODER_SLOTS_MAX) {
+        rc = model__context_init(&e->model, &params, &e->slots[e->slots_len++], why);
+    }
+    return rc;
+}
+
+void cross_encoder__release(struct cross_encoder *e)
+{
+    for (unsigned i = 0; i < e->slots_len; i++) {
+        assert(!e->is_taken[i]);
+        model__context_release(&e->slots[i]);
+    }
+    model__release(&e->model);
+    cond_release(&e->freed);
+    mutex_release(&e->lock);
+}
+
+static struct model_context *take_free_slot(struct cross_encoder *e)
+{
+    for (unsigned i = 0; i < e->slots_len; i++) {
+        if (!e->is_taken[i]) {
+            e->is_taken[i] = true;
+            return &e->slots[i];
+        }
+    }
+    return NULL;
+}
+
+struct model_context *cross_encoder__acquire(struct cross_encoder *e, uint64_t deadline_ns)
+{
+    mutex_lock(&e->lock);
+    struct model_context *slot = take_free_slot(e);
+    while (slot == NULL && clock_wait_until(e->clock, &e->freed, &e->lock, deadline_ns)) {
+        slot = take_free_slot(e);
+    }
+    mutex_unlock(&e->lock);
+    return slot;
+}
+
+void cross_encoder__give_back(struct cross_encoder *e, const struct model_context *slot)
+{
+    mutex_lock(&e->lock);
+    assert(e->is_taken[slot - e->slots]);
+    e->is_taken[slot - e->slots] = false;
+    cond_broadcast(&e->freed); /* A signal could go to a caller whose deadline has just passed. */
+    mutex_unlock(&e->lock);
+}
