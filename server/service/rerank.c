@@ -72,13 +72,13 @@ enum shoal_err rerank_hits(struct call *call, const struct rerank *by, struct qu
     struct json_path path;
     struct slice texts[RANKING_TEXTS_MAX];
     float scores[RANKING_TEXTS_MAX];
-    enum shoal_err rc = json_path_parse(by->field, call->arena, &path, &call->why);
+    enum shoal_err rc = json_path_parse(by->field, call->ctx.arena, &path, &call->why);
     if (rc != SHOAL_OK || found->len == 0) {
         return rc;
     }
     assert(found->len <= RANKING_TEXTS_MAX);
     for (size_t i = 0; i < found->len; i++) {
-        rc = read_text(&path, found->hits[i].payload, call->arena, &texts[i]);
+        rc = read_text(&path, found->hits[i].payload, call->ctx.arena, &texts[i]);
         if (rc != SHOAL_OK) {
             return rc;
         }

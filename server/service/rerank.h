@@ -1,7 +1,8 @@
 /* Rerank: a model orders the points that a query found by how well their texts answer a question.
  * A front calls rerank_plan before points_query, and rerank_hits after it.
  *
- * Threads: as call.h. Reranking blocks. */
+ * Threads: as call.h. Reranking blocks. It allocates only in call->ctx.arena, so the threads of a
+ * batch may call it. */
 #ifndef SHOAL_SERVER_SERVICE_RERANK_H
 #define SHOAL_SERVER_SERVICE_RERANK_H
 
