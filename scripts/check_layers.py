@@ -2,7 +2,7 @@
 """Refuses an #include or a call that goes against the direction of dependencies between the rooms.
 
     base <- index <- shard <- query <- server;  wire, limit, text stand on base;
-    slm and extract stand on text;
+    slm and extract stand on text, whose parse/ runs in the sandbox alone;
     sync (of folders) stands on extract and slm, and knows neither server nor client: both use it;
     client stands on wire, sync and slm, and in its embedded*.c on server as well
 
@@ -41,6 +41,7 @@ DIRECTORIES = {
                "front", "process"),
 }
 EMBEDDED_CLIENT = {"server", "extract", "query", "shard", "index", "wire", "base"}
+PARSERS = ("text/parse/", "extract/parser/worker.c")
 
 # Header prefix -> the room that wraps it, or the rooms that each use it for themselves. Headers
 # that are not listed are the C library's.
@@ -99,6 +100,8 @@ def check_own_include(path: Path, header: str) -> str | None:
             "includes are written from the root"
     if not (tree.ROOT / header).exists():
         return f'"{header}" is not in the tree: write it from the root, as in "base/err.h"'
+    if header.startswith("text/parse/") and not path.as_posix().startswith(PARSERS):
+        return "foreign text is parsed in the sandbox alone: use extract/parser/pool.h"
     allowed = ALLOWED[room]
     if room == "client" and path.stem.split("_")[0] == "embedded":
         allowed = EMBEDDED_CLIENT

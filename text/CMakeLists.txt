@@ -1,3 +1,14 @@
+# shoal_text         documents as sections, their chunks, and the tools for sentences
+# shoal_text_parse   parse/ with its libraries, for shoal-extract and tests alone
+
+file(GLOB parsers CONFIGURE_DEPENDS parse/*.c)
+
 shoal_room(text
     DEPENDS base
-    LINKS Shoal::utf8proc Shoal::stemmer Shoal::gumbo Shoal::cmark_extensions Shoal::cmark)
+    LINKS Shoal::utf8proc Shoal::stemmer
+    EXCLUDE ${parsers})
+
+add_library(shoal_text_parse STATIC ${parsers})
+target_link_libraries(shoal_text_parse
+    PRIVATE shoal_flags Shoal::gumbo Shoal::cmark_extensions Shoal::cmark
+    PUBLIC shoal_text)
