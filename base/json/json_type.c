@@ -129,26 +129,36 @@ static void write_list(struct json_writer *w, const struct json_key *key, const 
     json_end_array(w);
 }
 
-static void write_members(struct json_writer *w, const struct json_type *t, const char *object)
+static const char *value_of(const struct json_key *key, const char *object)
+{
+    return key->form == JSON_POINTER ? pointer_at(object + key->at) : object + key->at;
+}
+
+static void write_value(struct json_writer *w, const struct json_key *key, const char *object)
+{
+    if (is_list(key)) {
+        write_list(w, key, object);
+    } else {
+        json_type_write(w, key->type, value_of(key, object));
+    }
+}
+
+void json_type_write_members(struct json_writer *w, const struct json_type *t, const void *value)
 {
     for (const struct json_key *key = t->keys; key < t->keys + t->keys_len; key++) {
-        const bool is_absent = key->if_empty != JSON_AS_IT_IS && is_empty(key, object);
+        const bool is_absent = key->if_empty != JSON_AS_IT_IS && is_empty(key, value);
         if (is_absent && key->if_empty == JSON_LEFT_OUT) {
             continue;
         }
-        const char *value = key->form == JSON_POINTER ? pointer_at(object + key->at)
-                                                      : object + key->at;
         if (key->name == NULL) {
-            write_members(w, key->type, value);
+            json_type_write_members(w, key->type, value_of(key, value));
             continue;
         }
         json_key(w, key->name);
         if (is_absent) {
             json_put_null(w);
-        } else if (is_list(key)) {
-            write_list(w, key, object);
         } else {
-            json_type_write(w, key->type, value);
+            write_value(w, key, value);
         }
     }
 }
@@ -159,6 +169,10 @@ void json_type_write(struct json_writer *w, const struct json_type *t, const voi
         t->write(w, value);
         return;
     }
+    if (t->bare != NULL) {
+        write_value(w, t->bare, value);
+        return;
+    }
     if (t->words != NULL) {
         json_put_str(w, t->words[enum_at(value)]);
         return;
@@ -167,12 +181,10 @@ void json_type_write(struct json_writer *w, const struct json_type *t, const voi
     if (t->variants != NULL) {
         assert(enum_at(value) < t->variants_len);
         const struct json_key *variant = &t->variants[enum_at(value)];
-        const char *member = (const char *)value + variant->at;
         json_member_str(w, "type", variant->name);
-        write_members(w, variant->type,
-                      variant->form == JSON_POINTER ? pointer_at(member) : member);
+        json_type_write_members(w, variant->type, value_of(variant, value));
     } else {
-        write_members(w, t, value);
+        json_type_write_members(w, t, value);
     }
     json_end_object(w);
 }
@@ -282,6 +294,10 @@ void json_type_describe(struct json_writer *w, const struct json_type *t)
 {
     if (t->schema != NULL) {
         json_put_raw(w, slice_from_str(t->schema));
+        return;
+    }
+    if (t->bare != NULL) {
+        describe_value(w, t->bare);
         return;
     }
     if (t->words == NULL && t->variants == NULL) {

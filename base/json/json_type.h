@@ -17,12 +17,14 @@
 
 #include "base/json/json_read.h"
 
-/* A type has one of `keys`, `variants`, `words` and `schema`. */
+/* A type has one of `keys`, `bare`, `variants`, `words` and `schema`. */
 struct json_type {
     size_t size; /* of the C value */
     /* An object. A key without a name stands for the members of its own type. */
     const struct json_key *keys;
     size_t keys_len;
+    /* The value of this one key, without an object around it: a reply that is a list. */
+    const struct json_key *bare;
     /* One of several objects. The value begins with an enum, which is the index here. A variant's
      * key has no taker, and its name is written as the member "type". */
     const struct json_key *variants;
@@ -41,6 +43,7 @@ struct json_type {
 
 #define JSON_OBJECT_TYPE(s, list) \
     .size = sizeof(s), .keys = (list), .keys_len = sizeof(list) / sizeof((list)[0])
+#define JSON_BARE_TYPE(s, key) .size = sizeof(s), .bare = &(key)
 #define JSON_VARIANT_TYPE(s, list) \
     .size = sizeof(s), .variants = (list), .variants_len = sizeof(list) / sizeof((list)[0])
 #define JSON_WORD_TYPE(list) .size = sizeof(unsigned), .words = (list)
@@ -87,6 +90,8 @@ extern const struct json_type json_time_type;  /* a uint64_t of seconds since 19
 SHOAL_MUST_CHECK enum shoal_err json_type_read(struct json_reader *r, const struct json_type *t,
                                                struct json_value v, void *out);
 void json_type_write(struct json_writer *w, const struct json_type *t, const void *value);
+/* Writes the members of an object's type into the object that is open. */
+void json_type_write_members(struct json_writer *w, const struct json_type *t, const void *value);
 /* Writes the type's JSON Schema (draft 2020-12). */
 void json_type_describe(struct json_writer *w, const struct json_type *t);
 

@@ -42,6 +42,8 @@ static const struct json_key handler_keys[] = {
     { JSON_OUT_POINTER("request", struct handler, request, schema_type),
       .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_POINTER("reply", struct handler, reply, schema_type), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_POINTER("beside_result", struct handler, beside, schema_type),
+      .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_POINTER("event", struct handler, event, schema_type), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type handler_type = { JSON_OBJECT_TYPE(struct handler, handler_keys) };

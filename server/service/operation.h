@@ -51,10 +51,14 @@ struct handler {
     /* The body, or NULL if there is none. Its takers find the call in their reader's context. */
     const struct json_type *request;
     const struct json_type *reply;
+    /* Further members of the reply's struct, which stand beside the result. May be NULL. */
+    const struct json_type *beside;
     const struct json_type *event; /* what call_emit is given; NULL: the reply never streams */
     bool body_is_optional;
     /* If set, call->part is looked up before the body is read, by the body's "shard_key". */
     bool in_collection;
+    /* Refuses what this process does not offer, before the body is read. May be NULL. */
+    enum shoal_err (*precondition)(struct call *call);
     /* `reply` is zeroed. What it points to must live as long as the call. An error's text goes to
      * call->why. */
     enum shoal_err (*run)(struct call *call, const void *request, void *reply);

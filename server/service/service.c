@@ -199,7 +199,8 @@ static enum shoal_err enter(struct call *call)
     if (rc == SHOAL_OK && collection.len > 0 && needs_latest) {
         rc = gateway_confirm_alias(call->gateway, collection, call->ctx.deadline_ns, &call->why);
     }
-    return rc;
+    const struct handler *h = call->operation->handler;
+    return rc == SHOAL_OK && h != NULL && h->precondition != NULL ? h->precondition(call) : rc;
 }
 
 /* A shard that is being replaced by its parts refuses writes and consistent reads. The call is run

@@ -217,6 +217,9 @@ enum shoal_err rest_reply(struct rest_call *call, const void *request)
     const enum shoal_err rc = reply == NULL ? SHOAL_ENOMEM : h->run(&call->base, request, reply);
     if (rc == SHOAL_OK && !call->base.is_streaming) {
         json_type_write(&call->w, h->reply, reply);
+        if (h->beside != NULL) {
+            json_type_write_members(&call->w, h->beside, reply);
+        }
     }
     return rc;
 }
