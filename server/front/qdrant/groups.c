@@ -2,7 +2,6 @@
  * points/recommend/groups. */
 #include "query/groups.h"
 #include "server/collection/strict_hold.h"
-#include "server/front/qdrant/embed.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/points.h"
 
@@ -77,7 +76,7 @@ static enum shoal_err run(struct rest_call *call, rest_parse_groups_fn *parse)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_embed_here(call, &points.documents);
+    rc = embeddings_may_fill(&call->base, points.documents.first);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -85,7 +84,7 @@ static enum shoal_err run(struct rest_call *call, rest_parse_groups_fn *parse)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_embed(call, &points.documents);
+    rc = embeddings_fill(&call->base, points.documents.first);
     if (rc != SHOAL_OK) {
         return rc;
     }

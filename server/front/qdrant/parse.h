@@ -22,6 +22,8 @@
 #include "base/point/point_id.h"
 #include "query/plan/plan.h"
 #include "server/front/qdrant/select.h"
+#include "server/service/embeddings.h"
+#include "server/service/rerank.h"
 #include "shard/state/op.h"
 
 #include <stdbool.h>
@@ -31,18 +33,9 @@
 #define REST_BATCH_MAX 16384
 #define REST_LIMIT_DEFAULT 10
 
-/* A text that is to become a vector by a model, when the body is understood (embed.h). */
-struct rest_document {
-    struct slice text;
-    struct slice model;
-    uint32_t space; /* number */
-    float *row;     /* room for its vector */
-    struct rest_document *next;
-};
-
+/* The texts of a body that stand for vectors, in their order. */
 struct rest_documents {
-    struct rest_document *first, *last;
-    size_t len;
+    struct text_vector *first, *last;
 };
 
 /* Finds another collection by its name, and keeps it until the request has ended.
@@ -66,18 +59,11 @@ static inline const struct rest_scope *rest_scope(const struct json_reader *r)
 
 /* --- queries -------------------------------------------------------------------------------- */
 
-/* A question by which a model orders the points that were found, going by a text in their payload.
- */
-struct rest_rerank {
-    struct slice question; /* empty: none */
-    struct slice field;    /* a path */
-    uint32_t limit;        /* of the answer; the plan's is how many are read */
-};
 /* `plan` comes first, and its root first in it: what fills a node fills the root of a query too. */
 struct rest_query {
     struct query_plan plan;
     struct rest_select payload;
-    struct rest_rerank rerank;
+    struct rerank rerank;
 };
 
 struct rest_queries {

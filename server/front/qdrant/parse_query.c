@@ -2,6 +2,8 @@
  * of them; batches. */
 #include "server/front/qdrant/parse_query.h"
 
+#include "server/rag/retrieve/ranking.h"
+
 #include <assert.h>
 
 /* --- keys of a node --------------------------------------------------------------------------- */
@@ -143,6 +145,27 @@ enum shoal_err rest_read_query(struct json_reader *r, struct json_value body,
     return rest_node_end(r, root);
 }
 
+static enum shoal_err take_question(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct slice *question = slice_out;
+    if (!json_string(v, question)) {
+        return json_wrong(r, v, "a string");
+    }
+    return question->len > 0 ? SHOAL_OK : err_set(r->why, SHOAL_EVALIDATION, "must not be empty");
+}
+
+/* Qdrant's API has no such member, but the reply keeps the form that its clients know. */
+static enum shoal_err take_rerank(struct json_reader *r, struct json_value v, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_TO(struct slice, "question", struct rest_query, rerank.question, take_question),
+          .required = true },
+        { REST_TO_PATH("field", struct rest_query, rerank.field), .required = true },
+        { JSON_TO_U32("candidates", struct rest_query, rerank.candidates, 1, RANKING_TEXTS_MAX) },
+    };
+    return JSON_READ(r, v, keys, out);
+}
+
 enum shoal_err rest_parse_query(struct json_reader *r, struct json_value body,
                                 struct rest_query *out)
 {
@@ -150,10 +173,12 @@ enum shoal_err rest_parse_query(struct json_reader *r, struct json_value body,
         REST_NODE_KEYS,
         REST_ANSWER_KEYS,
         { JSON_TO_U32("offset", struct rest_query, plan.offset, 0, UINT32_MAX) },
-        { JSON_BY("rerank", rest_query_rerank) },
+        { JSON_BY("rerank", take_rerank) },
     };
     const enum shoal_err rc = REST_READ_QUERY(r, body, keys, NULL, out);
-    return rc == SHOAL_OK ? rest_rerank_end(r, out) : rc;
+    return rc == SHOAL_OK
+               ? json_at(r, rerank_plan(&out->rerank, &out->plan, r->why), SLICE_LIT("rerank"))
+               : rc;
 }
 
 /* --- batches ---------------------------------------------------------------------------------- */

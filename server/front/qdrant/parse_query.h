@@ -63,13 +63,6 @@ SHOAL_MUST_CHECK enum shoal_err rest_node_begin(struct json_reader *r, struct js
                                                 struct query_node *node);
 SHOAL_MUST_CHECK enum shoal_err rest_node_end(struct json_reader *r, struct query_node *node);
 
-/* --- rerank.c ---------------------------------------------------------------------------- */
-
-/* {"question", "field", "candidates"?} */
-json_take_fn rest_query_rerank;
-/* To be called when the whole body is read. SHOAL_EVALIDATION. */
-SHOAL_MUST_CHECK enum shoal_err rest_rerank_end(struct json_reader *r, struct rest_query *query);
-
 /* --- parse_params.c ---------------------------------------------------------------------- */
 
 json_take_fn rest_take_params; /* a struct query_params */

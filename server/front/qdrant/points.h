@@ -14,7 +14,7 @@ struct rest_points {
     const struct collection *collection; /* the call's, or the part that the body names */
     struct json_reader reader;           /* into the call's arena and text */
     struct rest_scope scope;             /* its context */
-    struct rest_documents documents;     /* that the parser finds: see embed.h */
+    struct rest_documents documents;     /* that the parser finds */
     struct json_value body;
 };
 
@@ -41,7 +41,7 @@ SHOAL_MUST_CHECK enum shoal_err rest_put_hit(struct rest_call *call, const struc
                                              const struct query_hit *h,
                                              const struct rest_select *payload);
 /* What comes between parsing and writing: texts among the operations become vectors, and all are
- * held to the collection's limits. As rest_embed and strict_hold_updates. */
+ * held to the collection's limits. As embeddings_fill and strict_hold_updates. */
 SHOAL_MUST_CHECK enum shoal_err rest_admit_ops(struct rest_call *call,
                                                const struct rest_documents *documents,
                                                const struct op *ops, size_t len);

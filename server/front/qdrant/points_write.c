@@ -2,7 +2,6 @@
  * read sees the change, "acknowledged" when it is durable and will be seen, "wait_timeout" when it
  * is durable and the time given was too short to see it. */
 #include "server/collection/strict_hold.h"
-#include "server/front/qdrant/embed.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/points.h"
 
@@ -11,7 +10,7 @@
 enum shoal_err rest_admit_ops(struct rest_call *call, const struct rest_documents *documents,
                               const struct op *ops, size_t len)
 {
-    const enum shoal_err rc = rest_embed(call, documents);
+    const enum shoal_err rc = embeddings_fill(&call->base, documents->first);
     return rc == SHOAL_OK ? strict_hold_updates(call_strict(&call->base), ops, len) : rc;
 }
 

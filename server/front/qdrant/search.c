@@ -6,10 +6,8 @@
 #include "base/pool_each.h"
 #include "base/thread.h"
 #include "server/front/http/trace.h"
-#include "server/front/qdrant/embed.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/points.h"
-#include "server/front/qdrant/rerank.h"
 #include "server/service/points.h"
 
 #include <stdatomic.h>
@@ -24,11 +22,9 @@ static enum shoal_err answer(struct rest_call *call, const struct collection *c,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (q->rerank.question.len > 0) {
-        rc = rest_rerank(call, &call->base.ctx, &q->rerank, &found);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+    rc = rerank_hits(&call->base, &q->rerank, &found);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     struct json_writer *w = &call->w;
     rc = rest_trace_add(call, &found);
@@ -79,7 +75,7 @@ static enum shoal_err run_one(struct rest_call *call, rest_parse_query_fn *parse
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_embed_here(call, &points.documents);
+    rc = embeddings_may_fill(&call->base, points.documents.first);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -87,7 +83,7 @@ static enum shoal_err run_one(struct rest_call *call, rest_parse_query_fn *parse
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_embed(call, &points.documents);
+    rc = embeddings_fill(&call->base, points.documents.first);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -216,7 +212,7 @@ static enum shoal_err run_batch(struct rest_call *call, rest_parse_query_fn *par
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_embed_here(call, &points.documents);
+    rc = embeddings_may_fill(&call->base, points.documents.first);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -224,7 +220,7 @@ static enum shoal_err run_batch(struct rest_call *call, rest_parse_query_fn *par
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_embed(call, &points.documents);
+    rc = embeddings_fill(&call->base, points.documents.first);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -65,8 +65,8 @@ static enum shoal_err keep_document(struct json_reader *r, struct json_value v, 
                                     const float **out, uint32_t *len)
 {
     static const struct json_key keys[] = {
-        { JSON_TO_TEXT("text", struct rest_document, text), .required = true },
-        { JSON_TO_TEXT("model", struct rest_document, model), .required = true },
+        { JSON_TO_TEXT("text", struct text_vector, text), .required = true },
+        { JSON_TO_TEXT("model", struct text_vector, model), .required = true },
         { JSON_BY("options", json_take_object_hint) },
     };
     struct rest_documents *all = rest_scope(r)->documents;
@@ -74,7 +74,7 @@ static enum shoal_err keep_document(struct json_reader *r, struct json_value v, 
     if (all == NULL) {
         return err_set(r->why, SHOAL_EUNSUPPORTED, "documents are not supported yet");
     }
-    struct rest_document *d = arena_array(r->arena, 1, sizeof(*d));
+    struct text_vector *d = arena_array(r->arena, 1, sizeof(*d));
     float *row = arena_array(r->arena, of->dim, sizeof(*row));
     if (d == NULL || row == NULL) {
         return SHOAL_ENOMEM;
@@ -87,7 +87,6 @@ static enum shoal_err keep_document(struct json_reader *r, struct json_value v, 
         all->last->next = d;
     }
     all->last = d;
-    all->len++;
     *out = row;
     *len = of->kind == VECTOR_MULTI ? of->dim : 0;
     return JSON_READ(r, v, keys, d);
