@@ -175,8 +175,8 @@ def test_a_model_of_ones_own_answers_under_its_files_name(server, tmp_path):
 
 
 def test_a_generator_that_dies_is_replaced(client, server):
-    children = subprocess.run(["pgrep", "-P", str(server.process.pid)], capture_output=True,
-                              text=True, check=True).stdout.split()
+    children = subprocess.run(["pgrep", "-P", str(server.process.pid), "-f", "generator"],
+                              capture_output=True, text=True, check=True).stdout.split()
     assert len(children) == 1
     os.kill(int(children[0]), signal.SIGKILL)
     assert server.call("GET", "/readyz")[0] == 200  # the database does not notice
