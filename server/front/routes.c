@@ -102,16 +102,6 @@ const struct route rest_routes[] = {
     { "check_limits", rest_check_limits, ROUTE_RESULT },
     { "settle_limits", rest_settle_limits, ROUTE_RESULT },
 
-    /* tenants and their keys */
-    { "list_tenants", rest_list_tenants, ROUTE_RESULT },
-    { "get_tenant", rest_get_tenant, ROUTE_RESULT },
-    { "create_tenant", rest_create_tenant, ROUTE_RESULT },
-    { "change_tenant", rest_change_tenant, ROUTE_RESULT },
-    { "delete_tenant", rest_delete_tenant, ROUTE_RESULT },
-    { "create_key", rest_create_key, ROUTE_RESULT },
-    { "rotate_key", rest_rotate_key, ROUTE_RESULT },
-    { "revoke_key", rest_revoke_key, ROUTE_RESULT },
-
     /* maintenance */
     { "get_optimizations", rest_get_optimizations, ROUTE_RESULT },
     { "list_issues", rest_list_issues, ROUTE_RESULT },

@@ -18,6 +18,9 @@
 #define CLUSTER OPERATION_CLUSTER
 #define REPEATABLE OPERATION_REPEATABLE
 
+extern const struct handler list_tenants_handler, get_tenant_handler, create_tenant_handler,
+    change_tenant_handler, delete_tenant_handler, create_key_handler, rotate_key_handler,
+    revoke_key_handler;
 extern const struct handler list_operations_handler;
 extern const struct handler embeddings_handler, get_models_handler, get_model_handler;
 extern const struct handler search_passages_handler, ask_handler;
@@ -202,16 +205,21 @@ const struct operation operation_table[] = {
 
     /* tenants and their keys */
     { "list_tenants", "GET", "/v1/tenants", NEEDS_OPERATOR, OPTIONS_PAGE, READS | FREE | LISTS,
-      NULL },
-    { "get_tenant", "GET", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE, NULL },
-    { "create_tenant", "PUT", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS, NULL },
-    { "change_tenant", "PATCH", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS, NULL },
-    { "delete_tenant", "DELETE", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS, NULL },
-    { "create_key", "POST", "/v1/tenants/{t}/keys", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS, NULL },
+      &list_tenants_handler },
+    { "get_tenant", "GET", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
+      &get_tenant_handler },
+    { "create_tenant", "PUT", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+      &create_tenant_handler },
+    { "change_tenant", "PATCH", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+      &change_tenant_handler },
+    { "delete_tenant", "DELETE", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+      &delete_tenant_handler },
+    { "create_key", "POST", "/v1/tenants/{t}/keys", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+      &create_key_handler },
     { "rotate_key", "POST", "/v1/tenants/{t}/keys/{k}/rotate", NEEDS_OPERATOR, OPTION_TIMEOUT,
-      WAITS, NULL },
+      WAITS, &rotate_key_handler },
     { "revoke_key", "DELETE", "/v1/tenants/{t}/keys/{k}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
-      NULL },
+      &revoke_key_handler },
 
     /* maintenance */
     { "get_optimizations", "GET", "/collections/{c}/optimizations", NEEDS_WHOLE, OPTION_WITH, READS,
