@@ -2,7 +2,6 @@
 
 #include "server/front/openai/handlers.h"
 #include "server/front/qdrant/handlers.h"
-#include "server/front/v1/access_handlers.h"
 #include "server/front/v1/backups_handlers.h"
 #include "server/front/v1/cluster_handlers.h"
 #include "server/front/v1/documents_handlers.h"
@@ -95,12 +94,6 @@ const struct route rest_routes[] = {
     { "upload_shard_snapshot", rest_upload_snapshot, ROUTE_RESULT },
     { "get_shard_snapshot", rest_get_snapshot, ROUTE_RESULT },
     { "delete_shard_snapshot", rest_delete_snapshot, ROUTE_RESULT },
-
-    /* rate limits, also for other programs */
-    { "list_limits", rest_list_limits, ROUTE_RESULT },
-    { "list_limits_of_tenant", rest_list_limits_of_tenant, ROUTE_RESULT },
-    { "check_limits", rest_check_limits, ROUTE_RESULT },
-    { "settle_limits", rest_settle_limits, ROUTE_RESULT },
 
     /* maintenance */
     { "get_optimizations", rest_get_optimizations, ROUTE_RESULT },

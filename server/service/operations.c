@@ -21,6 +21,7 @@
 extern const struct handler list_tenants_handler, get_tenant_handler, create_tenant_handler,
     change_tenant_handler, delete_tenant_handler, create_key_handler, rotate_key_handler,
     revoke_key_handler;
+extern const struct handler list_limits_handler, check_limits_handler, settle_limits_handler;
 extern const struct handler list_operations_handler;
 extern const struct handler embeddings_handler, get_models_handler, get_model_handler;
 extern const struct handler search_passages_handler, ask_handler;
@@ -196,12 +197,13 @@ const struct operation operation_table[] = {
 
     /* rate limits, also for other programs */
     { "list_limits", "GET", "/v1/limits", NEEDS_OPERATOR, OPTION_TIMEOUT | OPTION_LIMIT,
-      READS | FREE | WAITS, NULL },
+      READS | FREE | WAITS, &list_limits_handler },
     { "list_limits_of_tenant", "GET", "/v1/tenants/{t}/limits", NEEDS_OPERATOR,
-      OPTION_TIMEOUT | OPTION_LIMIT, READS | FREE | WAITS, NULL },
-    { "check_limits", "POST", "/v1/limits/check", NEEDS_READ, OPTION_TIMEOUT, READS | FREE, NULL },
+      OPTION_TIMEOUT | OPTION_LIMIT, READS | FREE | WAITS, &list_limits_handler },
+    { "check_limits", "POST", "/v1/limits/check", NEEDS_READ, OPTION_TIMEOUT, READS | FREE,
+      &check_limits_handler },
     { "settle_limits", "POST", "/v1/limits/settle", NEEDS_READ, OPTION_TIMEOUT, READS | FREE,
-      NULL },
+      &settle_limits_handler },
 
     /* tenants and their keys */
     { "list_tenants", "GET", "/v1/tenants", NEEDS_OPERATOR, OPTIONS_PAGE, READS | FREE | LISTS,

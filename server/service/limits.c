@@ -1,0 +1,329 @@
+/* The operations on rate limits. Other programs ask the limiter that counts this server's own
+ * requests, and operators see who uses how much. */
+#include "limit/loans.h"
+#include "server/limits/usage.h"
+#include "server/service/service.h"
+
+#include <inttypes.h>
+
+/* A list has so many entries, unless the request says otherwise. */
+#define USAGE_DEFAULT 100U
+/* A key that the asking program has chosen has at most so many bytes. */
+#define KEY_MAX 200
+/* Nobody knows when a tenant's next key leaves the limiter, so this is a guess. */
+#define SHARE_RETRY_S 5
+
+static enum shoal_err refuse_without_limiter(struct call *call)
+{
+    return err_set(&call->why, SHOAL_EUNSUPPORTED, "rate limits, which a server keeps");
+}
+
+static enum shoal_err has_limiter(struct call *call)
+{
+    return gateway_limiter(call->gateway) != NULL ? SHOAL_OK : refuse_without_limiter(call);
+}
+
+/* --- types of several operations -------------------------------------------------------------- */
+
+#define WORD(name, text) text,
+static const char *const unit_words[] = { LIMIT_UNIT_LIST(WORD) NULL };
+static const char *const kind_words[] = { LIMIT_KIND_LIST(WORD) NULL };
+static const struct json_type unit_type = { JSON_WORD_TYPE(unit_words) };
+static const struct json_type kind_type = { JSON_WORD_TYPE(kind_words) };
+
+/* A cost has a key for each unit but "tokens", which is the sum of three others. */
+#define AMOUNT(unit, text)                                   \
+    { .name = (text),                                        \
+      .take = (unit) == LIMIT_TOKENS ? NULL : json_take_u64, \
+      .max = LIMIT_AMOUNT_MAX },
+static const struct json_key cost_keys[] = { LIMIT_UNIT_LIST(AMOUNT) };
+static const struct json_type cost_type = { JSON_OBJECT_TYPE(struct limit_cost, cost_keys) };
+
+static enum shoal_err take_cost(struct json_reader *r, struct json_value v, void *cost_out)
+{
+    struct limit_cost *cost = cost_out;
+    struct slice unit;
+    struct json_value amount;
+    if (json_kind(v) != JSON_OBJECT) {
+        return json_wrong(r, v, "an object of units and amounts");
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, &unit, &amount);) {
+        const struct json_key *key = json_find_key(cost_keys, LIMIT_UNITS_LEN, unit);
+        uint64_t n = 0;
+        if (key == NULL || key->take == NULL) {
+            return err_set(r->why, SHOAL_EINVAL, "\"%.*s\" is no unit; docs/limits.md lists them",
+                           (int)(unit.len < JSON_QUOTE_MAX ? unit.len : JSON_QUOTE_MAX), unit.data);
+        }
+        if (!json_u64(amount, &n) || n > key->max) {
+            return err_set(r->why, SHOAL_EINVAL, "%s: must be a whole number up to %" PRIu64,
+                           key->name, key->max);
+        }
+        cost->amount[key - cost_keys] = n;
+    }
+    return SHOAL_OK;
+}
+
+static void write_delay(struct json_writer *w, const void *ms)
+{
+    if (*(const uint64_t *)ms == LIMIT_NEVER) {
+        json_put_null(w);
+    } else {
+        json_put_u64(w, *(const uint64_t *)ms);
+    }
+}
+
+/* A delay is in milliseconds, and null means never. */
+static const struct json_type delay_type = { .schema = "{\"type\":[\"integer\",\"null\"]}",
+                                             .write = write_delay };
+
+static const struct json_key rule_keys[] = {
+    { JSON_OUT("name", struct limit_rule, name) },
+    { JSON_OUT_AS("unit", struct limit_rule, unit, unit_type) },
+    { JSON_OUT("quota", struct limit_rule, quota) },
+    { JSON_OUT("window_s", struct limit_rule, window_s) },
+    { JSON_OUT("burst", struct limit_rule, burst) },
+    { JSON_OUT("dry_run", struct limit_rule, dry_run) },
+};
+static const struct json_type rule_type = { JSON_OBJECT_TYPE(struct limit_rule, rule_keys) };
+
+/* --- check ------------------------------------------------------------------------------------ */
+
+struct check_request {
+    struct slice key;    /* empty: the caller's own budget */
+    struct slice limits; /* rules for that key; empty: those of the caller's tenant */
+    struct limit_cost cost;
+    bool reserve; /* The cost is an estimate, which is settled later. */
+    bool refuse;  /* A denial is an error instead of a reply. */
+};
+
+static const struct json_key check_keys[] = {
+    { JSON_TO_TEXT("key", struct check_request, key) },
+    { JSON_TO_TEXT("limits", struct check_request, limits) },
+    { JSON_TO(struct limit_cost, "cost", struct check_request, cost, take_cost),
+      .type = &cost_type },
+    { JSON_TO_BOOL("reserve", struct check_request, reserve) },
+    { JSON_TO_BOOL("refuse", struct check_request, refuse) },
+};
+
+/* A check that names no cost takes one request. */
+static enum shoal_err take_check(struct json_reader *r, struct json_value v, void *check_out)
+{
+    struct check_request *out = check_out;
+    struct json_value cost;
+    const enum shoal_err rc = JSON_READ_CLOSED(r, v, check_keys, out);
+    if (rc == SHOAL_OK && !json_given(v, "cost", &cost)) {
+        out->cost.amount[LIMIT_REQUESTS] = 1;
+    }
+    return rc;
+}
+
+static const struct json_type check_type = { JSON_OBJECT_TYPE(struct check_request, check_keys),
+                                             .manner = JSON_OF_SETTINGS, .take = take_check };
+
+static const struct json_key status_keys[] = {
+    { JSON_OUT_POINTER(NULL, struct limit_status, rule, rule_type) },
+    { JSON_OUT_AS("of", struct limit_status, kind, kind_type) },
+    { JSON_OUT("refused", struct limit_status, refused) },
+    { JSON_OUT("remaining", struct limit_status, remaining) },
+    { JSON_OUT_AS("more_after_ms", struct limit_status, more_after_ms, delay_type) },
+    { JSON_OUT_AS("retry_after_ms", struct limit_status, retry_after_ms, delay_type) },
+};
+static const struct json_type status_type = { JSON_OBJECT_TYPE(struct limit_status, status_keys) };
+
+struct check_reply {
+    struct limit_decision decision;
+    uint64_t wait_ms;
+    struct errbuf denial;
+    char reservation[LOAN_ID_LEN + 1];
+};
+
+static const struct json_key decision_keys[] = {
+    { JSON_OUT("allowed", struct check_reply, decision.allowed) },
+    { JSON_OUT("wait_ms", struct check_reply, wait_ms) },
+    { JSON_OUT_AS("retry_after_ms", struct check_reply, decision.retry_after_ms, delay_type) },
+    { JSON_OUT("error", struct check_reply, denial.text), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("reservation", struct check_reply, reservation), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_ARRAY("limits", struct check_reply, decision.statuses, decision.statuses_len,
+                     status_type) },
+};
+static const struct json_type decision_type = { JSON_OBJECT_TYPE(struct check_reply,
+                                                                 decision_keys) };
+
+static enum shoal_err validate(const struct check_request *in, struct errbuf *why)
+{
+    if (in->key.len > KEY_MAX) {
+        return err_set(why, SHOAL_EVALIDATION, "key: over %d bytes", KEY_MAX);
+    }
+    if (in->limits.len > 0 && in->key.len == 0) {
+        return err_set(why, SHOAL_EVALIDATION,
+                       "limits: they are for a key of yours; name it in \"key\"");
+    }
+    if (in->cost.amount[LIMIT_CONCURRENT_REQUESTS] > 0 && !in->reserve) {
+        return err_set(why, SHOAL_EVALIDATION,
+                       "cost: concurrent_requests are held until they are settled: send "
+                       "\"reserve\": true");
+    }
+    return SHOAL_OK;
+}
+
+static const struct limit_rules *rules_of_tenant(const struct limit_who *who)
+{
+    for (size_t i = 0; i < who->len; i++) {
+        if (who->levels[i].kind == LIMIT_TENANT) {
+            return who->levels[i].rules;
+        }
+    }
+    return NULL;
+}
+
+/* A key has a budget of its own below the caller's tenant, so that two tenants never share one. */
+static enum shoal_err budget_of_key(struct call *call, const struct check_request *in,
+                                    struct limit_who *out)
+{
+    struct limit_rules *rules = NULL;
+    if (in->limits.len > 0) {
+        rules = arena_array(call->arena, 1, sizeof(*rules));
+        const enum shoal_err rc = rules == NULL ? SHOAL_ENOMEM
+                                                : limit_rules_parse(in->limits, rules, &call->why);
+        if (rc != SHOAL_OK) {
+            return rc == SHOAL_EPARSE ? SHOAL_EVALIDATION : rc;
+        }
+    }
+    *out = (struct limit_who){ .len = 1 };
+    out->levels[0].kind = LIMIT_GUEST;
+    out->levels[0].rules = rules != NULL ? rules : rules_of_tenant(&call->caller->who);
+    struct buf name;
+    buf_init(&name, LIMIT_TENANT_MAX);
+    (void)buf_append_slice(&name, call->caller->tenant);
+    (void)buf_append_str(&name, "/");
+    (void)buf_append_slice(&name, in->key);
+    return buf_keep(&name, call->arena, &out->levels[0].name);
+}
+
+static enum shoal_err check_limits(struct call *call, const void *request, void *reply)
+{
+    const struct check_request *in = request;
+    struct check_reply *out = reply;
+    struct limit_decision *d = &out->decision;
+    struct limit_who who = call->caller->who;
+    enum shoal_err rc = validate(in, &call->why);
+    if (rc == SHOAL_OK && in->key.len > 0) {
+        rc = budget_of_key(call, in, &who);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = budget_ask(gateway_limiter(call->gateway), &who, &in->cost, call->ctx.clock, d);
+    if (rc == SHOAL_ELIMITED) {
+        call->retry_after_s = SHARE_RETRY_S;
+        return err_set(&call->why, rc,
+                       "key: this tenant has as many keys counted as its share of the server "
+                       "allows; a key leaves when its budget is full again");
+    }
+    if (rc != SHOAL_OK) {
+        return err_set(&call->why, rc, "the limits cannot be asked: %s", err_text(rc));
+    }
+    call->told = d;
+    out->wait_ms = (d->wait_ns + 999999) / 1000000;
+    if (!d->allowed) {
+        rc = limit_refuse(d, in->refuse ? &call->why : &out->denial);
+        return in->refuse ? rc : SHOAL_OK;
+    }
+    if (in->reserve) {
+        rc = loans_add(call->service->loans, call->caller->tenant, &who, &d->reservation,
+                       clock_mono_ns(call->ctx.clock), out->reservation);
+    }
+    return rc == SHOAL_OK ? rc
+                          : err_set(&call->why, rc, "too many reservations are open; settle them");
+}
+
+const struct handler check_limits_handler = {
+    .summary = "Takes a cost from the caller's rate limits, or from those of a key that it names.",
+    .request = &check_type,
+    .body_is_optional = true,
+    .reply = &decision_type,
+    .precondition = has_limiter,
+    .run = check_limits,
+};
+
+/* --- settle ----------------------------------------------------------------------------------- */
+
+struct settle_request {
+    struct slice reservation;
+    struct limit_cost used;
+};
+
+static const struct json_key settle_keys[] = {
+    { JSON_TO_TEXT("reservation", struct settle_request, reservation), .required = true },
+    { JSON_TO(struct limit_cost, "used", struct settle_request, used, take_cost),
+      .type = &cost_type, .required = true },
+};
+static const struct json_type settle_type = { JSON_OBJECT_TYPE(struct settle_request, settle_keys),
+                                              .manner = JSON_OF_SETTINGS };
+
+static enum shoal_err settle_limits(struct call *call, const void *request, void *reply)
+{
+    const struct settle_request *in = request;
+    const enum shoal_err rc = loans_settle(call->service->loans, call->caller->tenant,
+                                           in->reservation, &in->used,
+                                           clock_mono_ns(call->ctx.clock));
+    if (rc != SHOAL_OK) {
+        return err_set(&call->why, rc,
+                       "no such reservation; it is settled already, or %u s are over", LOANS_S);
+    }
+    *(bool *)reply = true;
+    return SHOAL_OK;
+}
+
+const struct handler settle_limits_handler = {
+    .summary = "Replaces the estimate of a reservation by what was used.",
+    .request = &settle_type,
+    .reply = &json_bool_type,
+    .precondition = has_limiter,
+    .run = settle_limits,
+};
+
+/* --- usage ------------------------------------------------------------------------------------ */
+
+static const struct json_key use_keys[] = {
+    { JSON_OUT_AS("of", struct limit_use, kind, kind_type) },
+    { JSON_OUT("who", struct limit_use, who) },
+    { JSON_OUT_AS("limit", struct limit_use, rule, rule_type) },
+    { JSON_OUT("remaining", struct limit_use, remaining) },
+    { JSON_OUT_AS("reset_after_ms", struct limit_use, reset_after_ms, delay_type) },
+};
+static const struct json_type use_type = { JSON_OBJECT_TYPE(struct limit_use, use_keys) };
+
+static const struct json_key usage_key = { JSON_OUT_LIST(NULL, struct limit_uses, list, len,
+                                                         use_type) };
+static const struct json_type usage_type = { JSON_BARE_TYPE(struct limit_uses, usage_key) };
+
+/* A path that names no tenant lists all. The catalog need not know a tenant: a JWT may name any. */
+static enum shoal_err list_limits(struct call *call, const void *request, void *reply)
+{
+    struct limit_uses *uses = reply;
+    const struct slice tenant = call->names[0];
+    const enum shoal_err rc = tenant.len > 0 ? catalog_tenant_check_name(tenant, &call->why)
+                                             : SHOAL_OK;
+    (void)request;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    uses->tenant = tenant.len > 0 ? tenant : SLICE_LIT("");
+    uses->max = call->options.limit == 0 ? USAGE_DEFAULT : call->options.limit;
+    if (uses->max > USAGE_USES_MAX) {
+        return err_set(&call->why, SHOAL_EVALIDATION, "query argument limit: must be from 1 to %u",
+                       USAGE_USES_MAX);
+    }
+    if (call->service->config.usage == NULL) {
+        return refuse_without_limiter(call);
+    }
+    uses->list = arena_array(call->arena, uses->max, sizeof(*uses->list));
+    return uses->list == NULL ? SHOAL_ENOMEM : usage_gather(call->service->config.usage, uses);
+}
+
+const struct handler list_limits_handler = {
+    .summary = "Lists the use of rate limits. The budget that is most used up comes first.",
+    .reply = &usage_type,
+    .run = list_limits,
+};
