@@ -2,7 +2,6 @@
 
 #include "server/front/openai/handlers.h"
 #include "server/front/qdrant/handlers.h"
-#include "server/front/v1/backups_handlers.h"
 #include "server/front/v1/cluster_handlers.h"
 #include "server/front/v1/documents_handlers.h"
 
@@ -73,10 +72,6 @@ const struct route rest_routes[] = {
     { "upload_snapshot", rest_upload_snapshot, ROUTE_RESULT },
     { "get_snapshot", rest_get_snapshot, ROUTE_RESULT },
     { "delete_snapshot", rest_delete_snapshot, ROUTE_RESULT },
-    { "list_backups", rest_list_backups, ROUTE_RESULT },
-    { "create_backup", rest_create_backup, ROUTE_RESULT },
-    { "restore_backup", rest_restore_backup, ROUTE_RESULT },
-    { "delete_backup", rest_delete_backup, ROUTE_RESULT },
     { "get_cluster", rest_get_cluster, ROUTE_RESULT },
     { "get_cluster_state", rest_get_cluster_state, ROUTE_RESULT },
     { "change_cluster", rest_change_cluster, ROUTE_RESULT },

@@ -22,6 +22,8 @@ extern const struct handler list_tenants_handler, get_tenant_handler, create_ten
     change_tenant_handler, delete_tenant_handler, create_key_handler, rotate_key_handler,
     revoke_key_handler;
 extern const struct handler list_limits_handler, check_limits_handler, settle_limits_handler;
+extern const struct handler list_backups_handler, create_backup_handler, restore_backup_handler,
+    delete_backup_handler;
 extern const struct handler list_operations_handler;
 extern const struct handler embeddings_handler, get_models_handler, get_model_handler;
 extern const struct handler search_passages_handler, ask_handler;
@@ -145,11 +147,14 @@ const struct operation operation_table[] = {
       READS, NULL },
     { "delete_snapshot", "DELETE", "/collections/{c}/snapshots/{s}", NEEDS_OPERATOR,
       OPTION_WAIT | OPTION_TIMEOUT, 0, NULL },
-    { "list_backups", "GET", "/v1/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | SLOW, NULL },
-    { "create_backup", "POST", "/v1/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW, NULL },
+    { "list_backups", "GET", "/v1/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | SLOW,
+      &list_backups_handler },
+    { "create_backup", "POST", "/v1/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
+      &create_backup_handler },
     { "restore_backup", "POST", "/v1/snapshots/{s}/restore", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
-      NULL },
-    { "delete_backup", "DELETE", "/v1/snapshots/{s}", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW, NULL },
+      &restore_backup_handler },
+    { "delete_backup", "DELETE", "/v1/snapshots/{s}", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
+      &delete_backup_handler },
     { "get_cluster", "GET", "/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE, NULL },
     { "get_cluster_state", "GET", "/v1/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
       NULL },
