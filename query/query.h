@@ -196,6 +196,7 @@ struct query_written {
     uint64_t operation_id; /* the highest log index among the shards */
     uint64_t changed;
     bool visible;
+    bool is_repeat; /* A shard had applied the operation id before, and told that outcome. */
 };
 
 /* `op` as for op_encode, but its filter as a tree, with every vector checked and, for cosine, not

@@ -281,6 +281,7 @@ static enum shoal_err sum_up_answers(const struct fanout *f, bool is_by_filter,
             out->changed += r->written.changed;
             chosen += r->written.chosen;
             out->visible = out->visible && r->written.visible;
+            out->is_repeat = out->is_repeat || r->written.is_repeat;
             if (r->written.index > out->operation_id) {
                 out->operation_id = r->written.index;
             }
@@ -380,14 +381,15 @@ static enum shoal_err write_op(const struct collection *c, const struct query_co
 
 /* --- for one owner of many -------------------------------------------------------------------- */
 
-/* Points that a shard left as they are, since they are others'. An id that is named twice is
- * changed once. */
+/* Refuses an upsert of which a shard has left points unchanged, because they belong to others. An
+ * id that is named twice is changed once. */
 static enum shoal_err check_owner(const struct query_context *ctx, const struct op *op,
-                                  bool is_guarded, uint64_t changed, struct errbuf *why)
+                                  bool is_repeated_document, uint64_t changed, struct errbuf *why)
 {
     size_t len = op->points_len;
-    /* A repeat of a document may blank more old points than the write whose outcome it gets. */
-    for (size_t i = 0; is_guarded && op->payloads != NULL && i < op->points_len; i++) {
+    /* A repeated document gets the outcome of its first write, which may have had fewer old points
+     * to blank. So only the other points are known to be in that count. */
+    for (size_t i = 0; is_repeated_document && op->payloads != NULL && i < op->points_len; i++) {
         changed += op->payloads[i].len == 0;
     }
     if (changed >= len) {
@@ -466,7 +468,7 @@ static enum shoal_err write_owned(const struct collection *c, const struct query
         return missing != SHOAL_OK ? missing : rc;
     }
     return rc == SHOAL_OK && must_change
-               ? check_owner(ctx, op, terms.guards_len > 0, out->changed, why)
+               ? check_owner(ctx, op, terms.guards_len > 0 && out->is_repeat, out->changed, why)
                : rc;
 }
 

@@ -153,13 +153,17 @@ static enum shoal_err recall(const struct shard_write *w, struct state_outcome *
     return rc;
 }
 
-static enum shoal_err answer_again(const struct state_outcome *o, struct shard_written *out,
-                                   struct errbuf *why)
+/* `index` is that of the entry which this request has appended, or 0. */
+static enum shoal_err answer_again(const struct state_outcome *o, uint64_t index,
+                                   struct shard_written *out, struct errbuf *why)
 {
     if (o->result.rc != SHOAL_OK) {
         return err_set(why, o->result.rc, "%s", o->result.text);
     }
-    *out = (struct shard_written){ .index = o->index, .changed = o->result.value, .visible = true };
+    *out = (struct shard_written){ .index = o->index,
+                                   .changed = o->result.value,
+                                   .visible = true,
+                                   .is_repeat = o->index != index };
     return SHOAL_OK;
 }
 
@@ -357,7 +361,7 @@ static enum shoal_err propose(struct shard_write *w, struct shard_written *out, 
      * is done in any case, so a failure to look does not fail it. */
     struct state_outcome outcome;
     rc = visible ? recall(w, &outcome, why) : SHOAL_ENOTFOUND;
-    return rc == SHOAL_OK ? answer_again(&outcome, out, why) : SHOAL_OK;
+    return rc == SHOAL_OK ? answer_again(&outcome, index, out, why) : SHOAL_OK;
 }
 
 /* Rows that come faster than they can be indexed are held back. */
@@ -481,7 +485,7 @@ static enum shoal_err write_op(struct shard_write *w, const struct filter *filte
     }
     rc = recall(w, &outcome, why);
     if (rc != SHOAL_ENOTFOUND) {
-        return rc == SHOAL_OK ? answer_again(&outcome, out, why) : rc;
+        return rc == SHOAL_OK ? answer_again(&outcome, 0, out, why) : rc;
     }
     if (!shard__takes(w->inside, w->op.kind)) {
         return err_set(why, SHOAL_ECONFLICT, "%s", SHARD_CLOSED_TEXT); /* and leaves no entry */

@@ -396,6 +396,7 @@ static const struct message_row written_rows[] = {
     FIELD(seen, UINT64_MAX),
     FIELD(work, UINT64_MAX),
     FIELD(written.chosen, UINT64_MAX),
+    FIELD(written.is_repeat, 0),
 };
 static const struct message_table written = { TABLE(written_rows, 2) };
 #undef OF

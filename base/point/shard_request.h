@@ -235,6 +235,7 @@ struct shard_written {
     bool visible;     /* to every later read */
     uint64_t changed; /* points changed; 0 until the write is visible */
     uint64_t chosen;  /* points that its filter has found, or will find about; 0 for a repeat */
+    bool is_repeat; /* Its operation id was applied before, and this is the outcome of that time. */
 };
 
 /* --- state ------------------------------------------------------------------------------------ */

@@ -106,6 +106,22 @@ def test_a_tenant_repeats_a_version_that_is_shorter_than_the_present_one(gateway
     assert len(points(a, headers=ada)) == 3
 
 
+def test_a_shorter_version_is_refused_if_the_id_of_a_chunk_is_taken(running):
+    """The old chunk that it blanks must not make up for the new one that was not written."""
+    a, _ = running
+    a.ok("PUT", "/v1/collections/docs", {"shard_number": 1})
+    try:
+        ada = tenant(a, "ada")
+        put(a, version("old", 3), headers=ada)
+        taken = next(p["id"] for p in points(a) if p["payload"]["chunk"] == 1)
+        a.ok("PUT", f"{POINTS}/payload?wait=true",
+             {"points": [taken], "payload": {"tenant": "bob"}})
+        status, answer = a.call("PUT", API, {"documents": [version("new", 2)]}, headers=ada)
+        assert status == 409 and "their ids are taken" in answer["status"]["error"]
+    finally:
+        a.ok("DELETE", "/collections/docs")
+
+
 def test_of_two_uploads_in_parts_the_later_one_stays(gateways):
     a, b = gateways
     put(a, version("first", 1, part=0, hash="1"))
