@@ -21,7 +21,8 @@ bool json_get_f64(struct json_value v, const char *key, double *out)
 bool json_copy_string(struct json_value v, const char *key, char *out, size_t size)
 {
     struct slice text;
-    if (!json_get_string(v, key, &text) || text.len == 0 || text.len >= size) {
+    if (!json_get_string(v, key, &text) || text.len == 0 || text.len >= size ||
+        memchr(text.data, '\0', text.len) != NULL) {
         return false;
     }
     memcpy(out, text.data, text.len);

@@ -11,7 +11,7 @@
 /* These return false, and leave *out untouched, if the member is missing or does not fit. */
 bool json_get_u32(struct json_value v, const char *key, uint32_t *out);
 bool json_get_f64(struct json_value v, const char *key, double *out);
-/* Copies and terminates a string. An empty one does not fit. */
+/* Copies and terminates a string. An empty one does not fit, nor does one with a NUL byte. */
 bool json_copy_string(struct json_value v, const char *key, char *out, size_t size);
 
 /* These return the fallback if the member is missing or does not fit. */

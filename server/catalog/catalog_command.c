@@ -4,6 +4,7 @@
 #include "server/catalog/catalog_command.h"
 
 #include "base/json/json.h"
+#include "base/json/json_members.h"
 #include "query/collection.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_check.h"
@@ -185,14 +186,6 @@ done:
 
 /* --- applying ------------------------------------------------------------------------------- */
 
-static uint32_t get_u32(struct json_value v, const char *key)
-{
-    struct json_value member;
-    uint64_t n = 0;
-    bool ok = json_get(v, key, &member) && json_u64(member, &n) && n <= UINT32_MAX;
-    return ok ? (uint32_t)n : 0;
-}
-
 enum shoal_err catalog_check_name(struct slice name, struct errbuf *why)
 {
     if (name.len == 0 || name.len > CATALOG_NAME_MAX) {
@@ -291,9 +284,9 @@ static enum shoal_err read_shares(struct json_value v, bool keyed, struct catalo
 static enum shoal_err apply_create(struct catalog_map *m, struct json_value v, bool restored,
                                    uint64_t *value, struct errbuf *why)
 {
-    struct catalog_create c = { .shards_len = get_u32(v, "shards"), .restored = restored };
+    struct catalog_create c = { .shards_len = json_u32_or(v, "shards", 0), .restored = restored };
     struct json_value keyed;
-    c.replicas_len = get_u32(v, "replicas"); /* earlier versions leave out a single one */
+    c.replicas_len = json_u32_or(v, "replicas", 0); /* earlier versions leave out a single one */
     if (!json_get_string(v, "name", &c.name) || !json_get(v, "keyed", &keyed) ||
         !json_bool(keyed, &c.keyed)) {
         return err_set(why, SHOAL_EPROTO, "the create command lacks its name or \"keyed\"");
@@ -350,7 +343,7 @@ static enum shoal_err check_update(const struct catalog_map *m, const struct cat
 static enum shoal_err apply_update(struct catalog_map *m, struct json_value v, uint64_t *value,
                                    struct errbuf *why)
 {
-    struct catalog_update u = { .replicas_len = get_u32(v, "replicas") };
+    struct catalog_update u = { .replicas_len = json_u32_or(v, "replicas", 0) };
     struct json_value revision;
     if (!json_get_string(v, "name", &u.name) || !json_get(v, "revision", &revision) ||
         !json_u64(revision, &u.revision)) {

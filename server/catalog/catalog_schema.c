@@ -1,5 +1,7 @@
 #include "server/catalog/catalog_schema.h"
 
+#include "base/json/json_members.h"
+
 #include <string.h>
 
 void catalog_print_shape(struct json_writer *w, const struct schema *schema,
@@ -30,15 +32,6 @@ void catalog_print_shape(struct json_writer *w, const struct schema *schema,
     json_end_array(w);
 }
 
-static bool get_u32(struct json_value v, const char *key, uint32_t *out)
-{
-    struct json_value member;
-    uint64_t wide = 0;
-    bool ok = json_get(v, key, &member) && json_u64(member, &wide) && wide <= UINT32_MAX;
-    *out = (uint32_t)wide;
-    return ok;
-}
-
 /* 0..1 */
 static bool get_share(struct json_value v, const char *key, float *out)
 {
@@ -55,9 +48,9 @@ static bool parse_options(struct json_value v, struct space_options *o)
     struct slice codec;
     return json_get_string(v, "index", &kind) && index_kind_parse(kind, &o->index) == SHOAL_OK &&
            json_get_string(v, "codec", &codec) && index_codec_parse(codec, &o->codec) == SHOAL_OK &&
-           get_u32(v, "m", &o->m) && get_u32(v, "ef_construction", &o->ef_construction) &&
-           get_u32(v, "tenant_m", &o->tenant_m) && get_u32(v, "nlist", &o->nlist) &&
-           get_u32(v, "ef", &o->ef) && get_u32(v, "nprobe", &o->nprobe) &&
+           json_get_u32(v, "m", &o->m) && json_get_u32(v, "ef_construction", &o->ef_construction) &&
+           json_get_u32(v, "tenant_m", &o->tenant_m) && json_get_u32(v, "nlist", &o->nlist) &&
+           json_get_u32(v, "ef", &o->ef) && json_get_u32(v, "nprobe", &o->nprobe) &&
            get_share(v, "recall_target", &o->recall_target) && json_get_bool(v, "idf", &o->idf);
 }
 
@@ -70,11 +63,12 @@ bool catalog_parse_shape(struct json_value v, struct schema *schema, struct shar
     const bool newer = json_get(v, "index_kb", &item);
     *schema = (struct schema){ .spaces_len = 0 };
     *options = (struct shard_options){ .seal_rows = 0 };
-    if (!get_u32(v, "schema_version", &schema->version) ||
-        !get_u32(v, "seal_rows", &options->seal_rows) ||
-        (newer && !get_u32(v, "index_kb", &options->index_kb)) ||
-        !get_u32(v, "build_threads", &options->build_threads) || !json_get(v, "spaces", &spaces) ||
-        json_kind(spaces) != JSON_ARRAY || json_len(spaces) > SPACES_MAX) {
+    if (!json_get_u32(v, "schema_version", &schema->version) ||
+        !json_get_u32(v, "seal_rows", &options->seal_rows) ||
+        (newer && !json_get_u32(v, "index_kb", &options->index_kb)) ||
+        !json_get_u32(v, "build_threads", &options->build_threads) ||
+        !json_get(v, "spaces", &spaces) || json_kind(spaces) != JSON_ARRAY ||
+        json_len(spaces) > SPACES_MAX) {
         return false;
     }
     for (struct json_iter it = json_iter(spaces); json_next(&it, NULL, &item);) {

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "server/catalog/catalog_map.h"
 #include "server/directory/directory_private.h"
-#include "wire/message.h"
+#include "wire/json_call.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -230,23 +230,19 @@ static void ask(struct directory *d)
 enum shoal_err directory__read_map(struct directory *d, struct transport_reply *reply,
                                    struct catalog_map **out, struct errbuf *why)
 {
-    struct arena arena;
     struct slice json;
-    arena_init(&arena, WIRE_MESSAGE_MAX);
-    enum shoal_err rc = wire_read_json(transport_reply_bytes(reply), &arena, &json, why);
+    enum shoal_err rc = json_call_read(transport_reply_bytes(reply), &json, why);
     if (rc != SHOAL_OK) {
-        goto done;
+        return rc;
     }
     rc = catalog_map_parse(json, out, why);
     if (rc != SHOAL_OK) {
-        goto done;
+        return rc;
     }
     struct catalog_map *last = directory_map(d);
     catalog_map_share(*out, last);
     catalog_map_unref(last);
-done:
-    arena_release(&arena);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Mutex held. */

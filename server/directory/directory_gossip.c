@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "server/catalog/catalog_group.h"
 #include "server/directory/directory_private.h"
-#include "wire/message.h"
+#include "wire/json_call.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -122,16 +122,13 @@ static struct transport_reply *end_call(struct directory *d, struct partner *p)
 static void hear_partner(struct directory *d, struct partner *p)
 {
     struct transport_reply *reply = end_call(d, p);
-    struct arena arena;
     struct slice json;
-    arena_init(&arena, GOSSIP_BYTES_MAX);
-    const enum shoal_err rc = reply == NULL ? SHOAL_EUNAVAILABLE
-                                            : wire_read_json(transport_reply_bytes(reply), &arena,
-                                                             &json, NULL);
+    const enum shoal_err rc = reply == NULL
+                                  ? SHOAL_EUNAVAILABLE
+                                  : json_call_read(transport_reply_bytes(reply), &json, NULL);
     p->has_refused = rc == SHOAL_EPROTO;
     /* An unreadable reply counts as silence. */
     p->has_answered = rc == SHOAL_OK && read_gossip(d, json, p) == SHOAL_OK;
-    arena_release(&arena);
     transport_reply_free(reply);
 }
 

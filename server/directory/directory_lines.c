@@ -1,7 +1,7 @@
 /* The directory's connections to other processes, which all who call one share. */
 #include "base/mem.h"
 #include "server/directory/directory_private.h"
-#include "wire/message.h"
+#include "wire/json_call.h"
 
 #include <assert.h>
 #include <string.h>
@@ -116,10 +116,8 @@ enum shoal_err directory_call(struct directory *d, const char *address, const ch
     const struct wire_call call = { .op = slice_from_str(op), .json = json };
     struct transport_reply *reply = NULL;
     struct buf message;
-    struct arena arena;
     struct slice answer;
     buf_init(&message, WIRE_MESSAGE_MAX);
-    arena_init(&arena, WIRE_MESSAGE_MAX);
     enum shoal_err rc = wire_encode_call(&message, WIRE_CALL, &meta, &call);
     if (rc != SHOAL_OK) {
         goto done;
@@ -128,14 +126,13 @@ enum shoal_err directory_call(struct directory *d, const char *address, const ch
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = wire_read_json(transport_reply_bytes(reply), &arena, &answer, why);
+    rc = json_call_read(transport_reply_bytes(reply), &answer, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
     rc = buf_append_slice(result, answer);
 done:
     transport_reply_free(reply);
-    arena_release(&arena);
     buf_release(&message);
     return rc;
 }

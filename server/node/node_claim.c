@@ -6,16 +6,17 @@
  *
  * A node is expelled by a recovery, or when the catalog has gone back behind what it knows. It
  * keeps a file that says so, since nobody may be able to tell it again after a restart. */
+#include "base/json/json_members.h"
 #include "base/log.h"
 #include "server/node/node_private.h"
 #include "server/node/node_wire.h"
+#include "wire/json_call.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 /* For the process at this node's former address. */
 #define ASK_MS 1000u
-#define ANSWER_MAX (64u << 10)
 #define EXPELLED_FILE "expelled"
 
 /* --- another process with the same identity --------------------------------------------------- */
@@ -31,45 +32,18 @@ enum shoal_err node_answer_claim(const struct node *n, struct buf *json)
     return json->failed;
 }
 
-static bool has_text(struct json_value v, const char *key, const char *text)
-{
-    struct json_value member;
-    struct slice found;
-    return json_get(v, key, &member) && json_string(member, &found) && slice_is(found, text);
-}
-
-/* Two addresses may lead to this very process. */
-static bool is_twin(const struct node *n, struct slice reply)
-{
-    struct arena arena;
-    struct slice json;
-    struct json_doc *doc = NULL;
-    arena_init(&arena, ANSWER_MAX);
-    const bool is_twin = wire_read_json(reply, &arena, &json, NULL) == SHOAL_OK &&
-                         json_parse(json, &doc, NULL) == SHOAL_OK &&
-                         has_text(json_root(doc), "identity", n->config.identity) &&
-                         !has_text(json_root(doc), "url", n->config.url);
-    json_free(doc);
-    arena_release(&arena);
-    return is_twin;
-}
-
+/* Two addresses may lead to this very process, so a twin must also name another URL. */
 static bool has_twin_at(const struct node *n, const char *url)
 {
-    const struct wire_meta meta = { .timeout_ms = ASK_MS };
-    const struct wire_call call = { .op = SLICE_LIT(NODE_CALL_CLAIM), .json = SLICE_LIT("{}") };
     struct transport_peer *peer = NULL;
-    struct transport_reply *reply = NULL;
-    struct buf message;
-    buf_init(&message, ANSWER_MAX);
-    const bool has_twin = wire_encode_call(&message, WIRE_CALL, &meta, &call) == SHOAL_OK &&
-                          transport_dial(n->config.transport, url, &peer, NULL) == SHOAL_OK &&
-                          transport_call_wait(peer, buf_slice(&message), ASK_MS, &reply, NULL) ==
-                              SHOAL_OK &&
-                          is_twin(n, transport_reply_bytes(reply));
-    transport_reply_free(reply);
+    struct json_doc *claim = NULL;
+    const bool has_twin = transport_dial(n->config.transport, url, &peer, NULL) == SHOAL_OK &&
+                          json_call_wait(peer, NODE_CALL_CLAIM, SLICE_LIT("{}"), ASK_MS, &claim,
+                                         NULL) == SHOAL_OK &&
+                          json_has_string(json_root(claim), "identity", n->config.identity) &&
+                          !json_has_string(json_root(claim), "url", n->config.url);
+    json_free(claim);
     transport_peer_free(peer);
-    buf_release(&message);
     return has_twin;
 }
 

@@ -1,5 +1,6 @@
 #include "shard/field/schema.h"
 
+#include "base/json/json_members.h"
 #include "index/max_sim.h"
 #include "index/scan.h"
 #include "index/sparse/sparse.h"
@@ -165,15 +166,6 @@ void schema_print(struct json_writer *w, const struct schema *s)
     json_end_object(w);
 }
 
-static bool get_u32(struct json_value v, const char *key, uint32_t *out)
-{
-    struct json_value member;
-    uint64_t wide = 0;
-    const bool fits = json_get(v, key, &member) && json_u64(member, &wide) && wide <= UINT32_MAX;
-    *out = (uint32_t)wide;
-    return fits;
-}
-
 static bool get_kind(struct json_value v, enum vector_kind *out)
 {
     struct slice name;
@@ -193,7 +185,7 @@ static bool get_since(struct json_value v, uint32_t *out)
 {
     struct json_value member;
     *out = 0;
-    return !json_get(v, "since", &member) || get_u32(v, "since", out);
+    return !json_get(v, "since", &member) || json_get_u32(v, "since", out);
 }
 
 /* Nor here: floats. */
@@ -216,7 +208,7 @@ bool space_parse(struct json_value v, struct space *out)
     if (!json_get_string(v, "name", &name) || name.len > SPACE_NAME_MAX ||
         memchr(name.data, '\0', name.len) != NULL || !get_kind(v, &out->kind) ||
         !get_element(v, &out->element) || !get_since(v, &out->since) ||
-        !get_u32(v, "dim", &out->dim) || out->dim == 0 || out->dim > VECTOR_DIM_MAX ||
+        !json_get_u32(v, "dim", &out->dim) || out->dim == 0 || out->dim > VECTOR_DIM_MAX ||
         !json_get_string(v, "distance", &distance) ||
         distance_parse(distance, &out->distance) != SHOAL_OK || !json_get(v, "gone", &gone) ||
         !json_bool(gone, &is_gone)) {
@@ -233,7 +225,7 @@ bool schema_parse(struct json_value v, struct schema *out)
     struct json_value item;
     uint32_t other;
     *out = (struct schema){ .spaces_len = 0 };
-    if (!get_u32(v, "version", &out->version) || !json_get(v, "spaces", &spaces) ||
+    if (!json_get_u32(v, "version", &out->version) || !json_get(v, "spaces", &spaces) ||
         json_kind(spaces) != JSON_ARRAY || json_len(spaces) > SPACES_MAX) {
         return false;
     }

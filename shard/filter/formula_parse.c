@@ -1,4 +1,5 @@
 #include "base/buf.h"
+#include "base/json/json_read.h"
 #include "shard/field/datetime.h"
 #include "shard/field/field.h"
 #include "shard/filter/formula_tree.h"
@@ -301,16 +302,11 @@ static enum shoal_err parse_named(struct formula_parser *p, struct json_value v,
     return rc == SHOAL_OK ? rc : err_at(p->why, rc, "%s", name);
 }
 
-static bool is_given(struct json_value v, const char *key, struct json_value *out)
-{
-    return json_get(v, key, out) && json_kind(*out) != JSON_NULL;
-}
-
 static enum shoal_err take_float(const struct formula_parser *p, struct json_value v,
                                  const char *key, double *out)
 {
     struct json_value member;
-    if (!is_given(v, key, &member)) {
+    if (!json_given(v, key, &member)) {
         return SHOAL_OK;
     }
     if (!json_f64(member, out)) {
@@ -359,8 +355,9 @@ static enum shoal_err parse_two(struct formula_parser *p, struct json_value v,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    return needs_both || is_given(v, keys[1], &member) ? parse_named(p, v, keys[1], &out->parts[1])
-                                                       : SHOAL_OK;
+    return needs_both || json_given(v, keys[1], &member)
+               ? parse_named(p, v, keys[1], &out->parts[1])
+               : SHOAL_OK;
 }
 
 static enum shoal_err parse_pair(struct formula_parser *p, struct json_value v,
@@ -373,7 +370,7 @@ static enum shoal_err parse_pair(struct formula_parser *p, struct json_value v,
     if (rc != SHOAL_OK || out->op == FORMULA_POW) {
         return rc;
     }
-    out->has_number = is_given(v, of_div[2], &member);
+    out->has_number = json_given(v, of_div[2], &member);
     return take_float(p, v, of_div[2], &out->number);
 }
 
@@ -514,7 +511,7 @@ static enum shoal_err parse_members(struct formula_parser *p, struct json_value 
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (is_given(json, "defaults", &member)) {
+    if (json_given(json, "defaults", &member)) {
         rc = parse_defaults(p, member);
         if (rc != SHOAL_OK) {
             return err_at(p->why, rc, "defaults");

@@ -287,12 +287,13 @@ static enum shoal_err put_chat_template(struct conversion *c, const char *dir)
     struct json_value item;
     struct slice text;
     char path[DISK_PATH_MAX];
-    if (given_text(json_root(c->tokenizer_config), "chat_template", &text)) {
+    if (json_get_string(json_root(c->tokenizer_config), "chat_template", &text)) {
         return put_text(c, key, text);
     }
-    if (given_member(json_root(c->tokenizer_config), "chat_template", &list)) {
+    if (json_given(json_root(c->tokenizer_config), "chat_template", &list)) {
         for (struct json_iter it = json_iter(list); json_next(&it, NULL, &item);) {
-            if (given_is(item, "name", "default") && given_text(item, "template", &text)) {
+            if (json_has_string(item, "name", "default") &&
+                json_get_string(item, "template", &text)) {
                 return put_text(c, key, text);
             }
         }
@@ -319,16 +320,17 @@ done:
 static void put_sampling(struct conversion *c)
 {
     const struct json_value given = json_root(c->sampling);
-    const double temperature = given_f64(given, "temperature", -1);
-    const double top_p = given_f64(given, "top_p", -1);
+    const double temperature = json_f64_or(given, "temperature", -1);
+    const double top_p = json_f64_or(given, "top_p", -1);
     if (temperature >= 0) {
         gguf_set_val_f32(c->head, "general.sampling.temp", (float)temperature);
     }
     if (top_p > 0) {
         gguf_set_val_f32(c->head, "general.sampling.top_p", (float)top_p);
     }
-    if (given_u32(given, "top_k") > 0) {
-        gguf_set_val_i32(c->head, "general.sampling.top_k", (int32_t)given_u32(given, "top_k"));
+    if (json_u32_or(given, "top_k", 0) > 0) {
+        gguf_set_val_i32(c->head, "general.sampling.top_k",
+                         (int32_t)json_u32_or(given, "top_k", 0));
     }
 }
 

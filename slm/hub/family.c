@@ -93,33 +93,33 @@ static const struct family distilbert = { "distilbert", distilbert_prefixes, dis
 
 static struct model_shape llama_shape(struct json_value config)
 {
-    const uint32_t heads = given_u32(config, "num_attention_heads");
-    const uint32_t key_heads = given_u32(config, "num_key_value_heads");
+    const uint32_t heads = json_u32_or(config, "num_attention_heads", 0);
+    const uint32_t key_heads = json_u32_or(config, "num_key_value_heads", 0);
     return (struct model_shape){ .family = &llama,
                                  .kind = MODEL_GENERATOR,
-                                 .dim = given_u32(config, "hidden_size"),
-                                 .layers = given_u32(config, "num_hidden_layers"),
+                                 .dim = json_u32_or(config, "hidden_size", 0),
+                                 .layers = json_u32_or(config, "num_hidden_layers", 0),
                                  .heads = heads,
                                  .key_heads = key_heads == 0 ? heads : key_heads,
-                                 .inner = given_u32(config, "intermediate_size"),
-                                 .context = given_u32(config, "max_position_embeddings") };
+                                 .inner = json_u32_or(config, "intermediate_size", 0),
+                                 .context = json_u32_or(config, "max_position_embeddings", 0) };
 }
 
 static struct model_shape bert_shape(struct json_value config)
 {
     return (struct model_shape){ .family = &bert,
-                                 .dim = given_u32(config, "hidden_size"),
-                                 .layers = given_u32(config, "num_hidden_layers"),
-                                 .heads = given_u32(config, "num_attention_heads"),
-                                 .inner = given_u32(config, "intermediate_size"),
-                                 .context = given_u32(config, "max_position_embeddings") };
+                                 .dim = json_u32_or(config, "hidden_size", 0),
+                                 .layers = json_u32_or(config, "num_hidden_layers", 0),
+                                 .heads = json_u32_or(config, "num_attention_heads", 0),
+                                 .inner = json_u32_or(config, "intermediate_size", 0),
+                                 .context = json_u32_or(config, "max_position_embeddings", 0) };
 }
 
 static struct model_shape roberta_shape(struct json_value config)
 {
     struct model_shape s = bert_shape(config);
     s.family = &roberta;
-    s.unread = given_u32(config, "pad_token_id") + 1;
+    s.unread = json_u32_or(config, "pad_token_id", 0) + 1;
     s.context = s.context > s.unread ? s.context - s.unread : 0;
     return s;
 }
@@ -127,11 +127,11 @@ static struct model_shape roberta_shape(struct json_value config)
 static struct model_shape distilbert_shape(struct json_value config)
 {
     return (struct model_shape){ .family = &distilbert,
-                                 .dim = given_u32(config, "dim"),
-                                 .layers = given_u32(config, "n_layers"),
-                                 .heads = given_u32(config, "n_heads"),
-                                 .inner = given_u32(config, "hidden_dim"),
-                                 .context = given_u32(config, "max_position_embeddings") };
+                                 .dim = json_u32_or(config, "dim", 0),
+                                 .layers = json_u32_or(config, "n_layers", 0),
+                                 .heads = json_u32_or(config, "n_heads", 0),
+                                 .inner = json_u32_or(config, "hidden_dim", 0),
+                                 .context = json_u32_or(config, "max_position_embeddings", 0) };
 }
 
 /* By the name of the class that the publisher computes with: "BertForQuestionAnswering". */
@@ -142,7 +142,7 @@ static enum shoal_err find_kind(struct json_value config, struct model_shape *ou
     struct json_value first;
     struct slice name = { NULL, 0 };
     char word[128] = "";
-    if (given_member(config, "architectures", &list)) {
+    if (json_given(config, "architectures", &list)) {
         struct json_iter it = json_iter(list);
         (void)(json_next(&it, NULL, &first) && json_string(first, &name));
     }
@@ -172,14 +172,14 @@ static enum shoal_err check_arithmetic(const struct family *family, struct json_
 {
     struct json_value v;
     struct slice word = { NULL, 0 };
-    if (!given_text(config, "hidden_act", &word)) {
-        (void)given_text(config, "activation", &word);
+    if (!json_get_string(config, "hidden_act", &word)) {
+        (void)json_get_string(config, "activation", &word);
     }
     if (!slice_is(word, family == &llama ? "silu" : "gelu")) {
         return err_set(why, SHOAL_EUNSUPPORTED, "its activation %.*s is not known here",
                        (int)word.len, word.len == 0 ? "" : word.data);
     }
-    if (given_member(config, "rope_scaling", &v)) {
+    if (json_given(config, "rope_scaling", &v)) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "its positions are scaled (rope_scaling), which is not converted here: look "
                        "for a GGUF file of the model");
@@ -191,7 +191,7 @@ enum shoal_err family_find(struct json_value config, struct json_value limits,
                            struct model_shape *out, struct errbuf *why)
 {
     struct slice word = { NULL, 0 };
-    (void)given_text(config, "model_type", &word);
+    (void)json_get_string(config, "model_type", &word);
     if (slice_is(word, llama.word)) {
         *out = llama_shape(config);
     } else if (slice_is(word, bert.word)) {
@@ -206,8 +206,8 @@ enum shoal_err family_find(struct json_value config, struct json_value limits,
                        "roberta and distilbert: look for a GGUF file of the model",
                        (int)word.len, word.len == 0 ? "" : word.data);
     }
-    out->vocabulary = given_u32(config, "vocab_size");
-    const uint32_t limit = given_u32(limits, "max_seq_length");
+    out->vocabulary = json_u32_or(config, "vocab_size", 0);
+    const uint32_t limit = json_u32_or(limits, "max_seq_length", 0);
     out->context = limit > 0 && limit < out->context ? limit : out->context;
     if (out->vocabulary == 0 || out->dim == 0 || out->layers == 0 || out->heads == 0 ||
         out->inner == 0 || out->context == 0 || out->dim % out->heads != 0 ||
@@ -230,7 +230,7 @@ static void put_u32(struct gguf_context *out, const char *arch, const char *name
 static void put_llama(const struct model_shape *s, struct json_value config,
                       struct gguf_context *out)
 {
-    const uint32_t head = given_u32(config, "head_dim");
+    const uint32_t head = json_u32_or(config, "head_dim", 0);
     put_u32(out, "llama", "attention.head_count_kv", s->key_heads);
     put_u32(out, "llama", "vocab_size", s->vocabulary);
     put_u32(out, "llama", "rope.dimension_count", head == 0 ? s->dim / s->heads : head);
@@ -238,9 +238,9 @@ static void put_llama(const struct model_shape *s, struct json_value config,
         put_u32(out, "llama", "attention.key_length", head);
         put_u32(out, "llama", "attention.value_length", head);
     }
-    gguf_set_val_f32(out, "llama.rope.freq_base", (float)given_f64(config, "rope_theta", 10000));
+    gguf_set_val_f32(out, "llama.rope.freq_base", (float)json_f64_or(config, "rope_theta", 10000));
     gguf_set_val_f32(out, "llama.attention.layer_norm_rms_epsilon",
-                     (float)given_f64(config, "rms_norm_eps", 1e-6));
+                     (float)json_f64_or(config, "rms_norm_eps", 1e-6));
 }
 
 static void put_bert(const struct model_shape *s, struct json_value config,
@@ -252,7 +252,7 @@ static void put_bert(const struct model_shape *s, struct json_value config,
                               : first                     ? POOLING_FIRST
                                                           : POOLING_MEAN;
     gguf_set_val_f32(out, "bert.attention.layer_norm_epsilon",
-                     (float)given_f64(config, "layer_norm_eps", 1e-12));
+                     (float)json_f64_or(config, "layer_norm_eps", 1e-12));
     gguf_set_val_bool(out, "bert.attention.causal", false);
     put_u32(out, "bert", "pooling_type", kind);
     gguf_set_val_u32(out, "tokenizer.ggml.token_type_count", s->family == &roberta ? 1 : 2);

@@ -26,40 +26,8 @@ enum shoal_err given_load(const char *dir, const char *name, struct json_doc **o
     return rc;
 }
 
-bool given_member(struct json_value v, const char *key, struct json_value *out)
-{
-    return json_get(v, key, out) && json_kind(*out) != JSON_NULL;
-}
-
-bool given_text(struct json_value v, const char *key, struct slice *out)
-{
-    struct json_value member;
-    return json_get(v, key, &member) && json_string(member, out);
-}
-
-bool given_is(struct json_value v, const char *key, const char *text)
-{
-    struct slice found;
-    return given_text(v, key, &found) && slice_is(found, text);
-}
-
 bool given_flag(struct json_value v, const char *key, bool fallback)
 {
-    struct json_value member;
-    bool flag = fallback;
-    return json_get(v, key, &member) && json_bool(member, &flag) ? flag : fallback;
-}
-
-uint32_t given_u32(struct json_value v, const char *key)
-{
-    struct json_value member;
-    uint64_t n = 0;
-    return json_get(v, key, &member) && json_u64(member, &n) && n <= UINT32_MAX ? (uint32_t)n : 0;
-}
-
-double given_f64(struct json_value v, const char *key, double fallback)
-{
-    struct json_value member;
-    double d = fallback;
-    return json_get(v, key, &member) && json_f64(member, &d) ? d : fallback;
+    bool flag = false;
+    return json_get_bool(v, key, &flag) ? flag : fallback;
 }

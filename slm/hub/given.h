@@ -6,7 +6,8 @@
 #define SHOAL_SLM_HUB_GIVEN_H
 
 #include "base/err.h"
-#include "base/json/json.h"
+#include "base/json/json_members.h"
+#include "base/json/json_read.h"
 
 #include <stdbool.h>
 
@@ -15,12 +16,6 @@
 SHOAL_MUST_CHECK enum shoal_err given_load(const char *dir, const char *name, struct json_doc **out,
                                            struct errbuf *why);
 
-bool given_member(struct json_value v, const char *key, struct json_value *out);
-bool given_text(struct json_value v, const char *key, struct slice *out);
-bool given_is(struct json_value v, const char *key, const char *text);
 bool given_flag(struct json_value v, const char *key, bool fallback);
-/* 0 when not given, or beyond 32 bits. */
-uint32_t given_u32(struct json_value v, const char *key);
-double given_f64(struct json_value v, const char *key, double fallback);
 
 #endif

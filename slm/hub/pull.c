@@ -249,13 +249,13 @@ static enum shoal_err choose_gguf(struct pull *p, struct fetch *f)
         goto done;
     }
     rc = json_parse(buf_slice(&text), &doc, p->why);
-    if (rc != SHOAL_OK || !given_member(json_root(doc), "siblings", &list)) {
+    if (rc != SHOAL_OK || !json_given(json_root(doc), "siblings", &list)) {
         goto done;
     }
     for (size_t i = 0; p->file[0] == '\0' && i < sizeof(wanted) / sizeof(wanted[0]); i++) {
         for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
             char file[2 * PART_MAX] = "";
-            if (given_text(v, "rfilename", &name) && name.len < sizeof(file)) {
+            if (json_get_string(v, "rfilename", &name) && name.len < sizeof(file)) {
                 memcpy(file, name.data, name.len);
             }
             /* A part of a model, or what only its eyes need, is none. */

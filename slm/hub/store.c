@@ -1,6 +1,7 @@
 #include "slm/hub/store.h"
 
 #include "base/json/json.h"
+#include "base/json/json_members.h"
 #include "base/log.h"
 #include "base/mem.h"
 
@@ -16,42 +17,23 @@
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
-static bool take_string(struct json_value v, const char *key, char *out, size_t out_len)
-{
-    struct json_value member;
-    struct slice s;
-    if (!json_get(v, key, &member) || !json_string(member, &s) || s.len == 0 || s.len >= out_len ||
-        memchr(s.data, '\0', s.len) != NULL) {
-        return false;
-    }
-    memcpy(out, s.data, s.len);
-    out[s.len] = '\0';
-    return true;
-}
-
-static uint32_t take_u32(struct json_value v, const char *key)
-{
-    struct json_value member;
-    uint64_t n = 0;
-    return json_get(v, key, &member) && json_u64(member, &n) && n <= UINT32_MAX ? (uint32_t)n : 0;
-}
-
 static bool take_model(struct json_value v, const char *dir, struct listed_model *out, char *kind,
                        size_t kind_len)
 {
     char file[256];
     struct json_value any;
-    *out = (struct listed_model){ .dim = take_u32(v, "dims"), .context = take_u32(v, "context") };
-    (void)take_string(v, "source", out->source, sizeof(out->source));
-    if (!take_string(v, "name", out->name, sizeof(out->name)) ||
-        !take_string(v, "kind", kind, kind_len)) {
+    *out = (struct listed_model){ .dim = json_u32_or(v, "dims", 0),
+                                  .context = json_u32_or(v, "context", 0) };
+    (void)json_copy_string(v, "source", out->source, sizeof(out->source));
+    if (!json_copy_string(v, "name", out->name, sizeof(out->name)) ||
+        !json_copy_string(v, "kind", kind, kind_len)) {
         return false;
     }
     if (!json_get(v, "file", &any)) {
         return out->source[0] != '\0';
     }
-    return take_string(v, "file", file, sizeof(file)) && strchr(file, '/') == NULL &&
-           take_string(v, "sha256", out->sha256, sizeof(out->sha256)) &&
+    return json_copy_string(v, "file", file, sizeof(file)) && strchr(file, '/') == NULL &&
+           json_copy_string(v, "sha256", out->sha256, sizeof(out->sha256)) &&
            disk_join(out->path, sizeof(out->path), dir, file) == SHOAL_OK;
 }
 

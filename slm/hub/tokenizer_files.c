@@ -78,7 +78,7 @@ enum shoal_err tokenizer_files_load(const char *dir, struct json_doc **out, stru
     struct json_doc *joined = NULL;
     struct json_value any;
     enum shoal_err rc = given_load(dir, "tokenizer.json", out, why);
-    if (rc != SHOAL_OK || given_member(json_root(*out), "model", &any)) {
+    if (rc != SHOAL_OK || json_given(json_root(*out), "model", &any)) {
         return rc;
     }
     rc = given_load(dir, "vocab.json", &old, why);

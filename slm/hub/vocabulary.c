@@ -113,14 +113,14 @@ static enum shoal_err put_added(struct vocabulary *v, struct json_value tokenize
     struct json_value token;
     struct slice text;
     enum shoal_err rc = SHOAL_OK;
-    if (!given_member(tokenizer, "added_tokens", &list)) {
+    if (!json_given(tokenizer, "added_tokens", &list)) {
         return SHOAL_OK;
     }
     for (struct json_iter it = json_iter(list); rc == SHOAL_OK && json_next(&it, NULL, &token);) {
         const bool special = given_flag(token, "special", false);
-        rc = given_text(token, "content", &text)
-                 ? put_token(v, given_u32(token, "id"), text, special ? TOKEN_CONTROL : TOKEN_ADDED,
-                             0)
+        rc = json_get_string(token, "content", &text)
+                 ? put_token(v, json_u32_or(token, "id", 0), text,
+                             special ? TOKEN_CONTROL : TOKEN_ADDED, 0)
                  : wrong(v, "an added token has no text");
     }
     return rc;
@@ -147,9 +147,9 @@ static void put_special(const struct vocabulary *v, struct json_value config, co
     struct json_value member;
     struct slice text = slice_from_str(usual);
     uint32_t id = 0;
-    bool named = !given_member(config, "eos_token", &member);
-    if (given_member(config, role, &member)) {
-        named = json_string(member, &text) || given_text(member, "content", &text);
+    bool named = !json_given(config, "eos_token", &member);
+    if (json_given(config, role, &member)) {
+        named = json_string(member, &text) || json_get_string(member, "content", &text);
     }
     if (named && find_token(v, text, &id)) {
         gguf_set_val_u32(out, key, id);
@@ -219,7 +219,7 @@ static enum shoal_err put_word_piece(struct vocabulary *v, struct json_value tok
             v->types[id] = slice_is(SLICE_LIT("[UNK]"), keys[i][0]) ? TOKEN_UNKNOWN : v->types[id];
         }
     }
-    if (given_member(tokenizer, "normalizer", &normalizer)) {
+    if (json_given(tokenizer, "normalizer", &normalizer)) {
         const bool lowercase = given_flag(normalizer, "lowercase", true);
         gguf_set_val_bool(out, "tokenizer.ggml.normalizer.lowercase", lowercase);
         /* Not given means "as lowercase says": so the first tokenizer of the kind had it. */
@@ -273,10 +273,10 @@ static enum shoal_err put_charsmap(struct vocabulary *v, struct json_value token
     struct json_value normalizer;
     struct slice text;
     struct slice map = { NULL, 0 };
-    if (!given_member(tokenizer, "normalizer", &normalizer)) {
+    if (!json_given(tokenizer, "normalizer", &normalizer)) {
         return SHOAL_OK;
     }
-    if (!given_text(normalizer, "precompiled_charsmap", &text)) {
+    if (!json_get_string(normalizer, "precompiled_charsmap", &text)) {
         return err_set(v->why, SHOAL_EUNSUPPORTED,
                        "its tokenizer changes text in a way that is not known here");
     }
@@ -294,8 +294,8 @@ static enum shoal_err put_unigram(struct vocabulary *v, struct json_value tokeni
 {
     struct json_value model;
     put_specials(v, config, out);
-    if (given_member(tokenizer, "model", &model) && given_u32(model, "unk_id") < v->len) {
-        v->types[given_u32(model, "unk_id")] = TOKEN_UNKNOWN;
+    if (json_given(tokenizer, "model", &model) && json_u32_or(model, "unk_id", 0) < v->len) {
+        v->types[json_u32_or(model, "unk_id", 0)] = TOKEN_UNKNOWN;
     }
     gguf_set_val_str(out, "tokenizer.ggml.model", "t5");
     gguf_set_val_str(out, "tokenizer.ggml.pre", "default");
@@ -384,7 +384,7 @@ static enum shoal_err put_sentence_piece(struct vocabulary *v, struct json_value
     struct slice unknown;
     uint32_t id = 0;
     put_specials(v, config, out);
-    if (given_text(model, "unk_token", &unknown) && find_token(v, unknown, &id)) {
+    if (json_get_string(model, "unk_token", &unknown) && find_token(v, unknown, &id)) {
         v->types[id] = TOKEN_UNKNOWN;
     }
     for (size_t i = 0; i < v->len; i++) { /* "<0x0A>" */
@@ -399,8 +399,8 @@ static enum shoal_err put_sentence_piece(struct vocabulary *v, struct json_value
                       given_flag(config, "add_prefix_space", true));
     gguf_set_val_bool(out, "tokenizer.ggml.add_bos_token",
                       given_flag(config, "add_bos_token", true));
-    const enum shoal_err rc = given_member(model, "merges", &merges) ? score_merges(v, merges)
-                                                                     : wrong(v, "it has no merges");
+    const enum shoal_err rc = json_given(model, "merges", &merges) ? score_merges(v, merges)
+                                                                   : wrong(v, "it has no merges");
     gguf_set_arr_data(out, "tokenizer.ggml.scores", GGUF_TYPE_FLOAT32, v->scores, v->len);
     return rc;
 }
@@ -416,10 +416,10 @@ struct steps {
 
 static void take_step(struct json_value step, struct steps *out)
 {
-    if (given_is(step, "type", "Digits")) {
+    if (json_has_string(step, "type", "Digits")) {
         out->digits = given_flag(step, "individual_digits", false);
         out->other = out->other || !out->digits || out->byte_level;
-    } else if (given_is(step, "type", "ByteLevel")) {
+    } else if (json_has_string(step, "type", "ByteLevel")) {
         out->byte_level = given_flag(step, "use_regex", true);
         out->other = out->other || !out->byte_level || given_flag(step, "add_prefix_space", false);
     } else {
@@ -434,12 +434,12 @@ static const char *rule_of(struct json_value tokenizer)
     struct json_value list;
     struct json_value step;
     struct steps steps = { .other = false };
-    if (!given_member(tokenizer, "pre_tokenizer", &rule)) {
+    if (!json_given(tokenizer, "pre_tokenizer", &rule)) {
         return NULL;
     }
-    if (!given_is(rule, "type", "Sequence")) {
+    if (!json_has_string(rule, "type", "Sequence")) {
         take_step(rule, &steps);
-    } else if (given_member(rule, "pretokenizers", &list)) {
+    } else if (json_given(rule, "pretokenizers", &list)) {
         for (struct json_iter it = json_iter(list); json_next(&it, NULL, &step);) {
             take_step(step, &steps);
         }
@@ -457,7 +457,7 @@ static enum shoal_err put_merges(struct vocabulary *v, struct json_value model,
     struct json_value list;
     struct json_value pair;
     size_t n = 0;
-    if (!given_member(model, "merges", &list) || json_len(list) == 0) {
+    if (!json_given(model, "merges", &list) || json_len(list) == 0) {
         return wrong(v, "it has no merges");
     }
     const char **texts = arena_array(&v->arena, json_len(list), sizeof(*texts));
@@ -536,7 +536,7 @@ static enum shoal_err put_vocabulary(struct vocabulary *v, struct json_value tok
     if (len == 0 || len > VOCABULARY_MAX) {
         return err_set(v->why, SHOAL_ECORRUPT, "config.json: a vocab_size of %zu", len);
     }
-    if (!given_member(tokenizer, "model", &model) || !given_member(model, "vocab", &tokens)) {
+    if (!json_given(tokenizer, "model", &model) || !json_given(model, "vocab", &tokens)) {
         return wrong(v, "it is missing or has no vocabulary");
     }
     /* Old files name no type; those of WordPiece can be told by their unknown token. */
