@@ -3,7 +3,6 @@
 #include "server/front/openai/handlers.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/v1/cluster_handlers.h"
-#include "server/front/v1/documents_handlers.h"
 
 const struct route rest_routes[] = {
     /* the process */
@@ -101,13 +100,6 @@ const struct route rest_routes[] = {
 
     /* documents and questions */
     { "create_documents", rest_create_documents, ROUTE_RESULT },
-    { "put_documents", rest_put_documents, ROUTE_RESULT },
-    { "check_documents", rest_check_documents, ROUTE_RESULT },
-    { "delete_documents", rest_delete_documents, ROUTE_RESULT },
-    { "get_documents", rest_get_documents, ROUTE_RESULT },
-    { "list_documents", rest_list_documents, ROUTE_RESULT },
-    { "get_document", rest_get_document, ROUTE_RESULT },
-    { "show_document", rest_show_document, ROUTE_RESULT },
 
     /* OpenAI's API */
     { "chat", rest_chat, ROUTE_OPENAI },

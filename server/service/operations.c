@@ -26,6 +26,9 @@ extern const struct handler list_backups_handler, create_backup_handler, restore
     delete_backup_handler;
 extern const struct handler list_operations_handler;
 extern const struct handler embeddings_handler, get_models_handler, get_model_handler;
+extern const struct handler create_documents_handler, put_documents_handler,
+    check_documents_handler, delete_documents_handler, get_documents_handler,
+    list_documents_handler, get_document_handler, show_document_handler;
 extern const struct handler search_passages_handler, ask_handler;
 
 static const struct handler no_cluster_telemetry = {
@@ -241,21 +244,22 @@ const struct operation operation_table[] = {
       NULL },
 
     /* documents and questions */
-    { "create_documents", "PUT", "/v1/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW, NULL },
+    { "create_documents", "PUT", "/v1/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW,
+      &create_documents_handler },
     { "put_documents", "PUT", "/v1/collections/{c}/documents", NEEDS_WRITE, OPTION_TIMEOUT,
-      SLOW | REPEATABLE, NULL },
+      SLOW | REPEATABLE, &put_documents_handler },
     { "check_documents", "POST", "/v1/collections/{c}/documents/check", NEEDS_READ, OPTION_TIMEOUT,
-      READS, NULL },
+      READS, &check_documents_handler },
     { "delete_documents", "POST", "/v1/collections/{c}/documents/delete", NEEDS_WRITE,
-      OPTION_TIMEOUT, REPEATABLE, NULL },
+      OPTION_TIMEOUT, REPEATABLE, &delete_documents_handler },
     { "get_documents", "GET", "/v1/collections/{c}/documents", NEEDS_READ,
-      OPTIONS_PAGE | OPTION_CONSISTENCY, READS, NULL },
+      OPTIONS_PAGE | OPTION_CONSISTENCY, READS, &get_documents_handler },
     { "list_documents", "POST", "/v1/collections/{c}/documents/list", NEEDS_READ, OPTIONS_READ,
-      READS, NULL },
+      READS, &list_documents_handler },
     { "get_document", "GET", "/v1/collections/{c}/documents/{id}", NEEDS_READ,
-      OPTIONS_READ | OPTION_OFFSET, READS, NULL },
+      OPTIONS_READ | OPTION_OFFSET, READS, &get_document_handler },
     { "show_document", "POST", "/v1/collections/{c}/documents/show", NEEDS_READ, OPTIONS_READ,
-      READS, NULL },
+      READS, &show_document_handler },
     { "search_passages", "POST", "/v1/collections/{c}/search", NEEDS_READ, OPTIONS_READ,
       READS | SLOW, &search_passages_handler },
     { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_READ, READS | SLOW,

@@ -12,6 +12,9 @@ route_fn rest_get_ready;
 route_fn rest_get_metrics;
 route_fn rest_get_status;
 
+/* documents.c */
+route_fn rest_create_documents;
+
 /* cluster.c */
 route_fn rest_get_cluster;
 route_fn rest_get_collection_cluster;

@@ -104,8 +104,9 @@ static const struct json_table sparse_table = { JSON_TABLE(struct vector_setting
 /* What some takers know besides. */
 struct settings_reading {
     const struct collection_settings *so_far;
-    bool is_change;  /* of vectors that are there */
-    size_t replicas; /* that each shard has; 0: not known */
+    bool is_change;    /* of vectors that are there */
+    bool has_embedder; /* The caller has chosen it, so the member is passed over. */
+    size_t replicas;   /* that each shard has; 0: not known */
 };
 
 static bool is_named(const struct vector_list *vectors, struct slice name)
@@ -261,7 +262,11 @@ static enum shoal_err take_replicas(struct json_reader *r, struct json_value v, 
 /* Whether there is such a model is known to those who use it. */
 static enum shoal_err take_embedder(struct json_reader *r, struct json_value v, void *slice_out)
 {
+    const struct settings_reading *reading = r->context;
     struct slice name;
+    if (reading->has_embedder) {
+        return SHOAL_OK;
+    }
     return json_string(v, &name) && name.len > 0 && name.len <= MODEL_NAME_MAX
                ? json_take_kept_text(r, v, slice_out)
                : json_wrong(r, v, "the name of a model");
@@ -363,6 +368,50 @@ enum shoal_err rest_settings_read(struct json_value body, struct arena *arena,
                                   struct collection_settings *out, struct errbuf *why)
 {
     return rest_settings_read_again(body, 0, arena, out, NULL, why);
+}
+
+static enum shoal_err set_embedder(const char *name, uint32_t dim, struct arena *arena,
+                                   struct collection_settings *out)
+{
+    struct vector_settings *v = arena_array(arena, 1, sizeof(*v));
+    *out = (struct collection_settings){ .embedder = slice_from_str(name) };
+    if (v == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *v = (struct vector_settings){ .dim = dim, .distance = 0 /* "Cosine" */ };
+    const struct named_vector vector = { .name = SLICE_LIT(""), .settings = v };
+    enum shoal_err rc = json_record_add(v, offsetof(struct vector_settings, dim), arena);
+    rc = rc == SHOAL_OK ? json_record_add(v, offsetof(struct vector_settings, distance), arena)
+                        : rc;
+    rc = rc == SHOAL_OK ? settings_add_vector(out, false, &vector, arena) : rc;
+    out->vectors.single = true;
+    return rc;
+}
+
+enum shoal_err rest_settings_read_for_embedder(struct json_value body, const char *embedder,
+                                               uint32_t dim, struct arena *arena,
+                                               struct collection_settings *out, struct errbuf *why)
+{
+    const struct settings_reading reading = { .so_far = out, .has_embedder = true };
+    struct json_reader r = {
+        .arena = arena, .why = why, .manner = JSON_OF_SETTINGS, .context = &reading
+    };
+    struct json_member *given = arena_array(arena, json_len(body) + 2, sizeof(*given));
+    enum shoal_err rc = given == NULL ? SHOAL_ENOMEM : set_embedder(embedder, dim, arena, out);
+    rc = rc == SHOAL_OK ? json_read_record(&r, body, &rest_settings_table, out) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    size_t len = 0;
+    given[len++].at = offsetof(struct collection_settings, vectors);
+    given[len++].at = offsetof(struct collection_settings, embedder);
+    for (size_t i = 0; i < out->given.len; i++) {
+        if (out->given.members[i].at != offsetof(struct collection_settings, embedder)) {
+            given[len++] = out->given.members[i];
+        }
+    }
+    out->given = (struct json_record){ .members = given, .len = len };
+    return SHOAL_OK;
 }
 
 /* --- as earlier versions kept them ------------------------------------------------------------ */

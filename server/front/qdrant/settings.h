@@ -30,6 +30,13 @@
 SHOAL_MUST_CHECK enum shoal_err rest_settings_read(struct json_value body, struct arena *arena,
                                                    struct collection_settings *out,
                                                    struct errbuf *why);
+/* Reads such a body as if it began with one vector of this dimension and with this embedder. Its
+ * own "embedder" is passed over, and it has no "vectors". */
+SHOAL_MUST_CHECK enum shoal_err rest_settings_read_for_embedder(struct json_value body,
+                                                                const char *embedder, uint32_t dim,
+                                                                struct arena *arena,
+                                                                struct collection_settings *out,
+                                                                struct errbuf *why);
 /* The body of PATCH /collections/{c}, for a collection that has the settings `now`, as
  * settings_change takes it. SHOAL_EINVAL; SHOAL_EVALIDATION (what cannot be changed). */
 SHOAL_MUST_CHECK enum shoal_err rest_settings_read_changes(struct json_value body,

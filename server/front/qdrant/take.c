@@ -1,6 +1,7 @@
 #include "server/front/qdrant/take.h"
 
 #include "base/mem.h"
+#include "server/service/point_id_json.h"
 #include "shard/field/json_path.h"
 #include "shard/filter/filter.h"
 
@@ -42,37 +43,9 @@ enum shoal_err rest_take_path(struct json_reader *r, struct json_value v, void *
     return json_path_parse(*out, r->arena, &path, r->why);
 }
 
-static enum shoal_err no_id(struct json_reader *r, struct json_value v)
-{
-    if (json_kind(v) == JSON_ARRAY || json_kind(v) == JSON_OBJECT) {
-        return json_wrong(r, v, "an unsigned integer or a UUID");
-    }
-    struct buf text;
-    buf_init(&text, r->arena->max);
-    enum shoal_err rc = json_print(v, &text);
-    if (rc == SHOAL_OK) {
-        rc = err_set(r->why, SHOAL_EPARSE,
-                     "value %.*s is not a valid point ID, valid values are either an unsigned "
-                     "integer or a UUID",
-                     quoted(buf_slice(&text)), text.data);
-    }
-    buf_release(&text);
-    return rc == SHOAL_EPARSE ? rc : SHOAL_ENOMEM;
-}
-
 enum shoal_err rest_take_id(struct json_reader *r, struct json_value v, void *id_out)
 {
-    struct point_id *out = id_out;
-    struct slice text;
-    uint64_t num = 0;
-    if (json_u64(v, &num)) {
-        *out = point_id_num(num);
-        return SHOAL_OK;
-    }
-    if (json_string(v, &text) && point_id_parse_uuid(text, out) == SHOAL_OK) {
-        return SHOAL_OK;
-    }
-    return no_id(r, v);
+    return request_take_id(r, v, id_out);
 }
 
 enum shoal_err rest_take_ids(struct json_reader *r, struct json_value v, void *ids_out)

@@ -2,14 +2,12 @@
 
 #include "base/hash.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "query/own.h"
 #include "server/gateway/document_progress.h"
 #include "server/gateway/gateway_config.h"
 #include "server/models/model_router.h"
 #include "server/rag/ingest/documents_embed.h"
 #include "server/rag/ingest/documents_head.h"
-#include "server/rag/ingest/documents_parse.h"
 #include "server/rag/ingest/documents_parts.h"
 #include "server/rag/ingest/documents_store.h"
 #include "server/rag/retrieve/passages.h"
@@ -61,19 +59,21 @@ static struct slice progress_name(const struct collection *c, char out[PROGRESS_
     return slice_make(out, (size_t)len);
 }
 
-/* The same, and who asks meanwhile is told that there is more to come. */
-static enum shoal_err store_and_tell(struct documents_batch *b, struct errbuf *why)
+/* An answer that is given meanwhile says that more documents are to come. */
+static enum shoal_err store_with_progress(struct documents_batch *b,
+                                          const struct documents_request *request,
+                                          struct errbuf *why)
 {
-    if (b->in.files_total == 0) {
+    if (request->files_total == 0) {
         return store(b, why);
     }
     struct document_progress *progress = gateway_document_progress(b->gateway);
     const struct clock *clock = gateway_clock(b->gateway);
     char name_text[PROGRESS_NAME_MAX];
     const struct slice name = progress_name(b->collection, name_text);
-    document_progress_begin(progress, name, b->in.files_total, clock_mono_ns(clock));
+    document_progress_begin(progress, name, request->files_total, clock_mono_ns(clock));
     enum shoal_err rc = store(b, why);
-    document_progress_end(progress, name, rc == SHOAL_OK ? &b->in.files_done : NULL,
+    document_progress_end(progress, name, rc == SHOAL_OK ? &request->files_done : NULL,
                           clock_mono_ns(clock));
     return rc;
 }
@@ -86,43 +86,24 @@ bool documents_progress(struct gateway *g, const struct collection *c, uint64_t 
                                  clock_mono_ns(gateway_clock(g)), done, total);
 }
 
-static void print_stored(const struct document_in *d, struct json_writer *w)
-{
-    json_begin_object(w);
-    json_member_string(w, "id", d->id);
-    json_member_u64(w, "chunks", d->chunks_len);
-    json_end_object(w);
-}
-
-static void print_refused(const struct document_refused *d, struct json_writer *w)
-{
-    json_begin_object(w);
-    if (d->id.len > 0) {
-        json_member_string(w, "id", d->id);
-    }
-    json_member_string(w, "error", slice_from_str(d->why));
-    json_member_string(w, "code", slice_from_str(err_word(d->code)));
-    json_end_object(w);
-}
-
-/* Each document of the request in its place. */
-static void print_put(const struct documents_batch *b, struct json_writer *w)
+static enum shoal_err list_outcomes(const struct documents_batch *b, struct documents_stored *out)
 {
     const struct documents_in *in = &b->in;
-    json_begin_object(w);
-    json_key(w, "documents");
-    json_begin_array(w);
-    for (size_t i = 0, k = 0; i + k < in->len + in->refused_len;) {
-        if (k == in->refused_len || (i < in->len && in->list[i].place < in->refused[k].place)) {
-            print_stored(&in->list[i++], w);
-        } else {
-            print_refused(&in->refused[k++], w);
-        }
+    *out = (struct documents_stored){ .len = in->len + in->refused_len,
+                                      .chunks = in->chunks_len,
+                                      .tokens = b->tokens };
+    out->list = arena_array(b->ctx->arena, out->len, sizeof(*out->list));
+    if (out->list == NULL) {
+        return SHOAL_ENOMEM;
     }
-    json_end_array(w);
-    json_member_u64(w, "chunks", in->chunks_len);
-    json_member_u64(w, "tokens", b->tokens);
-    json_end_object(w);
+    for (const struct document_in *d = in->list; d < in->list + in->len; d++) {
+        out->list[d->place] = (struct document_outcome){ .id = d->id, .chunks = d->chunks_len };
+    }
+    for (const struct document_refused *d = in->refused; d < in->refused + in->refused_len; d++) {
+        out->list[d->place] =
+            (struct document_outcome){ .id = d->id, .error = d->why, .code = err_word(d->code) };
+    }
+    return SHOAL_OK;
 }
 
 /* The ids were made without the collection. */
@@ -144,8 +125,9 @@ static enum shoal_err place_points(struct documents_batch *b)
     return SHOAL_OK;
 }
 
-enum shoal_err documents_put(struct gateway *g, struct strict_request r, struct json_value body,
-                             const uint8_t op_id[OP_ID_LEN], struct json_writer *out)
+enum shoal_err documents_put(struct gateway *g, struct strict_request r,
+                             const struct documents_request *request,
+                             const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
 {
     struct documents_batch b = batch_for(g, r, op_id);
     enum shoal_err rc = passages_space(b.collection, &b.space, r.why);
@@ -153,7 +135,7 @@ enum shoal_err documents_put(struct gateway *g, struct strict_request r, struct 
         return rc;
     }
     b.dim = b.collection->schema.spaces[b.space].dim;
-    rc = documents_parse(body, gateway_parsers(g), b.collection, b.ctx, &b.in, r.why);
+    rc = documents_prepare(request, gateway_parsers(g), b.collection, b.ctx, &b.in, r.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -169,77 +151,50 @@ enum shoal_err documents_put(struct gateway *g, struct strict_request r, struct 
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = store_and_tell(&b, r.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    print_put(&b, out);
-    return SHOAL_OK;
+    rc = store_with_progress(&b, request, r.why);
+    return rc == SHOAL_OK ? list_outcomes(&b, out) : rc;
 }
 
 /* --- check and delete ----------------------------------------------------------------------- */
 
-enum shoal_err documents_check(struct gateway *g, struct strict_request r, struct json_value body,
-                               struct json_writer *out)
+enum shoal_err documents_check(struct strict_request r, const struct documents_request *request,
+                               struct document_ids *unchanged)
 {
-    struct documents_in in;
-    struct arena *arena = r.ctx->arena;
-    (void)g;
-    enum shoal_err rc = documents_parse_ids(body, false, arena, &in, r.why);
+    const struct document_in *list = request->list;
+    enum shoal_err rc = strict_hold_read(r, &(struct strict_read){ .cost = request->len });
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = strict_hold_read(r, &(struct strict_read){ .cost = in.len });
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct slice *keys = arena_array(arena, in.len, sizeof(*keys));
-    struct documents_head *heads = arena_array(arena, in.len, sizeof(*heads));
-    if (keys == NULL || heads == NULL) {
+    struct slice *ids = arena_array(r.ctx->arena, request->len, sizeof(*ids));
+    struct documents_head *heads = arena_array(r.ctx->arena, request->len, sizeof(*heads));
+    if (ids == NULL || heads == NULL) {
         return SHOAL_ENOMEM;
     }
-    for (size_t i = 0; i < in.len; i++) {
-        keys[i] = in.list[i].id;
+    for (size_t i = 0; i < request->len; i++) {
+        ids[i] = list[i].id;
     }
-    rc = documents_head_fetch(r.collection, r.ctx, keys, in.len, heads, r.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    json_begin_object(out);
-    json_key(out, "unchanged");
-    json_begin_array(out);
-    for (size_t i = 0; i < in.len; i++) {
-        if (heads[i].hash.len > 0 && slice_equal(heads[i].hash, in.list[i].hash)) {
-            json_put_string(out, in.list[i].id);
+    rc = documents_head_fetch(r.collection, r.ctx, ids, request->len, heads, r.why);
+    *unchanged = (struct document_ids){ .list = ids };
+    for (size_t i = 0; rc == SHOAL_OK && i < request->len; i++) {
+        if (heads[i].hash.len > 0 && slice_equal(heads[i].hash, list[i].hash)) {
+            ids[unchanged->len++] = list[i].id;
         }
     }
-    json_end_array(out);
-    json_end_object(out);
-    return SHOAL_OK;
+    return rc;
 }
 
-enum shoal_err documents_delete(struct gateway *g, struct strict_request r, struct json_value body,
-                                const uint8_t op_id[OP_ID_LEN], struct json_writer *out)
+enum shoal_err documents_delete(struct gateway *g, struct strict_request r,
+                                const struct documents_request *request,
+                                const uint8_t op_id[OP_ID_LEN], uint64_t *deleted)
 {
     struct documents_batch b = batch_for(g, r, op_id);
-    size_t deleted;
-    enum shoal_err rc = documents_parse_ids(body, true, b.ctx->arena, &b.in, r.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_remove(&b, &deleted, r.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    json_begin_object(out);
-    json_member_u64(out, "deleted", deleted);
-    json_end_object(out);
-    return SHOAL_OK;
+    const enum shoal_err rc = documents_prepare_delete(request, b.ctx->arena, &b.in);
+    return rc == SHOAL_OK ? documents_remove(&b, deleted, r.why) : rc;
 }
 
 /* --- create --------------------------------------------------------------------------------- */
 
-/* The first chunks of all documents are found by it, without reading the others. */
+/* This index finds the first chunks of all documents without reading the others. */
 static enum shoal_err index_heads(struct gateway *g, struct slice name,
                                   const struct query_context *ctx, struct errbuf *why)
 {

@@ -1,81 +1,113 @@
-/* Documents: text in, chunked, embedded and stored as points; and what is stored, to be looked at
- * and taken away.
+/* Documents: texts and files are chunked, embedded and stored as points. Stored documents can be
+ * listed, shown and deleted.
  *
  *     payload: {"document", "title", "section", "text", "chunk", "chunks", "begin", "end",
  *               "page"?, "line"?, "source"?, "metadata"?, and in heads what documents_head.h lists}
  *
- * begin and end are places in the document's plain text. `chunks` counts those of the document; in
- * one that came in parts, up to the end of the chunk's part.
+ * "begin" and "end" are offsets in the document's plain text. "chunks" counts those of the
+ * document; in one that came in parts, it counts up to the end of the chunk's part.
  *
- * Threads: any; each call blocks. `body` is the request's, parsed. The answer's JSON is written to
- * `out`. */
+ * Threads: any; each call blocks. Results lie in the request's arena, or point into the request. */
 #ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_H
 #define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_H
 
-#include "base/err.h"
-#include "base/json/json.h"
-#include "base/point/point_id.h"
 #include "server/collection/strict_hold.h"
 #include "server/gateway/gateway.h"
+#include "server/rag/ingest/documents_prepare.h"
 
-#include <stddef.h>
-#include <stdint.h>
-
-#define DOCUMENTS_MAX 1000   /* in one request */
-#define DOCUMENT_ID_MAX 1024 /* bytes */
-#define DOCUMENT_HASH_MAX 128
-#define DOCUMENT_SOURCE_MAX 16384 /* a path of 4,096 bytes, each escaped */
-#define DOCUMENT_PARTS_MAX 100000
-
-/* A collection for documents, with the payload indexes by which they are listed and found. Its
- * settings name the embedder, and have one vector of its size. */
+/* Creates a collection with the payload indexes by which documents are listed and found. The
+ * settings name the embedder, and have one vector of its dimension. */
 SHOAL_MUST_CHECK enum shoal_err documents_create(struct gateway *g, struct slice name,
                                                  const struct collection_settings *settings,
                                                  const struct query_context *ctx,
                                                  struct errbuf *why);
 
-/* {"documents": [{"id", "hash"}]} -> {"unchanged": [id, ..]}: those stored with the same hash. */
-SHOAL_MUST_CHECK enum shoal_err documents_check(struct gateway *g, struct strict_request r,
-                                                struct json_value body, struct json_writer *out);
+/* --- writing ---------------------------------------------------------------------------------- */
 
-/* The body as documents_parse() takes it -> {"documents": [{"id", "chunks"}], "chunks", "tokens"}.
- * Checked whole before anything is embedded. An unknown key and an id that comes twice are refused.
- * With "skip_errors" a document that cannot be stored has "error" and "code" in the place of
- * "chunks", and the others are stored. A request that comes again with its `op_id` changes nothing,
- * here and in documents_delete. */
-SHOAL_MUST_CHECK enum shoal_err documents_put(struct gateway *g, struct strict_request r,
-                                              struct json_value body,
-                                              const uint8_t op_id[OP_ID_LEN],
-                                              struct json_writer *out);
-
-/* {"documents": [id, ..]} -> {"deleted": n}: with all their chunks. */
-SHOAL_MUST_CHECK enum shoal_err documents_delete(struct gateway *g, struct strict_request r,
-                                                 struct json_value body,
-                                                 const uint8_t op_id[OP_ID_LEN],
-                                                 struct json_writer *out);
-
-/* A page of the documents, in the order of their heads' ids. */
-#define DOCUMENTS_LIST_DEFAULT 100
-struct documents_page {
-    uint32_t limit;                /* 1..DOCUMENTS_MAX */
-    const struct point_id *offset; /* "next_offset" of the page before; NULL: from the first */
-    const struct filter *filter;   /* over the payload of first chunks; NULL: none */
+struct document_outcome {
+    struct slice id; /* empty: a skipped document had none */
+    uint64_t chunks;
+    const char *error, *code; /* why it was skipped; NULL: it is stored */
 };
-/* -> {"documents": [{"id", "title", "chunks", "whole", "pages", "hash", "size", "stored", "source",
- * "metadata"}], "next_offset"}: members that are not known are missing; next_offset is null behind
- * the last. */
-SHOAL_MUST_CHECK enum shoal_err documents_list(struct strict_request r,
-                                               const struct documents_page *page,
-                                               struct json_writer *out);
-/* -> the same of one document, with the passages of one of its parts: {.., "passages": [{"chunk",
- * "section", "text", "page", "line", "begin", "end"}], "next_offset"}: the next part, or null.
- * SHOAL_ENOTFOUND. */
-SHOAL_MUST_CHECK enum shoal_err documents_show(struct strict_request r, struct slice id,
-                                               uint32_t part, struct json_writer *out);
 
-/* Whether files are on their way into the collection, as far as those who send them tell: `done`
- * out of `total`. Forgotten after a minute of silence. Never blocks. */
+struct documents_stored {
+    struct document_outcome *list; /* in the order of the request */
+    size_t len;
+    uint64_t chunks;
+    uint64_t tokens; /* that were embedded */
+};
+
+/* Stores the documents in the place of their former versions. Errors as documents_prepare(). A
+ * request that comes again with its `op_id` changes nothing, here and in documents_delete(). */
+SHOAL_MUST_CHECK enum shoal_err documents_put(struct gateway *g, struct strict_request r,
+                                              const struct documents_request *request,
+                                              const uint8_t op_id[OP_ID_LEN],
+                                              struct documents_stored *out);
+
+/* Deletes the documents of the request's ids with all their chunks, and counts those that existed.
+ */
+SHOAL_MUST_CHECK enum shoal_err documents_delete(struct gateway *g, struct strict_request r,
+                                                 const struct documents_request *request,
+                                                 const uint8_t op_id[OP_ID_LEN], uint64_t *deleted);
+
+/* Returns whether files are on their way into the collection, as far as their senders tell: `done`
+ * out of `total`. That is forgotten after a minute of silence. It never blocks. */
 bool documents_progress(struct gateway *g, const struct collection *c, uint64_t *done,
                         uint64_t *total);
+
+/* --- reading ---------------------------------------------------------------------------------- */
+
+struct document_ids {
+    struct slice *list;
+    size_t len;
+};
+
+/* Finds the documents that are stored with the id and the hash that the request gives. */
+SHOAL_MUST_CHECK enum shoal_err documents_check(struct strict_request r,
+                                                const struct documents_request *request,
+                                                struct document_ids *unchanged);
+
+/* Clients may change a payload, so what is shown of one is kept as JSON text, whatever its kind. A
+ * member that the payload lacks is empty. */
+struct document_info {
+    struct slice id; /* the text itself, not JSON */
+    struct slice title, pages, size, stored, hash, source, metadata, chunks;
+    bool is_whole;         /* All its parts have come. */
+    struct slice original; /* only documents_show() sets it */
+};
+
+struct document_chunk {
+    struct slice chunk, section, text, page, line, begin, end;
+};
+
+#define DOCUMENTS_LIST_DEFAULT 100
+struct documents_query {
+    uint32_t limit; /* 1..DOCUMENTS_MAX */
+    bool has_offset;
+    struct point_id offset;      /* `next` of the page before */
+    const struct filter *filter; /* over the payloads of first chunks; NULL: none */
+};
+
+struct documents_page {
+    struct document_info *list; /* in the order of their heads' ids */
+    size_t len;
+    bool has_next;
+    struct point_id next;
+};
+
+SHOAL_MUST_CHECK enum shoal_err documents_list(struct strict_request r,
+                                               const struct documents_query *query,
+                                               struct documents_page *out);
+
+struct document_view {
+    const struct document_info *info; /* NULL: the document was deleted while it was read */
+    struct document_chunk *chunks;
+    size_t chunks_len;
+    uint32_t next_part; /* 0: there is none */
+};
+
+/* Reads one document with the chunks of one of its parts. SHOAL_ENOTFOUND. */
+SHOAL_MUST_CHECK enum shoal_err documents_show(struct strict_request r, struct slice id,
+                                               uint32_t part, struct document_view *out);
 
 #endif

@@ -10,7 +10,7 @@
 #define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_CUT_H
 
 #include "extract/parser/pool.h"
-#include "server/rag/ingest/documents_parse.h"
+#include "server/rag/ingest/documents_prepare.h"
 
 /* Holds the parsed texts of one request. */
 struct documents_cutter {

@@ -1,106 +1,96 @@
-/* What is stored: heads alone for the list; for one document, its passages too. */
+/* Reading stored documents: the list reads only heads, and one document is read with its chunks. */
+#include "base/json/json_read.h"
 #include "server/rag/ingest/documents.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_named.h"
 
 #include <inttypes.h>
 
-/* Members of a payload that are told as they are. */
-static const char *const told[] = {
-    "title", "pages", "size", "stored", "hash", "source", "metadata"
+/* --- payloads --------------------------------------------------------------------------------- */
+
+/* A member of a payload, and where its JSON text goes. */
+struct kept_member {
+    const char *key;
+    struct slice *out;
 };
-static const char *const told_of_one[] = { "original" };
-static const char *const told_of_passages[] = { "chunk", "section", "text", "page",
-                                                "line",  "begin",   "end" };
 
-static void put_members(struct json_writer *w, struct json_value payload, const char *const *names,
-                        size_t len)
+/* Keeps the members of a chunk's payload. id->data stays NULL if the point is no chunk of a
+ * document. */
+static enum shoal_err read_payload(struct slice payload, const struct kept_member *members,
+                                   size_t len, struct arena *arena, struct slice *id)
 {
-    struct json_value v;
-    for (size_t i = 0; i < len; i++) {
-        if (json_get(payload, names[i], &v)) {
-            json_member_value(w, names[i], v);
-        }
-    }
-}
-#define PUT_MEMBERS(w, payload, names) \
-    put_members(w, payload, names, sizeof(names) / sizeof((names)[0]))
-
-/* The members of a document's object, from its head. */
-static void put_document(struct json_writer *w, struct json_value head)
-{
-    struct json_value v;
-    if (json_get(head, "document", &v)) {
-        json_member_value(w, "id", v);
-    }
-    PUT_MEMBERS(w, head, told);
-    if (json_get(head, "chunks", &v)) {
-        json_member_value(w, "chunks", v);
-    }
-    json_member_bool(w, "whole", json_get(head, "hash", &v) && json_kind(v) == JSON_STRING);
-}
-
-/* NULL for a point that is no chunk of a document. */
-static struct json_doc *parse_chunk(struct slice payload)
-{
+    struct json_reader r = { .arena = arena };
     struct json_doc *doc = NULL;
     struct json_value v;
-    if (payload.len == 0 || json_parse(payload, &doc, NULL) != SHOAL_OK) {
-        return NULL;
-    }
-    if (!json_get(json_root(doc), "document", &v) || json_kind(v) != JSON_STRING) {
-        json_free(doc);
-        return NULL;
-    }
-    return doc;
-}
-
-/* --- the list ------------------------------------------------------------------------------- */
-
-static void print_list(const struct query_records *found, struct json_writer *w)
-{
-    json_begin_object(w);
-    json_key(w, "documents");
-    json_begin_array(w);
-    for (size_t i = 0; i < found->len; i++) {
-        struct json_doc *doc = parse_chunk(found->records[i].payload);
-        if (doc != NULL) {
-            json_begin_object(w);
-            put_document(w, json_root(doc));
-            json_end_object(w);
+    struct slice text;
+    enum shoal_err rc = payload.len == 0 ? SHOAL_OK : json_parse(payload, &doc, NULL);
+    if (doc != NULL && json_get_string(json_root(doc), "document", &text)) {
+        *id = slice_make(arena_strndup(arena, text.data, text.len), text.len);
+        rc = id->data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+        for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+            rc = json_get(json_root(doc), members[i].key, &v) ? json_keep(&r, v, members[i].out)
+                                                              : SHOAL_OK;
         }
-        json_free(doc);
     }
-    json_end_array(w);
-    json_key(w, "next_offset");
-    if (found->has_next) {
-        point_id_put(w, &found->next);
-    } else {
-        json_put_null(w);
-    }
-    json_end_object(w);
+    json_free(doc);
+    return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
 }
 
-enum shoal_err documents_list(struct strict_request r, const struct documents_page *page,
-                              struct json_writer *out)
+static enum shoal_err read_info(struct slice payload, bool with_original, struct arena *arena,
+                                struct document_info *out)
+{
+    const struct kept_member members[] = {
+        { "title", &out->title },       { "pages", &out->pages },   { "size", &out->size },
+        { "stored", &out->stored },     { "hash", &out->hash },     { "source", &out->source },
+        { "metadata", &out->metadata }, { "chunks", &out->chunks }, { "original", &out->original },
+    };
+    const size_t len = sizeof(members) / sizeof(members[0]) - !with_original;
+    const enum shoal_err rc = read_payload(payload, members, len, arena, &out->id);
+    out->is_whole = out->hash.len > 0 && out->hash.data[0] == '"';
+    return rc;
+}
+
+static enum shoal_err read_chunks(const struct query_records *found, struct arena *arena,
+                                  struct document_view *out)
+{
+    out->chunks = arena_array(arena, found->len, sizeof(*out->chunks));
+    enum shoal_err rc = out->chunks == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    for (size_t i = 0; i < found->len && rc == SHOAL_OK; i++) {
+        struct document_chunk *c = &out->chunks[out->chunks_len];
+        const struct kept_member members[] = {
+            { "chunk", &c->chunk }, { "section", &c->section }, { "text", &c->text },
+            { "page", &c->page },   { "line", &c->line },       { "begin", &c->begin },
+            { "end", &c->end },
+        };
+        struct slice id = { NULL, 0 };
+        rc = read_payload(found->records[i].payload, members, sizeof(members) / sizeof(members[0]),
+                          arena, &id);
+        out->chunks_len += id.data != NULL;
+    }
+    return rc;
+}
+
+/* --- the list --------------------------------------------------------------------------------- */
+
+enum shoal_err documents_list(struct strict_request r, const struct documents_query *query,
+                              struct documents_page *out)
 {
     struct query_records found;
-    struct shard_scroll q = { .offset = page->offset,
-                              .limit = page->limit,
+    struct shard_scroll q = { .offset = query->has_offset ? &query->offset : NULL,
+                              .limit = query->limit,
                               .what = { .with_payload = true } };
-    if (page->limit < 1 || page->limit > DOCUMENTS_MAX) {
+    if (query->limit < 1 || query->limit > DOCUMENTS_MAX) {
         return err_set(r.why, SHOAL_EVALIDATION,
-                       "limit: value %" PRIu32 " invalid, must be from 1 "
-                       "to %d",
-                       page->limit, DOCUMENTS_MAX);
+                       "limit: value %" PRIu32 " invalid, must be from 1 to %d", query->limit,
+                       DOCUMENTS_MAX);
     }
-    /* The filter is not held: it is asked of heads alone, which have an index. */
-    const struct strict_read read = { .limit = page->limit, .cost = 1 };
+    /* Strict mode ignores the filter, since it is applied only to heads, which have an index. */
+    const struct strict_read read = { .limit = query->limit, .cost = 1 };
     enum shoal_err rc = strict_hold_read(r, &read);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = documents_beginnings(page->filter, r.ctx->arena, &q.filter);
+    rc = documents_beginnings(query->filter, r.ctx->arena, &q.filter);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -108,27 +98,17 @@ enum shoal_err documents_list(struct strict_request r, const struct documents_pa
     if (rc != SHOAL_OK) {
         return rc;
     }
-    print_list(&found, out);
-    return SHOAL_OK;
+    *out = (struct documents_page){ .has_next = found.has_next, .next = found.next };
+    out->list = arena_array(r.ctx->arena, found.len, sizeof(*out->list));
+    rc = out->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    for (size_t i = 0; i < found.len && rc == SHOAL_OK; i++) {
+        rc = read_info(found.records[i].payload, false, r.ctx->arena, &out->list[out->len]);
+        out->len += out->list[out->len].id.data != NULL;
+    }
+    return rc;
 }
 
 /* --- one document --------------------------------------------------------------------------- */
-
-static void print_passages(const struct query_records *found, struct json_writer *w)
-{
-    json_key(w, "passages");
-    json_begin_array(w);
-    for (size_t i = 0; i < found->len; i++) {
-        struct json_doc *doc = parse_chunk(found->records[i].payload);
-        if (doc != NULL) {
-            json_begin_object(w);
-            PUT_MEMBERS(w, json_root(doc), told_of_passages);
-            json_end_object(w);
-        }
-        json_free(doc);
-    }
-    json_end_array(w);
-}
 
 /* heads[0] is the document's, heads[1] that of the part. */
 static enum shoal_err fetch_heads(struct strict_request r, struct slice id, uint32_t part,
@@ -154,7 +134,7 @@ static enum shoal_err fetch_heads(struct strict_request r, struct slice id, uint
 }
 
 enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t part,
-                              struct json_writer *out)
+                              struct document_view *out)
 {
     struct documents_head heads[2];
     struct query_records head;
@@ -177,20 +157,12 @@ enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct json_doc *doc = head.len == 0 ? NULL : parse_chunk(head.records[0].payload);
-    json_begin_object(out);
-    if (doc != NULL) {
-        put_document(out, json_root(doc));
-        PUT_MEMBERS(out, json_root(doc), told_of_one);
+    struct document_info *info = arena_array(r.ctx->arena, 1, sizeof(*info));
+    if (info == NULL || (head.len > 0 && read_info(head.records[0].payload, true, r.ctx->arena,
+                                                   info) != SHOAL_OK)) {
+        return SHOAL_ENOMEM;
     }
-    print_passages(&found, out);
-    json_key(out, "next_offset");
-    if (part + 1 < heads[0].parts) {
-        json_put_u64(out, part + 1);
-    } else {
-        json_put_null(out);
-    }
-    json_end_object(out);
-    json_free(doc);
-    return SHOAL_OK;
+    *out = (struct document_view){ .info = info->id.data != NULL ? info : NULL,
+                                   .next_part = part + 1 < heads[0].parts ? part + 1 : 0 };
+    return read_chunks(&found, r.ctx->arena, out);
 }

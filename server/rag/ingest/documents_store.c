@@ -105,17 +105,6 @@ static bool is_stored_as_part(const struct document_in *d)
     return d->is_part && (d->part > 0 || d->chunks_len > 0);
 }
 
-/* A request to delete may name a document twice. */
-static bool has_document(const struct document_set *set, const struct document_in *d)
-{
-    for (size_t i = 0; i < set->len; i++) {
-        if (slice_equal(set->list[i]->id, d->id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Writes the documents whose heads lie in one shard, in sets that fit an op. */
 static enum shoal_err write_shard(const struct documents_batch *b, const struct collection *c,
                                   size_t shard, const size_t *shard_of, struct document_set *set,
@@ -125,8 +114,7 @@ static enum shoal_err write_shard(const struct documents_batch *b, const struct 
     set->len = 0;
     for (size_t i = 0; i < b->in.len; i++) {
         struct document_in *d = &b->in.list[i];
-        if (shard_of[i] != shard || is_stored_as_part(d) || (d->chunks_len > 0) != set->stores ||
-            has_document(set, d)) {
+        if (shard_of[i] != shard || is_stored_as_part(d) || (d->chunks_len > 0) != set->stores) {
             continue;
         }
         const size_t more = documents_bytes(b, d);
@@ -223,7 +211,7 @@ static enum shoal_err hold_delete(struct documents_batch *b, struct errbuf *why)
 }
 
 /* Taking away is storing a version without chunks. */
-enum shoal_err documents_remove(struct documents_batch *b, size_t *deleted, struct errbuf *why)
+enum shoal_err documents_remove(struct documents_batch *b, uint64_t *deleted, struct errbuf *why)
 {
     *deleted = 0;
     enum shoal_err rc = hold_delete(b, why);

@@ -16,7 +16,7 @@
 #include "server/collection/strict_hold.h"
 #include "server/gateway/gateway.h"
 #include "server/rag/ingest/documents_head.h"
-#include "server/rag/ingest/documents_parse.h"
+#include "server/rag/ingest/documents_prepare.h"
 
 /* A request under way. */
 struct documents_batch {
@@ -36,7 +36,7 @@ struct documents_batch {
 /* Stores the batch, whose vectors are known. */
 SHOAL_MUST_CHECK enum shoal_err documents_store(struct documents_batch *b, struct errbuf *why);
 /* Takes away the documents of these ids with all their points. *deleted: how many were there. */
-SHOAL_MUST_CHECK enum shoal_err documents_remove(struct documents_batch *b, size_t *deleted,
+SHOAL_MUST_CHECK enum shoal_err documents_remove(struct documents_batch *b, uint64_t *deleted,
                                                  struct errbuf *why);
 
 #endif

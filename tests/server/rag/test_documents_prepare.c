@@ -1,4 +1,4 @@
-/* Bodies of the documents' routes. */
+/* The bodies of the operations on documents are decoded, checked and cut. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,8 +7,7 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
-#include "server/rag/ingest/documents.h"
-#include "server/rag/ingest/documents_parse.h"
+#include "server/service/documents.h"
 #include "tests/support/heap.h"
 
 #include <string.h>
@@ -16,6 +15,7 @@
 struct fixture {
     struct arena arena;
     struct json_doc *doc;
+    struct documents_request request;
     struct documents_in in;
     struct errbuf why;
 };
@@ -50,6 +50,12 @@ static void load(struct fixture *f, const char *json)
     }
 }
 
+static enum shoal_err decode(struct fixture *f, const struct json_type *type)
+{
+    struct json_reader r = { .arena = &f->arena, .why = &f->why };
+    return json_type_read(&r, type, json_root(f->doc), &f->request);
+}
+
 static enum shoal_err parse_loaded(struct fixture *f)
 {
     const struct query_context ctx = { .clock = clock_real(),
@@ -58,8 +64,8 @@ static enum shoal_err parse_loaded(struct fixture *f)
     const struct collection c = { .shards = &(struct collection_shard){ .id = 1 } };
     struct parser_pool parsers;
     parser_pool_init(&parsers);
-    const enum shoal_err rc = documents_parse(json_root(f->doc), &parsers, &c, &ctx, &f->in,
-                                              &f->why);
+    enum shoal_err rc = decode(f, &documents_put_type);
+    rc = rc == SHOAL_OK ? documents_prepare(&f->request, &parsers, &c, &ctx, &f->in, &f->why) : rc;
     parser_pool_release(&parsers);
     return rc;
 }
@@ -193,18 +199,16 @@ static void test_lists_of_ids_are_of_two_forms(void **state)
 {
     struct fixture *f = *state;
     load(f, "{\"documents\":[{\"id\":\"a\",\"hash\":\"h\"}]}");
-    assert_int_equal(documents_parse_ids(json_root(f->doc), false, &f->arena, &f->in, &f->why),
-                     SHOAL_OK);
-    assert_true(slice_is(f->in.list[0].hash, "h"));
-    assert_int_equal(documents_parse_ids(json_root(f->doc), true, &f->arena, &f->in, &f->why),
-                     SHOAL_EINVAL);
+    assert_int_equal(decode(f, &documents_check_type), SHOAL_OK);
+    assert_true(slice_is(f->request.list[0].hash, "h"));
+    assert_int_equal(decode(f, &documents_delete_type), SHOAL_EINVAL);
     load(f, "{\"documents\":[\"a\",\"a\"]}");
-    assert_int_equal(documents_parse_ids(json_root(f->doc), true, &f->arena, &f->in, &f->why),
-                     SHOAL_OK);
-    assert_int_equal(f->in.len, 2);
+    assert_int_equal(decode(f, &documents_delete_type), SHOAL_OK);
+    assert_int_equal(f->request.len, 2);
+    assert_int_equal(documents_prepare_delete(&f->request, &f->arena, &f->in), SHOAL_OK);
+    assert_int_equal(f->in.len, 1);
     load(f, "{\"documents\":[{\"id\":\"a\",\"text\":\"x\"}]}");
-    assert_int_equal(documents_parse_ids(json_root(f->doc), false, &f->arena, &f->in, &f->why),
-                     SHOAL_EINVAL);
+    assert_int_equal(decode(f, &documents_check_type), SHOAL_EINVAL);
 }
 
 static void test_too_many_documents_are_refused(void **state)
@@ -218,8 +222,7 @@ static void test_too_many_documents_are_refused(void **state)
     }
     (void)buf_append_str(&json, "]}");
     load(f, buf_cstr(&json));
-    assert_int_equal(documents_parse_ids(json_root(f->doc), true, &f->arena, &f->in, &f->why),
-                     SHOAL_ETOOBIG);
+    assert_int_equal(decode(f, &documents_delete_type), SHOAL_ETOOBIG);
     buf_release(&json);
 }
 
@@ -254,5 +257,5 @@ int main(void)
         WITH(test_too_many_documents_are_refused),
         WITH(test_each_failed_allocation_is_told),
     };
-    return cmocka_run_group_tests_name("documents_parse", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("documents_prepare", tests, NULL, NULL);
 }

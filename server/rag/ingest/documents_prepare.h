@@ -1,0 +1,96 @@
+/* Documents prepare: the documents of a request are checked and cut into chunks, all of them before
+ * the first is embedded.
+ *
+ * Threads: any. Everything lies in the arena or in the request. */
+#ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_PREPARE_H
+#define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_PREPARE_H
+
+#include "extract/parser/pool.h"
+#include "query/query.h"
+#include "text/chunk/chunk.h"
+
+#define DOCUMENTS_MAX 1000   /* in one request */
+#define DOCUMENT_ID_MAX 1024 /* bytes */
+#define DOCUMENT_HASH_MAX 128
+#define DOCUMENT_SOURCE_MAX 16384 /* a path of 4,096 bytes, each escaped */
+#define DOCUMENT_PARTS_MAX 100000
+
+/* One document of a request, or one part of a large document. */
+struct document_in {
+    /* The caller sets these. Only the id and one of `text` and `data` are required. */
+    struct slice id;
+    struct slice hash; /* empty: that of the text is taken */
+    struct slice title;
+    struct slice type;
+    struct slice text;
+    struct slice data;     /* a file of any format, in the place of a text */
+    struct slice name;     /* of that file */
+    struct slice metadata; /* a JSON object; empty: none */
+    struct slice original; /* a JSON object that the head keeps for the client; empty: none */
+    struct slice source;   /* the file's address; empty: none */
+    uint64_t size;         /* the file's bytes; 0: those of the text are taken */
+    uint32_t line;         /* the line of the file with which the text begins; 0: not known */
+    bool is_part;
+    uint32_t part; /* from 0 */
+    bool is_last;  /* No further part follows. It becomes true for a document in one piece. */
+    const struct errbuf *problem; /* why the document could not be decoded; NULL: it could */
+
+    /* server/rag/ingest/ sets these in its own copy. */
+    size_t place;  /* in the request, from 0 */
+    bool has_hash; /* The caller gave one. */
+    struct text_chunk *chunks;
+    size_t chunks_len;
+    size_t text_len;         /* of the plain text that the chunks lie in */
+    struct slice key;        /* see documents_head.h */
+    struct point_id *points; /* of the chunks; documents_cut makes them without the collection */
+    const struct point_id *former_points; /* as earlier versions made them */
+    const float **vectors;                /* of the chunks */
+    char part_hash[17];
+    bool is_stored;       /* This part is stored already, just as it is. */
+    bool lacks_vectors;   /* It was stored when the others were embedded. */
+    uint64_t first_chunk; /* the number and the offset with which a part begins */
+    uint64_t first_begin;
+    bool was_there; /* A former version existed. */
+};
+
+struct documents_request {
+    const struct document_in *list;
+    size_t len;       /* at most DOCUMENTS_MAX */
+    bool skip_errors; /* A document that cannot be stored does not fail the others. */
+    uint64_t files_done, files_total; /* the sender's progress; a total of 0 tells none */
+};
+
+/* A document that was skipped. */
+struct document_refused {
+    size_t place;
+    struct slice id; /* empty: it has none */
+    enum shoal_err code;
+    const char *why;
+};
+
+struct documents_in {
+    struct document_in *list;
+    size_t len;
+    size_t chunks_len; /* of all */
+    struct document_refused *refused;
+    size_t refused_len;
+};
+
+/* Checks the lengths of the id, the source and the hash. SHOAL_EVALIDATION. */
+SHOAL_MUST_CHECK enum shoal_err document_check_lengths(const struct document_in *d,
+                                                       struct errbuf *why);
+/* Prepares documents to be stored. SHOAL_EINVAL (members that do not fit together, an id twice),
+ * SHOAL_EVALIDATION (a length), and the errors of documents_cut(). With skip_errors, those of
+ * single documents go to out->refused instead. It blocks while files are read, up to the deadline.
+ */
+SHOAL_MUST_CHECK enum shoal_err documents_prepare(const struct documents_request *request,
+                                                  struct parser_pool *parsers,
+                                                  const struct collection *c,
+                                                  const struct query_context *ctx,
+                                                  struct documents_in *out, struct errbuf *why);
+/* Prepares documents to be deleted: each id is there once, without chunks. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_prepare_delete(const struct documents_request *request,
+                                                         struct arena *arena,
+                                                         struct documents_in *out);
+
+#endif

@@ -1,0 +1,146 @@
+/* The operations that store, list, show, check and delete documents. An id may have slashes: they
+ * are escaped in a path, and stand as they are in a body. */
+#include "server/service/documents.h"
+
+/* --- writing ---------------------------------------------------------------------------------- */
+
+/* The settings are in Qdrant's dialect, which its front reads (server/front/qdrant/documents.c). */
+static const struct json_type settings_type = {
+    .size = sizeof(struct collection_settings),
+    .schema = "{\"type\":\"object\",\"properties\":{\"embedder\":{\"type\":\"string\"}},"
+              "\"additionalProperties\":true,\"description\":\"The settings of PUT "
+              "/collections/{c}, without vectors.\"}"
+};
+
+static enum shoal_err create(struct call *call, const void *request, void *reply)
+{
+    *(bool *)reply = true;
+    return documents_create(call->gateway, call->names[0], request, &call->ctx, &call->why);
+}
+
+const struct handler create_documents_handler = {
+    .summary = "Creates a collection for documents, with the vectors of an embedder.",
+    .request = &settings_type,
+    .reply = &json_bool_type,
+    .body_is_optional = true,
+    .run = create,
+};
+
+/* All runs of a call have one id, so a document that one has written is not written again. */
+static enum shoal_err put(struct call *call, const void *request, void *reply)
+{
+    uint8_t op_id[OP_ID_LEN];
+    call_write_id(call, op_id);
+    return documents_put(call->gateway, call_strict(call), request, op_id, reply);
+}
+
+const struct handler put_documents_handler = {
+    .summary = "Chunks, embeds and stores texts and files, in the place of their former versions.",
+    .request = &documents_put_type,
+    .reply = &documents_stored_type,
+    .in_collection = true,
+    .run = put,
+};
+
+static enum shoal_err delete_documents(struct call *call, const void *request, void *reply)
+{
+    uint8_t op_id[OP_ID_LEN];
+    call_write_id(call, op_id);
+    return documents_delete(call->gateway, call_strict(call), request, op_id, reply);
+}
+
+const struct handler delete_documents_handler = {
+    .summary = "Deletes documents with all their chunks.",
+    .request = &documents_delete_type,
+    .reply = &documents_deleted_type,
+    .in_collection = true,
+    .run = delete_documents,
+};
+
+/* --- reading ---------------------------------------------------------------------------------- */
+
+static enum shoal_err check(struct call *call, const void *request, void *reply)
+{
+    return documents_check(call_strict(call), request, reply);
+}
+
+const struct handler check_documents_handler = {
+    .summary = "Tells which documents are stored with the given hashes.",
+    .request = &documents_check_type,
+    .reply = &documents_unchanged_type,
+    .in_collection = true,
+    .run = check,
+};
+
+static enum shoal_err list(struct call *call, const void *request, void *reply)
+{
+    return documents_list(call_strict(call), request, reply);
+}
+
+const struct handler list_documents_handler = {
+    .summary = "Lists a page of the documents that match a filter.",
+    .request = &documents_query_type,
+    .reply = &documents_page_type,
+    .in_collection = true,
+    .run = list,
+};
+
+static enum shoal_err refuse_offset(struct call *call)
+{
+    return err_set(&call->why, SHOAL_EINVAL, "offset: must be the \"next_offset\" of a page");
+}
+
+static enum shoal_err get_documents(struct call *call, const void *request, void *reply)
+{
+    const struct call_options *o = &call->options;
+    struct documents_query q = { .limit = o->limit == 0 ? DOCUMENTS_LIST_DEFAULT : o->limit,
+                                 .has_offset = o->offset.len > 0 };
+    struct collection *c = NULL;
+    (void)request;
+    if (q.has_offset && point_id_parse(o->offset, &q.offset) != SHOAL_OK) {
+        return refuse_offset(call);
+    }
+    const enum shoal_err rc = call_collection(call, &c);
+    return rc == SHOAL_OK ? list(call, &q, reply) : rc;
+}
+
+const struct handler get_documents_handler = {
+    .summary = "Lists a page of the documents.",
+    .reply = &documents_page_type,
+    .run = get_documents,
+};
+
+static enum shoal_err show(struct call *call, const void *request, void *reply)
+{
+    const struct show_request *r = request;
+    return documents_show(call_strict(call), r->document, r->part, reply);
+}
+
+const struct handler show_document_handler = {
+    .summary = "Shows the document that the body names, with the passages of one of its parts.",
+    .request = &show_request_type,
+    .reply = &document_view_type,
+    .in_collection = true,
+    .run = show,
+};
+
+static enum shoal_err get_document(struct call *call, const void *request, void *reply)
+{
+    struct collection *c = NULL;
+    struct point_id part = point_id_num(0);
+    (void)request;
+    if (call->options.offset.len > 0 &&
+        (point_id_parse(call->options.offset, &part) != SHOAL_OK || part.kind != POINT_ID_NUM ||
+         part.value.num > DOCUMENT_PARTS_MAX)) {
+        return refuse_offset(call);
+    }
+    const struct show_request r = { call->names[1], (uint32_t)part.value.num };
+    const enum shoal_err rc = call_collection(call, &c);
+    return rc == SHOAL_OK ? show(call, &r, reply) : rc;
+}
+
+const struct handler get_document_handler = {
+    .summary = "Shows a document with the passages of one of its parts.",
+    .reply = &document_view_type,
+    .run = get_document,
+};

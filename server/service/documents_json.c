@@ -1,0 +1,349 @@
+/* The JSON of the operations on documents. */
+#include "base/base64.h"
+#include "server/rag/retrieve/passages.h"
+#include "server/service/documents.h"
+#include "server/service/point_id_json.h"
+#include "server/service/request.h"
+
+#define METADATA_MAX (1u << 20)
+/* With the metadata and the ids of the chunks, an original fits into one payload. */
+#define ORIGINAL_MAX (6u << 20)
+
+static void write_kept(struct json_writer *w, const void *json)
+{
+    json_put_raw(w, *(const struct slice *)json);
+}
+
+/* These are struct slices that hold JSON text. */
+#define KEPT_TYPE(kind) \
+    .size = sizeof(struct slice), .schema = "{\"type\":\"" kind "\"}", .write = write_kept
+static const struct json_type kept_text = { KEPT_TYPE("string") };
+static const struct json_type kept_number = { KEPT_TYPE("integer") };
+static const struct json_type kept_object = { KEPT_TYPE("object") };
+
+/* --- one document of a request ---------------------------------------------------------------- */
+
+static enum shoal_err take_object(struct json_reader *r, struct json_value v, unsigned max,
+                                  struct slice *out)
+{
+    if (json_kind(v) != JSON_OBJECT) {
+        return json_wrong(r, v, "an object");
+    }
+    struct buf text;
+    buf_init(&text, max);
+    (void)json_print(v, &text);
+    const enum shoal_err rc = buf_keep(&text, r->arena, out);
+    return rc != SHOAL_ETOOBIG ? rc : err_set(r->why, rc, "at most %u bytes", max);
+}
+
+static enum shoal_err take_metadata(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    const enum shoal_err rc = take_object(r, v, METADATA_MAX, slice_out);
+    return rc != SHOAL_ETOOBIG ? rc : err_at(r->why, rc, "metadata");
+}
+
+static enum shoal_err take_original(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    return take_object(r, v, ORIGINAL_MAX, slice_out);
+}
+
+static enum shoal_err take_data(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct slice text;
+    return json_string(v, &text) ? base64_decode(text, r->arena, slice_out, r->why)
+                                 : json_wrong(r, v, "a string");
+}
+
+static enum shoal_err take_part(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    uint64_t part = 0;
+    if (!json_u64(v, &part) || part > DOCUMENT_PARTS_MAX) {
+        return err_set(r->why, SHOAL_EINVAL, "must be a whole number from 0 to %u",
+                       DOCUMENT_PARTS_MAX);
+    }
+    d->part = (uint32_t)part;
+    d->is_part = true;
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_size(struct json_reader *r, struct json_value v, void *u64_out)
+{
+    uint64_t *out = u64_out;
+    return json_u64(v, out) ? SHOAL_OK : json_wrong(r, v, "a whole number of bytes");
+}
+
+static enum shoal_err take_line(struct json_reader *r, struct json_value v, void *u32_out)
+{
+    uint32_t *out = u32_out;
+    uint64_t line = 0;
+    if (!json_u64(v, &line) || line > UINT32_MAX) {
+        return json_wrong(r, v, "a whole number");
+    }
+    *out = (uint32_t)line;
+    return SHOAL_OK;
+}
+
+static const struct json_key document_keys[] = {
+    { JSON_TO_TEXT("id", struct document_in, id) },
+    { JSON_TO_TEXT("hash", struct document_in, hash) },
+    { JSON_TO_TEXT("text", struct document_in, text) },
+    { JSON_TO_TEXT("title", struct document_in, title) },
+    { JSON_TO_TEXT("type", struct document_in, type) },
+    { JSON_TO_TEXT("name", struct document_in, name) },
+    { JSON_TO_TEXT("source", struct document_in, source) },
+    { JSON_TO(struct slice, "data", struct document_in, data, take_data),
+      .type = &json_slice_type },
+    { JSON_TO(struct slice, "metadata", struct document_in, metadata, take_metadata),
+      .type = &kept_object },
+    { JSON_TO(struct slice, "original", struct document_in, original, take_original),
+      .type = &kept_object },
+    { JSON_BY("part", take_part), .max = DOCUMENT_PARTS_MAX },
+    { JSON_TO_BOOL("last", struct document_in, is_last) },
+    { JSON_TO(uint64_t, "size", struct document_in, size, take_size), .type = &json_u64_type },
+    { JSON_TO(uint32_t, "line", struct document_in, line, take_line), .type = &json_u32_type },
+};
+static const struct json_type document_type = { JSON_OBJECT_TYPE(struct document_in,
+                                                                 document_keys) };
+
+/* A document that cannot be decoded keeps its problem, since the request may skip errors. */
+static enum shoal_err take_document(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    struct errbuf why = { 0 };
+    struct json_reader own = { .arena = r->arena, .why = &why, .manner = r->manner };
+    why.code = JSON_READ_CLOSED(&own, v, document_keys, d);
+    if (why.code == SHOAL_OK) {
+        return SHOAL_OK;
+    }
+    struct errbuf *kept = arena_alloc(r->arena, sizeof(*kept));
+    if (kept == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *kept = why;
+    d->problem = kept;
+    return SHOAL_OK;
+}
+
+static const struct json_key hashed_keys[] = {
+    { JSON_OUT("id", struct document_in, id) },
+    { JSON_OUT("hash", struct document_in, hash) },
+};
+static const struct json_type hashed_type = { JSON_OBJECT_TYPE(struct document_in, hashed_keys) };
+
+static enum shoal_err take_hashed(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    const enum shoal_err rc = JSON_READ_CLOSED(r, v, document_keys, d);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return json_len(v) == 2 && d->hash.data != NULL
+               ? document_check_lengths(d, r->why)
+               : err_set(r->why, SHOAL_EINVAL, "must be {\"id\", \"hash\"}");
+}
+
+static enum shoal_err take_id(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    return json_string(v, &d->id) ? document_check_lengths(d, r->why) : json_wrong(r, v, "an id");
+}
+
+/* --- requests --------------------------------------------------------------------------------- */
+
+static enum shoal_err refuse_body(struct json_reader *r)
+{
+    return err_set(r->why, SHOAL_EINVAL,
+                   "the body must be {\"documents\": [..]}, with a \"shard_key\" if need be");
+}
+
+static enum shoal_err take_list(struct json_reader *r, struct json_value body, json_take_fn *take,
+                                struct documents_request *out)
+{
+    struct json_value list;
+    struct json_value v;
+    if (!json_get(body, "documents", &list) || json_kind(list) != JSON_ARRAY) {
+        return refuse_body(r);
+    }
+    if (json_len(list) > DOCUMENTS_MAX) {
+        return err_set(r->why, SHOAL_ETOOBIG, "%zu documents; send at most %d at a time",
+                       json_len(list), DOCUMENTS_MAX);
+    }
+    struct document_in *documents = arena_array(r->arena, json_len(list), sizeof(*documents));
+    if (documents == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    out->list = documents;
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v); out->len++) {
+        const enum shoal_err rc = take(r, v, &documents[out->len]);
+        if (rc != SHOAL_OK) {
+            return err_at(r->why, rc, "documents[%zu]", out->len);
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* This is the entry for the list that take_list reads. */
+#define DOCUMENTS_OF(of) \
+    JSON_BY("documents", json_take_seen), .type = &(of), .form = JSON_LIST, .required = true
+
+static const struct json_key put_keys[] = {
+    { DOCUMENTS_OF(document_type) },
+    { JSON_TO_U64("files_done", struct documents_request, files_done, 0, UINT64_MAX) },
+    { JSON_TO_U64("files_total", struct documents_request, files_total, 0, UINT64_MAX) },
+    { JSON_TO_BOOL("skip_errors", struct documents_request, skip_errors) },
+    { REQUEST_SHARD_KEY },
+};
+
+/* A collection that cannot hold documents is refused first, whatever the body has. */
+static enum shoal_err take_put(struct json_reader *r, struct json_value body, void *out)
+{
+    const struct call *call = r->context;
+    uint32_t space = 0;
+    enum shoal_err rc = call == NULL ? SHOAL_OK : passages_space(call->part, &space, r->why);
+    rc = rc == SHOAL_OK ? take_list(r, body, take_document, out) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct slice unknown = { NULL, 0 };
+    struct json_reader own = { .why = r->why, .manner = r->manner, .ignored = &unknown };
+    rc = JSON_READ(&own, body, put_keys, out);
+    return rc == SHOAL_OK && unknown.data != NULL ? refuse_body(r) : rc;
+}
+
+const struct json_type documents_put_type = { JSON_OBJECT_TYPE(struct documents_request, put_keys),
+                                              .manner = JSON_OF_SETTINGS, .take = take_put };
+
+static bool has_only_documents(struct json_value body)
+{
+    struct json_value key;
+    return json_len(body) == 1u + json_get(body, "shard_key", &key);
+}
+
+static enum shoal_err take_check(struct json_reader *r, struct json_value body, void *out)
+{
+    return has_only_documents(body) ? take_list(r, body, take_hashed, out) : refuse_body(r);
+}
+
+static const struct json_key check_keys[] = { { DOCUMENTS_OF(hashed_type) },
+                                              { REQUEST_SHARD_KEY } };
+const struct json_type documents_check_type = { JSON_OBJECT_TYPE(struct documents_request,
+                                                                 check_keys),
+                                                .manner = JSON_OF_SETTINGS, .take = take_check };
+
+static enum shoal_err take_delete(struct json_reader *r, struct json_value body, void *out)
+{
+    return has_only_documents(body) ? take_list(r, body, take_id, out) : refuse_body(r);
+}
+
+static const struct json_key delete_keys[] = { { DOCUMENTS_OF(json_slice_type) },
+                                               { REQUEST_SHARD_KEY } };
+const struct json_type documents_delete_type = { JSON_OBJECT_TYPE(struct documents_request,
+                                                                  delete_keys),
+                                                 .manner = JSON_OF_SETTINGS, .take = take_delete };
+
+static enum shoal_err take_offset(struct json_reader *r, struct json_value v, void *out)
+{
+    struct documents_query *q = out;
+    q->has_offset = true;
+    return request_take_id(r, v, &q->offset);
+}
+
+static const struct json_key query_keys[] = {
+    { JSON_TO_U32("limit", struct documents_query, limit, 1, DOCUMENTS_MAX) },
+    { JSON_BY("offset", take_offset), .type = &point_id_type },
+    { REQUEST_FILTER("filter", struct documents_query, filter) },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type documents_query_type = {
+    JSON_OBJECT_TYPE(struct documents_query, query_keys),
+    .defaults = &(const struct documents_query){ .limit = DOCUMENTS_LIST_DEFAULT },
+};
+
+static const struct json_key show_keys[] = {
+    { JSON_TO_TEXT("document", struct show_request, document), .required = true },
+    { JSON_TO_U32("offset", struct show_request, part, 0, DOCUMENT_PARTS_MAX) },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type show_request_type = { JSON_OBJECT_TYPE(struct show_request, show_keys) };
+
+/* --- replies ---------------------------------------------------------------------------------- */
+
+static bool is_stored(const void *outcome)
+{
+    return ((const struct document_outcome *)outcome)->error == NULL;
+}
+
+static const struct json_key outcome_keys[] = {
+    { JSON_OUT("id", struct document_outcome, id), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("chunks", struct document_outcome, chunks), .if_empty = JSON_LEFT_OUT,
+      .is_there = is_stored },
+    { JSON_OUT("error", struct document_outcome, error), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("code", struct document_outcome, code), .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type outcome_type = { JSON_OBJECT_TYPE(struct document_outcome,
+                                                                outcome_keys) };
+
+static const struct json_key stored_keys[] = {
+    { JSON_OUT_LIST("documents", struct documents_stored, list, len, outcome_type) },
+    { JSON_OUT("chunks", struct documents_stored, chunks) },
+    { JSON_OUT("tokens", struct documents_stored, tokens) },
+};
+const struct json_type documents_stored_type = { JSON_OBJECT_TYPE(struct documents_stored,
+                                                                  stored_keys) };
+
+static const struct json_key unchanged_keys[] = {
+    { JSON_OUT_LIST("unchanged", struct document_ids, list, len, json_slice_type) },
+};
+const struct json_type documents_unchanged_type = { JSON_OBJECT_TYPE(struct document_ids,
+                                                                     unchanged_keys) };
+
+static const struct json_key deleted_keys[] = { { JSON_OUT_BY("deleted", json_u64_type) } };
+const struct json_type documents_deleted_type = { JSON_OBJECT_TYPE(uint64_t, deleted_keys) };
+
+#define KEPT(s, member, of) JSON_OUT_AS(#member, s, member, of), .if_empty = JSON_LEFT_OUT
+
+static const struct json_key info_keys[] = {
+    { JSON_OUT("id", struct document_info, id) },
+    { KEPT(struct document_info, title, kept_text) },
+    { KEPT(struct document_info, pages, kept_number) },
+    { KEPT(struct document_info, size, kept_number) },
+    { KEPT(struct document_info, stored, kept_text) },
+    { KEPT(struct document_info, hash, kept_text) },
+    { KEPT(struct document_info, source, kept_text) },
+    { KEPT(struct document_info, metadata, kept_object) },
+    { KEPT(struct document_info, chunks, kept_number) },
+    { JSON_OUT("whole", struct document_info, is_whole) },
+    { KEPT(struct document_info, original, kept_object) },
+};
+static const struct json_type info_type = { JSON_OBJECT_TYPE(struct document_info, info_keys) };
+
+static bool has_next(const void *page)
+{
+    return ((const struct documents_page *)page)->has_next;
+}
+
+static const struct json_key page_keys[] = {
+    { JSON_OUT_LIST("documents", struct documents_page, list, len, info_type) },
+    { JSON_OUT_AS("next_offset", struct documents_page, next, point_id_type),
+      .if_empty = JSON_AS_NULL, .is_there = has_next },
+};
+const struct json_type documents_page_type = { JSON_OBJECT_TYPE(struct documents_page, page_keys) };
+
+static const struct json_key chunk_keys[] = {
+    { KEPT(struct document_chunk, chunk, kept_number) },
+    { KEPT(struct document_chunk, section, kept_text) },
+    { KEPT(struct document_chunk, text, kept_text) },
+    { KEPT(struct document_chunk, page, kept_number) },
+    { KEPT(struct document_chunk, line, kept_number) },
+    { KEPT(struct document_chunk, begin, kept_number) },
+    { KEPT(struct document_chunk, end, kept_number) },
+};
+static const struct json_type chunk_type = { JSON_OBJECT_TYPE(struct document_chunk, chunk_keys) };
+
+static const struct json_key view_keys[] = {
+    { JSON_OUT_POINTER(NULL, struct document_view, info, info_type), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_LIST("passages", struct document_view, chunks, chunks_len, chunk_type) },
+    { JSON_OUT("next_offset", struct document_view, next_part), .if_empty = JSON_AS_NULL },
+};
+const struct json_type document_view_type = { JSON_OBJECT_TYPE(struct document_view, view_keys) };
