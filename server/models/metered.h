@@ -8,6 +8,7 @@
 
 #include "query/query.h"
 #include "server/models/model_router.h"
+#include "slm/generator.h"
 
 /* As model_router_embed, and SHOAL_ELIMITED. */
 SHOAL_MUST_CHECK enum shoal_err metered_embed(struct model_router *router,
@@ -22,5 +23,14 @@ SHOAL_MUST_CHECK enum shoal_err metered_generate(struct model_router *router,
                                                  const struct generate_request *request,
                                                  const struct generate_listener *listener,
                                                  struct generate_stats *stats, struct errbuf *why);
+/* Has the model continue a chat. Only the messages, the stops and the settings of sampling are read
+ * from `chat`. The prompt is paid here, while the caller has reserved what will be generated
+ * (call_reserve_tokens). Errors are those of model_router_generate, SHOAL_ELIMITED and
+ * SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err metered_chat(struct model_router *router,
+                                             const struct query_context *ctx, struct slice model,
+                                             const struct generator_request *chat,
+                                             const struct generate_listener *listener,
+                                             struct generate_stats *stats, struct errbuf *why);
 
 #endif

@@ -115,6 +115,8 @@ SHOAL_MUST_CHECK enum shoal_err model_router_forward(struct model_router *router
 struct generate_request {
     struct slice model; /* empty: the default */
     struct slice json;  /* an object with the members that model_worker_generate.h lists */
+    /* As in `json`, for the rest of a text that fails over; 0: none is given. */
+    uint64_t max_tokens;
     uint64_t deadline_ns;
     uint64_t flow; /* its fair queue (base/flows.h); 0: the common one */
 };
