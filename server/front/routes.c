@@ -103,7 +103,7 @@ const struct route rest_routes[] = {
 
     /* OpenAI's API */
     { "chat", rest_chat, ROUTE_OPENAI },
-    { "embeddings", rest_embeddings, ROUTE_OPENAI },
+    { "embeddings", NULL, ROUTE_OPENAI },
     { "get_models", NULL, ROUTE_OPENAI },
     { "get_model", NULL, ROUTE_OPENAI },
     { "complete", NULL, ROUTE_OPENAI },

@@ -25,7 +25,7 @@ extern const struct handler list_limits_handler, check_limits_handler, settle_li
 extern const struct handler list_backups_handler, create_backup_handler, restore_backup_handler,
     delete_backup_handler;
 extern const struct handler list_operations_handler;
-extern const struct handler embeddings_handler, get_models_handler, get_model_handler;
+extern const struct handler chat_handler, embeddings_handler, get_models_handler, get_model_handler;
 extern const struct handler create_documents_handler, put_documents_handler,
     check_documents_handler, delete_documents_handler, get_documents_handler,
     list_documents_handler, get_document_handler, show_document_handler;
@@ -266,7 +266,8 @@ const struct operation operation_table[] = {
       &ask_handler },
 
     /* OpenAI's API */
-    { "chat", "POST", "/v1/chat/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW, NULL },
+    { "chat", "POST", "/v1/chat/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW,
+      &chat_handler },
     { "embeddings", "POST", "/v1/embeddings", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW,
       &embeddings_handler },
     { "get_models", "GET", "/v1/models", NEEDS_READ, 0, READS | FREE, &get_models_handler },

@@ -10,6 +10,7 @@ import time
 
 import openai
 import pytest
+from schemas import reply_faults
 from shoald import ALL_ROLES, MODELS, Shoald, scaled
 
 SAY = [{"role": "user", "content": "Name three colours."}]
@@ -154,6 +155,16 @@ def test_a_chat_is_answered_from_documents_by_the_name_of_their_collection(clien
     chunks = list(client.chat.completions.create(stream=True, **asked))
     assert "".join(c.choices[0].delta.content or "" for c in chunks) == text
     assert chunks[-1].citations == whole.citations
+
+
+def test_chunks_and_citations_fit_their_schemas(server, harbour):
+    chat = next(o for o in server.ok("GET", "/v1/operations")["operations"] if o["name"] == "chat")
+    asked = {"model": harbour, "min_p": 0.1, "stream_options": {"include_usage": True},
+             "messages": [{"role": "user", "content": "When does the harbour open?"}]}
+    for stream in (False, True):
+        reply = server.ok("POST", "/v1/chat/completions", {**asked, "stream": stream}, timeout=60)
+        assert all(word in str(reply) for word in ("citations", "ignored", "total_tokens"))
+        assert isinstance(reply, str) == stream and not reply_faults(chat, reply)
 
 
 def test_a_chat_is_not_answered_from_documents_that_do_not_say_it(client, harbour):

@@ -5,6 +5,5 @@
 #include "server/front/http/route.h"
 
 route_fn rest_chat;
-route_fn rest_embeddings;
 
 #endif

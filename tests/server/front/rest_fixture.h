@@ -111,8 +111,8 @@ static inline void script_embed(struct script *s, const struct frame *f, struct 
 {
     struct wire_embed msg;
     struct errbuf why;
-    float vectors[64 * SCRIPT_DIM];
-    if (wire_decode_embed(f, arena, &msg, &why) != SHOAL_OK || msg.texts_len > 64) {
+    float vectors[128 * SCRIPT_DIM];
+    if (wire_decode_embed(f, arena, &msg, &why) != SHOAL_OK || msg.texts_len > 128) {
         return;
     }
     for (uint32_t i = 0; i < msg.texts_len * SCRIPT_DIM; i++) {

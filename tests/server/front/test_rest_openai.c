@@ -384,6 +384,22 @@ static void test_many_inputs_are_embedded_in_their_order(void **state)
     buf_release(&body);
 }
 
+static void test_indexes_and_tokens_go_on_in_a_second_batch(void **state)
+{
+    struct rest_fixture *f = *state;
+    struct buf body;
+    buf_init(&body, 1u << 16);
+    (void)buf_append_str(&body, "{\"input\":[");
+    for (int i = 0; i < 128; i++) {
+        (void)buf_append_str(&body, "\"x\",");
+    }
+    (void)buf_append_str(&body, "\"y\"]}");
+    struct http_reply r = ask(f, "POST /v1/embeddings", buf_cstr(&body));
+    buf_release(&body);
+    assert_has(r, "\"index\":128,\"embedding\":[1.0,0.25,0.5]}]");
+    assert_has(r, "\"total_tokens\":10}");
+}
+
 static void test_arguments_for_other_servers_do_not_stop_embeddings(void **state)
 {
     struct rest_fixture *f = *state;
@@ -465,6 +481,7 @@ int main(void)
         WITH(test_a_bad_request_is_refused_with_the_argument),
         WITH(test_embeddings_come_as_floats_or_base64),
         WITH(test_many_inputs_are_embedded_in_their_order),
+        WITH(test_indexes_and_tokens_go_on_in_a_second_batch),
         WITH(test_arguments_for_other_servers_do_not_stop_embeddings),
         WITH(test_who_sends_tokens_learns_how_to_send_texts),
         WITH(test_bad_inputs_are_refused),
