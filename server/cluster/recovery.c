@@ -147,7 +147,8 @@ bool recovery_is_needed(const struct recovery *r)
     return r->plan.founder != 0 || r->plan.shards_len > 0;
 }
 
-const struct recovery_shard *recovery_find_empty(const struct recovery *r)
+/* Returns the first shard that has no survivor, or NULL. */
+static const struct recovery_shard *find_empty(const struct recovery *r)
 {
     for (size_t i = 0; i < r->plan.shards_len; i++) {
         if (r->plan.shards[i].loss == RECOVERY_EMPTY) {
@@ -158,6 +159,38 @@ const struct recovery_shard *recovery_find_empty(const struct recovery *r)
 }
 
 /* --- carrying it out -------------------------------------------------------------------------- */
+
+static bool is_named(const struct recovery_consent *consent, const char *name)
+{
+    size_t i = 0;
+    while (i < consent->lost_len && !slice_is(consent->lost[i], name)) {
+        i++;
+    }
+    return i < consent->lost_len;
+}
+
+static enum shoal_err check_consent(const struct recovery *r,
+                                    const struct recovery_consent *consent, struct errbuf *why)
+{
+    const struct recovery_shard *empty = find_empty(r);
+    if (!consent->has_names && empty != NULL) {
+        return err_set(why, SHOAL_ECONFLICT,
+                       "shard %zu of `%s` has no copy on a node that answers; nothing was changed. "
+                       "`shoal cluster recover` can begin it empty",
+                       empty->number, empty->of->name);
+    }
+    for (size_t i = 0; consent->has_names && i < r->map->nodes_len; i++) {
+        const struct catalog_node *n = &r->map->nodes[i];
+        const bool is_lost = catalog_recovery_is_lost(&r->plan, n->id);
+        if (is_lost != is_named(consent, n->name)) {
+            return err_set(why, SHOAL_ECONFLICT,
+                           "node \"%s\" %s; nothing was changed. Look at the plan again", n->name,
+                           is_lost ? "does not answer, and is not named as lost"
+                                   : "is named as lost, and answers");
+        }
+    }
+    return SHOAL_OK;
+}
 
 static enum shoal_err apply(const struct gateway_config *config, const struct recovery *r,
                             struct slice command, uint64_t deadline_ns, struct errbuf *why)
@@ -240,12 +273,20 @@ static enum shoal_err index_empty_shards(struct gateway *g, const struct query_c
 }
 
 enum shoal_err recovery_run(struct gateway *g, const struct query_context *ctx,
-                            const struct recovery *r, struct errbuf *why)
+                            const struct recovery *r, const struct recovery_consent *consent,
+                            struct errbuf *why)
 {
+    if (!recovery_is_needed(r)) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = check_consent(r, consent, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     const struct gateway_config *config = gateway_parts(g);
     struct buf command;
     buf_init(&command, CATALOG_COMMAND_MAX);
-    enum shoal_err rc = catalog_command_recover(&command, &r->plan);
+    rc = catalog_command_recover(&command, &r->plan);
     if (rc == SHOAL_OK) {
         rc = apply(config, r, buf_slice(&command), ctx->deadline_ns, why);
     }
@@ -260,4 +301,38 @@ enum shoal_err recovery_run(struct gateway *g, const struct query_context *ctx,
                        "writes yet; `shoal cluster status` shows them as moving");
     }
     return index_empty_shards(g, ctx, r, why);
+}
+
+static const struct recovery_consent no_names = { .has_names = false };
+
+enum shoal_err recovery_plan_and_run(struct gateway *g, const struct query_context *ctx,
+                                     struct errbuf *why)
+{
+    struct recovery r;
+    enum shoal_err rc = recovery_plan(g, ctx, &r, why);
+    if (rc == SHOAL_OK) {
+        rc = recovery_run(g, ctx, &r, &no_names, why);
+    }
+    recovery_release(&r);
+    return rc;
+}
+
+enum shoal_err recovery_remove_node(struct gateway *g, const struct query_context *ctx,
+                                    uint64_t node, bool force, struct errbuf *why)
+{
+    if (!force || !gateway_is_silent(g, node)) {
+        return gateway_remove_node(g, node, force, ctx->deadline_ns, why);
+    }
+    struct recovery r;
+    enum shoal_err rc = recovery_plan(g, ctx, &r, why);
+    /* While the catalog works and the node has the only copy of a shard, the removal waits for the
+     * node, as any removal does. */
+    if (rc == SHOAL_OK && recovery_is_needed(&r) && catalog_recovery_is_lost(&r.plan, node) &&
+        (r.plan.founder != 0 || find_empty(&r) == NULL)) {
+        rc = recovery_run(g, ctx, &r, &no_names, why);
+    } else if (rc == SHOAL_OK) {
+        rc = gateway_remove_node(g, node, force, ctx->deadline_ns, why);
+    }
+    recovery_release(&r);
+    return rc;
 }

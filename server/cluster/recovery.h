@@ -27,11 +27,29 @@ void recovery_release(struct recovery *r);
 
 /* Returns whether the catalog or a shard has lost its majority. */
 bool recovery_is_needed(const struct recovery *r);
-/* Returns the first shard that has no survivor, or NULL. */
-const struct recovery_shard *recovery_find_empty(const struct recovery *r);
 
-/* Returns when each recovered shard takes writes. After SHOAL_ETIMEOUT it goes on by itself. */
+/* Only an operator who names the lost nodes has seen the plan, and so may have a shard replaced by
+ * an empty one. */
+struct recovery_consent {
+    bool has_names;
+    const struct slice *lost;
+    size_t lost_len;
+};
+
+/* Carries the plan out if it is needed, and returns when each recovered shard takes writes. After
+ * SHOAL_ETIMEOUT it goes on by itself. SHOAL_ECONFLICT: the consent does not cover the plan. */
 SHOAL_MUST_CHECK enum shoal_err recovery_run(struct gateway *g, const struct query_context *ctx,
-                                             const struct recovery *r, struct errbuf *why);
+                                             const struct recovery *r,
+                                             const struct recovery_consent *consent,
+                                             struct errbuf *why);
+/* Plans a recovery and runs it, without names of lost nodes. */
+SHOAL_MUST_CHECK enum shoal_err recovery_plan_and_run(struct gateway *g,
+                                                      const struct query_context *ctx,
+                                                      struct errbuf *why);
+/* As gateway_remove_node, but the forced removal of a silent node is a recovery if a majority was
+ * lost with it. */
+SHOAL_MUST_CHECK enum shoal_err recovery_remove_node(struct gateway *g,
+                                                     const struct query_context *ctx, uint64_t node,
+                                                     bool force, struct errbuf *why);
 
 #endif

@@ -1,8 +1,8 @@
 #include "server/front/routes.h"
 
 #include "server/front/openai/handlers.h"
+#include "server/front/process_routes.h"
 #include "server/front/qdrant/handlers.h"
-#include "server/front/v1/cluster_handlers.h"
 
 const struct route rest_routes[] = {
     /* the process */
@@ -12,7 +12,6 @@ const struct route rest_routes[] = {
     { "get_ready", rest_get_ready, ROUTE_BARE },
     { "get_metrics", rest_get_metrics, ROUTE_BARE },
     { "get_telemetry", rest_get_telemetry, ROUTE_RESULT },
-    { "get_status", rest_get_status, ROUTE_RESULT },
 
     /* collections */
     { "list_collections", rest_list_collections, ROUTE_RESULT },
@@ -72,8 +71,6 @@ const struct route rest_routes[] = {
     { "get_snapshot", rest_get_snapshot, ROUTE_RESULT },
     { "delete_snapshot", rest_delete_snapshot, ROUTE_RESULT },
     { "get_cluster", rest_get_cluster, ROUTE_RESULT },
-    { "get_cluster_state", rest_get_cluster_state, ROUTE_RESULT },
-    { "change_cluster", rest_change_cluster, ROUTE_RESULT },
     { "recover_cluster", rest_recover_cluster, ROUTE_RESULT },
     { "remove_peer", rest_remove_peer, ROUTE_RESULT },
     { "get_collection_cluster", rest_get_collection_cluster, ROUTE_RESULT },

@@ -24,6 +24,7 @@ extern const struct handler list_tenants_handler, get_tenant_handler, create_ten
 extern const struct handler list_limits_handler, check_limits_handler, settle_limits_handler;
 extern const struct handler list_backups_handler, create_backup_handler, restore_backup_handler,
     delete_backup_handler;
+extern const struct handler get_status_handler, get_cluster_state_handler, change_cluster_handler;
 extern const struct handler list_operations_handler;
 extern const struct handler chat_handler, embeddings_handler, get_models_handler, get_model_handler;
 extern const struct handler create_documents_handler, put_documents_handler,
@@ -51,7 +52,8 @@ const struct operation operation_table[] = {
     { "get_ready", "GET", "/readyz", NEEDS_NOTHING, 0, READS | INLINE, NULL },
     { "get_metrics", "GET", "/metrics", NEEDS_OPERATOR, OPTION_PER_COLLECTION, READS | FREE, NULL },
     { "get_telemetry", "GET", "/telemetry", NEEDS_OPERATOR, OPTION_DETAILS, READS | FREE, NULL },
-    { "get_status", "GET", "/v1/status", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE, NULL },
+    { "get_status", "GET", "/v1/status", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
+      &get_status_handler },
     { "list_operations", "GET", "/v1/operations", NEEDS_READ, 0, READS | FREE,
       &list_operations_handler },
 
@@ -160,8 +162,9 @@ const struct operation operation_table[] = {
       &delete_backup_handler },
     { "get_cluster", "GET", "/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE, NULL },
     { "get_cluster_state", "GET", "/v1/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
-      NULL },
-    { "change_cluster", "POST", "/v1/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW, NULL },
+      &get_cluster_state_handler },
+    { "change_cluster", "POST", "/v1/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
+      &change_cluster_handler },
     { "recover_cluster", "POST", "/cluster/recover", NEEDS_OPERATOR, OPTION_TIMEOUT, CLUSTER | SLOW,
       NULL },
     { "remove_peer", "DELETE", "/cluster/peer/{p}", NEEDS_OPERATOR, OPTION_TIMEOUT | OPTION_FORCE,

@@ -1,6 +1,8 @@
-/* Routes that tell of the cluster in the form that clients of the Qdrant API read: its peers, and
- * where the shards of a collection lie. */
+/* Qdrant's routes about the cluster: its peers, their removal, recovery, and where the shards of a
+ * collection lie. */
 #include "server/cluster/cluster_view.h"
+#include "server/cluster/recovery.h"
+#include "server/front/http/args.h"
 #include "server/front/http/call.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/resharding.h"
@@ -94,8 +96,12 @@ enum shoal_err rest_get_cluster(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
     struct cluster_view view;
-    cluster_view_take(&view, call->base.gateway);
-    const struct catalog_map *m = view.map;
+    const struct catalog_map *m = call_map(&call->base);
+    struct cluster_shortfalls *shortfalls = arena_alloc(call->base.arena, sizeof(*shortfalls));
+    if (m == NULL || shortfalls == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    cluster_view_take(&view, call->base.gateway, m);
     json_begin_object(w);
     json_member_str(w, "status", m->nodes_len > 1 ? "enabled" : "disabled");
     if (m->nodes_len > 1) {
@@ -104,11 +110,31 @@ enum shoal_err rest_get_cluster(struct rest_call *call)
         put_consensus(call, w, m);
         put_thread(w);
         put_failures(w, &view);
-        cluster_view_put_short(&view, w);
+        cluster_view_shortfalls(&view, shortfalls);
+        json_key(w, "short_of_copies");
+        json_type_write(w, &cluster_shortfalls_type, shortfalls);
     }
     json_end_object(w);
-    cluster_view_release(&view);
     return SHOAL_OK;
+}
+
+enum shoal_err rest_recover_cluster(struct rest_call *call)
+{
+    json_put_bool(&call->w, true);
+    return recovery_plan_and_run(call->base.gateway, &call->base.ctx, &call->base.why);
+}
+
+enum shoal_err rest_remove_peer(struct rest_call *call)
+{
+    uint64_t node = 0;
+    const struct slice id = call->base.names[0];
+    if (!rest_read_number(id, UINT32_MAX, &node)) {
+        return err_refuse(&call->base.why, "\"%.*s\" is no peer's id",
+                          (int)(id.len < 40 ? id.len : 40), id.data);
+    }
+    json_put_bool(&call->w, true);
+    return recovery_remove_node(call->base.gateway, &call->base.ctx, node, call->base.options.force,
+                                &call->base.why);
 }
 
 /* --- a collection's shards -------------------------------------------------------------------- */

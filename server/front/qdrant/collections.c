@@ -1,6 +1,7 @@
 /* Routes of collections. */
 #include "base/clock.h"
 #include "server/catalog/refusals.h"
+#include "server/cluster/cluster_view.h"
 #include "server/front/http/call.h"
 #include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/points.h"
@@ -162,17 +163,6 @@ enum shoal_err rest_verify_collection(struct rest_call *call)
 
 /* --- info ----------------------------------------------------------------------------------- */
 
-const char *rest_status_name(enum shard_status status)
-{
-    switch (status) {
-    case SHARD_GREEN: return "green";
-    case SHARD_YELLOW: return "yellow";
-    case SHARD_GREY: return "grey";
-    case SHARD_RED: break;
-    }
-    return "red";
-}
-
 /* How many vectors are searched by which index; and where the index was chosen by trial, what a
  * search of a sample took either way. */
 static void put_indexes(struct json_writer *w, const struct shard_indexes *all)
@@ -232,7 +222,7 @@ void rest_put_optimizer_status(struct json_writer *w, const char *trouble)
 
 static void put_state(struct json_writer *w, const struct shard_info *info)
 {
-    json_member_str(w, "status", rest_status_name(info->status));
+    json_member_str(w, "status", cluster_health_words[info->status]);
     json_key(w, "optimizer_status");
     rest_put_optimizer_status(w, info->trouble);
     json_member_u64(w, "points_count", info->points);

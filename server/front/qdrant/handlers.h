@@ -5,18 +5,13 @@
 
 #include "server/front/http/route.h"
 
-/* service.c */
-route_fn rest_get_root;
-route_fn rest_get_health;
-route_fn rest_get_ready;
-route_fn rest_get_metrics;
-route_fn rest_get_status;
-
 /* documents.c */
 route_fn rest_create_documents;
 
 /* cluster.c */
 route_fn rest_get_cluster;
+route_fn rest_recover_cluster;
+route_fn rest_remove_peer;
 route_fn rest_get_collection_cluster;
 
 /* collections.c */
@@ -32,8 +27,10 @@ route_fn rest_delete_collection;
 route_fn rest_optimize_collection;
 route_fn rest_verify_collection;
 
-/* admin.c */
+/* optimizations.c */
 route_fn rest_get_optimizations;
+
+/* admin.c */
 route_fn rest_list_issues;
 route_fn rest_clear_issues;
 route_fn rest_get_quotas;

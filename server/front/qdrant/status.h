@@ -8,8 +8,6 @@
 
 /* This process's node; 0 when it holds no shards. */
 uint64_t rest_own_node(const struct rest_call *call, const struct catalog_map *m);
-/* "green", .. */
-const char *rest_status_name(enum shard_status status);
 /* "ok", or an object with the error. */
 void rest_put_optimizer_status(struct json_writer *w, const char *trouble);
 

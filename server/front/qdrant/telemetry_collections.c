@@ -7,6 +7,7 @@
  * Of a collection that does not answer in time only what the catalog knows is told. What the form
  * has and is not counted here is null. */
 #include "base/clock.h"
+#include "server/cluster/cluster_view.h"
 #include "server/front/http/call.h"
 #include "server/front/qdrant/settings.h"
 #include "server/front/qdrant/status.h"
@@ -73,7 +74,7 @@ static void put_local(struct json_writer *w, const struct shard_info *info)
 {
     json_begin_object(w);
     json_member_str(w, "variant_name", "local shard");
-    json_member_str(w, "status", rest_status_name(info->status));
+    json_member_str(w, "status", cluster_health_words[info->status]);
     json_member_u64(w, "total_optimized_points", info->indexed);
     json_member_u64(w, "vectors_size_bytes", info->vector_bytes);
     json_member_u64(w, "payloads_size_bytes", info->payload_bytes);

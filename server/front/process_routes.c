@@ -1,0 +1,59 @@
+#include "server/front/process_routes.h"
+
+#include "server/front/http/call.h"
+#include "server/front/qdrant/status.h"
+
+/* Qdrant's clients compare this version of its API with their own, and warn if it is more than a
+ * minor version away. */
+#define API_VERSION "1.19.0"
+
+enum shoal_err rest_get_root(struct rest_call *call)
+{
+    json_begin_object(&call->w);
+    json_member_str(&call->w, "title", "shoal - vector search engine");
+    json_member_str(&call->w, "version", API_VERSION);
+    json_member_str(&call->w, "shoal", call->base.service->config.version);
+    json_end_object(&call->w);
+    return SHOAL_OK;
+}
+
+static enum shoal_err answer_text(struct rest_call *call, unsigned status, const char *text)
+{
+    struct buf *out = NULL;
+    const enum shoal_err rc = rest_text(call, "text/plain; charset=utf-8", &out);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rest_status(call, status);
+    return buf_append_str(out, text);
+}
+
+enum shoal_err rest_get_health(struct rest_call *call)
+{
+    return answer_text(call, 200, "healthz check passed");
+}
+
+enum shoal_err rest_get_ready(struct rest_call *call)
+{
+    if (service_is_ready(call->base.service)) {
+        return answer_text(call, 200, "all shards are ready");
+    }
+    const char *reason = gateway_unready(call->base.gateway);
+    return answer_text(call, 503,
+                       reason != NULL ? reason
+                                      : "some shards are not ready, or this process is stopping");
+}
+
+enum shoal_err rest_get_metrics(struct rest_call *call)
+{
+    struct buf *out = NULL;
+    enum shoal_err rc = rest_text(call, "text/plain; version=0.0.4; charset=utf-8", &out);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (call->base.service->config.observe != NULL) {
+        call->base.service->config.observe(call->base.service->config.arg);
+    }
+    rc = metrics_print(gateway_metrics(call->base.gateway), out);
+    return rc == SHOAL_OK ? rest_print_known_metrics(call, out) : rc;
+}

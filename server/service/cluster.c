@@ -1,0 +1,331 @@
+/* The operations that show and change the cluster. server/cluster/ does the work. */
+#include "server/cluster/cluster_change.h"
+#include "server/cluster/recovery.h"
+#include "server/service/call.h"
+
+#include <stdlib.h>
+
+static enum shoal_err measure(struct call *call, struct cluster_view *out)
+{
+    const struct catalog_map *m = call_map(call);
+    if (m == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    cluster_view_take(out, call->gateway, m);
+    return cluster_view_measure(out, call->gateway, &call->ctx);
+}
+
+/* --- the state -------------------------------------------------------------------------------- */
+
+static const struct json_key node_keys[] = {
+    { JSON_OUT("id", struct cluster_node, id) },
+    { JSON_OUT("name", struct cluster_node, name) },
+    { JSON_OUT("url", struct cluster_node, url) },
+    { JSON_OUT_AS("state", struct cluster_node, state, cluster_node_state_type) },
+    { JSON_OUT("has_catalog", struct cluster_node, has_catalog) },
+    { JSON_OUT("shards", struct cluster_node, shards) },
+    { JSON_OUT("bytes", struct cluster_node, bytes) },
+};
+static const struct json_type node_type = { JSON_OBJECT_TYPE(struct cluster_node, node_keys) };
+
+static const struct json_key step_keys[] = {
+    { JSON_OUT("collection", struct cluster_step, collection) },
+    { JSON_OUT("shard", struct cluster_step, shard) },
+    { JSON_OUT("from", struct cluster_step, from), .if_empty = JSON_AS_NULL },
+    { JSON_OUT("to", struct cluster_step, to), .if_empty = JSON_AS_NULL },
+    { JSON_OUT("bytes", struct cluster_step, bytes) },
+};
+static const struct json_type step_type = { JSON_OBJECT_TYPE(struct cluster_step, step_keys) };
+
+static const char *const split_words[] = { [CLUSTER_SPLIT_ADVISED] = "advised",
+                                           [CLUSTER_SPLIT_PLANNED] = "planned",
+                                           [CLUSTER_SPLIT_COPYING] = "copying",
+                                           NULL };
+static const struct json_type split_state_type = { JSON_WORD_TYPE(split_words) };
+
+static const struct json_key split_keys[] = {
+    { JSON_OUT("collection", struct cluster_split, collection) },
+    { JSON_OUT("shard", struct cluster_split, shard) },
+    { JSON_OUT("parts", struct cluster_split, parts) },
+    { JSON_OUT("bytes", struct cluster_split, bytes) },
+    { JSON_OUT_AS("state", struct cluster_split, state, split_state_type) },
+};
+static const struct json_type split_type = { JSON_OBJECT_TYPE(struct cluster_split, split_keys) };
+
+struct cluster_state {
+    struct cluster_nodes nodes;
+    struct cluster_steps moving, planned;
+    struct cluster_splits splits;
+    struct cluster_shortfalls shortfalls;
+};
+
+static const struct json_key state_keys[] = {
+    { JSON_OUT_ARRAY("nodes", struct cluster_state, nodes.list, nodes.len, node_type) },
+    { JSON_OUT_LIST("moving", struct cluster_state, moving.list, moving.len, step_type) },
+    { JSON_OUT_LIST("planned", struct cluster_state, planned.list, planned.len, step_type) },
+    { JSON_OUT_LIST("splits", struct cluster_state, splits.list, splits.len, split_type) },
+    { JSON_OUT_AS("short_of_copies", struct cluster_state, shortfalls, cluster_shortfalls_type) },
+};
+static const struct json_type state_type = { JSON_OBJECT_TYPE(struct cluster_state, state_keys) };
+
+static enum shoal_err get_state(struct call *call, const void *request, void *reply)
+{
+    struct cluster_state *out = reply;
+    struct cluster_view v;
+    enum shoal_err rc = measure(call, &v);
+    (void)request;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    cluster_view_nodes(&v, &out->nodes);
+    cluster_view_shortfalls(&v, &out->shortfalls);
+    rc = cluster_steps_name(&v, v.map->steps, v.map->steps_len, call->arena, &out->planned);
+    rc = rc == SHOAL_OK ? cluster_steps_moving(&v, call->arena, &out->moving) : rc;
+    return rc == SHOAL_OK ? cluster_splits_open(&v, call->arena, &out->splits) : rc;
+}
+
+const struct handler get_cluster_state_handler = {
+    .summary = "Shows the nodes, the moves and splits of shards, and what is short of copies.",
+    .reply = &state_type,
+    .run = get_state,
+};
+
+/* --- the request for a change ----------------------------------------------------------------- */
+
+struct change_request {
+    struct cluster_change change; /* A recovery uses only its dry_run. */
+    bool recovers;
+    struct recovery_consent consent; /* without names if the request has no "lost" */
+};
+
+#define TEXT(key, member) JSON_TO_TEXT(key, struct change_request, change.member), .required = true
+#define SHARD \
+    JSON_TO_U64("shard", struct change_request, change.shard, 0, UINT64_MAX), .required = true
+
+static const struct json_key move_keys[] = {
+    { TEXT("collection", collection) }, { SHARD }, { TEXT("from", from) }, { TEXT("to", to) }
+};
+static const struct json_key split_request_keys[] = {
+    { TEXT("collection", collection) },
+    { SHARD },
+    { JSON_TO_U64("parts", struct change_request, change.parts, 2, COLLECTION_SHARDS_MAX) },
+};
+static const struct json_key leave_keys[] = { { TEXT("node", node) } };
+static const struct json_key recover_keys[] = {
+    { JSON_BY("lost", json_take_seen), .type = &json_slice_type, .form = JSON_LIST },
+};
+static const struct json_type move_type = { JSON_OBJECT_TYPE(struct change_request, move_keys) };
+static const struct json_type split_request_type = { JSON_OBJECT_TYPE(struct change_request,
+                                                                      split_request_keys) };
+static const struct json_type leave_type = { JSON_OBJECT_TYPE(struct change_request, leave_keys) };
+static const struct json_type recover_type = { JSON_OBJECT_TYPE(struct change_request,
+                                                                recover_keys) };
+
+static enum shoal_err take_arguments(struct json_reader *r, struct json_value v, void *request_out)
+{
+    return json_read_closed(r, v, r->key->type->keys, r->key->type->keys_len, request_out);
+}
+
+/* A value that is no text names no node. */
+static enum shoal_err take_name(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    (void)r;
+    (void)json_string(v, slice_out);
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_recover(struct json_reader *r, struct json_value v, void *request_out)
+{
+    static const struct json_list names = { "names", SIZE_MAX, sizeof(struct slice), take_name };
+    struct change_request *out = request_out;
+    struct json_value lost;
+    void *list = NULL;
+    const bool has_names = json_kind(v) == JSON_OBJECT && json_given(v, "lost", &lost);
+    if (json_kind(v) != JSON_OBJECT || json_len(v) > (has_names ? 1U : 0U) ||
+        (has_names && json_kind(lost) != JSON_ARRAY)) {
+        return err_set(r->why, SHOAL_EINVAL,
+                       "recover: must be {}, or {\"lost\": [the names of the lost nodes]}");
+    }
+    const enum shoal_err rc = has_names
+                                  ? json_read_list(r, lost, &names, &list, &out->consent.lost_len)
+                                  : SHOAL_OK;
+    out->recovers = true;
+    out->consent.has_names = has_names;
+    out->consent.lost = list;
+    return rc;
+}
+
+static const struct json_key change_keys[] = {
+    [CLUSTER_MOVE] = { JSON_BY("move", take_arguments), .type = &move_type },
+    [CLUSTER_SPLIT] = { JSON_BY("split", take_arguments), .type = &split_request_type },
+    [CLUSTER_DRAIN] = { JSON_BY("drain", take_arguments), .type = &leave_type },
+    [CLUSTER_REMOVE] = { JSON_BY("remove", take_arguments), .type = &leave_type },
+    [CLUSTER_REBALANCE] = { JSON_BY("rebalance", json_take_seen), .type = &json_raw_type },
+    [CLUSTER_CANCEL] = { JSON_BY("cancel", json_take_seen), .type = &json_raw_type },
+    { JSON_BY("recover", take_recover), .type = &recover_type },
+    { JSON_TO_BOOL("dry_run", struct change_request, change.dry_run) },
+};
+
+/* If a body names several actions, "recover" counts, or else the first one of the table. */
+static enum shoal_err take_change(struct json_reader *r, struct json_value body, void *request_out)
+{
+    struct change_request *out = request_out;
+    struct json_value v;
+    if (json_given(body, "dry_run", &v) && !json_bool(v, &out->change.dry_run)) {
+        return err_set(r->why, SHOAL_EINVAL, "dry_run: must be true or false");
+    }
+    if (json_given(body, "recover", &v)) {
+        return take_recover(r, v, out);
+    }
+    for (unsigned action = 0; action <= CLUSTER_CANCEL; action++) {
+        const struct json_key *key = &change_keys[action];
+        if (json_given(body, key->name, &v)) {
+            out->change.action = (enum cluster_action)action;
+            r->key = key;
+            return json_at(r, key->take(r, v, out), slice_from_str(key->name));
+        }
+    }
+    return err_set(r->why, SHOAL_EINVAL,
+                   "give one of move, split, drain, remove, rebalance, cancel and recover");
+}
+
+static const struct json_type change_type = { JSON_OBJECT_TYPE(struct change_request, change_keys),
+                                              .manner = JSON_OF_SETTINGS, .take = take_change };
+
+/* --- recovery --------------------------------------------------------------------------------- */
+
+struct recovered_shard {
+    const char *collection;
+    size_t shard;
+    const char *from; /* the node whose copy goes on; NULL: the shard begins empty */
+    enum recovery_loss loss;
+};
+
+static const char *const loss_words[] = { [RECOVERY_WHOLE] = "nothing",
+                                          [RECOVERY_PARTIAL] = "latest_writes",
+                                          [RECOVERY_EMPTY] = "everything",
+                                          NULL };
+static const struct json_type loss_type = { JSON_WORD_TYPE(loss_words) };
+
+static const struct json_key shard_keys[] = {
+    { JSON_OUT("collection", struct recovered_shard, collection) },
+    { JSON_OUT("shard", struct recovered_shard, shard) },
+    { JSON_OUT("from", struct recovered_shard, from), .if_empty = JSON_AS_NULL },
+    { JSON_OUT_AS("may_lack", struct recovered_shard, loss, loss_type) },
+};
+static const struct json_type shard_type = { JSON_OBJECT_TYPE(struct recovered_shard, shard_keys) };
+
+struct recovery_report {
+    struct recovery of;
+    bool is_needed;
+    bool catalog_begins_anew;
+    const char *lost[CATALOG_NODES_MAX], *survivors[CATALOG_NODES_MAX];
+    size_t lost_len, survivors_len;
+    struct recovered_shard *shards;
+};
+
+static const struct json_key report_keys[] = {
+    { JSON_OUT("needed", struct recovery_report, is_needed) },
+    { JSON_OUT_ARRAY("lost", struct recovery_report, lost, lost_len, json_str_type) },
+    { JSON_OUT_ARRAY("survivors", struct recovery_report, survivors, survivors_len,
+                     json_str_type) },
+    { JSON_OUT("catalog_begins_anew", struct recovery_report, catalog_begins_anew) },
+    { JSON_OUT_LIST("shards", struct recovery_report, shards, of.plan.shards_len, shard_type) },
+};
+static const struct json_type report_type = { JSON_OBJECT_TYPE(struct recovery_report,
+                                                               report_keys) };
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static enum shoal_err fill_report(struct recovery_report *out, struct arena *arena)
+{
+    const struct catalog_map *m = out->of.map;
+    const struct catalog_recovery *plan = &out->of.plan;
+    out->is_needed = recovery_is_needed(&out->of);
+    out->catalog_begins_anew = plan->founder != 0;
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        if (catalog_recovery_is_lost(plan, m->nodes[i].id)) {
+            out->lost[out->lost_len++] = m->nodes[i].name;
+        } else {
+            out->survivors[out->survivors_len++] = m->nodes[i].name;
+        }
+    }
+    qsort((void *)out->lost, out->lost_len, sizeof(char *), compare_names);
+    qsort((void *)out->survivors, out->survivors_len, sizeof(char *), compare_names);
+    out->shards = arena_array(arena, plan->shards_len, sizeof(*out->shards));
+    for (size_t i = 0; out->shards != NULL && i < plan->shards_len; i++) {
+        const struct recovery_shard *s = &plan->shards[i];
+        const char *from = s->heir == NULL ? NULL : catalog_map_node(m, s->heir->node)->name;
+        out->shards[i] = (struct recovered_shard){ s->of->name, s->number, from, s->loss };
+    }
+    return out->shards == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+static void release_recovery(void *recovery)
+{
+    recovery_release(recovery);
+}
+
+static enum shoal_err recover(struct call *call, const struct change_request *in,
+                              struct recovery_report *out)
+{
+    enum shoal_err rc = call_defer(call, release_recovery, &out->of);
+    rc = rc == SHOAL_OK ? recovery_plan(call->gateway, &call->ctx, &out->of, &call->why) : rc;
+    rc = rc == SHOAL_OK ? fill_report(out, call->arena) : rc;
+    return rc == SHOAL_OK && !in->change.dry_run
+               ? recovery_run(call->gateway, &call->ctx, &out->of, &in->consent, &call->why)
+               : rc;
+}
+
+/* --- the change ------------------------------------------------------------------------------- */
+
+static const struct json_key preview_keys[] = {
+    { JSON_OUT_LIST("steps", struct cluster_preview, steps.list, steps.len, step_type) },
+    { JSON_OUT_LIST("splits", struct cluster_preview, splits.list, splits.len, split_type) },
+};
+static const struct json_type preview_type = { JSON_OBJECT_TYPE(struct cluster_preview,
+                                                                preview_keys) };
+
+/* A reply has either a preview or the report of a recovery. */
+struct change_reply {
+    struct cluster_preview *preview;
+    struct recovery_report *recovery;
+    bool dry_run;
+};
+
+static const struct json_key reply_keys[] = {
+    { JSON_OUT_POINTER(NULL, struct change_reply, preview, preview_type),
+      .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_POINTER(NULL, struct change_reply, recovery, report_type),
+      .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("dry_run", struct change_reply, dry_run) },
+};
+static const struct json_type reply_type = { JSON_OBJECT_TYPE(struct change_reply, reply_keys) };
+
+static enum shoal_err change_cluster(struct call *call, const void *request, void *reply)
+{
+    const struct change_request *in = request;
+    struct change_reply *out = reply;
+    struct cluster_view v;
+    out->dry_run = in->change.dry_run;
+    if (in->recovers) {
+        out->recovery = arena_array(call->arena, 1, sizeof(*out->recovery));
+        return out->recovery == NULL ? SHOAL_ENOMEM : recover(call, in, out->recovery);
+    }
+    out->preview = arena_array(call->arena, 1, sizeof(*out->preview));
+    const enum shoal_err rc = out->preview == NULL ? SHOAL_ENOMEM : measure(call, &v);
+    return rc == SHOAL_OK ? cluster_change_run(call->gateway, &call->ctx, &v, &in->change,
+                                               out->preview, &call->why)
+                          : rc;
+}
+
+const struct handler change_cluster_handler = {
+    .summary = "Moves or splits a shard, drains or removes a node, rebalances, cancels the plan, "
+               "or recovers from a lost majority. A dry run only shows what would happen.",
+    .request = &change_type,
+    .reply = &reply_type,
+    .run = change_cluster,
+};

@@ -1,0 +1,141 @@
+/* The operation that shows this process, with its cluster's nodes, models and collections. */
+#include "server/cluster/cluster_view.h"
+#include "server/models/model_router.h"
+#include "server/service/service.h"
+
+/* The status waits so long for the shards of one collection. */
+#define SHARDS_WAIT_MS 500
+#define MODELS_LISTED_MAX 64
+
+static const struct json_key node_keys[] = {
+    { JSON_OUT("name", struct cluster_node, name) },
+    { JSON_OUT("url", struct cluster_node, url) },
+    { JSON_OUT_AS("state", struct cluster_node, state, cluster_node_state_type) },
+    { JSON_OUT("shards", struct cluster_node, shards) },
+};
+static const struct json_type node_type = { JSON_OBJECT_TYPE(struct cluster_node, node_keys) };
+
+static void write_kind(struct json_writer *w, const void *kind)
+{
+    json_put_str(w, model_kind_word(*(const enum model_kind *)kind));
+}
+
+static const struct json_type kind_type = { .schema = "{\"type\":\"string\"}",
+                                            .write = write_kind };
+
+static bool is_embedder(const void *model)
+{
+    return ((const struct served_model *)model)->kind == MODEL_EMBEDDER;
+}
+
+static const struct json_key model_keys[] = {
+    { JSON_OUT("name", struct served_model, name) },
+    { JSON_OUT_AS("kind", struct served_model, kind, kind_type) },
+    { JSON_OUT("context", struct served_model, context) },
+    { JSON_OUT("dim", struct served_model, dim), .if_empty = JSON_LEFT_OUT,
+      .is_there = is_embedder },
+    { JSON_OUT("asleep", struct served_model, asleep) },
+    { JSON_OUT("fetch", struct served_model, fetch), .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type model_type = { JSON_OBJECT_TYPE(struct served_model, model_keys) };
+
+struct collection_status {
+    const char *name;
+    enum shard_status health;
+    uint64_t points;
+    struct query_coverage coverage;
+    size_t shortfalls;
+    const char *trouble;
+};
+
+static const struct json_type health_type = { JSON_WORD_TYPE(cluster_health_words) };
+
+static const struct json_key collection_keys[] = {
+    { JSON_OUT("name", struct collection_status, name) },
+    { JSON_OUT_AS("status", struct collection_status, health, health_type) },
+    { JSON_OUT("points", struct collection_status, points) },
+    { JSON_OUT("shards_asked", struct collection_status, coverage.asked) },
+    { JSON_OUT("shards_answered", struct collection_status, coverage.answered) },
+    { JSON_OUT("shards_short_of_copies", struct collection_status, shortfalls) },
+    { JSON_OUT("trouble", struct collection_status, trouble), .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type collection_type = { JSON_OBJECT_TYPE(struct collection_status,
+                                                                   collection_keys) };
+
+struct process_status {
+    const char *version, *name, *roles;
+    bool is_ready;
+    struct cluster_nodes nodes;
+    struct served_model models[MODELS_LISTED_MAX];
+    size_t models_len;
+    struct collection_status *collections;
+    size_t collections_len;
+};
+
+static const struct json_key status_keys[] = {
+    { JSON_OUT("version", struct process_status, version) },
+    { JSON_OUT("name", struct process_status, name) },
+    { JSON_OUT("roles", struct process_status, roles) },
+    { JSON_OUT("ready", struct process_status, is_ready) },
+    { JSON_OUT_ARRAY("nodes", struct process_status, nodes.list, nodes.len, node_type) },
+    { JSON_OUT_ARRAY("models", struct process_status, models, models_len, model_type) },
+    { JSON_OUT_LIST("collections", struct process_status, collections, collections_len,
+                    collection_type) },
+};
+static const struct json_type status_type = { JSON_OBJECT_TYPE(struct process_status,
+                                                               status_keys) };
+
+/* A collection whose shards do not answer is red and no error: the status is for just that time. */
+static enum shoal_err ask_collection(struct call *call, const struct cluster_view *v,
+                                     const struct catalog_collection *c,
+                                     struct collection_status *out)
+{
+    struct query_info info;
+    struct errbuf why = { 0 };
+    const enum shoal_err rc = cluster_ask_shards(call->gateway, &call->ctx, c->name, SHARDS_WAIT_MS,
+                                                 &info, &why);
+    const char *trouble = rc == SHOAL_OK ? info.sum.trouble : err_why(&why, rc);
+    *out = (struct collection_status){
+        .name = c->name,
+        .health = rc == SHOAL_OK ? info.sum.status : SHARD_RED,
+        .points = info.sum.points,
+        .coverage = info.coverage,
+        .shortfalls = cluster_view_count_shortfalls(v, c),
+        .trouble = arena_strndup(call->arena, trouble, strlen(trouble)),
+    };
+    return out->trouble == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+static enum shoal_err get_status(struct call *call, const void *request, void *reply)
+{
+    struct process_status *out = reply;
+    struct cluster_view v;
+    const struct catalog_map *m = call_map(call);
+    (void)request;
+    if (m == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    cluster_view_take(&v, call->gateway, m);
+    cluster_view_nodes(&v, &out->nodes);
+    out->version = call->service->config.version;
+    out->name = call->service->config.name;
+    out->roles = call->service->config.roles;
+    out->is_ready = service_is_ready(call->service);
+    out->models_len = model_router_list(gateway_model_router(call->gateway), out->models,
+                                        MODELS_LISTED_MAX);
+    out->collections = arena_array(call->arena, m->collections_len, sizeof(*out->collections));
+    enum shoal_err rc = out->collections == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    for (size_t i = 0; rc == SHOAL_OK && i < m->collections_len; i++) {
+        if (!catalog_is_pending(m->collections[i])) {
+            rc = ask_collection(call, &v, m->collections[i],
+                                &out->collections[out->collections_len++]);
+        }
+    }
+    return rc;
+}
+
+const struct handler get_status_handler = {
+    .summary = "Shows this process, and the nodes, models and collections of its cluster.",
+    .reply = &status_type,
+    .run = get_status,
+};
