@@ -92,8 +92,6 @@ const struct route rest_routes[] = {
     { "clear_issues", rest_clear_issues, ROUTE_RESULT },
     { "get_quotas", rest_get_quotas, ROUTE_RESULT },
     { "put_quotas", rest_put_quotas, ROUTE_RESULT },
-    { "optimize_collection", rest_optimize_collection, ROUTE_RESULT },
-    { "verify_collection", rest_verify_collection, ROUTE_RESULT },
 
     /* documents and questions */
     { "create_documents", rest_create_documents, ROUTE_RESULT },

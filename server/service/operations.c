@@ -25,6 +25,7 @@ extern const struct handler list_limits_handler, check_limits_handler, settle_li
 extern const struct handler list_backups_handler, create_backup_handler, restore_backup_handler,
     delete_backup_handler;
 extern const struct handler get_status_handler, get_cluster_state_handler, change_cluster_handler;
+extern const struct handler optimize_collection_handler, verify_collection_handler;
 extern const struct handler list_operations_handler;
 extern const struct handler chat_handler, embeddings_handler, get_models_handler, get_model_handler;
 extern const struct handler create_documents_handler, put_documents_handler,
@@ -242,9 +243,9 @@ const struct operation operation_table[] = {
     { "get_quotas", "GET", "/quotas", NEEDS_OPERATOR, 0, READS | FREE, NULL },
     { "put_quotas", "PUT", "/quotas", NEEDS_OPERATOR, 0, FREE, NULL },
     { "optimize_collection", "POST", "/v1/collections/{c}/optimize", NEEDS_MANAGE, OPTION_TIMEOUT,
-      SLOW, NULL },
+      SLOW, &optimize_collection_handler },
     { "verify_collection", "POST", "/v1/collections/{c}/verify", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW,
-      NULL },
+      &verify_collection_handler },
 
     /* documents and questions */
     { "create_documents", "PUT", "/v1/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW,

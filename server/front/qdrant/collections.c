@@ -135,32 +135,6 @@ enum shoal_err rest_delete_collection(struct rest_call *call)
     return SHOAL_OK;
 }
 
-/* --- maintenance ------------------------------------------------------------------------------ */
-
-static enum shoal_err maintain(struct rest_call *call, enum query_maintenance what)
-{
-    enum shoal_err rc = call_collection(&call->base, &call->base.collection);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = query_maintain(call->base.collection, &call->base.ctx, what, &call->base.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    json_put_bool(&call->w, true);
-    return SHOAL_OK;
-}
-
-enum shoal_err rest_optimize_collection(struct rest_call *call)
-{
-    return maintain(call, QUERY_OPTIMIZE);
-}
-
-enum shoal_err rest_verify_collection(struct rest_call *call)
-{
-    return maintain(call, QUERY_VERIFY);
-}
-
 /* --- info ----------------------------------------------------------------------------------- */
 
 /* How many vectors are searched by which index; and where the index was chosen by trial, what a

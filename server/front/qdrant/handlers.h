@@ -24,8 +24,6 @@ route_fn rest_change_aliases;
 route_fn rest_list_aliases;
 route_fn rest_list_collection_aliases;
 route_fn rest_delete_collection;
-route_fn rest_optimize_collection;
-route_fn rest_verify_collection;
 
 /* optimizations.c */
 route_fn rest_get_optimizations;

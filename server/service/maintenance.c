@@ -1,0 +1,34 @@
+/* The operations that have every shard of a collection do maintenance now. */
+#include "server/service/call.h"
+
+static enum shoal_err maintain(struct call *call, enum query_maintenance what, bool *reply)
+{
+    *reply = true;
+    return query_maintain(call->part, &call->ctx, what, &call->why);
+}
+
+static enum shoal_err optimize(struct call *call, const void *request, void *reply)
+{
+    (void)request;
+    return maintain(call, QUERY_OPTIMIZE, reply);
+}
+
+const struct handler optimize_collection_handler = {
+    .summary = "Seals and merges a collection's segments until nothing is left to do.",
+    .reply = &json_bool_type,
+    .in_collection = true,
+    .run = optimize,
+};
+
+static enum shoal_err verify(struct call *call, const void *request, void *reply)
+{
+    (void)request;
+    return maintain(call, QUERY_VERIFY, reply);
+}
+
+const struct handler verify_collection_handler = {
+    .summary = "Reads all that a collection has stored, and checks it for damage.",
+    .reply = &json_bool_type,
+    .in_collection = true,
+    .run = verify,
+};
