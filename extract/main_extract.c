@@ -45,7 +45,7 @@ struct extract_job {
     struct errbuf why;
 };
 
-static enum shoal_err take(void *arg, const struct markup_part *part)
+static enum shoal_err take(void *arg, const struct extract_part *part)
 {
     struct extract_job *job = arg;
     if (part->text.len > job->text_bytes_left) {

@@ -344,6 +344,14 @@ static void find_list(struct markup *m, size_t depth, uint32_t number)
     assert(m->lists_len == depth);
 }
 
+void markup_paragraphs(struct markup *m, struct buf *lines)
+{
+    for (struct text_lines l = lines_of(buf_slice(lines)); lines_next(&l);) {
+        markup_paragraph(m, l.line);
+    }
+    buf_reset(lines);
+}
+
 void markup_item(struct markup *m, unsigned depth, struct slice marker, struct slice text)
 {
     uint32_t number = item_number(marker);

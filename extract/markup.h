@@ -14,8 +14,10 @@
 #ifndef SHOAL_EXTRACT_MARKUP_H
 #define SHOAL_EXTRACT_MARKUP_H
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "extract/extract.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -27,17 +29,8 @@
 
 struct markup;
 
-/* A part of the document; see struct extract_part. */
-struct markup_part {
-    const char *type;  /* "text/plain", "text/markdown" or "text/html"; the same for all parts */
-    struct slice text; /* UTF-8, borrowed during the call */
-    uint32_t number;   /* from 0 */
-    uint32_t line;     /* of the file, with which plain text and Markdown begin; from 1 */
-    bool is_last;
-};
-
 /* What it returns other than SHOAL_OK ends the document, and markup_end() returns it. */
-typedef enum shoal_err markup_take(void *arg, const struct markup_part *part);
+typedef enum shoal_err markup_take(void *arg, const struct extract_part *part);
 
 /* Ends with markup_free(). `name` is the file's, for converters that have no better title; it may
  * be NULL, and stays the caller's. NULL when out of memory. */
@@ -68,6 +61,8 @@ void markup_line(struct markup *m, uint32_t number); /* from 1 */
 
 void markup_heading(struct markup *m, unsigned level, struct slice text); /* level: 1..6 */
 void markup_paragraph(struct markup *m, struct slice text);
+/* Writes each line as a paragraph, and empties the buffer. */
+void markup_paragraphs(struct markup *m, struct buf *lines);
 /* depth: 1 for an item of an outermost list. `marker`: "1." or "" for a bullet. */
 void markup_item(struct markup *m, unsigned depth, struct slice marker, struct slice text);
 /* Lines that stand as they are: code, listings. */

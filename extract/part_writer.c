@@ -30,7 +30,7 @@ void part_writer__cut(struct part_writer *p, bool is_last)
     if (p->failed != SHOAL_OK) {
         return;
     }
-    const struct markup_part part = {
+    const struct extract_part part = {
         .type = p->type,
         .text = buf_slice(&p->text),
         .number = p->number,

@@ -22,7 +22,7 @@ struct part_writer {
     struct buf text;       /* of the part under way */
     const char *type;      /* NULL until it is known */
     uint32_t number;       /* of the part under way */
-    uint32_t line;         /* see struct markup_part */
+    uint32_t line;         /* see struct extract_part */
     enum shoal_err failed; /* what ended the document */
 };
 

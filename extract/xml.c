@@ -8,6 +8,7 @@
 #define SEPARATOR '|' /* between a namespace and a name, as expat gives them */
 
 struct xml {
+    struct buf *gathers; /* takes the text; NULL: the reader does */
     const struct xml_reader *reader;
     XML_Parser expat;
     const XML_Char **attributes; /* of the element that opens */
@@ -118,6 +119,7 @@ const char *xml__get(const struct xml *xml, const char *name)
 static void XMLCALL opens(void *arg, const XML_Char *from, const XML_Char **attributes)
 {
     struct xml *xml = arg;
+    xml->gathers = NULL;
     xml->depth++;
     if (xml->depth > XML_DEPTH_MAX) {
         xml__stop(xml, SHOAL_ETOOBIG);
@@ -136,6 +138,7 @@ static void XMLCALL closes(void *arg, const XML_Char *from)
 {
     struct xml *xml = arg;
     assert(xml->depth > 0);
+    xml->gathers = NULL;
     bool is_skipped = xml->skipped > 0;
     xml->skipped = xml->skipped == xml->depth ? 0 : xml->skipped;
     xml->depth--;
@@ -150,7 +153,12 @@ static void XMLCALL closes(void *arg, const XML_Char *from)
 static void XMLCALL says(void *arg, const XML_Char *text, int len)
 {
     struct xml *xml = arg;
-    if (xml->skipped == 0 && !xml->is_stopped && xml->reader->text != NULL) {
+    if (xml->skipped > 0 || xml->is_stopped) {
+        return;
+    }
+    if (xml->gathers != NULL) {
+        buf_append(xml->gathers, text, (size_t)len);
+    } else if (xml->reader->text != NULL) {
         xml->reader->text(xml->reader->arg, slice_make(text, (size_t)len));
     }
 }
@@ -165,6 +173,11 @@ static void XMLCALL declares_entity(void *arg, const XML_Char *name, int is_para
     struct xml *xml = arg;
     xml->has_entities = true;
     xml__stop(xml, SHOAL_EPARSE);
+}
+
+void xml__gather(struct xml *xml, struct buf *to)
+{
+    xml->gathers = to;
 }
 
 void xml__skip(struct xml *xml)

@@ -8,6 +8,7 @@
 #ifndef SHOAL_EXTRACT_XML_H
 #define SHOAL_EXTRACT_XML_H
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "extract/zip.h"
@@ -35,6 +36,8 @@ SHOAL_MUST_CHECK enum shoal_err xml__read(struct zip *zip, const char *name,
 
 /* Borrowed during the call; NULL when it has none of this name. */
 const char *xml__get(const struct xml *xml, const char *name);
+/* Appends the text up to the next tag to `to`; text() is not called for it. */
+void xml__gather(struct xml *xml, struct buf *to);
 /* Leaves out the element with all in it; close() is not called. */
 void xml__skip(struct xml *xml);
 /* Ends the reading: SHOAL_OK for enough. */

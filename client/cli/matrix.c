@@ -1,6 +1,7 @@
 #include "client/cli/matrix.h"
 
 #include "base/mem.h"
+#include "base/point/element.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -156,21 +157,6 @@ static enum shoal_err next_row(struct matrix *m, bool *more, struct errbuf *why)
                                                                        : ends_early(m, why);
 }
 
-static float half_to_float(uint16_t half)
-{
-    const uint32_t sign = (uint32_t)(half & 0x8000u) << 16;
-    const uint32_t exponent = half >> 10 & 0x1fu;
-    const uint32_t fraction = half & 0x3ffu;
-    if (exponent == 0) { /* zero and what is below the normal numbers, in units of 2^-24 */
-        const float value = (float)fraction / 16777216.0f;
-        return sign != 0 ? -value : value;
-    }
-    const uint32_t bits = sign | (exponent == 31 ? 255u : exponent + 112u) << 23 | fraction << 13;
-    float value;
-    memcpy(&value, &bits, sizeof(value));
-    return value;
-}
-
 /* An integer of the row, sign extended. */
 static uint64_t integer_at(const struct matrix *m, size_t i)
 {
@@ -189,7 +175,7 @@ static float float_at(const struct matrix *m, size_t i)
     if (m->type == 'i') {
         return (float)(int64_t)integer_at(m, i);
     }
-    return m->size == 2 ? half_to_float(((const uint16_t *)m->row)[i])
+    return m->size == 2 ? element_of_half(((const uint16_t *)m->row)[i])
                         : (float)((const double *)m->row)[i];
 }
 

@@ -81,7 +81,6 @@ struct note_reading {
     struct buf text;
     struct buf notes; /* of struct note */
     long id;
-    bool in_text;
 };
 
 static void open_in_notes(void *arg, struct xml *xml, const char *name)
@@ -95,22 +94,14 @@ static void open_in_notes(void *arg, struct xml *xml, const char *name)
         xml__skip(xml);
     } else if (strcmp(name, "w:p") == 0 && r->text.len > 0) {
         buf_append_char(&r->text, ' ');
-    }
-    r->in_text = strcmp(name, "w:t") == 0;
-}
-
-static void read_in_notes(void *arg, struct slice text)
-{
-    struct note_reading *r = arg;
-    if (r->in_text) {
-        buf_append_slice(&r->text, text);
+    } else if (strcmp(name, "w:t") == 0) {
+        xml__gather(xml, &r->text);
     }
 }
 
 static void close_in_notes(void *arg, const char *name)
 {
     struct note_reading *r = arg;
-    r->in_text = false;
     if ((strcmp(name, "w:footnote") == 0 || strcmp(name, "w:endnote") == 0) && r->text.len > 0) {
         char *text = arena_strndup(r->arena, r->text.data, r->text.len);
         const struct note note = { .id = r->id, .text = slice_make(text, r->text.len) };
@@ -132,9 +123,7 @@ static enum shoal_err read_notes(struct docx *d, struct zip *zip, const char *ty
 {
     const struct office_link *part = office__link_of_type(&d->links, type);
     struct note_reading r = { .arena = &d->arena };
-    const struct xml_reader reader = {
-        .open = open_in_notes, .text = read_in_notes, .close = close_in_notes, .arg = &r
-    };
+    const struct xml_reader reader = { .open = open_in_notes, .close = close_in_notes, .arg = &r };
     struct slice notes;
     if (part == NULL || !zip__has(zip, part->target)) {
         return SHOAL_OK;
@@ -235,15 +224,6 @@ static void write_in_cell(struct docx *d, const struct docx_paragraph *p, const 
     buf_append_slice(&d->cell, buf_slice(&p->text));
 }
 
-static void write_notes(struct docx *d)
-{
-    struct text_lines notes = lines_of(buf_slice(&d->said_notes));
-    while (lines_next(&notes)) {
-        markup_paragraph(d->out, notes.line);
-    }
-    buf_reset(&d->said_notes);
-}
-
 static void end_paragraph(struct docx *d)
 {
     assert(d->depth > 0); /* expat closes only what was open */
@@ -263,7 +243,7 @@ static void end_paragraph(struct docx *d)
     }
     write_outside(d, p, marker, is_item);
     if (d->depth == 0) {
-        write_notes(d);
+        markup_paragraphs(d->out, &d->said_notes);
         tell_page(d);
     }
 }
@@ -315,7 +295,7 @@ static void end_table(struct docx *d)
     if (d->tables == 0 && d->rc == SHOAL_OK) {
         d->rc = grid__write(&d->grid, d->out, slice_make(NULL, 0),
                             d->header_rows > 0 ? d->header_rows : GRID_LOOK);
-        write_notes(d);
+        markup_paragraphs(d->out, &d->said_notes);
         tell_page(d);
     }
 }

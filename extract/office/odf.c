@@ -69,15 +69,6 @@ static void end_code(struct odf *o)
     }
 }
 
-static void write_notes(struct odf *o)
-{
-    struct text_lines notes = lines_of(buf_slice(&o->notes));
-    while (lines_next(&notes)) {
-        markup_paragraph(o->out, notes.line);
-    }
-    buf_reset(&o->notes);
-}
-
 static void write_item(struct odf *o, struct slice text)
 {
     assert(o->lists_len > 0);
@@ -134,7 +125,7 @@ static void end_paragraph(struct odf *o)
     } else {
         write_paragraph(o, p);
         if (o->depth == 0) {
-            write_notes(o);
+            markup_paragraphs(o->out, &o->notes);
         }
     }
 }
@@ -225,7 +216,7 @@ static void close_in_table(struct odf *o, const char *name)
         if (o->tables == 0 && o->rc == SHOAL_OK) {
             o->rc = grid__write(&o->grid, o->out, slice_make(NULL, 0),
                                 o->header_rows > 0 ? o->header_rows : GRID_LOOK);
-            write_notes(o);
+            markup_paragraphs(o->out, &o->notes);
         }
     } else if (strcmp(name, "table:table-header-rows") == 0) {
         o->in_header = false;

@@ -183,14 +183,14 @@ enum shoal_err office_drawing__chart(struct zip *zip, const char *part, struct m
 struct diagram {
     struct markup *out;
     struct buf text; /* of a box */
-    bool in_text;
 };
 
 static void open_in_diagram(void *arg, struct xml *xml, const char *name)
 {
     struct diagram *d = arg;
-    d->in_text = strcmp(name, "a:t") == 0;
-    if (strcmp(name, "dgm:pt") == 0) {
+    if (strcmp(name, "a:t") == 0) {
+        xml__gather(xml, &d->text);
+    } else if (strcmp(name, "dgm:pt") == 0) {
         buf_reset(&d->text);
     } else if (strcmp(name, "a:p") == 0 && d->text.len > 0) {
         buf_append_char(&d->text, ' ');
@@ -199,18 +199,9 @@ static void open_in_diagram(void *arg, struct xml *xml, const char *name)
     }
 }
 
-static void read_in_diagram(void *arg, struct slice text)
-{
-    struct diagram *d = arg;
-    if (d->in_text) {
-        buf_append_slice(&d->text, text);
-    }
-}
-
 static void close_in_diagram(void *arg, const char *name)
 {
     struct diagram *d = arg;
-    d->in_text = false;
     if (strcmp(name, "dgm:pt") == 0 && d->text.len > 0) {
         markup_item(d->out, 1, slice_make(NULL, 0), buf_slice(&d->text));
     }
@@ -219,9 +210,9 @@ static void close_in_diagram(void *arg, const char *name)
 enum shoal_err office_drawing__diagram(struct zip *zip, const char *part, struct markup *out)
 {
     struct diagram d = { .out = out };
-    const struct xml_reader reader = {
-        .open = open_in_diagram, .text = read_in_diagram, .close = close_in_diagram, .arg = &d
-    };
+    const struct xml_reader reader = { .open = open_in_diagram,
+                                       .close = close_in_diagram,
+                                       .arg = &d };
     buf_init(&d.text, TEXT_BYTES_MAX);
     enum shoal_err rc = tolerate(xml__read(zip, part, &reader, NULL));
     buf_release(&d.text);

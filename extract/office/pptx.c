@@ -216,7 +216,9 @@ static void end_table(struct pptx *p)
 static void open_element(void *arg, struct xml *xml, const char *name)
 {
     struct pptx *p = arg;
-    p->in_text = strcmp(name, "a:t") == 0;
+    if (strcmp(name, "a:t") == 0) {
+        xml__gather(xml, &p->text);
+    }
     if (strcmp(name, "mc:Fallback") == 0) {
         xml__skip(xml);
     } else if (p->rc != SHOAL_OK) {
@@ -234,18 +236,9 @@ static void open_element(void *arg, struct xml *xml, const char *name)
     }
 }
 
-static void read_text(void *arg, struct slice text)
-{
-    struct pptx *p = arg;
-    if (p->in_text) {
-        buf_append_slice(&p->text, text);
-    }
-}
-
 static void close_element(void *arg, const char *name)
 {
     struct pptx *p = arg;
-    p->in_text = false;
     if (strcmp(name, "a:r") == 0) {
         end_run(p);
     } else if (strcmp(name, "a:p") == 0) {
@@ -259,9 +252,7 @@ static void close_element(void *arg, const char *name)
 
 static enum shoal_err read_body(struct pptx *p, const char *part, struct errbuf *why)
 {
-    const struct xml_reader reader = {
-        .open = open_element, .text = read_text, .close = close_element, .arg = p
-    };
+    const struct xml_reader reader = { .open = open_element, .close = close_element, .arg = p };
     p->in_table = false;
     p->shape = SHAPE_BOX;
     enum shoal_err rc = xml__read(p->zip, part, &reader, why);

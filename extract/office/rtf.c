@@ -155,15 +155,6 @@ static void end_table(struct rtf *r)
     r->in_row = false;
 }
 
-static void write_notes(struct rtf *r)
-{
-    struct text_lines notes = lines_of(buf_slice(&r->notes));
-    while (lines_next(&notes)) {
-        markup_paragraph(r->out, notes.line);
-    }
-    buf_reset(&r->notes);
-}
-
 static void end_paragraph(struct rtf *r)
 {
     decode(r);
@@ -186,7 +177,7 @@ static void end_paragraph(struct rtf *r)
     } else {
         markup_paragraph(r->out, text);
     }
-    write_notes(r);
+    markup_paragraphs(r->out, &r->notes);
     buf_reset(to);
     buf_reset(&r->texts[IN_MARKER]);
     r->bold = 0;

@@ -61,7 +61,6 @@ struct xlsx {
     struct xlsx_look look;
     struct buf value; /* as the file has it */
     struct buf shown; /* as people see it */
-    bool in_value;
 };
 
 /* --- places ----------------------------------------------------------------------------------- */
@@ -279,22 +278,14 @@ static void open_element(void *arg, struct xml *xml, const char *name)
         buf_reset(&x->value);
     } else if (strcmp(name, "s:rPh") == 0) {
         xml__skip(xml);
-    }
-    x->in_value = strcmp(name, "s:v") == 0 || strcmp(name, "s:t") == 0;
-}
-
-static void read_text(void *arg, struct slice text)
-{
-    struct xlsx *x = arg;
-    if (x->in_value) {
-        buf_append_slice(&x->value, text);
+    } else if (strcmp(name, "s:v") == 0 || strcmp(name, "s:t") == 0) {
+        xml__gather(xml, &x->value);
     }
 }
 
 static void close_element(void *arg, const char *name)
 {
     struct xlsx *x = arg;
-    x->in_value = false;
     if (strcmp(name, "s:c") == 0) {
         end_cell(x);
     } else if (strcmp(name, "s:row") == 0) {
@@ -304,9 +295,7 @@ static void close_element(void *arg, const char *name)
 
 static enum shoal_err read_sheet(struct xlsx *x, const struct xlsx_sheet *sheet, struct errbuf *why)
 {
-    const struct xml_reader reader = {
-        .open = open_element, .text = read_text, .close = close_element, .arg = x
-    };
+    const struct xml_reader reader = { .open = open_element, .close = close_element, .arg = x };
     enum shoal_err rc = office__links(x->zip, sheet->part, &x->arena, &x->links, why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -73,30 +73,21 @@ static enum shoal_err read_workbook(struct zip *zip, const char *part, struct sh
 
 struct shared_texts {
     struct xlsx_book *book;
-    bool in_text;
 };
 
 static void open_in_texts(void *arg, struct xml *xml, const char *name)
 {
     struct shared_texts *t = arg;
-    t->in_text = strcmp(name, "s:t") == 0;
-    if (strcmp(name, "s:rPh") == 0) { /* how to pronounce it */
+    if (strcmp(name, "s:t") == 0) {
+        xml__gather(xml, &t->book->texts);
+    } else if (strcmp(name, "s:rPh") == 0) { /* how to pronounce it */
         xml__skip(xml);
-    }
-}
-
-static void read_in_texts(void *arg, struct slice text)
-{
-    struct shared_texts *t = arg;
-    if (t->in_text) {
-        buf_append_slice(&t->book->texts, text);
     }
 }
 
 static void close_in_texts(void *arg, const char *name)
 {
     struct shared_texts *t = arg;
-    t->in_text = false;
     if (strcmp(name, "s:si") == 0) {
         buf_append(&t->book->text_ends, &t->book->texts.len, sizeof(size_t));
     }
@@ -106,9 +97,9 @@ static enum shoal_err read_texts(struct zip *zip, const char *part, struct xlsx_
                                  struct errbuf *why)
 {
     struct shared_texts texts = { .book = book };
-    const struct xml_reader reader = {
-        .open = open_in_texts, .text = read_in_texts, .close = close_in_texts, .arg = &texts
-    };
+    const struct xml_reader reader = { .open = open_in_texts,
+                                       .close = close_in_texts,
+                                       .arg = &texts };
     enum shoal_err rc = xml__read(zip, part, &reader, why);
     rc = rc == SHOAL_OK ? book->texts.failed : rc;
     return rc == SHOAL_OK ? book->text_ends.failed : rc;

@@ -24,7 +24,7 @@ struct converted {
     struct errbuf why;
 };
 
-static inline enum shoal_err take_part(void *arg, const struct markup_part *part)
+static inline enum shoal_err take_part(void *arg, const struct extract_part *part)
 {
     struct converted *c = arg;
     assert_false(c->had_last);

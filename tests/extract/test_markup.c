@@ -241,7 +241,7 @@ static void test_grid_without_memory_ends(void **state)
     buf_release(&c.text);
 }
 
-static enum shoal_err take_line(void *arg, const struct markup_part *part)
+static enum shoal_err take_line(void *arg, const struct extract_part *part)
 {
     unsigned long *wrong = arg; /* lines whose text is not their number */
     unsigned long line = part->line;
@@ -297,7 +297,7 @@ static void test_document_within_the_document(void **state)
     buf_release(&c.text);
 }
 
-static enum shoal_err refuse(void *arg, const struct markup_part *part)
+static enum shoal_err refuse(void *arg, const struct extract_part *part)
 {
     (void)part;
     ++*(int *)arg;

@@ -27,7 +27,7 @@ static void require(bool holds)
     }
 }
 
-static enum shoal_err take(void *arg, const struct markup_part *part)
+static enum shoal_err take(void *arg, const struct extract_part *part)
 {
     struct seen *seen = arg;
     require(!seen->had_last && part->number == seen->parts);
