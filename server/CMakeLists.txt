@@ -1,5 +1,5 @@
 shoal_room(server
-    DEPENDS query limit slm text extract_pool shard wire index base
+    DEPENDS query limit slm text extract_pool sync shard wire index base
     LINKS Shoal::microhttpd Shoal::gnutls Shoal::curl Shoal::deflate Shoal::zstd)
 
 if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/process/main_shoald.c")

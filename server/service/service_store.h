@@ -1,0 +1,23 @@
+/* Service store: the document store (sync/store.h) by which the server synchronises a folder of its
+ * own machine. Each request is a call of the service, with the rights, limits, metrics and audit of
+ * the given credential. Whoever offers this to clients must decide which paths they may read.
+ *
+ * Threads: as sync/store.h; never one that serves searches. */
+#ifndef SHOAL_SERVER_SERVICE_SERVICE_STORE_H
+#define SHOAL_SERVER_SERVICE_SERVICE_STORE_H
+
+#include "server/service/service.h"
+#include "sync/store.h"
+
+struct service_store {
+    struct document_store store;
+    struct service *service;
+    const char *credential; /* NULL: the operator */
+};
+
+/* The arguments outlive the store, which holds nothing. It makes no collection, since only a front
+ * reads the settings of one. */
+struct service_store service_store_of(struct service *service, const char *collection,
+                                      const char *credential);
+
+#endif
