@@ -54,4 +54,9 @@ def reply_faults(operation, reply):
     if isinstance(reply, str):
         events = [json.loads(line[6:]) for line in reply.splitlines() if line.startswith("data: {")]
         return [fault for event in events for fault in faults(operation["event"], event)]
-    return faults(operation["reply"], reply["result"] if "status" in reply else reply)
+    if "status" not in reply:  # OpenAI's API has nothing around a reply.
+        return faults(operation["reply"], reply)
+    beside = {name: value for name, value in reply.items()
+              if name not in ("result", "status", "time", "coverage")}
+    return faults(operation["reply"], reply["result"]) + faults(
+        operation.get("beside_result", {"properties": {}}), beside)

@@ -105,8 +105,11 @@ def connect(c, front, request, tmp_path):
         server = request.getfixturevalue("server")
         url = f"http://{server.http}" if carrier == "http" else server.nng.replace("tcp", "shoal")
     with contextlib.ExitStack() as opened:
-        kind = JsonFront if encoding == "json" else BinaryFront
-        yield lambda key: opened.enter_context(contextlib.closing(kind(c, url, key if has_keys else None)))
+        def open_handle(key):
+            kind = JsonFront if encoding == "json" else BinaryFront
+            return opened.enter_context(contextlib.closing(kind(c, url, key if has_keys else None)))
+
+        yield open_handle
 
 
 @pytest.mark.parametrize("front", FRONTS)

@@ -49,6 +49,12 @@ def test_every_route_has_its_requests(victims):
     assert {*REQUESTS, *MODEL_REQUESTS} == built - of_clusters
 
 
+def test_every_operation_of_v1_has_a_schema(victims):
+    own = [o for name, o in victims.operations.items() if " /v1/" in name]
+    assert len(own) > 30
+    assert [o["name"] for o in own if "reply" not in o and "not_supported" not in o] == []
+
+
 def elsewhere(r, target):
     """The same target with a part of its path or an argument changed."""
     path, _, query = target.partition("?")
@@ -120,7 +126,7 @@ def check_valid(victims, table):
     for name, (target, *bodies) in table.items():
         for body in bodies:
             text = body if body is None else unchanged(body).encode()
-            if body is not None and name.split(" ")[1].startswith("/v1/") and "reply" in victims.operations[name]:
+            if body is not None and " /v1/" in name:
                 assert not faults(victims.operations[name]["request"], json.loads(text)), name
             status, said = ask(victims, name, target, text, isinstance(body, str))
             if status >= 300:
