@@ -10,7 +10,6 @@
 #include "server/collection/collection_keys.h"
 #include "server/collection/resolve.h"
 #include "server/gateway/collection_cache.h"
-#include "server/gateway/document_progress.h"
 #include "server/gateway/gateway_config.h"
 #include "server/gateway/node_pings.h"
 
@@ -23,7 +22,6 @@
 
 struct gateway {
     struct gateway_config config;
-    struct document_progress document_progress;
     struct collection_cache collections;
     struct parser_pool parsers;
 };
@@ -375,7 +373,6 @@ enum shoal_err gateway_new(const struct gateway_config *config, struct gateway *
         return SHOAL_ENOMEM;
     }
     (*out)->config = *config;
-    document_progress_init(&(*out)->document_progress);
     parser_pool_init(&(*out)->parsers);
     collection_cache_init(&(*out)->collections, &(*out)->config);
     return SHOAL_OK;
@@ -388,7 +385,6 @@ void gateway_free(struct gateway *g)
     }
     collection_cache_release(&g->collections);
     parser_pool_release(&g->parsers);
-    document_progress_release(&g->document_progress);
     mem_free(g);
 }
 
@@ -405,11 +401,6 @@ struct limiter *gateway_limiter(struct gateway *g)
 struct model_router *gateway_model_router(struct gateway *g)
 {
     return g->config.model_router;
-}
-
-struct document_progress *gateway_document_progress(struct gateway *g)
-{
-    return &g->document_progress;
 }
 
 struct metrics *gateway_metrics(struct gateway *g)

@@ -117,7 +117,6 @@ struct model_router *gateway_model_router(
 struct metrics *gateway_metrics(struct gateway *g);
 const struct clock *gateway_clock(struct gateway *g);
 const struct rand_source *gateway_rand(struct gateway *g);
-struct document_progress *gateway_document_progress(struct gateway *g);
 struct parser_pool *gateway_parsers(struct gateway *g);
 struct gateway_config;
 const struct gateway_config *gateway_parts(struct gateway *g);

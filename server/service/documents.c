@@ -2,6 +2,8 @@
  * are escaped in a path, and stand as they are in a body. */
 #include "server/service/documents.h"
 
+#include "server/service/service.h"
+
 /* --- writing ---------------------------------------------------------------------------------- */
 
 /* The settings are in Qdrant's dialect, which its front reads (server/front/qdrant/documents.c). */
@@ -31,7 +33,8 @@ static enum shoal_err put(struct call *call, const void *request, void *reply)
 {
     uint8_t op_id[OP_ID_LEN];
     call_write_id(call, op_id);
-    return documents_put(call->gateway, call_strict(call), request, op_id, reply);
+    return documents_put(call->gateway, &call->service->ingests, call_strict(call), request, op_id,
+                         reply);
 }
 
 const struct handler put_documents_handler = {

@@ -3,6 +3,7 @@
 
 #include "server/rag/answer/prompt.h"
 #include "server/service/request.h"
+#include "server/service/service.h"
 
 #define ANSWER_TOKENS_MAX 100000u
 
@@ -141,8 +142,8 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
     }
     struct relay relay = { .call = call, .on_event = on_event, .arg = arg };
     const struct ask_listener listener = { relay_event, relay_is_gone, &relay };
-    rc = ask_run(call->gateway, call_strict(call).collection, &call->ctx, &granted, &listener, out,
-                 &call->why);
+    rc = ask_run(call->gateway, &call->service->ingests, call_strict(call).collection, &call->ctx,
+                 &granted, &listener, out, &call->why);
     call_settle_tokens(call, out->generation.generated_tokens);
     return relay.is_gone ? err_set(&call->why, SHOAL_ECANCELED, "the client has gone") : rc;
 }

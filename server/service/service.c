@@ -382,6 +382,7 @@ enum shoal_err service_new(const struct service_config *config, struct service *
     s->search = operation_named("search_points");
     s->started_s = wall_s(s);
     (void)pthread_rwlock_init(&s->keys_lock, NULL);
+    document_progress_init(&s->ingests);
     if (operation_counters_new(gateway_metrics(g), gateway_clock(g), &s->by_operation) !=
             SHOAL_OK ||
         collection_counters_new(&s->by_collection) != SHOAL_OK ||
@@ -429,5 +430,6 @@ void service_free(struct service *s)
     collection_counters_free(s->by_collection);
     operation_counters_free(s->by_operation);
     (void)pthread_rwlock_destroy(&s->keys_lock);
+    document_progress_release(&s->ingests);
     mem_free(s);
 }

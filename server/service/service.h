@@ -15,6 +15,7 @@
 #ifndef SHOAL_SERVER_SERVICE_SERVICE_H
 #define SHOAL_SERVER_SERVICE_SERVICE_H
 
+#include "server/rag/ingest/document_progress.h"
 #include "server/service/call.h"
 #include "server/service/request_log.h"
 
@@ -51,6 +52,7 @@ struct service {
     struct collection_counters *by_collection;
     const struct operation *upsert, *search; /* as which binary fronts call points.h */
     uint64_t started_s;                      /* since 1970 */
+    struct document_progress ingests; /* It has a lock of its own, so handlers may change it. */
     atomic_bool is_stopping;
 };
 

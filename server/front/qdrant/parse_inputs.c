@@ -21,7 +21,7 @@ enum shoal_err rest_take_input(struct json_reader *r, struct json_value v,
         return rest_keep_query(r, v, node->space, &out->vector, &out->vector_len);
     }
     out->kind = QUERY_INPUT_POINT;
-    return rest_take_id(r, v, &out->id);
+    return request_take_id(r, v, &out->id);
 }
 
 enum shoal_err rest_take_one_input(struct json_reader *r, struct json_value v, void *node_out)

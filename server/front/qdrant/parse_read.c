@@ -25,7 +25,7 @@ static enum shoal_err scroll_offset(struct json_reader *r, struct json_value v, 
 {
     struct rest_scroll *s = out;
     s->has_offset = true;
-    return rest_take_id(r, v, &s->offset);
+    return request_take_id(r, v, &s->offset);
 }
 
 enum shoal_err rest_parse_scroll(struct json_reader *r, struct json_value body,

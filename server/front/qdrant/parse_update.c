@@ -98,7 +98,7 @@ static enum shoal_err take_list(struct json_reader *r, struct json_value v, json
 static enum shoal_err take_point(struct json_reader *r, struct json_value v, void *point_out)
 {
     static const struct json_key keys[] = {
-        { JSON_TO(struct point_id, "id", struct point, id, rest_take_id), .required = true },
+        { JSON_TO(struct point_id, "id", struct point, id, request_take_id), .required = true },
         { JSON_TO(struct vectors, "vector", struct point, vectors, rest_take_vectors),
           .required = true },
         { JSON_TO(struct vectors, "vectors", struct point, vectors, rest_take_vectors),
@@ -330,7 +330,7 @@ static enum shoal_err new_vectors(struct json_reader *r, struct json_value v, vo
 static enum shoal_err new_point(struct json_reader *r, struct json_value v, void *point_out)
 {
     static const struct json_key keys[] = {
-        { JSON_TO(struct point_id, "id", struct point, id, rest_take_id), .required = true },
+        { JSON_TO(struct point_id, "id", struct point, id, request_take_id), .required = true },
         { JSON_TO(struct vectors, "vector", struct point, vectors, new_vectors), .required = true },
     };
     return JSON_READ(r, v, keys, point_out);

@@ -18,6 +18,7 @@
 
 struct answer_run {
     struct gateway *gateway;
+    struct document_progress *ingests;
     const struct query_context *ctx;
     const struct ask_request *request;
     const struct ask_listener *listener;

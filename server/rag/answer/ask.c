@@ -177,7 +177,7 @@ static enum shoal_err add_notes(struct answer_run *a, const struct collection *c
             return rc;
         }
     }
-    if (documents_progress(a->gateway, c, &done, &total)) {
+    if (documents_progress(a->ingests, c, answer__now_ns(a), &done, &total)) {
         snprintf(text, sizeof(text),
                  "(Documents are still being stored, %" PRIu64 " of %" PRIu64
                  " files so far; ask again later.)",
@@ -257,9 +257,10 @@ static enum shoal_err answer_question(struct answer_run *a, const struct collect
     return finish(a);
 }
 
-enum shoal_err ask_run(struct gateway *g, const struct collection *c,
-                       const struct query_context *ctx, const struct ask_request *request,
-                       const struct ask_listener *listener, struct answer *out, struct errbuf *why)
+enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
+                       const struct collection *c, const struct query_context *ctx,
+                       const struct ask_request *request, const struct ask_listener *listener,
+                       struct answer *out, struct errbuf *why)
 {
     struct answer_run *a = arena_array(ctx->arena, 1, sizeof(*a));
     struct passages *passages = arena_array(ctx->arena, 1, sizeof(*passages));
@@ -269,6 +270,7 @@ enum shoal_err ask_run(struct gateway *g, const struct collection *c,
         return SHOAL_ENOMEM;
     }
     *a = (struct answer_run){ .gateway = g,
+                              .ingests = ingests,
                               .ctx = ctx,
                               .request = request,
                               .listener = listener,

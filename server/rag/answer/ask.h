@@ -17,6 +17,7 @@
 #define SHOAL_SERVER_RAG_ANSWER_ASK_H
 
 #include "server/rag/answer/answer.h"
+#include "server/rag/ingest/document_progress.h"
 
 #define ASK_QUESTION_MAX 8192
 /* This is the text of an answer that abstains. */
@@ -43,8 +44,8 @@ struct ask_listener {
 /* Hands each event to the listener and fills *out, whose texts lie in ctx->arena. A failure before
  * the first event is only returned; a later one is also told as an event. out->generation counts
  * the generated tokens after a failure too. */
-SHOAL_MUST_CHECK enum shoal_err ask_run(struct gateway *g, const struct collection *c,
-                                        const struct query_context *ctx,
+SHOAL_MUST_CHECK enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
+                                        const struct collection *c, const struct query_context *ctx,
                                         const struct ask_request *request,
                                         const struct ask_listener *listener, struct answer *out,
                                         struct errbuf *why);

@@ -3,7 +3,6 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "query/own.h"
-#include "server/gateway/document_progress.h"
 #include "server/gateway/gateway_config.h"
 #include "server/models/model_router.h"
 #include "server/rag/ingest/documents_embed.h"
@@ -61,13 +60,13 @@ static struct slice progress_name(const struct collection *c, char out[PROGRESS_
 
 /* An answer that is given meanwhile says that more documents are to come. */
 static enum shoal_err store_with_progress(struct documents_batch *b,
+                                          struct document_progress *progress,
                                           const struct documents_request *request,
                                           struct errbuf *why)
 {
     if (request->files_total == 0) {
         return store(b, why);
     }
-    struct document_progress *progress = gateway_document_progress(b->gateway);
     const struct clock *clock = gateway_clock(b->gateway);
     char name_text[PROGRESS_NAME_MAX];
     const struct slice name = progress_name(b->collection, name_text);
@@ -78,12 +77,11 @@ static enum shoal_err store_with_progress(struct documents_batch *b,
     return rc;
 }
 
-bool documents_progress(struct gateway *g, const struct collection *c, uint64_t *done,
-                        uint64_t *total)
+bool documents_progress(struct document_progress *progress, const struct collection *c,
+                        uint64_t now_ns, uint64_t *done, uint64_t *total)
 {
     char name[PROGRESS_NAME_MAX];
-    return document_progress_get(gateway_document_progress(g), progress_name(c, name),
-                                 clock_mono_ns(gateway_clock(g)), done, total);
+    return document_progress_get(progress, progress_name(c, name), now_ns, done, total);
 }
 
 static enum shoal_err list_outcomes(const struct documents_batch *b, struct documents_stored *out)
@@ -125,8 +123,8 @@ static enum shoal_err place_points(struct documents_batch *b)
     return SHOAL_OK;
 }
 
-enum shoal_err documents_put(struct gateway *g, struct strict_request r,
-                             const struct documents_request *request,
+enum shoal_err documents_put(struct gateway *g, struct document_progress *progress,
+                             struct strict_request r, const struct documents_request *request,
                              const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
 {
     struct documents_batch b = batch_for(g, r, op_id);
@@ -151,7 +149,7 @@ enum shoal_err documents_put(struct gateway *g, struct strict_request r,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = store_with_progress(&b, request, r.why);
+    rc = store_with_progress(&b, progress, request, r.why);
     return rc == SHOAL_OK ? list_outcomes(&b, out) : rc;
 }
 

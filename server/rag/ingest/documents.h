@@ -13,6 +13,7 @@
 
 #include "server/collection/strict_hold.h"
 #include "server/gateway/gateway.h"
+#include "server/rag/ingest/document_progress.h"
 #include "server/rag/ingest/documents_prepare.h"
 
 /* Creates a collection with the payload indexes by which documents are listed and found. The
@@ -39,7 +40,8 @@ struct documents_stored {
 
 /* Stores the documents in the place of their former versions. Errors as documents_prepare(). A
  * request that comes again with its `op_id` changes nothing, here and in documents_delete(). */
-SHOAL_MUST_CHECK enum shoal_err documents_put(struct gateway *g, struct strict_request r,
+SHOAL_MUST_CHECK enum shoal_err documents_put(struct gateway *g, struct document_progress *progress,
+                                              struct strict_request r,
                                               const struct documents_request *request,
                                               const uint8_t op_id[OP_ID_LEN],
                                               struct documents_stored *out);
@@ -52,8 +54,8 @@ SHOAL_MUST_CHECK enum shoal_err documents_delete(struct gateway *g, struct stric
 
 /* Returns whether files are on their way into the collection, as far as their senders tell: `done`
  * out of `total`. That is forgotten after a minute of silence. It never blocks. */
-bool documents_progress(struct gateway *g, const struct collection *c, uint64_t *done,
-                        uint64_t *total);
+bool documents_progress(struct document_progress *progress, const struct collection *c,
+                        uint64_t now_ns, uint64_t *done, uint64_t *total);
 
 /* --- reading ---------------------------------------------------------------------------------- */
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "server/gateway/document_progress.h"
+#include "server/rag/ingest/document_progress.h"
 
 #include <stdio.h>
 

@@ -1,13 +1,13 @@
 /* Document progress: which collections files are on their way into, and how far that has come, so
  * that an answer can say that there is more to come.
  *
- * Who stores many files tells it with each request: so many are done, out of so many. It is known
+ * A client that stores many files tells with each request how many are done. That is known
  * while such a request is under way and for a minute after it, or until all are done. Each gateway
  * knows of the requests that came to it.
  *
  * Threads: any. */
-#ifndef SHOAL_SERVER_DOCUMENT_PROGRESS_H
-#define SHOAL_SERVER_DOCUMENT_PROGRESS_H
+#ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENT_PROGRESS_H
+#define SHOAL_SERVER_RAG_INGEST_DOCUMENT_PROGRESS_H
 
 #include "base/slice.h"
 #include "base/thread.h"

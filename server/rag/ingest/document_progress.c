@@ -1,4 +1,4 @@
-#include "server/gateway/document_progress.h"
+#include "server/rag/ingest/document_progress.h"
 
 #include "base/hash.h"
 
