@@ -2,7 +2,6 @@
 #include "base/base64.h"
 #include "server/rag/retrieve/passages.h"
 #include "server/service/documents.h"
-#include "server/service/point_id_json.h"
 #include "server/service/request.h"
 
 #define METADATA_MAX (1u << 20)
@@ -251,7 +250,7 @@ static enum shoal_err take_offset(struct json_reader *r, struct json_value v, vo
 
 static const struct json_key query_keys[] = {
     { JSON_TO_U32("limit", struct documents_query, limit, 1, DOCUMENTS_MAX) },
-    { JSON_BY("offset", take_offset), .type = &point_id_type },
+    { JSON_BY("offset", take_offset), .type = &request_id_type },
     { REQUEST_FILTER("filter", struct documents_query, filter) },
     { REQUEST_SHARD_KEY },
 };
@@ -325,7 +324,7 @@ static bool has_next(const void *page)
 
 static const struct json_key page_keys[] = {
     { JSON_OUT_LIST("documents", struct documents_page, list, len, info_type) },
-    { JSON_OUT_AS("next_offset", struct documents_page, next, point_id_type),
+    { JSON_OUT_AS("next_offset", struct documents_page, next, request_id_type),
       .if_empty = JSON_AS_NULL, .is_there = has_next },
 };
 const struct json_type documents_page_type = { JSON_OBJECT_TYPE(struct documents_page, page_keys) };

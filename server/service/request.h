@@ -22,6 +22,10 @@ extern const struct json_type request_shard_key_type;
 #define REQUEST_SHARD_KEY \
     .name = "shard_key", .take = json_take_seen, .type = &request_shard_key_type
 
+/* Reads a struct point_id: a whole number or a UUID. */
+json_take_fn request_take_id;
+extern const struct json_type request_id_type;
+
 json_take_fn request_take_filter;
 extern const struct json_type request_filter_type;
 #define REQUEST_FILTER(key, s, member)                                   \

@@ -14,7 +14,7 @@ enum shoal_err rest_trace_add(struct rest_call *call, const struct query_answer 
 {
     struct buf text;
     struct json_writer w;
-    const struct passages timings = { .coverage = answer->coverage,
+    const struct passages timings = { .shards_len = answer->coverage.asked,
                                       .shards = answer->shards,
                                       .search_ns = answer->search_ns,
                                       .merge_ns = answer->merge_ns,
@@ -24,9 +24,7 @@ enum shoal_err rest_trace_add(struct rest_call *call, const struct query_answer 
     }
     buf_init(&text, TRACE_BYTES_MAX);
     json_writer_init(&w, &text);
-    json_begin_object(&w);
-    passages_print_timings(&w, &timings);
-    json_end_object(&w);
+    json_type_write(&w, &passages_timings_type, &timings);
     struct rest_trace *t = arena_alloc(call->base.arena, sizeof(*t));
     const char *copy = text.failed == SHOAL_OK
                            ? arena_strndup(call->base.arena, text.data, text.len)

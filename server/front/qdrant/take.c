@@ -1,7 +1,6 @@
 #include "server/front/qdrant/take.h"
 
 #include "base/mem.h"
-#include "server/service/point_id_json.h"
 #include "shard/field/json_path.h"
 #include "shard/filter/filter.h"
 
@@ -43,16 +42,12 @@ enum shoal_err rest_take_path(struct json_reader *r, struct json_value v, void *
     return json_path_parse(*out, r->arena, &path, r->why);
 }
 
-enum shoal_err rest_take_id(struct json_reader *r, struct json_value v, void *id_out)
-{
-    return request_take_id(r, v, id_out);
-}
-
 enum shoal_err rest_take_ids(struct json_reader *r, struct json_value v, void *ids_out)
 {
-    static const struct json_list ids = {
-        .nouns = "ids", .max = OP_POINTS_MAX, .size = sizeof(struct point_id), .take = rest_take_id
-    };
+    static const struct json_list ids = { .nouns = "ids",
+                                          .max = OP_POINTS_MAX,
+                                          .size = sizeof(struct point_id),
+                                          .take = request_take_id };
     struct rest_ids *out = ids_out;
     void *list = NULL;
     enum shoal_err rc = json_read_list(r, v, &ids, &list, &out->len);

@@ -12,7 +12,6 @@
 /* --- values --------------------------------------------------------------------------------- */
 
 json_take_fn rest_take_limit; /* a uint32_t from 1 */
-json_take_fn rest_take_id;    /* a struct point_id */
 json_take_fn rest_take_path;  /* a struct slice: a checked path into a payload (json_path.h) */
 json_take_fn rest_take_with_payload; /* a struct rest_select */
 json_take_fn

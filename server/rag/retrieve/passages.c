@@ -320,28 +320,3 @@ static const struct json_key passages_keys[] = {
     { JSON_OUT_BY("timings", passages_timings_type) },
 };
 const struct json_type passages_type = { JSON_OBJECT_TYPE(struct passages, passages_keys) };
-
-static void put_ms(struct json_writer *w, const char *key, uint64_t ns)
-{
-    const uint64_t us = ns / 1000; /* digits below it are noise */
-    json_member_f64(w, key, (double)us / 1000.0);
-}
-
-void passages_print_timings(struct json_writer *w, const struct passages *p)
-{
-    put_ms(w, "embed_ms", p->embed_ns);
-    put_ms(w, "search_ms", p->search_ns);
-    put_ms(w, "merge_ms", p->merge_ns);
-    put_ms(w, "fetch_ms", p->fetch_ns);
-    put_ms(w, "rank_ms", p->rank_ns);
-    json_key(w, "shards");
-    json_begin_array(w);
-    for (size_t i = 0; i < p->coverage.asked; i++) {
-        json_begin_object(w);
-        json_member_u64(w, "shard", p->shards[i].shard);
-        put_ms(w, "ms", p->shards[i].took_ns);
-        json_member_string(w, "plan", slice_from_str(p->shards[i].plan));
-        json_end_object(w);
-    }
-    json_end_array(w);
-}

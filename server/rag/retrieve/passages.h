@@ -75,6 +75,4 @@ extern const struct json_type passages_type;
 extern const struct json_type passages_timings_type; /* the times of a struct passages */
 extern const struct json_type passages_ms_type;      /* nanoseconds, written as milliseconds */
 
-void passages_print_timings(struct json_writer *w, const struct passages *p);
-
 #endif
