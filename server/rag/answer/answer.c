@@ -64,10 +64,10 @@ static const struct json_type citations_part = { JSON_OBJECT_TYPE(struct answer,
 /* --- the end ---------------------------------------------------------------------------------- */
 
 static const struct json_key evidence_keys[] = {
-    { JSON_OUT("sure", struct evidence, sure) },
+    { JSON_OUT("sure", struct evidence, confidence) },
     { JSON_OUT("score", struct evidence, score) },
     { JSON_OUT("words", struct evidence, words) },
-    { JSON_OUT("words_sure", struct evidence, words_sure) },
+    { JSON_OUT("words_sure", struct evidence, words_confidence) },
 };
 static const struct json_type evidence_type = { JSON_OBJECT_TYPE(struct evidence, evidence_keys) };
 

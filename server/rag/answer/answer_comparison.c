@@ -1,6 +1,7 @@
 #include "server/rag/answer/answer_comparison.h"
 
 #include "server/rag/answer/mention.h"
+#include "server/rag/calibration.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 
@@ -15,11 +16,6 @@
 #define OWN_READ 3
 #define PARTS_EACH 6
 #define PARTS_MAX ((COMMON_READ + OWN_READ) * PARTS_EACH)
-/* A part that the reranking model finds less likely tells nothing of the thing. */
-#define LIKELY_MIN 0.1f
-/* What a thing is, is told where a sentence begins with it alone. Beside how likely a part is. */
-#define BEGIN_BONUS 0.2f
-#define ALONE_BONUS 0.2f
 
 /* A part of a passage that mentions the thing. */
 struct compared_part {
@@ -89,7 +85,8 @@ static enum shoal_err add_parts(const struct answer_search *s, struct compared_t
             return rc;
         }
         if (!is_aspect) {
-            part->bonus = (m->is_begin ? BEGIN_BONUS : 0) + (part->has_all ? 0 : ALONE_BONUS);
+            part->bonus = (m->is_begin ? calibration.comparison.begins_bonus : 0) +
+                          (part->has_all ? 0 : calibration.comparison.alone_bonus);
         } else if (is_common && memmem(m->text.data, m->text.len, " | ", 3) != NULL) {
             part->least = p->relevance; /* the model does not see that "EUR: 20" is cheaper */
         }
@@ -188,7 +185,7 @@ static enum shoal_err choose_part(const struct answer_search *s, struct compared
     for (size_t i = 0; i < side->parts_len; i++) {
         const struct compared_part *part = &side->parts[i];
         const float is_likely = likely[i] > part->least ? likely[i] : part->least;
-        if (is_likely >= LIKELY_MIN && is_likely + part->bonus > most) {
+        if (is_likely >= calibration.comparison.likely_min && is_likely + part->bonus > most) {
             side->best = part;
             most = is_likely + part->bonus;
         }

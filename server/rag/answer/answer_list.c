@@ -2,6 +2,7 @@
 
 #include "server/rag/answer/listing.h"
 #include "server/rag/answer/mention.h"
+#include "server/rag/calibration.h"
 #include "server/rag/retrieve/ranking.h"
 
 #include <stdio.h>
@@ -12,18 +13,8 @@
 #define LISTS_EACH 4
 #define LISTS_MAX ((size_t)PASSAGES_MAX * LISTS_EACH)
 #define ITEMS_MAX 1024
-/* How much of what is asked for a list has to have, with its headings, and how much these alone. */
-#define WHOLE_MIN 0.7f
-#define HEADED_MIN 0.3f
-/* What the words above a list count beside the cosine of its passage and the question; those right
- * above it count twice. */
-#define HEADED_WEIGHT 0.4f
-#define NEAR_WEIGHT 0.3f
-/* Lists of other documents that fit nearly as well are in the answer too. */
-#define NEARLY 0.1f
-/* Sentences from this many passages are read, and kept if they are as likely as this. */
+/* Sentences from this many passages are read. */
 #define SENTENCES_MAX 12
-#define LIKELY_MIN 0.2f
 
 /* A piece of a list: what of it stands in one passage. */
 struct list_piece {
@@ -114,7 +105,7 @@ static enum shoal_err measure_fit(struct slice wanted, struct list_piece *piece,
         return rc;
     }
     rc = listing_share(wanted, heads, arena, &headed);
-    if (rc != SHOAL_OK || headed < HEADED_MIN) {
+    if (rc != SHOAL_OK || headed < calibration.list.headings_min) {
         return rc;
     }
     struct buf text;
@@ -134,8 +125,9 @@ static enum shoal_err measure_fit(struct slice wanted, struct list_piece *piece,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (whole >= WHOLE_MIN) {
-        piece->fit = HEADED_WEIGHT * headed + NEAR_WEIGHT * near + piece->passage->score;
+    if (whole >= calibration.list.whole_min) {
+        piece->fit = calibration.list.headings_weight * headed +
+                     calibration.list.nearest_weight * near + piece->passage->score;
     }
     return SHOAL_OK;
 }
@@ -228,7 +220,7 @@ static enum shoal_err find_lists(struct slice wanted, struct passages *all, stru
         if (best == NULL) {
             break;
         }
-        enough = enough == 0 ? best->fit - NEARLY : enough;
+        enough = enough == 0 ? best->fit - calibration.list.margin : enough;
         rc = take_list(wanted, best, pieces, len, arena, out);
         const struct slice document = best->passage->document;
         for (size_t i = 0; i < len; i++) {
@@ -272,7 +264,7 @@ static enum shoal_err find_sentences(const struct answer_search *s, struct slice
         return rc == SHOAL_EUNAVAILABLE ? SHOAL_OK : rc;
     }
     for (size_t i = 0; i < len; i++) {
-        if (likely[i] >= LIKELY_MIN) {
+        if (likely[i] >= calibration.list.likely_min) {
             out->text[out->len] = texts[i];
             out->passage[out->len++] = passages[i];
         }

@@ -1,7 +1,7 @@
-/* Answer run: one answer in the making, and what may be said in it. ask.c finds the passages and
- * chooses who answers: the passages themselves (ask_say.c), or a language model (ask_model.c).
+/* Answer run: the state of one answer while it is made. ask.c finds the evidence, and decides
+ * whether to abstain, to quote the passages (ask_say.c), or to ask a language model (ask_model.c).
  *
- * Private to these three. Threads: that of the answer. */
+ * It is private to these three files. Threads: that of the answer. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_RUN_H
 #define SHOAL_SERVER_RAG_ANSWER_ANSWER_RUN_H
 
@@ -13,8 +13,6 @@
 #include "server/rag/retrieve/passages.h"
 
 #define ANSWER_BYTES_MAX (1u << 20)
-/* From here on a small model may say it in its own words. */
-#define MODEL_SURE_MIN 0.65f
 
 struct answer_run {
     struct gateway *gateway;
@@ -42,7 +40,7 @@ static inline uint64_t answer__now_ns(const struct answer_run *a)
     return clock_mono_ns(a->ctx->clock);
 }
 
-/* Is the answer less than the whole quote? */
+/* Returns whether the reader's words are less than the whole quote. */
 static inline bool answer__has_few_words(const struct answer_run *a)
 {
     return a->evidence.words.len < a->evidence.quote.len;
@@ -52,13 +50,13 @@ static inline bool answer__has_few_words(const struct answer_run *a)
 void answer__emit(struct answer_run *a, struct answer_event event);
 /* Adds to the answer and hands it out. */
 SHOAL_MUST_CHECK enum shoal_err answer__say(struct answer_run *a, struct slice text);
-/* The same as a statement of its own, `before` between it and the one before, with its ground. */
+/* Says a sentence that rests on `ground`. `before` separates it from the text so far. */
 SHOAL_MUST_CHECK enum shoal_err answer__state(struct answer_run *a, struct slice text,
                                               const char *before,
                                               const struct answer_sentence *ground);
-/* The part of the passage that has the answer. */
+/* Quotes the part of the passage that has the answer. */
 SHOAL_MUST_CHECK enum shoal_err answer__say_quote(struct answer_run *a);
-/* The sentence that has the words; of a table or a list the words, and the row they stand in. */
+/* Says the sentence that has the words. For a table or a list it says the words and their row. */
 SHOAL_MUST_CHECK enum shoal_err answer__say_words(struct answer_run *a);
 /* Has a language model answer from the passages, if one runs and may, and says of it what the
  * passages bear out. Nothing was said when a->out->sentences_len is 0. */

@@ -2,14 +2,13 @@
 
 #include "server/models/metered.h"
 #include "server/rag/answer/summary.h"
+#include "server/rag/calibration.h"
 #include "server/rag/ingest/documents_named.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define TEXT_MAX 65536
-/* A passage that is less likely about the subject does not tell which document is meant. */
-#define SUBJECT_SURE_MIN 0.25f
 /* Documents that are told of when none is named. */
 #define DOCUMENTS_TOLD_MAX 16
 /* Other documents with the same name that are named in the note. */
@@ -46,7 +45,7 @@ static enum shoal_err find_by_subject(const struct answer_search *s, struct pass
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (found->len > 0 && found->list[0].relevance >= SUBJECT_SURE_MIN) {
+    if (found->len > 0 && found->list[0].relevance >= calibration.summary.subject_min) {
         *out = (struct document_name){ .id = found->list[0].document,
                                        .title = found->list[0].title };
     }

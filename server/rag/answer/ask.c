@@ -2,6 +2,7 @@
 
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/quote.h"
+#include "server/rag/calibration.h"
 #include "server/rag/ingest/documents.h"
 
 #include <assert.h>
@@ -9,16 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* With less the documents do not say it (bench/part_answers.py). The models have learnt prose: of
- * rows, items and commands they are never as sure, and rarely sure of a wrong one. */
-#define PROSE_SURE_MIN 0.37f
-#define OTHER_SURE_MIN 0.15f
-/* From here on the sentence that has the words is the answer; with less it is only quoted. */
-#define WORDS_SURE_MIN 0.28f
-
 /* --- what the documents have ---------------------------------------------------------------- */
 
-/* What was asked before tells what the question is about, if it says too little by itself. */
+/* The earlier question gives the subject of one that says too little by itself. */
 static enum shoal_err join_questions(struct answer_run *a)
 {
     struct buf text;
@@ -49,7 +43,8 @@ static enum shoal_err find_once(struct answer_run *a, const struct collection *c
     }
     rc = quote_is_prose(a->evidence.quote, a->ctx->arena, &is_prose);
     a->is_found = a->passages->len > 0 &&
-                  a->evidence.sure >= (is_prose ? PROSE_SURE_MIN : OTHER_SURE_MIN);
+                  a->evidence.confidence >=
+                      (is_prose ? calibration.abstain.prose_min : calibration.abstain.other_min);
     return rc;
 }
 
@@ -79,7 +74,7 @@ static enum shoal_err find_points_or_evidence(struct answer_run *a, const struct
     if (rc != SHOAL_OK || a->points.len == 0) {
         return rc != SHOAL_OK ? rc : find_evidence(a, c, why);
     }
-    a->evidence = (struct evidence){ .body = a->passages->list[0].text, .sure = 1 };
+    a->evidence = (struct evidence){ .body = a->passages->list[0].text, .confidence = 1 };
     return SHOAL_OK;
 }
 
@@ -91,7 +86,7 @@ static enum shoal_err abstain(struct answer_run *a)
 
 /* --- the answer ----------------------------------------------------------------------------- */
 
-/* Each point as its passage says it, unless a larger model has put them into its own words. */
+/* Says each point as its passage does, unless a larger model puts them into its own words. */
 static enum shoal_err answer_points(struct answer_run *a, struct errbuf *why)
 {
     struct buf text;
@@ -117,9 +112,9 @@ done:
 /* A larger model is told to say so when it finds no answer. */
 static bool model_refuses(const struct answer_run *a)
 {
-    static const char refusal[] = "The documents do not say";
-    return !a->is_single && a->draft.len >= sizeof(refusal) - 1 &&
-           memcmp(a->draft.data, refusal, sizeof(refusal) - 1) == 0;
+    const size_t len = strlen(ASK_ABSTAIN_TEXT) - 1; /* without its full stop */
+    return !a->is_single && a->draft.len >= len &&
+           memcmp(a->draft.data, ASK_ABSTAIN_TEXT, len) == 0;
 }
 
 static enum shoal_err answer_fact(struct answer_run *a, struct errbuf *why)
@@ -136,11 +131,12 @@ static enum shoal_err answer_fact(struct answer_run *a, struct errbuf *why)
     if (rc != SHOAL_OK || a->stopped || a->out->sentences_len > 0) {
         return rc;
     }
-    if (model_refuses(a) && a->evidence.words_sure < MODEL_SURE_MIN) {
+    if (model_refuses(a) && a->evidence.words_confidence < calibration.abstain.overrule_model_min) {
         return abstain(a);
     }
-    return !has_lines && a->evidence.words_sure >= WORDS_SURE_MIN ? answer__say_words(a)
-                                                                  : answer__say_quote(a);
+    return !has_lines && a->evidence.words_confidence >= calibration.form.sentence_min
+               ? answer__say_words(a)
+               : answer__say_quote(a);
 }
 
 /* --- notes ---------------------------------------------------------------------------------- */

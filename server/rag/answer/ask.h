@@ -1,8 +1,8 @@
 /* Ask: a question is answered from a collection of documents.
  *
- * Passages are retrieved, and the evidence is found in them (evidence.h). If no passage is likely
- * to answer the question, the answer abstains and no language model is asked. Otherwise the answer
- * is the first of these that holds:
+ * Passages are retrieved, and the evidence is found in them (evidence.h). If its confidence is
+ * too low (server/rag/calibration.h), the answer abstains and no language model is asked. Otherwise
+ * the answer is the first of these that holds:
  *   1. What the language model writes, as far as the passages support it (citation.h). A small
  *      model is asked only if the passage's sentence is long, and must use the words that the
  *      reader found. A sentence that fails the check is never shown.

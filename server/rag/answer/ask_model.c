@@ -7,11 +7,11 @@
 #include "text/sentence.h"
 
 #include "server/models/metered.h"
+#include "server/rag/calibration.h"
 #include <string.h>
 
 #define REQUEST_MAX (8u << 20)
 #define CHECK_ARENA_MAX (16u << 20)
-#define MODEL_SUPPORT_MIN 0.8f
 /* A sentence of the passage up to this length is the answer as it stands: a small model would need
  * two seconds to say the same, and be right as often. */
 #define PLAIN_BYTES_MAX 240
@@ -54,7 +54,7 @@ static enum shoal_err judge(const struct answer_run *a, struct slice sentence, s
     rc = citation_check(&config, arena, &checked, &len, why);
     const struct cited_sentence *s = checked;
     if (rc != SHOAL_OK || len != 1 || !s->supported ||
-        (a->is_single && s->support < MODEL_SUPPORT_MIN)) {
+        (a->is_single && s->support < calibration.support.small_model_min)) {
         return rc;
     }
     const struct slice text = sources[s->source].text;
@@ -143,8 +143,7 @@ static enum shoal_err build_prompt(struct answer_run *a, const struct served_mod
     for (size_t i = 0; i < len; i++) {
         struct passage *p = &a->passages->list[i];
         list[i] = (struct prompt_passage){ .title = p->section.len > 0 ? p->section : p->title,
-                                           .text = p->text,
-                                           .score = p->score };
+                                           .text = p->text };
         if (!a->is_single && i > 0) {
             const enum shoal_err rc = focus_find(a->question, p->text, a->ctx->arena, &p->quote);
             if (rc != SHOAL_OK) {
@@ -236,6 +235,6 @@ enum shoal_err answer__try_model(struct answer_run *a, struct errbuf *why)
     const struct prompt_model reader = { .parameters = model.parameters };
     a->is_single = prompt_style_for(reader) == PROMPT_SINGLE;
     const bool is_plain = !answer__has_few_words(a) || a->evidence.quote.len <= PLAIN_BYTES_MAX ||
-                          a->evidence.words_sure < MODEL_SURE_MIN;
+                          a->evidence.words_confidence < calibration.form.rephrase_min;
     return a->is_single && is_plain ? SHOAL_OK : say_what_model_says(a, &model, why);
 }

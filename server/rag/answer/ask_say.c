@@ -1,11 +1,9 @@
 /* What is handed out: statements with their ground, and what the passages say themselves. */
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/quote.h"
+#include "server/rag/calibration.h"
 
 #include <string.h>
-
-/* From here on a few words of a row are said before it. */
-#define ROW_SURE_MIN 0.4f
 
 void answer__emit(struct answer_run *a, struct answer_event event)
 {
@@ -71,7 +69,7 @@ enum shoal_err answer__say_words(struct answer_run *a)
 {
     const struct evidence *e = &a->evidence;
     struct answer_sentence ground = { .supported = true,
-                                      .support = e->words_sure,
+                                      .support = e->words_confidence,
                                       .quote = e->quote };
     struct buf text;
     bool is_prose = false;
@@ -79,7 +77,8 @@ enum shoal_err answer__say_words(struct answer_run *a)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (!is_prose && (!answer__has_few_words(a) || e->words_sure < ROW_SURE_MIN)) {
+    if (!is_prose &&
+        (!answer__has_few_words(a) || e->words_confidence < calibration.form.row_min)) {
         return answer__say_quote(a); /* a row says all of it, and says which is what */
     }
     buf_init(&text, ANSWER_BYTES_MAX);

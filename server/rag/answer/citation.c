@@ -1,15 +1,16 @@
-/* How a sentence is scored against a passage.
+/* How a sentence is scored against a passage; the weights are calibration.support.
  *
  * Its claim is its content words that neither the question nor the title has. A window is an item,
  * a row, or WINDOW sentences of prose in a row, with the headings and the introduction above them.
  * The best window is the one with most of the claim, and then with most of the question.
- *     claim   = WINDOW_SHARE * (share of the claim in the window) + the rest * (share anywhere)
+ *     claim   = window_share * (share of the claim in the window) + the rest * (share anywhere)
  *     subject = share, in the window, of the question's words that the passage has
- *     support = claim * (SUBJECT_FREE + (1 - SUBJECT_FREE) * subject)
+ *     support = claim * (subject_free + (1 - subject_free) * subject)
  * An item or a row must have all of both, and any window the claim's numbers: else it speaks of
  * something else. */
 #include "server/rag/answer/citation.h"
 
+#include "server/rag/calibration.h"
 #include "text/parts.h"
 #include "text/sentence.h"
 #include "text/words.h"
@@ -19,10 +20,6 @@
 #include <strings.h>
 
 #define WINDOW 3u
-#define WINDOW_SHARE 0.7f
-#define SUBJECT_FREE 0.4f
-/* Of the support by a window that speaks of something else: never enough. */
-#define OTHER_SUBJECT 0.5f
 #define PARTS_MAX 4096
 #define MARK_DIGITS_MAX 3
 
@@ -299,11 +296,13 @@ static float support_by(const struct claim *claim, const struct citation_window 
     }
     const float anywhere = share * (float)known / (float)near;
     const float subject = subject_known == 0 ? 1 : (float)subject_near / (float)subject_known;
-    const float support = (WINDOW_SHARE * share + (1 - WINDOW_SHARE) * anywhere) *
-                          (SUBJECT_FREE + (1 - SUBJECT_FREE) * subject);
+    const float support = (calibration.support.window_share * share +
+                           (1 - calibration.support.window_share) * anywhere) *
+                          (calibration.support.subject_free +
+                           (1 - calibration.support.subject_free) * subject);
     const bool is_other = !has_numbers(claim, w) ||
                           (is_separate && (near < known || subject_near < subject_known));
-    return is_other ? support * OTHER_SUBJECT : support;
+    return is_other ? support * calibration.support.other_subject : support;
 }
 
 static bool contradicted(const struct source *s, const struct claim *claim)
@@ -356,7 +355,7 @@ static void score_source(const struct citation_check *c, size_t source, const st
             best = w;
         }
     }
-    out->supported = out->support >= CITATION_SUPPORT_MIN && !contradicted(s, claim);
+    out->supported = out->support >= calibration.support.min && !contradicted(s, claim);
     if (s->parts.len > 0) {
         const struct part *part = &s->parts.list[best_part(claim, &best)];
         out->span_begin = part->begin;

@@ -24,9 +24,6 @@
 #define CITATION_SOURCES_MAX 64
 #define CITATION_SENTENCES_MAX 256
 #define CITATION_NONE UINT32_MAX
-/* A sentence is supported from this score on; see tests/server/rag/test_citation.c for what that
- * means. */
-#define CITATION_SUPPORT_MIN 0.6f
 
 struct citation_source {
     struct slice title; /* its words need no support, and answer nothing */

@@ -4,6 +4,7 @@
 #include "server/models/model_router.h"
 #include "server/rag/answer/focus.h"
 #include "server/rag/answer/quote.h"
+#include "server/rag/calibration.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 #include "text/code.h"
@@ -12,20 +13,7 @@
 #include <math.h>
 #include <string.h>
 
-/* A second passage is read only if the first is less sure than this. */
-#define SURE_ENOUGH 0.8f
 #define READ_MAX 2
-
-/* of judge() */
-#define SURE_BASE 0.2f
-#define SURE_JUDGED 0.74f
-#define SURE_READ 0.3f
-#define WORDS_BASE (-0.27f)
-#define WORDS_JUDGED 0.6f
-#define WORDS_READ 0.27f
-
-/* A passage with the version or the part number that is asked about is worth quoting. */
-#define CODE_SURE 0.5f
 
 static float logit(float p)
 {
@@ -34,13 +22,10 @@ static float logit(float p)
     return logf(p / (1 - p));
 }
 
-/* Logistic regressions on 350 questions, half of them without an answer in the documents (the
- * tuning halves of bench/part_answers.py). */
-static void judge(float relevance, struct evidence *e)
+static float confidence(const struct confidence_weights *w, float relevance, float reader_score)
 {
-    const float judged = logit(relevance);
-    e->sure = ranking_probability(SURE_BASE + SURE_JUDGED * judged + SURE_READ * e->score);
-    e->words_sure = ranking_probability(WORDS_BASE + WORDS_JUDGED * judged + WORDS_READ * e->score);
+    return ranking_probability(w->bias + w->relevance * logit(relevance) +
+                               w->reader * reader_score);
 }
 
 /* The headings of its section's path stand before the text, each on a line, but for the title. */
@@ -64,7 +49,7 @@ static enum shoal_err put_body(const struct passage *p, struct arena *arena, str
     return buf_keep(&text, arena, out);
 }
 
-/* Of a passage that no model has judged the part with most of the question's words. */
+/* If no model has judged a passage, the part with most of the question's words is quoted. */
 static enum shoal_err quote_by_words(const struct query_context *ctx, struct slice question,
                                      struct evidence *out)
 {
@@ -87,7 +72,7 @@ static enum shoal_err read_passage(struct gateway *g, const struct query_context
     const struct slice part = p->snippet.text;
     struct slice text;
     struct slice words;
-    *out = (struct evidence){ .sure = p->relevance };
+    *out = (struct evidence){ .confidence = p->relevance };
     enum shoal_err rc = put_body(p, ctx->arena, &out->body);
     if (rc != SHOAL_OK) {
         return rc;
@@ -98,7 +83,7 @@ static enum shoal_err read_passage(struct gateway *g, const struct query_context
     const size_t at = place_in_body(p, out, part.data);
     if (english_of(question) != ENGLISH) { /* the reading model knows no other language */
         out->words = slice_make(out->body.data + at, part.len);
-        out->words_sure = p->relevance;
+        out->words_confidence = p->relevance;
         return focus_around(out->body, at, at + part.len, ctx->arena, &out->quote);
     }
     bool is_code = false;
@@ -118,7 +103,8 @@ static enum shoal_err read_passage(struct gateway *g, const struct query_context
     size_t begin = at;
     size_t end = at + part.len;
     if (rc == SHOAL_OK) {
-        judge(p->relevance, out);
+        out->confidence = confidence(&calibration.confidence.passage, p->relevance, out->score);
+        out->words_confidence = confidence(&calibration.confidence.words, p->relevance, out->score);
         const char *part_read = text.data + (text.len - part.len);
         if (words.len > 0 && words.data >= part_read && !is_code) {
             begin += (size_t)(words.data - part_read);
@@ -134,17 +120,18 @@ enum shoal_err evidence_find(struct gateway *g, const struct query_context *ctx,
                              struct errbuf *why)
 {
     size_t best = 0;
-    *out = (struct evidence){ .sure = 0 };
-    for (size_t i = 0; i < found->len && i < READ_MAX && out->sure < SURE_ENOUGH; i++) {
+    *out = (struct evidence){ .confidence = 0 };
+    for (size_t i = 0;
+         i < found->len && i < READ_MAX && out->confidence < calibration.confidence.enough; i++) {
         struct evidence e;
         const enum shoal_err rc = read_passage(g, ctx, question, &found->list[i], &e, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
-        if (e.sure < CODE_SURE && code_is_in(question, e.body)) {
-            e.sure = CODE_SURE;
+        if (e.confidence < calibration.confidence.with_code && code_is_in(question, e.body)) {
+            e.confidence = calibration.confidence.with_code;
         }
-        if (i == 0 || e.sure > out->sure) {
+        if (i == 0 || e.confidence > out->confidence) {
             *out = e;
             best = i;
         }

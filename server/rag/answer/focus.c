@@ -1,12 +1,11 @@
 #include "server/rag/answer/focus.h"
 
+#include "server/rag/calibration.h"
 #include "text/parts.h"
 #include "text/words.h"
 
 #include <math.h>
 
-/* A word above a part tells of it almost as much as one in it. */
-#define ABOVE_WEIGHT 0.8
 /* A heading above the sentence that introduces a list: no deeper. */
 #define ABOVE_MAX 3
 
@@ -38,7 +37,7 @@ static double share_in(const struct weighed *w, size_t i, uint64_t stem)
     size_t above = w->parts.list[i].above;
     for (size_t depth = 0; above != PART_NONE && depth < ABOVE_MAX; depth++) {
         if (words_has(&w->words[above], stem)) {
-            return ABOVE_WEIGHT;
+            return calibration.focus_above_weight;
         }
         above = w->parts.list[above].above;
     }

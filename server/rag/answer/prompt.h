@@ -42,7 +42,6 @@ struct prompt_model {
 struct prompt_passage {
     struct slice title; /* of the document and section; may be empty */
     struct slice text;
-    float score; /* cosine of the retrieval */
 };
 
 struct prompt_config {

@@ -1,6 +1,7 @@
 #include "server/rag/answer/summary.h"
 
 #include "server/rag/answer/quote.h"
+#include "server/rag/calibration.h"
 #include "text/lines.h"
 #include "text/parts.h"
 #include "text/utf8.h"
@@ -14,11 +15,6 @@
 /* Shorter ones say little, longer ones are no main points. */
 #define SENTENCE_BYTES_MIN 25
 #define SENTENCE_BYTES_MAX 400
-/* What a place is worth beside a nearness of 0 to 1, and what it costs to say something again. */
-#define FIRST_OF_ALL 0.15f
-#define FIRST_OF_SECTION 0.08f
-#define SAID_BEFORE 0.7f
-#define SECTION_SAID_BEFORE 0.1f
 /* One point for so many sentences, beyond the least number of points. */
 #define SENTENCES_EACH 8
 #define CHOSEN_MIN 4
@@ -219,8 +215,10 @@ static float worth(const struct summary_sentence *s, size_t i, float near, const
             same_section = same_section || s[k].text == s[i].text;
         }
     }
-    return near + (i == 0 ? FIRST_OF_ALL : 0) + (s[i].before == 0 ? FIRST_OF_SECTION : 0) -
-           SAID_BEFORE * like - (same_section ? SECTION_SAID_BEFORE : 0);
+    return near + (i == 0 ? calibration.summary.first_bonus : 0) +
+           (s[i].before == 0 ? calibration.summary.section_first_bonus : 0) -
+           calibration.summary.repeat_penalty * like -
+           (same_section ? calibration.summary.same_section_penalty : 0);
 }
 
 void summary_choose(const struct summary_sentence *sentences, size_t len, const float *vectors,

@@ -1,14 +1,13 @@
 #include "server/rag/ingest/documents_named.h"
 
 #include "base/json/json.h"
+#include "server/rag/calibration.h"
 #include "server/rag/ingest/documents_head.h"
 #include "text/overlap.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* How much of the name a document has to have: all, but for an ending. */
-#define NAMED_MIN 0.75f
 /* Parts of a large document that are looked at. */
 #define SAMPLED_PARTS 8
 
@@ -148,7 +147,7 @@ static enum shoal_err sort(struct slice name, struct arena *arena, struct docume
         return rc;
     }
     for (size_t i = 0; i < *len; i++) {
-        if (fits[i].share >= NAMED_MIN) {
+        if (fits[i].share >= calibration.document_name_min) {
             fits[kept++] = fits[i];
         }
     }

@@ -1,6 +1,7 @@
 #include "server/rag/retrieve/ranking.h"
 
 #include "server/models/model_router.h"
+#include "server/rag/calibration.h"
 #include "server/rag/retrieve/english.h"
 #include "text/code.h"
 #include "text/overlap.h"
@@ -11,29 +12,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* All of these were measured on 209 questions about 120 paragraphs of encyclopedias (SQuAD), and on
- * 76 in five languages about what people keep: manuals, tables, notes, mails. */
-#define OVERLAP_WEIGHT 0.7f
-#define READ_WEIGHT 0.2f
-/* Who is ahead by more is right almost every time. */
-#define DOUBT 0.15f
 #define READ_MAX 8
 #define READ_ALWAYS 10
 /* The model reads so many snippets of one passage, and so many in all: of 200 questions the snippet
  * that answers best was among the first twelve as often as among all eighty. */
 #define SNIPPETS_EACH 4
 #define SNIPPETS_MAX 12
-/* The words of a snippet, beside the order of its passage. */
-#define SNIPPET_OVERLAP_WEIGHT 0.5f
-#define GAIN_MIN 0.02f
-#define OTHER_CODE 6.0f
 #define READ_BYTES 400 /* of a text that is no passage */
 /* The answer should begin within a second, unless all were to be read. */
 #define READ_MS 500
-/* What the model says of most: taken for those that there was no time for. */
-#define READ_LATE (-5.0f)
-/* .. and of a text that has nothing to do with the question. */
-#define READ_NOTHING (-11.0f)
 
 struct candidate {
     struct passage passage;
@@ -43,11 +30,14 @@ struct candidate {
 };
 
 /* Where the model has read the passage, its finding decides: it means the same in collections of
- * any size and subject. Of a question in another language it knows half as much. */
+ * any size and subject. For a question in another language it counts half. */
 static float relevance(const struct candidate *c, bool is_english)
 {
-    const float seen = -7.2f + 6.6f * c->passage.score + 8.0f * c->overlap;
-    const float read = -1.07f + 0.45f * c->read;
+    const float seen = calibration.reranking.retrieved.bias +
+                       calibration.reranking.retrieved.cosine * c->passage.score +
+                       calibration.reranking.retrieved.overlap * c->overlap;
+    const float read = calibration.reranking.reranked.bias +
+                       calibration.reranking.reranked.logit * c->read;
     return ranking_probability(isnan(c->read) ? seen : is_english ? read : (seen + read) / 2);
 }
 
@@ -98,7 +88,7 @@ static enum shoal_err order_first(struct ranking *r)
     for (size_t i = 0; i < r->len; i++) {
         struct candidate *c = &r->list[i];
         c->overlap = overlap[i];
-        c->order = c->passage.score + OVERLAP_WEIGHT * overlap[i];
+        c->order = c->passage.score + calibration.reranking.overlap_weight * overlap[i];
         c->passage.relevance = relevance(c, r->is_english);
     }
     qsort(r->list, r->len, sizeof(*r->list), compare_candidates);
@@ -148,9 +138,12 @@ static enum shoal_err weigh_pieces(const struct ranking *r, struct ranked_piece 
         const float led = o[LED] - o[OWN];
         const float under = o[UNDER] - o[OWN];
         struct snippet *s = &pieces[i].snippet;
-        s->lead = led > GAIN_MIN ? s->lead : (struct slice){ NULL, 0 };
-        s->outer = under > GAIN_MIN ? s->outer : (struct slice){ NULL, 0 };
-        pieces[i].order = pieces[i].of->order + SNIPPET_OVERLAP_WEIGHT * (o[OWN] + led + under);
+        s->lead = led > calibration.reranking.context_gain_min ? s->lead
+                                                               : (struct slice){ NULL, 0 };
+        s->outer = under > calibration.reranking.context_gain_min ? s->outer
+                                                                  : (struct slice){ NULL, 0 };
+        pieces[i].order = pieces[i].of->order +
+                          calibration.reranking.snippet_overlap_weight * (o[OWN] + led + under);
     }
     return SHOAL_OK;
 }
@@ -205,7 +198,7 @@ static void lower_other_codes(struct slice question, const struct slice *texts, 
         any = any || has_code[i];
     }
     for (size_t i = 0; i < len; i++) {
-        scores[i] -= any && !has_code[i] ? OTHER_CODE : 0;
+        scores[i] -= any && !has_code[i] ? calibration.reranking.other_code_penalty : 0;
     }
 }
 
@@ -242,7 +235,7 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
     for (size_t i = 0; i < len; i++) {
         struct candidate *c = pieces[i].of;
         const bool is_first = c->passage.snippet.text.len == 0;
-        const float score = isnan(scores[i]) ? READ_LATE : scores[i];
+        const float score = isnan(scores[i]) ? calibration.reranking.late_logit : scores[i];
         if (is_first || (r->is_english && score > c->read)) {
             c->passage.snippet = pieces[i].snippet;
         }
@@ -250,8 +243,8 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
     }
     for (size_t i = from; i < to; i++) {
         struct candidate *c = &r->list[i];
-        c->read = isnan(c->read) ? READ_NOTHING : c->read; /* no piece of it was worth reading */
-        c->order += r->is_english ? READ_WEIGHT * c->read : 0;
+        c->read = isnan(c->read) ? calibration.reranking.unread_logit : c->read;
+        c->order += r->is_english ? calibration.reranking.reranker_weight * c->read : 0;
         c->passage.relevance = relevance(c, r->is_english);
     }
     qsort(r->list, to, sizeof(*r->list), compare_candidates);
@@ -261,7 +254,7 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
 static size_t count_close(const struct ranking *r, size_t most)
 {
     size_t n = 1;
-    while (n < most && r->list[0].order - r->list[n].order < DOUBT) {
+    while (n < most && r->list[0].order - r->list[n].order < calibration.reranking.margin) {
         n++;
     }
     return n;
@@ -273,7 +266,8 @@ static enum shoal_err read_doubtful(struct ranking *r, struct errbuf *why)
     const size_t most = r->len < wanted ? r->len : wanted;
     const size_t close = r->rerank == PASSAGES_RERANK ? most : count_close(r, most);
     enum shoal_err rc = read_some(r, 0, close, why);
-    if (rc == SHOAL_OK && close < most && r->list[0].passage.relevance < 0.5f) {
+    if (rc == SHOAL_OK && close < most &&
+        r->list[0].passage.relevance < calibration.reranking.relevant_min) {
         rc = read_some(r, close, most, why);
     }
     if (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ETIMEOUT || rc == SHOAL_EBUSY) {

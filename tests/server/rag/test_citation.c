@@ -1,6 +1,7 @@
 /* Citation: which sentences of an answer the passages support, and which they do not. */
 #include "base/rand.h"
 #include "server/rag/answer/citation.h"
+#include "server/rag/calibration.h"
 #include "tests/support/heap.h"
 #include "tests/support/seed.h"
 
@@ -76,7 +77,7 @@ static void check_rows(const struct row *rows, size_t len)
                      (double)s->support, (unsigned)s->source);
         }
         assert_true(s->support >= 0 && s->support <= 1);
-        assert_true(!s->supported || s->support >= CITATION_SUPPORT_MIN);
+        assert_true(!s->supported || s->support >= calibration.support.min);
     }
 }
 
@@ -220,7 +221,7 @@ static void test_scattered_words_count_less(void **state)
         assert_int_equal(citation_check(&config, &arena, &s, &len, NULL), SHOAL_OK);
         support[i] = s->support;
     }
-    assert_true(support[0] < CITATION_SUPPORT_MIN && support[1] > CITATION_SUPPORT_MIN);
+    assert_true(support[0] < calibration.support.min && support[1] > calibration.support.min);
 }
 
 /* What only repeats the question or the title answers nothing. */
