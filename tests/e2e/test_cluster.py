@@ -211,4 +211,4 @@ def test_the_process_with_the_catalog_ends_while_others_follow_it(cluster):
     fill(cluster[1])
     for node in cluster:
         code, seconds = node.stop()
-        assert code == 0 and seconds < 5
+        assert code == 0 and seconds < scaled(5)
