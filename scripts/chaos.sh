@@ -1,18 +1,30 @@
 #!/usr/bin/env bash
-# Tests with new random input, for longer: KILLS kills (default 200), IMAGES images of power cuts
-# (default 10000), a fault at every system call that writes, CLUSTER seconds of a cluster whose
-# processes are killed and stopped, and whose links are cut, under its clients (default 600),
-# EVENTS new disks, names and addresses, drops, restores and recoveries (default 200), SEEDS
-# clusters that are simulated (default 10000), and ROUNDS times the requests that `make test`
-# compares with the local mode of Qdrant's client, and 5,000 times as many that ask for another
-# tenant's points, and so many shards that are split while processes die (default 20). A million
-# requests are limited by each algorithm and by a slow oracle, and 300 clusters of gateways that die
-# keep limits together. Clusters of the last release are upgraded under load. Then bugs are planted
-# in the code, which tests have to notice. Failures print their seed, which SHOAL_TEST_SEED repeats.
+# Tests with new random input, for longer. First every test runs in its long form (SHOAL_TEST_LONG).
+# Then there are KILLS kills (default 200), IMAGES images of power cuts (default 10000), a fault at
+# every system call that writes, CLUSTER seconds of a cluster whose processes are killed and
+# stopped, and whose links are cut, under its clients (default 600), EVENTS new disks, names and
+# addresses, drops, restores and recoveries (default 200), SEEDS clusters that are simulated
+# (default 10000), and ROUNDS times the requests that `make test` compares with the local mode of
+# Qdrant's client, and 5,000 times as many that ask for another tenant's points, and so many shards
+# that are split while processes die (default 20). A million requests are limited by each algorithm
+# and by a slow oracle, and 300 clusters of gateways that die keep limits together. Clusters of the
+# last release are upgraded under load. Then bugs are planted in the code, which tests have to
+# notice. Failures print their seed, which SHOAL_TEST_SEED repeats.
 #
 #   chaos.sh kills    only the kills in a cluster, and 1,000 of them unless KILLS says otherwise
 set -uo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
+export SHOAL_TEST_LONG=1
+failed=0
+
+if [[ ${1:-} != kills ]]; then
+    for requirements in tests/requirements.txt tests/e2e/clients/client_1_20.txt; do
+        deps/venv.sh build "$requirements" >/dev/null || exit 1
+    done
+    ctest --test-dir build/release -j "${JOBS:-$(nproc)}" --output-on-failure --no-tests=error ||
+        failed=1
+fi
+
 export SHOAL_BIN_DIR="$PWD/build/bin"
 export SHOAL_TEST_DIR="$PWD/build/release/tests"
 export SHOAL_TEST_KILLS=${KILLS:-200}
@@ -20,7 +32,6 @@ export SHOAL_TEST_CLUSTER_KILLS=${KILLS:-200}
 export SHOAL_TEST_IMAGES=$((${IMAGES:-10000} / 2))
 export SHOAL_TEST_FAULTS=all
 export SHOAL_TEST_SECONDS=$((${CLUSTER:-600} / 4)) # two tests, with three processes and with five
-failed=0
 
 # run <requirements file> <test>...
 run() {

@@ -150,8 +150,8 @@ def build(tests: tuple[str, ...]) -> int:
 
 def notices(test: str) -> str | None:
     """How the test is named when it fails or does not end."""
-    environment = {"SHOAL_TEST_SEED": "1", "SHOAL_SIM_SEEDS": "200", **os.environ,
-                   "SHOAL_TEST_FILES": str(TREE / "tests")}
+    environment = {"SHOAL_TEST_SEED": "1", "SHOAL_SIM_SEEDS": "200", "SHOAL_TEST_LONG": "1",
+                   **os.environ, "SHOAL_TEST_FILES": str(TREE / "tests")}
     try:
         done = subprocess.run([TREE / f"build/debug/tests/test_{test}"], cwd=TREE, check=False,
                               env=environment, timeout=TEST_SECONDS, stdout=subprocess.DEVNULL,

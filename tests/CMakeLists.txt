@@ -1,7 +1,7 @@
 # tests/<room>/**/test_<subject>.c    a cmocka program and ctest test test_<room>_<subject>, label unit, linked
 #                                      to its room (which brings what the room stands on)
 # tests/sim/test_<subject>.c           the same over every room, label sim: many nodes in one process
-# tests/e2e/test_<subject>.py or .sh   real processes, label e2e, one at a time
+# tests/e2e/test_<subject>.py or .sh   real processes, label e2e
 # tests/fuzz/fuzz_<subject>.c          a libFuzzer target; outside the preset fuzz it replays its corpus, label
 #                                      fuzz-smoke
 # tests/support/*.c is linked into all of them.
@@ -57,6 +57,10 @@ function(shoal_test name)
     shoal_program(${name} SOURCES "${ARG_SOURCE}" ROOMS ${ARG_ROOMS}
         LINKS ${SHOAL_TEST_SUPPORT} Shoal::cmocka)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
+    if(SHOAL_SANITIZE MATCHES "address" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
+        # As a shared library, ASan's runtime takes long to find its own thread-local variables.
+        target_link_options(${name} PRIVATE -static-libasan -static-libubsan)
+    endif()
     add_dependencies(programs_unit ${name})
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES
@@ -93,7 +97,7 @@ endforeach()
 # A sanitizer gets the first seeds; more are run where they take a fifth of the time.
 if(NOT SHOAL_SANITIZE)
     set_property(TEST test_sim_cluster APPEND PROPERTY LABELS plain)
-    set_property(TEST test_sim_cluster APPEND PROPERTY ENVIRONMENT SHOAL_SIM_SEEDS=120)
+    set_property(TEST test_sim_cluster APPEND PROPERTY ENVIRONMENT SHOAL_SIM_SEEDS=60)
     add_dependencies(programs_e2e test_sim_cluster)
 endif()
 
@@ -119,7 +123,7 @@ endif()
 execute_process(
     COMMAND "${CMAKE_SOURCE_DIR}/deps/venv.sh" path "${CMAKE_CURRENT_SOURCE_DIR}/requirements.txt"
     OUTPUT_VARIABLE SHOAL_TEST_VENV OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-# They start first, as they last longest; those that measure time have the machine for themselves.
+# Those that measure time run when no other test does.
 set(e2e_alone e2e_cluster e2e_hostile e2e_http e2e_start_stop)
 file(GLOB tests CONFIGURE_DEPENDS e2e/test_*.py e2e/test_*.sh)
 foreach(source IN LISTS tests)
@@ -132,7 +136,8 @@ foreach(source IN LISTS tests)
         add_test(NAME ${name} COMMAND bash "${source}")
     endif()
     set_tests_properties(${name} PROPERTIES
-        LABELS e2e TIMEOUT ${e2e_timeout} COST 100 ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT}")
+        LABELS e2e TIMEOUT ${e2e_timeout} COST 100
+        ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT};PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
     if(name IN_LIST e2e_alone)
         set_tests_properties(${name} PROPERTIES RUN_SERIAL TRUE)
     endif()
@@ -163,6 +168,7 @@ shoal_client_test(python_1_20 client e2e/clients/client_1_20.txt)
 # Random requests beside the client's local mode; three times as many with the other clients.
 shoal_client_test(like_local_mode like_local_mode e2e/clients/client_1_20.txt)
 shoal_client_test(like_local_mode_longer like_local_mode e2e/clients/client_1_20.txt CONFIGURATIONS clients)
+set_tests_properties(clients_python_1_20 clients_like_local_mode PROPERTIES RUN_SERIAL FALSE)
 set_property(TEST clients_like_local_mode_longer APPEND PROPERTY ENVIRONMENT SHOAL_TEST_ROUNDS=3)
 shoal_client_test(python_1_18 client requirements.txt CONFIGURATIONS clients)
 shoal_client_test(python_1_9 client e2e/clients/client_1_9.txt CONFIGURATIONS clients)

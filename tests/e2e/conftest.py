@@ -5,11 +5,15 @@ process writes what it finds to a file.
 A run with failures ends with the seed that repeats it. What a fixture of several tests printed is
 shown with none but the first of them."""
 
+import gc
 import os
 import random
 
 import pytest
 
+# Clients make millions of objects that hardly ever form cycles. Looking for those as often as
+# Python does by default takes an eighth of the time.
+gc.set_threshold(100_000)
 # Before the tests are read, which draw from it.
 SEED = os.environ.setdefault("SHOAL_TEST_SEED", str(random.randrange(1, 1 << 31)))
 

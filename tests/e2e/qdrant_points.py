@@ -37,6 +37,24 @@ def local():
     made.close()
 
 
+class Remembering:
+    """Local mode, asked each thing once: it is slow, and the servers of a run are all asked the
+    same."""
+
+    def __init__(self, client):
+        self.client = client
+        self.answers = {}
+
+    def __getattr__(self, name):
+        def ask(*args, **more):
+            key = name, repr(args), repr(more)
+            if key not in self.answers:
+                self.answers[key] = getattr(self.client, name)(*args, **more)
+            return self.answers[key]
+
+        return ask
+
+
 @pytest.fixture(params=[1, 3], ids=["1shard", "3shards"])
 def shards(request):
     return request.param

@@ -11,12 +11,12 @@ import random
 import numpy as np
 import pytest
 from qdrant_client import QdrantClient, models
-from qdrant_points import FILTERS, payload
-from shoald import processes, scaled
+from qdrant_points import FILTERS, Remembering, payload
+from shoald import processes, rounds, scaled
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 POINTS = 400
-ROUNDS = 40
+ROUNDS = rounds(12, 40)
 # In few dimensions many differences of Manhattan distances are equal.
 DIMS = {"": 8, "image": 6, "text": 10, "grid": 32}
 DISTANCES = {
@@ -53,24 +53,6 @@ def client(nodes):
     made = QdrantClient(url=f"http://{nodes[-1].http}", timeout=scaled(30))
     yield made
     made.close()
-
-
-class Remembering:
-    """Local mode, asked each thing once: it is slow, and the servers of a run are all asked the
-    same."""
-
-    def __init__(self, client):
-        self.client = client
-        self.answers = {}
-
-    def __getattr__(self, name):
-        def ask(*args, **more):
-            key = name, repr(args), repr(more)
-            if key not in self.answers:
-                self.answers[key] = getattr(self.client, name)(*args, **more)
-            return self.answers[key]
-
-        return ask
 
 
 @functools.cache

@@ -22,12 +22,22 @@ PORT_TAKEN = "in use by another process; stop it, or choose another "  # address
 ALL_ROLES = "gateway,node,catalog,generator"
 # How much longer everything may take than without a sanitizer; tests/CMakeLists.txt sets it.
 SLOWDOWN = int(os.environ.get("SHOAL_TEST_SLOWDOWN", "1"))
+IS_LONG = os.environ.get("SHOAL_TEST_LONG") == "1"
+# The threads of a model wait for each other many times a token, which beside other tests costs as
+# much as their work. The long form and the tests of slm/ have a thread for each core.
+BESIDE_OTHERS = {} if IS_LONG else {"SHOALD_MODEL_THREADS": "1"}
 
 
 def scaled(seconds):
     """Each bound on time of these tests goes through here. Given is what holds for a program that
     is built without a sanitizer."""
     return seconds * SLOWDOWN
+
+
+def rounds(short_form, long_form):
+    """The two forms of a test that repeats itself: `make test` runs the short one, and `make chaos`
+    the long one, by SHOAL_TEST_LONG=1. Both forms make the same assertions."""
+    return long_form if IS_LONG else short_form
 
 
 def until(has_come, nodes=(), seconds=90):
@@ -76,7 +86,7 @@ class Shoald:
         if name:
             self.command += ["--name", name]
         self.command += [str(a) for a in args]
-        self.env = {**os.environ, **(env or {})}
+        self.env = {**BESIDE_OTHERS, **os.environ, **(env or {})}
         self.stdin = stdin
         self.tls = tls
         self.process = None

@@ -8,7 +8,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from shoald import ALL_ROLES, BIN, Shoald, scaled
+from shoald import ALL_ROLES, BIN, Shoald, rounds, scaled
 
 DOCUMENTS = [
     {"id": "harbour.txt", "title": "Harbour rules",
@@ -83,10 +83,10 @@ def test_an_answer_cites_the_passage_that_says_it(server):
 
 def test_what_the_passage_does_not_bear_out_is_never_said(server):
     """At a high temperature a small model says anything. Then the passage speaks for itself."""
-    for seed in range(1, 6):
+    for seed in range(1, 1 + rounds(2, 5)):
         answer = server.ok("POST", "/v1/collections/docs/ask",
                            {"question": "Who bought the old mill of Brenna?", "temperature": 2,
-                            "seed": seed}, timeout=120)
+                            "seed": seed, "max_tokens": rounds(24, 96)}, timeout=120)
         assert "Nilsen" in answer["answer"]
         assert answer["unsupported"] == 0 and answer["supported"] > 0, answer["sentences"]
         assert answer["timings"]["tokens"] > 0 and answer["timings"]["prompt_tokens"] > 0
@@ -221,7 +221,7 @@ def test_versions_stored_at_once_leave_the_chunks_of_one(server):
                            for i in range(parts))
 
     def store(first):
-        for version in range(first, first + 4):
+        for version in range(first, first + rounds(2, 4)):
             document = {"id": "novel", "text": text(version, 1 + version % 4)}
             server.ok("PUT", "/v1/collections/docs/documents", {"documents": [document]},
                       timeout=scaled(60))

@@ -2,6 +2,7 @@
 nothing was changed by any of them, and that they cost no memory. The requests are in the tables of
 bad_input/; here are those that are too large to write down."""
 
+import contextlib
 import hashlib
 import http.client
 import json
@@ -104,12 +105,16 @@ def test_it_is_refused_and_changes_nothing(server, row):
     assert state(server) == server.state
 
 
-def send_raw(server, sent):
-    """What the server says until it hangs up, which it must."""
+def send_raw(server, sent, leaves=False):
+    """What the server says until it hangs up, which it must. Unless the client leaves, the server
+    waits some seconds for the rest of what may be the beginning of a request."""
     said = b""
     with connect(server) as connection:
         try:
             connection.sendall(sent)
+            if leaves:
+                with contextlib.suppress(OSError):  # the server has hung up first
+                    connection.shutdown(socket.SHUT_WR)
             while piece := connection.recv(65536):
                 said += piece
         except ConnectionError:
@@ -287,7 +292,7 @@ def test_refusals_cost_no_memory(server):
         for row in TABLE:
             ask(server, row)
         for row in RAW:
-            send_raw(server, row.sent)
+            send_raw(server, row.sent, leaves=True)
 
     all_of_them()
     before = resident(server)

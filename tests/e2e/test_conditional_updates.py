@@ -20,6 +20,7 @@ from qdrant_points import (  # noqa: F401 (fixtures)
     server,
     shards,
 )
+from shoald import rounds
 
 
 def everything(client, name):
@@ -46,7 +47,7 @@ def test_upserts_of_every_mode(client, local, name, shards):
     fill(client, local, name, shards)
     r = random.Random(SEED)
     modes = [None, "upsert", "insert_only", "update_only"]
-    for step in range(24):
+    for step in range(rounds(8, 24)):
         made = some_points(r, step)
         if step % 2:
             made = models.Batch(
@@ -67,7 +68,7 @@ def test_vectors_of_what_matches(client, local, name, shards):
     fill(client, local, name, shards)
     r = random.Random(SEED)
     rows = queries(60)
-    for step in range(60):
+    for step in range(rounds(30, 60)):
         # One at a time: local mode stops at the first point that does not match.
         new = [models.PointVectors(id=r.randrange(POINTS), vector=rows[step].tolist())]
         chosen = r.choice([None, *FILTERS.values()])

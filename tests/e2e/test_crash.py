@@ -12,9 +12,9 @@ import time
 
 from shoald import Shoald, scaled
 
-KILLS = int(os.environ.get("SHOAL_TEST_KILLS", "25"))
+KILLS = int(os.environ.get("SHOAL_TEST_KILLS", "12"))
 SEED = int(os.environ["SHOAL_TEST_SEED"])
-CLUSTER_KILLS = int(os.environ.get("SHOAL_TEST_CLUSTER_KILLS", "14"))
+CLUSTER_KILLS = int(os.environ.get("SHOAL_TEST_CLUSTER_KILLS", "8"))
 DIM = 8
 IDS_PER_WRITER = 200
 WRITERS = 3

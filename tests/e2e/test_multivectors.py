@@ -6,7 +6,7 @@ import random
 import numpy as np
 import pytest
 from qdrant_client import QdrantClient, models
-from shoald import Shoald, scaled
+from shoald import Shoald, rounds, scaled
 
 DIM = 24
 POINTS = 700
@@ -77,7 +77,7 @@ def test_answers_are_those_of_a_scan(tmp_path, distance, shards):
             if step == "sealed":
                 server.ok("POST", "/v1/collections/texts/optimize", {})
                 server.ok("POST", "/v1/collections/texts/verify", {})
-            for _ in range(8):
+            for _ in range(rounds(2, 8)):
                 query = draw(rng)
                 check_same(remote, local, query, search_params=EXACT)
                 check_same(remote, local, query, search_params=EXACT, query_filter=some)

@@ -1,12 +1,13 @@
 """Collections without vectors: their points have payloads alone, until a vector is added. Beside
 the local mode of the official client, over restarts, snapshots and segments."""
 
+import functools
 import random
 
 import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
-from qdrant_points import FILTERS, POINTS, SEED, payload, same_records
+from qdrant_points import FILTERS, POINTS, SEED, Remembering, payload, same_records
 from shoald import processes, restart
 
 NAME = "plain"
@@ -38,12 +39,21 @@ def local():
     made.close()
 
 
-def fill(client, local):
+def fill(client):
     r = random.Random(SEED)
     made = [models.PointStruct(id=i, vector={}, payload=payload(r, i)) for i in range(POINTS)]
     for at in range(0, POINTS, 100):
         client.upsert(NAME, made[at : at + 100])
-        local.upsert(NAME, made[at : at + 100])
+
+
+@functools.cache
+def local_without(*deleted):
+    """Local mode with the points of fill(), but for these."""
+    made = QdrantClient(":memory:")
+    made.create_collection(NAME, vectors_config={})
+    fill(made)
+    made.delete(NAME, points_selector=list(deleted))
+    return Remembering(made)
 
 
 def same_content(client, local):
@@ -56,9 +66,10 @@ def same_content(client, local):
         assert client.count(NAME, chosen).count == len(want)
 
 
-def test_points_are_read_by_payload(nodes, client, local):
+def test_points_are_read_by_payload(nodes, client):
     assert client.get_collection(NAME).config.params.vectors == {}
-    fill(client, local)
+    fill(client)
+    local = local_without()
     same_content(client, local)
     for name, schema in INDEXES.items():
         client.create_payload_index(NAME, name, schema)
@@ -102,11 +113,11 @@ def test_no_vector_is_taken_or_asked_for(client):
     assert client.count(NAME).count == 0
 
 
-def test_they_outlive_restarts_and_snapshots_and_get_a_vector(nodes, client, local):
-    fill(client, local)
+def test_they_outlive_restarts_and_snapshots_and_get_a_vector(nodes, client):
+    fill(client)
     nodes[0].ok("POST", f"/v1{C}/optimize")
     client.delete(NAME, points_selector=[1, 2, 3])
-    local.delete(NAME, points_selector=[1, 2, 3])
+    local = local_without(1, 2, 3)
     restart(nodes)
     same_content(client, local)
     file = nodes[0].ok("POST", f"{C}/snapshots")

@@ -11,7 +11,7 @@ import pytest
 from durability import environment, fast_dir, recorded_run, run  # noqa: F401: a fixture
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
-IMAGES = int(os.environ.get("SHOAL_TEST_IMAGES", "500"))
+IMAGES = int(os.environ.get("SHOAL_TEST_IMAGES", "250"))
 STEPS = 250
 
 

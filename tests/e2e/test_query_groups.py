@@ -17,6 +17,7 @@ from query_twins import (  # noqa: F401: fixtures
     same,
     twins,
 )
+from shoald import rounds
 
 
 def near(value):
@@ -36,7 +37,7 @@ def same_groups(got, want):
 def test_hits_come_by_groups(twins, key):
     client, twin = twins
     draw = Draw(SEED + len(key))
-    for kind in ("nearest", "recommend", "discover") * 3:
+    for kind in ("nearest", "recommend", "discover") * rounds(1, 3):
         using = draw.r.choice(list(DIMS))
         more = dict(
             query=getattr(draw, kind)(using),

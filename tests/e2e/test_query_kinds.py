@@ -2,15 +2,17 @@
 local mode: growing rows and sealed ones, on one shard, on three, and on another node."""
 
 import contextlib
+import functools
 import os
 import random
 
 import pytest
 from qdrant_client import QdrantClient, models
-from shoald import Shoald, scaled
+from qdrant_points import Remembering
+from shoald import Shoald, rounds, scaled
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
-NAME, OTHER, POINTS, DIM, ROUNDS = "asked", "other", 400, 12, 8
+NAME, OTHER, POINTS, DIM, ROUNDS = "asked", "other", 400, 12, rounds(4, 8)
 SPARSE = {"words": None, "rare": models.Modifier.IDF}
 MULTI = {"tokens": models.Distance.COSINE, "parts": models.Distance.DOT}
 
@@ -43,11 +45,34 @@ def vector(r, using):
     return sparse(r) if using in SPARSE else multi(r)
 
 
+@functools.cache
+def points():
+    """By the name of their collection."""
+    r = random.Random(SEED)
+    return {
+        name: [
+            models.PointStruct(
+                id=i, vector={n: vector(r, n) for n in (*SPARSE, *MULTI)}, payload={"n": i % 7}
+            )
+            for i in range(POINTS)
+        ]
+        for name in (NAME, OTHER)
+    }
+
+
+@functools.cache
+def local_mode():
+    made = QdrantClient(":memory:")
+    for name, all_of_them in points().items():
+        create(made, name)
+        made.upsert(name, all_of_them)
+    return Remembering(made)
+
+
 @pytest.fixture(scope="module", params=["1shard", "3shards", "2processes"])
 def trio(request, tmp_path_factory):
     print(f"seed {SEED} (repeat with SHOAL_TEST_SEED={SEED})")
     folder = tmp_path_factory.mktemp("kinds")
-    r = random.Random(SEED)
     with contextlib.ExitStack() as stack:
         server = stack.enter_context(Shoald(folder / "a", name="a"))
         if request.param == "2processes":
@@ -56,21 +81,12 @@ def trio(request, tmp_path_factory):
         remote = QdrantClient(
             url=f"http://{server.http}", timeout=scaled(30), check_compatibility=False
         )
-        local = QdrantClient(":memory:")
-        for name in (NAME, OTHER):
+        for name, all_of_them in points().items():
             create(remote, name, shard_number=1 if request.param == "1shard" else 3)
-            create(local, name)
-            points = [
-                models.PointStruct(
-                    id=i, vector={n: vector(r, n) for n in (*SPARSE, *MULTI)}, payload={"n": i % 7}
-                )
-                for i in range(POINTS)
-            ]
-            remote.upsert(name, points[: POINTS // 2], wait=True)
+            remote.upsert(name, all_of_them[: POINTS // 2], wait=True)
             server.ok("POST", f"/v1/collections/{name}/optimize", {})
-            remote.upsert(name, points[POINTS // 2 :], wait=True)
-            local.upsert(name, points)
-        yield server, remote, local
+            remote.upsert(name, all_of_them[POINTS // 2 :], wait=True)
+        yield server, remote, local_mode()
 
 
 @pytest.fixture

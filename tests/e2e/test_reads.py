@@ -1,6 +1,7 @@
 """Reads other than search by the official Python client, beside its own local mode: pages in the
 order of a field, and facets."""
 
+import functools
 import random
 import uuid
 
@@ -8,17 +9,19 @@ import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
 from qdrant_points import (  # noqa: F401 (fixtures)
+    DIM,
     FILTERS,
     POINTS,
     SEED,
+    Remembering,
     client,
-    create,
     name,
     payload,
     points,
     server,
     shards,
 )
+from shoald import rounds
 
 INDEXES = {
     "color": "keyword",
@@ -30,20 +33,27 @@ INDEXES = {
     "nested.list[].v": "integer",
     "nested.kind": "keyword",
 }
+VECTORS = models.VectorParams(size=DIM, distance=models.Distance.COSINE)
+NAME = "read"
+
+
+@functools.cache
+def local():
+    made = QdrantClient(":memory:")
+    made.create_collection(NAME, vectors_config=VECTORS)
+    made.upsert(NAME, points())
+    return Remembering(made)
 
 
 @pytest.fixture(scope="module", params=[1, 3], ids=["1shard", "3shards"])
 def read(request, client):
     """A collection that no test changes, and the local client that has the same."""
-    made, twin = f"read{request.param}", QdrantClient(":memory:")
-    create(client, twin, made, request.param)
+    client.create_collection(NAME, vectors_config=VECTORS, shard_number=request.param)
     for field, schema in INDEXES.items():
-        client.create_payload_index(made, field, schema, wait=True)
-    client.upsert(made, points(), wait=True)
-    twin.upsert(made, points())
-    yield made, twin
-    client.delete_collection(made)
-    twin.close()
+        client.create_payload_index(NAME, field, schema, wait=True)
+    client.upsert(NAME, points(), wait=True)
+    yield NAME, local()
+    client.delete_collection(NAME)
 
 
 def refused(call, status, text):
@@ -76,7 +86,7 @@ def test_pages_in_the_order_of_a_field(client, read, key, direction):
     r = random.Random(SEED)
     for start in STARTS[key]:
         order = models.OrderBy(key=key, direction=direction, start_from=start)
-        for chosen in [None] + r.sample(list(FILTERS.values()), 5):
+        for chosen in [None] + r.sample(list(FILTERS.values()), rounds(2, 5)):
             all_of_it = dict(scroll_filter=chosen, order_by=order, limit=3 * POINTS)
             want, _ = twin.scroll(name, **all_of_it)
             got, offset = client.scroll(name, **all_of_it)
@@ -100,17 +110,15 @@ def test_an_order_by_its_key_alone(client, read):
     assert all(len(p.vector) == 16 for p in page)
 
 
-def test_limits_beyond_one_message(client, name, shards):
+def test_limits_beyond_one_message(server, client, name, shards):
     """Callers who want everything give a limit that nothing reaches."""
     client.create_collection(name, shard_number=shards)
     many, everything = (1 << 16) + 9, 10**12
     client.create_payload_index(name, "n", "integer", wait=True)
     for first in range(0, many, 1 << 15):
-        made = [
-            models.PointStruct(id=i, vector={}, payload={"n": i})
-            for i in range(first, min(first + (1 << 15), many))
-        ]
-        client.upsert(name, made, wait=True)
+        ids = range(first, min(first + (1 << 15), many))
+        server.ok("PUT", f"/collections/{name}/points?wait=true",
+                  {"points": [{"id": i, "vector": {}, "payload": {"n": i}} for i in ids]})
     page, offset = client.scroll(name, limit=everything)
     assert [(p.id, p.payload["n"]) for p in page] == [(i, i) for i in range(many)]
     assert offset is None
@@ -174,9 +182,10 @@ def test_orders_that_are_refused(client, read):
 def test_facets(client, read, key):
     name, twin = read
     for chosen in [None, *FILTERS.values()]:
+        want = twin.facet(name, key, facet_filter=chosen, limit=2 * POINTS).hits
         for limit in (1, 3, 2 * POINTS):
             got = client.facet(name, key, facet_filter=chosen, limit=limit, exact=True)
-            assert got == twin.facet(name, key, facet_filter=chosen, limit=limit)
+            assert got.hits == want[:limit]
 
 
 def test_facets_of_very_many_values(client, name, shards):

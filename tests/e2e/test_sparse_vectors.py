@@ -6,7 +6,7 @@ import random
 import pytest
 from qdrant_client import QdrantClient, models
 
-from shoald import Shoald, scaled
+from shoald import Shoald, rounds, scaled
 
 DIM = 8
 POINTS = 900
@@ -79,7 +79,7 @@ def check_same(remote, local, query, **more):
 
 def check_all(remote, local, rng):
     even = models.Filter(must=[models.FieldCondition(key="n", range=models.Range(lt=3))])
-    for _ in range(20):
+    for _ in range(rounds(5, 20)):
         query = draw(rng, 8)
         check_same(remote, local, query)
         check_same(remote, local, query, query_filter=even)

@@ -175,14 +175,15 @@ static const double slacks[CODECS_LEN] = { 0.05, 0.8, 0.2, 0.5 };
 static void test_scores_by_codes_alone_are_near(void **state)
 {
     (void)state;
+    const size_t rows = test_rounds(600, ROWS);
     for (size_t c = 0; c < CODECS_LEN; c++) {
         for (unsigned d = 1; d <= 4 && fits(codecs[c], d); d++) {
-            float *v = test_vectors(ROWS + QUERIES, DIM, 80, (enum distance)d, test_seed());
+            float *v = test_vectors(rows + QUERIES, DIM, 80, (enum distance)d, test_seed());
             struct test_index t[KINDS_LEN];
-            init_kinds(t, codecs[c], (enum distance)d, v, ROWS, DIM);
+            init_kinds(t, codecs[c], (enum distance)d, v, rows, DIM);
             for (size_t i = 0; i < KINDS_LEN * QUERIES; i++) {
                 const struct test_index *ti = &t[i % KINDS_LEN];
-                const float *query = v + (ROWS + i / KINDS_LEN) * DIM;
+                const float *query = v + (rows + i / KINDS_LEN) * DIM;
                 struct index_hit hits[K];
                 struct index_query q = { .vector = query, .k = K, .no_rescore = true };
                 assert_int_equal(search(ti->index, &q, hits), K);

@@ -92,7 +92,7 @@ static void test_build_survives_each_failed_allocation(void **state)
 static void test_build_by_a_team_survives_failed_allocations(void **state)
 {
     (void)state;
-    sweep_build(INDEX_HNSW, 2600, 2, 1);
+    sweep_build(INDEX_HNSW, 2600, 2, test_rounds(5, 1));
 }
 
 static void test_open_survives_each_failed_allocation(void **state)
@@ -169,7 +169,8 @@ static void test_search_survives_each_failed_allocation(void **state)
     free(v);
 }
 
-/* The allocations of a build mark moments all over it: it is cancelled at each. */
+/* The allocations of a build mark moments all over it: it is cancelled at each. The short
+ * form takes every fifth of a graph's, which repeat with each batch of rows. */
 static void test_build_stops_whenever_it_is_cancelled(void **state)
 {
     (void)state;
@@ -179,7 +180,8 @@ static void test_build_stops_whenever_it_is_cancelled(void **state)
         size_t canceled = 0;
         enum shoal_err rc = SHOAL_ECANCELED;
         bool reached = true;
-        for (size_t nth = 0; reached && nth < NTH_MAX; nth++) {
+        const size_t step = kinds[i] == INDEX_HNSW ? test_rounds(5, 1) : 1;
+        for (size_t nth = 0; reached && nth < NTH_MAX; nth += step) {
             atomic_bool cancel = false;
             struct fault fault = { .nth = nth, .cancel = &cancel };
             const struct mem_hook hook = { .may_alloc = fault_may_alloc, .arg = &fault };

@@ -34,7 +34,7 @@ static void test_threads_do_not_change_the_bytes(void **state)
     struct index_config config = config_for(DISTANCE_COSINE, 1);
     struct index_built one;
     assert_int_equal(index_build(&config, v, rows, NULL, &one, NULL), SHOAL_OK);
-    for (uint32_t threads = 1; threads <= 3; threads++) {
+    for (uint32_t threads = test_rounds(3, 1); threads <= 3; threads++) {
         config.threads = threads;
         struct index_built more;
         assert_int_equal(index_build(&config, v, rows, NULL, &more, NULL), SHOAL_OK);

@@ -137,7 +137,8 @@ static void test_every_kind_searches_every_element(void **state)
     static const enum index_codec codecs[] = { INDEX_CODEC_NONE, INDEX_CODEC_SQ8 };
     for (int e = ELEMENT_F16; e < ELEMENTS; e++) {
         for (int d = DISTANCE_COSINE; d <= DISTANCE_MANHATTAN; d++) {
-            for (size_t i = 0; i < 6; i++) {
+            /* The short form has each kind once here, and each codec with every other distance. */
+            for (size_t i = test_rounds((uint32_t)(e + d) % 2, 0); i < 6; i += test_rounds(2, 1)) {
                 const struct index_config config = { .kind = kinds[i % 3],
                                                      .distance = (enum distance)d,
                                                      .element = (enum element)e,

@@ -6,6 +6,8 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "index/index.h"
+#include "tests/support/oracle.h"
+#include "tests/support/rounds.h"
 #include "tests/support/seed.h"
 
 #include <math.h>
@@ -29,9 +31,11 @@ static inline int test_group_teardown(void **state)
 /* Roughly normal, variance 1. */
 static inline float test_normal(const struct rand_source *r)
 {
+    uint64_t words[12]; /* One call draws what twelve of rand_unit() would, and is much faster. */
     double sum = 0;
+    r->fill(r->arg, words, sizeof(words));
     for (int i = 0; i < 12; i++) {
-        sum += rand_unit(r);
+        sum += (double)(words[i] >> 11) * 0x1.0p-53;
     }
     return (float)(sum - 6);
 }
@@ -62,7 +66,8 @@ static inline float *test_vectors(size_t rows, size_t dim, size_t clusters, enum
     return v;
 }
 
-static inline double test_score(enum distance d, const float *a, const float *b, size_t dim)
+TEST_ORACLE static inline double test_score(enum distance d, const float *a, const float *b,
+                                            size_t dim)
 {
     double sum = 0;
     for (size_t i = 0; i < dim; i++) {

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "limit/lease.h"
+#include "tests/support/rounds.h"
 #include "tests/support/seed.h"
 
 #include <stdio.h>
@@ -413,7 +414,7 @@ static void test_no_failure_lets_more_pass_than_the_limit(void **state)
     static struct world w;
     const uint64_t seed = test_seed();
     const char *given = getenv("SHOAL_TEST_ROUNDS");
-    const long rounds = given == NULL ? 3 : 3 * strtol(given, NULL, 10);
+    const long rounds = given == NULL ? test_rounds(1, 3) : 3 * strtol(given, NULL, 10);
     for (long round = 0; round < rounds; round++) {
         world_run(&w, seed + (uint64_t)round, 20000, false);
         for (size_t b = 0; b < LOG; b++) {

@@ -9,6 +9,7 @@
 #include "shard/filter/filter_lookup.h"
 #include "shard/state/field_index.h"
 #include "shard/state/payload.h"
+#include "tests/support/rounds.h"
 
 #include <stdio.h>
 
@@ -17,7 +18,7 @@
 #define STATE_FILE(file) \
     ((struct state_config){ .path = (file), .map_bytes = MAP_MAX, .map_bytes_max = MAP_MAX })
 #define POINTS RANDOM_IDS
-#define ROUNDS 12
+#define ROUNDS test_rounds(4, 12)
 #define FILTERS 400
 
 struct fixture {
@@ -293,7 +294,7 @@ static void test_indexes_answer_as_payloads_do(void **state)
 {
     struct fixture *f = *state;
     define_all(f);
-    for (int round = 0; round < ROUNDS; round++) {
+    for (uint32_t round = 0; round < ROUNDS; round++) {
         change_many(f, 1 + chance_below(&f->chance, 120));
         expect_all(f);
     }

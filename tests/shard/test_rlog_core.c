@@ -3,6 +3,8 @@
  * go meanwhile. */
 #include "tests/shard/test_rlog_calm.h"
 
+#include "tests/support/rounds.h"
+
 /* --- the whole -------------------------------------------------------------------------------- */
 
 static void check_acknowledged(const struct sim *s)
@@ -35,9 +37,9 @@ static bool all_is_done(struct sim *s)
         const struct member *m = &s->members[i];
         done = done && (!is_wanted(s, m->id) || m->applied == s->truth_len);
     }
-    for (size_t i = 0; i < s->asked_len; i++) {
-        const struct asked *a = &s->asked[i];
-        done = done && a->at == NULL && (!a->acknowledged || a->p.index <= s->truth_len);
+    for (size_t i = 0; i < s->asked_len && done; i++) {
+        const struct asked *a = &s->asked[s->asked_len - 1 - i]; /* the latest are open longest */
+        done = a->at == NULL && (!a->acknowledged || a->p.index <= s->truth_len);
     }
     return done;
 }
@@ -71,8 +73,9 @@ static struct sim *run(uint64_t seed, size_t members, bool changes)
     return s;
 }
 
-static void check_runs(size_t members, bool changes, uint64_t rounds)
+static void check_runs(size_t members, bool changes)
 {
+    const uint64_t rounds = test_rounds(10, 25);
     uint64_t acknowledged = 0;
     uint64_t kills = 0;
     uint64_t seen = 0;
@@ -92,20 +95,20 @@ static void check_runs(size_t members, bool changes, uint64_t rounds)
 static void test_one_member_loses_nothing_that_it_acknowledged(void **state)
 {
     (void)state;
-    check_runs(1, false, 25);
+    check_runs(1, false);
 }
 
 static void test_three_members_apply_the_same_whatever_happens(void **state)
 {
     (void)state;
-    check_runs(3, false, 25);
+    check_runs(3, false);
 }
 
 static void test_members_come_and_go_and_nothing_is_lost(void **state)
 {
     (void)state;
-    check_runs(1, true, 25);
-    check_runs(3, true, 25);
+    check_runs(1, true);
+    check_runs(3, true);
 }
 
 static void test_a_seed_repeats_itself(void **state)

@@ -5,9 +5,10 @@
 #include "base/thread.h"
 #include "shard/field/schema_change.h"
 #include "shard/shard_private.h"
+#include "tests/support/oracle.h"
 
 #define K 10u
-#define QUERIES 12u
+#define QUERIES test_rounds(6, 12)
 #define SEALED 3000u
 #define POINTS 3300u /* the others grow */
 #define BUILDERS 2u
@@ -71,7 +72,13 @@ static void let_go(void)
 static struct world *open_world(enum element e, enum distance d, enum index_kind index,
                                 enum index_codec codec)
 {
-    struct world *w = world_open(seed, e, d, index, codec);
+    struct world *w = world_new(seed);
+    w->config.schema.spaces[0].element = e;
+    w->config.schema.spaces[0].distance = d;
+    w->config.options.spaces[0].index = index;
+    w->config.options.spaces[0].codec = codec;
+    w->config.options.spaces[0].m = test_rounds(8, 0); /* Each change builds the graph anew. */
+    world_open_shard(w);
     world_upsert(w, 0, SEALED, 1);
     world_optimize(w);
     world_upsert(w, SEALED, POINTS, 1);
@@ -118,7 +125,8 @@ static bool near_enough(float a, float b)
     return fabsf(a - b) <= 2e-3f * (1 + fabsf(b));
 }
 
-static float score_of(const struct world *w, enum distance d, const float *query, uint32_t n)
+TEST_ORACLE static float score_of(const struct world *w, enum distance d, const float *query,
+                                  uint32_t n)
 {
     double dot = 0;
     double square = 0;
@@ -229,17 +237,19 @@ static void assert_scorers_agree(struct world *w)
 
 /* --- distance --------------------------------------------------------------------------------- */
 
-/* Each of them after each other one. */
+/* Each of them after each other one. The first five have every distance. */
 static const enum distance round_trip[] = {
     DISTANCE_EUCLID, DISTANCE_DOT,       DISTANCE_MANHATTAN, DISTANCE_DOT,
     DISTANCE_COSINE, DISTANCE_EUCLID,    DISTANCE_MANHATTAN, DISTANCE_EUCLID,
     DISTANCE_COSINE, DISTANCE_MANHATTAN, DISTANCE_COSINE,    DISTANCE_DOT,
 };
 
-static void go_round(enum element e, enum index_kind index, enum index_codec codec)
+#define ROUND_TRIP_LEN (sizeof(round_trip) / sizeof(round_trip[0]))
+
+static void go_round(enum element e, enum index_kind index, enum index_codec codec, size_t changes)
 {
     struct world *w = open_world(e, DISTANCE_DOT, index, codec);
-    for (size_t i = 0; i < sizeof(round_trip) / sizeof(round_trip[0]); i++) {
+    for (size_t i = 0; i < changes; i++) {
         const uint64_t hash = world_hash(w);
         hold(w);
         change(w, round_trip[i], e);
@@ -273,16 +283,17 @@ static void go_round(enum element e, enum index_kind index, enum index_codec cod
 static void test_every_distance_comes_after_every_other(void **state)
 {
     (void)state;
-    go_round(ELEMENT_F32, INDEX_HNSW, INDEX_CODEC_NONE);
+    go_round(ELEMENT_F32, INDEX_HNSW, INDEX_CODEC_NONE, ROUND_TRIP_LEN);
 }
 
 /* Two of these codecs know no manhattan. */
 static void test_so_it_is_with_codes_and_packed_vectors(void **state)
 {
     (void)state;
-    go_round(ELEMENT_F32, INDEX_HNSW, INDEX_CODEC_RABITQ4);
-    go_round(ELEMENT_F16, INDEX_IVF_FLAT, INDEX_CODEC_PQ);
-    go_round(ELEMENT_U8, INDEX_HNSW, INDEX_CODEC_SQ8);
+    const size_t changes = test_rounds(5, ROUND_TRIP_LEN);
+    go_round(ELEMENT_F32, INDEX_HNSW, INDEX_CODEC_RABITQ4, changes);
+    go_round(ELEMENT_F16, INDEX_IVF_FLAT, INDEX_CODEC_PQ, changes);
+    go_round(ELEMENT_U8, INDEX_HNSW, INDEX_CODEC_SQ8, changes);
 }
 
 /* Nothing was derived from the distance. */

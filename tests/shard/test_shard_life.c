@@ -526,7 +526,7 @@ static void test_overwriting_costs_neither_recall_nor_disk(void **state)
     world_optimize(w);
     const double recall = recall_now(w);
     const uint64_t disk = world_info(w).disk_bytes;
-    for (int round = 0; round < 5; round++) {
+    for (uint32_t round = 0; round < test_rounds(3, 5); round++) {
         world_upsert(w, 0, WORLD_POINTS, 1);
     }
     world_optimize(w);

@@ -12,6 +12,7 @@ static uint64_t seed;
 static int setup(void **state)
 {
     struct world *w = world_new(seed);
+    w->config.options.spaces[0].ef_construction = 0; /* as in the options that the tests set */
     *state = w;
     world_open_shard(w);
     world_upsert(w, 0, ROWS, 1);

@@ -5,7 +5,7 @@
 #define K 20u
 #define POINTS 2500u
 #define EXAMPLES 5u
-#define ROUNDS 6
+#define ROUNDS test_rounds(2, 6)
 
 static uint64_t seed;
 
@@ -153,7 +153,7 @@ static void test_scores_are_those_of_the_model(void **state)
 {
     struct world *w = *state;
     fill(w, DISTANCE_COSINE);
-    for (int round = 0; round < ROUNDS; round++) {
+    for (uint32_t round = 0; round < ROUNDS; round++) {
         try_all_scorers(w);
     }
 }

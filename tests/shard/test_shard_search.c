@@ -2,8 +2,8 @@
 #include "tests/shard/test_shard_world.h"
 
 #define K 10u
-#define QUERIES 8u
-#define EXACT_QUERIES 2u
+#define QUERIES test_rounds(4, 8)
+#define EXACT_QUERIES test_rounds(1, 2)
 #define POINTS 3000u
 #define RECALL_MIN 0.95
 
@@ -196,6 +196,7 @@ static void live_through_all_phases(struct world *w, enum distance d, enum index
 {
     w->config.schema.spaces[0].distance = d;
     w->config.options.spaces[0].index = index;
+    w->config.options.spaces[0].ef_construction = 0; /* the default has to reach RECALL_MIN */
     world_open_shard(w);
     check_all(w, "empty");
     world_upsert(w, 0, POINTS / 2, 1);

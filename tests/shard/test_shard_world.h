@@ -11,6 +11,7 @@
 #include "shard/log/log_store.h"
 #include "shard/shard.h"
 #include "tests/support/filter.h"
+#include "tests/support/rounds.h"
 #include "tests/support/until.h"
 
 #define WORLD_POINTS 8192u
@@ -19,6 +20,8 @@
 #endif
 #define WORLD_CENTERS 20u
 #define WORLD_BATCH 200u
+/* Graphs take most of these tests' time. The long form builds them with the default effort. */
+#define WORLD_EF_CONSTRUCTION test_rounds(40, 0)
 
 struct world_point {
     bool exists;
@@ -125,7 +128,9 @@ static inline struct world *world_new(uint64_t seed)
         .id = 7,
         .dir = w->shard_dir,
         .schema = schema_single(WORLD_DIM, DISTANCE_COSINE),
-        .options = { .spaces = { { .index = INDEX_HNSW } }, .seal_rows = 1u << 30 },
+        .options = { .spaces = { { .index = INDEX_HNSW,
+                                   .ef_construction = WORLD_EF_CONSTRUCTION } },
+                     .seal_rows = 1u << 30 },
         .builders = w->builders,
         .disk = disk_real(),
         .clock = clock_real(),
@@ -143,7 +148,9 @@ static inline struct world *world_open(uint64_t seed, enum element e, enum dista
     struct world *w = world_new(seed);
     w->config.schema.spaces[0].element = e;
     w->config.schema.spaces[0].distance = d;
-    w->config.options.spaces[0] = (struct space_options){ .index = index, .codec = codec };
+    w->config.options.spaces[0] = (struct space_options){ .index = index,
+                                                          .ef_construction = WORLD_EF_CONSTRUCTION,
+                                                          .codec = codec };
     world_open_shard(w);
     return w;
 }

@@ -13,6 +13,7 @@
 #include "shard/store/store_doubt.h"
 #include "shard/store/store_page.h"
 #include "tests/shard/test_shard_support.h"
+#include "tests/support/rounds.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -279,7 +280,7 @@ static int run_child(struct fixture *f, const char *path)
 static void test_what_passes_ends_no_process(void **state)
 {
     struct fixture *f = *state;
-    const unsigned long damages = damages_wanted(300);
+    const unsigned long damages = damages_wanted(test_rounds(100, 300));
     unsigned long found = 0;
     char path[DISK_PATH_MAX + 64];
     (void)snprintf(path, sizeof(path), "%s/damaged.mdb", f->dir.path);
@@ -353,7 +354,7 @@ static struct image file_over(struct fixture *f, uint64_t bytes)
 static void test_no_damage_ends_a_process(void **state)
 {
     struct fixture *f = *state;
-    const unsigned long damages = damages_wanted(200);
+    const unsigned long damages = damages_wanted(test_rounds(70, 200));
     char path[DISK_PATH_MAX + 64];
     (void)snprintf(path, sizeof(path), "%s/damaged.mdb", f->dir.path);
     for (int i = 0; i < 20; i++) {

@@ -9,11 +9,11 @@
  * prints: with SHOAL_TEST_SEED=n SHOAL_SIM_SEEDS=1 it comes again, and SHOAL_SIM_TRACE=1 tells what
  * happened. */
 #include "tests/sim/operator.h"
+#include "tests/support/rounds.h"
 #include "tests/support/seed.h"
 
 #include <signal.h>
 
-#define SEEDS 40u
 #define TROUBLE_NS (15000 * MS)
 /* All is well again after that. */
 #define HEAL_NS (200000 * MS)
@@ -430,7 +430,7 @@ static struct outcome run(uint64_t seed)
 static void test_a_cluster_loses_nothing_whatever_happens(void **state)
 {
     const char *given = getenv("SHOAL_SIM_SEEDS");
-    const uint64_t seeds = given == NULL ? SEEDS : strtoull(given, NULL, 10);
+    const uint64_t seeds = given == NULL ? test_rounds(8, 40) : strtoull(given, NULL, 10);
     struct outcome all = { 0 };
     (void)state;
     for (uint64_t i = 0; i < seeds; i++) {

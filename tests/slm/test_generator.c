@@ -4,6 +4,7 @@
 #include "base/thread.h"
 #include "slm/generator.h"
 #include "tests/slm/models.h"
+#include "tests/support/rounds.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -100,7 +101,7 @@ static void await(struct run *r, size_t pieces)
     assert_true(in_time);
 }
 
-static struct generator *open_generator(void)
+static struct generator *open_generator(uint32_t threads)
 {
     struct test_model model;
     struct generator *g = NULL;
@@ -111,7 +112,7 @@ static struct generator *open_generator(void)
     const struct generator_config config = {
         .model = { .path = model.path, .sha256 = model.sha256 },
         .clock = clock_real(),
-        .threads = test_model_threads(0),
+        .threads = test_model_threads(threads),
         .sequences_max = SEQUENCES,
         .queue_len_max = QUEUE,
         .context_tokens = 2048,
@@ -149,7 +150,8 @@ static void submit(const struct generator_request *request)
 static int setup_group(void **state)
 {
     (void)state;
-    shared = open_generator();
+    /* Beside other tests, the threads of a model wait for each other as long as they work. */
+    shared = open_generator(test_rounds(1, 0));
     return shared == NULL ? -1 : 0;
 }
 
@@ -436,7 +438,7 @@ static void test_closing_ends_what_is_under_way(void **state)
 {
     (void)state;
     enum { LEN = SEQUENCES + 1 };
-    struct generator *g = open_generator();
+    struct generator *g = open_generator(0);
     struct run runs[LEN];
     assert_non_null(g);
     for (size_t i = 0; i < LEN; i++) {

@@ -16,12 +16,18 @@ import random_queries
 import random_updates
 from local_mode import FILTER, GROUPS, OPERATION, QUERY, local_mode, named_points
 from qdrant_client import models
+from shoald import rounds
 from twins import INDEXED, LOCAL, Difference, Twins, fail_shortly
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 ROUNDS = int(os.environ.get("SHOAL_TEST_ROUNDS", "1"))
 POINTS = 400 if ROUNDS == 1 else 2000
 ALL = 10 * POINTS
+
+
+def times(count):
+    """So many requests in each round; the short form has half a round."""
+    return count * ROUNDS if ROUNDS > 1 else rounds(count // 2, count)
 
 
 def near(a, b):
@@ -77,7 +83,7 @@ def unlike_choice(got, want):
 def test_filters_choose_the_same(twins, r):
     ids = [p["id"] for p in twins.points]
     ask = lambda body: twins.difference("points/scroll", body, scroll, unlike_choice)
-    for _ in range(80 * ROUNDS):
+    for _ in range(times(80)):
         body = {"filter": random_payloads.filter(r, 2, ids, random_queries.NAMES)}
         fail_shortly({**body, "limit": ALL}, ask)
 
@@ -132,7 +138,7 @@ def test_queries_answer_the_same(twins, r):
             return None if is_open(twins.local, body, outer) else found
         return found
 
-    for _ in range(60 * ROUNDS):
+    for _ in range(times(60)):
         fail_shortly(queries.request(), ask)
 
 
@@ -212,7 +218,7 @@ def unlike_groups(got, want):
 
 def test_groups_hold_the_same(twins, r):
     ask = lambda body: twins.difference("points/query/groups", body, groups, unlike_groups)
-    for _ in range(15 * ROUNDS):
+    for _ in range(times(15)):
         using = r.choice(random_queries.NAMES)
         body = {
             "query": {"nearest": random_queries.vector(r, using)},
@@ -245,7 +251,7 @@ def unlike_order(got, want):
 
 def test_values_give_the_same_order(twins, r):
     ask = lambda body: twins.difference("points/scroll", body, ordered, unlike_order, INDEXED)
-    for _ in range(15 * ROUNDS):
+    for _ in range(times(15)):
         key = r.choice(["n", "x", "when", "deep.n", "list[].when"])
         order = {"key": key, "direction": r.choice(["asc", "desc"])}
         if r.random() < 0.5 and "when" not in key:
@@ -325,7 +331,7 @@ def test_updates_leave_the_same(empty, r):
     everything = {"delete": {"filter": {}}}
     read = {"limit": ALL, "with_vector": True}
     update(empty, everything)
-    for _ in range(50 * ROUNDS):
+    for _ in range(times(50)):
         before = empty.post("growing", "points/scroll", read)["points"]
         operation = updates.operation()
         if r.random() < 0.2:

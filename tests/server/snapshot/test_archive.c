@@ -12,6 +12,7 @@
 #include "server/snapshot/archive_tar.h"
 #include "tests/support/dir.h"
 #include "tests/support/heap.h"
+#include "tests/support/rounds.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -170,7 +171,7 @@ static void test_each_flipped_byte_is_found(void **state)
 {
     struct fixture *f = *state;
     struct errbuf why;
-    for (size_t i = 0; i < f->len; i++) {
+    for (size_t i = 0; i < f->len; i += test_rounds(7, 1)) {
         f->bytes[i] ^= (uint8_t)(1u << (i % 8));
         write_bytes(f, f->bytes, f->len);
         assert_int_not_equal(check(f, &why), SHOAL_OK); /* the file's sum knows them all */
