@@ -81,6 +81,11 @@ if(SHOAL_SANITIZE)
     target_compile_options(shoal_flags INTERFACE "-fsanitize=${SHOAL_SANITIZE}"
         -fno-sanitize-recover=all)
     target_link_options(shoal_flags INTERFACE "-fsanitize=${SHOAL_SANITIZE}")
+    if(SHOAL_SANITIZE MATCHES "address")
+        # ASan reports an access through a null pointer or beyond an object as well, and these two
+        # checks of UBSan take a fifth of the compiler's time.
+        target_compile_options(shoal_flags INTERFACE -fno-sanitize=null,object-size)
+    endif()
 elseif(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT SHOAL_QUICK)
     target_compile_options(shoal_flags INTERFACE -fstack-protector-strong
         -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
