@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Checks, builds and tests; ends with one line "N passed, N failed" over everything that it ran.
+# Checks, builds and tests. It ends with the time of each phase, and with one line
+# "N passed, N failed" over everything that it ran.
 #
 #   test.sh                       the checks; tests of real processes in the debug build, and those
 #                                 that run in one process under ASan + UBSan
@@ -8,9 +9,11 @@
 #   test.sh clients               the clients that people have, fetched from their registries
 #
 # The tests draw the same random input in each run, so that a commit passes everywhere or nowhere:
-# the seed is SHOAL_TEST_SEED, or 1. `make chaos` and ctest by itself draw a new one.
+# the seed is SHOAL_TEST_SEED, or 1. `make chaos` and ctest by itself draw a new one. Tests
+# that repeat themselves run in their short form, unless SHOAL_TEST_LONG is 1.
+# shellcheck disable=SC2317 # functions are called through must and begin_beside
 set -uo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 JOBS=${JOBS:-$(nproc)}
 SHOAL_MARCH=${SHOAL_MARCH:-native}
 export SHOAL_TEST_SEED=${SHOAL_TEST_SEED:-1}
@@ -22,10 +25,38 @@ PLAIN='^plain$'
 passed=0
 failed=0
 failures=()
-start=$SECONDS
+phase_name=
+phase_start=$SECONDS
+times=()
+beside=
 
-say() {
-    printf '\n== %s (%d s)\n' "$*" $((SECONDS - start))
+# phase [<name>]: ends the phase that runs, and begins this one.
+phase() {
+    local took=$((SECONDS - phase_start))
+    [ -z "$phase_name" ] || times+=("$(printf '%5d s  %s' "$took" "$phase_name")")
+    phase_name=${1:-}
+    phase_start=$SECONDS
+    [ -z "$phase_name" ] || printf '\n== %s (%d s)\n' "$phase_name" "$SECONDS"
+}
+
+# begin_beside <command>...: runs it beside the next phases, until end_beside. It gets a process
+# group of its own, so that all of it can be stopped when this script is.
+begin_beside() {
+    mkdir -p build
+    set -m
+    "$@" </dev/null >build/beside.log 2>&1 &
+    beside=$!
+    set +m
+}
+trap '[ -z "$beside" ] || kill -- "-$beside" 2>/dev/null' EXIT
+
+# Waits for that command, prints its output and returns its status.
+end_beside() {
+    wait "$beside"
+    local rc=$?
+    beside=
+    cat build/beside.log
+    return "$rc"
 }
 
 # check <name> <command>...: one check counts as one test.
@@ -41,6 +72,10 @@ check() {
 }
 
 finish() {
+    phase
+    printf '\n'
+    printf '%s\n' "${times[@]}"
+    printf '%5d s  in all\n' "$SECONDS"
     if [ "$failed" -gt 0 ]; then
         printf '\nfailed: %s\n' "${failures[*]}"
     fi
@@ -50,28 +85,38 @@ finish() {
 }
 
 python_packages() {
-    say "Python packages for the tests"
     local file
     for file in tests/requirements.txt tests/e2e/clients/client_1_20.txt "$@"; do
-        deps/venv.sh build "$file" >/dev/null || exit 1
+        deps/venv.sh build "$file" >/dev/null || return 1
     done
 }
 
-# build <preset>: a tree that does not build is a failure that ends the run.
-build() {
-    say "build: $1"
-    if ! cmake --preset "$1" -DSHOAL_MARCH="$SHOAL_MARCH" --log-level=WARNING >/dev/null ||
-        ! cmake --build --preset "$1" -j "$JOBS"; then
+# compile <preset> [<target>...]
+compile() {
+    cmake --preset "$1" -DSHOAL_MARCH="$SHOAL_MARCH" --log-level=WARNING >/dev/null &&
+        cmake --build --preset "$1" -j "$JOBS" --target "${2:-all}" "${@:3}"
+}
+
+# must <name> <command>...: a phase whose failure ends the run.
+must() {
+    phase "$1"
+    if ! "${@:2}"; then
         failed=$((failed + 1))
-        failures+=("build:$1")
+        failures+=("$1")
         finish
     fi
+}
+
+# At the lowest priority it takes only the processor time that tests leave unused.
+compile_asan_meanwhile() {
+    renice -n 19 -p "$BASHPID" >/dev/null
+    compile asan programs_unit
 }
 
 # run_tests <preset> <label pattern> [ctest option]...
 run_tests() {
     local report="build/$1/tests.xml"
-    say "test: $1 ($2)"
+    phase "test: $1 ($2)"
     rm -f "$report"
     ctest --preset "$1" -L "$2" -j "$JOBS" --output-junit "$PWD/$report" --no-tests=error "${@:3}"
     local rc=$?
@@ -85,7 +130,7 @@ run_tests() {
     read -r run_passed run_failed names <<<"$counts"
     passed=$((passed + run_passed))
     failed=$((failed + run_failed))
-    [ "$run_failed" -eq 0 ] || failures+=("$1:" $names)
+    [ "$run_failed" -eq 0 ] || failures+=("$1: $names")
     if [ "$rc" -ne 0 ] && [ "$run_failed" -eq 0 ]; then
         failed=$((failed + 1))
         failures+=("ctest:$1")
@@ -94,32 +139,36 @@ run_tests() {
 
 case ${1:-all} in
 all)
-    say "checks"
+    begin_beside python_packages
+    phase "checks"
     check layers scripts/check_layers.py
     check style scripts/check_style.py
     check messages scripts/check_messages.py
     check checks scripts/test_checks.py
     check answers bench/test_answers.py
-    python_packages
-    build debug
-    # They wait for other processes half of the time.
-    JOBS=$((JOBS + 1)) run_tests debug "^(e2e|clients)$|$PLAIN"
-    build asan
+    must "build: debug" compile debug programs_e2e benches
+    must "Python packages, the rest" end_beside
+    begin_beside compile_asan_meanwhile
+    # Tests spend much of their time waiting, so one more runs than there are cores.
+    JOBS=$((JOBS + 1))
+    run_tests debug "^(e2e|clients)$|$PLAIN"
+    must "build: asan, the rest" end_beside
     run_tests asan "$IN_ONE_PROCESS" -LE "$PLAIN"
     ;;
 asan)
-    python_packages
-    build asan
+    must "Python packages" python_packages
+    must "build: asan" compile asan
     run_tests asan '.*'
     ;;
 ubsan | tsan)
-    build "$1"
+    must "build: $1" compile "$1"
     run_tests "$1" "$IN_ONE_PROCESS"
     ;;
 clients)
-    python_packages tests/e2e/clients/client_1_9.txt tests/e2e/clients/frameworks.txt
+    must "Python packages" \
+        python_packages tests/e2e/clients/client_1_9.txt tests/e2e/clients/frameworks.txt
     deps/npm.sh build tests/e2e/clients/js >/dev/null || exit 1
-    build debug
+    must "build: debug" compile debug programs_e2e
     run_tests debug '^clients$' -C clients
     ;;
 *)
