@@ -10,7 +10,6 @@
 #include "server/rag/calibration.h"
 #include <string.h>
 
-#define REQUEST_MAX (8u << 20)
 #define CHECK_ARENA_MAX (16u << 20)
 /* A sentence of the passage up to this length is the answer as it stands: a small model would need
  * two seconds to say the same, and be right as often. */
@@ -165,58 +164,29 @@ static enum shoal_err build_prompt(struct answer_run *a, const struct served_mod
     return prompt_build(&config, a->ctx->arena, &a->prompt, why);
 }
 
-static void print_request(const struct answer_run *a, struct buf *out)
-{
-    struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_key(&w, "messages");
-    json_begin_array(&w);
-    for (size_t i = 0; i < a->prompt.messages_len; i++) {
-        json_begin_object(&w);
-        json_member_string(&w, "role", a->prompt.messages[i].role);
-        json_member_string(&w, "content", a->prompt.messages[i].content);
-        json_end_object(&w);
-    }
-    json_end_array(&w);
-    json_member_u64(&w, "messages_constant", a->prompt.messages_constant);
-    json_member_u64(&w, "max_tokens", a->prompt.max_tokens);
-    if (a->is_single) { /* what comes after its sentence is noise */
-        json_key(&w, "stop");
-        json_begin_array(&w);
-        json_put_str(&w, "\n");
-        json_end_array(&w);
-    }
-    json_member_f32(&w, "temperature", a->request->temperature);
-    json_member_u64(&w, "seed", a->request->seed);
-    json_end_object(&w);
-}
-
 /* Has the model answer from the passages, and says of it what holds. */
 static enum shoal_err say_what_model_says(struct answer_run *a, const struct served_model *model,
                                           struct errbuf *why)
 {
-    struct buf json;
     const uint64_t begun_ns = answer__now_ns(a);
     enum shoal_err rc = build_prompt(a, model, why);
     a->out->prompt_ns = answer__now_ns(a) - begun_ns;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    buf_init(&json, REQUEST_MAX);
-    print_request(a, &json);
+    const struct slice line_end = SLICE_LIT("\n"); /* What follows a single sentence is noise. */
+    const struct generator_request chat = { .messages = a->prompt.messages,
+                                            .messages_len = a->prompt.messages_len,
+                                            .messages_constant = a->prompt.messages_constant,
+                                            .max_tokens = a->prompt.max_tokens,
+                                            .stops = a->is_single ? &line_end : NULL,
+                                            .stops_len = a->is_single,
+                                            .temperature = a->request->temperature,
+                                            .seed = a->request->seed };
     struct listening l = { .ask = a, .why = why };
     const struct generate_listener listener = { .piece = on_piece, .is_gone = is_gone, .arg = &l };
-    const struct generate_request request = { .json = buf_slice(&json),
-                                              .deadline_ns = a->ctx->deadline_ns };
-    rc = json.failed;
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = metered_generate(gateway_model_router(a->gateway), a->ctx, &request, &listener,
-                          &a->out->generation, why);
-done:
-    buf_release(&json);
+    rc = metered_chat(gateway_model_router(a->gateway), a->ctx, (struct slice){ 0 }, &chat,
+                      &listener, &a->out->generation, why);
     if (l.rc != SHOAL_OK || rc != SHOAL_OK || a->stopped) {
         return l.rc != SHOAL_OK ? l.rc : rc;
     }
