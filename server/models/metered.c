@@ -32,26 +32,6 @@ enum shoal_err metered_embed(struct model_router *router, const struct query_con
     return rc;
 }
 
-enum shoal_err metered_generate(struct model_router *router, const struct query_context *ctx,
-                                const struct generate_request *request,
-                                const struct generate_listener *listener,
-                                struct generate_stats *stats, struct errbuf *why)
-{
-    struct limit_reservation guess;
-    enum shoal_err rc = budget_take_texts(ctx->budget, LIMIT_PROMPT_TOKENS, request->json.len,
-                                          &guess, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct generate_request whose = *request;
-    whose.flow = ctx->flow;
-    rc = model_router_generate(router, &whose, listener, stats, why);
-    const struct limit_cost used = { .amount = { [LIMIT_PROMPT_TOKENS] = stats->prompt_tokens } };
-    count(ctx, &used);
-    budget_settle(ctx->budget, &guess, &used);
-    return rc;
-}
-
 /* Prints the request that model_worker_generate.h describes. */
 static void print_chat(const struct generator_request *chat, struct buf *out)
 {
@@ -97,16 +77,27 @@ enum shoal_err metered_chat(struct model_router *router, const struct query_cont
                             const struct generate_listener *listener, struct generate_stats *stats,
                             struct errbuf *why)
 {
+    struct limit_reservation guess;
     struct buf json;
     buf_init(&json, (size_t)4 * GENERATOR_PROMPT_BYTES_MAX);
     print_chat(chat, &json);
+    enum shoal_err rc = json.failed != SHOAL_OK
+                            ? json.failed
+                            : budget_take_texts(ctx->budget, LIMIT_PROMPT_TOKENS, json.len, &guess,
+                                                why);
+    if (rc != SHOAL_OK) {
+        buf_release(&json);
+        return rc;
+    }
     const struct generate_request request = { .model = model,
                                               .json = buf_slice(&json),
                                               .max_tokens = chat->max_tokens,
-                                              .deadline_ns = ctx->deadline_ns };
-    const enum shoal_err rc = json.failed != SHOAL_OK
-                                  ? json.failed
-                                  : metered_generate(router, ctx, &request, listener, stats, why);
+                                              .deadline_ns = ctx->deadline_ns,
+                                              .flow = ctx->flow };
+    rc = model_router_generate(router, &request, listener, stats, why);
+    const struct limit_cost used = { .amount = { [LIMIT_PROMPT_TOKENS] = stats->prompt_tokens } };
+    count(ctx, &used);
+    budget_settle(ctx->budget, &guess, &used);
     buf_release(&json);
     return rc;
 }

@@ -16,13 +16,6 @@ SHOAL_MUST_CHECK enum shoal_err metered_embed(struct model_router *router,
                                               const struct slice *texts, size_t len,
                                               const float **vectors, uint32_t *dim,
                                               uint64_t *tokens, struct errbuf *why);
-/* As model_router_generate, and SHOAL_ELIMITED. Pays for the prompt; what is generated was taken
- * before the request's work began (rest_reserve_tokens). */
-SHOAL_MUST_CHECK enum shoal_err metered_generate(struct model_router *router,
-                                                 const struct query_context *ctx,
-                                                 const struct generate_request *request,
-                                                 const struct generate_listener *listener,
-                                                 struct generate_stats *stats, struct errbuf *why);
 /* Has the model continue a chat. Only the messages, the stops and the settings of sampling are read
  * from `chat`. The prompt is paid here, while the caller has reserved what will be generated
  * (call_reserve_tokens). Errors are those of model_router_generate, SHOAL_ELIMITED and

@@ -29,14 +29,8 @@ struct generation_stream {
 };
 
 /* Returns how many tokens the text may still have after a lost worker has generated some. */
-static uint64_t tokens_left(struct slice json, uint32_t generated)
+static uint64_t tokens_left(uint64_t max, uint32_t generated)
 {
-    struct json_doc *doc = NULL;
-    uint64_t max = 0;
-    if (json_parse(json, &doc, NULL) == SHOAL_OK) {
-        max = json_u64_or(json_root(doc), "max_tokens", 0);
-    }
-    json_free(doc);
     if (max == 0) {
         return 0;
     }
@@ -61,7 +55,7 @@ static enum shoal_err print_request(const struct generation_stream *s,
     }
     if (s->said.len > 0) {
         json_member_string(&w, "begun", buf_slice(&s->said));
-        json_member_u64(&w, "max_tokens", tokens_left(json, s->earlier));
+        json_member_u64(&w, "max_tokens", tokens_left(s->request->max_tokens, s->earlier));
     }
     json_end_object(&w);
     if (out->failed == SHOAL_OK) {

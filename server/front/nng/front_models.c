@@ -85,7 +85,6 @@ static void run(void *arg)
 {
     struct passing *p = arg;
     struct json_doc *doc = NULL;
-    struct json_value model;
     struct generate_stats stats = { 0 };
     struct errbuf why = { 0 };
     const struct generate_listener listener = { .piece = on_piece, .is_gone = is_gone, .arg = p };
@@ -93,9 +92,8 @@ static void run(void *arg)
                                         .deadline_ns = p->deadline_ns };
     enum shoal_err rc = json_parse(request.json, &doc, &why);
     if (rc == SHOAL_OK) {
-        if (json_get(json_root(doc), "model", &model)) {
-            (void)json_string(model, &request.model);
-        }
+        (void)json_get_string(json_root(doc), "model", &request.model);
+        (void)json_get_u64(json_root(doc), "max_tokens", &request.max_tokens);
         rc = model_router_generate(p->own, &request, &listener, &stats, &why);
     }
     tell_end(p, &stats, rc, &why);
