@@ -123,6 +123,7 @@ struct generate_request {
 
 struct generate_stats {
     uint64_t prompt_tokens;
+    uint64_t cached_tokens; /* those of the prompt that the worker had kept */
     uint64_t generated_tokens;
     uint64_t first_token_ns; /* measured at the gateway */
     uint64_t total_ns;

@@ -91,6 +91,7 @@ static enum shoal_err take_end(struct generation_stream *s, const struct model_r
     struct slice error;
     s->has_ended = true;
     s->stats->prompt_tokens = json_u64_or(v, "prompt_tokens", 0);
+    s->stats->cached_tokens = json_u64_or(v, "cached_tokens", 0);
     s->stats->generated_tokens = json_u64_or(v, "generated_tokens", 0);
     (void)json_copy_string(v, "finish", s->stats->finish, sizeof(s->stats->finish));
     if (json_get_string(v, "error", &error)) {

@@ -3,6 +3,8 @@
 #include "base/json/json_members.h"
 #include "base/mem.h"
 
+#include <stdio.h>
+
 /* What the callbacks of one generation need. */
 struct generation_run {
     struct model_cache *model_cache;
@@ -12,9 +14,8 @@ struct generation_run {
 
 /* --- what comes out --------------------------------------------------------------------------- */
 
-static bool on_piece(void *arg, struct slice text)
+bool generation_push_text(struct stream *stream, struct slice text)
 {
-    const struct generation_run *run = arg;
     struct buf json;
     struct json_writer w;
     buf_init(&json, 1u << 20);
@@ -22,9 +23,39 @@ static bool on_piece(void *arg, struct slice text)
     json_begin_object(&w);
     json_member_string(&w, "text", text);
     json_end_object(&w);
-    bool going = json.failed == SHOAL_OK && stream_push(run->stream, buf_slice(&json));
+    bool going = json.failed == SHOAL_OK && stream_push(stream, buf_slice(&json));
     buf_release(&json);
     return going;
+}
+
+void generation_push_end(struct stream *stream, const struct generate_stats *stats,
+                         enum shoal_err rc, const char *error)
+{
+    struct buf json;
+    struct json_writer w;
+    buf_init(&json, 1u << 16);
+    json_writer_init(&w, &json);
+    json_begin_object(&w);
+    json_member_str(&w, "finish", stats->finish);
+    json_member_u64(&w, "prompt_tokens", stats->prompt_tokens);
+    json_member_u64(&w, "cached_tokens", stats->cached_tokens);
+    json_member_u64(&w, "generated_tokens", stats->generated_tokens);
+    if (rc != SHOAL_OK) {
+        json_member_u64(&w, "code", (uint64_t)rc);
+        json_member_str(&w, "error", error);
+    }
+    json_end_object(&w);
+    if (json.failed == SHOAL_OK) {
+        (void)stream_push(stream, buf_slice(&json)); /* A cancelled stream drops it. */
+    }
+    buf_release(&json);
+    stream_finish(stream);
+}
+
+static bool on_piece(void *arg, struct slice text)
+{
+    const struct generation_run *run = arg;
+    return generation_push_text(run->stream, text);
 }
 
 static bool is_unwanted(void *arg)
@@ -37,25 +68,11 @@ static void on_end(void *arg, const struct generation_end *end)
 {
     static const char *const finishes[] = { "stop", "length", "canceled", "deadline", "failed" };
     struct generation_run *run = arg;
-    struct buf json;
-    struct json_writer w;
-    buf_init(&json, 1u << 16);
-    json_writer_init(&w, &json);
-    json_begin_object(&w);
-    json_member_str(&w, "finish", finishes[end->finish]);
-    json_member_u64(&w, "prompt_tokens", end->prompt_tokens);
-    json_member_u64(&w, "cached_tokens", end->cached_tokens);
-    json_member_u64(&w, "generated_tokens", end->generated_tokens);
-    if (end->rc != SHOAL_OK) {
-        json_member_u64(&w, "code", (uint64_t)end->rc);
-        json_member_str(&w, "error", end->why);
-    }
-    json_end_object(&w);
-    if (json.failed == SHOAL_OK) {
-        (void)stream_push(run->stream, buf_slice(&json)); /* A cancelled stream drops it. */
-    }
-    buf_release(&json);
-    stream_finish(run->stream);
+    struct generate_stats stats = { .prompt_tokens = end->prompt_tokens,
+                                    .cached_tokens = end->cached_tokens,
+                                    .generated_tokens = end->generated_tokens };
+    (void)snprintf(stats.finish, sizeof(stats.finish), "%s", finishes[end->finish]);
+    generation_push_end(run->stream, &stats, end->rc, end->why);
     model_cache_release(run->model_cache, &run->handle);
     mem_free(run);
 }

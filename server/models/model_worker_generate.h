@@ -15,6 +15,7 @@
 
 #include "base/arena.h"
 #include "server/models/model_cache.h"
+#include "server/models/model_router.h"
 #include "slm/generator.h"
 #include "wire/streams.h"
 
@@ -31,5 +32,11 @@ SHOAL_MUST_CHECK enum shoal_err generation_open(const struct generation_config *
                                                 struct json_value request, uint64_t deadline_ns,
                                                 struct arena *arena, uint64_t *id_out,
                                                 struct errbuf *why);
+
+/* These write the pieces, also for a gateway that forwards a generation. The first returns false if
+ * nobody reads the stream any more. The second sends the last piece and finishes the stream. */
+bool generation_push_text(struct stream *stream, struct slice text);
+void generation_push_end(struct stream *stream, const struct generate_stats *stats,
+                         enum shoal_err rc, const char *error);
 
 #endif

@@ -2,10 +2,10 @@
 
 #include "base/json/json.h"
 #include "base/mem.h"
+#include "server/models/model_worker_generate.h"
 
+#include <stdio.h>
 #include <string.h>
-
-#define PIECE_MAX (1u << 20)
 
 enum shoal_err front_models_embed(struct model_router *own, const struct frame *f,
                                   uint64_t deadline_ns, struct arena *arena, struct buf *reply,
@@ -35,50 +35,14 @@ struct passing {
     char json[];
 };
 
-static bool push(struct stream *stream, const struct buf *json)
+static bool on_piece(void *stream, struct slice text)
 {
-    return json->failed == SHOAL_OK && stream_push(stream, buf_slice(json));
+    return generation_push_text(stream, text);
 }
 
-static bool on_piece(void *arg, struct slice text)
+static bool is_gone(void *stream)
 {
-    const struct passing *p = arg;
-    struct buf json;
-    struct json_writer w;
-    buf_init(&json, PIECE_MAX);
-    json_writer_init(&w, &json);
-    json_begin_object(&w);
-    json_member_string(&w, "text", text);
-    json_end_object(&w);
-    const bool going = push(p->stream, &json);
-    buf_release(&json);
-    return going;
-}
-
-static bool is_gone(void *arg)
-{
-    const struct passing *p = arg;
-    return stream_is_canceled(p->stream);
-}
-
-static void tell_end(const struct passing *p, const struct generate_stats *stats, enum shoal_err rc,
-                     const struct errbuf *why)
-{
-    struct buf json;
-    struct json_writer w;
-    buf_init(&json, PIECE_MAX);
-    json_writer_init(&w, &json);
-    json_begin_object(&w);
-    json_member_str(&w, "finish", rc == SHOAL_OK ? stats->finish : "failed");
-    json_member_u64(&w, "prompt_tokens", stats->prompt_tokens);
-    json_member_u64(&w, "generated_tokens", stats->generated_tokens);
-    if (rc != SHOAL_OK) {
-        json_member_u64(&w, "code", (uint64_t)rc);
-        json_member_str(&w, "error", err_why(why, rc));
-    }
-    json_end_object(&w);
-    (void)push(p->stream, &json); /* a cancelled stream hears nothing more */
-    buf_release(&json);
+    return stream_is_canceled(stream);
 }
 
 static void run(void *arg)
@@ -87,7 +51,7 @@ static void run(void *arg)
     struct json_doc *doc = NULL;
     struct generate_stats stats = { 0 };
     struct errbuf why = { 0 };
-    const struct generate_listener listener = { .piece = on_piece, .is_gone = is_gone, .arg = p };
+    const struct generate_listener listener = { on_piece, is_gone, p->stream };
     struct generate_request request = { .json = slice_make(p->json, p->len),
                                         .deadline_ns = p->deadline_ns };
     enum shoal_err rc = json_parse(request.json, &doc, &why);
@@ -96,8 +60,10 @@ static void run(void *arg)
         (void)json_get_u64(json_root(doc), "max_tokens", &request.max_tokens);
         rc = model_router_generate(p->own, &request, &listener, &stats, &why);
     }
-    tell_end(p, &stats, rc, &why);
-    stream_finish(p->stream);
+    if (rc != SHOAL_OK) {
+        (void)snprintf(stats.finish, sizeof(stats.finish), "failed");
+    }
+    generation_push_end(p->stream, &stats, rc, err_why(&why, rc));
     json_free(doc);
     mem_free(p);
 }
