@@ -20,7 +20,7 @@
 #include "server/backup/backups.h"
 #include "server/engine.h"
 #include "server/front/http/rest.h"
-#include "server/front/routes.h"
+#include "server/front/http/routes.h"
 #include "server/models/model_router.h"
 #include "server/service/points.h"
 #include "wire/transport.h"
@@ -304,7 +304,7 @@ static enum shoal_err open_routes(struct embedded *e, struct errbuf *why)
         .roles = "gateway,node,catalog",
     };
     const enum shoal_err rc = service_new(&config, &e->service);
-    return rc == SHOAL_OK ? rest_new(e->service, rest_routes, rest_routes_len, &e->rest, why) : rc;
+    return rc == SHOAL_OK ? rest_new(e->service, rest_route_of, &e->rest, why) : rc;
 }
 
 /* A library does not tell its user's terminal about every shard it opens. */

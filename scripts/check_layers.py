@@ -37,7 +37,8 @@ DIRECTORIES = {
     "shard": ("store", "log", "field", "segment", "state", "filter", "upkeep", ""),
     "server": ("catalog", "directory", "collection", "node", "gateway", "cluster", "auth", "limits",
                "models", "rag", "rag/retrieve", "rag/ingest", "rag/answer", "snapshot", "backup",
-               "", "service", "front/nng", "front/http", "front/qdrant", "front/openai",
+               "", "service", "front/nng", "front/http", "front/qdrant", "front/v1",
+               "front/openai",
                "front", "process"),
 }
 EMBEDDED_CLIENT = {"server", "extract", "query", "shard", "index", "wire", "base"}

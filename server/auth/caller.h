@@ -10,7 +10,7 @@
  * Unless its key is for all points, a tenant sees in a collection those whose payload has
  * {"tenant": NAME}, and what it writes gets that (query/own.h).
  *
- * What a route needs stands in its entry (server/front/routes.c). A caller is made once, where the
+ * An operation names its right in server/service/operations.c. A caller is made once, where the
  * request comes in, and lives in the request's arena.
  *
  * Threads: pure functions; a caller is immutable. */

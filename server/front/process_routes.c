@@ -1,4 +1,4 @@
-#include "server/front/process_routes.h"
+#include "server/front/http/routes.h"
 
 #include "server/front/http/call.h"
 #include "server/front/qdrant/status.h"

@@ -28,8 +28,8 @@
 #include "server/front/http/http.h"
 #include "server/front/http/http_tls.h"
 #include "server/front/http/rest.h"
+#include "server/front/http/routes.h"
 #include "server/front/nng/front_nng.h"
-#include "server/front/routes.h"
 #include "server/limits/lease_client.h"
 #include "server/limits/quota_client.h"
 #include "server/models/model_discovery.h"
@@ -328,7 +328,7 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
         .arg = p,
     };
     rc = service_new(&config, &p->service);
-    return rc == SHOAL_OK ? rest_new(p->service, rest_routes, rest_routes_len, &p->rest, why) : rc;
+    return rc == SHOAL_OK ? rest_new(p->service, rest_route_of, &p->rest, why) : rc;
 }
 
 static enum shoal_err open_http(struct process *p, struct errbuf *why)

@@ -3,7 +3,7 @@
  * schema.
  *
  * An operation without a handler is one of Qdrant's API. Its bodies are a dialect that only a front
- * can read (server/front/routes.c), and that front calls the typed functions beneath. */
+ * can read (server/front/http/routes.h), and that front calls the typed functions beneath. */
 #include "server/service/operation.h"
 
 #include <string.h>

@@ -23,44 +23,17 @@ bool rest_read_number(struct slice s, uint64_t max, uint64_t *out)
     return s.len > 0 && n <= max;
 }
 
-static enum shoal_err take_wait(struct slice v, struct call_options *out, struct errbuf *why)
+static enum shoal_err take_bool(struct slice v, const char *name, bool *out, struct errbuf *why)
 {
-    out->wait = slice_is(v, "true");
-    out->no_wait = slice_is(v, "false");
-    return out->wait || slice_is(v, "false")
+    *out = slice_is(v, "true");
+    return *out || slice_is(v, "false")
                ? SHOAL_OK
-               : err_refuse(why, "query argument wait: must be true or false");
+               : err_refuse(why, "query argument %s: must be true or false", name);
 }
 
-static enum shoal_err take_trace(struct slice v, struct call_options *out, struct errbuf *why)
-{
-    out->trace = slice_is(v, "true");
-    return out->trace || slice_is(v, "false")
-               ? SHOAL_OK
-               : err_refuse(why, "query argument trace: must be true or false");
-}
-
-static enum shoal_err take_per_collection(struct slice v, struct call_options *out,
-                                          struct errbuf *why)
-{
-    out->per_collection = slice_is(v, "true");
-    return out->per_collection || slice_is(v, "false")
-               ? SHOAL_OK
-               : err_refuse(why, "query argument per_collection: must be true or false");
-}
-
-static enum shoal_err take_force(struct slice v, struct call_options *out, struct errbuf *why)
-{
-    out->force = slice_is(v, "true");
-    return out->force || slice_is(v, "false")
-               ? SHOAL_OK
-               : err_refuse(why, "query argument force: must be true or false");
-}
-
-static enum shoal_err take_ordering(struct slice v, struct call_options *out, struct errbuf *why)
+static enum shoal_err check_ordering(struct slice v, struct errbuf *why)
 {
     static const char *const words[] = { "weak", "medium", "strong" };
-    (void)out;
     return is_one_of(v, words, 3)
                ? SHOAL_OK
                : err_refuse(why, "query argument ordering: must be weak, medium or strong");
@@ -95,27 +68,12 @@ static enum shoal_err take_consistency(struct slice v, struct call_options *out,
                                  "also a number from 1, quorum or all");
 }
 
-static enum shoal_err take_priority(struct slice v, struct call_options *out, struct errbuf *why)
+static enum shoal_err check_priority(struct slice v, struct errbuf *why)
 {
     static const char *const words[] = { "no_sync", "snapshot", "replica" };
-    (void)out;
     return is_one_of(v, words, 3) ? SHOAL_OK
                                   : err_refuse(why, "query argument priority: must be "
                                                     "no_sync, snapshot or replica");
-}
-
-static enum shoal_err take_checksum(struct slice v, struct call_options *out, struct errbuf *why)
-{
-    (void)why;
-    out->checksum = v;
-    return SHOAL_OK;
-}
-
-static enum shoal_err take_with(struct slice v, struct call_options *out, struct errbuf *why)
-{
-    (void)why;
-    out->with = v;
-    return SHOAL_OK;
 }
 
 static enum shoal_err take_details(struct slice v, struct call_options *out, struct errbuf *why)
@@ -134,10 +92,27 @@ static enum shoal_err take_limit(struct slice v, struct call_options *out, struc
     return ok ? SHOAL_OK : err_refuse(why, "query argument limit: must be a whole number from 1");
 }
 
-static enum shoal_err take_offset(struct slice v, struct call_options *out, struct errbuf *why)
+static enum shoal_err take_option(size_t index, struct slice v, struct call_options *out,
+                                  struct errbuf *why)
 {
-    (void)why;
-    out->offset = v;
+    const char *name = option_names[index];
+    switch ((enum option_flag)(1U << index)) {
+    case OPTION_WAIT:
+        out->no_wait = slice_is(v, "false");
+        return take_bool(v, name, &out->wait, why);
+    case OPTION_TRACE: return take_bool(v, name, &out->trace, why);
+    case OPTION_PER_COLLECTION: return take_bool(v, name, &out->per_collection, why);
+    case OPTION_FORCE: return take_bool(v, name, &out->force, why);
+    case OPTION_ORDERING: return check_ordering(v, why);
+    case OPTION_PRIORITY: return check_priority(v, why);
+    case OPTION_TIMEOUT: return take_timeout(v, out, why);
+    case OPTION_CONSISTENCY: return take_consistency(v, out, why);
+    case OPTION_DETAILS: return take_details(v, out, why);
+    case OPTION_LIMIT: return take_limit(v, out, why);
+    case OPTION_CHECKSUM: out->checksum = v; break;
+    case OPTION_WITH: out->with = v; break;
+    case OPTION_OFFSET: out->offset = v; break;
+    }
     return SHOAL_OK;
 }
 
@@ -150,13 +125,6 @@ static bool is_own(const struct http_request *req)
 enum shoal_err rest_args_parse(const struct http_request *req, unsigned known,
                                struct call_options *out, struct errbuf *why)
 {
-    /* In the order of option_names. */
-    static enum shoal_err (*const takers[OPTIONS_LEN])(struct slice, struct call_options *,
-                                                       struct errbuf *) = {
-        take_wait,     take_ordering, take_timeout, take_consistency, take_priority,
-        take_checksum, take_trace,    take_with,    take_details,     take_per_collection,
-        take_limit,    take_offset,   take_force
-    };
     *out = (struct call_options){ 0 };
     unsigned seen = 0;
     for (size_t i = 0; i < req->args_len; i++) {
@@ -176,7 +144,7 @@ enum shoal_err rest_args_parse(const struct http_request *req, unsigned known,
             return err_refuse(why, "query argument %s is given twice", option_names[a]);
         }
         seen |= 1u << a;
-        enum shoal_err rc = takers[a](req->args[i].value, out, why);
+        enum shoal_err rc = take_option(a, req->args[i].value, out, why);
         if (rc != SHOAL_OK) {
             return rc;
         }

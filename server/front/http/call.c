@@ -4,7 +4,6 @@
 #include "server/front/http/args.h"
 #include "server/front/http/form.h"
 #include "server/service/operation_id.h"
-#include "server/service/request.h"
 #include "wire/streams.h"
 
 #include <assert.h>
@@ -120,7 +119,8 @@ void rest_accepted(struct rest_call *call)
     rest_status(call, 202);
 }
 
-enum shoal_err rest_events_begin(struct rest_call *call)
+/* Sends the head of a streamed reply. After an error nothing was sent. */
+static enum shoal_err begin_events(struct rest_call *call)
 {
     struct http_response *res = call->res;
     assert(!call->base.is_streaming);
@@ -191,7 +191,7 @@ static enum shoal_err emit(struct call *base, const void *event)
     json_type_write(&w, base->operation->handler->event, event);
     enum shoal_err rc = json.failed;
     if (rc == SHOAL_OK && !base->is_streaming) {
-        rc = rest_events_begin(call);
+        rc = begin_events(call);
     }
     if (rc == SHOAL_OK && !rest_event(call, buf_slice(&json))) {
         rc = SHOAL_ECANCELED;
@@ -210,33 +210,6 @@ static bool is_abandoned(struct call *base)
 
 /* --- running ---------------------------------------------------------------------------------- */
 
-enum shoal_err rest_reply(struct rest_call *call, const void *request)
-{
-    const struct handler *h = call->base.operation->handler;
-    void *reply = arena_array(call->base.arena, 1, h->reply->size);
-    const enum shoal_err rc = reply == NULL ? SHOAL_ENOMEM : h->run(&call->base, request, reply);
-    if (rc == SHOAL_OK && !call->base.is_streaming) {
-        json_type_write(&call->w, h->reply, reply);
-        if (h->beside != NULL) {
-            json_type_write_members(&call->w, h->beside, reply);
-        }
-    }
-    return rc;
-}
-
-static enum shoal_err handle_by_types(struct rest_call *call)
-{
-    const struct handler *h = call->base.operation->handler;
-    struct json_value body;
-    void *request = NULL;
-    enum shoal_err rc = SHOAL_OK;
-    if (h->request != NULL) {
-        rc = h->body_is_optional ? rest_body_or_empty(call, &body) : rest_body(call, &body);
-    }
-    rc = rc == SHOAL_OK ? request_read(&call->base, &body, &request) : rc;
-    return rc == SHOAL_OK ? rest_reply(call, request) : rc;
-}
-
 static enum shoal_err work(struct call *base)
 {
     struct rest_call *call = (struct rest_call *)base;
@@ -244,8 +217,7 @@ static enum shoal_err work(struct call *base)
     base->reply_bytes = 0;
     buf_reset(call->body);
     rest_form_begin(call);
-    enum shoal_err rc = call->route->handle != NULL ? call->route->handle(call)
-                                                    : handle_by_types(call);
+    enum shoal_err rc = call->route->handle(call);
     const bool is_file = call->res != NULL && call->res->has_file;
     if (rc == SHOAL_OK && !base->is_streaming && !is_file) {
         rest_form_end(call);

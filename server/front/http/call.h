@@ -1,13 +1,9 @@
-/* REST call: one request of the HTTP API, as a route of a dialect sees it. Private to
+/* REST call: one request of the HTTP API, as its route sees it. Private to
  * server/front/.
  *
- * Such a route decodes the request, calls the service with `base`, writes exactly one JSON value to
+ * A route decodes the request, calls the service with `base`, writes exactly one JSON value to
  * `w` and returns SHOAL_OK. The route's form stands around that value. If it returns an error, with
  * its text in base.why, what it has written is dropped.
- *
- * To stream, a route first checks all that can be refused. It then calls rest_events_begin, and
- * rest_event for each piece. From there on the status is out: a failure is told by an event of its
- * own, and is returned too, for the metrics.
  *
  * Threads: a call belongs to the thread that runs it. */
 #ifndef SHOAL_SERVER_FRONT_HTTP_CALL_H
@@ -49,8 +45,6 @@ void rest_take_write_id(struct rest_call *call);
 SHOAL_MUST_CHECK enum shoal_err rest_body(struct rest_call *call, struct json_value *out);
 /* As rest_body, but a missing body is an empty object. */
 SHOAL_MUST_CHECK enum shoal_err rest_body_or_empty(struct rest_call *call, struct json_value *out);
-/* Runs the operation's handler on a request that the route has decoded, and writes its reply. */
-SHOAL_MUST_CHECK enum shoal_err rest_reply(struct rest_call *call, const void *request);
 
 /* --- replies other than one JSON value -------------------------------------------------------- */
 
@@ -63,11 +57,8 @@ void rest_status(struct rest_call *call, unsigned status);
 /* Stands in the place of a value: the work goes on after a reply with status 202. */
 void rest_accepted(struct rest_call *call);
 
-/* Sends the head of a streamed reply. After SHOAL_ENOMEM, or SHOAL_EUNSUPPORTED for a plain call
- * over NNG, nothing was sent. */
-SHOAL_MUST_CHECK enum shoal_err rest_events_begin(struct rest_call *call);
-/* Sends one event, a JSON text. If it returns false, stop producing: nobody listens, the time is
- * up, or the server stops. */
+/* Sends a JSON text as one more event of a reply that streams (call_emit). It returns false if
+ * nobody listens, the time is up, or the server stops. */
 bool rest_event(struct rest_call *call, struct slice json);
 
 #endif

@@ -4,7 +4,6 @@
 #include "server/front/http/rest_private.h"
 #include "server/front/http/upload.h"
 
-#include <assert.h>
 #include <strings.h>
 
 /* --- both carriers ---------------------------------------------------------------------------- */
@@ -215,8 +214,8 @@ struct http_app rest_http_app(struct rest *r)
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-enum shoal_err rest_new(struct service *service, const struct route *routes, size_t routes_len,
-                        struct rest **out, struct errbuf *why)
+enum shoal_err rest_new(struct service *service, route_of_fn *route_of, struct rest **out,
+                        struct errbuf *why)
 {
     *out = NULL;
     struct rest *r = mem_calloc(1, sizeof(*r) + operation_table_len * sizeof(r->routes[0]));
@@ -225,10 +224,8 @@ enum shoal_err rest_new(struct service *service, const struct route *routes, siz
     }
     r->service = service;
     r->over_nng = rest_wire_routes(r);
-    for (size_t i = 0; i < routes_len; i++) {
-        const struct operation *op = operation_named(routes[i].operation);
-        assert(op != NULL);
-        r->routes[op - operation_table] = routes[i];
+    for (size_t i = 0; i < operation_table_len; i++) {
+        r->routes[i] = route_of(&operation_table[i]);
     }
     const struct pool_config pool = { .name = "answers",
                                       .threads_len = REST_STREAM_THREADS,

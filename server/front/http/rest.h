@@ -10,6 +10,7 @@
 #define SHOAL_SERVER_FRONT_HTTP_REST_H
 
 #include "server/front/http/call.h"
+#include "server/front/http/routes.h"
 #include "server/front/nng/front_nng.h"
 
 /* So many streamed replies over NNG are under way at once, and so many may wait for a thread. */
@@ -18,9 +19,9 @@
 
 struct rest;
 
-/* The service and the routes (server/front/routes.h) outlive it. */
-SHOAL_MUST_CHECK enum shoal_err rest_new(struct service *service, const struct route *routes,
-                                         size_t routes_len, struct rest **out, struct errbuf *why);
+/* The service outlives it. `route_of` is rest_route_of. */
+SHOAL_MUST_CHECK enum shoal_err rest_new(struct service *service, route_of_fn *route_of,
+                                         struct rest **out, struct errbuf *why);
 /* Waits for the streams over NNG, so stop the service first. The servers that were given the
  * interfaces below are gone. NULL is fine. */
 void rest_free(struct rest *r);

@@ -20,11 +20,8 @@ enum route_form {
     ROUTE_OPENAI  /* the value alone; errors as {"error": {"message", "type", "param", "code"}} */
 };
 
-/* An operation needs a route only if it speaks a dialect. Any other is decoded and encoded by the
- * types of its handler, in the form ROUTE_RESULT. */
 struct route {
-    const char *operation;
-    route_fn *handle; /* NULL: by the handler's types */
+    route_fn *handle;
     enum route_form form;
 };
 

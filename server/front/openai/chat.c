@@ -2,8 +2,7 @@
  * types (server/service/openai_requests.c, openai_replies.c), but its stream has an end of its own.
  */
 #include "server/front/http/form.h"
-#include "server/front/openai/handlers.h"
-#include "server/service/request.h"
+#include "server/front/http/routes.h"
 
 #define ERROR_EVENT_MAX (1u << 16)
 
@@ -24,17 +23,7 @@ static void end_events(struct rest_call *call, enum shoal_err rc)
 
 enum shoal_err rest_chat(struct rest_call *call)
 {
-    struct json_value body;
-    void *request = NULL;
-    enum shoal_err rc = rest_body(call, &body);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = request_read(&call->base, &body, &request);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = rest_reply(call, request);
+    const enum shoal_err rc = rest_by_types(call);
     if (call->base.is_streaming) {
         end_events(call, rc);
     }

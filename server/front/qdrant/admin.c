@@ -3,7 +3,7 @@
  * gives. */
 #include "server/collection/memory_use.h"
 #include "server/front/http/call.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 
 /* What is slow for want of an index is told by the plan of each search, and not collected. */
 enum shoal_err rest_list_issues(struct rest_call *call)

@@ -2,7 +2,7 @@
  * deletion of a collection; so GET /collections/{c}/aliases may be asked by one of them. */
 #include "server/catalog/refusals.h"
 #include "server/front/http/call.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 
 enum shoal_err rest_change_aliases(struct rest_call *call)
 {

@@ -4,7 +4,7 @@
 #include "server/cluster/recovery.h"
 #include "server/front/http/args.h"
 #include "server/front/http/call.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/resharding.h"
 #include "server/front/qdrant/status.h"
 #include "server/front/qdrant/transfers.h"

@@ -3,7 +3,7 @@
 #include "server/catalog/refusals.h"
 #include "server/cluster/cluster_view.h"
 #include "server/front/http/call.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
 #include "server/front/qdrant/settings.h"
 #include "server/front/qdrant/status.h"

@@ -1,6 +1,6 @@
 /* The route of facets: the most frequent values of a field. */
 #include "server/collection/strict_hold.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
 #include "server/front/qdrant/take.h"
 

@@ -2,7 +2,7 @@
  * points/recommend/groups. */
 #include "query/groups.h"
 #include "server/collection/strict_hold.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
 
 static enum shoal_err put_group(struct rest_call *call, const struct collection *c,

@@ -1,7 +1,7 @@
 /* Routes of payload indexes. The field and its definition are checked by every shard alike
  * (shard/field/field.h), before anything is written. */
 #include "server/collection/strict_hold.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
 #include "server/front/qdrant/take.h"
 #include "shard/field/field.h"

@@ -2,7 +2,7 @@
  * columns of a sparse matrix. */
 #include "query/matrix.h"
 #include "server/collection/strict_hold.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
 #include "server/front/qdrant/take.h"
 

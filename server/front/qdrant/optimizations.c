@@ -5,7 +5,7 @@
  * metrics. */
 #include "query/segments.h"
 #include "server/front/http/call.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 
 #include <inttypes.h>
 #include <stdio.h>

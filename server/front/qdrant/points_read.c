@@ -1,6 +1,6 @@
 /* Routes that read points by id, in pages, and by number. */
 #include "server/collection/strict_hold.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/order.h"
 #include "server/front/qdrant/points.h"
 

@@ -2,7 +2,7 @@
  * read sees the change, "acknowledged" when it is durable and will be seen, "wait_timeout" when it
  * is durable and the time given was too short to see it. */
 #include "server/collection/strict_hold.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
 
 #include <inttypes.h>

@@ -5,8 +5,8 @@
  * of its worst search. With ?trace=true how each search was done stands there, too. */
 #include "base/pool_each.h"
 #include "base/thread.h"
+#include "server/front/http/routes.h"
 #include "server/front/http/trace.h"
-#include "server/front/qdrant/handlers.h"
 #include "server/front/qdrant/points.h"
 #include "server/service/points.h"
 

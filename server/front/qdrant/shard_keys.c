@@ -2,7 +2,7 @@
 #include "base/json/json_read.h"
 #include "base/mem.h"
 #include "server/front/http/call.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/resharding.h"
 #include "server/front/qdrant/transfers.h"
 

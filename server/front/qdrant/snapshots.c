@@ -6,8 +6,8 @@
 #include "base/mem.h"
 #include "server/catalog/refusals.h"
 #include "server/front/http/call.h"
+#include "server/front/http/routes.h"
 #include "server/front/http/upload.h"
-#include "server/front/qdrant/handlers.h"
 
 #include <assert.h>
 #include <errno.h>

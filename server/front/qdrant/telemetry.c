@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "server/collection/memory_use.h"
 #include "server/front/http/call.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/status.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"

@@ -6,7 +6,7 @@
  * one where an operation fails, since nothing behind it may be written. What fails by itself is a
  * change of a point that is not there, so the points are looked for first. */
 #include "base/pool_each.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
 
 #include <assert.h>

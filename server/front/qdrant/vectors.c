@@ -4,7 +4,7 @@
  * answered: so a point with the new vector may be written at once. When this process dies between
  * the two, the nodes bring it to their shards. The same goes for a change of what vectors are
  * (PATCH /collections/{c}). */
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
 #include "server/front/qdrant/settings.h"
 

@@ -8,7 +8,7 @@
 #include "base/thread.h"
 #include "limit/limit.h"
 #include "server/front/http/rest.h"
-#include "server/front/routes.h"
+#include "server/front/http/routes.h"
 #include "server/gateway/gateway_config.h"
 #include "server/models/model_router.h"
 #include "tests/support/http_client.h"
@@ -259,7 +259,7 @@ static inline void start_rest(struct rest_fixture *f, const char *limits)
                                            .ready = fixture_ready,
                                            .arg = f };
     must(service_new(&config, &f->service), &why);
-    must(rest_new(f->service, rest_routes, rest_routes_len, &f->rest, &why), &why);
+    must(rest_new(f->service, rest_route_of, &f->rest, &why), &why);
     const struct http_config http = { .address = "127.0.0.1:0",
                                       .app = rest_http_app(f->rest),
                                       .clock = clock_real(),

@@ -12,7 +12,7 @@
 #include "query/channel_ops.h"
 #include "server/collection/strict_mode.h"
 #include "server/front/http/call.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/gateway/gateway_config.h"
 
 #include <stdio.h>

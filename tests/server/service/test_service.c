@@ -111,16 +111,6 @@ static void test_a_write_without_wait_keeps_the_meaning_of_its_front(void **stat
     assert_int_equal(call_until(&call), SHARD_VISIBLE);
 }
 
-static bool has_route(const struct operation *op)
-{
-    for (size_t i = 0; i < rest_routes_len; i++) {
-        if (strcmp(rest_routes[i].operation, op->name) == 0 && rest_routes[i].handle != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void test_every_operation_can_be_served(void **state)
 {
     (void)state;
@@ -133,7 +123,8 @@ static void test_every_operation_can_be_served(void **state)
         }
         const bool is_typed = h != NULL && h->run != NULL && h->reply != NULL && h->summary != NULL;
         if (operation_named(op->name) != op || names > CALL_NAMES_MAX ||
-            !(h == NULL ? has_route(op) : is_typed || h->missing != NULL)) {
+            !(h == NULL ? rest_route_of(op).handle != rest_by_types
+                        : is_typed || h->missing != NULL)) {
             fail_msg("%s", op->name);
         }
     }

@@ -1,7 +1,7 @@
 /* The route that creates a collection for documents, whose settings are in Qdrant's dialect. */
-#include "server/front/http/call.h"
-#include "server/front/qdrant/handlers.h"
+#include "server/front/http/routes.h"
 #include "server/front/qdrant/settings.h"
+#include "server/front/v1/typed.h"
 #include "server/models/model_router.h"
 
 enum shoal_err rest_create_documents(struct rest_call *call)
