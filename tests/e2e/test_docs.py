@@ -35,11 +35,11 @@ ROW = re.compile(r"^\| `--([\w-]+)[^`]*` \| (.*?) ?\|", re.M)
 
 @pytest.fixture(scope="module")
 def installed():
-    """The libraries' directory after an installation. That is not kept, as it has the models."""
+    """The libraries' directory after an installation without the models."""
     build = pathlib.Path(os.environ["SHOAL_TEST_DIR"]).parent
     with tempfile.TemporaryDirectory() as prefix:
-        subprocess.run(["cmake", "--install", build, "--prefix", prefix], check=True,
-                       stdout=subprocess.DEVNULL)
+        subprocess.run(["cmake", "--install", build, "--prefix", prefix, "--component",
+                        "Unspecified"], check=True, stdout=subprocess.DEVNULL)
         yield next(pathlib.Path(prefix).glob("lib*/pkgconfig")).parent
 
 
@@ -129,7 +129,8 @@ def reader(installed, tmp_path):
     ("README.md", 3), ("docs/tour.md", 5), ("docs/command-line.md", 5), ("docs/collections.md", 6),
     ("docs/filters.md", 3), ("docs/libshoal.md", 1), ("docs/operation.md", 1),
     ("docs/backups.md", 3), ("docs/access.md", 2), ("docs/answers.md", 1), ("docs/points.md", 1),
-    ("docs/cluster.md", 1), ("docs/sizing-and-tuning.md", 3), ("docs/troubleshooting.md", 1)])
+    ("docs/cluster.md", 1), ("docs/sizing-and-tuning.md", 3), ("docs/troubleshooting.md", 1),
+    ("docs/http-api.md", 1)])
 def test_examples_run_twice_and_print_what_the_page_says(reader, page, examples):
     if page == "docs/backups.md":  # it speaks of the README's collection
         reader.server.ok("PUT", "/collections/books", {"vectors": {"size": 4, "distance": "Dot"}})
