@@ -6,9 +6,18 @@
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-/* The settings are in Qdrant's dialect, which its front reads (server/front/qdrant/documents.c). */
+/* The settings are in Qdrant's dialect, which only the route of this operation reads. */
+static enum shoal_err refuse_settings(struct json_reader *r, struct json_value v, void *out)
+{
+    (void)v;
+    (void)out;
+    return err_set(r->why, SHOAL_EUNSUPPORTED,
+                   "settings that come by another way than their route");
+}
+
 static const struct json_type settings_type = {
     .size = sizeof(struct collection_settings),
+    .take = refuse_settings,
     .schema = "{\"type\":\"object\",\"properties\":{\"embedder\":{\"type\":\"string\"}},"
               "\"additionalProperties\":true,\"description\":\"The settings of PUT "
               "/collections/{c}, without vectors.\"}"

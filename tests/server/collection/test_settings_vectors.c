@@ -72,6 +72,28 @@ static void test_a_vector_joins_those_that_are_there(void **state)
                  "{\"vectors\":{\"a\":" ONE "}}"); /* it is there */
 }
 
+static void test_the_vector_and_the_name_of_an_embedder_stand_first(void **state)
+{
+    struct json_doc *body = parse("{\"shard_number\":2,\"embedder\":\"\",\"metadata\":null}");
+    struct collection_settings s;
+    struct json_writer w;
+    struct arena arena;
+    struct buf out;
+    (void)state;
+    arena_init(&arena, SETTINGS_ARENA_MAX);
+    buf_init(&out, 1u << 16);
+    json_writer_init(&w, &out);
+    assert_int_equal(rest_settings_read_for_embedder(json_root(body), "m", 2, &arena, &s, NULL),
+                     SHOAL_OK);
+    settings_put_earlier(&w, &s);
+    assert_string_equal(buf_cstr(&out),
+                        "{\"vectors\":" TWO
+                        ",\"embedder\":\"m\",\"shard_number\":2,\"metadata\":null}");
+    buf_release(&out);
+    arena_release(&arena);
+    json_free(body);
+}
+
 static void test_a_vector_is_taken_away(void **state)
 {
     (void)state;
@@ -166,6 +188,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_vector_joins_those_that_are_there),
+        cmocka_unit_test(test_the_vector_and_the_name_of_an_embedder_stand_first),
         cmocka_unit_test(test_a_vector_is_taken_away),
         cmocka_unit_test(test_what_is_no_vector_is_refused),
         cmocka_unit_test(test_numbers_stay_what_they_stand_for),
