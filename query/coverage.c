@@ -42,19 +42,26 @@ void coverage_end(struct query_coverage *c, const struct collection *of)
     }
 }
 
-void coverage_print(const struct query_coverage *c, struct json_writer *w)
+static void write_missing(struct json_writer *w, const void *value)
 {
-    json_key(w, "coverage");
-    json_begin_object(w);
-    json_member_u64(w, "shards_asked", c->asked);
-    json_member_u64(w, "shards_answered", c->answered);
-    if (c->missing[0] != 0) {
-        json_key(w, "shards_missing");
-        json_begin_array(w);
-        for (size_t i = 0; i < COVERAGE_NAMED_MAX && c->missing[i] != 0; i++) {
-            json_put_u64(w, c->missing[i]);
-        }
-        json_end_array(w);
+    const uint64_t *shards = value;
+    json_begin_array(w);
+    for (size_t i = 0; i < COVERAGE_NAMED_MAX && shards[i] != 0; i++) {
+        json_put_u64(w, shards[i]);
     }
-    json_end_object(w);
+    json_end_array(w);
 }
+
+static const struct json_type missing_type = {
+    .size = sizeof(uint64_t),
+    .schema = "{\"type\":\"array\",\"items\":{\"type\":\"integer\"}}",
+    .write = write_missing
+};
+
+static const struct json_key coverage_keys[] = {
+    { JSON_OUT("shards_asked", struct query_coverage, asked) },
+    { JSON_OUT("shards_answered", struct query_coverage, answered) },
+    { JSON_OUT_AS("shards_missing", struct query_coverage, missing, missing_type),
+      .if_empty = JSON_LEFT_OUT },
+};
+const struct json_type coverage_type = { JSON_OBJECT_TYPE(struct query_coverage, coverage_keys) };

@@ -5,7 +5,7 @@
 #ifndef SHOAL_QUERY_COVERAGE_H
 #define SHOAL_QUERY_COVERAGE_H
 
-#include "base/json/json.h"
+#include "base/json/json_type.h"
 #include "query/collection.h"
 
 #include <stdbool.h>
@@ -26,7 +26,6 @@ void coverage_begin(struct query_coverage *c, const struct collection *of, bool 
 void coverage_lose(struct query_coverage *c, size_t shard);
 void coverage_join(struct query_coverage *c, const struct query_coverage *other);
 void coverage_end(struct query_coverage *c, const struct collection *of); /* names the missing */
-/* As the member "coverage" of an object that is open. */
-void coverage_print(const struct query_coverage *c, struct json_writer *w);
+extern const struct json_type coverage_type;
 
 #endif

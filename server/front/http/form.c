@@ -33,7 +33,8 @@ void rest_form_end(struct rest_call *call)
     if (call->route->form == ROUTE_RESULT) {
         assert(!w->after_key && "the handler wrote its value");
         if (call->base.coverage.asked > 0) {
-            coverage_print(&call->base.coverage, w);
+            json_key(w, "coverage");
+            json_type_write(w, &coverage_type, &call->base.coverage);
         }
         if (call->ignored.data != NULL) {
             json_member_string(w, "ignored", call->ignored);

@@ -2,31 +2,6 @@
 
 /* --- passages --------------------------------------------------------------------------------- */
 
-static void write_missing(struct json_writer *w, const void *value)
-{
-    const uint64_t *shards = value;
-    json_begin_array(w);
-    for (size_t i = 0; i < COVERAGE_NAMED_MAX && shards[i] != 0; i++) {
-        json_put_u64(w, shards[i]);
-    }
-    json_end_array(w);
-}
-
-static const struct json_type missing_type = {
-    .size = sizeof(uint64_t),
-    .schema = "{\"type\":\"array\",\"items\":{\"type\":\"integer\"}}",
-    .write = write_missing
-};
-
-static const struct json_key coverage_keys[] = {
-    { JSON_OUT("shards_asked", struct query_coverage, asked) },
-    { JSON_OUT("shards_answered", struct query_coverage, answered) },
-    { JSON_OUT_AS("shards_missing", struct query_coverage, missing, missing_type),
-      .if_empty = JSON_LEFT_OUT },
-};
-static const struct json_type coverage_type = { JSON_OBJECT_TYPE(struct query_coverage,
-                                                                 coverage_keys) };
-
 static const struct json_key passages_keys[] = {
     { JSON_OUT_ARRAY("passages", struct answer, passages.list, passages.len, passage_type) },
     { JSON_OUT_AS("coverage", struct answer, passages.coverage, coverage_type) },

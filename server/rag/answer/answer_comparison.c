@@ -8,7 +8,6 @@
 #include <assert.h>
 #include <string.h>
 
-#define TEXT_MAX (1u << 20)
 /* Passages that are found for the question and for each thing. */
 #define FOUND_MAX 8
 /* Those of them that mention what is looked for and are read, and how many parts of each. */
@@ -34,17 +33,6 @@ struct compared_thing {
     size_t parts_len;
     const struct compared_part *best; /* NULL: no passage tells of it */
 };
-
-static enum shoal_err join(struct slice a, const char *between, struct slice b, struct arena *arena,
-                           struct slice *out)
-{
-    struct buf text;
-    buf_init(&text, TEXT_MAX);
-    (void)buf_append_slice(&text, a);
-    (void)buf_append_str(&text, between);
-    (void)buf_append_slice(&text, b);
-    return buf_keep(&text, arena, out);
-}
 
 /* Does one text speak of all things? */
 static enum shoal_err has_all(const struct question *q, struct slice text, struct arena *arena,
@@ -80,7 +68,7 @@ static enum shoal_err add_parts(const struct answer_search *s, struct compared_t
         if (rc != SHOAL_OK) {
             return rc;
         }
-        rc = join(m->above, "\n", m->text, arena, &side->texts[side->parts_len++]);
+        rc = answer_join(m->above, "\n", m->text, arena, &side->texts[side->parts_len++]);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -143,7 +131,7 @@ static enum shoal_err add_own(const struct answer_search *s, struct compared_thi
     if (found == NULL) {
         return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = join(side->name, " ", s->question.aspect, arena, &text);
+    enum shoal_err rc = answer_join(side->name, " ", s->question.aspect, arena, &text);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -166,9 +154,9 @@ static enum shoal_err choose_part(const struct answer_search *s, struct compared
     struct slice asked;
     float most = 0;
     const struct slice aspect = s->question.aspect;
-    enum shoal_err rc = aspect.len > 0
-                            ? join(side->name, " ", aspect, s->ctx->arena, &asked)
-                            : join(SLICE_LIT("What is"), " ", side->name, s->ctx->arena, &asked);
+    enum shoal_err rc = aspect.len > 0 ? answer_join(side->name, " ", aspect, s->ctx->arena, &asked)
+                                       : answer_join(SLICE_LIT("What is"), " ", side->name,
+                                                     s->ctx->arena, &asked);
     if (rc != SHOAL_OK || side->parts_len == 0) {
         return rc;
     }

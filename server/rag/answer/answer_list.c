@@ -29,17 +29,6 @@ struct items {
     size_t len;
 };
 
-/* What the question asks for: "countries", and with its rest "countries in Oceania". */
-static enum shoal_err print_wanted(const struct question *q, struct arena *arena, struct slice *out)
-{
-    struct buf text;
-    buf_init(&text, q->subjects[0].len + q->aspect.len + 1);
-    (void)buf_append_slice(&text, q->subjects[0]);
-    (void)buf_append_char(&text, ' ');
-    (void)buf_append_slice(&text, q->aspect);
-    return buf_keep(&text, arena, out);
-}
-
 /* --- lists and tables ----------------------------------------------------------------------- */
 
 static int compare_places(const void *a, const void *b)
@@ -72,14 +61,9 @@ static enum shoal_err list_pieces(const struct passages *all, struct arena *aren
 static enum shoal_err put_heads(const struct list_piece *piece, struct arena *arena,
                                 struct slice *out)
 {
-    struct buf text;
-    buf_init(&text, arena->max);
-    (void)buf_append_slice(&text, piece->passage->title);
-    (void)buf_append_char(&text, '\n');
-    (void)buf_append_slice(&text, piece->passage->section);
-    (void)buf_append_char(&text, '\n');
-    (void)buf_append_slice(&text, piece->listing.above);
-    return buf_keep(&text, arena, out);
+    const enum shoal_err rc = answer_join(piece->passage->title, "\n", piece->passage->section,
+                                          arena, out);
+    return rc == SHOAL_OK ? answer_join(*out, "\n", piece->listing.above, arena, out) : rc;
 }
 
 /* What stands right above it: its introduction, or the last heading. */
@@ -108,12 +92,7 @@ static enum shoal_err measure_fit(struct slice wanted, struct list_piece *piece,
     if (rc != SHOAL_OK || headed < calibration.list.headings_min) {
         return rc;
     }
-    struct buf text;
-    buf_init(&text, arena->max);
-    (void)buf_append_slice(&text, heads);
-    (void)buf_append_char(&text, '\n');
-    (void)buf_append_slice(&text, l->whole);
-    rc = buf_keep(&text, arena, &all);
+    rc = answer_join(heads, "\n", l->whole, arena, &all);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -309,7 +288,8 @@ enum shoal_err answer_list(const struct answer_search *s, struct passages *found
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = print_wanted(&s->question, arena, &wanted);
+    /* The subject may be "countries", and the aspect "in Oceania". */
+    rc = answer_join(s->question.subjects[0], " ", s->question.aspect, arena, &wanted);
     if (rc != SHOAL_OK) {
         return rc;
     }

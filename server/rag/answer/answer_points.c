@@ -22,6 +22,17 @@ enum shoal_err answer_points_find(struct answer_search *s, struct passages *foun
     return SHOAL_OK;
 }
 
+enum shoal_err answer_join(struct slice a, const char *between, struct slice b, struct arena *arena,
+                           struct slice *out)
+{
+    struct buf text;
+    buf_init(&text, arena->max);
+    (void)buf_append_slice(&text, a);
+    (void)buf_append_str(&text, between);
+    (void)buf_append_slice(&text, b);
+    return buf_keep(&text, arena, out);
+}
+
 size_t answer_points_cite(struct answer_points *p, struct passages *found,
                           const struct passage *passage)
 {

@@ -48,6 +48,10 @@ struct answer_search {
 SHOAL_MUST_CHECK enum shoal_err answer_points_find(struct answer_search *s, struct passages *found,
                                                    struct answer_points *out, struct errbuf *why);
 
+/* Joins two texts in the arena. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err answer_join(struct slice a, const char *between, struct slice b,
+                                            struct arena *arena, struct slice *out);
+
 /* Puts the passage among those that are cited, once, and returns its index in found->list. */
 size_t answer_points_cite(struct answer_points *p, struct passages *found,
                           const struct passage *passage);

@@ -12,17 +12,6 @@
 
 /* --- what the documents have ---------------------------------------------------------------- */
 
-/* The earlier question gives the subject of one that says too little by itself. */
-static enum shoal_err join_questions(struct answer_run *a)
-{
-    struct buf text;
-    buf_init(&text, ASK_QUESTION_MAX);
-    (void)buf_append_slice(&text, a->request->earlier);
-    (void)buf_append_char(&text, ' ');
-    (void)buf_append_slice(&text, a->request->question);
-    return buf_keep(&text, a->ctx->arena, &a->question);
-}
-
 static enum shoal_err find_once(struct answer_run *a, const struct collection *c,
                                 struct errbuf *why)
 {
@@ -57,7 +46,8 @@ static enum shoal_err find_evidence(struct answer_run *a, const struct collectio
         earlier + 1 + a->question.len > ASK_QUESTION_MAX) {
         return rc;
     }
-    rc = join_questions(a);
+    /* The earlier question gives the subject of one that says too little by itself. */
+    rc = answer_join(a->request->earlier, " ", a->question, a->ctx->arena, &a->question);
     return rc == SHOAL_OK ? find_once(a, c, why) : rc;
 }
 
@@ -100,11 +90,7 @@ static enum shoal_err answer_points(struct answer_run *a, struct errbuf *why)
     }
     buf_init(&text, ANSWER_BYTES_MAX);
     rc = answer_points_put(&a->points, &text, a->out->sentences, &a->out->sentences_len);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = answer__say(a, buf_slice(&text));
-done:
+    rc = rc == SHOAL_OK ? answer__say(a, buf_slice(&text)) : rc;
     buf_release(&text);
     return rc;
 }

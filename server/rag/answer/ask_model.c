@@ -1,13 +1,11 @@
 /* What a language model says, sentence by sentence as far as a passage bears it out. */
-#include "base/mem.h"
-#include "server/rag/answer/answer_match.h"
+#include "server/models/metered.h"
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/citation.h"
 #include "server/rag/answer/focus.h"
+#include "server/rag/calibration.h"
 #include "text/sentence.h"
 
-#include "server/models/metered.h"
-#include "server/rag/calibration.h"
 #include <string.h>
 
 #define CHECK_ARENA_MAX (16u << 20)
@@ -65,9 +63,7 @@ static enum shoal_err judge(const struct answer_run *a, struct slice sentence, s
     };
     *holds = true;
     if (a->is_single && a->evidence.words.len > 0) {
-        struct answer_match match;
-        rc = answer_match(sentence, a->evidence.words, arena, &match);
-        *holds = rc == SHOAL_OK && match.contains;
+        rc = citation_has_words(sentence, a->evidence.words, arena, holds);
     }
     return rc;
 }

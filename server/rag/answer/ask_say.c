@@ -56,11 +56,7 @@ enum shoal_err answer__say_quote(struct answer_run *a)
                                             .support = 1,
                                             .quote = a->evidence.quote };
     enum shoal_err rc = quote_put(a->evidence.quote, a->ctx->arena, &text);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = answer__state(a, buf_slice(&text), "\n\n", &ground);
-done:
+    rc = rc == SHOAL_OK ? answer__state(a, buf_slice(&text), "\n\n", &ground) : rc;
     buf_release(&text);
     return rc;
 }
@@ -86,12 +82,8 @@ enum shoal_err answer__say_words(struct answer_run *a)
     if (!is_prose && strchr(".!?", e->words.data[e->words.len - 1]) == NULL) {
         (void)buf_append_char(&text, '.');
     }
-    rc = text.failed;
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = answer__state(a, buf_slice(&text), "\n\n", &ground);
-done:
+    rc = text.failed == SHOAL_OK ? answer__state(a, buf_slice(&text), "\n\n", &ground)
+                                 : text.failed;
     buf_release(&text);
     return rc == SHOAL_OK && !is_prose ? answer__say_quote(a) : rc;
 }

@@ -524,3 +524,17 @@ enum shoal_err citation_check(const struct citation_config *config, struct arena
     *out_len = len;
     return SHOAL_OK;
 }
+
+enum shoal_err citation_has_words(struct slice sentence, struct slice wanted, struct arena *arena,
+                                  bool *out)
+{
+    struct words said;
+    struct words needed;
+    enum shoal_err rc = words_of(sentence, arena, &said);
+    rc = rc == SHOAL_OK ? words_of(wanted, arena, &needed) : rc;
+    *out = rc == SHOAL_OK && needed.len > 0;
+    for (size_t i = 0; *out && i < needed.len; i++) {
+        *out = words_has(&said, needed.list[i].stem);
+    }
+    return rc;
+}

@@ -56,4 +56,8 @@ SHOAL_MUST_CHECK enum shoal_err citation_check(const struct citation_config *con
                                                struct arena *arena, struct cited_sentence **out,
                                                size_t *out_len, struct errbuf *why);
 
+/* Tells whether a sentence has every word of `wanted`, which must have some. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err citation_has_words(struct slice sentence, struct slice wanted,
+                                                   struct arena *arena, bool *out);
+
 #endif

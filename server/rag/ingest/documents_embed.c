@@ -13,9 +13,8 @@
 
 static bool has_text(struct json_value payload, const char *key, struct slice wanted)
 {
-    struct json_value v;
     struct slice text;
-    return json_get(payload, key, &v) && json_string(v, &text) && slice_equal(text, wanted);
+    return json_get_string(payload, key, &text) && slice_equal(text, wanted);
 }
 
 /* All that a chunk's vector depends on. */

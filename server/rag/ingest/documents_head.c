@@ -2,8 +2,10 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/json/json_read.h"
 #include "query/own.h"
 #include "query/own_id.h"
+#include "server/rag/retrieve/passages.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -100,18 +102,6 @@ struct point_id documents_chunk_id(const uint64_t id[2])
 
 /* --- reading -------------------------------------------------------------------------------- */
 
-static enum shoal_err keep_text(struct json_value payload, const char *key, struct arena *arena,
-                                struct slice *out)
-{
-    struct json_value v;
-    struct slice text;
-    if (!json_get(payload, key, &v) || !json_string(v, &text)) {
-        return SHOAL_OK;
-    }
-    *out = slice_make(arena_strndup(arena, text.data, text.len), text.len);
-    return out->data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
-}
-
 static void read_next(struct json_value payload, struct documents_head *out)
 {
     struct json_value v;
@@ -162,28 +152,18 @@ static enum shoal_err read_head(struct slice payload, struct arena *arena,
     }
     read_next(root, out);
     rc = read_points(root, arena, out);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
     const struct {
         const char *key;
         struct slice *out;
     } texts[] = { { "hash", &out->hash },         { "part_hash", &out->part_hash },
                   { "embedder", &out->embedder }, { "revision", &out->revision },
                   { "uploads", &out->uploads },   { "title", &out->title } };
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        rc = keep_text(root, texts[i].key, arena, texts[i].out);
-        if (rc != SHOAL_OK) {
-            goto done;
-        }
+    for (size_t i = 0; rc == SHOAL_OK && i < sizeof(texts) / sizeof(texts[0]); i++) {
+        rc = passage_keep_text(root, texts[i].key, arena, texts[i].out);
     }
-    if (json_get(root, "metadata", &v)) {
-        struct buf text;
-        buf_init(&text, payload.len);
-        (void)json_print(v, &text);
-        rc = buf_keep(&text, arena, &out->metadata);
+    if (rc == SHOAL_OK && json_get(root, "metadata", &v)) {
+        rc = json_keep(&(struct json_reader){ .arena = arena }, v, &out->metadata);
     }
-done:
     json_free(doc);
     return rc;
 }

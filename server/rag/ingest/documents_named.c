@@ -3,6 +3,7 @@
 #include "base/json/json.h"
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents_head.h"
+#include "server/rag/retrieve/passages.h"
 #include "text/overlap.h"
 
 #include <stdlib.h>
@@ -58,18 +59,6 @@ static enum shoal_err make_filter(struct slice name, const struct filter *filter
     return filter_all(parts, 2, arena, out);
 }
 
-static enum shoal_err keep_text(struct json_value payload, const char *key, struct arena *arena,
-                                struct slice *out)
-{
-    struct json_value v;
-    struct slice text = { NULL, 0 };
-    if (json_get(payload, key, &v)) {
-        (void)json_string(v, &text);
-    }
-    *out = slice_make(arena_strndup(arena, text.data, text.len), text.len);
-    return out->data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
-}
-
 static enum shoal_err read_names(const struct query_records *found, struct arena *arena,
                                  struct document_name *out, size_t *len)
 {
@@ -80,8 +69,9 @@ static enum shoal_err read_names(const struct query_records *found, struct arena
         if (rc != SHOAL_OK) {
             return rc;
         }
-        rc = keep_text(json_root(doc), "document", arena, &out[*len].id);
-        rc = rc == SHOAL_OK ? keep_text(json_root(doc), "title", arena, &out[*len].title) : rc;
+        rc = passage_keep_text(json_root(doc), "document", arena, &out[*len].id);
+        rc = rc == SHOAL_OK ? passage_keep_text(json_root(doc), "title", arena, &out[*len].title)
+                            : rc;
         json_free(doc);
         if (rc != SHOAL_OK) {
             return rc;

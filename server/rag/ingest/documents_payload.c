@@ -1,10 +1,10 @@
 #include "server/rag/ingest/documents_payload.h"
 
 #include "base/hash.h"
+#include "base/json/json_type.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
 /* "uploads" has so many hex digits for each of so many uploads. */
 #define UPLOAD_LEN 16u
@@ -62,18 +62,14 @@ static void put_ids(struct json_writer *w, const struct point_id *ids, size_t le
 void documents_put_whole(struct json_writer *w, const struct documents_batch *b,
                          const struct document_in *d)
 {
-    char stored[sizeof("2026-01-01T00:00:00Z")];
-    const time_t now = (time_t)(clock_wall_ns(gateway_clock(b->gateway)) / 1000000000u);
-    struct tm tm;
+    char stored[JSON_TIME_MAX];
+    json_print_time(clock_wall_ns(gateway_clock(b->gateway)) / 1000000000u, stored);
     json_member_string(w, "hash", d->hash);
     json_member_u64(w, "size", d->size);
     if (d->chunks_len > 0 && d->chunks[d->chunks_len - 1].page > 0) {
         json_member_u64(w, "pages", d->chunks[d->chunks_len - 1].page);
     }
-    if (gmtime_r(&now, &tm) != NULL &&
-        strftime(stored, sizeof(stored), "%Y-%m-%dT%H:%M:%SZ", &tm) > 0) {
-        json_member_string(w, "stored", slice_from_str(stored));
-    }
+    json_member_str(w, "stored", stored);
 }
 
 static void put_head(struct json_writer *w, const struct documents_batch *b,

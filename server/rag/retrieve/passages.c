@@ -11,29 +11,13 @@
 #define CANDIDATES_MIN 16
 #define CANDIDATES_MAX ((1 + WORD_INDEX_FIELDS) * PASSAGES_MAX)
 
-static void take(struct json_value payload, const char *key, struct slice *out)
+enum shoal_err passage_keep_text(struct json_value payload, const char *key, struct arena *arena,
+                                 struct slice *out)
 {
-    struct json_value v;
-    if (json_get(payload, key, &v)) {
-        (void)json_string(v, out);
-    }
-}
-
-static uint64_t take_number(struct json_value payload, const char *key)
-{
-    struct json_value v;
-    uint64_t n = 0;
-    return json_get(payload, key, &v) && json_u64(v, &n) ? n : 0;
-}
-
-static enum shoal_err copy(struct arena *arena, struct slice *s)
-{
-    char *text = arena_strndup(arena, s->data, s->len);
-    if (text == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    s->data = text;
-    return SHOAL_OK;
+    struct slice text = { NULL, 0 };
+    (void)json_get_string(payload, key, &text);
+    *out = slice_make(arena_strndup(arena, text.data, text.len), text.len);
+    return out->data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
 /* False when the hit is no chunk of a document. */
@@ -51,21 +35,17 @@ static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
     }
     struct json_value payload = json_root(doc);
     *out = (struct passage){ .id = hit->id, .score = hit->score };
-    take(payload, "document", &out->document);
-    take(payload, "title", &out->title);
-    take(payload, "section", &out->section);
-    take(payload, "text", &out->text);
-    take(payload, "source", &out->source);
-    out->begin = take_number(payload, "begin");
-    out->end = take_number(payload, "end");
-    out->page = take_number(payload, "page");
-    out->line = take_number(payload, "line");
-    *is_passage = out->text.len > 0;
+    (void)json_get_u64(payload, "begin", &out->begin);
+    (void)json_get_u64(payload, "end", &out->end);
+    (void)json_get_u64(payload, "page", &out->page);
+    (void)json_get_u64(payload, "line", &out->line);
+    static const char *const keys[] = { "document", "title", "section", "text", "source" };
     struct slice *const texts[] = { &out->document, &out->title, &out->section, &out->text,
                                     &out->source };
-    for (size_t i = 0; *is_passage && rc == SHOAL_OK && i < sizeof(texts) / sizeof(*texts); i++) {
-        rc = copy(arena, texts[i]);
+    for (size_t i = 0; rc == SHOAL_OK && i < sizeof(texts) / sizeof(*texts); i++) {
+        rc = passage_keep_text(payload, keys[i], arena, texts[i]);
     }
+    *is_passage = out->text.len > 0;
     json_free(doc);
     const uint64_t own = out->end - out->begin;
     if (out->end > out->begin && own < out->text.len) {

@@ -65,6 +65,10 @@ SHOAL_MUST_CHECK enum shoal_err passages_find(struct gateway *g, const struct co
                                               const struct query_context *ctx,
                                               const struct passages_query *q, struct passages *out,
                                               struct errbuf *why);
+/* Copies a text of a chunk's payload into the arena. A member that is no text gives an empty one.
+ * SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err passage_keep_text(struct json_value payload, const char *key,
+                                                  struct arena *arena, struct slice *out);
 /* The last of "Debian > Disks > Free space", or the title. *above (NULL: not wanted) is the one
  * before it, or empty. */
 struct slice passage_heading(const struct passage *p, struct slice *above);

@@ -1,5 +1,5 @@
-/* Answer match: what counts as the same answer, and how near others are. */
-#include "server/rag/answer/answer_match.h"
+/* A generated sentence must have the words that the reader found. */
+#include "server/rag/answer/citation.h"
 #include "tests/support/heap.h"
 
 #include <setjmp.h>
@@ -12,13 +12,13 @@
 static void check(const char *given, const char *right, bool contains)
 {
     struct arena arena;
-    struct answer_match m;
+    bool m = false;
     arena_init(&arena, 1u << 20);
-    assert_int_equal(answer_match(slice_from_str(given), slice_from_str(right), &arena, &m),
+    assert_int_equal(citation_has_words(slice_from_str(given), slice_from_str(right), &arena, &m),
                      SHOAL_OK);
     arena_release(&arena);
-    if (m.contains != contains) {
-        fail_msg("\"%s\" for \"%s\": contains %d", given, right, m.contains);
+    if (m != contains) {
+        fail_msg("\"%s\" for \"%s\": contains %d", given, right, m);
     }
 }
 
@@ -37,11 +37,11 @@ static void test_a_lack_of_memory_is_told(void **state)
 {
     (void)state;
     struct arena arena;
-    struct answer_match m;
+    bool m = false;
     arena_init(&arena, 1u << 20);
     test_heap_fail_at(0);
-    const enum shoal_err rc = answer_match(slice_from_str("Paris"), slice_from_str("Paris"), &arena,
-                                           &m);
+    const enum shoal_err rc = citation_has_words(slice_from_str("Paris"), slice_from_str("Paris"),
+                                                 &arena, &m);
     test_heap_fail_never();
     assert_int_equal(rc, SHOAL_ENOMEM);
     arena_release(&arena);
