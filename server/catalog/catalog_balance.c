@@ -39,7 +39,7 @@ struct balance_move {
     double gain; /* by how much the squares of the nodes' weights fall, halved */
 };
 
-static size_t count_shards(const struct catalog_map *m)
+size_t catalog_count_shards(const struct catalog_map *m)
 {
     size_t len = 0;
     for (size_t i = 0; i < m->collections_len; i++) {
@@ -151,7 +151,7 @@ enum shoal_err catalog_balance(const struct catalog_map *m, catalog_size_fn *siz
 {
     struct balance b = { .map = m };
     *len = 0;
-    b.loads = mem_calloc(count_shards(m) + 1, sizeof(*b.loads));
+    b.loads = mem_calloc(catalog_count_shards(m) + 1, sizeof(*b.loads));
     if (b.loads == NULL) {
         return SHOAL_ENOMEM;
     }

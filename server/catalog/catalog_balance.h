@@ -14,6 +14,8 @@ struct catalog_size {
 };
 typedef struct catalog_size catalog_size_fn(void *arg, size_t collection, size_t shard);
 
+size_t catalog_count_shards(const struct catalog_map *m);
+
 /* Fills at most `max` steps, each of which makes the fullest node and the emptiest one more alike.
  * None of a shard that moves already, and at most one of each. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err catalog_balance(const struct catalog_map *m, catalog_size_fn *size,

@@ -28,11 +28,29 @@
 #include <ctype.h>
 #include <inttypes.h>
 
-static void begin(struct json_writer *w, struct buf *out, const char *what)
+void catalog_command_begin(struct json_writer *w, struct buf *out, const char *what)
 {
     json_writer_init(w, out);
     json_begin_object(w);
     json_member_str(w, "do", what);
+}
+
+void catalog_command_begin_shard(struct json_writer *w, struct buf *out, const char *what,
+                                 struct slice collection, uint64_t shard)
+{
+    catalog_command_begin(w, out, what);
+    json_member_string(w, "name", collection);
+    json_member_u64(w, "shard", shard);
+}
+
+void catalog_put_ids(struct json_writer *w, const char *key, const uint64_t *ids, size_t len)
+{
+    json_key(w, key);
+    json_begin_array(w);
+    for (size_t i = 0; i < len; i++) {
+        json_put_u64(w, ids[i]);
+    }
+    json_end_array(w);
 }
 
 static void put_shape(struct json_writer *w, const struct schema *schema,
@@ -73,7 +91,7 @@ static enum shoal_err print_create(struct buf *out, const char *what,
                                    const struct catalog_create *create)
 {
     struct json_writer w;
-    begin(&w, out, what);
+    catalog_command_begin(&w, out, what);
     json_member_string(&w, "name", create->name);
     put_shape(&w, &create->schema, &create->options, create->settings);
     json_member_u64(&w, "shards", create->shards_len);
@@ -94,7 +112,7 @@ static enum shoal_err print_create(struct buf *out, const char *what,
 enum shoal_err catalog_command_update(struct buf *out, const struct catalog_update *update)
 {
     struct json_writer w;
-    begin(&w, out, "update");
+    catalog_command_begin(&w, out, "update");
     json_member_string(&w, "name", update->name);
     json_member_u64(&w, "revision", update->revision);
     if (update->replicas_len > 0) {
@@ -119,9 +137,7 @@ enum shoal_err catalog_command_install(struct buf *out, struct slice pending, st
                                        uint64_t replaces)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", "install");
+    catalog_command_begin(&w, out, "install");
     json_member_string(&w, "pending", pending);
     json_member_string(&w, "name", name);
     json_member_u64(&w, "replaces", replaces);
@@ -132,7 +148,7 @@ enum shoal_err catalog_command_install(struct buf *out, struct slice pending, st
 enum shoal_err catalog_command_delete(struct buf *out, struct slice name, uint64_t first_shard)
 {
     struct json_writer w;
-    begin(&w, out, "delete");
+    catalog_command_begin(&w, out, "delete");
     json_member_string(&w, "name", name);
     if (first_shard != 0) {
         json_member_u64(&w, "first_shard", first_shard);
@@ -144,7 +160,7 @@ enum shoal_err catalog_command_delete(struct buf *out, struct slice name, uint64
 enum shoal_err catalog_command_aliases(struct buf *out, struct json_value actions)
 {
     struct json_writer w;
-    begin(&w, out, "aliases");
+    catalog_command_begin(&w, out, "aliases");
     json_member_value(&w, "actions", actions);
     json_end_object(&w);
     return out->failed;

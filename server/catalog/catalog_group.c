@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_map.h"
 
 #include <assert.h>
@@ -178,9 +179,7 @@ enum shoal_err catalog_group_copy(struct catalog_group *to, const struct catalog
 enum shoal_err catalog_command_seats(struct buf *out, const struct catalog_group *group)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", "seats");
+    catalog_command_begin(&w, out, "seats");
     catalog_group_print(&w, group);
     json_end_object(&w);
     return out->failed;

@@ -1,6 +1,7 @@
 #include "server/catalog/catalog_join.h"
 
 #include "base/mem.h"
+#include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_recovery.h"
@@ -10,9 +11,7 @@ static enum shoal_err print_join(struct buf *out, const char *name, const char *
                                  const char *url, const char *wish)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", "join");
+    catalog_command_begin(&w, out, "join");
     json_member_str(&w, "name", name);
     json_member_str(&w, "identity", identity);
     json_member_str(&w, "url", url);

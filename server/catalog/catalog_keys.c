@@ -68,9 +68,7 @@ void catalog_keys_release(struct catalog_shard *shards, size_t len)
 static void begin(struct json_writer *w, struct buf *out, const char *what, struct slice collection,
                   struct slice key)
 {
-    json_writer_init(w, out);
-    json_begin_object(w);
-    json_member_str(w, "do", what);
+    catalog_command_begin(w, out, what);
     json_member_string(w, "name", collection);
     json_member_raw(w, "key", key);
 }
@@ -80,12 +78,7 @@ enum shoal_err catalog_command_add_key(struct buf *out, const struct catalog_key
     struct json_writer w;
     begin(&w, out, "add_key", k->collection, k->key);
     json_member_u64(&w, "shards", k->shards_len);
-    json_key(&w, "nodes");
-    json_begin_array(&w);
-    for (size_t i = 0; i < k->nodes_len; i++) {
-        json_put_u64(&w, k->nodes[i]);
-    }
-    json_end_array(&w);
+    catalog_put_ids(&w, "nodes", k->nodes, k->nodes_len);
     json_end_object(&w);
     return out->failed;
 }

@@ -1,6 +1,7 @@
 #include "server/catalog/catalog_plan.h"
 
 #include "base/mem.h"
+#include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
@@ -51,9 +52,7 @@ enum shoal_err catalog_command_mark(struct buf *out, uint64_t node, enum catalog
                                     bool is_so)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", "mark");
+    catalog_command_begin(&w, out, "mark");
     json_member_u64(&w, "node", node);
     json_member_bool(&w, marks[mark], is_so);
     json_end_object(&w);
@@ -152,9 +151,7 @@ enum shoal_err catalog_plan_parse(struct json_value map, struct catalog_map *m)
 enum shoal_err catalog_command_plan(struct buf *out, const struct catalog_step *steps, size_t len)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", "plan");
+    catalog_command_begin(&w, out, "plan");
     put_steps(&w, steps, len);
     json_end_object(&w);
     return out->failed;
@@ -176,9 +173,7 @@ enum shoal_err catalog_plan_apply(struct catalog_map *m, struct json_value comma
 enum shoal_err catalog_command_cancel(struct buf *out)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", "cancel");
+    catalog_command_begin(&w, out, "cancel");
     json_end_object(&w);
     return out->failed;
 }

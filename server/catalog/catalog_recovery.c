@@ -1,6 +1,7 @@
 #include "server/catalog/catalog_recovery.h"
 
 #include "base/arena.h"
+#include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_replicas.h"
@@ -125,17 +126,10 @@ enum shoal_err catalog_recovery_plan(struct catalog_recovery *r, const struct ca
 enum shoal_err catalog_command_recover(struct buf *out, const struct catalog_recovery *r)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", "recover");
+    catalog_command_begin(&w, out, "recover");
     json_member_u64(&w, "epoch", r->epoch);
     json_member_u64(&w, "founder", r->founder);
-    json_key(&w, "lost");
-    json_begin_array(&w);
-    for (size_t i = 0; i < r->lost_len; i++) {
-        json_put_u64(&w, r->lost[i]);
-    }
-    json_end_array(&w);
+    catalog_put_ids(&w, "lost", r->lost, r->lost_len);
     json_key(&w, "heirs");
     json_begin_array(&w);
     for (size_t i = 0; i < r->shards_len; i++) {
@@ -175,12 +169,7 @@ void catalog_expelled_print(struct json_writer *w, const struct catalog_map *m)
     if (m->expelled_len == 0) {
         return;
     }
-    json_key(w, "expelled");
-    json_begin_array(w);
-    for (size_t i = 0; i < m->expelled_len; i++) {
-        json_put_u64(w, m->expelled[i]);
-    }
-    json_end_array(w);
+    catalog_put_ids(w, "expelled", m->expelled, m->expelled_len);
 }
 
 static size_t read_numbers(struct json_value object, const char *key,

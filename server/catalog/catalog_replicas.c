@@ -1,5 +1,6 @@
 #include "server/catalog/catalog_replicas.h"
 
+#include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/refusals.h"
@@ -247,20 +248,10 @@ bool catalog_replicas_add(const struct catalog_map *m, struct catalog_shard *sha
 
 /* --- commands --------------------------------------------------------------------------------- */
 
-static void begin(struct json_writer *w, struct buf *out, const char *what, struct slice collection,
-                  uint64_t shard)
-{
-    json_writer_init(w, out);
-    json_begin_object(w);
-    json_member_str(w, "do", what);
-    json_member_string(w, "name", collection);
-    json_member_u64(w, "shard", shard);
-}
-
 enum shoal_err catalog_command_move(struct buf *out, const struct catalog_move *move)
 {
     struct json_writer w;
-    begin(&w, out, "move", move->collection, move->shard);
+    catalog_command_begin_shard(&w, out, "move", move->collection, move->shard);
     json_member_u64(&w, "to", move->to);
     json_member_u64(&w, "from", move->from);
     json_end_object(&w);
@@ -270,9 +261,7 @@ enum shoal_err catalog_command_move(struct buf *out, const struct catalog_move *
 enum shoal_err catalog_command_remove_node(struct buf *out, uint64_t node, bool moves, bool is_lost)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", "remove_node");
+    catalog_command_begin(&w, out, "remove_node");
     json_member_u64(&w, "node", node);
     json_member_bool(&w, "moves", moves);
     if (is_lost) {
@@ -286,13 +275,8 @@ enum shoal_err catalog_command_settle(struct buf *out, struct slice collection, 
                                       const uint64_t *members, size_t len)
 {
     struct json_writer w;
-    begin(&w, out, "settle", collection, shard);
-    json_key(&w, "members");
-    json_begin_array(&w);
-    for (size_t i = 0; i < len; i++) {
-        json_put_u64(&w, members[i]);
-    }
-    json_end_array(&w);
+    catalog_command_begin_shard(&w, out, "settle", collection, shard);
+    catalog_put_ids(&w, "members", members, len);
     json_end_object(&w);
     return out->failed;
 }
@@ -301,7 +285,7 @@ static enum shoal_err print_member(struct buf *out, const char *what, struct sli
                                    uint64_t shard, uint64_t member)
 {
     struct json_writer w;
-    begin(&w, out, what, collection, shard);
+    catalog_command_begin_shard(&w, out, what, collection, shard);
     json_member_u64(&w, "member", member);
     json_end_object(&w);
     return out->failed;

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "query/collection.h"
+#include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_replicas.h"
@@ -147,11 +148,7 @@ static enum shoal_err print(struct buf *out, const char *what, struct slice coll
                             uint64_t shard, const char *key, uint64_t value)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", what);
-    json_member_string(&w, "name", collection);
-    json_member_u64(&w, "shard", shard);
+    catalog_command_begin_shard(&w, out, what, collection, shard);
     if (key != NULL) {
         json_member_u64(&w, key, value);
     }
@@ -173,11 +170,7 @@ enum shoal_err catalog_command_fill(struct buf *out, struct slice collection, ui
 enum shoal_err catalog_command_take_over(struct buf *out, const struct catalog_take_over *t)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", "take_over");
-    json_member_string(&w, "name", t->collection);
-    json_member_u64(&w, "shard", t->shard);
+    catalog_command_begin_shard(&w, out, "take_over", t->collection, t->shard);
     json_member_u64(&w, "first_part", t->first_part);
     json_member_u64(&w, "schema_version", t->schema_version);
     json_end_object(&w);

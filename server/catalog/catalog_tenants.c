@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "server/catalog/catalog_command.h"
 #include "server/catalog/tenant_record.h"
 
 #include <assert.h>
@@ -127,9 +128,7 @@ enum shoal_err catalog_tenant_check_name(struct slice name, struct errbuf *why)
 enum shoal_err catalog_command_tenant(struct buf *out, const struct catalog_tenant *t)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", "tenant");
+    catalog_command_begin(&w, out, "tenant");
     json_key(&w, "tenant");
     tenant_record_print(&w, t);
     json_end_object(&w);
@@ -139,9 +138,7 @@ enum shoal_err catalog_command_tenant(struct buf *out, const struct catalog_tena
 enum shoal_err catalog_command_drop_tenant(struct buf *out, struct slice name)
 {
     struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "do", "drop_tenant");
+    catalog_command_begin(&w, out, "drop_tenant");
     json_member_string(&w, "name", name);
     json_end_object(&w);
     return out->failed;

@@ -3,15 +3,6 @@
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_split.h"
 
-static size_t count_shards(const struct catalog_map *m)
-{
-    size_t len = 0;
-    for (size_t i = 0; i < m->collections_len; i++) {
-        len += m->collections[i]->shards_len;
-    }
-    return len;
-}
-
 static struct cluster_step step_of(const struct cluster_view *v, size_t collection, size_t shard,
                                    struct catalog_step step)
 {
@@ -58,7 +49,7 @@ enum shoal_err cluster_steps_moving(const struct cluster_view *v, struct arena *
                                     struct cluster_steps *out)
 {
     out->len = 0;
-    out->list = arena_array(arena, count_shards(v->map), sizeof(*out->list));
+    out->list = arena_array(arena, catalog_count_shards(v->map), sizeof(*out->list));
     if (out->list == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -90,7 +81,7 @@ enum shoal_err cluster_splits_open(const struct cluster_view *v, struct arena *a
                                    struct cluster_splits *out)
 {
     out->len = 0;
-    out->list = arena_array(arena, count_shards(v->map), sizeof(*out->list));
+    out->list = arena_array(arena, catalog_count_shards(v->map), sizeof(*out->list));
     if (out->list == NULL) {
         return SHOAL_ENOMEM;
     }
