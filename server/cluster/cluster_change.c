@@ -177,7 +177,7 @@ enum shoal_err cluster_change_run(struct gateway *g, const struct query_context 
     }
     rc = cluster_steps_name(v, d.steps, len, ctx->arena, &out->steps);
     if (rc == SHOAL_OK && !change->dry_run) {
-        rc = gateway_change_cluster(g, buf_slice(&d.command), ctx->deadline_ns, why);
+        return gateway_change_cluster(g, &d.command, ctx->deadline_ns, why);
     }
 done:
     buf_release(&d.command);

@@ -317,21 +317,32 @@ enum shoal_err recovery_plan_and_run(struct gateway *g, const struct query_conte
     return rc;
 }
 
+static bool is_silent(struct gateway *g, uint64_t node)
+{
+    bool answers[CATALOG_NODES_MAX];
+    struct catalog_map *m = gateway_map(g);
+    const struct catalog_node *n = catalog_map_node(m, node);
+    gateway_hear_nodes(g, m, answers);
+    const bool silent = n != NULL && !answers[n - m->nodes];
+    catalog_map_unref(m);
+    return silent;
+}
+
 enum shoal_err recovery_remove_node(struct gateway *g, const struct query_context *ctx,
                                     uint64_t node, bool force, struct errbuf *why)
 {
-    if (!force || !gateway_is_silent(g, node)) {
-        return gateway_remove_node(g, node, force, ctx->deadline_ns, why);
-    }
-    struct recovery r;
-    enum shoal_err rc = recovery_plan(g, ctx, &r, why);
+    struct recovery r = { .map = NULL };
+    enum shoal_err rc = force && is_silent(g, node) ? recovery_plan(g, ctx, &r, why) : SHOAL_OK;
     /* While the catalog works and the node has the only copy of a shard, the removal waits for the
      * node, as any removal does. */
     if (rc == SHOAL_OK && recovery_is_needed(&r) && catalog_recovery_is_lost(&r.plan, node) &&
         (r.plan.founder != 0 || find_empty(&r) == NULL)) {
         rc = recovery_run(g, ctx, &r, &no_names, why);
     } else if (rc == SHOAL_OK) {
-        rc = gateway_remove_node(g, node, force, ctx->deadline_ns, why);
+        struct buf command;
+        buf_init(&command, CATALOG_COMMAND_MAX);
+        (void)catalog_command_remove_node(&command, node, force, force && is_silent(g, node));
+        rc = gateway_change_cluster(g, &command, ctx->deadline_ns, why);
     }
     recovery_release(&r);
     return rc;

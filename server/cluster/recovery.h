@@ -46,8 +46,8 @@ SHOAL_MUST_CHECK enum shoal_err recovery_run(struct gateway *g, const struct que
 SHOAL_MUST_CHECK enum shoal_err recovery_plan_and_run(struct gateway *g,
                                                       const struct query_context *ctx,
                                                       struct errbuf *why);
-/* As gateway_remove_node, but the forced removal of a silent node is a recovery if a majority was
- * lost with it. */
+/* Removes a node as catalog_command_remove_node says. The forced removal of a silent node is a
+ * recovery if a majority was lost with it. */
 SHOAL_MUST_CHECK enum shoal_err recovery_remove_node(struct gateway *g,
                                                      const struct query_context *ctx, uint64_t node,
                                                      bool force, struct errbuf *why);

@@ -254,50 +254,17 @@ void gateway_hear_nodes(struct gateway *g, const struct catalog_map *m,
     node_pings(g->config.peers, g->config.directory, m, answers);
 }
 
-bool gateway_is_silent(struct gateway *g, uint64_t node)
-{
-    bool answers[CATALOG_NODES_MAX];
-    bool silent = false;
-    struct catalog_map *m = gateway_map(g);
-    gateway_hear_nodes(g, m, answers);
-    for (size_t i = 0; i < m->nodes_len; i++) {
-        silent = silent || (m->nodes[i].id == node && !answers[i]);
-    }
-    catalog_map_unref(m);
-    return silent;
-}
-
-enum shoal_err gateway_remove_node(struct gateway *g, uint64_t node, bool moves,
-                                   uint64_t deadline_ns, struct errbuf *why)
-{
-    struct buf command;
-    uint64_t value = 0;
-    buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_remove_node(&command, node, moves, moves && gateway_is_silent(g, node));
-    return directory_propose_printed(g->config.directory, &command, deadline_ns, &value, why);
-}
-
-enum shoal_err gateway_change_cluster(struct gateway *g, struct slice command, uint64_t deadline_ns,
+enum shoal_err gateway_change_cluster(struct gateway *g, struct buf *command, uint64_t deadline_ns,
                                       struct errbuf *why)
 {
     uint64_t value = 0;
-    return directory_propose(g->config.directory, command, deadline_ns, &value, why);
+    return directory_propose_printed(g->config.directory, command, deadline_ns, &value, why);
 }
 
 enum shoal_err gateway_change_tenant(struct gateway *g, struct slice name, tenant_edit_fn *edit,
                                      void *arg, uint64_t deadline_ns, struct errbuf *why)
 {
     return tenant_change(g->config.directory, name, edit, arg, deadline_ns, why);
-}
-
-enum shoal_err gateway_move_replica(struct gateway *g, const struct catalog_move *move,
-                                    uint64_t deadline_ns, struct errbuf *why)
-{
-    struct buf command;
-    uint64_t value = 0;
-    buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_move(&command, move);
-    return directory_propose_printed(g->config.directory, &command, deadline_ns, &value, why);
 }
 
 enum shoal_err gateway_delete_collection(struct gateway *g, struct slice name, uint64_t deadline_ns,

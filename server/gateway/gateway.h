@@ -54,16 +54,9 @@ SHOAL_MUST_CHECK enum shoal_err gateway_add_key(struct gateway *g, const struct 
                                                 uint64_t deadline_ns, struct errbuf *why);
 SHOAL_MUST_CHECK enum shoal_err gateway_drop_key(struct gateway *g, const struct catalog_key *key,
                                                  uint64_t deadline_ns, struct errbuf *why);
-/* A node leaves the cluster, as catalog_command_remove_node has it. */
-SHOAL_MUST_CHECK enum shoal_err gateway_remove_node(struct gateway *g, uint64_t node, bool moves,
-                                                    uint64_t deadline_ns, struct errbuf *why);
-/* One replica of a shard to another node, or one more or less (catalog_replicas.h has the
- * refusals). It is done in the background. */
-SHOAL_MUST_CHECK enum shoal_err gateway_move_replica(struct gateway *g,
-                                                     const struct catalog_move *move,
-                                                     uint64_t deadline_ns, struct errbuf *why);
-/* A command of catalog_plan.h, catalog_replicas.h or catalog_tenants.h, with its refusals. */
-SHOAL_MUST_CHECK enum shoal_err gateway_change_cluster(struct gateway *g, struct slice command,
+/* Sends a printed command of catalog_plan.h, catalog_replicas.h or catalog_tenants.h to the
+ * catalog, unless printing it has failed, and releases it. Returns the command's refusals. */
+SHOAL_MUST_CHECK enum shoal_err gateway_change_cluster(struct gateway *g, struct buf *command,
                                                        uint64_t deadline_ns, struct errbuf *why);
 /* As tenant_change. */
 SHOAL_MUST_CHECK enum shoal_err gateway_change_tenant(struct gateway *g, struct slice name,
@@ -77,8 +70,6 @@ SHOAL_MUST_CHECK enum shoal_err gateway_place(struct gateway *g, struct slice co
 /* Which nodes of the map answer now; as node_pings. */
 void gateway_hear_nodes(struct gateway *g, const struct catalog_map *m,
                         bool answers[CATALOG_NODES_MAX]);
-/* Returns whether the node is in the map and does not answer now. */
-bool gateway_is_silent(struct gateway *g, uint64_t node);
 /* Waits until every shard answers; nodes open them as they see the map. */
 SHOAL_MUST_CHECK enum shoal_err gateway_await_collection(struct gateway *g, struct slice name,
                                                          uint64_t deadline_ns, struct errbuf *why);

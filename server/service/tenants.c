@@ -197,17 +197,6 @@ static enum shoal_err set_members(void *arg, struct catalog_tenant *t, struct er
     return in->limits.data == NULL ? SHOAL_OK : keep_limits(edit->call, in->limits, &t->limits);
 }
 
-/* Sends the command to the catalog unless printing it has failed, and releases it. */
-static enum shoal_err propose(struct call *call, struct buf *command, enum shoal_err printed)
-{
-    const enum shoal_err rc = printed != SHOAL_OK
-                                  ? printed
-                                  : gateway_change_cluster(call->gateway, buf_slice(command),
-                                                           call->ctx.deadline_ns, &call->why);
-    buf_release(command);
-    return rc;
-}
-
 static enum shoal_err create_tenant(struct call *call, const void *request, void *reply)
 {
     const struct slice name = call->names[0];
@@ -224,7 +213,8 @@ static enum shoal_err create_tenant(struct call *call, const void *request, void
     }
     struct buf command;
     buf_init(&command, CATALOG_COMMAND_MAX);
-    rc = propose(call, &command, catalog_command_tenant(&command, &t));
+    (void)catalog_command_tenant(&command, &t);
+    rc = gateway_change_cluster(call->gateway, &command, call->ctx.deadline_ns, &call->why);
     return rc == SHOAL_OK ? get_tenant(call, NULL, reply) : rc;
 }
 
@@ -256,7 +246,8 @@ static enum shoal_err delete_tenant(struct call *call, const void *request, void
     (void)request;
     *(bool *)reply = true;
     buf_init(&command, CATALOG_COMMAND_MAX);
-    return propose(call, &command, catalog_command_drop_tenant(&command, call->names[0]));
+    (void)catalog_command_drop_tenant(&command, call->names[0]);
+    return gateway_change_cluster(call->gateway, &command, call->ctx.deadline_ns, &call->why);
 }
 
 const struct handler delete_tenant_handler = {

@@ -99,37 +99,28 @@ static const struct catalog_shard *find_split(const struct catalog_collection *c
 
 static enum shoal_err change(struct rest_call *call, const struct resharding *start)
 {
-    struct buf command;
-    struct catalog_map *m = gateway_map(call->base.gateway);
+    const struct catalog_map *m = call_map(&call->base);
+    if (m == NULL) {
+        return SHOAL_ENOMEM;
+    }
     const struct catalog_collection *c = catalog_map_resolve(m, call->base.names[0]);
-    const struct catalog_shard *shard = NULL;
-    enum shoal_err rc = SHOAL_OK;
-    buf_init(&command, CATALOG_COMMAND_MAX);
     if (c == NULL) {
-        rc = refuse_no_collection(&call->base.why, call->base.names[0]);
-        goto done;
+        return refuse_no_collection(&call->base.why, call->base.names[0]);
     }
-    shard = start != NULL ? find_largest(c, start->key) : find_split(c);
+    const struct catalog_shard *shard = start != NULL ? find_largest(c, start->key) : find_split(c);
     if (shard == NULL) {
-        rc = start != NULL && start->key != NULL
-                 ? refuse_no_key(&call->base.why, start->key)
-                 : err_refuse(&call->base.why, "no shard of collection `%s` is being split",
-                              c->name);
-        goto done;
+        return start != NULL && start->key != NULL
+                   ? refuse_no_key(&call->base.why, start->key)
+                   : err_refuse(&call->base.why, "no shard of collection `%s` is being split",
+                                c->name);
     }
-    rc = catalog_command_split(&command, slice_from_str(c->name), shard->id, start != NULL ? 2 : 0);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = gateway_change_cluster(call->base.gateway, buf_slice(&command), call->base.ctx.deadline_ns,
-                                &call->base.why);
-    if (rc == SHOAL_OK) {
-        json_put_bool(&call->w, true);
-    }
-done:
-    buf_release(&command);
-    catalog_map_unref(m);
-    return rc;
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_split(&command, slice_from_str(c->name), shard->id,
+                                start != NULL ? 2 : 0);
+    json_put_bool(&call->w, true);
+    return gateway_change_cluster(call->base.gateway, &command, call->base.ctx.deadline_ns,
+                                  &call->base.why);
 }
 
 bool rest_reshard(struct rest_call *call, struct json_value body, enum shoal_err *rc)

@@ -1,6 +1,7 @@
 #include "server/front/qdrant/transfers.h"
 
 #include "base/json/json_read.h"
+#include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/refusals.h"
 
@@ -153,32 +154,29 @@ static enum shoal_err run_operation(struct rest_call *call, const struct transfe
     if (rc != SHOAL_OK) {
         return json_at(&r, rc, slice_from_str(o->name));
     }
-    struct catalog_map *m = gateway_map(call->base.gateway);
-    const struct slice name = call->base.names[0];
-    const struct catalog_collection *c = catalog_map_resolve(m, name);
+    const struct catalog_map *m = call_map(&call->base);
+    if (m == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const struct catalog_collection *c = catalog_map_resolve(m, call->base.names[0]);
     if (c == NULL) {
-        rc = refuse_no_collection(&call->base.why, name);
-        goto done;
+        return refuse_no_collection(&call->base.why, call->base.names[0]);
     }
     if (t.shard >= catalog_serving_len(c)) {
-        rc = refuse_no_shard(&call->base.why, t.shard, c->name);
-        goto done;
+        return refuse_no_shard(&call->base.why, t.shard, c->name);
     }
     struct catalog_move move = { .collection = slice_from_str(c->name),
                                  .shard = c->shards[t.shard].id };
     rc = o->plan(&t, &c->shards[t.shard], &move, &call->base.why);
     if (rc != SHOAL_OK) {
-        goto done;
+        return rc;
     }
-    rc = gateway_move_replica(call->base.gateway, &move, call->base.ctx.deadline_ns,
-                              &call->base.why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_move(&command, &move);
     json_put_bool(&call->w, true);
-done:
-    catalog_map_unref(m);
-    return rc;
+    return gateway_change_cluster(call->base.gateway, &command, call->base.ctx.deadline_ns,
+                                  &call->base.why);
 }
 
 enum shoal_err rest_transfer(struct rest_call *call, struct json_value body)
