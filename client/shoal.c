@@ -363,9 +363,9 @@ static enum shoal_err take_error(struct slice event, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return err_prefix(why, SHOAL_EPROTO, "an event");
     }
-    if (slice_is(json_text_or(json_root(doc), "type", ""), "error")) {
-        const struct slice code = json_text_or(json_root(doc), "code", "");
-        const struct slice message = json_text_or(json_root(doc), "message", "the answer failed");
+    if (slice_is(json_string_or(json_root(doc), "type", ""), "error")) {
+        const struct slice code = json_string_or(json_root(doc), "code", "");
+        const struct slice message = json_string_or(json_root(doc), "message", "the answer failed");
         rc = err_set(why, err_from_word(code.data, code.len), "%.*s", (int)message.len,
                      message.data);
     }

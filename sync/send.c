@@ -114,7 +114,7 @@ static void print_body(struct sender *s, const struct send_text *texts, size_t l
 static void take_result(struct sender *s, const struct send_text *t, struct json_value v)
 {
     struct ingest_file *file = t->file;
-    const struct slice error = json_text_or(v, "error", "");
+    const struct slice error = json_string_or(v, "error", "");
     if (error.len > 0) {
         char why[ERRBUF_TEXT_MAX];
         (void)snprintf(why, sizeof(why), "%.*s", (int)error.len, error.data);

@@ -105,10 +105,10 @@ static bool keep(struct stored *s, const struct ingest_files *files, struct json
         s->cap = cap;
     }
     struct stored_document *d = &s->list[s->len++];
-    const struct slice source = json_text_or(v, "source", "");
-    *d = (struct stored_document){ .id = copy(json_text_or(v, "id", "")),
+    const struct slice source = json_string_or(v, "source", "");
+    *d = (struct stored_document){ .id = copy(json_string_or(v, "id", "")),
                                    .address = copy(source),
-                                   .hash = copy(json_text_or(v, "hash", "")) };
+                                   .hash = copy(json_string_or(v, "hash", "")) };
     for (size_t i = 0; i < files->folders_len; i++) {
         const struct ingest_folder *folder = &files->folders[i];
         const size_t len = strlen(folder->path);
@@ -168,7 +168,7 @@ static enum shoal_err fetch(struct stored *s, struct stored_request *r, struct e
         struct json_doc *doc = NULL;
         struct json_value result;
         const enum shoal_err rc = fetch_page(s, r, offset, &doc, &result, why);
-        const struct slice next = rc == SHOAL_OK ? json_text_or(result, "next_offset", "")
+        const struct slice next = rc == SHOAL_OK ? json_string_or(result, "next_offset", "")
                                                  : (struct slice){ "", 0 };
         (void)snprintf(offset, sizeof(offset), "%.*s", (int)next.len, next.data);
         json_free(doc);

@@ -2,7 +2,7 @@
 #ifndef SHOAL_BASE_JSON_JSON_BODY_H
 #define SHOAL_BASE_JSON_JSON_BODY_H
 
-#include "base/json/json.h"
+#include "base/json/json_members.h"
 
 /* Initialises `body` and begins its object. */
 static inline void json_begin_body(struct json_writer *w, struct buf *body, size_t bytes_max)
@@ -34,19 +34,6 @@ static inline void json_put_match(struct json_writer *w, const char *key, const 
     json_member_str(w, how, value);
     json_end_object(w);
     json_end_object(w);
-}
-
-/* These return the member, or `otherwise` if it is missing or of another kind. */
-static inline struct slice json_text_or(struct json_value v, const char *key, const char *otherwise)
-{
-    struct slice s;
-    return json_get_string(v, key, &s) ? s : slice_from_str(otherwise);
-}
-
-static inline uint64_t json_u64_or(struct json_value v, const char *key, uint64_t otherwise)
-{
-    uint64_t n;
-    return json_get_u64(v, key, &n) ? n : otherwise;
 }
 
 #endif

@@ -195,7 +195,7 @@ int cli_show(struct cli *cli, const char *path, int (*print)(struct json_value r
 
 struct slice cli_text(struct json_value v, const char *key, const char *fallback)
 {
-    return json_text_or(v, key, fallback);
+    return json_string_or(v, key, fallback);
 }
 
 void cli_put_shard_key(struct json_writer *w, const struct cli *cli)
