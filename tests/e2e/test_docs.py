@@ -127,15 +127,21 @@ def reader(installed, tmp_path):
 @pytest.mark.skipif(SLOWDOWN > 1, reason="a program in C would need the sanitizer, too")
 @pytest.mark.parametrize("page, examples", [
     ("README.md", 3), ("docs/tour.md", 5), ("docs/command-line.md", 5), ("docs/collections.md", 6),
-    ("docs/filters.md", 3), ("docs/libshoal.md", 1), ("docs/operation.md", 1),
-    ("docs/backups.md", 3), ("docs/access.md", 2), ("docs/answers.md", 1), ("docs/points.md", 1),
-    ("docs/cluster.md", 1), ("docs/sizing-and-tuning.md", 3), ("docs/troubleshooting.md", 1),
-    ("docs/http-api.md", 1)])
+    ("docs/filters.md", 3), ("docs/libshoal.md", 1), ("docs/backups.md", 3)])
 def test_examples_run_twice_and_print_what_the_page_says(reader, page, examples):
     if page == "docs/backups.md":  # it speaks of the README's collection
         reader.server.ok("PUT", "/collections/books", {"vectors": {"size": 4, "distance": "Dot"}})
     for is_first in (True, False):
         assert reader.read(page, is_first) >= examples
+
+
+@pytest.mark.skipif(SLOWDOWN > 1, reason="as above")
+def test_examples_of_pages_with_few(reader):
+    """These pages share a server, since starting one takes longer than their examples."""
+    for page, examples in {"operation": 1, "access": 2, "answers": 1, "points": 1, "cluster": 1,
+                           "sizing-and-tuning": 3, "troubleshooting": 1, "http-api": 1}.items():
+        for is_first in (True, False):
+            assert reader.read(f"docs/{page}.md", is_first) >= examples, page
 
 
 @pytest.mark.parametrize("program, page", [("shoald", "configuration"), ("shoal", "command-line")])
