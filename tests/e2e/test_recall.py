@@ -130,6 +130,8 @@ def test_the_info_says_which_index_was_chosen_and_why(tmp_path):
         server.ok("POST", "/v1/collections/c/optimize")
         own = server.ok("GET", "/collections/c")["shoal"]
         trial = own["index_trial"]
-        faster = "hnsw" if trial["hnsw_us"] <= trial["ivf_flat_us"] else "ivf_flat"
-        assert own["vectors_by_index"][faster] == len(rows)
+        # The times are rounded, so both kinds may show the least one.
+        faster = [kind for kind in ("hnsw", "ivf_flat")
+                  if trial[f"{kind}_us"] == min(trial.values())]
+        assert len(rows) in [own["vectors_by_index"][kind] for kind in faster]
         assert sum(own["vectors_by_index"].values()) == len(rows)
