@@ -39,6 +39,8 @@ def tree(value):
 def text(value):
     if isinstance(value, Raw):
         return value
+    if type(value) is int:  # There may be millions, and the encoder takes ten times as long.
+        return str(value)
     if isinstance(value, Members):
         return "{" + ",".join(f"{json.dumps(k)}:{text(v)}" for k, v in value) + "}"
     if isinstance(value, list):
