@@ -1,0 +1,95 @@
+"""CPU time of searches and upserts in this build beside another one, in turns: in process, over HTTP
+and over NNG. It shows what a change has cost.
+
+    two_builds.py --other OTHER_CHECKOUT/build --glove "$(python3 bench/glove.py DIR)"
+
+Both builds need the programs and the target bench_server. They search copies of the same files, as
+the part "served" does, with one connection and with client and server on one core.
+"""
+
+import argparse
+import os
+import shutil
+import tempfile
+from pathlib import Path
+
+import data
+import glove
+from common import ROOT, ratio_text, ratios, run_lines, say, spread
+from part_served import EF, PASSES, on_cores
+
+from server import Server
+
+UPSERTED_ROWS = 50000
+
+
+class Build:
+    """One build with its copy of the data."""
+
+    def __init__(self, build: Path, folder: Path, rows: data.Data) -> None:
+        self.shoald, self.harness = build / "bin/shoald", build / "release/bench/bench_server"
+        self.folder, self.rows = folder, rows
+
+    def run(self, url: str, collection: str, *options: object) -> dict:
+        return run_lines(
+            [self.harness, "--url", url, "--collection", collection, "--dim", self.rows.dim, *options]
+        )[0]
+
+    def load(self) -> None:
+        with Server(self.shoald, self.folder) as server:
+            self.run(server.nng, "bench", "--load", self.rows.base, "--seal-rows", self.rows.rows)
+            server.call("POST", "/v1/collections/bench/optimize")
+
+    def ask(self, url: str) -> dict:
+        return self.run(url, "bench", "--query", self.rows.query, "--truth", self.rows.truth,
+                        "--ef", EF, "--threads", 1, "--repeat", PASSES)
+
+    def search_us(self, where: str) -> float:
+        """Returns the CPU time of a search: the server's, or in process the caller's."""
+        if where == "in process":
+            return self.ask(f"file://{self.folder}")["cpu_us"]
+        with Server(self.shoald, self.folder) as server:
+            url = server.http if where == "http" else server.nng
+            self.ask(url)  # This maps the pages of its files.
+            before = server.cpu_s()
+            queries = self.ask(url)["queries"]
+            return (server.cpu_s() - before) / (queries + queries // PASSES) * 1e6
+
+    def upsert_us(self, source: Path) -> float:
+        """Returns the server's CPU time for a row that is written over NNG and indexed."""
+        with tempfile.TemporaryDirectory(dir=self.folder.parent) as work:
+            with Server(self.shoald, Path(work, "data")) as server:
+                self.run(server.nng, "new", "--load", source)
+                return server.cpu_s() / UPSERTED_ROWS * 1e6
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--build", type=Path, default=ROOT / "build")
+    parser.add_argument("--other", type=Path, required=True, help="build/ of the other checkout")
+    parser.add_argument("--glove", type=Path, required=True, help="what glove.py has made")
+    parser.add_argument("--rounds", type=int, default=15)
+    args = parser.parse_args()
+    with tempfile.TemporaryDirectory(prefix="shoal-bench-") as scratch:
+        work = Path(scratch)
+        rows = data.opened("glove", args.glove, glove.DIM, work, 0, 0)
+        rows.truth = work / "truth.f32"
+        rows.worst_of_truth().tofile(rows.truth)
+        upserted = data.cut(rows.base, work / "upserted.f32", rows.dim, UPSERTED_ROWS)
+        builds = Build(args.build, work / "ours", rows), Build(args.other, work / "other", rows)
+        builds[1].load()
+        shutil.copytree(work / "other", work / "ours", ignore=shutil.ignore_patterns("*.sock"))
+        for what in "in process", "http", "nng", "upsert":
+            times: tuple[list[float], list[float]] = [], []
+            with on_cores({max(os.sched_getaffinity(0))}):
+                for turn in range(args.rounds):
+                    for side in turn % 2, 1 - turn % 2:
+                        b = builds[side]
+                        times[side].append(
+                            b.upsert_us(upserted) if what == "upsert" else b.search_us(what))
+            say(f"{what:10} {spread(times[0])['median']:6.1f} us of CPU, the other build "
+                f"{spread(times[1])['median']:6.1f} us; ratio {ratio_text(ratios(*times))}")
+
+
+if __name__ == "__main__":
+    main()
