@@ -270,9 +270,5 @@ SHOAL_MUST_CHECK enum shoal_err shard_optimize(struct shard *s, uint64_t deadlin
                                                struct errbuf *why);
 /* Reads and checks every segment and all of state.mdb. SHOAL_ECORRUPT names what is damaged. */
 SHOAL_MUST_CHECK enum shoal_err shard_verify(struct shard *s, struct errbuf *why);
-/* A hash of all ids, versions, vectors and payloads. Replicas with the same applied index have the
- * same, however their rows are divided into segments. */
-SHOAL_MUST_CHECK enum shoal_err shard_state_hash(struct shard *s, uint64_t *out,
-                                                 struct errbuf *why);
 
 #endif

@@ -10,8 +10,6 @@
 #include "index/sparse/sparse_lists.h"
 #include "index/sparse/sparse_scorer.h"
 
-#define SPARSE_WINDOW_ROWS_MAX (1u << SPARSE_WINDOW_BITS_MAX)
-
 /* A term of the query, and its block in the window at hand. */
 struct walk_part {
     struct sparse_list list;

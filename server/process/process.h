@@ -11,9 +11,6 @@
 
 #include <stdint.h>
 
-/* Ending cleanly takes at most about this long, whatever is under way. */
-#define PROCESS_STOP_MS 5000
-
 struct process;
 
 /* Opens every part and starts listening. `program` is argv[0]. The options and the clock outlive

@@ -3,6 +3,7 @@
 #ifndef SHOAL_TESTS_SHARD_TEST_SHARD_SUPPORT_H
 #define SHOAL_TESTS_SHARD_TEST_SHARD_SUPPORT_H
 
+#include "tests/shard/state_hash.h"
 #include "tests/shard/test_store_support.h"
 #include "tests/support/seed.h"
 

@@ -226,17 +226,6 @@ bool http_request_field(const struct http_request *req, const char *name, struct
     return false;
 }
 
-bool http_request_arg(const struct http_request *req, const char *name, struct slice *out)
-{
-    for (size_t i = 0; i < req->args_len; i++) {
-        if (slice_is(req->args[i].name, name)) {
-            *out = req->args[i].value;
-            return true;
-        }
-    }
-    return false;
-}
-
 /* RFC 9110, section 5.6.2. */
 static bool is_token(struct slice s)
 {

@@ -90,7 +90,5 @@ SHOAL_MUST_CHECK enum shoal_err http_request_plan_body(const struct http_request
 bool http_field_is(const struct http_field *field, const char *name);
 /* The first field of that name, in any case; false when there is none. */
 bool http_request_field(const struct http_request *req, const char *name, struct slice *out);
-/* The query argument of that name, exact; false when there is none. */
-bool http_request_arg(const struct http_request *req, const char *name, struct slice *out);
 
 #endif

@@ -59,8 +59,9 @@ static inline enum http_lane admit(void *arg, struct http_request *req, struct h
     static const struct http_sink sink = { .write = drop_bytes, .close = close_sink };
     (void)arg;
     struct slice first = req->segments_len == 0 ? SLICE_LIT("") : req->segments[0];
-    struct slice tenant;
-    req->flow = http_request_arg(req, "tenant", &tenant) ? (uint8_t)tenant.data[0] : 0;
+    req->flow = req->args_len > 0 && slice_is(req->args[0].name, "tenant")
+                    ? (uint8_t)req->args[0].value.data[0]
+                    : 0;
     if (slice_is(first, "sink")) {
         req->sink = &sink;
         return HTTP_LANE_FAST;

@@ -105,16 +105,15 @@ static void test_target_in_absolute_form_gives_its_path(void **state)
 static void test_target_arguments_are_decoded(void **state)
 {
     struct fixture *f = *state;
-    struct slice v;
     assert_int_equal(parse(f, "/x?wait=true&&a%26b=c+d%3D&empty=&bare"), SHOAL_OK);
     assert_int_equal(f->req.args_len, 4);
-    assert_true(http_request_arg(&f->req, "wait", &v));
-    assert_slice(v, "true");
-    assert_true(http_request_arg(&f->req, "a&b", &v));
-    assert_slice(v, "c d=");
-    assert_true(http_request_arg(&f->req, "bare", &v));
-    assert_int_equal(v.len, 0);
-    assert_false(http_request_arg(&f->req, "Wait", &v));
+    const struct http_field *args = f->req.args;
+    assert_slice(args[0].name, "wait");
+    assert_slice(args[0].value, "true");
+    assert_slice(args[1].name, "a&b");
+    assert_slice(args[1].value, "c d=");
+    assert_slice(args[3].name, "bare");
+    assert_int_equal(args[3].value.len, 0);
 }
 
 static void test_target_refuses_what_cannot_be_decoded(void **state)
