@@ -8,6 +8,7 @@ set(SHOAL_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, comma separated;
 set(SHOAL_OUTPUT_DIR "${PROJECT_BINARY_DIR}" CACHE PATH "Where bin/ and lib/ are filled")
 set(SHOAL_MARCH "native" CACHE STRING
     "-march of all code and of the native libraries; x86-64-v2 builds for every host since 2010")
+set(SHOAL_DEBUG_INFO 1 CACHE STRING "1 gives a debug build stack traces, 3 also variables")
 option(SHOAL_TESTS "Have targets for the tests and benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(SHOAL_INSTALL_MODELS "Install the default models where they have been fetched" ON)
 option(SHOAL_PARQUET "Have shoal read and write .parquet, whose crate takes a minute to build" ON)
@@ -34,12 +35,8 @@ if(SHOAL_QUICK)
     set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O0 -pipe")
     set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O0 -pipe")
 endif()
-set(CMAKE_C_FLAGS_DEBUG "-Og -g3")
-set(CMAKE_CXX_FLAGS_DEBUG "-Og -g3")
-if(SHOAL_SANITIZE) # A sanitizer's report needs the lines of a stack trace, and no variables.
-    set(CMAKE_C_FLAGS_DEBUG "-Og -g1 -pipe")
-    set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1 -pipe")
-endif()
+set(CMAKE_C_FLAGS_DEBUG "-Og -g${SHOAL_DEBUG_INFO} -pipe")
+set(CMAKE_CXX_FLAGS_DEBUG "${CMAKE_C_FLAGS_DEBUG}")
 
 include(CheckPIESupported)
 check_pie_supported()
