@@ -5,9 +5,11 @@ process writes what it finds to a file.
 A run with failures ends with the seed that repeats it. What a fixture of several tests printed is
 shown with none but the first of them."""
 
+import functools
 import gc
 import os
 import random
+import ssl
 
 import pytest
 
@@ -21,6 +23,23 @@ SEED = os.environ.setdefault("SHOAL_TEST_SEED", str(random.randrange(1, 1 << 31)
 def pytest_terminal_summary(terminalreporter):
     if terminalreporter.stats.get("failed") or terminalreporter.stats.get("error"):
         terminalreporter.write_line(f"SHOAL_TEST_SEED={SEED} repeats what was drawn")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def public_authorities_read_once():
+    """Each client of Qdrant or OpenAI reads the certificates of all public authorities, which takes
+    a tenth of a second, though it never uses TLS here. They share one context for that file."""
+    create = ssl.create_default_context
+    shared = functools.cache(create)
+
+    def context(*args, **more):
+        file = str(more.get("cafile"))
+        is_public = file == os.environ.get("SSL_CERT_FILE") or file.endswith("certifi/cacert.pem")
+        return (shared if is_public else create)(*args, **more)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(ssl, "create_default_context", context)
+        yield
 
 
 class Reports:

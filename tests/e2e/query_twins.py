@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_points import FILTERS, Remembering, payload
-from shoald import processes, rounds, scaled
+from shoald import layouts, processes, rounds, scaled
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 POINTS = 400
@@ -33,7 +33,7 @@ def config():
     return {n: models.VectorParams(size=DIMS[n], distance=DISTANCES[n]) for n in DIMS}
 
 
-@pytest.fixture(scope="module", params=["1shard", "3shards", "3processes"])
+@pytest.fixture(scope="module", params=layouts(3))
 def nodes(request, tmp_path_factory):
     print(f"seed {SEED} (repeat with SHOAL_TEST_SEED={SEED})")
     folder = tmp_path_factory.mktemp("query")

@@ -40,6 +40,12 @@ def rounds(short_form, long_form):
     return long_form if IS_LONG else short_form
 
 
+def layouts(processes):
+    """Parameters for a fixture: one shard, three, and three in so many processes. The short form
+    does without the second, since the gateway of the third merges as many shards."""
+    return ["1shard", *rounds([], ["3shards"]), f"{processes}processes"]
+
+
 def until(has_come, nodes=(), seconds=90):
     """The one way in which a test waits for other processes: calls `has_come` until it returns
     something true, and returns that. After `seconds` the test fails with the logs of `nodes`."""

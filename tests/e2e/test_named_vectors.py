@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
-from shoald import processes
+from shoald import layouts, processes
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 POINTS = 700
@@ -27,7 +27,7 @@ def config():
     return {n: models.VectorParams(size=DIMS[n], distance=DISTANCES[n]) for n in DIMS}
 
 
-@pytest.fixture(params=["1shard", "3shards", "3processes"])
+@pytest.fixture(params=layouts(3))
 def nodes(request, tmp_path):
     print(f"seed {SEED} (repeat with SHOAL_TEST_SEED={SEED})")
     with processes(tmp_path, 3 if request.param == "3processes" else 1) as nodes:

@@ -8,14 +8,14 @@ import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
 from qdrant_points import FILTERS, POINTS, SEED, Remembering, payload, same_records
-from shoald import processes, restart
+from shoald import layouts, processes, restart
 
 NAME = "plain"
 C = f"/collections/{NAME}"
 INDEXES = {"color": "keyword", "n": "integer", "weight": "float", "text": "text"}
 
 
-@pytest.fixture(params=["1shard", "3shards", "3processes"])
+@pytest.fixture(params=layouts(3))
 def nodes(request, tmp_path):
     print(f"seed {SEED} (repeat with SHOAL_TEST_SEED={SEED})")
     with processes(tmp_path, 3 if request.param == "3processes" else 1) as nodes:

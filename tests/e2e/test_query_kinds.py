@@ -9,7 +9,7 @@ import random
 import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_points import Remembering
-from shoald import Shoald, rounds, scaled
+from shoald import Shoald, layouts, rounds, scaled
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 NAME, OTHER, POINTS, DIM, ROUNDS = "asked", "other", 400, 12, rounds(4, 8)
@@ -69,7 +69,7 @@ def local_mode():
     return Remembering(made)
 
 
-@pytest.fixture(scope="module", params=["1shard", "3shards", "2processes"])
+@pytest.fixture(scope="module", params=layouts(2))
 def trio(request, tmp_path_factory):
     print(f"seed {SEED} (repeat with SHOAL_TEST_SEED={SEED})")
     folder = tmp_path_factory.mktemp("kinds")

@@ -9,14 +9,14 @@ import numpy as np
 import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
-from shoald import Beside, processes, restart, scaled
+from shoald import Beside, layouts, processes, restart, scaled
 
 POINTS = 600
 OLD, NEW = 6, 9
 NAME = "c"
 
 
-@pytest.fixture(params=["1shard", "3shards", "3processes"])
+@pytest.fixture(params=layouts(3))
 def nodes(request, tmp_path):
     with processes(tmp_path, 3 if request.param == "3processes" else 1) as nodes:
         nodes[0].ok("PUT", f"/collections/{NAME}", {

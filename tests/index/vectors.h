@@ -69,11 +69,12 @@ static inline float *test_vectors(size_t rows, size_t dim, size_t clusters, enum
 TEST_ORACLE static inline double test_score(enum distance d, const float *a, const float *b,
                                             size_t dim)
 {
+    const bool is_product = distance_higher_is_better(d);
     double sum = 0;
     for (size_t i = 0; i < dim; i++) {
         double x = a[i];
         double y = b[i];
-        if (distance_higher_is_better(d)) {
+        if (is_product) {
             sum += x * y;
         } else {
             sum += d == DISTANCE_EUCLID ? (x - y) * (x - y) : fabs(x - y);

@@ -5,6 +5,7 @@
 #include "tests/slm/models.h"
 #include "tests/support/dir.h"
 #include "tests/support/heap.h"
+#include "tests/support/rounds.h"
 
 #include <math.h>
 #include <setjmp.h>
@@ -109,9 +110,9 @@ static void test_answers_are_found_anywhere_in_a_long_text(void **state)
     (void)state;
     static const char filler[] = "The sea is wide and the wind is cold. ";
     static const char fact[] = "The lighthouse was built by Anna Berg. ";
-    enum { SENTENCES = 60, STEP = 15 }; /* 10 tokens each */
+    enum { SENTENCES = 60 }; /* 10 tokens each */
     static char text[SENTENCES * sizeof(filler) + sizeof(fact)];
-    for (size_t before = 0; before <= SENTENCES; before += STEP) {
+    for (size_t before = 0; before <= SENTENCES; before += test_rounds(30, 15)) {
         size_t len = 0;
         for (size_t i = 0; i <= SENTENCES; i++) {
             const char *sentence = i == before ? fact : filler;
