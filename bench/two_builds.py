@@ -1,5 +1,5 @@
-"""CPU time of searches and upserts in this build beside another one, in turns: in process, over HTTP
-and over NNG. It shows what a change has cost.
+"""CPU time of searches and upserts in this build beside another one, in turns: in process, over
+HTTP and over NNG. It shows what a change has cost.
 
     two_builds.py --other OTHER_CHECKOUT/build --glove "$(python3 bench/glove.py DIR)"
 
@@ -32,7 +32,16 @@ class Build:
 
     def run(self, url: str, collection: str, *options: object) -> dict:
         return run_lines(
-            [self.harness, "--url", url, "--collection", collection, "--dim", self.rows.dim, *options]
+            [
+                self.harness,
+                "--url",
+                url,
+                "--collection",
+                collection,
+                "--dim",
+                self.rows.dim,
+                *options,
+            ]
         )[0]
 
     def load(self) -> None:
@@ -41,8 +50,20 @@ class Build:
             server.call("POST", "/v1/collections/bench/optimize")
 
     def ask(self, url: str) -> dict:
-        return self.run(url, "bench", "--query", self.rows.query, "--truth", self.rows.truth,
-                        "--ef", EF, "--threads", 1, "--repeat", PASSES)
+        return self.run(
+            url,
+            "bench",
+            "--query",
+            self.rows.query,
+            "--truth",
+            self.rows.truth,
+            "--ef",
+            EF,
+            "--threads",
+            1,
+            "--repeat",
+            PASSES,
+        )
 
     def search_us(self, where: str) -> float:
         """Returns the CPU time of a search: the server's, or in process the caller's."""
@@ -86,9 +107,12 @@ def main() -> None:
                     for side in turn % 2, 1 - turn % 2:
                         b = builds[side]
                         times[side].append(
-                            b.upsert_us(upserted) if what == "upsert" else b.search_us(what))
-            say(f"{what:10} {spread(times[0])['median']:6.1f} us of CPU, the other build "
-                f"{spread(times[1])['median']:6.1f} us; ratio {ratio_text(ratios(*times))}")
+                            b.upsert_us(upserted) if what == "upsert" else b.search_us(what)
+                        )
+            say(
+                f"{what:10} {spread(times[0])['median']:6.1f} us of CPU, the other build "
+                f"{spread(times[1])['median']:6.1f} us; ratio {ratio_text(ratios(*times))}"
+            )
 
 
 if __name__ == "__main__":
