@@ -97,7 +97,7 @@ endforeach()
 # A sanitizer gets the first seeds; more are run where they take a fifth of the time.
 if(NOT SHOAL_SANITIZE)
     set_property(TEST test_sim_cluster APPEND PROPERTY LABELS plain)
-    set_property(TEST test_sim_cluster APPEND PROPERTY ENVIRONMENT SHOAL_SIM_SEEDS=60)
+    set_property(TEST test_sim_cluster APPEND PROPERTY ENVIRONMENT SHOAL_SIM_SEEDS=120)
     add_dependencies(programs_e2e test_sim_cluster)
 endif()
 
