@@ -35,6 +35,7 @@ static void mark_cut(char *text, int wanted)
     }
 }
 
+SHOAL_PRINTF(4, 0)
 static enum shoal_err set(struct errbuf *why, enum err_about about, enum shoal_err code,
                           const char *fmt, va_list args)
 {
@@ -81,6 +82,7 @@ enum shoal_err err_refuse(struct errbuf *why, const char *fmt, ...)
 }
 
 /* Puts the words and what joins them to the text before it. Returns how many bytes that is. */
+SHOAL_PRINTF(4, 0)
 static size_t put_before(struct errbuf *why, enum shoal_err code, const char *joint,
                          const char *fmt, va_list args)
 {
