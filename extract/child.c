@@ -34,18 +34,25 @@ static void choose_environment(char *out[ENVIRONMENT_MAX + 1])
     out[len] = NULL;
 }
 
-/* Signals as a new program expects them: our threads block all, and a server ignores SIGPIPE. */
-static int set_signals(posix_spawnattr_t *attributes)
+/* Signals as a new program expects them: our threads block all, and a server ignores SIGPIPE.
+ * A request to stop goes to a whole process group, while the server still finishes its requests. So
+ * a worker does not hear it, and ends when its socket is closed. */
+static int set_signals(posix_spawnattr_t *attributes, bool is_worker)
 {
-    sigset_t none;
+    sigset_t blocked;
     sigset_t ours;
-    sigemptyset(&none);
+    sigemptyset(&blocked);
+    if (is_worker) {
+        sigaddset(&blocked, SIGINT);
+        sigaddset(&blocked, SIGTERM);
+        sigaddset(&blocked, SIGHUP);
+    }
     sigemptyset(&ours);
     sigaddset(&ours, SIGPIPE);
     sigaddset(&ours, SIGINT);
     sigaddset(&ours, SIGTERM);
     sigaddset(&ours, SIGXCPU);
-    int rc = posix_spawnattr_setsigmask(attributes, &none);
+    int rc = posix_spawnattr_setsigmask(attributes, &blocked);
     rc = rc != 0 ? rc : posix_spawnattr_setsigdefault(attributes, &ours);
     return rc != 0 ? rc
                    : posix_spawnattr_setflags(attributes,
@@ -67,7 +74,7 @@ static int spawn(char *const *arguments, int input, int output, pid_t *pid)
         posix_spawn_file_actions_destroy(&files);
         return rc;
     }
-    rc = set_signals(&attributes);
+    rc = set_signals(&attributes, input == output);
     rc = rc != 0 ? rc : posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
     rc = rc != 0 ? rc : posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
     rc = rc != 0 ? rc : posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
@@ -80,6 +87,12 @@ static int spawn(char *const *arguments, int input, int output, pid_t *pid)
 static const struct sibling shoal_extract = { .name = "shoal-extract",
                                               .does = "reads files",
                                               .variable = EXTRACT_VARIABLE };
+
+enum shoal_err extract_check(struct errbuf *why)
+{
+    char program[PATH_MAX];
+    return sibling_find(&shoal_extract, program, sizeof(program), why);
+}
 
 enum shoal_err child__start(const char *mode, const struct extract_source *source,
                             struct extract_child *out, struct errbuf *why)
@@ -142,6 +155,9 @@ enum shoal_err child__explain_death(int status, struct errbuf *why)
     switch (signal) {
     case SIGXCPU: return err_set(why, SHOAL_ETOOBIG, "it takes too much work to read");
     case SIGBUS: return err_set(why, SHOAL_EIO, "it was cut short while it was read");
+    case SIGHUP:
+    case SIGINT:
+    case SIGTERM: return err_set(why, SHOAL_EUNAVAILABLE, "its reader was stopped; repeat later");
     case SIGKILL: return err_set(why, SHOAL_ENOMEM, "the system ended its reader; memory is short");
     default: return err_set(why, SHOAL_EPARSE, "damaged: its reader crashed (signal %d)", signal);
     }

@@ -58,4 +58,7 @@ SHOAL_MUST_CHECK enum shoal_err extract_file(
     enum shoal_err (*take)(void *arg, const struct extract_part *part, struct errbuf *why),
     void *arg, struct errbuf *why);
 
+/* Looks for the program without starting it. SHOAL_EUNAVAILABLE: it is missing. */
+SHOAL_MUST_CHECK enum shoal_err extract_check(struct errbuf *why);
+
 #endif

@@ -21,6 +21,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rand.h"
+#include "extract/extract.h"
 #include "limit/limit.h"
 #include "server/backup/backups.h"
 #include "server/cluster/cluster_view.h"
@@ -302,6 +303,10 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
 {
     if (engine_gateway(p->engine) == NULL) {
         return SHOAL_OK;
+    }
+    struct errbuf missing = { 0 };
+    if (extract_check(&missing) != SHOAL_OK) {
+        log_warn("no documents can be stored", LOG_ERR(SHOAL_EUNAVAILABLE, &missing));
     }
     print_roles(p->options->roles, p->roles, sizeof(p->roles));
     const struct request_log_config log = { .audit = p->options->audit_log,

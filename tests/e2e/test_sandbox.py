@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 
@@ -78,3 +79,20 @@ def test_no_worker_serves_two_tenants_or_collections(server):
         key = server.ok("POST", f"/v1/tenants/{name}/keys", {"collections": ["docs"]})["key"]
         callers.append((API, {"api-key": key}))
     assert [starts_worker(*caller) for caller in callers * 2] == [True] * 3 + [False] * 3
+
+
+def test_a_worker_outlasts_the_signals_that_stop_a_process_group(server):
+    server.ok("PUT", "/v1/collections/lasting", {})
+    path, body = API.replace("docs", "lasting"), {"documents": [{"id": "d", "text": "A text."}]}
+    before = set(server.children())
+    server.ok("PUT", path, body)
+    (worker,) = set(server.children()) - before
+    for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
+        os.kill(worker, number)
+    server.ok("PUT", path, {"documents": [{"id": "e", "text": "Another text."}]})
+    assert set(server.children()) - before == {worker}
+
+
+def test_a_server_without_the_program_says_so_at_its_start(tmp_path):
+    with Shoald(tmp_path / "data", env={"SHOAL_EXTRACT": tmp_path / "none"}) as alone:
+        assert alone.times_logged("no documents can be stored") == 1
