@@ -30,7 +30,7 @@ class Build:
         self.shoald, self.harness = build / "bin/shoald", build / "release/bench/bench_server"
         self.folder, self.rows = folder, rows
 
-    def run(self, url: str, collection: str, *options: object) -> dict:
+    def run(self, url: str, collection: str, *options: object) -> dict[str, float]:
         return run_lines(
             [
                 self.harness,
@@ -49,7 +49,7 @@ class Build:
             self.run(server.nng, "bench", "--load", self.rows.base, "--seal-rows", self.rows.rows)
             server.call("POST", "/v1/collections/bench/optimize")
 
-    def ask(self, url: str) -> dict:
+    def ask(self, url: str) -> dict[str, float]:
         return self.run(
             url,
             "bench",
@@ -74,14 +74,16 @@ class Build:
             self.ask(url)  # This maps the pages of its files.
             before = server.cpu_s()
             queries = self.ask(url)["queries"]
-            return (server.cpu_s() - before) / (queries + queries // PASSES) * 1e6
+            return float(server.cpu_s() - before) / (queries + queries // PASSES) * 1e6
 
     def upsert_us(self, source: Path) -> float:
         """Returns the server's CPU time for a row that is written over NNG and indexed."""
-        with tempfile.TemporaryDirectory(dir=self.folder.parent) as work:
-            with Server(self.shoald, Path(work, "data")) as server:
-                self.run(server.nng, "new", "--load", source)
-                return server.cpu_s() / UPSERTED_ROWS * 1e6
+        with (
+            tempfile.TemporaryDirectory(dir=self.folder.parent) as work,
+            Server(self.shoald, Path(work, "data")) as server,
+        ):
+            self.run(server.nng, "new", "--load", source)
+            return float(server.cpu_s()) / UPSERTED_ROWS * 1e6
 
 
 def main() -> None:

@@ -5,7 +5,8 @@
 #   pdfium.sh build   makes it when it is not there
 #
 # PDFium is built with tools of its own and gigabytes of sources, so the binary of the pinned Python
-# package is taken. Of its API Shoal declares the few functions that it calls (extract/pdfium.h).
+# package is taken. Of its API Shoal declares the few functions that it calls
+# (extract/pdf/pdfium.h).
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 unpack() {

@@ -1,4 +1,4 @@
-/* Kind: the kinds of files, how each is told from the others, and who converts it.
+/* Kind: the file formats, how each is told from the others, and who converts it.
  *
  * A file is what its first bytes say; only where these leave it open (all kinds of text look alike)
  * its declared type or its ending decides. Text of any ending is text; bytes that are none are

@@ -131,7 +131,7 @@ class Collection:
         return f"<{type(self).__name__} {self.name}>"
 
     def _call(self, method: str, rest: str, body: object | None = None) -> Any:
-        root = "/v1" if rest.startswith(("/documents", "/search", "/optimize")) else ""
+        root = "" if rest == "" or rest.startswith("/points") else "/v1"  # "": Qdrant's API
         path = f"{root}/collections/{quote(self.name, safe='')}{rest}"
         with _explained(self._connection, self.name):
             return self._connection.call(method, path, body)

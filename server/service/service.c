@@ -330,8 +330,8 @@ static void audit(const struct call *call, unsigned status, uint64_t took_ns)
         .from = call->peer == NULL ? "nng" : call->peer,
         .method = call->method != NULL || op == NULL ? call->method : op->method,
         .target = call->method != NULL || op == NULL ? call->target : spell_path(call, path),
-        .rules = call->is_authorised && !has_flag(call, OPERATION_READS) && right != NEEDS_READ &&
-                 right != NEEDS_WRITE,
+        .rules = op != NULL && call->is_authorised && !has_flag(call, OPERATION_READS) &&
+                 right != NEEDS_READ && right != NEEDS_WRITE,
         .is_probe = right == NEEDS_NOTHING,
         .status = status,
         .took_ns = took_ns,
