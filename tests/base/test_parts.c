@@ -13,6 +13,7 @@
 #include "base/point/point_id.h"
 #include "base/rand.h"
 #include "base/thread.h"
+#include "tests/support/clock_manual.h"
 #include "tests/support/heap.h"
 
 #include <errno.h>

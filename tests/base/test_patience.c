@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/patience.h"
+#include "tests/support/clock_manual.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/pool.h"
 #include "base/thread.h"
+#include "tests/support/clock_manual.h"
 
 #include <dirent.h>
 #include <sched.h>

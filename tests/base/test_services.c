@@ -9,6 +9,7 @@
 #include "base/config.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "tests/support/clock_manual.h"
 #include "tests/support/dir.h"
 #include "tests/support/heap.h"
 

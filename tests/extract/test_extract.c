@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "extract/extract.h"
+#include "tests/support/clock_manual.h"
 
 #include <fcntl.h>
 #include <setjmp.h>

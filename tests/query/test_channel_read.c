@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "query/channel_ops.h"
 #include "query/replica_pick.h"
+#include "tests/support/clock_manual.h"
 
 #include <string.h>
 

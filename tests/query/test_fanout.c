@@ -12,6 +12,7 @@
 #include "base/thread.h"
 #include "query/channel_ops.h"
 #include "query/fanout.h"
+#include "tests/support/clock_manual.h"
 
 #define SHARDS 3
 /* Enough for any test; what waits for others gives up then, and the test fails. */

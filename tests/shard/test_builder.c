@@ -2,6 +2,7 @@
 #include "tests/shard/test_shard_support.h"
 
 #include "shard/upkeep/builder.h"
+#include "tests/support/clock_manual.h"
 
 #include <sched.h>
 #include <sys/resource.h>

@@ -9,6 +9,7 @@
 #include "shard/store/store_check.h"
 #include "shard/store/store_doubt.h"
 #include "tests/shard/test_shard_support.h"
+#include "tests/support/clock_manual.h"
 
 #include <fcntl.h>
 #include <signal.h>

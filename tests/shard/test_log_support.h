@@ -9,6 +9,7 @@
 #include "base/thread.h"
 #include "shard/log/log_format.h"
 #include "shard/log/log_store.h"
+#include "tests/support/clock_manual.h"
 
 #define MIB (1u << 20)
 #define ENTRIES_MAX 4096

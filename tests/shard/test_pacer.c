@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "shard/upkeep/pacer.h"
+#include "tests/support/clock_manual.h"
 
 #include <string.h>
 

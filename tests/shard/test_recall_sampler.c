@@ -3,6 +3,7 @@
 
 #include "base/pool.h"
 #include "shard/recall_sampler.h"
+#include "tests/support/clock_manual.h"
 #include "tests/support/filter.h"
 
 #define SECOND 1000000000ull

@@ -2,6 +2,7 @@
 #include "tests/shard/test_shard_world.h"
 
 #include "shard/shard_private.h"
+#include "tests/support/clock_manual.h"
 
 #define SECOND 1000000000ull
 #define BYTES_PER_S 1000000u

@@ -3,10 +3,10 @@
 #include "tests/shard/test_store_support.h"
 
 #include "base/bytes.h"
-#include "base/clock.h"
 #include "base/hash.h"
 #include "base/thread.h"
 #include "shard/store/store.h"
+#include "tests/support/clock_manual.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,6 +4,7 @@
 
 #include "shard/upkeep/builder.h"
 #include "shard/upkeep/pacer.h"
+#include "tests/support/clock_manual.h"
 
 #define STEP 300u /* rows of a sealed segment: enough for an index */
 #define SECOND 1000000000ull

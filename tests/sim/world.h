@@ -23,6 +23,7 @@
 #include "base/rand.h"
 #include "shard/log/rlog.h"
 #include "tests/sim/ops.h"
+#include "tests/support/clock_manual.h"
 
 #include <inttypes.h>
 #include <stdatomic.h>

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/thread.h"
+#include "tests/support/clock_manual.h"
 #include "wire/frame.h"
 #include "wire/handshake.h"
 

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/rand.h"
+#include "tests/support/clock_manual.h"
 #include "wire/transport.h"
 
 #include <stdbool.h>

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "base/log.h"
+#include "tests/support/clock_manual.h"
 #include "tests/support/heap.h"
 #include "tests/support/transport_mem.h"
 #include "tests/wire/transport_support.h"

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "tests/support/clock_manual.h"
 #include "tests/support/transport_mem.h"
 #include "wire/raft_post.h"
 

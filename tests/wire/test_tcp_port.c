@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "tests/support/clock_manual.h"
 #include "tests/wire/transport_support.h"
 #include "wire/tcp_port.h"
 

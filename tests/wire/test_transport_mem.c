@@ -1,5 +1,6 @@
 /* The network in memory: order, deadlines, losses, cuts, and runs that repeat. */
 #include "base/mem.h"
+#include "tests/support/clock_manual.h"
 #include "tests/support/heap.h"
 #include "tests/support/transport_mem.h"
 

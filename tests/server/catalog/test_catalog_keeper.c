@@ -4,6 +4,7 @@
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_replicas.h"
 #include "tests/server/catalog/catalog_fixture.h"
+#include "tests/support/clock_manual.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,6 +2,7 @@
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_watch.h"
 #include "tests/server/catalog/catalog_fixture.h"
+#include "tests/support/clock_manual.h"
 
 #include <string.h>
 

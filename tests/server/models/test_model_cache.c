@@ -10,6 +10,7 @@
 #include "server/models/model_cache.h"
 #include "slm/embedder.h"
 #include "tests/slm/models.h"
+#include "tests/support/clock_manual.h"
 #include "tests/support/dir.h"
 
 #include <stdio.h>

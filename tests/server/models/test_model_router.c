@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "server/models/model_router.h"
 #include "server/models/scheduler_placement.h"
+#include "tests/support/clock_manual.h"
 #include "wire/transport.h"
 
 #include <string.h>

@@ -3,6 +3,7 @@
 #include "tests/shard/test_shard_world.h"
 
 #include "server/node/node_pictures.h"
+#include "tests/support/clock_manual.h"
 
 #define IDLE_NS (NODE_PICTURE_IDLE_MS * 1000000ull)
 

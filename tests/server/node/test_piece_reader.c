@@ -1,6 +1,7 @@
 /* Members of a picture come from another node as they are there, in whatever way they are read, and
  * the next pieces are under way before they are wanted. */
 #include "server/node/piece_reader.h"
+#include "tests/support/clock_manual.h"
 #include "tests/support/seed.h"
 #include "tests/support/transport_mem.h"
 #include "wire/message.h"
