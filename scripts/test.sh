@@ -19,7 +19,7 @@ SHOAL_MARCH=${SHOAL_MARCH:-native}
 export SHOAL_TEST_SEED=${SHOAL_TEST_SEED:-1}
 # Labels of the tests that start no other process.
 IN_ONE_PROCESS='^(unit|sim|fuzz-smoke)$'
-# Those that a sanitizer is in the way of, or only makes slow: they are about a library's code.
+# Those that a sanitizer is in the way of, or only makes slow; tests/CMakeLists.txt lists them.
 PLAIN='^plain$'
 
 passed=0
@@ -107,6 +107,10 @@ must() {
     fi
 }
 
+compile_debug_meanwhile() {
+    compile debug programs_e2e benches
+}
+
 # At the lowest priority it takes only the processor time that tests leave unused.
 compile_asan_meanwhile() {
     renice -n 19 -p "$BASHPID" >/dev/null
@@ -139,15 +143,15 @@ run_tests() {
 
 case ${1:-all} in
 all)
-    begin_beside python_packages
+    begin_beside compile_debug_meanwhile
     phase "checks"
     check layers scripts/check_layers.py
     check style scripts/check_style.py
     check messages scripts/check_messages.py
     check checks scripts/test_checks.py
     check answers bench/test_answers.py
-    must "build: debug" compile debug programs_e2e benches
-    must "Python packages, the rest" end_beside
+    must "Python packages" python_packages
+    must "build: debug, the rest" end_beside
     begin_beside compile_asan_meanwhile
     # Tests spend much of their time waiting, so one more runs than there are cores.
     JOBS=$((JOBS + 1))

@@ -51,6 +51,15 @@ add_custom_target(programs_unit)
 add_custom_target(programs_e2e)
 add_dependencies(programs_e2e product models)
 
+# `make test` runs the tests with the label plain without a sanitizer, and `make asan` with one. It is in the way
+# of the first ones, or would only slow a library down. The others repeat, over many rows and restarts, code that
+# shorter tests run under ASan.
+set(plain_tests base_mem extract_sandbox index_recall slm_embedder slm_generator slm_model slm_reader
+    slm_reranker)
+list(APPEND plain_tests index_codec shard_rlog_core shard_shard_change shard_shard_fields shard_shard_life
+    shard_shard_search shard_snapshot shard_tenants)
+list(TRANSFORM plain_tests PREPEND test_)
+
 # shoal_test(<name> SOURCE <file> LABEL <label> ROOMS <room>...)
 function(shoal_test name)
     cmake_parse_arguments(ARG "" "SOURCE;LABEL" "ROOMS" ${ARGN})
@@ -61,8 +70,14 @@ function(shoal_test name)
         # As a shared library, ASan's runtime takes long to find its own thread-local variables.
         target_link_options(${name} PRIVATE -static-libasan -static-libubsan)
     endif()
-    add_dependencies(programs_unit ${name})
+    if(SHOAL_SANITIZE MATCHES "address")
+        # UBSan's checks of a test's own code cost much time and say nothing about the product.
+        set_source_files_properties("${ARG_SOURCE}" PROPERTIES COMPILE_OPTIONS -fno-sanitize=undefined)
+    endif()
     add_test(NAME ${name} COMMAND ${name})
+    if(NOT name IN_LIST plain_tests)
+        add_dependencies(programs_unit ${name})
+    endif()
     set_tests_properties(${name} PROPERTIES
         LABELS ${ARG_LABEL} TIMEOUT ${unit_timeout} ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT}")
 endfunction()
@@ -143,10 +158,9 @@ foreach(source IN LISTS tests)
     endif()
 endforeach()
 
-# Each has the label plain besides (scripts/test.sh).
-foreach(name base_mem extract_sandbox index_recall slm_embedder slm_generator slm_model slm_reader slm_reranker)
-    set_property(TEST test_${name} APPEND PROPERTY LABELS plain)
-    add_dependencies(programs_e2e test_${name})
+foreach(name IN LISTS plain_tests)
+    set_property(TEST ${name} APPEND PROPERTY LABELS plain)
+    add_dependencies(programs_e2e ${name})
 endforeach()
 
 # The clients that people have: e2e/clients/test_<file>.py in the environment of a requirements file. Every run
