@@ -26,7 +26,7 @@ build_earlier() {
     rm -rf "$TREE" "$FINAL.partial"
     mkdir -p "$TREE"
     git archive "$COMMIT" | tar -x -C "$TREE"
-    SHOAL_PARQUET=OFF "$TREE/deps/install.sh"
+    (cd "$TREE" && SHOAL_PARQUET=OFF deps/install.sh) # Its steps are found from the root.
     run_logged "Shoal of commit ${COMMIT:0:7}" "$SHOAL_CACHE/logs/earlier-$KEY.log" compile
     mv "$TREE/build/debug/bin" "$FINAL.partial"
     publish "$FINAL.partial" "$FINAL"
