@@ -19,6 +19,7 @@
 
 /* Scratch of one info request. */
 #define INFO_ARENA_MAX (8u << 20)
+#define WINNER_WAIT_NS UINT64_C(5000000000)
 
 struct gateway {
     struct gateway_config config;
@@ -199,12 +200,45 @@ done:
     return rc;
 }
 
+static bool has_collection(struct gateway *g, struct slice name, uint64_t *epoch)
+{
+    struct catalog_map *m = gateway_map(g);
+    const bool has = catalog_map_resolve(m, name) != NULL;
+    *epoch = m->epoch;
+    catalog_map_unref(m);
+    return has;
+}
+
+/* A client that has lost the race to create a collection goes on to use it, so its refusal waits
+ * until the winner's collection can be used here. The wait is short: it may be deleted again. */
+static void await_winner(struct gateway *g, struct slice name, uint64_t deadline_ns)
+{
+    const uint64_t soon_ns = clock_mono_ns(g->config.clock) + WINNER_WAIT_NS;
+    const uint64_t until_ns = soon_ns < deadline_ns ? soon_ns : deadline_ns;
+    uint64_t epoch = 0;
+    while (!has_collection(g, name, &epoch)) {
+        if (gateway_wait_map(g, epoch, until_ns) != SHOAL_OK) {
+            return;
+        }
+    }
+    struct errbuf ignored = { 0 }; /* The refusal holds whether the shards answer or not. */
+    if (gateway_await_collection(g, name, until_ns, &ignored) != SHOAL_OK) {
+        log_debug("a collection that was just made does not answer yet",
+                  LOG_STR("why", ignored.text));
+    }
+}
+
 enum shoal_err gateway_create_collection(struct gateway *g, struct slice name,
                                          const struct collection_settings *settings,
                                          uint64_t deadline_ns, struct errbuf *why)
 {
     uint64_t first_shard = 0;
+    uint64_t epoch = 0;
+    const bool was_known = has_collection(g, name, &epoch);
     const enum shoal_err rc = propose_create(g, name, settings, deadline_ns, &first_shard, why);
+    if (rc == SHOAL_EEXISTS && !was_known) {
+        await_winner(g, name, deadline_ns);
+    }
     return rc == SHOAL_OK ? await_or_take_back(g, name, first_shard, deadline_ns, why) : rc;
 }
 

@@ -5,6 +5,7 @@ import re
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from shoald import BIN, Shoald, processes, scaled
@@ -212,3 +213,15 @@ def test_the_process_with_the_catalog_ends_while_others_follow_it(cluster):
     for node in cluster:
         code, seconds = node.stop()
         assert code == 0 and seconds < scaled(5)
+
+
+def test_a_client_that_loses_the_race_to_create_a_collection_can_use_it(cluster):
+    def create_and_write(node, path):
+        created = node.call("PUT", path, {"vectors": {"size": 1, "distance": "Dot"}})[0]
+        written = node.call("PUT", f"{path}/points", {"points": [{"id": 1, "vector": [1]}]})[0]
+        return created, written in (200, 503)  # A shard may still be opening, but it exists.
+
+    with ThreadPoolExecutor(6) as threads:
+        for i in range(20):
+            outcomes = threads.map(create_and_write, cluster * 2, [f"/collections/c{i}"] * 6)
+            assert sorted(outcomes) == [(200, True)] + [(409, True)] * 5
