@@ -8,19 +8,23 @@ the part "served" does, with one connection and with client and server on one co
 """
 
 import argparse
+import contextlib
 import os
 import shutil
 import tempfile
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from pathlib import Path
 
 import data
 import glove
-from common import ROOT, ratio_text, ratios, run_lines, say, spread
-from part_served import EF, PASSES, on_cores
+from common import ROOT, ratios, run_lines, say, spread
+from part_served import EF, on_cores
 
 from server import Server
 
 UPSERTED_ROWS = 50000
+PASSES = 1  # Short turns see the same state of a shared machine.
 
 
 class Build:
@@ -65,16 +69,22 @@ class Build:
             PASSES,
         )
 
-    def search_us(self, where: str) -> float:
-        """Returns the CPU time of a search: the server's, or in process the caller's."""
+    @contextlib.contextmanager
+    def searching(self, where: str) -> Iterator[Callable[[], float]]:
+        """Yields a measure of a search's CPU time: the server's, or in process the caller's."""
         if where == "in process":
-            return self.ask(f"file://{self.folder}")["cpu_us"]
+            yield lambda: self.ask(f"file://{self.folder}")["cpu_us"]
+            return
         with Server(self.shoald, self.folder) as server:
             url = server.http if where == "http" else server.nng
             self.ask(url)  # This maps the pages of its files.
-            before = server.cpu_s()
-            queries = self.ask(url)["queries"]
-            return float(server.cpu_s() - before) / (queries + queries // PASSES) * 1e6
+
+            def search_us() -> float:
+                before = server.cpu_s()
+                queries = self.ask(url)["queries"]
+                return float(server.cpu_s() - before) / (queries + queries // PASSES) * 1e6
+
+            yield search_us
 
     def upsert_us(self, source: Path) -> float:
         """Returns the server's CPU time for a row that is written over NNG and indexed."""
@@ -86,12 +96,25 @@ class Build:
             return float(server.cpu_s()) / UPSERTED_ROWS * 1e6
 
 
+def compare(what: str, measures: Sequence[Callable[[], float]], rounds: int) -> None:
+    times: tuple[list[float], list[float]] = [], []
+    for turn in range(rounds):
+        for side in turn % 2, 1 - turn % 2:
+            times[side].append(measures[side]())
+    ours, other = (spread(side)["median"] for side in times)
+    ratio = ratios(*times)
+    say(
+        f"{what:10} {ours:6.1f} us of CPU, the other build {other:6.1f} us; "
+        f"ratio {ratio['median']:.3f} ({ratio['min']:.2f}..{ratio['max']:.2f})"
+    )
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--build", type=Path, default=ROOT / "build")
     parser.add_argument("--other", type=Path, required=True, help="build/ of the other checkout")
     parser.add_argument("--glove", type=Path, required=True, help="what glove.py has made")
-    parser.add_argument("--rounds", type=int, default=15)
+    parser.add_argument("--rounds", type=int, default=101)
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="shoal-bench-") as scratch:
         work = Path(scratch)
@@ -102,19 +125,11 @@ def main() -> None:
         builds = Build(args.build, work / "ours", rows), Build(args.other, work / "other", rows)
         builds[1].load()
         shutil.copytree(work / "other", work / "ours", ignore=shutil.ignore_patterns("*.sock"))
-        for what in "in process", "http", "nng", "upsert":
-            times: tuple[list[float], list[float]] = [], []
-            with on_cores({max(os.sched_getaffinity(0))}):
-                for turn in range(args.rounds):
-                    for side in turn % 2, 1 - turn % 2:
-                        b = builds[side]
-                        times[side].append(
-                            b.upsert_us(upserted) if what == "upsert" else b.search_us(what)
-                        )
-            say(
-                f"{what:10} {spread(times[0])['median']:6.1f} us of CPU, the other build "
-                f"{spread(times[1])['median']:6.1f} us; ratio {ratio_text(ratios(*times))}"
-            )
+        with on_cores({max(os.sched_getaffinity(0))}):
+            for where in "in process", "http", "nng":
+                with builds[0].searching(where) as ours, builds[1].searching(where) as other:
+                    compare(where, (ours, other), args.rounds)
+            compare("upsert", [partial(b.upsert_us, upserted) for b in builds], args.rounds // 10)
 
 
 if __name__ == "__main__":
