@@ -187,6 +187,22 @@ static void test_who_leaves_the_cluster_is_replaced(void **state)
     assert_int_equal(f->map->group.seats.replicas_len, 1); /* of two processes one */
 }
 
+static void test_the_first_copy_goes_with_the_node_that_its_process_became(void **state)
+{
+    struct fixture *f = *state;
+    struct catalog_keeper k = keeper();
+    add_process(f, 2);
+    add_process(f, 3);
+    (void)settle(f, &k);
+    add_process(f, 1);
+    add_process(f, 4);
+    add_process(f, 5);
+    assert_int_equal(catalog_group_seat(f->map, "i1")->node, 0);
+    f->map->nodes[2].leaves = true; /* as while its shards are moved */
+    (void)settle(f, &k);
+    assert_string_equal(copies(f), "n2 n3 n4");
+}
+
 static void test_who_does_not_answer_keeps_its_place_for_a_while(void **state)
 {
     struct fixture *f = *state;
@@ -304,6 +320,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_who_leaves_the_cluster_is_replaced, begin, teardown),
         cmocka_unit_test_setup_teardown(test_who_does_not_answer_keeps_its_place_for_a_while, begin,
                                         teardown),
+        cmocka_unit_test_setup_teardown(
+            test_the_first_copy_goes_with_the_node_that_its_process_became, begin, teardown),
         cmocka_unit_test_setup_teardown(test_one_of_five_is_replaced_in_two_steps, begin, teardown),
         cmocka_unit_test_setup_teardown(
             test_processes_that_cannot_be_reached_or_are_earlier_get_none, begin, teardown),
