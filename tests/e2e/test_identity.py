@@ -67,6 +67,7 @@ def test_a_catalog_that_went_back_gives_no_shard_to_another_collection(tmp_path)
         assert until(b.process.poll, site.nodes) == 1
         assert b.times_logged("from an older copy of its data")
         b.kill()
+        a.kill()  # It ends by itself too, if it has heard of the later map.
         assert shards and sorted((b.data / "shards").iterdir()) == shards
         assert "gone on without this node" in cli(b.data, "collection", "list", code=1)
 
