@@ -102,27 +102,17 @@ static enum shoal_err begin_with(const struct catalog_keeper *k, const struct ca
 
 enum seat_standing { STAYS, IS_AWAY, GOES };
 
-/* The first copy names no node if its process became one only after the group was formed. */
-static bool node_leaves(const struct catalog_map *m, const struct catalog_replica *r,
-                        const char *identity)
-{
-    for (size_t i = 0; i < m->nodes_len; i++) {
-        const struct catalog_node *n = &m->nodes[i];
-        if (r->node != 0 ? n->id == r->node
-                         : identity != NULL && strcmp(n->identity, identity) == 0) {
-            return n->leaves;
-        }
-    }
-    return false;
-}
-
 static enum seat_standing judge(struct catalog_keeper *k, const struct catalog_map *m,
                                 const struct catalog_replica *r)
 {
     const char *url = catalog_group_url(m, r);
     const char *identity = catalog_group_identity(m, r);
+    /* The first copy names no node if its process became one only after the group was formed. */
+    const struct catalog_node *n = r->node == 0 && identity != NULL
+                                       ? catalog_map_identity(m, identity)
+                                       : catalog_map_node(m, r->node);
     uint64_t away_ns = 0;
-    if (r->leaves || url == NULL || node_leaves(m, r, identity)) {
+    if (r->leaves || url == NULL || (n != NULL && n->leaves)) {
         return GOES;
     }
     if (is_self(k, identity) || is_there(k, r->node, address_make(url, identity), &away_ns)) {
