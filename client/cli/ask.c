@@ -139,7 +139,7 @@ static bool on_event(void *arg, const char *json)
     return true;
 }
 
-int cli_ask(struct cli *cli)
+static int run_ask(struct cli *cli)
 {
     char why[SHOAL_WHY_MAX];
     if (cli->words_len != 2) {
@@ -159,3 +159,15 @@ int cli_ask(struct cli *cli)
     buf_release(&body);
     return code;
 }
+
+static const struct command_usage usages[] = {
+    { "ask NAME QUESTION", "answers from the documents, with citations" },
+};
+
+const struct cli_command cli_ask_command = {
+    .name = "ask",
+    .run = run_ask,
+    COMMAND_USAGES(usages),
+    .name_at = 1,
+    .takes_text = true,
+};

@@ -27,20 +27,29 @@ struct cli {
 #define CLI_FAILED 1
 #define CLI_USAGE 2
 
-int cli_collection(struct cli *cli);
-int cli_ingest(struct cli *cli);
-int cli_documents(struct cli *cli);
-int cli_export(struct cli *cli);
-int cli_import(struct cli *cli);
-int cli_search(struct cli *cli);
-int cli_ask(struct cli *cli);
-int cli_snapshot(struct cli *cli);
-int cli_status(struct cli *cli);
-int cli_cluster(struct cli *cli);
-int cli_limits(struct cli *cli);
-int cli_tenant(struct cli *cli);
-int cli_key(struct cli *cli);
-int cli_model(struct cli *cli);
+/* One way to call a command, as help and completion show it. Words in small letters stand for
+ * themselves, and "..." says that a word can be repeated. */
+struct command_usage {
+    const char *words;
+    const char *help;
+};
+
+/* Each command is described in its own file, beside its code. */
+struct cli_command {
+    const char *name;
+    int (*run)(struct cli *cli);
+    const struct command_usage *usages;
+    size_t usages_len;
+    uint32_t timeout_ms; /* unless another is given; 0: the option's own default */
+    size_t name_at;      /* which word is a collection's name; 0: none */
+    bool takes_text;     /* behind the name; it needs no quotation marks */
+};
+#define COMMAND_USAGES(array) .usages = (array), .usages_len = sizeof(array) / sizeof((array)[0])
+
+/* All commands, in the order of --help. The list is in main_shoal.c. */
+extern const struct cli_command *const cli_commands[];
+extern const size_t cli_commands_len;
+
 /* Waits for the models that the engine of a directory is fetching: that would end with the program.
  */
 void cli_finish_fetch(const struct cli *cli);

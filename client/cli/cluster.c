@@ -265,7 +265,7 @@ static int split(struct cli *cli)
     return end_change(cli, &w, &body, false);
 }
 
-int cli_cluster(struct cli *cli)
+static int run_cluster(struct cli *cli)
 {
     static const struct {
         const char *verb;
@@ -306,3 +306,23 @@ int cli_cluster(struct cli *cli)
     return cli_usage("cluster status|plan|rebalance|cancel|recover, drain|remove NODE, "
                      "split NAME/SHARD [PARTS], or move NAME/SHARD FROM TO");
 }
+
+static const struct command_usage usages[] = {
+    { "cluster status", "tells of the nodes, and of the shards that move between them" },
+    { "cluster plan", "shows what would move so that all nodes hold about as much" },
+    { "cluster rebalance", "moves it" },
+    { "cluster move NAME/SHARD FROM TO", "moves one copy of a shard to another node" },
+    { "cluster split NAME/SHARD [PARTS]",
+      "divides a shard into 2 new ones, or more, while it serves" },
+    { "cluster drain NODE", "moves all shards off a node, which stays and takes no others" },
+    { "cluster remove NODE", "takes a node out of the cluster; its shards move to the others" },
+    { "cluster recover",
+      "after most nodes are lost for good: says what may be missing, and goes on with the rest" },
+    { "cluster cancel", "gives up all that is planned; nodes that were drained take shards again" },
+};
+
+const struct cli_command cli_cluster_command = {
+    .name = "cluster",
+    .run = run_cluster,
+    COMMAND_USAGES(usages),
+};

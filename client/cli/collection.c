@@ -167,7 +167,7 @@ static int maintain(struct cli *cli, const char *verb, const char *name)
     return code;
 }
 
-int cli_collection(struct cli *cli)
+static int run_collection(struct cli *cli)
 {
     const char *verb = cli->words_len > 0 ? cli->words[0] : "";
     const char *name = cli->words_len == 2 ? cli->words[1] : NULL;
@@ -192,3 +192,21 @@ int cli_collection(struct cli *cli)
     return cli_usage("collection create|info|optimize|verify|delete NAME, shoal collection update "
                      "NAME SETTINGS, or shoal collection list");
 }
+
+static const struct command_usage usages[] = {
+    { "collection create NAME", "makes a collection (of documents, or of vectors: --dim)" },
+    { "collection list", "names all collections" },
+    { "collection info NAME", "shows one" },
+    { "collection update NAME JSON", "changes settings: '{\"hnsw_config\": {\"m\": 32}}'" },
+    { "collection optimize NAME", "seals and merges segments until nothing is left to do" },
+    { "collection verify NAME", "reads all that is stored and checks it" },
+    { "collection delete NAME", "removes one with all its points" },
+};
+
+const struct cli_command cli_collection_command = {
+    .name = "collection",
+    .run = run_collection,
+    COMMAND_USAGES(usages),
+    .timeout_ms = 600000,
+    .name_at = 2,
+};

@@ -373,7 +373,7 @@ static int for_each(struct cli *cli, int (*what)(struct cli *cli, const char *id
     return worst;
 }
 
-int cli_documents(struct cli *cli)
+static int run_documents(struct cli *cli)
 {
     if (cli->words_len == 1) {
         return list_documents(cli);
@@ -386,3 +386,16 @@ int cli_documents(struct cli *cli)
     }
     return cli_usage("documents NAME [show ID... | delete ID...]");
 }
+
+static const struct command_usage usages[] = {
+    { "documents NAME", "lists the documents of a collection" },
+    { "documents NAME show ID...", "shows what is stored of one" },
+    { "documents NAME delete ID...", "removes them" },
+};
+
+const struct cli_command cli_documents_command = {
+    .name = "documents",
+    .run = run_documents,
+    COMMAND_USAGES(usages),
+    .name_at = 1,
+};

@@ -353,7 +353,7 @@ static int finish(struct export *e, int code)
     return code;
 }
 
-int cli_export(struct cli *cli)
+static int run_export(struct cli *cli)
 {
     bool exists = false;
     if (cli->words_len < 1 || cli->words_len > 2) {
@@ -383,3 +383,15 @@ int cli_export(struct cli *cli)
     spaces_release(&e.spaces);
     return code;
 }
+
+static const struct command_usage usages[] = {
+    { "export NAME [FILE]", "writes all points: .jsonl has everything (standard output, too), "
+                            ".parquet vectors and payloads, .npy and .fvecs vectors" },
+};
+
+const struct cli_command cli_export_command = {
+    .name = "export",
+    .run = run_export,
+    COMMAND_USAGES(usages),
+    .name_at = 1,
+};

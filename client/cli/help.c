@@ -12,66 +12,21 @@
 /* Whoever presses a key does not wait for a server that is slow. */
 #define COMPLETE_TIMEOUT_MS 500
 
-/* Words in small letters stand for themselves, and "..." says that a word can be repeated. */
-static const struct usage {
-    const char *words;
-    const char *help;
-} usages[] = {
-    { "collection create NAME", "makes a collection (of documents, or of vectors: --dim)" },
-    { "collection list", "names all collections" },
-    { "collection info NAME", "shows one" },
-    { "collection update NAME JSON", "changes settings: '{\"hnsw_config\": {\"m\": 32}}'" },
-    { "collection optimize NAME", "seals and merges segments until nothing is left to do" },
-    { "collection verify NAME", "reads all that is stored and checks it" },
-    { "collection delete NAME", "removes one with all its points" },
-    { "ingest NAME PATH...",
-      "stores files and folders as documents; a second run skips what has not changed" },
-    { "documents NAME", "lists the documents of a collection" },
-    { "documents NAME show ID...", "shows what is stored of one" },
-    { "documents NAME delete ID...", "removes them" },
-    { "export NAME [FILE]", "writes all points: .jsonl has everything (standard output, too), "
-                            ".parquet vectors and payloads, .npy and .fvecs vectors" },
-    { "import NAME [FILE]", "stores the points of such a file, or of standard input; makes the "
-                            "collection when it is not there" },
-    { "search NAME TEXT", "finds the passages nearest in meaning" },
-    { "search NAME --vector JSON", "finds the points nearest to a vector" },
-    { "ask NAME QUESTION", "answers from the documents, with citations" },
-    { "snapshot create [NAME]", "backs up a collection, or all, where the server keeps backups" },
-    { "snapshot list", "names the backups" },
-    { "snapshot restore ID [NAME]", "brings back a collection, or all, as they were" },
-    { "snapshot restore-tenants ID", "brings back the tenants that are missing, with their keys" },
-    { "snapshot delete ID", "removes one" },
-    { "snapshot adopt", "takes over a store that has another cluster's backups, and makes one" },
-    { "model list", "names the models on this machine" },
-    { "model pull ORG/NAME", "fetches one from huggingface.co; needs no server" },
-    { "model remove NAME", "deletes one that was pulled" },
-    { "status", "tells how the server is" },
-    { "cluster status", "tells of the nodes, and of the shards that move between them" },
-    { "cluster plan", "shows what would move so that all nodes hold about as much" },
-    { "cluster rebalance", "moves it" },
-    { "cluster move NAME/SHARD FROM TO", "moves one copy of a shard to another node" },
-    { "cluster split NAME/SHARD [PARTS]",
-      "divides a shard into 2 new ones, or more, while it serves" },
-    { "cluster drain NODE", "moves all shards off a node, which stays and takes no others" },
-    { "cluster remove NODE", "takes a node out of the cluster; its shards move to the others" },
-    { "cluster recover",
-      "after most nodes are lost for good: says what may be missing, and goes on with the rest" },
-    { "cluster cancel", "gives up all that is planned; nodes that were drained take shards again" },
-    { "limits [TENANT]", "shows who has used most of what the rate limits hold" },
-    { "tenant create NAME", "begins a tenant: who has keys, limits and points of its own" },
-    { "tenant update NAME", "changes its --limits, --parent or --weight" },
-    { "tenant list", "names all tenants" },
-    { "tenant delete NAME", "ends its keys; its points stay" },
-    { "key create TENANT", "prints a new access key, this once" },
-    { "key list [TENANT]", "shows which keys there are" },
-    { "key rotate TENANT/KEY", "prints a key in the place of another, which goes on for a while" },
-    { "key revoke TENANT/KEY", "ends one at once" },
-};
-#define USAGES_LEN (sizeof(usages) / sizeof(usages[0]))
+/* Returns the usage with this number, counted through all commands, or NULL behind the last. */
+static const struct command_usage *usage_at(size_t i)
+{
+    for (size_t c = 0; c < cli_commands_len; c++) {
+        if (i < cli_commands[c]->usages_len) {
+            return &cli_commands[c]->usages[i];
+        }
+        i -= cli_commands[c]->usages_len;
+    }
+    return NULL;
+}
 
 /* --- help ----------------------------------------------------------------------------------- */
 
-static void print_usage(FILE *to, const struct usage *u)
+static void print_usage(FILE *to, const struct command_usage *u)
 {
     const bool fits = strlen(u->words) + 4 <= HELP_COLUMN; /* two blanks before each column */
     fprintf(to, "  %s%s%*s", u->words, fits ? "" : "\n",
@@ -99,8 +54,8 @@ void help_print_commands(FILE *to)
           "asks a running shoald, or opens a directory of data that none uses.\n\n"
           "Commands:\n",
           to);
-    for (size_t i = 0; i < USAGES_LEN; i++) {
-        print_usage(to, &usages[i]);
+    for (size_t i = 0; usage_at(i) != NULL; i++) {
+        print_usage(to, usage_at(i));
     }
     fputc('\n', to);
 }
@@ -122,8 +77,8 @@ static bool is_literal(struct slice word)
 static size_t topic_length(const char *const *words, size_t words_len)
 {
     size_t len = 0;
-    for (size_t i = 0; i < USAGES_LEN; i++) {
-        const char *at = usages[i].words;
+    for (size_t i = 0; usage_at(i) != NULL; i++) {
+        const char *at = usage_at(i)->words;
         size_t n = 0;
         for (struct slice w = next_word(&at);
              n < words_len && n < 2 && is_literal(w) && slice_is(w, words[n]); w = next_word(&at)) {
@@ -170,10 +125,10 @@ bool help_print_topic(FILE *to, const struct config *c, const struct config_opti
         return false;
     }
     fputs("Usage: shoal [OPTIONS] COMMAND\n\nCommands:\n", to);
-    for (size_t i = 0; i < USAGES_LEN; i++) {
-        const char *u = usages[i].words;
+    for (size_t i = 0; usage_at(i) != NULL; i++) {
+        const char *u = usage_at(i)->words;
         if (is_about(u, u + strlen(u), words, topic_len)) {
-            print_usage(to, &usages[i]);
+            print_usage(to, usage_at(i));
         }
     }
     buf_init(&text, HELP_BYTES_MAX);
@@ -194,8 +149,8 @@ bool help_print_topic(FILE *to, const struct config *c, const struct config_opti
 
 /* What the usage has behind these words; empty when it is another one, or has ended. *rest is what
  * comes then. */
-static struct slice word_behind(const struct usage *u, const char *const *words, size_t words_len,
-                                const char **rest)
+static struct slice word_behind(const struct command_usage *u, const char *const *words,
+                                size_t words_len, const char **rest)
 {
     *rest = u->words;
     struct slice word = next_word(rest);
@@ -239,9 +194,9 @@ static void print_collections(const struct config *c)
 static void print_words(const struct config *c, const char *const *words, size_t words_len)
 {
     struct slice last = { 0 };
-    for (size_t i = 0; i < USAGES_LEN; i++) {
+    for (size_t i = 0; usage_at(i) != NULL; i++) {
         const char *rest;
-        const struct slice word = word_behind(&usages[i], words, words_len, &rest);
+        const struct slice word = word_behind(usage_at(i), words, words_len, &rest);
         if (word.len == 0 || slice_equal(word, last)) {
             continue;
         }
@@ -251,7 +206,7 @@ static void print_words(const struct config *c, const char *const *words, size_t
         } else if (is_literal(word)) { /* of several commands the first word has no help */
             const bool is_group = *rest >= 'a' && *rest <= 'z';
             printf("%.*s%s%s\n", (int)word.len, word.data, is_group ? "" : "\t",
-                   is_group ? "" : usages[i].help);
+                   is_group ? "" : usage_at(i)->help);
         }
     }
 }
@@ -259,13 +214,8 @@ static void print_words(const struct config *c, const char *const *words, size_t
 /* Whether the option is of all commands, as --url is. */
 static bool is_general(const char *help)
 {
-    for (size_t i = 0; i < USAGES_LEN; i++) {
-        const char *at = usages[i].words;
-        char name[32];
-        const struct slice word = next_word(&at);
-        const char *topic = name;
-        (void)snprintf(name, sizeof(name), "%.*s", (int)word.len, word.data);
-        if (takes_option(help, &topic, 1)) {
+    for (size_t i = 0; i < cli_commands_len; i++) {
+        if (takes_option(help, &cli_commands[i]->name, 1)) {
             return false;
         }
     }

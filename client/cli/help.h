@@ -1,5 +1,5 @@
-/* Help: the table of what can stand on the command line. `--help` is printed from it, the manual
- * page is made from that, and shells ask for what can follow.
+/* Help and completion, both from the usages of the commands (cli.h). The manual page is made from
+ * `--help`.
  *
  * Threads: one. */
 #ifndef SHOAL_CLIENT_CLI_HELP_H

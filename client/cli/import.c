@@ -214,7 +214,7 @@ static int import_file(struct import *in, enum transfer_format format)
     return code;
 }
 
-int cli_import(struct cli *cli)
+static int run_import(struct cli *cli)
 {
     if (cli->words_len < 1 || cli->words_len > 2) {
         return cli_usage("import NAME [FILE]");
@@ -248,3 +248,15 @@ int cli_import(struct cli *cli)
     spaces_release(&in.spaces);
     return code;
 }
+
+static const struct command_usage usages[] = {
+    { "import NAME [FILE]", "stores the points of such a file, or of standard input; makes the "
+                            "collection when it is not there" },
+};
+
+const struct cli_command cli_import_command = {
+    .name = "import",
+    .run = run_import,
+    COMMAND_USAGES(usages),
+    .name_at = 1,
+};

@@ -213,7 +213,7 @@ static int check_name(const struct cli *cli)
     return CLI_OK;
 }
 
-int cli_ingest(struct cli *cli)
+static int run_ingest(struct cli *cli)
 {
     if (cli->words_len < 2) {
         return cli_usage("ingest NAME PATH...");
@@ -245,3 +245,16 @@ int cli_ingest(struct cli *cli)
     ingest_release(&in);
     return code;
 }
+
+static const struct command_usage usages[] = {
+    { "ingest NAME PATH...",
+      "stores files and folders as documents; a second run skips what has not changed" },
+};
+
+const struct cli_command cli_ingest_command = {
+    .name = "ingest",
+    .run = run_ingest,
+    COMMAND_USAGES(usages),
+    .timeout_ms = 3600000,
+    .name_at = 1,
+};

@@ -44,7 +44,7 @@ static int print_uses(struct json_value result)
     return table_print(&t);
 }
 
-int cli_limits(struct cli *cli)
+static int run_limits(struct cli *cli)
 {
     char path[CLI_PATH_MAX] = "/v1/limits";
     if (cli->words_len > 1) {
@@ -56,3 +56,13 @@ int cli_limits(struct cli *cli)
     }
     return cli_show(cli, path, print_uses);
 }
+
+static const struct command_usage usages[] = {
+    { "limits [TENANT]", "shows who has used most of what the rate limits hold" },
+};
+
+const struct cli_command cli_limits_command = {
+    .name = "limits",
+    .run = run_limits,
+    COMMAND_USAGES(usages),
+};

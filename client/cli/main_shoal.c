@@ -109,30 +109,18 @@ static const struct config_option table[] = {
       .help = "model pull: refuses weights (model.safetensors or a GGUF file) with another sum." },
 };
 
-struct command {
-    const char *name;
-    int (*run)(struct cli *cli);
-    uint32_t timeout_ms; /* unless another is given; 0: the option's own default */
-    size_t name_at;      /* which word is a collection's name; 0: none */
-    bool takes_text;     /* behind the name; it needs no quotation marks */
-};
+extern const struct cli_command cli_collection_command, cli_ingest_command, cli_documents_command,
+    cli_export_command, cli_import_command, cli_search_command, cli_ask_command,
+    cli_snapshot_command, cli_model_command, cli_status_command, cli_cluster_command,
+    cli_limits_command, cli_tenant_command, cli_key_command;
 
-static const struct command commands[] = {
-    { "collection", cli_collection, 600000, 2, false },
-    { "ingest", cli_ingest, 3600000, 1, false },
-    { "documents", cli_documents, 0, 1, false },
-    { "export", cli_export, 0, 1, false },
-    { "import", cli_import, 0, 1, false },
-    { "search", cli_search, 0, 1, true },
-    { "ask", cli_ask, 0, 1, true },
-    { "snapshot", cli_snapshot, 3600000, 0, false },
-    { "status", cli_status, 0, 0, false },
-    { "cluster", cli_cluster, 0, 0, false },
-    { "limits", cli_limits, 0, 0, false },
-    { "tenant", cli_tenant, 0, 0, false },
-    { "key", cli_key, 0, 0, false },
-    { "model", cli_model, 0, 0, false },
+const struct cli_command *const cli_commands[] = {
+    &cli_collection_command, &cli_ingest_command, &cli_documents_command, &cli_export_command,
+    &cli_import_command,     &cli_search_command, &cli_ask_command,       &cli_snapshot_command,
+    &cli_model_command,      &cli_status_command, &cli_cluster_command,   &cli_limits_command,
+    &cli_tenant_command,     &cli_key_command,
 };
+const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 
 int cli_fail(const char *why)
 {
@@ -225,11 +213,11 @@ double cli_number(struct json_value v, const char *key)
     return d;
 }
 
-static const struct command *find_command(const char *name)
+static const struct cli_command *find_command(const char *name)
 {
-    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-        if (strcmp(name, commands[i].name) == 0) {
-            return &commands[i];
+    for (size_t i = 0; i < cli_commands_len; i++) {
+        if (strcmp(name, cli_commands[i]->name) == 0) {
+            return cli_commands[i];
         }
     }
     return NULL;
@@ -239,11 +227,11 @@ static int refuse_command(const char *name)
 {
     const char *nearest = NULL;
     size_t best = TYPO_NONE;
-    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-        const size_t distance = typo_distance(slice_from_str(name), commands[i].name);
+    for (size_t i = 0; i < cli_commands_len; i++) {
+        const size_t distance = typo_distance(slice_from_str(name), cli_commands[i]->name);
         if (distance < best) {
             best = distance;
-            nearest = commands[i].name;
+            nearest = cli_commands[i]->name;
         }
     }
     if (nearest == NULL) {
@@ -269,10 +257,10 @@ static enum shoal_err join_text(struct cli *cli, struct buf *text, const char *j
 }
 
 /* What reads would find an empty database in any directory whose name is mistyped. */
-static bool begins_database(const struct cli *cli, const struct command *command)
+static bool begins_database(const struct cli *cli, const struct cli_command *command)
 {
-    return command->run == cli_import || command->run == cli_ingest ||
-           (command->run == cli_collection && cli->words_len > 0 &&
+    return command == &cli_import_command || command == &cli_ingest_command ||
+           (command == &cli_collection_command && cli->words_len > 0 &&
             strcmp(cli->words[0], "create") == 0);
 }
 
@@ -311,7 +299,7 @@ static int run_command(const struct config *options)
         help_print_commands(stderr);
         return CLI_USAGE;
     }
-    const struct command *command = find_command(words[0]);
+    const struct cli_command *command = find_command(words[0]);
     if (command == NULL) {
         return refuse_command(words[0]);
     }
@@ -328,7 +316,7 @@ static int run_command(const struct config *options)
     struct cli cli = {
         .clock = clock_real(), .options = options, .words = words + 1, .words_len = n - 1
     };
-    if (command->run == cli_model) { /* files, and no server */
+    if (command == &cli_model_command) { /* files, and no server */
         return command->run(&cli);
     }
     if (!take_consistency(&cli)) {

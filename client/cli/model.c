@@ -206,7 +206,7 @@ void cli_finish_fetch(const struct cli *cli)
     }
 }
 
-int cli_model(struct cli *cli)
+static int run_model(struct cli *cli)
 {
     const char *verb = cli->words_len == 0 ? "" : cli->words[0];
     if (strcmp(verb, "list") == 0 && cli->words_len == 1) {
@@ -220,3 +220,15 @@ int cli_model(struct cli *cli)
     }
     return cli_usage("model list | pull ORG/NAME | remove NAME");
 }
+
+static const struct command_usage usages[] = {
+    { "model list", "names the models on this machine" },
+    { "model pull ORG/NAME", "fetches one from huggingface.co; needs no server" },
+    { "model remove NAME", "deletes one that was pulled" },
+};
+
+const struct cli_command cli_model_command = {
+    .name = "model",
+    .run = run_model,
+    COMMAND_USAGES(usages),
+};

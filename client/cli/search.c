@@ -167,7 +167,7 @@ static bool make_path(const struct cli *cli, bool by_vector, char path[CLI_PATH_
     return cli_path(path, CLI_PATH_MAX, by_vector ? "" : "/v1", cli->words[0], route);
 }
 
-int cli_search(struct cli *cli)
+static int run_search(struct cli *cli)
 {
     char path[CLI_PATH_MAX];
     bool by_vector = config_is_set(cli->options, "vector");
@@ -201,3 +201,16 @@ int cli_search(struct cli *cli)
     buf_release(&body);
     return code;
 }
+
+static const struct command_usage usages[] = {
+    { "search NAME TEXT", "finds the passages nearest in meaning" },
+    { "search NAME --vector JSON", "finds the points nearest to a vector" },
+};
+
+const struct cli_command cli_search_command = {
+    .name = "search",
+    .run = run_search,
+    COMMAND_USAGES(usages),
+    .name_at = 1,
+    .takes_text = true,
+};

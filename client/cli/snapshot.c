@@ -183,7 +183,7 @@ static int remove_backup(struct cli *cli, const char *snapshot)
     return code;
 }
 
-int cli_snapshot(struct cli *cli)
+static int run_snapshot(struct cli *cli)
 {
     const char *const *words = cli->words;
     const size_t n = cli->words_len;
@@ -209,3 +209,19 @@ int cli_snapshot(struct cli *cli)
     return cli_usage("snapshot create [NAME] | list | restore ID [NAME] | restore-tenants ID | "
                      "delete ID | adopt");
 }
+
+static const struct command_usage usages[] = {
+    { "snapshot create [NAME]", "backs up a collection, or all, where the server keeps backups" },
+    { "snapshot list", "names the backups" },
+    { "snapshot restore ID [NAME]", "brings back a collection, or all, as they were" },
+    { "snapshot restore-tenants ID", "brings back the tenants that are missing, with their keys" },
+    { "snapshot delete ID", "removes one" },
+    { "snapshot adopt", "takes over a store that has another cluster's backups, and makes one" },
+};
+
+const struct cli_command cli_snapshot_command = {
+    .name = "snapshot",
+    .run = run_snapshot,
+    COMMAND_USAGES(usages),
+    .timeout_ms = 3600000,
+};

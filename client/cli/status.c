@@ -100,7 +100,17 @@ static int print_status(struct json_value result)
     return code;
 }
 
-int cli_status(struct cli *cli)
+static int run_status(struct cli *cli)
 {
     return cli->words_len != 0 ? cli_usage("status") : cli_show(cli, "/v1/status", print_status);
 }
+
+static const struct command_usage usages[] = {
+    { "status", "tells how the server is" },
+};
+
+const struct cli_command cli_status_command = {
+    .name = "status",
+    .run = run_status,
+    COMMAND_USAGES(usages),
+};

@@ -207,7 +207,7 @@ static int list(struct cli *cli, const struct table_column *columns, size_t colu
     return table_print(&t);
 }
 
-int cli_tenant(struct cli *cli)
+static int run_tenant(struct cli *cli)
 {
     const char *what = cli->words_len > 0 ? cli->words[0] : "";
     if (strcmp(what, "create") == 0 && cli->words_len == 2) {
@@ -230,6 +230,19 @@ int cli_tenant(struct cli *cli)
     }
     return cli_usage("tenant create|update|delete NAME | list");
 }
+
+static const struct command_usage tenant_usages[] = {
+    { "tenant create NAME", "begins a tenant: who has keys, limits and points of its own" },
+    { "tenant update NAME", "changes its --limits, --parent or --weight" },
+    { "tenant list", "names all tenants" },
+    { "tenant delete NAME", "ends its keys; its points stay" },
+};
+
+const struct cli_command cli_tenant_command = {
+    .name = "tenant",
+    .run = run_tenant,
+    COMMAND_USAGES(tenant_usages),
+};
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
@@ -350,7 +363,7 @@ static int change_key(struct cli *cli, const char *method, const char *rest, tel
     return code;
 }
 
-int cli_key(struct cli *cli)
+static int run_key(struct cli *cli)
 {
     const char *what = cli->words_len > 0 ? cli->words[0] : "";
     if (strcmp(what, "create") == 0 && cli->words_len == 2) {
@@ -374,3 +387,16 @@ int cli_key(struct cli *cli)
     }
     return cli_usage("key create TENANT | list [TENANT] | rotate|revoke TENANT/KEY");
 }
+
+static const struct command_usage key_usages[] = {
+    { "key create TENANT", "prints a new access key, this once" },
+    { "key list [TENANT]", "shows which keys there are" },
+    { "key rotate TENANT/KEY", "prints a key in the place of another, which goes on for a while" },
+    { "key revoke TENANT/KEY", "ends one at once" },
+};
+
+const struct cli_command cli_key_command = {
+    .name = "key",
+    .run = run_key,
+    COMMAND_USAGES(key_usages),
+};
