@@ -1,6 +1,11 @@
 """A valid request or more for every route of the server, to be made odd (test_mutated_requests.py).
 They ask a collection that has something of everything: reads about the points up to 8, so that what
-writes do to the others does not spoil them."""
+writes do to the others does not spoil them.
+
+An operation with a schema needs no entry here: `requests_of` makes its request from what
+GET /v1/operations shows. The tables hold the requests that a schema cannot yield."""
+
+import re
 
 COLLECTION = {
     "vectors": {
@@ -152,9 +157,6 @@ REQUESTS = {
     "GET /": ("/", None), "GET /healthz": ("/healthz", None), "GET /livez": ("/livez", None),
     "GET /readyz": ("/readyz", None), "GET /metrics": ("/metrics", None),
     "GET /telemetry": ("/telemetry?details_level=3", None),
-    "GET /v1/operations": ("/v1/operations", None),
-    "GET /v1/status": ("/v1/status?timeout=9", None),
-    "GET /v1/cluster": ("/v1/cluster?timeout=9", None),
     "POST /v1/cluster": ("/v1/cluster?timeout=9", {"rebalance": {}, "dry_run": True},
                          {"cancel": {}}),
     "GET /collections": ("/collections?timeout=9", None),
@@ -255,7 +257,6 @@ REQUESTS = {
                                                           FORM.replace("$FILE", "$ITS_FILE")),
     "GET /collections/{c}/shards/{s}/snapshots/{n}": (f"{SHARD}/snapshots/$SINGLE", None),
     "DELETE /collections/{c}/shards/{s}/snapshots/{n}": (f"{SHARD}/snapshots/$SINGLE", None),
-    "GET /v1/snapshots": ("/v1/snapshots", None),
     "POST /v1/snapshots": ("/v1/snapshots", {"collection": "single"}),
     "POST /v1/snapshots/{s}/restore": ("/v1/snapshots/$BACKUP/restore", {"collection": "single"}),
     "DELETE /v1/snapshots/{s}": ("/v1/snapshots/$BACKUP", None),
@@ -269,8 +270,6 @@ REQUESTS = {
     "POST /collections/{c}/shards/delete": ("/collections/keyed/shards/delete",
                                             {"shard_key": "b"}),
 
-    "GET /v1/limits": ("/v1/limits?limit=5", None),
-    "GET /v1/tenants/{t}/limits": ("/v1/tenants/ada/limits?limit=5", None),
     "POST /v1/limits/check": ("/v1/limits/check", {
         "key": "someone", "limits": "a=requests:5/s,burst=9; c=concurrent_requests:3",
         "cost": {"requests": 1, "concurrent_requests": 1}, "reserve": True, "refuse": True}),
@@ -278,21 +277,16 @@ REQUESTS = {
                                                      "used": {"requests": 1}}),
 
     "GET /v1/tenants": ("/v1/tenants?limit=2&offset=a", None),
-    "GET /v1/tenants/{t}": ("/v1/tenants/ada", None),
     "PUT /v1/tenants/{t}": ("/v1/tenants/made", {"limits": "search=requests:5/s", "parent": "ada"}),
     "PATCH /v1/tenants/{t}": ("/v1/tenants/made", {"limits": "", "parent": "", "weight": 3}),
     "POST /v1/tenants/{t}/keys": ("/v1/tenants/ada/keys", {
         "access": "read", "collections": ["victim", "d*"], "all_points": True, "limits": "",
         "expires_in_s": 60}),
-    "POST /v1/tenants/{t}/keys/{k}/rotate": ("/v1/tenants/ada/keys/$KEY/rotate", {"grace_s": 5}),
-    "DELETE /v1/tenants/{t}/keys/{k}": ("/v1/tenants/ada/keys/$KEY", None),
     "DELETE /v1/tenants/{t}": ("/v1/tenants/made", None),
 
     "GET /collections/{c}/optimizations": (f"{C}/optimizations", None),
     "GET /issues": ("/issues", None), "DELETE /issues": ("/issues", None),
     "GET /quotas": ("/quotas", None), "PUT /quotas": ("/quotas", {"a": 1}),
-    "POST /v1/collections/{c}/optimize": ("/v1/collections/victim/optimize?timeout=9", None),
-    "POST /v1/collections/{c}/verify": ("/v1/collections/victim/verify?timeout=9", None),
 }
 # These want models; $MODEL is one.
 MODEL_REQUESTS = {
@@ -322,3 +316,39 @@ MODEL_REQUESTS = {
                                                "user": "u"}, {"input": "one"}),
     "GET /v1/models": ("/v1/models", None), "GET /v1/models/{m}": ("/v1/models/$MODEL", None),
 }
+
+# What stands for the parts in braces, and for the options, in a request that is made from a schema.
+PARTS = {"{c}": "victim", "{t}": "ada", "{k}": "$KEY", "{s}": "$BACKUP"}
+OPTIONS = {"timeout": 9, "limit": 5}
+
+
+def example_of(schema):
+    """Returns a value that fits. An object gets its required members, and those whose schema says
+    exactly which values are valid."""
+    if "enum" in schema:
+        return schema["enum"][0]
+    kinds = schema.get("type", "string")
+    kind = kinds if isinstance(kinds, str) else kinds[0]
+    if kind == "object":
+        return {name: example_of(member) for name, member in schema.get("properties", {}).items()
+                if name in schema.get("required", ()) or "enum" in member
+                or member.get("type") in ("integer", "number", "boolean")}
+    if kind == "array":
+        return [example_of(schema.get("items", {}))]
+    if kind in ("integer", "number"):
+        return min(max(5, schema.get("minimum", 5)), schema.get("maximum", 5))
+    return False if kind == "boolean" else "victim"
+
+
+def requests_of(operations):
+    """Returns REQUESTS, and a request for each operation with a schema that no table names.
+    `operations` is the list of GET /v1/operations."""
+    requests = dict(REQUESTS)
+    for o in operations:
+        name = f"{o['method']} {o['path']}"
+        if "reply" in o and name not in REQUESTS and name not in MODEL_REQUESTS:
+            path = re.sub(r"\{\w+\}", lambda part: PARTS[part[0]], o["path"])
+            query = "&".join(f"{k}={v}" for k, v in OPTIONS.items() if k in o["options"])
+            requests[name] = (f"{path}?{query}" if query else path,
+                              example_of(o["request"]) if "request" in o else None)
+    return requests

@@ -14,7 +14,7 @@ import re
 import sys
 import tempfile
 
-from every_route import MODEL_REQUESTS, REQUESTS
+from every_route import MODEL_REQUESTS
 from mutate import items, mutated, text, tree
 from shoald import Shoald
 from victims import Victims
@@ -71,8 +71,8 @@ def shorter(server, method, target, body, wanted):
 BODIES = ["", "{", "null", "[]", "{}", '{"zzz":1}']
 
 
-def odd_requests():
-    for name, (target, *bodies) in [*REQUESTS.items(), *MODEL_REQUESTS.items()]:
+def odd_requests(victims):
+    for name, (target, *bodies) in [*victims.requests.items(), *MODEL_REQUESTS.items()]:
         method, target = name.split(" ")[0], target.replace("/docs/", "/victim/")
         if method != "GET" and "$" not in target:
             yield from ((method, target, body) for body in BODIES)
@@ -86,7 +86,7 @@ def odd_requests():
 def collect(victims):
     found = {}
     changes = 0
-    for method, target, body in odd_requests():
+    for method, target, body in odd_requests(victims):
         if len(body) > 20_000 or "[" * 50 in body:
             continue
         got = ask(victims.server, method, target, body)

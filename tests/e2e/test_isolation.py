@@ -17,7 +17,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from every_route import COLLECTION, FIELDS, POINTS, REQUESTS
+from every_route import COLLECTION, FIELDS, POINTS, REQUESTS, requests_of
 from mutate import mutated, unchanged
 from shoald import Shoald, processes, scaled
 
@@ -46,6 +46,7 @@ def points_of_other() -> list[dict[str, Any]]:
 class Tenants:
     def __init__(self, server: Shoald, replicas: int = 1) -> None:
         self.server = server
+        self.requests = requests_of(self.operate("GET", "/v1/operations")["operations"])
         for name in ("victim", "bobs"):
             self.operate("PUT", f"/collections/{name}",
                          {**COLLECTION, "replication_factor": replicas})
@@ -135,9 +136,9 @@ def reach(r: random.Random, text: str) -> str:
     return text
 
 
-def random_request(r: random.Random) -> tuple[str, str, bytes | None]:
-    name = r.choice(POINT_ROUTES if r.random() < 0.8 else list(REQUESTS))
-    target, *bodies = REQUESTS[name]
+def random_request(r: random.Random, requests: dict[str, Any]) -> tuple[str, str, bytes | None]:
+    name = r.choice(POINT_ROUTES if r.random() < 0.8 else list(requests))
+    target, *bodies = requests[name]
     body = r.choice(bodies)
     target = re.sub(r"(?<=/collections/)victim",
                     lambda m: m[0] if r.random() < 0.8 else r.choice(NAMES), target)
@@ -167,7 +168,7 @@ def reach_at_random(tenants: Tenants, count: int, others: list[Shoald]) -> None:
         if i % 50 == 0:
             tenants.renew()
             asked = ""
-        method, target, body = random_request(r)
+        method, target, body = random_request(r, tenants.requests)
         over_nng = r.random() < 0.3
         ask = tenants.ask_nng if over_nng else tenants.ask
         status, said = ask(method, target, body)

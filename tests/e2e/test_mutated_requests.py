@@ -11,7 +11,7 @@ import re
 import time
 
 import pytest
-from every_route import MODEL_REQUESTS, REQUESTS
+from every_route import MODEL_REQUESTS
 from mutate import mutated, unchanged
 from schemas import faults, reply_faults
 from shoald import ALL_ROLES, Shoald, scaled
@@ -46,7 +46,7 @@ def test_every_route_has_its_requests(victims):
     assert len(built) > 70
     # Where there is one process these are refused; test_transfers.py and test_recovery.py ask them.
     of_clusters = {"DELETE /cluster/peer/{p}", "POST /cluster/recover"}
-    assert {*REQUESTS, *MODEL_REQUESTS} == built - of_clusters
+    assert {*victims.requests, *MODEL_REQUESTS} == built - of_clusters
 
 
 def test_every_operation_of_v1_has_a_schema(victims):
@@ -135,15 +135,15 @@ def check_valid(victims, table):
 
 
 def test_the_requests_are_valid_before_they_are_changed(victims):
-    check_valid(victims, REQUESTS)
+    check_valid(victims, victims.requests)
 
 
 def test_odd_requests_are_answered_and_harm_nobody(victims):
-    hold(victims, REQUESTS)
+    hold(victims, victims.requests)
 
 
 def test_odd_requests_about_another_node_are_answered(victims_apart):
-    hold(victims_apart, REQUESTS)
+    hold(victims_apart, victims_apart.requests)
 
 
 def test_odd_requests_to_models_are_answered_and_harm_nobody(victims):

@@ -6,7 +6,7 @@ import json
 import shutil
 from urllib.parse import quote
 
-from every_route import COLLECTION, FIELDS, POINTS
+from every_route import COLLECTION, FIELDS, POINTS, requests_of
 
 SEALED = 40  # times the points: enough for graphs
 
@@ -19,6 +19,7 @@ class Victims:
         self.places = {}
         self.operations = {f"{o['method']} {o['path']}": o
                            for o in server.ok("GET", "/v1/operations")["operations"]}
+        self.requests = requests_of(self.operations.values())
         self.make("control")
         server.ok("PUT", "/collections/control/points?wait=true", {"points": POINTS})
         self.control = self.state()
