@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "slm/chat_types.h"
 #include "slm/inference.h"
 
 #include <stdbool.h>
@@ -44,17 +45,13 @@ struct generator_config {
     uint32_t context_tokens;   /* KV cells shared by all sequences; 0: the default */
 };
 
-struct chat_message {
-    struct slice role; /* "system", "user", "assistant" */
-    struct slice content;
-};
-
 enum finish {
-    FINISH_STOP,     /* the model ended, or a stop string came */
-    FINISH_LENGTH,   /* max_tokens, or the context is full */
-    FINISH_CANCELED, /* on_piece or is_unwanted said so, or the generator closes */
-    FINISH_DEADLINE, /* deadline_ns passed */
-    FINISH_FAILED,   /* `rc` and `why` say how */
+    FINISH_STOP,       /* the model ended, or a stop string came */
+    FINISH_LENGTH,     /* max_tokens, or the context is full */
+    FINISH_CANCELED,   /* on_piece or is_unwanted said so, or the generator closes */
+    FINISH_DEADLINE,   /* deadline_ns passed */
+    FINISH_FAILED,     /* `rc` and `why` say how */
+    FINISH_TOOL_CALLS, /* the model ended after calls of tools */
 };
 
 /* How a request ended. Times are from generator_submit on. */
@@ -71,12 +68,16 @@ struct generation_end {
 };
 
 struct generator_request {
-    /* Either messages, or a prompt that is tokenized as it stands (control tokens included: for
-     * text of the operator's own only). */
+    /* Either messages, or a prompt that is tokenized as it stands (control tokens included, unless
+     * it is plain). */
     const struct chat_message *messages;
     size_t messages_len;
     struct slice prompt;
-    /* Of messages: what the answer has said already, by whichever model; it goes on behind it. */
+    bool prompt_is_plain;
+    struct chat_tools tools;   /* only with messages */
+    enum output_format format; /* of the text; the model may still call tools instead */
+    struct slice schema;       /* the text of the JSON schema, for OUTPUT_JSON_SCHEMA */
+    /* What the answer has said already, by whichever model; it goes on behind it. */
     struct slice begun;
 
     /* The first so many messages are the program's own constant text. Their part of the KV state
@@ -84,12 +85,15 @@ struct generator_request {
      * text of one tenant is ever in another's context. */
     size_t messages_constant;
 
-    uint64_t flow;             /* whom it takes turns with while it waits; 0: nobody special */
-    uint32_t max_tokens;       /* 0: GENERATOR_TOKENS_DEFAULT; never more than has room */
-    float temperature;         /* 0: always the likeliest token; negative: as the model advises */
-    uint32_t top_k;            /* 0: as the model advises */
-    float top_p;               /* in (0, 1]; 0: as the model advises */
-    uint32_t seed;             /* of the draw at temperature > 0: same seed, same text */
+    uint64_t flow;       /* whom it takes turns with while it waits; 0: nobody special */
+    uint32_t max_tokens; /* 0: GENERATOR_TOKENS_DEFAULT; never more than has room */
+    float temperature;   /* 0: always the likeliest token; negative: as the model advises */
+    uint32_t top_k;      /* 0: as the model advises */
+    float top_p;         /* in (0, 1]; 0: as the model advises */
+    uint32_t seed;       /* of the draw at temperature > 0: same seed, same text */
+    struct sampling_options sampling;
+    bool wants_logprobs;
+    uint32_t top_logprobs;     /* 0..CHAT_TOP_LOGPROBS_MAX */
     const struct slice *stops; /* the text ends before the first of these that appears */
     size_t stops_len;
     uint64_t deadline_ns; /* 0: none */
@@ -97,6 +101,11 @@ struct generator_request {
     /* A piece of text: whole UTF-8 characters, never empty, borrowed during the call. What could
      * be the beginning of a stop string is held back until it is known. False cancels. */
     bool (*on_piece)(void *arg, struct slice text);
+    /* The same for a part of a tool call, which has no id yet. Needed with tools. */
+    bool (*on_call)(void *arg, const struct tool_call_delta *delta);
+    /* The same for each generated token, before the piece that has its text. Needed with
+     * wants_logprobs. */
+    bool (*on_logprobs)(void *arg, const struct token_logprobs *token);
     /* Asked in every step, also while the prompt is read or waits; true cancels. May be NULL. */
     bool (*is_unwanted)(void *arg);
     /* Once for every request that was taken, after its last piece. */

@@ -16,8 +16,8 @@ SHOAL_MUST_CHECK enum shoal_err metered_embed(struct model_router *router,
                                               const struct slice *texts, size_t len,
                                               const float **vectors, uint32_t *dim,
                                               uint64_t *tokens, struct errbuf *why);
-/* Has the model continue a chat. Only the messages, the stops and the settings of sampling are read
- * from `chat`. The prompt is paid here, while the caller has reserved what will be generated
+/* Has the model continue a chat. The callbacks, the flow and the deadline of `chat` are not
+ * read. The prompt is paid here, while the caller has reserved what will be generated
  * (call_reserve_tokens). Errors are those of model_router_generate, SHOAL_ELIMITED and
  * SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err metered_chat(struct model_router *router,

@@ -247,6 +247,9 @@ size_t model_router_list(struct model_router *router, struct served_model *out, 
                 at++;
             }
             if (at < len) {
+                out[at].version = out[at].version > worker->models[k].version
+                                      ? out[at].version
+                                      : worker->models[k].version;
                 out[at].asleep = out[at].asleep && worker->models[k].asleep;
             } else if (len < max) {
                 out[len++] = worker->models[k];
@@ -313,7 +316,8 @@ static struct worker_entry *choose_worker(const struct model_router *router,
     for (size_t i = 0; i < r->len; i++) {
         struct worker_entry *worker = r->workers[i];
         const struct served_model *model = find_model(worker, wanted->kind, wanted->model);
-        if (model != NULL && is_usable(router, worker, now_ns)) {
+        if (model != NULL && model->version >= wanted->version &&
+            is_usable(router, worker, now_ns)) {
             entries[len] = worker;
             candidates[len++] = (struct placement_candidate){ .name = worker->name,
                                                               .model = model,
@@ -415,15 +419,34 @@ static void close_route(struct worker_registry *r, struct worker_entry *worker,
 /* Returns whether another worker has the model. If so, the one that failed is left out until it
  * registers again. The last worker with a model is never left out. */
 static bool fail_over(struct model_router *router, struct worker_entry *failed,
-                      const struct served_model *model)
+                      const struct served_model *model, uint32_t version)
 {
-    const struct placement_request same = { model->kind, slice_from_str(model->name) };
+    const struct placement_request same = { model->kind, slice_from_str(model->name), version };
     mutex_lock(&router->registry->mutex);
     failed->is_lost = true;
     const bool has_other = choose_worker(router, &same) != NULL;
     failed->is_lost = has_other;
     mutex_unlock(&router->registry->mutex);
     return has_other;
+}
+
+/* Returns whether a worker has the model but does not know the version of the request. */
+static bool lacks_version(struct model_router *router, const struct placement_request *wanted,
+                          struct errbuf *why)
+{
+    const struct placement_request any = { .kind = wanted->kind, .model = wanted->model };
+    mutex_lock(&router->registry->mutex);
+    const struct worker_entry *old = choose_worker(router, wanted) == NULL
+                                         ? choose_worker(router, &any)
+                                         : NULL;
+    if (old != NULL) {
+        (void)err_set(why, SHOAL_EUNSUPPORTED,
+                      "generator %s is of an earlier release, which knows no tools, JSON output, "
+                      "logprobs, penalties or raw prompts: upgrade it",
+                      old->name);
+    }
+    mutex_unlock(&router->registry->mutex);
+    return old != NULL;
 }
 
 enum shoal_err model_router__run(struct model_router *router, const struct model_call *call,
@@ -436,11 +459,12 @@ enum shoal_err model_router__run(struct model_router *router, const struct model
         err_clear(why);
         struct worker_entry *worker = open_route(router, call, &route, why);
         if (worker == NULL) {
-            return SHOAL_EUNAVAILABLE;
+            return lacks_version(router, &call->wanted, why) ? SHOAL_EUNSUPPORTED
+                                                             : SHOAL_EUNAVAILABLE;
         }
         rc = call->attempt(&route, call->arg, why);
         again = rc == SHOAL_EUNAVAILABLE && !route.is_last &&
-                fail_over(router, worker, &route.model);
+                fail_over(router, worker, &route.model, call->wanted.version);
         if (!again && call->finish != NULL) {
             call->finish(&route, call->arg);
         }
@@ -459,9 +483,10 @@ static enum shoal_err copy_model(struct model_route *route, void *out, struct er
 enum shoal_err model_router_find(struct model_router *router, enum model_kind kind,
                                  struct slice name, struct served_model *out, struct errbuf *why)
 {
-    const struct model_call call = {
-        .wanted = { kind, name }, .deadline_ns = UINT64_MAX, .attempt = copy_model, .arg = out
-    };
+    const struct model_call call = { .wanted = { .kind = kind, .model = name },
+                                     .deadline_ns = UINT64_MAX,
+                                     .attempt = copy_model,
+                                     .arg = out };
     return model_router__run(router, &call, why);
 }
 

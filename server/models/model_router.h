@@ -26,6 +26,7 @@
 #include "base/clock.h"
 #include "server/gateway/peers.h"
 #include "server/models/served_model.h"
+#include "slm/chat_types.h"
 
 #define MODEL_ROUTER_STALE_MS 5000
 #define MODEL_ROUTER_START_MS 30000
@@ -114,7 +115,8 @@ SHOAL_MUST_CHECK enum shoal_err model_router_forward(struct model_router *router
 
 struct generate_request {
     struct slice model; /* empty: the default */
-    struct slice json;  /* an object with the members that model_worker_generate.h lists */
+    struct slice json;  /* an object with the members that generate_json.h lists */
+    uint32_t version;   /* as in `json`; workers that know only earlier ones are passed over */
     /* As in `json`, for the rest of a text that fails over; 0: none is given. */
     uint64_t max_tokens;
     uint64_t deadline_ns;
@@ -127,19 +129,28 @@ struct generate_stats {
     uint64_t generated_tokens;
     uint64_t first_token_ns; /* measured at the gateway */
     uint64_t total_ns;
-    char finish[16]; /* "stop", "length", "canceled" */
+    char finish[16]; /* "stop", "length", "tool_calls", "canceled" */
+    /* The model that has written the text, or its end, and the name of its worker. Both are set
+     * before the listener is called for the first time. */
+    char model[MODEL_NAME_MAX + 1];
+    char place[MODEL_ROUTER_NAME_MAX + 1];
 };
 
-/* The receiver of the text. Both functions run on the thread that calls model_router_generate. */
+/* The receiver of the text. Its functions run on the thread that calls model_router_generate. */
 struct generate_listener {
     bool (*piece)(void *arg, struct slice text); /* Returning false cancels the generation. */
     /* Runs at least once a second, also while no piece comes. Returning true cancels it, too. */
     bool (*is_gone)(void *arg);
     void *arg;
+    /* These are like `piece`, and may be NULL unless the request has tools or asks for logprobs.
+     * The logprobs of a token come before the piece that has its text. */
+    bool (*call)(void *arg, const struct tool_call_delta *delta);
+    bool (*logprobs)(void *arg, const struct token_logprobs *token);
 };
 
 /* Generates a text and hands out each piece as it comes. Returns when the text has ended or was
- * cancelled; stats->finish tells which. */
+ * cancelled; stats->finish tells which. SHOAL_EUNSUPPORTED: every worker with the model is of an
+ * earlier release than the request needs. */
 SHOAL_MUST_CHECK enum shoal_err model_router_generate(struct model_router *router,
                                                       const struct generate_request *request,
                                                       const struct generate_listener *listener,

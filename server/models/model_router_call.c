@@ -59,7 +59,7 @@ enum shoal_err model_router_embed(struct model_router *router, struct slice mode
     struct embedding e = {
         .request = { .texts_len = (uint32_t)len, .texts = texts, .flow = wait.flow }, .arena = arena
     };
-    const struct model_call call = { .wanted = { MODEL_EMBEDDER, model },
+    const struct model_call call = { .wanted = { .kind = MODEL_EMBEDDER, .model = model },
                                      .deadline_ns = wait.deadline_ns,
                                      .attempt = attempt_embed,
                                      .arg = &e };

@@ -1,6 +1,7 @@
 /* The inference call "generate": the router opens a stream at a worker and asks for its pieces
  * until the text ends. If the worker is lost, the next one is told what has been said so far. */
 #include "base/json/json_members.h"
+#include "server/models/generate_json.h"
 #include "server/models/model_router_private.h"
 
 #include <assert.h>
@@ -106,16 +107,25 @@ static enum shoal_err take_piece(struct generation_stream *s, const struct model
 {
     struct json_doc *doc = NULL;
     struct slice text;
+    struct tool_call_delta delta;
+    struct json_value logprobs;
     enum shoal_err rc = json_parse(json, &doc, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
+    if (s->stats->first_token_ns == 0 && !json_get_string(json_root(doc), "finish", &text)) {
+        s->stats->first_token_ns = clock_mono_ns(route->clock) - s->begun_ns;
+    }
     if (json_get_string(json_root(doc), "text", &text)) {
-        if (s->stats->first_token_ns == 0) {
-            s->stats->first_token_ns = clock_mono_ns(route->clock) - s->begun_ns;
-        }
         (void)buf_append_slice(&s->said, text); /* A failure only rules out failing over. */
         s->is_canceled = !s->listener->piece(s->listener->arg, text);
+    } else if (generate_json_parse_call(json_root(doc), &delta)) {
+        s->is_canceled = s->listener->call != NULL && !s->listener->call(s->listener->arg, &delta);
+    } else if (json_get(json_root(doc), "logprobs", &logprobs)) {
+        struct token_logprobs token;
+        rc = generate_json_parse_logprobs(logprobs, &s->scratch, &token);
+        s->is_canceled = rc == SHOAL_OK && s->listener->logprobs != NULL &&
+                         !s->listener->logprobs(s->listener->arg, &token);
     } else {
         rc = take_end(s, route, json_root(doc), why);
     }
@@ -159,6 +169,8 @@ static enum shoal_err attempt_generate(struct model_route *route, void *arg, str
     s->earlier += s->pieces;
     s->pieces = 0;
     s->has_ended = false;
+    (void)snprintf(s->stats->model, sizeof(s->stats->model), "%s", route->model.name);
+    (void)snprintf(s->stats->place, sizeof(s->stats->place), "%s", route->worker);
     enum shoal_err rc = open_stream(s, route, why);
     s->is_open = rc == SHOAL_OK;
     while (rc == SHOAL_OK && !s->has_ended && !s->is_canceled) {
@@ -167,6 +179,9 @@ static enum shoal_err attempt_generate(struct model_route *route, void *arg, str
                          (!s->has_ended && s->listener->is_gone(s->listener->arg));
     }
     route->is_last = s->is_canceled || s->said.failed != SHOAL_OK;
+    if (rc == SHOAL_EUNAVAILABLE && s->request->version > 1 && s->pieces > 0) {
+        route->is_last = true;
+    }
     return rc;
 }
 
@@ -196,7 +211,10 @@ enum shoal_err model_router_generate(struct model_router *router,
     struct generation_stream s = {
         .request = request, .listener = listener, .stats = stats, .begun_ns = clock_mono_ns(clock)
     };
-    const struct model_call call = { .wanted = { MODEL_GENERATOR, request->model },
+    const struct model_call call = { .wanted = { .kind = MODEL_GENERATOR,
+                                                 .model = request->model,
+                                                 .version = request->version > 1 ? request->version
+                                                                                 : 0 },
                                      .deadline_ns = request->deadline_ns,
                                      .attempt = attempt_generate,
                                      .finish = cancel_stream,

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/pool.h"
 #include "base/thread.h"
+#include "server/models/generate_json.h"
 #include "server/models/model_cache.h"
 #include "server/models/model_worker_generate.h"
 #include "slm/embedder.h"
@@ -26,6 +27,7 @@
 
 struct model_worker {
     const struct clock *clock;
+    const struct rand_source *rand;
     struct transport_listener *listener;
     struct transport_peer *gateway;
     const char *name;
@@ -194,7 +196,9 @@ static enum shoal_err answer_in_json(struct model_worker *r, const struct frame 
 static enum shoal_err generate(struct model_worker *r, const struct frame *f, struct json_value arg,
                                struct arena *arena, struct buf *reply, struct errbuf *why)
 {
-    const struct generation_config config = { .model_cache = r->cache, .streams = r->streams };
+    const struct generation_config config = { .model_cache = r->cache,
+                                              .streams = r->streams,
+                                              .rand = r->rand };
     const uint64_t deadline_ns = f->timeout_ms == 0 ? UINT64_MAX : deadline_of(r, f);
     uint64_t id = 0;
     const enum shoal_err rc = generation_open(&config, arg, deadline_ns, arena, &id, why);
@@ -341,6 +345,9 @@ static void print_registration(struct model_worker *r, struct buf *out)
 {
     struct served_model models[MODELS_MAX];
     const size_t len = model_cache_list(r->cache, models);
+    for (size_t i = 0; i < len; i++) {
+        models[i].version = models[i].kind == MODEL_GENERATOR ? GENERATE_VERSION : 0;
+    }
     struct json_writer w;
     json_writer_init(&w, out);
     json_begin_object(&w);
@@ -467,6 +474,7 @@ enum shoal_err model_worker_open(const struct model_worker_config *config,
         return SHOAL_ENOMEM;
     }
     r->clock = config->clock;
+    r->rand = config->rand;
     r->name = config->name;
     r->advertise = config->advertise;
     mutex_init(&r->mutex);

@@ -2,30 +2,64 @@
 
 #include "base/json/json_members.h"
 #include "base/mem.h"
+#include "server/models/generate_json.h"
 
+#include <inttypes.h>
 #include <stdio.h>
+
+#define PIECE_BYTES_MAX (1u << 20)
 
 /* What the callbacks of one generation need. */
 struct generation_run {
     struct model_cache *model_cache;
     struct model_handle handle;
     struct stream *stream;
+    uint64_t call_ids; /* The ids of its tool calls count on from this. */
 };
 
 /* --- what comes out --------------------------------------------------------------------------- */
+
+static void begin_piece(struct json_writer *w, struct buf *json)
+{
+    buf_init(json, PIECE_BYTES_MAX);
+    json_writer_init(w, json);
+    json_begin_object(w);
+}
+
+/* Ends the object that begin_piece has begun, and releases its buf. */
+static bool push_piece(struct stream *stream, struct json_writer *w)
+{
+    json_end_object(w);
+    const bool going = w->out->failed == SHOAL_OK && stream_push(stream, buf_slice(w->out));
+    buf_release(w->out);
+    return going;
+}
 
 bool generation_push_text(struct stream *stream, struct slice text)
 {
     struct buf json;
     struct json_writer w;
-    buf_init(&json, 1u << 20);
-    json_writer_init(&w, &json);
-    json_begin_object(&w);
+    begin_piece(&w, &json);
     json_member_string(&w, "text", text);
-    json_end_object(&w);
-    bool going = json.failed == SHOAL_OK && stream_push(stream, buf_slice(&json));
-    buf_release(&json);
-    return going;
+    return push_piece(stream, &w);
+}
+
+bool generation_push_call(struct stream *stream, const struct tool_call_delta *delta)
+{
+    struct buf json;
+    struct json_writer w;
+    begin_piece(&w, &json);
+    generate_json_put_call(&w, delta);
+    return push_piece(stream, &w);
+}
+
+bool generation_push_logprobs(struct stream *stream, const struct token_logprobs *token)
+{
+    struct buf json;
+    struct json_writer w;
+    begin_piece(&w, &json);
+    generate_json_put_logprobs(&w, token);
+    return push_piece(stream, &w);
 }
 
 void generation_push_end(struct stream *stream, const struct generate_stats *stats,
@@ -33,9 +67,7 @@ void generation_push_end(struct stream *stream, const struct generate_stats *sta
 {
     struct buf json;
     struct json_writer w;
-    buf_init(&json, 1u << 16);
-    json_writer_init(&w, &json);
-    json_begin_object(&w);
+    begin_piece(&w, &json);
     json_member_str(&w, "finish", stats->finish);
     json_member_u64(&w, "prompt_tokens", stats->prompt_tokens);
     json_member_u64(&w, "cached_tokens", stats->cached_tokens);
@@ -44,11 +76,7 @@ void generation_push_end(struct stream *stream, const struct generate_stats *sta
         json_member_u64(&w, "code", (uint64_t)rc);
         json_member_str(&w, "error", error);
     }
-    json_end_object(&w);
-    if (json.failed == SHOAL_OK) {
-        (void)stream_push(stream, buf_slice(&json)); /* A cancelled stream drops it. */
-    }
-    buf_release(&json);
+    (void)push_piece(stream, &w); /* A cancelled stream drops it. */
     stream_finish(stream);
 }
 
@@ -56,6 +84,24 @@ static bool on_piece(void *arg, struct slice text)
 {
     const struct generation_run *run = arg;
     return generation_push_text(run->stream, text);
+}
+
+static bool on_call(void *arg, const struct tool_call_delta *delta)
+{
+    const struct generation_run *run = arg;
+    struct tool_call_delta named = *delta;
+    char id[32];
+    if (delta->name.len > 0) {
+        (void)snprintf(id, sizeof(id), "call_%016" PRIx64, run->call_ids + delta->index);
+        named.id = slice_from_str(id);
+    }
+    return generation_push_call(run->stream, &named);
+}
+
+static bool on_logprobs(void *arg, const struct token_logprobs *token)
+{
+    const struct generation_run *run = arg;
+    return generation_push_logprobs(run->stream, token);
 }
 
 static bool is_unwanted(void *arg)
@@ -66,7 +112,8 @@ static bool is_unwanted(void *arg)
 
 static void on_end(void *arg, const struct generation_end *end)
 {
-    static const char *const finishes[] = { "stop", "length", "canceled", "deadline", "failed" };
+    static const char *const finishes[] = { "stop",     "length", "canceled",
+                                            "deadline", "failed", "tool_calls" };
     struct generation_run *run = arg;
     struct generate_stats stats = { .prompt_tokens = end->prompt_tokens,
                                     .cached_tokens = end->cached_tokens,
@@ -78,87 +125,6 @@ static void on_end(void *arg, const struct generation_end *end)
 }
 
 /* --- what goes in ----------------------------------------------------------------------------- */
-
-static enum shoal_err parse_messages(struct json_value list, struct arena *arena,
-                                     struct generator_request *out, struct errbuf *why)
-{
-    size_t len = json_len(list);
-    if (json_kind(list) != JSON_ARRAY || len == 0 || len > GENERATOR_MESSAGES_MAX) {
-        return err_set(why, SHOAL_EINVAL, "messages: from 1 to %d", GENERATOR_MESSAGES_MAX);
-    }
-    struct chat_message *messages = arena_array(arena, len, sizeof(*messages));
-    if (messages == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    struct json_value v;
-    size_t i = 0;
-    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v); i++) {
-        if (!json_get_string(v, "role", &messages[i].role) ||
-            !json_get_string(v, "content", &messages[i].content)) {
-            return err_set(why, SHOAL_EINVAL, "messages[%zu] wants a role and a content", i);
-        }
-    }
-    out->messages = messages;
-    out->messages_len = len;
-    return SHOAL_OK;
-}
-
-static enum shoal_err parse_stops(struct json_value v, struct arena *arena,
-                                  struct generator_request *out, struct errbuf *why)
-{
-    struct json_value list;
-    struct json_value s;
-    if (!json_get(v, "stop", &list) || json_kind(list) == JSON_NULL) {
-        return SHOAL_OK;
-    }
-    size_t len = json_len(list);
-    struct slice *stops = arena_array(arena, len, sizeof(*stops));
-    if (stops == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    if (len > GENERATOR_STOPS_MAX) {
-        return err_set(why, SHOAL_EINVAL, "stop: at most %d strings", GENERATOR_STOPS_MAX);
-    }
-    size_t i = 0;
-    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &s); i++) {
-        if (!json_string(s, &stops[i])) {
-            return err_set(why, SHOAL_EINVAL, "stop[%zu] is no string", i);
-        }
-    }
-    out->stops = stops;
-    out->stops_len = len;
-    return SHOAL_OK;
-}
-
-static enum shoal_err parse_request(struct json_value v, struct arena *arena,
-                                    struct generator_request *out, struct errbuf *why)
-{
-    struct json_value messages;
-    if (!json_get(v, "messages", &messages)) {
-        return err_set(why, SHOAL_EINVAL, "messages: missing");
-    }
-    enum shoal_err rc = parse_messages(messages, arena, out, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = parse_stops(v, arena, out, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct json_value begun;
-    if (json_get(v, "begun", &begun) && !json_string(begun, &out->begun)) {
-        return err_set(why, SHOAL_EINVAL, "begun: no string");
-    }
-    const uint32_t constant = json_u32_or(v, "messages_constant", 0);
-    out->messages_constant = constant <= out->messages_len ? constant : 0;
-    out->flow = json_u64_or(v, "flow", 0);
-    out->max_tokens = json_u32_or(v, "max_tokens", 0);
-    out->temperature = (float)json_f64_or(v, "temperature", -1);
-    out->top_k = json_u32_or(v, "top_k", 0);
-    out->top_p = (float)json_f64_or(v, "top_p", 0);
-    out->seed = json_u32_or(v, "seed", 0);
-    return SHOAL_OK;
-}
 
 /* Opens the stream and submits the request. After that on_end frees the run. */
 static enum shoal_err start(struct generation_run *run, struct generator_request *request,
@@ -186,11 +152,17 @@ enum shoal_err generation_open(const struct generation_config *config, struct js
     struct slice model = { NULL, 0 };
     struct generator_request parsed = { .deadline_ns = deadline_ns,
                                         .on_piece = on_piece,
+                                        .on_call = on_call,
+                                        .on_logprobs = on_logprobs,
                                         .is_unwanted = is_unwanted,
                                         .on_end = on_end };
-    enum shoal_err rc = parse_request(request, arena, &parsed, why);
+    enum shoal_err rc = generate_json_parse(request, arena, &parsed, why);
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (generate_json_version(&parsed) > 1) {
+        return err_set(why, SHOAL_EUNSUPPORTED,
+                       "tools, formats, logprobs and penalties are not supported");
     }
     if (json_get(request, "model", &v) && !json_string(v, &model)) {
         return err_set(why, SHOAL_EINVAL, "model: no string");
@@ -200,6 +172,7 @@ enum shoal_err generation_open(const struct generation_config *config, struct js
         return SHOAL_ENOMEM;
     }
     run->model_cache = config->model_cache;
+    run->call_ids = rand_u64(config->rand);
     rc = model_cache_acquire(run->model_cache, MODEL_GENERATOR, model, deadline_ns, &run->handle,
                              why);
     if (rc != SHOAL_OK) {

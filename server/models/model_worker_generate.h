@@ -1,13 +1,5 @@
 /* The worker's side of the call "generate": a request in JSON becomes a stream of pieces.
- *
- *     request   {"messages": [{"role", "content"}], "messages_constant", "max_tokens", "stop",
- *                "temperature", "top_k", "top_p", "seed", "model", "flow", "begun"}
- *     pieces    {"text"}
- *     the last  {"finish": "stop" | "length" | "canceled" | "deadline" | "failed",
- *                "prompt_tokens", "cached_tokens", "generated_tokens", "code", "error"}
- *
- * "begun" is the text that a lost worker has already generated. Without "model" the default model
- * generates. Where temperature, top_k or top_p is missing, the model's own advice is used.
+ * generate_json.h describes both.
  *
  * Threads: any. */
 #ifndef SHOAL_SERVER_MODELS_MODEL_WORKER_GENERATE_H
@@ -19,10 +11,11 @@
 #include "slm/generator.h"
 #include "wire/streams.h"
 
-/* Both outlive every generation. */
+/* All outlive every generation. */
 struct generation_config {
     struct model_cache *model_cache;
     struct streams *streams;
+    const struct rand_source *rand; /* It is used from any thread. */
 };
 
 /* Starts a generation and returns the id of its stream. It waits only until the model is loaded,
@@ -33,9 +26,12 @@ SHOAL_MUST_CHECK enum shoal_err generation_open(const struct generation_config *
                                                 struct arena *arena, uint64_t *id_out,
                                                 struct errbuf *why);
 
-/* These write the pieces, also for a gateway that forwards a generation. The first returns false if
- * nobody reads the stream any more. The second sends the last piece and finishes the stream. */
+/* These write the pieces, also for a gateway that forwards a generation. They return false if
+ * nobody reads the stream any more. */
 bool generation_push_text(struct stream *stream, struct slice text);
+bool generation_push_call(struct stream *stream, const struct tool_call_delta *delta);
+bool generation_push_logprobs(struct stream *stream, const struct token_logprobs *token);
+/* Sends the last piece and finishes the stream. */
 void generation_push_end(struct stream *stream, const struct generate_stats *stats,
                          enum shoal_err rc, const char *error);
 

@@ -16,6 +16,7 @@
 struct placement_request {
     enum model_kind kind;
     struct slice model; /* Empty: each worker offers its default model of the kind. */
+    uint32_t version;   /* A model has at least this one (served_model.h). */
 };
 
 /* A worker that could run the request. */

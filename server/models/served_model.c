@@ -12,6 +12,9 @@ void served_model_put(struct json_writer *w, const struct served_model *model)
     json_member_u64(w, "parameters", model->parameters);
     json_member_u64(w, "read_tokens_per_s", model->read_tokens_per_s);
     json_member_bool(w, "asleep", model->asleep);
+    if (model->version > 0) {
+        json_member_u64(w, "version", model->version);
+    }
     if (model->fetch[0] != '\0') {
         json_member_str(w, "fetch", model->fetch);
     }
@@ -24,6 +27,7 @@ bool served_model_parse(struct json_value v, struct served_model *out)
                                   .context = json_u32_or(v, "context", 0),
                                   .parameters = json_u64_or(v, "parameters", 0),
                                   .read_tokens_per_s = json_u32_or(v, "read_tokens_per_s", 0),
+                                  .version = json_u32_or(v, "version", 0),
                                   .asleep = json_is_true(v, "asleep") };
     (void)json_copy_string(v, "fetch", out->fetch, sizeof(out->fetch));
     return json_copy_string(v, "name", out->name, sizeof(out->name)) &&

@@ -18,7 +18,8 @@ struct served_model {
     /* How many tokens of a prompt a language model reads in a second on its machine; 0: not known.
      */
     uint32_t read_tokens_per_s;
-    bool asleep; /* It is not in memory, so the next request waits until it is loaded. */
+    uint32_t version; /* of "generate" that its worker knows (generate_json.h); 0: the first */
+    bool asleep;      /* It is not in memory, so the next request waits until it is loaded. */
     /* How far its download is, or "failed". Empty when the file is on the worker's machine. */
     char fetch[SERVED_MODEL_FETCH_MAX];
 };

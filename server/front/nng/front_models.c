@@ -1,6 +1,6 @@
 #include "server/front/nng/front_models.h"
 
-#include "base/json/json.h"
+#include "base/json/json_members.h"
 #include "base/mem.h"
 #include "server/models/model_worker_generate.h"
 
@@ -40,6 +40,16 @@ static bool on_piece(void *stream, struct slice text)
     return generation_push_text(stream, text);
 }
 
+static bool on_call(void *stream, const struct tool_call_delta *delta)
+{
+    return generation_push_call(stream, delta);
+}
+
+static bool on_logprobs(void *stream, const struct token_logprobs *token)
+{
+    return generation_push_logprobs(stream, token);
+}
+
 static bool is_gone(void *stream)
 {
     return stream_is_canceled(stream);
@@ -51,13 +61,18 @@ static void run(void *arg)
     struct json_doc *doc = NULL;
     struct generate_stats stats = { 0 };
     struct errbuf why = { 0 };
-    const struct generate_listener listener = { on_piece, is_gone, p->stream };
+    const struct generate_listener listener = { .piece = on_piece,
+                                                .is_gone = is_gone,
+                                                .arg = p->stream,
+                                                .call = on_call,
+                                                .logprobs = on_logprobs };
     struct generate_request request = { .json = slice_make(p->json, p->len),
                                         .deadline_ns = p->deadline_ns };
     enum shoal_err rc = json_parse(request.json, &doc, &why);
     if (rc == SHOAL_OK) {
         (void)json_get_string(json_root(doc), "model", &request.model);
         (void)json_get_u64(json_root(doc), "max_tokens", &request.max_tokens);
+        (void)json_get_u32(json_root(doc), "version", &request.version);
         rc = model_router_generate(p->own, &request, &listener, &stats, &why);
     }
     if (rc != SHOAL_OK) {
