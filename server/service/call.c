@@ -1,5 +1,6 @@
 #include "server/service/call.h"
 
+#include "base/digest.h"
 #include "server/service/operation_id.h"
 
 #include <assert.h>
@@ -153,6 +154,36 @@ struct strict_request call_strict(struct call *call)
                                     .timeout_s = call->options.timeout_s,
                                     .retry_after_s = &call->retry_after_s,
                                     .why = &call->why };
+}
+
+static void digest_field(struct digest *d, struct slice field)
+{
+    const uint64_t len = field.len;
+    digest_update(d, &len, sizeof(len));
+    digest_update(d, len == 0 ? "" : field.data, field.len);
+}
+
+/* The grants count because JWTs without a subject all have one name, whoever holds them. */
+struct slice call_tenant_key(struct call *call)
+{
+    const struct caller *c = call->caller;
+    const uint8_t kind = (uint8_t)c->kind;
+    char *key = arena_alloc(call->arena, DIGEST_HEX_LEN + 1);
+    if (key == NULL) {
+        return (struct slice){ NULL, 0 };
+    }
+    struct digest d;
+    digest_init(&d);
+    digest_update(&d, &kind, sizeof(kind));
+    digest_field(&d, c->tenant);
+    digest_field(&d, c->exists_in);
+    digest_field(&d, c->exists);
+    for (size_t i = 0; i < c->grants_len; i++) {
+        digest_field(&d, slice_from_str(c->grants[i].pattern));
+        digest_field(&d, c->grants[i].own);
+    }
+    digest_end(&d, key);
+    return slice_make(key, DIGEST_HEX_LEN);
 }
 
 enum shoal_err call_reserve_tokens(struct call *call, uint32_t wanted, uint32_t *granted)

@@ -148,6 +148,11 @@ enum shard_until call_until(const struct call *call);
 /* Returns the call as strict_hold.h takes it, on call->part if there is one. */
 struct strict_request call_strict(struct call *call);
 
+/* Returns the name under which a language model keeps the caller's conversations, in the call's
+ * arena. Two callers have the same one only if they are the same tenant with the same rights.
+ * Without memory it is empty, and nothing is kept. */
+struct slice call_tenant_key(struct call *call);
+
 /* Fewer generated tokens than this are no answer. */
 #define CALL_ANSWER_TOKENS_MIN 16
 /* Takes the tokens that an answer may have from the budgets: all that it wants, or what is left.

@@ -17,6 +17,7 @@
 #define UPLOAD OPERATION_UPLOAD
 #define CLUSTER OPERATION_CLUSTER
 #define REPEATABLE OPERATION_REPEATABLE
+#define GENERATES OPERATION_GENERATES
 
 extern const struct handler list_tenants_handler, get_tenant_handler, create_tenant_handler,
     change_tenant_handler, delete_tenant_handler, create_key_handler, rotate_key_handler,
@@ -266,11 +267,11 @@ const struct operation operation_table[] = {
       READS, &show_document_handler },
     { "search_passages", "POST", "/v1/collections/{c}/search", NEEDS_READ, OPTIONS_READ,
       READS | SLOW, &search_passages_handler },
-    { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_READ, READS | SLOW,
+    { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_READ, READS | SLOW | GENERATES,
       &ask_handler },
 
     /* OpenAI's API */
-    { "chat", "POST", "/v1/chat/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW,
+    { "chat", "POST", "/v1/chat/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW | GENERATES,
       &chat_handler },
     { "embeddings", "POST", "/v1/embeddings", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW,
       &embeddings_handler },

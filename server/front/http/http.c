@@ -19,6 +19,9 @@
 /* libmicrohttpd's memory of one connection, in which the header must fit. It clears all of it after
  * each request, so a resting connection has it resident: 10,000 of them take 160 MB. */
 #define CONNECTION_BYTES 16384u
+/* These threads only wait, and each is started when it is first needed. */
+#define GENERATE_THREADS 96
+#define GENERATE_QUEUE_MAX 256
 
 /* --- libmicrohttpd's callbacks -------------------------------------------------------------- */
 
@@ -188,7 +191,15 @@ static enum shoal_err start_pools(struct http_server *s, struct errbuf *why)
                                       .threads_len = s->config.slow_threads,
                                       .queue_len_max = s->config.slow_queue_len_max,
                                       .clock = s->config.clock };
+    const struct pool_config generate = { .name = "http-generate",
+                                          .threads_len = GENERATE_THREADS,
+                                          .queue_len_max = GENERATE_QUEUE_MAX,
+                                          .clock = s->config.clock };
     enum shoal_err rc = pool_new(&fast, &s->fast, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = pool_new(&generate, &s->generate, why);
     return rc != SHOAL_OK ? rc : pool_new(&slow, &s->slow, why);
 }
 
@@ -204,6 +215,7 @@ static void make_metrics(struct http_server *s)
                                            .help = "Requests being read, handled or answered." };
     const struct metric_label fast = { .name = "lane", .value = "fast" };
     const struct metric_label slow = { .name = "lane", .value = "slow" };
+    const struct metric_label generate = { .name = "lane", .value = "generate" };
     struct metric_desc queue = { .name = "shoal_http_queue_length",
                                  .help = "Requests that wait for a thread.",
                                  .labels = &fast,
@@ -214,6 +226,8 @@ static void make_metrics(struct http_server *s)
     (void)metrics_gauge(m, &queue, &s->fast_gauge);
     queue.labels = &slow;
     (void)metrics_gauge(m, &queue, &s->slow_gauge);
+    queue.labels = &generate;
+    (void)metrics_gauge(m, &queue, &s->generate_gauge);
 }
 
 /* One tenant may hold half of the memory, or one of the largest size if that is more. */
@@ -290,6 +304,7 @@ void http_server_observe(struct http_server *s)
     metric_set(s->exchanges_gauge, (double)exchanges);
     metric_set(s->fast_gauge, (double)pool_queue_len(s->fast));
     metric_set(s->slow_gauge, (double)pool_queue_len(s->slow));
+    metric_set(s->generate_gauge, (double)pool_queue_len(s->generate));
 }
 
 /* --- end ------------------------------------------------------------------------------------ */
@@ -331,6 +346,7 @@ void http_server_stop(struct http_server *s, uint64_t deadline_ns)
     /* After this nothing is suspended, which libmicrohttpd insists on. */
     pool_stop(s->fast);
     pool_stop(s->slow);
+    pool_stop(s->generate);
     http__accept_stop(s);
 }
 
@@ -347,6 +363,7 @@ void http_server_free(struct http_server *s)
     thread_join(&s->sweeper);
     assert(s->conns == NULL && s->exchanges == 0);
     http_linger_free(s->linger);
+    pool_free(s->generate);
     pool_free(s->slow);
     pool_free(s->fast);
     cond_release(&s->conn_left);

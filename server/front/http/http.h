@@ -82,14 +82,15 @@ enum http_lane {
     HTTP_LANE_INLINE, /* at once on the socket's thread: health checks, which never wait */
     HTTP_LANE_FAST,
     HTTP_LANE_SLOW,
-    HTTP_LANE_REFUSED /* the answer is filled in already */
+    HTTP_LANE_GENERATE, /* as the slow lane, for what waits minutes for a language model */
+    HTTP_LANE_REFUSED   /* the answer is filled in already */
 };
 
 struct http_app {
     /* The request line and the header fields are known, the body is not read yet. On a socket's
      * thread: must not block. */
     enum http_lane (*admit)(void *arg, struct http_request *req, struct http_response *res);
-    /* Fills the answer, or begins a stream, in the slow lane only, and pushes it whole before it
+    /* Fills the answer, or begins a stream, but not in the fast lane, and pushes it whole before it
      * returns. On a thread of the lane's pool, or in the fast lane on a socket's. */
     void (*handle)(void *arg, struct http_request *req, struct http_response *res);
     /* Fills the answer to a request that the server itself refuses. Must not block. */

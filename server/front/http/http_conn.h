@@ -104,6 +104,7 @@ struct http_server {
     int listen_fd; /* -1 before it listens, and when it has stopped */
     struct pool *fast;
     struct pool *slow;
+    struct pool *generate;
     struct thread sweeper;
     struct thread acceptor;
     atomic_bool draining;
@@ -124,6 +125,7 @@ struct http_server {
     size_t exchanges; /* requests between their first line and the end of their answer */
     bool sweeper_ends, acceptor_ends;
     struct metric_gauge *connections_gauge, *exchanges_gauge, *fast_gauge, *slow_gauge;
+    struct metric_gauge *generate_gauge;
     struct http_socket_thread threads[]; /* io_threads, then lone_threads */
 };
 

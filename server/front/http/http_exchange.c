@@ -52,6 +52,14 @@ static void refuse_overloaded(struct http_conn *c)
     refuse(c, 503, SHOAL_ENOMEM, "no memory for the body now; repeat later");
 }
 
+static struct pool *lane_pool(const struct http_conn *c)
+{
+    if (c->lane == HTTP_LANE_GENERATE) {
+        return c->server->generate;
+    }
+    return c->lane == HTTP_LANE_SLOW ? c->server->slow : c->server->fast;
+}
+
 static void refuse_busy(struct http_conn *c, enum shoal_err rc)
 {
     char text[80];
@@ -59,8 +67,7 @@ static void refuse_busy(struct http_conn *c, enum shoal_err rc)
         refuse(c, 503, rc, "the server is stopping");
         return;
     }
-    struct pool *pool = c->lane == HTTP_LANE_SLOW ? c->server->slow : c->server->fast;
-    const uint64_t after_s = pool_retry_after_s(pool, c->req.flow);
+    const uint64_t after_s = pool_retry_after_s(lane_pool(c), c->req.flow);
     const int len = snprintf(text, sizeof(text), "%" PRIu64, after_s);
     const char *seconds = arena_strndup(c->req.arena, text, (size_t)len);
     snprintf(text, sizeof(text), "too many requests wait already; repeat in %" PRIu64 " s",
@@ -352,8 +359,8 @@ static bool handle_here(struct http_conn *c)
         return true;
     }
     c->coding = HTTP_CODING_NONE;
-    c->req.may_wait = c->lane == HTTP_LANE_SLOW;
-    c->req.pool = c->req.may_wait ? c->server->slow : c->server->fast;
+    c->req.may_wait = c->lane != HTTP_LANE_FAST;
+    c->req.pool = lane_pool(c);
     app->handle(app->arg, &c->req, &c->res);
     if (!c->res.to_slow_lane) {
         return true;
@@ -407,8 +414,7 @@ static void suspend(struct http_conn *c)
  * job may resume it at once. */
 static bool submit(struct http_conn *c)
 {
-    struct http_server *s = c->server;
-    struct pool *pool = c->lane == HTTP_LANE_SLOW ? s->slow : s->fast;
+    struct pool *pool = lane_pool(c);
     enum shoal_err rc = pool_reserve(pool, c->req.flow);
     if (rc != SHOAL_OK) {
         refuse_busy(c, rc);
@@ -422,8 +428,7 @@ static bool submit(struct http_conn *c)
 /* As submit(), for a request that is not to begin yet. */
 static bool submit_later(struct http_conn *c)
 {
-    struct http_server *s = c->server;
-    struct pool *pool = c->lane == HTTP_LANE_SLOW ? s->slow : s->fast;
+    struct pool *pool = lane_pool(c);
     suspend(c);
     const enum shoal_err rc = pool_submit_at(pool, &c->job, c->req.begin_at_ns);
     if (rc != SHOAL_OK) {
@@ -462,7 +467,7 @@ static bool handle(struct http_conn *c)
         refuse_overloaded(c);
     }
     c->req.body = buf_slice(&c->body);
-    const bool waits = c->lane == HTTP_LANE_FAST || c->lane == HTTP_LANE_SLOW;
+    const bool waits = c->lane != HTTP_LANE_INLINE && c->lane != HTTP_LANE_REFUSED;
     if (waits && c->req.begin_at_ns > clock_mono_ns(c->server->config.clock)) {
         return submit_later(c);
     }
@@ -470,7 +475,8 @@ static bool handle(struct http_conn *c)
     case HTTP_LANE_REFUSED: return answer_now(c);
     case HTTP_LANE_INLINE: app->handle(app->arg, &c->req, &c->res); return answer_now(c);
     case HTTP_LANE_FAST: return stay_or_submit(c);
-    case HTTP_LANE_SLOW: return submit(c);
+    case HTTP_LANE_SLOW:
+    case HTTP_LANE_GENERATE: return submit(c);
     }
     return false;
 }

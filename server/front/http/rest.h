@@ -14,7 +14,7 @@
 #include "server/front/nng/front_nng.h"
 
 /* So many streamed replies over NNG are under way at once, and so many may wait for a thread. */
-#define REST_STREAM_THREADS 16
+#define REST_STREAM_THREADS 96
 #define REST_STREAM_QUEUE_MAX 64
 
 struct rest;

@@ -170,6 +170,21 @@ static enum shoal_err front_identify(void *arg, struct slice credential, struct 
     return service_identify(r->service, credential, arena, out, why);
 }
 
+static bool front_generates(struct slice method, struct slice path)
+{
+    struct arena arena;
+    struct route_match match = { .operation = NULL };
+    struct http_request req = { .arena = &arena };
+    arena_init(&arena, WIRE_ARENA_MAX);
+    if (copy(&arena, &method) && copy(&arena, &path) &&
+        http_request_set_target(&req, path, NULL) == SHOAL_OK) {
+        req.method = http_method_parse(method.data, &req.head);
+        route_find(operation_table, operation_table_len, &req, &match);
+    }
+    arena_release(&arena);
+    return match.operation != NULL && (match.operation->flags & OPERATION_GENERATES) != 0;
+}
+
 static void front_points(void *arg, struct transport_exchange *x, const struct frame *f,
                          uint64_t deadline_ns)
 {
@@ -181,6 +196,7 @@ struct front_routes rest_wire_routes(struct rest *r)
 {
     return (struct front_routes){ .call = front_call,
                                   .open = front_open,
+                                  .generates = front_generates,
                                   .points = front_points,
                                   .identify = front_identify,
                                   .arg = r };

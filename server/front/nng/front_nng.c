@@ -18,6 +18,10 @@
 #define CALL_ARENA_MAX (64u << 20)
 /* For requests that came without a deadline. */
 #define FRONT_TIMEOUT_MS 60000
+/* Each call that waits for a language model holds an exchange, and must leave some to searches. */
+#define GENERATE_THREADS 96
+#define GENERATE_QUEUE_MAX 96
+_Static_assert(GENERATE_THREADS + GENERATE_QUEUE_MAX < TRANSPORT_EXCHANGES_MAX, "some stay free");
 
 struct front_nng {
     const struct clock *clock;
@@ -29,6 +33,7 @@ struct front_nng {
     struct pool *catalog;         /* its changes and reads, which wait for a majority */
     struct pool *calls;           /* which may last for minutes: may_last */
     struct pool *models;          /* for other gateways, whose calls may wait for ours */
+    struct pool *generations;     /* which wait for a language model */
     struct pool *searches;        /* of clients, which wait for the shards of other nodes */
     struct pool *upserts;         /* of clients, as well */
     struct pool *pieces;          /* of shards that are copied: others go first */
@@ -248,7 +253,7 @@ static enum shoal_err open_stream(struct front_nng *front, const struct frame *f
     if (slice_is(call.op, "generate") && front->parts.model_router != NULL) {
         const struct model_wait wait = { deadline_of(front, f), call.flow };
         rc = front_models_generate(model_router_local(front->parts.model_router), call.json, wait,
-                                   front->parts.streams, front->models, &id, why);
+                                   front->parts.streams, front->generations, &id, why);
         return rc == SHOAL_OK ? wire_reply_stream_id(reply, f->kind, f->trace_id, &id) : rc;
     }
     struct session session;
@@ -387,6 +392,18 @@ static bool run_here(struct front_nng *front, struct front_job *job, uint16_t ki
     return may;
 }
 
+static bool generates(const struct front_nng *front, struct slice op)
+{
+    struct slice method = { 0 };
+    struct slice path = { 0 };
+    if (!atomic_load_explicit(&front->serving, memory_order_acquire)) {
+        return false;
+    }
+    const struct front_routes *routes = front->parts.routes;
+    return routes != NULL && routes->generates != NULL &&
+           split_route(op, &method, &path, NULL) == SHOAL_OK && routes->generates(method, path);
+}
+
 /* What waits for a log is kept from those that carry the logs' messages. Building and checking a
  * shard, moving it, and all that a gateway does on the way of a route, may last. */
 static struct pool *pool_for_call(const struct front_nng *front, const struct frame *f)
@@ -404,6 +421,7 @@ static struct pool *pool_for_call(const struct front_nng *front, const struct fr
         pool = !is_call || begins(call.op, quick[i]) ? front->pool : pool;
     }
     pool = is_call && model_router_can_forward(call.op) ? front->models : pool;
+    pool = is_call && generates(front, call.op) ? front->generations : pool;
     for (size_t i = 0; i < sizeof(waiting) / sizeof(waiting[0]); i++) {
         pool = is_call && begins(call.op, waiting[i]) ? front->catalog : pool;
     }
@@ -497,7 +515,11 @@ static enum shoal_err open_pools(struct front_nng *f, const struct front_nng_con
         { &f->upserts, "nng-upsert", false },
         { &f->pieces, "nng-pieces", true },
     };
-    enum shoal_err rc = SHOAL_OK;
+    const struct pool_config generations = { .name = "nng-generate",
+                                             .threads_len = GENERATE_THREADS,
+                                             .queue_len_max = GENERATE_QUEUE_MAX,
+                                             .clock = config->clock };
+    enum shoal_err rc = pool_new(&generations, &f->generations, why);
     for (size_t i = 0; i < sizeof(pools) / sizeof(pools[0]) && rc == SHOAL_OK; i++) {
         const struct pool_config pool = { .name = pools[i].name,
                                           .threads_len = config->threads_len,
@@ -560,6 +582,7 @@ void front_nng_close(struct front_nng *f)
     pool_free(f->catalog);
     pool_free(f->calls);
     pool_free(f->models);
+    pool_free(f->generations);
     pool_free(f->pieces);
     mem_free(f);
 }

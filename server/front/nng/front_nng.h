@@ -38,8 +38,8 @@ struct front_nng;
 struct front_nng_config {
     struct transport *transport; /* outlives the front */
     const char *url;             /* to listen on; borrowed during the call */
-    unsigned threads_len;        /* of each pool */
-    size_t queue_len_max;        /* of each pool */
+    unsigned threads_len;        /* of each pool but that for generation */
+    size_t queue_len_max;        /* of the same pools */
     const struct clock *clock;
 };
 
@@ -71,6 +71,8 @@ struct front_routes {
      * and finishes it. On failure the stream stays the caller's. */
     enum shoal_err (*open)(void *arg, const struct front_request *request, struct stream *stream,
                            struct errbuf *why);
+    /* Whether the route may wait for a language model. Does not block. NULL: none does. */
+    bool (*generates)(struct slice method, struct slice path);
     /* As caller_identify. */
     enum shoal_err (*identify)(void *arg, struct slice credential, struct arena *arena,
                                struct caller *out, struct errbuf *why);
