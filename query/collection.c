@@ -66,6 +66,9 @@ static void free_parts(struct collection *c)
     mem_free(c->groups);
     mem_free(c->shards);
     mem_free(c->embedder);
+    mem_free(c->query_prefix);
+    mem_free(c->passage_prefix);
+    mem_free(c->fingerprint);
     mem_free(c->name);
     mem_free(c);
 }
@@ -84,6 +87,12 @@ static enum shoal_err copy_shards(struct collection *c, const struct collection_
     return SHOAL_OK;
 }
 
+static bool copy_text(struct slice text, char **out)
+{
+    *out = text.len == 0 ? mem_strdup("") : mem_strndup(text.data, text.len);
+    return *out != NULL;
+}
+
 enum shoal_err collection_new(const struct collection_config *config, struct collection **out)
 {
     *out = NULL;
@@ -93,14 +102,15 @@ enum shoal_err collection_new(const struct collection_config *config, struct col
         return SHOAL_ENOMEM;
     }
     c->name = mem_strndup(config->name.data, config->name.len);
-    c->embedder = config->embedder.len == 0
-                      ? mem_strdup("")
-                      : mem_strndup(config->embedder.data, config->embedder.len);
+    c->local_only = config->local_only;
     c->shards_len = config->shards_len;
     c->shards = mem_calloc(config->shards_len, sizeof(*c->shards));
     c->groups = mem_calloc(config->shards_len, sizeof(*c->groups));
-    if (c->name == NULL || c->embedder == NULL || c->shards == NULL || c->groups == NULL ||
-        copy_shards(c, config) != SHOAL_OK) {
+    if (c->name == NULL || c->shards == NULL || c->groups == NULL ||
+        !copy_text(config->embedder, &c->embedder) ||
+        !copy_text(config->query_prefix, &c->query_prefix) ||
+        !copy_text(config->passage_prefix, &c->passage_prefix) ||
+        !copy_text(config->fingerprint, &c->fingerprint) || copy_shards(c, config) != SHOAL_OK) {
         free_parts(c);
         return SHOAL_ENOMEM;
     }
@@ -216,7 +226,7 @@ enum shoal_err collection_choose(const struct collection *c, const struct collec
         return rc;
     }
     part->name = c->name;
-    part->embedder = c->embedder;
+    collection_share_models(part, c);
     part->schema = c->schema;
     part->idf = c->idf;
     part->rules = c->rules;

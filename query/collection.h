@@ -60,6 +60,9 @@ struct collection {
     struct pool *helpers; /* as in the configuration */
     bool wants_key;       /* whoever writes points must choose among the keys first */
     char *embedder;       /* the model that makes its vectors of texts; "": none is named */
+    /* These are as in the collection's settings, and never NULL. */
+    char *query_prefix, *passage_prefix, *fingerprint;
+    bool local_only; /* Its texts never go to a provider of models. */
     struct collection_source source;
     void *rules; /* the maker's own, as in the configuration */
     void (*free_rules)(void *rules);
@@ -70,7 +73,8 @@ struct collection {
 
 struct collection_config {
     struct slice name;
-    struct slice embedder;
+    struct slice embedder, query_prefix, passage_prefix, fingerprint;
+    bool local_only;
     const struct schema *schema;
     uint32_t idf;
     size_t shards_len;                     /* 1..COLLECTION_SHARDS_MAX */
@@ -85,6 +89,16 @@ struct collection_config {
     void *rules;
     void (*free_rules)(void *rules); /* NULL: there are none */
 };
+
+/* Lets a part of a collection use models as the whole does. The texts stay the whole's. */
+static inline void collection_share_models(struct collection *part, const struct collection *whole)
+{
+    part->embedder = whole->embedder;
+    part->query_prefix = whole->query_prefix;
+    part->passage_prefix = whole->passage_prefix;
+    part->fingerprint = whole->fingerprint;
+    part->local_only = whole->local_only;
+}
 
 /* Where the slots of the i-th of `len` shards end that share all slots evenly. */
 static inline uint32_t collection_even_end(size_t i, size_t len)

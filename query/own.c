@@ -181,7 +181,7 @@ enum shoal_err collection_confine(struct collection *whole, struct slice members
     c->helpers = whole->helpers;
     c->source = whole->source;
     c->wants_key = whole->wants_key;
-    c->embedder = whole->embedder;
+    collection_share_models(c, whole);
     c->rules = whole->rules;
     c->whole = whole;
     atomic_init(&c->refs, 1);

@@ -1,5 +1,8 @@
 /* The settings' own form: a JSON object by the tables below. Version 1 is the first. A later one
- * that only has more members need not change the number: what is not known is passed over. */
+ * that only has more members need not change the number: what is not known is passed over.
+ * An earlier version drops such a member when it changes the collection, unless the name begins
+ * with JSON_OTHER. So members that must not get lost have that mark, and the name that the API has.
+ */
 #include "server/catalog/settings.h"
 
 #include "server/catalog/refusals.h"
@@ -130,6 +133,36 @@ void settings_put_threads(struct json_writer *w, const struct json_key *key, con
         json_put_u64(w, *threads);
     }
 }
+
+enum shoal_err settings_take_stored_flag(struct json_reader *r, struct json_value v, void *bool_out)
+{
+    bool *out = bool_out;
+    (void)r;
+    if (!json_bool(v, out)) {
+        *out = true;
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_embedder_text(struct json_reader *r, struct json_value v, void *out)
+{
+    struct slice text;
+    return json_string(v, &text) && text.len <= SETTINGS_EMBEDDER_TEXT_MAX &&
+                   memchr(text.data, '\0', text.len) == NULL
+               ? json_take_kept_text(r, v, out)
+               : json_wrong(r, v, "a text of up to 1024 bytes");
+}
+
+#define EMBEDDER_TEXT(member)                                                              \
+    JSON_KEEP(struct slice, #member, struct embedder_settings, member, take_embedder_text, \
+              json_put_kept_text)
+static const struct json_key embedder_keys[] = {
+    { EMBEDDER_TEXT(query_prefix) },
+    { EMBEDDER_TEXT(passage_prefix) },
+    { EMBEDDER_TEXT(fingerprint) },
+};
+const struct json_table settings_embedder_table = { JSON_TABLE(struct embedder_settings,
+                                                               embedder_keys) };
 
 /* --- tables ----------------------------------------------------------------------------------- */
 
@@ -336,6 +369,10 @@ static const struct json_key collection_keys[] = {
     { JSON_KEEP_WORD("sharding", struct collection_settings, sharding, shardings) },
     { JSON_KEEP_RECORD(struct log_settings, "log", struct collection_settings, log, log_table) },
     { JSON_KEEP_TEXT("embedder", struct collection_settings, embedder) },
+    { JSON_KEEP_RECORD(struct embedder_settings, "?embedder_config", struct collection_settings,
+                       embedder_config, settings_embedder_table) },
+    { JSON_KEEP(bool, "?local_only", struct collection_settings, local_only,
+                settings_take_stored_flag, json_put_kept_bool) },
 };
 static const struct json_table collection_table = OWN_TABLE(struct collection_settings,
                                                             collection_keys);
@@ -480,6 +517,7 @@ static enum shoal_err change_member(const struct json_key *key, struct collectio
     case offsetof(struct collection_settings, upkeep):
     case offsetof(struct collection_settings, limits):
         return change_group(key, s, changes, false, arena);
+    case offsetof(struct collection_settings, embedder_config):
     case offsetof(struct collection_settings, metadata):
     case offsetof(struct collection_settings, tuning):
         return change_group(key, s, changes, true, arena);
@@ -530,6 +568,26 @@ enum shoal_err settings_add_vector(struct collection_settings *s, bool sparse,
                            sparse ? offsetof(struct collection_settings, sparse_vectors)
                                   : offsetof(struct collection_settings, vectors),
                            arena);
+}
+
+enum shoal_err settings_default_embedder_text(struct collection_settings *s, size_t at,
+                                              struct slice text, struct arena *arena)
+{
+    if (text.len == 0 || (s->embedder_config != NULL && json_record_has(s->embedder_config, at))) {
+        return SHOAL_OK;
+    }
+    if (s->embedder_config == NULL) {
+        s->embedder_config = arena_array(arena, 1, sizeof(*s->embedder_config));
+    }
+    text.data = arena_strndup(arena, text.data, text.len);
+    if (s->embedder_config == NULL || text.data == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    memcpy((char *)s->embedder_config + at, &text, sizeof(text));
+    const enum shoal_err rc = json_record_add(s->embedder_config, at, arena);
+    return rc == SHOAL_OK
+               ? json_record_add(s, offsetof(struct collection_settings, embedder_config), arena)
+               : rc;
 }
 
 void settings_drop_vector(struct collection_settings *s, struct slice name)

@@ -177,6 +177,16 @@ struct payload_settings { /* no effect */
     unsigned memory;
 };
 
+/* How the collection's vectors are made by its embedder. An empty text means that there is none. */
+struct embedder_settings {
+    struct json_record given;
+    struct slice query_prefix, passage_prefix; /* These stand before the texts that are embedded. */
+    struct slice fingerprint; /* It tells the model from others of the same name. */
+};
+#define SETTINGS_EMBEDDER_TEXT_MAX 1024
+/* This table serves both forms. */
+extern const struct json_table settings_embedder_table;
+
 enum { SETTINGS_BY_HASH, SETTINGS_BY_KEY };
 
 struct collection_settings {
@@ -189,7 +199,9 @@ struct collection_settings {
     struct tuning_settings *tuning;
     struct upkeep_settings *upkeep;
     struct limit_settings *limits;
-    struct slice embedder;        /* the model that makes vectors of texts */
+    struct slice embedder; /* the model that makes vectors of texts */
+    struct embedder_settings *embedder_config;
+    bool local_only;              /* Its texts never go to a provider of models. */
     struct json_record *metadata; /* the users' own */
     uint64_t replicas;            /* of each shard */
     uint64_t write_replicas;      /* no effect, as all below */
@@ -234,6 +246,11 @@ SHOAL_MUST_CHECK enum shoal_err settings_change(struct collection_settings *s,
 SHOAL_MUST_CHECK enum shoal_err settings_add_vector(struct collection_settings *s, bool sparse,
                                                     const struct named_vector *vector,
                                                     struct arena *arena);
+/* Sets the text at this offset of struct embedder_settings, unless it was given or `text` is empty.
+ * The text is copied. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err settings_default_embedder_text(struct collection_settings *s,
+                                                               size_t at, struct slice text,
+                                                               struct arena *arena);
 /* One fewer, if it is there. */
 void settings_drop_vector(struct collection_settings *s, struct slice name);
 
@@ -244,6 +261,8 @@ json_put_fn settings_put_vectors;
 /* {"name": {..}}, a struct length_list; the key's table is that of a length. */
 json_take_fn settings_take_lengths;
 json_put_fn settings_put_lengths;
+/* Earlier versions kept any value under the name "local_only". All but false count as true. */
+json_take_fn settings_take_stored_flag;
 /* A number or "auto". */
 json_take_fn settings_take_threads;
 json_put_fn settings_put_threads;

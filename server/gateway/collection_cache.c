@@ -138,9 +138,17 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
             goto done;
         }
     }
+    const struct embedder_settings none = { .given.len = 0 };
+    const struct embedder_settings *embedding = settings.embedder_config != NULL
+                                                    ? settings.embedder_config
+                                                    : &none;
     const struct collection_config config = {
         .name = slice_from_str(c->name),
         .embedder = settings.embedder,
+        .query_prefix = embedding->query_prefix,
+        .passage_prefix = embedding->passage_prefix,
+        .fingerprint = embedding->fingerprint,
+        .local_only = settings.local_only,
         .schema = &c->schema,
         .idf = idf_spaces(&c->schema, &c->options),
         .shards_len = shards_len,

@@ -106,6 +106,7 @@ struct settings_reading {
     const struct collection_settings *so_far;
     bool is_change;    /* of vectors that are there */
     bool has_embedder; /* The caller has chosen it, so the member is passed over. */
+    bool is_stored;    /* An earlier version has accepted the settings. */
     size_t replicas;   /* that each shard has; 0: not known */
 };
 
@@ -272,6 +273,12 @@ static enum shoal_err take_embedder(struct json_reader *r, struct json_value v, 
                : json_wrong(r, v, "the name of a model");
 }
 
+static enum shoal_err take_local_only(struct json_reader *r, struct json_value v, void *bool_out)
+{
+    const struct settings_reading *reading = r->context;
+    return (reading->is_stored ? settings_take_stored_flag : json_take_bool)(r, v, bool_out);
+}
+
 static enum shoal_err take_unsupported(struct json_reader *r, struct json_value v, void *unused)
 {
     (void)unused;
@@ -321,6 +328,10 @@ static const struct json_key keys[] = {
                        rest_wal_table) },
     { JSON_KEEP(struct slice, "embedder", struct collection_settings, embedder, take_embedder,
                 json_put_kept_text) },
+    { JSON_KEEP_RECORD(struct embedder_settings, "embedder_config", struct collection_settings,
+                       embedder_config, settings_embedder_table) },
+    { JSON_KEEP(bool, "local_only", struct collection_settings, local_only, take_local_only,
+                json_put_kept_bool) },
     { JSON_BY("init_from", take_unsupported) },
 };
 const struct json_table rest_settings_table = { JSON_TABLE(struct collection_settings, keys) };
@@ -342,16 +353,15 @@ static void note_inline(const struct collection_settings *s, struct warning *war
     }
 }
 
-enum shoal_err rest_settings_read_again(struct json_value body, size_t replicas,
-                                        struct arena *arena, struct collection_settings *out,
-                                        struct warning *warning, struct errbuf *why)
+static enum shoal_err read_body(struct json_value body, const struct settings_reading *reading,
+                                struct arena *arena, struct collection_settings *out,
+                                struct warning *warning, struct errbuf *why)
 {
-    const struct settings_reading reading = { .so_far = out, .replicas = replicas };
     struct json_reader r = { .arena = arena,
                              .why = why,
                              .manner = JSON_OF_SETTINGS,
                              .warning = warning,
-                             .context = &reading };
+                             .context = reading };
     *out = (struct collection_settings){ .shards = 0 };
     if (json_kind(body) != JSON_OBJECT) {
         return json_at(&r, json_wrong(&r, body, "an object"), SLICE_LIT("body"));
@@ -362,6 +372,14 @@ enum shoal_err rest_settings_read_again(struct json_value body, size_t replicas,
     }
     note_inline(out, warning);
     return SHOAL_OK;
+}
+
+enum shoal_err rest_settings_read_again(struct json_value body, size_t replicas,
+                                        struct arena *arena, struct collection_settings *out,
+                                        struct warning *warning, struct errbuf *why)
+{
+    const struct settings_reading reading = { .so_far = out, .replicas = replicas };
+    return read_body(body, &reading, arena, out, warning, why);
 }
 
 enum shoal_err rest_settings_read(struct json_value body, struct arena *arena,
@@ -419,7 +437,8 @@ enum shoal_err rest_settings_read_for_embedder(struct json_value body, const cha
 enum shoal_err settings_parse_earlier(struct json_value v, struct arena *arena,
                                       struct collection_settings *out, struct errbuf *why)
 {
-    return rest_settings_read(v, arena, out, why);
+    const struct settings_reading reading = { .so_far = out, .is_stored = true };
+    return read_body(v, &reading, arena, out, NULL, why);
 }
 
 void settings_put_earlier(struct json_writer *w, const struct collection_settings *s)
@@ -440,6 +459,8 @@ static const char *const changeable[] = {
     "metadata",
     "strict_mode_config",
     "shoal",
+    "embedder_config",
+    "local_only",
     "params",
     NULL,
 };

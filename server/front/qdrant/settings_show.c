@@ -140,6 +140,8 @@ void rest_put_config(struct json_writer *w, const struct collection_settings *s)
     put_given(w, s, "strict_mode_config");
     put_given(w, s, "metadata");
     put_given(w, s, "embedder");
+    put_given(w, s, "embedder_config");
+    put_given(w, s, "local_only");
     put_given(w, s, "shoal");
     json_end_object(w);
 }
