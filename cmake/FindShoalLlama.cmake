@@ -1,5 +1,7 @@
-# libllama and ggml. From deps/llama.sh: static libraries. A shared build takes their place by
-# ShoalLlama_INCLUDE_DIR and ShoalLlama_LIBRARY; its ggml libraries are then looked for beside it.
+# libllama and ggml as Shoal::llama, and as Shoal::llama_chat the part of llama.cpp's "common" that
+# has templates, tool calls and schemas. deps/llama.sh builds them as static libraries. Another
+# build takes their place by ShoalLlama_INCLUDE_DIR and ShoalLlama_LIBRARY; the other libraries are
+# then looked for beside it.
 include(ShoalFindLibrary)
 shoal_find_library(ShoalLlama TARGET Shoal::llama HEADER llama.h LIBRARIES llama
     HINTS "${SHOAL_LLAMA_DIR}")
@@ -15,4 +17,14 @@ if(ShoalLlama_FOUND)
     set_target_properties(Shoal::llama PROPERTIES
         INTERFACE_LINK_LIBRARIES
             "${_ggml};Shoal::gomp;stdc++;m;Threads::Threads;${CMAKE_DL_LIBS}")
+
+    find_library(ShoalLlama_chat_LIBRARY NAMES llama-chat llama-common
+        HINTS "${_llama_lib_dir}" NO_DEFAULT_PATH)
+    mark_as_advanced(ShoalLlama_chat_LIBRARY)
+    if(NOT TARGET Shoal::llama_chat)
+        add_library(Shoal::llama_chat UNKNOWN IMPORTED GLOBAL)
+    endif()
+    set_target_properties(Shoal::llama_chat PROPERTIES
+        IMPORTED_LOCATION "${ShoalLlama_chat_LIBRARY}"
+        INTERFACE_LINK_LIBRARIES Shoal::llama)
 endif()

@@ -22,7 +22,7 @@ endforeach()
 # forgotten, and a changed pin configures anew.
 foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY ShoalNng_INCLUDE_DIR
         ShoalNng_LIBRARY ShoalLlama_INCLUDE_DIR ShoalLlama_LIBRARY ShoalLlama_ggml_LIBRARY
-        ShoalLlama_ggml-cpu_LIBRARY ShoalLlama_ggml-base_LIBRARY)
+        ShoalLlama_ggml-cpu_LIBRARY ShoalLlama_ggml-base_LIBRARY ShoalLlama_chat_LIBRARY)
     if("${${variable}}" MATCHES "/(native|llama|pdfium)-[0-9a-f]+/"
             AND NOT "${${variable}}" MATCHES
                 "^(${SHOAL_NATIVE_DIR}|${SHOAL_LLAMA_DIR}|${SHOAL_PDFIUM_DIR})/")
@@ -30,8 +30,8 @@ foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY 
     endif()
 endforeach()
 foreach(file native/Cargo.lock native/CMakeLists.txt native/no_fused.cpp native.sh llama.txt
-        llama/CMakeLists.txt llama/cpu.c llama.sh pdfium.txt pdfium.sh models.txt models.sh lib.sh
-        install.sh)
+        llama/CMakeLists.txt llama/cpu.c llama/quick.cmake llama.sh pdfium.txt pdfium.sh
+        models.txt models.sh lib.sh install.sh)
     set_property(DIRECTORY APPEND PROPERTY
         CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/deps/${file}")
 endforeach()

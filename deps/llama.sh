@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# libllama and ggml as static libraries with their headers.
+# libllama, ggml and the chat library as static libraries with their headers.
 #
-#   llama.sh path    prints their directory: lib/*.a and include/
-#   llama.sh build   makes it when it is not there
+#   llama.sh path         prints their directory: lib/*.a and include/
+#   llama.sh build        makes it when it is not there
+#   llama.sh source DIR   unpacks llama.cpp's source tree there, for gpu.sh and peers.sh
+#   llama.sh arch         prints the compiler's flags that say which instructions it may use
 #
 # The sources are those of the pinned Python package, of which only llama.cpp is built. Static
 # libraries leave shoald one file that needs nothing beside it.
@@ -26,17 +28,24 @@ arch() {
     echo "$arch"
 }
 
-compile() {
-    local work=$1 venv
+unpack() {
+    local to=$1 venv
     venv=$("$DEPS_DIR/venv.sh" build "$DEPS_DIR/tools.txt")
-    mkdir -p "$work/source"
+    mkdir -p "$to"
     "$venv/bin/python" -m pip download --disable-pip-version-check --no-input --no-deps \
         --no-build-isolation --no-binary :all: --require-hashes -r "$DEPS_DIR/llama.txt" \
-        -d "$work/sdist"
-    tar -xf "$work"/sdist/*.tar.gz -C "$work/source" --strip-components=1 \
-        --exclude='*/llama.cpp/'{models,docs,tests,examples,tools}
+        -d "$to/sdist"
+    tar -xf "$to"/sdist/*.tar.gz -C "$to" --strip-components=3 \
+        --exclude='*/llama.cpp/'{models,docs,tests,examples} \
+        --wildcards --no-wildcards-match-slash '*/vendor/llama.cpp'
+    rm -r "$to/sdist"
+}
+
+compile() {
+    local work=$1
+    unpack "$work/source"
     cmake_build "$DEPS_DIR/llama" "$work/build" "$FINAL.partial" "$(arch)" \
-        "-DLLAMA_SOURCE=$work/source/vendor/llama.cpp" "-DCPU_LEVELS=$(levels)"
+        "-DLLAMA_SOURCE=$work/source" "-DCPU_LEVELS=$(levels)"
 }
 
 build_llama() {
@@ -47,10 +56,16 @@ build_llama() {
     publish "$FINAL.partial" "$FINAL"
 }
 
-choose_entry llama 2 "$(cat "$DEPS_DIR"/{llama.txt,llama/*})" "$(arch)" "$(levels)" \
-    "$(march_expanded)" "$(compiler_version)"
+choose_entry llama 3 "$(cat "$DEPS_DIR"/{llama.txt,llama/CMakeLists.txt,llama/cpu.c})" "$(arch)" \
+    "$(levels)" "$(march_expanded)" "$(compiler_version)"
+if [ "$QUICK" = ON ]; then
+    KEY=$(key_of "$KEY" "$(cat "$DEPS_DIR/llama/quick.cmake")")
+    FINAL="$SHOAL_CACHE/llama-$KEY"
+fi
 case ${1:-} in
 path) echo "$FINAL" ;;
 build) [ -d "$FINAL" ] || with_lock "llama-$KEY" build_llama ;;
-*) die "usage: llama.sh path | build" ;;
+source) unpack "$2" ;;
+arch) arch ;;
+*) die "usage: llama.sh path | build | source DIR | arch" ;;
 esac

@@ -1,4 +1,5 @@
-# libllama with ggml's CPU backend, out of llama.cpp's source tree. llama.sh runs it.
+# libllama, ggml with its CPU backend and the chat library, out of llama.cpp's source tree. llama.sh
+# runs it.
 cmake_minimum_required(VERSION 3.24)
 project(shoal_llama LANGUAGES C CXX)
 
@@ -19,12 +20,10 @@ foreach(part CCACHE NATIVE SSE42 AVX AVX2 BMI2 FMA F16C)
 endforeach()
 add_subdirectory("${LLAMA_SOURCE}" llama EXCLUDE_FROM_ALL)
 
-# --- libllama ---------------------------------------------------------------------------------
-# Nearly all of the time is spent on reading its headers, so that it is compiled in few pieces. What
-# works on every token is optimised a little: the time of a token goes into ggml. What loads a model,
-# or draws up the operations of a batch for one of 150 families, is not. Models are made by slm/hub/,
-# not by what libllama has for it.
+# --- libllama and the chat library --------------------------------------------------------------
+# Most of the compiler's time goes into their headers, so that they are compiled in few pieces.
 
+# libllama without its quantizer, since models are made by slm/hub/.
 get_target_property(core llama SOURCES)
 get_target_property(source_dir llama SOURCE_DIR)
 get_target_property(binary_dir llama BINARY_DIR)
@@ -34,72 +33,59 @@ set(models ${core})
 list(FILTER models INCLUDE REGEX "/models/")
 list(FILTER core EXCLUDE REGEX "/models/")
 list(TRANSFORM core PREPEND "${source_dir}/")
+set_target_properties(llama PROPERTIES SOURCES "")
 
-# llama_part(<name> <optimisation> <file>...): the files in one piece
-function(llama_part name optimisation)
-    add_library(llama_${name} OBJECT ${ARGN})
-    set_target_properties(llama_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+# The chat library is a part of llama.cpp's "common": Jinja, chat templates with the parsers of
+# their tool calls, JSON schemas as grammars, and what these refer to. The downloader, the HTTP
+# library and the parser of arguments are left out.
+set(common_dir "${LLAMA_SOURCE}/common")
+file(GLOB jinja "${common_dir}/jinja/*.cpp")
+list(REVERSE jinja) # value.cpp specialises a template that the others use.
+file(GLOB parsers "${common_dir}/parsers/*.cpp")
+file(GLOB chat "${common_dir}/chat*.cpp" "${common_dir}/peg-parser.cpp")
+set(support common fit json json-schema json-schema-to-grammar log reasoning-budget sampling trie
+    unicode)
+list(TRANSFORM support REPLACE "(.+)" "${common_dir}/\\1.cpp")
+file(GLOB drafts "${common_dir}/speculative.cpp" "${common_dir}/ngram-*.cpp")
+set(LLAMA_BUILD_NUMBER 0)
+configure_file("${common_dir}/build-info.cpp.in" build-info.cpp)
+list(APPEND support "${CMAKE_CURRENT_BINARY_DIR}/build-info.cpp")
+add_library(llama-chat STATIC)
+
+# piece(<library> <name> <optimisation> <file>...) compiles the files as one.
+function(piece library name optimisation)
+    add_library(piece_${name} OBJECT ${ARGN})
+    set_target_properties(piece_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
     set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION OFF)
-    target_compile_features(llama_${name} PRIVATE cxx_std_17)
-    target_compile_options(llama_${name} PRIVATE ${optimisation} -w)
+    target_compile_features(piece_${name} PRIVATE cxx_std_17)
+    target_compile_options(piece_${name} PRIVATE ${optimisation} -w)
     # It is not linked to ggml, or it would wait for that: the longest piece would come last, beside
     # idle cores.
-    target_include_directories(llama_${name} PRIVATE "${source_dir}" "${binary_dir}"
+    set(headers_llama "${source_dir}" "${binary_dir}")
+    set(headers_llama-chat "${common_dir}" "${LLAMA_SOURCE}/vendor")
+    target_include_directories(piece_${name} PRIVATE ${headers_${library}}
         "${LLAMA_SOURCE}/include" "${LLAMA_SOURCE}/ggml/include")
-    target_sources(llama PRIVATE $<TARGET_OBJECTS:llama_${name}>)
+    target_sources(${library} PRIVATE $<TARGET_OBJECTS:piece_${name}>)
 endfunction()
 
-set_target_properties(llama PROPERTIES SOURCES "")
 if(QUICK)
-    # Only the two families that slm/hub/ writes; the others are refused with the reason.
-    file(READ "${source_dir}/llama-model.cpp" text)
-    string(REGEX REPLACE "return new llama_model_(llama|bert)\\(" "return new ::llama_model_\\1("
-        text "${text}")
-    string(REGEX REPLACE "return new llama_model_[a-z0-9_]+\\(params\\)"
-        "throw std::runtime_error(\"this quick build lacks its family; run `make`\")" text "${text}")
-    file(CONFIGURE OUTPUT few-models.cpp CONTENT "@text@" @ONLY)
-    list(FILTER models INCLUDE REGEX "/models/(llama|bert)\\.cpp$")
-    list(FILTER core EXCLUDE REGEX "/llama-(model|kv-cache-dsv4)\\.cpp$")
-    llama_part(core -O0 ${core} ${models} "${CMAKE_CURRENT_BINARY_DIR}/few-models.cpp")
-    llama_part(dsv4 -O0 "${source_dir}/llama-kv-cache-dsv4.cpp") # it shares a static name with the graph
+    include(quick.cmake)
 else()
+    # Files that have static functions of the same names lie in different pieces.
     set(tokens ${core})
     list(FILTER tokens INCLUDE REGEX "/llama-(batch|context|graph|kv-cache|sampler|vocab)\\.cpp$")
     list(REMOVE_ITEM core ${tokens})
-    llama_part(tokens -O1 ${tokens})
-    llama_part(core -O0 ${core})
-    # In two pieces, since deepseek4 and glm5-next have static functions of the same names.
     set(first_models ${models})
     list(FILTER first_models INCLUDE REGEX "/models/[a-f][^/]*$")
     list(REMOVE_ITEM models ${first_models})
-    llama_part(first_models -O0 ${first_models})
-    llama_part(models -O0 ${models})
-endif()
-
-# --- ggml -------------------------------------------------------------------------------------
-# The CPU backend keeps its -O3: with -O2 an embedding takes twice as long. Files, devices and
-# training are there to be linked.
-
-set(cold gguf ggml-backend-meta ggml-backend-reg ggml-backend-dl ggml-opt)
-list(TRANSFORM cold REPLACE "(.+)" "${LLAMA_SOURCE}/ggml/src/\\1.cpp")
-set_source_files_properties(${cold} TARGET_DIRECTORY ggml-base ggml
-    PROPERTIES COMPILE_OPTIONS -O0)
-# Most of it quantizes to formats that Shoal does not write.
-set_source_files_properties("${LLAMA_SOURCE}/ggml/src/ggml-quants.c" TARGET_DIRECTORY ggml-base
-    PROPERTIES COMPILE_OPTIONS -O2)
-
-# quickly(<optimisation> <file below ggml/src>...)
-function(quickly optimisation)
-    list(TRANSFORM ARGN PREPEND "${LLAMA_SOURCE}/ggml/src/" OUTPUT_VARIABLE files)
-    set_source_files_properties(${files} TARGET_DIRECTORY ggml-base ggml-cpu
-        PROPERTIES COMPILE_OPTIONS ${optimisation})
-endfunction()
-
-if(QUICK)
-    quickly(-O0 ggml-backend.cpp ggml-cpu/ggml-cpu.cpp ggml-cpu/quants.c ggml-cpu/repack.cpp
-        ggml-cpu/arch/x86/repack.cpp ggml-cpu/tiled/tiled.cpp ggml-cpu/tiled/tiled-kernel.cpp)
-    quickly(-O1 ggml.c ggml-quants.c ggml-cpu/ops.cpp ggml-cpu/unary-ops.cpp
-        ggml-cpu/binary-ops.cpp)
+    piece(llama tokens -O2 ${tokens})
+    piece(llama core -O2 ${core})
+    piece(llama first_models -O2 ${first_models})
+    piece(llama models -O2 ${models})
+    piece(llama-chat chat -O2 ${chat} ${parsers})
+    piece(llama-chat jinja -O2 ${jinja})
+    piece(llama-chat support -O2 ${support})
+    piece(llama-chat drafts -O2 ${drafts})
 endif()
 
 # --- the CPU backend --------------------------------------------------------------------------
@@ -149,7 +135,11 @@ endif()
 # --- what others see --------------------------------------------------------------------------
 
 add_custom_target(all_parts ALL DEPENDS llama ggml ggml-base cpu)
-install(FILES $<TARGET_FILE:llama> $<TARGET_FILE:ggml> $<TARGET_FILE:ggml-base> $<TARGET_FILE:cpu>
-    DESTINATION lib)
+install(FILES $<TARGET_FILE:llama> $<TARGET_FILE:llama-chat> $<TARGET_FILE:ggml>
+    $<TARGET_FILE:ggml-base> $<TARGET_FILE:cpu> DESTINATION lib)
 install(DIRECTORY "${LLAMA_SOURCE}/include/" "${LLAMA_SOURCE}/ggml/include/" DESTINATION include
     FILES_MATCHING PATTERN "*.h")
+# A backend outside of ggml is written against these.
+install(FILES "${LLAMA_SOURCE}/ggml/src/ggml-backend-impl.h" "${LLAMA_SOURCE}/ggml/src/ggml-impl.h"
+    "${LLAMA_SOURCE}/ggml/src/ggml-common.h" DESTINATION include)
+install(DIRECTORY "${common_dir}" DESTINATION include FILES_MATCHING PATTERN "*.h")
