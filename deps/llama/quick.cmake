@@ -11,7 +11,8 @@ file(CONFIGURE OUTPUT few-models.cpp CONTENT "@text@" @ONLY)
 list(FILTER models INCLUDE REGEX "/models/(llama|bert)\\.cpp$")
 list(FILTER core EXCLUDE REGEX "/llama-(model|kv-cache-dsv4)\\.cpp$")
 piece(llama core -O0 ${core} ${models} "${CMAKE_CURRENT_BINARY_DIR}/few-models.cpp")
-piece(llama dsv4 -O0 "${source_dir}/llama-kv-cache-dsv4.cpp") # It shares a static name with the graph.
+# This file shares a static name with the graph.
+piece(llama dsv4 -O0 "${source_dir}/llama-kv-cache-dsv4.cpp")
 piece(llama-chat chat -O0 ${jinja} ${chat} ${parsers} ${support})
 piece(llama-chat drafts -O0 ${drafts})
 
