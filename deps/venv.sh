@@ -3,6 +3,13 @@
 #
 #   venv.sh path <requirements.txt>    prints where it is or will be
 #   venv.sh build <requirements.txt>   makes it when it is not there, and prints where it is
+#
+# Without SHOAL_PYTHON it takes the system's interpreter, if that can make environments.
+# Distributions build theirs with profile-guided optimisation; pyenv's takes a third longer.
+if [ -z "${SHOAL_PYTHON:-}" ] &&
+    /usr/bin/python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; then
+    SHOAL_PYTHON=/usr/bin/python3
+fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 make_venv() {
