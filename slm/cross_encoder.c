@@ -12,7 +12,7 @@ enum shoal_err cross_encoder__init(struct cross_encoder *e, const struct model_f
     if (threads > MODEL_THREADS_MAX) {
         return err_set(why, SHOAL_EINVAL, "threads: at most %d", MODEL_THREADS_MAX);
     }
-    return model__open(file, &e->model, why);
+    return model__open_encoder(file, &e->model, why);
 }
 
 enum shoal_err cross_encoder__add_slots(struct cross_encoder *e,
@@ -25,15 +25,13 @@ enum shoal_err cross_encoder__add_slots(struct cross_encoder *e,
     if (info->context_tokens < slots->tokens_min) {
         return err_set(why, SHOAL_EINVAL, "%s has no room for a question and a text", info->name);
     }
-    struct llama_context_params params = llama_context_default_params();
-    params.n_ctx = params.n_batch = params.n_ubatch = info->context_tokens;
-    params.n_threads = params.n_threads_batch = (int32_t)slots->threads_each;
-    params.embeddings = true;
-    params.pooling_type = slots->pooling;
-    params.no_perf = true;
+    const struct encoder_pass_config config = { .tokens_max = info->context_tokens,
+                                                .texts_max = 1,
+                                                .threads = slots->threads_each,
+                                                .pooling = slots->pooling };
     enum shoal_err rc = SHOAL_OK;
     while (rc == SHOAL_OK && e->slots_len < slots->len && e->slots_len < CROSS_ENCODER_SLOTS_MAX) {
-        rc = model__context_init(&e->model, &params, &e->slots[e->slots_len++], why);
+        rc = encoder_pass__init(&e->slots[e->slots_len++], &e->model, &config, why);
     }
     return rc;
 }
@@ -42,14 +40,14 @@ void cross_encoder__release(struct cross_encoder *e)
 {
     for (unsigned i = 0; i < e->slots_len; i++) {
         assert(!e->is_taken[i]);
-        model__context_release(&e->slots[i]);
+        encoder_pass__release(&e->slots[i]);
     }
     model__release(&e->model);
     cond_release(&e->freed);
     mutex_release(&e->lock);
 }
 
-static struct model_context *take_free_slot(struct cross_encoder *e)
+static struct encoder_pass *take_free_slot(struct cross_encoder *e)
 {
     for (unsigned i = 0; i < e->slots_len; i++) {
         if (!e->is_taken[i]) {
@@ -60,10 +58,10 @@ static struct model_context *take_free_slot(struct cross_encoder *e)
     return NULL;
 }
 
-struct model_context *cross_encoder__acquire(struct cross_encoder *e, uint64_t deadline_ns)
+struct encoder_pass *cross_encoder__acquire(struct cross_encoder *e, uint64_t deadline_ns)
 {
     mutex_lock(&e->lock);
-    struct model_context *slot = take_free_slot(e);
+    struct encoder_pass *slot = take_free_slot(e);
     while (slot == NULL && clock_wait_until(e->clock, &e->freed, &e->lock, deadline_ns)) {
         slot = take_free_slot(e);
     }
@@ -71,7 +69,7 @@ struct model_context *cross_encoder__acquire(struct cross_encoder *e, uint64_t d
     return slot;
 }
 
-void cross_encoder__give_back(struct cross_encoder *e, const struct model_context *slot)
+void cross_encoder__give_back(struct cross_encoder *e, const struct encoder_pass *slot)
 {
     mutex_lock(&e->lock);
     assert(e->is_taken[slot - e->slots]);

@@ -9,16 +9,16 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
-#include "slm/model.h"
+#include "slm/encoder/encoder_pass.h"
 
-#define CROSS_ENCODER_SLOTS_MAX 8 /* Each takes some 20 MB. */
+#define CROSS_ENCODER_SLOTS_MAX 16
 
 struct cross_encoder {
     /* immutable after open */
     struct model model;
     const struct clock *clock;
     unsigned slots_len;
-    struct model_context slots[CROSS_ENCODER_SLOTS_MAX];
+    struct encoder_pass slots[CROSS_ENCODER_SLOTS_MAX];
 
     struct mutex lock;
     struct cond freed;
@@ -47,13 +47,13 @@ SHOAL_MUST_CHECK enum shoal_err cross_encoder__add_slots(struct cross_encoder *e
 void cross_encoder__release(struct cross_encoder *e);
 
 /* Waits for a free slot. Returns NULL if the deadline passes first. */
-struct model_context *cross_encoder__acquire(struct cross_encoder *e, uint64_t deadline_ns);
-void cross_encoder__give_back(struct cross_encoder *e, const struct model_context *slot);
+struct encoder_pass *cross_encoder__acquire(struct cross_encoder *e, uint64_t deadline_ns);
+void cross_encoder__give_back(struct cross_encoder *e, const struct encoder_pass *slot);
 
 /* Appends a token to the one sequence of a pass. */
-static inline void cross_encoder__put(struct model_context *slot, llama_token token)
+static inline void cross_encoder__put(struct encoder_pass *slot, llama_token token)
 {
-    model__batch_put(&slot->batch, token, slot->batch.n_tokens, 0, true);
+    model__batch_put(&slot->context.batch, token, slot->context.batch.n_tokens, 0, true);
 }
 
 #endif

@@ -2,14 +2,12 @@
  *
  * Calls stand in a ring. A worker fills a batch by going round it and taking one text from each
  * call, computes without the lock, and wakes the calls whose last text that was. A batch is small
- * on purpose: measured with all-MiniLM-L6-v2 on two threads, packing 14-token texts up to about 100
- * tokens a batch raises 4,600 tokens/s to 8,000, while packing 220-token texts lowers 7,500 to
- * 5,300, since attention is computed over the whole batch and masked after.
+ * on purpose, since a question waits for its end. Larger ones are hardly faster, and libllama is
+ * slower with them, since it computes attention over the whole batch and masks it afterwards.
  *
- * Each core, up to four, has a worker with a batch of its own. The threads of one batch meet after
- * every operation, thousands of times, and all wait when the system takes one's core away: two
- * workers embed as fast as one with two threads on an idle machine, and twice as fast on a busy
- * one. Only a batch that has the embedder to itself, a question's, is computed by all threads.
+ * Each core has a worker with a batch of its own. Threads that share a batch meet after every
+ * operation, and all wait when the system takes one's core away. A context of libllama is large, so
+ * its models have at most four workers, which share further cores.
  *
  * A call that gives up (deadline) leaves the ring at once, but stays until the batch that holds one
  * of its texts is through: a worker writes into the caller's memory. */
@@ -17,7 +15,7 @@
 
 #include "base/mem.h"
 #include "base/thread.h"
-#include "slm/model.h"
+#include "slm/encoder/encoder_pass.h"
 
 #include <assert.h>
 #include <math.h>
@@ -26,7 +24,7 @@
 
 #define BATCH_TOKENS_AIM 128
 #define BATCH_TEXTS_MAX 32
-#define WORKERS_MAX 4 /* each takes about 50 MB; more cores share them */
+#define LLAMA_WORKERS_MAX 4 /* Each takes about 50 MB. */
 /* Models with a longer context exist; a passage to embed is not that long, and the thread's
  * buffers grow with it. */
 #define CONTEXT_TOKENS_MAX 2048
@@ -48,7 +46,7 @@ struct embed_call {
 /* Has all fields but the thread to itself. */
 struct worker {
     struct embedder *embedder;
-    struct model_context context;
+    struct encoder_pass pass;
     struct thread thread;
 };
 
@@ -59,7 +57,6 @@ struct embedder {
     uint32_t queue_texts_max;
     uint32_t threads;
     size_t workers_len;
-    bool clears_memory; /* a decoder used as embedder keeps state between batches */
 
     /* under lock */
     struct mutex lock;
@@ -71,7 +68,7 @@ struct embedder {
     size_t calls;
     bool closing;
 
-    struct worker workers[WORKERS_MAX];
+    struct worker workers[MODEL_THREADS_MAX];
 };
 
 struct batch_text {
@@ -178,13 +175,10 @@ static bool normalize(const float *from, float *to, uint32_t dim)
 static void batch_run(struct worker *w, const struct batch_text *texts, size_t n,
                       enum shoal_err *rcs)
 {
-    if (w->embedder->clears_memory) {
-        llama_memory_clear(llama_get_memory(w->context.ctx), false);
-    }
-    bool ok = llama_decode(w->context.ctx, w->context.batch) == 0;
+    bool ok = encoder_pass__run(&w->pass);
     uint32_t dim = w->embedder->model.info.dim;
     for (size_t i = 0; i < n; i++) {
-        const float *row = ok ? llama_get_embeddings_seq(w->context.ctx, (llama_seq_id)i) : NULL;
+        const float *row = ok ? encoder_pass__output(&w->pass, i) : NULL;
         float *to = texts[i].call->vectors + texts[i].text * dim;
         rcs[i] = row != NULL && normalize(row, to, dim) ? SHOAL_OK : SHOAL_EIO;
     }
@@ -229,14 +223,16 @@ static void worker_run(void *arg)
         if (e->ring == NULL) {
             break; /* closing, and every call has been taken out */
         }
-        size_t n = batch_fill(e, &w->context.batch, texts);
+        size_t n = batch_fill(e, &w->pass.context.batch, texts);
         const int32_t threads = threads_for_batch(e);
         e->running++;
         if (e->ring != NULL) {
             cond_signal(&e->work); /* the next worker, if one is idle */
         }
         mutex_unlock(&e->lock);
-        llama_set_n_threads(w->context.ctx, threads, threads);
+        if (e->model.bert == NULL) {
+            llama_set_n_threads(w->pass.context.ctx, threads, threads);
+        }
         batch_run(w, texts, n, rcs);
         mutex_lock(&e->lock);
         e->running--;
@@ -252,25 +248,21 @@ static enum shoal_err worker_start(struct embedder *e, struct worker *w, struct 
     const struct model_info *info = &e->model.info;
     uint32_t tokens = info->context_tokens > BATCH_TOKENS_AIM ? info->context_tokens
                                                               : BATCH_TOKENS_AIM;
-    struct llama_context_params params = llama_context_default_params();
-    params.n_ctx = params.n_batch = params.n_ubatch = tokens;
-    params.n_seq_max = BATCH_TEXTS_MAX;
-    params.embeddings = true;
-    params.kv_unified = true; /* one text may use the whole context */
-    params.no_perf = true;
+    const struct encoder_pass_config config = { .tokens_max = tokens,
+                                                .texts_max = BATCH_TEXTS_MAX,
+                                                .threads = 1,
+                                                .pooling = LLAMA_POOLING_TYPE_UNSPECIFIED };
     w->embedder = e;
-    const enum shoal_err rc = model__context_init(&e->model, &params, &w->context, why);
+    const enum shoal_err rc = encoder_pass__init(&w->pass, &e->model, &config, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    enum llama_pooling_type pooling = llama_pooling_type(w->context.ctx);
-    if (pooling == LLAMA_POOLING_TYPE_NONE || pooling == LLAMA_POOLING_TYPE_RANK) {
+    if (w->pass.pooling == LLAMA_POOLING_TYPE_NONE || w->pass.pooling == LLAMA_POOLING_TYPE_RANK) {
         return err_set(why, SHOAL_EINVAL,
                        "%s is no embedding model: its file names no pooling that makes one vector "
                        "of a text",
                        info->name);
     }
-    e->clears_memory = llama_get_memory(w->context.ctx) != NULL;
     return thread_start(&w->thread, "embedder", worker_run, w, why);
 }
 
@@ -279,7 +271,8 @@ static enum shoal_err start_workers(struct embedder *e, uint32_t threads, struct
     uint32_t *context = &e->model.info.context_tokens;
     *context = *context < CONTEXT_TOKENS_MAX ? *context : CONTEXT_TOKENS_MAX;
     e->threads = threads;
-    e->workers_len = threads < WORKERS_MAX ? threads : WORKERS_MAX;
+    e->workers_len = e->model.bert != NULL || threads < LLAMA_WORKERS_MAX ? threads
+                                                                          : LLAMA_WORKERS_MAX;
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; rc == SHOAL_OK && i < e->workers_len; i++) {
         rc = worker_start(e, &e->workers[i], why);
@@ -305,7 +298,7 @@ enum shoal_err embedder_open(const struct embedder_config *config, struct embedd
     e->clock = config->clock;
     e->queue_texts_max = config->queue_texts_max == 0 ? EMBEDDER_QUEUE_TEXTS_DEFAULT
                                                       : config->queue_texts_max;
-    enum shoal_err rc = model__open(&config->model, &e->model, why);
+    enum shoal_err rc = model__open_encoder(&config->model, &e->model, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -341,9 +334,9 @@ void embedder_close(struct embedder *e)
     }
     mutex_unlock(&e->lock);
     assert(e->ring == NULL && e->queued_texts == 0);
-    for (size_t i = 0; i < WORKERS_MAX; i++) {
+    for (size_t i = 0; i < e->workers_len; i++) {
         thread_join(&e->workers[i].thread);
-        model__context_release(&e->workers[i].context);
+        encoder_pass__release(&e->workers[i].pass);
     }
     model__release(&e->model);
     cond_release(&e->left);

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "slm/encoder/bert.h"
 #include "slm/long_word.h"
 
 #include <errno.h>
@@ -179,9 +180,15 @@ static void describe(struct model *m, const char *path)
     }
     (void)llama_model_meta_val_str(m->llama, "general.architecture", info->arch,
                                    sizeof(info->arch)); /* cleared when absent */
-    info->parameters = llama_model_n_params(m->llama);
-    info->dim = (uint32_t)llama_model_n_embd(m->llama);
-    info->context_tokens = (uint32_t)llama_model_n_ctx_train(m->llama);
+    if (m->bert != NULL) {
+        info->parameters = m->bert->parameters;
+        info->dim = (uint32_t)m->bert->dim;
+        info->context_tokens = (uint32_t)m->bert->positions.len;
+    } else {
+        info->parameters = llama_model_n_params(m->llama);
+        info->dim = (uint32_t)llama_model_n_embd(m->llama);
+        info->context_tokens = (uint32_t)llama_model_n_ctx_train(m->llama);
+    }
     info->temperature = advised(m, LLAMA_MODEL_META_KEY_SAMPLING_TEMP, MODEL_TEMPERATURE_DEFAULT);
     info->top_p = advised(m, LLAMA_MODEL_META_KEY_SAMPLING_TOP_P, MODEL_TOP_P_DEFAULT);
     info->top_k = (uint32_t)advised(m, LLAMA_MODEL_META_KEY_SAMPLING_TOP_K, 0);
@@ -194,6 +201,7 @@ static enum shoal_err load(const struct model_file *file, bool is_checked, FILE 
     struct llama_model_params params = llama_model_default_params();
     params.n_gpu_layers = 0;
     params.check_tensors = !is_checked;
+    params.vocab_only = m->bert != NULL;
     take_reason(reason);
     m->llama = llama_model_load_from_file_ptr(stream, params);
     take_reason(reason);
@@ -212,7 +220,8 @@ static enum shoal_err load(const struct model_file *file, bool is_checked, FILE 
     return SHOAL_OK;
 }
 
-enum shoal_err model__open(const struct model_file *file, struct model *out, struct errbuf *why)
+static enum shoal_err open_model(const struct model_file *file, bool is_encoder, struct model *out,
+                                 struct errbuf *why)
 {
     *out = (struct model){ .llama = NULL };
     if (file->path == NULL) {
@@ -231,7 +240,12 @@ enum shoal_err model__open(const struct model_file *file, struct model *out, str
         goto done;
     }
     out->info.file_bytes = seal.bytes;
-    rc = load(file, is_sealed || file->sha256 != NULL, stream, out, why);
+    const bool is_checked = is_sealed || file->sha256 != NULL;
+    rc = is_encoder ? bert__open(stream, !is_checked, &out->bert) : SHOAL_OK;
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = load(file, is_checked, stream, out, why);
     if (rc == SHOAL_OK && file->seal != NULL) {
         *file->seal = seal;
     }
@@ -246,8 +260,20 @@ done:
     return SHOAL_OK;
 }
 
+enum shoal_err model__open(const struct model_file *file, struct model *out, struct errbuf *why)
+{
+    return open_model(file, false, out, why);
+}
+
+enum shoal_err model__open_encoder(const struct model_file *file, struct model *out,
+                                   struct errbuf *why)
+{
+    return open_model(file, true, out, why);
+}
+
 void model__release(struct model *m)
 {
+    bert__close(m->bert);
     if (m->llama != NULL) {
         llama_model_free(m->llama);
     }

@@ -15,6 +15,7 @@ struct model {
     struct llama_model *llama; /* owned */
     const struct llama_vocab *vocab;
     struct model_info info;
+    struct bert *bert; /* owned; if it is set, libllama has loaded only the vocabulary */
 };
 
 /* Sets libllama up, once for all who call. Opening does it, too. */
@@ -23,6 +24,9 @@ void model__set_up(void);
 /* Checks and loads. On failure *out is zeroed. Errors as embedder_open's. */
 SHOAL_MUST_CHECK enum shoal_err model__open(const struct model_file *file, struct model *out,
                                             struct errbuf *why);
+/* Opens a model that computes in an encoder pass (encoder/encoder_pass.h) and nowhere else. */
+SHOAL_MUST_CHECK enum shoal_err model__open_encoder(const struct model_file *file,
+                                                    struct model *out, struct errbuf *why);
 /* A zeroed model is fine. */
 void model__release(struct model *m);
 

@@ -253,7 +253,7 @@ static void take_best(const struct reader_window *w, const float *begins, const 
     }
 }
 
-static enum shoal_err read_window(const struct reader *r, struct model_context *slot,
+static enum shoal_err read_window(const struct reader *r, struct encoder_pass *slot,
                                   const struct placed_list *question, const struct reader_window *w,
                                   struct reader_answer *best)
 {
@@ -261,7 +261,7 @@ static enum shoal_err read_window(const struct reader *r, struct model_context *
     float ends[CONTEXT_TOKENS_MAX];
     const struct llama_vocab *vocab = r->encoder.model.vocab;
     const uint32_t dim = r->encoder.model.info.dim;
-    slot->batch.n_tokens = 0;
+    slot->context.batch.n_tokens = 0;
     cross_encoder__put(slot, llama_vocab_bos(vocab));
     for (size_t i = 0; i < question->len; i++) {
         cross_encoder__put(slot, question->list[i].token);
@@ -270,17 +270,17 @@ static enum shoal_err read_window(const struct reader *r, struct model_context *
     if (r->is_byte_level) {
         cross_encoder__put(slot, llama_vocab_sep(vocab));
     }
-    const size_t first = (size_t)slot->batch.n_tokens;
+    const size_t first = (size_t)slot->context.batch.n_tokens;
     for (size_t i = 0; i < w->len; i++) {
         cross_encoder__put(slot, w->text[i].token);
     }
     cross_encoder__put(slot, llama_vocab_sep(vocab));
-    assert((uint32_t)slot->batch.n_tokens <= r->encoder.model.info.context_tokens);
-    if (llama_decode(slot->ctx, slot->batch) != 0) {
+    assert((uint32_t)slot->context.batch.n_tokens <= r->encoder.model.info.context_tokens);
+    if (!encoder_pass__run(slot)) {
         return SHOAL_EIO;
     }
     for (size_t i = 0; i < first + w->len; i = i == 0 ? first : i + 1) {
-        const float *vector = llama_get_embeddings_ith(slot->ctx, (int32_t)i);
+        const float *vector = encoder_pass__output(slot, i);
         if (vector == NULL) {
             return SHOAL_EIO;
         }
@@ -291,7 +291,7 @@ static enum shoal_err read_window(const struct reader *r, struct model_context *
     return SHOAL_OK;
 }
 
-static enum shoal_err read_all(const struct reader *r, struct model_context *slot,
+static enum shoal_err read_all(const struct reader *r, struct encoder_pass *slot,
                                const struct placed_list *question, const struct placed_list *text,
                                uint64_t deadline_ns, struct reader_answer *best)
 {
@@ -326,7 +326,7 @@ enum shoal_err reader_find(struct reader *r, struct slice question, struct slice
     if (rc != SHOAL_OK) {
         goto done;
     }
-    struct model_context *slot = cross_encoder__acquire(&r->encoder, deadline_ns);
+    struct encoder_pass *slot = cross_encoder__acquire(&r->encoder, deadline_ns);
     if (slot == NULL) {
         rc = SHOAL_ETIMEOUT;
         goto done;

@@ -49,7 +49,7 @@ static enum shoal_err open_parts(struct reranker *r, const struct reranker_confi
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (llama_pooling_type(e->slots[0].ctx) != LLAMA_POOLING_TYPE_RANK) {
+    if (e->slots[0].pooling != LLAMA_POOLING_TYPE_RANK) {
         return err_set(why, SHOAL_EINVAL, "%s ranks no texts: its file names another pooling",
                        e->model.info.name);
     }
@@ -107,12 +107,12 @@ static enum shoal_err tokenize(const struct model *m, struct slice text, size_t 
     return rc;
 }
 
-static enum shoal_err compute(const struct reranker *r, struct model_context *s,
+static enum shoal_err compute(const struct reranker *r, struct encoder_pass *s,
                               const struct token_run *question, const struct token_run *text,
                               float *score)
 {
     const struct llama_vocab *vocab = r->encoder.model.vocab;
-    s->batch.n_tokens = 0;
+    s->context.batch.n_tokens = 0;
     cross_encoder__put(s, llama_vocab_bos(vocab));
     for (size_t i = 0; i < question->len; i++) {
         cross_encoder__put(s, question->list[i]);
@@ -122,11 +122,11 @@ static enum shoal_err compute(const struct reranker *r, struct model_context *s,
         cross_encoder__put(s, text->list[i] + r->second);
     }
     cross_encoder__put(s, llama_vocab_sep(vocab) + r->second);
-    assert((uint32_t)s->batch.n_tokens <= r->encoder.model.info.context_tokens);
-    if (llama_decode(s->ctx, s->batch) != 0) {
+    assert((uint32_t)s->context.batch.n_tokens <= r->encoder.model.info.context_tokens);
+    if (!encoder_pass__run(s)) {
         return SHOAL_EIO;
     }
-    const float *found = llama_get_embeddings_seq(s->ctx, 0);
+    const float *found = encoder_pass__output(s, 0);
     if (found == NULL || !isfinite(found[0])) {
         return SHOAL_EIO;
     }
@@ -155,7 +155,7 @@ static bool score_text(void *arg, size_t i, unsigned worker)
         return false;
     }
     const bool in_time = clock_mono_ns(r->encoder.clock) < c->deadline_ns;
-    struct model_context *s = in_time ? cross_encoder__acquire(&r->encoder, c->deadline_ns) : NULL;
+    struct encoder_pass *s = in_time ? cross_encoder__acquire(&r->encoder, c->deadline_ns) : NULL;
     if (s != NULL) {
         c->rcs[i] = compute(r, s, &c->question, &text, &c->scores[i]);
         cross_encoder__give_back(&r->encoder, s);

@@ -54,7 +54,7 @@ add_dependencies(programs_e2e product models)
 # `make test` runs the tests with the label plain without a sanitizer, and `make asan` with one. It is in the way
 # of the first ones, or would only slow a library down. The others repeat, over many rows and restarts, code that
 # shorter tests run under ASan.
-set(plain_tests base_mem extract_sandbox index_recall slm_embedder slm_generator slm_model slm_reader
+set(plain_tests base_mem extract_sandbox index_recall slm_embedder slm_encoder_pass slm_generator slm_model slm_reader
     slm_reranker)
 list(APPEND plain_tests index_codec shard_rlog_core shard_shard_change shard_shard_fields shard_shard_life
     shard_shard_search shard_snapshot shard_tenants)
@@ -95,6 +95,9 @@ foreach(room IN LISTS SHOAL_ROOMS)
                 list(APPEND rooms text_parse)
             endif()
             shoal_test(${name} SOURCE "${source}" LABEL unit ROOMS ${rooms})
+            if(room STREQUAL "slm") # Its private headers have libllama's types.
+                target_link_libraries(${name} PRIVATE Shoal::llama)
+            endif()
             if(room MATCHES "^(extract|server|client)$")
                 add_dependencies(${name} shoal-extract)
             endif()
@@ -209,3 +212,6 @@ foreach(source IN LISTS targets)
     set_tests_properties(${name} PROPERTIES
         LABELS fuzz-smoke TIMEOUT ${unit_timeout} ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT}")
 endforeach()
+
+# This test has vectors that are wider than the registers, and passes none to another file.
+target_compile_options(test_slm_tile PRIVATE -Wno-psabi)

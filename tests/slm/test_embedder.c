@@ -175,7 +175,7 @@ static void test_vectors_agree_with_the_reference(void **state)
         assert_int_equal(embedder_embed(shared, &text, 1, test_deadline_ns(), got, &each, NULL),
                          SHOAL_OK);
         assert_int_equal(each.tokens, count_words(tokens));
-        assert_true(dot(got, expected) > 0.999);
+        assert_true(dot(got, expected) > 0.998);
     }
     assert_true(seen >= 5);
     buf_release(&all);

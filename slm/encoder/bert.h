@@ -1,0 +1,70 @@
+/* BERT: the weights of an encoder of that architecture, laid out for the tile kernels. RoBERTa and
+ * DistilBERT have the same architecture in their files. Private to the room.
+ *
+ * The file stays mapped. Matrices in Q8_0 are used where they lie, and others are quantized to
+ * Q8_0 when the model is opened. bert_pass.h computes with them.
+ *
+ * Threads: any; it is immutable after bert__open. */
+#ifndef SHOAL_SLM_ENCODER_BERT_H
+#define SHOAL_SLM_ENCODER_BERT_H
+
+#include "base/err.h"
+#include "slm/kernel/tile.h"
+
+#include <llama.h>
+#include <stdbool.h>
+#include <stdio.h>
+
+/* A matrix that is read row by row, in the type that the file has it in. */
+struct bert_table {
+    const char *rows; /* NULL: the model has none */
+    size_t len;
+    size_t cols;
+    enum ggml_type type;
+    const float *bias; /* one for each row, or NULL */
+};
+
+struct bert_layer {
+    struct tile_matrix query;
+    struct tile_matrix key;
+    struct tile_matrix value;
+    struct tile_matrix attention_output;
+    struct tile_norm attention_norm;
+    struct tile_matrix up;
+    struct tile_matrix down;
+    struct tile_norm output_norm;
+};
+
+struct bert {
+    const struct tile_kernels *kernels;
+    size_t dim;
+    size_t inner; /* the width of the feed-forward part */
+    size_t heads;
+    uint64_t parameters;
+    enum llama_pooling_type pooling;
+
+    struct bert_table words;
+    struct bert_table positions; /* one row for each token of the context */
+    struct bert_table types;     /* Its first row is added to all tokens. */
+    struct tile_norm embedding_norm;
+    struct bert_layer *layers;
+    size_t layers_len;
+    /* A reranker's score is classifier(tanh(pooler(the first token's state))). */
+    struct bert_table pooler;
+    struct bert_table classifier;
+
+    char *map;
+    size_t map_bytes;
+    struct tile_weights *quantized; /* the matrices that the file has in another type */
+};
+
+/* Reads the file, and leaves it at its beginning. *out is NULL, without an error, if the file is
+ * anything but a whole BERT whose sizes suit the kernels: libllama then runs it, or says what is
+ * wrong with it. `validates` looks through all tensors for NaN and infinity. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err bert__open(FILE *file, bool validates, struct bert **out);
+void bert__close(struct bert *b); /* NULL is fine */
+
+/* Writes row i as table->cols floats. */
+void bert__table_row(const struct bert_table *table, size_t i, float *out);
+
+#endif

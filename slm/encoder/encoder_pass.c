@@ -1,0 +1,120 @@
+#include "slm/encoder/encoder_pass.h"
+
+#include "base/mem.h"
+#include "slm/encoder/bert_pass.h"
+
+#include <math.h>
+#include <string.h>
+
+static enum shoal_err init_llama(struct encoder_pass *p, const struct model *m,
+                                 const struct encoder_pass_config *config, struct errbuf *why)
+{
+    struct llama_context_params params = llama_context_default_params();
+    params.n_ctx = params.n_batch = params.n_ubatch = config->tokens_max;
+    params.n_seq_max = config->texts_max;
+    params.n_threads = params.n_threads_batch = (int32_t)config->threads;
+    params.embeddings = true;
+    params.pooling_type = config->pooling;
+    params.kv_unified = true; /* One text may use the whole context. */
+    params.no_perf = true;
+    const enum shoal_err rc = model__context_init(m, &params, &p->context, why);
+    if (rc == SHOAL_OK) {
+        p->pooling = llama_pooling_type(p->context.ctx);
+    }
+    return rc;
+}
+
+enum shoal_err encoder_pass__init(struct encoder_pass *p, const struct model *m,
+                                  const struct encoder_pass_config *config, struct errbuf *why)
+{
+    if (m->bert == NULL) {
+        return init_llama(p, m, config, why);
+    }
+    p->bert = m->bert;
+    p->pooling = config->pooling == LLAMA_POOLING_TYPE_UNSPECIFIED ? m->bert->pooling
+                                                                   : config->pooling;
+    p->context.batch = llama_batch_init((int32_t)config->tokens_max, 0, 1);
+    p->outputs = mem_array(config->texts_max + 2, m->bert->dim * sizeof(*p->outputs));
+    if (p->context.batch.token == NULL || p->outputs == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    return bert_pass__new(m->bert, config->tokens_max, config->threads, &p->bert_pass, why);
+}
+
+void encoder_pass__release(struct encoder_pass *p)
+{
+    model__context_release(&p->context);
+    bert_pass__free(p->bert_pass);
+    mem_free(p->outputs);
+}
+
+/* Applies a small linear layer in floats. `row` is scratch. At most table->cols outputs are made.
+ */
+static void apply(const struct bert_table *table, const float *in, float *out, float *row)
+{
+    for (size_t i = 0; i < table->len && i < table->cols; i++) {
+        bert__table_row(table, i, row);
+        out[i] = table->bias == NULL ? 0 : table->bias[i];
+        for (size_t f = 0; f < table->cols; f++) {
+            out[i] += row[f] * in[f];
+        }
+    }
+}
+
+/* Pools the states of a text's `len` tokens into `out`, behind which lies scratch. */
+static void pool_text(const struct encoder_pass *p, const float *states, size_t len, float *out)
+{
+    const size_t dim = p->bert->dim;
+    if (p->pooling == LLAMA_POOLING_TYPE_RANK) {
+        float *pooled = out + dim;
+        apply(&p->bert->pooler, states, pooled, pooled + dim);
+        for (size_t f = 0; f < dim; f++) {
+            pooled[f] = tanhf(pooled[f]);
+        }
+        apply(&p->bert->classifier, pooled, out, pooled + dim);
+    } else if (p->pooling == LLAMA_POOLING_TYPE_MEAN) {
+        memset(out, 0, dim * sizeof(*out));
+        for (size_t t = 0; t < len; t++) {
+            for (size_t f = 0; f < dim; f++) {
+                out[f] += states[t * dim + f] / (float)len;
+            }
+        }
+    } else {
+        const size_t t = p->pooling == LLAMA_POOLING_TYPE_LAST ? len - 1 : 0;
+        memcpy(out, states + t * dim, dim * sizeof(*out));
+    }
+}
+
+bool encoder_pass__run(struct encoder_pass *p)
+{
+    const struct llama_batch *batch = &p->context.batch;
+    if (p->bert == NULL) {
+        /* A decoder that is used as an encoder would remember the batch before. */
+        llama_memory_clear(llama_get_memory(p->context.ctx), false);
+        return llama_decode(p->context.ctx, *batch) == 0;
+    }
+    const size_t len = (size_t)batch->n_tokens;
+    const bool is_first_enough = p->pooling == LLAMA_POOLING_TYPE_CLS ||
+                                 p->pooling == LLAMA_POOLING_TYPE_RANK;
+    p->states = bert_pass__run(p->bert_pass, batch,
+                               is_first_enough ? len - (size_t)batch->pos[len - 1] : len);
+    float *out = p->outputs;
+    for (size_t end = 1; p->pooling != LLAMA_POOLING_TYPE_NONE && end <= len; end++) {
+        if (end == len || batch->pos[end] == 0) {
+            const size_t text_len = (size_t)batch->pos[end - 1] + 1;
+            pool_text(p, p->states + (end - text_len) * p->bert->dim, text_len, out);
+            out += p->bert->dim;
+        }
+    }
+    return true;
+}
+
+const float *encoder_pass__output(const struct encoder_pass *p, size_t i)
+{
+    const bool is_pooled = p->pooling != LLAMA_POOLING_TYPE_NONE;
+    if (p->bert != NULL) {
+        return (is_pooled ? p->outputs : p->states) + i * p->bert->dim;
+    }
+    return is_pooled ? llama_get_embeddings_seq(p->context.ctx, (llama_seq_id)i)
+                     : llama_get_embeddings_ith(p->context.ctx, (int32_t)i);
+}

@@ -1,0 +1,52 @@
+#include "slm/kernel/tile.h"
+
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+
+#if defined(__x86_64__)
+#include <cpuid.h>
+
+/* The CPU is asked directly, since clang 14 has no word for this feature. */
+static bool has_avx_vnni(void)
+{
+    unsigned eax = 0;
+    unsigned unused = 0;
+    return __get_cpuid_count(7, 1, &eax, &unused, &unused, &unused) != 0 && (eax & 1u << 4) != 0;
+}
+#endif
+
+const struct tile_kernels *tile_kernels_at(size_t level)
+{
+    const struct tile_kernels *levels[5] = { &tile__plain };
+    size_t len = 1;
+#if defined(__x86_64__)
+    if (__builtin_cpu_supports("ssse3")) {
+        levels[len++] = &tile__ssse3;
+    }
+    if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma")) {
+        levels[len++] = &tile__avx2;
+        if (has_avx_vnni()) {
+            levels[len++] = &tile__avx_vnni;
+        }
+    }
+    if (__builtin_cpu_supports("avx512vnni")) {
+        levels[len++] = &tile__avx512_vnni;
+    }
+#endif
+    return level < len ? levels[level] : NULL;
+}
+
+const struct tile_kernels *tile_kernels(void)
+{
+    const char *wanted = getenv("SHOAL_CPU");
+    const struct tile_kernels *best = &tile__plain;
+    for (size_t level = 1; wanted == NULL || strcmp(wanted, best->name) != 0; level++) {
+        const struct tile_kernels *next = tile_kernels_at(level);
+        if (next == NULL) {
+            break;
+        }
+        best = next;
+    }
+    return best;
+}

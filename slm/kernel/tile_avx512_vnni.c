@@ -1,0 +1,33 @@
+/* The tile kernels for AVX-512 with VNNI. */
+#include "slm/kernel/tile.h"
+
+#if defined(__x86_64__)
+#define LANES 16
+#define TARGET __attribute__((target("avx512f,avx512vnni,f16c")))
+
+#include "slm/kernel/tile_types.h"
+
+#include <immintrin.h>
+
+#define vec_all _mm512_set1_ps
+#define vec_fma _mm512_fmadd_ps
+#define vec_max _mm512_max_ps
+#define float_of_half _cvtsh_ss
+
+INLINE void block_dots(const struct code_block *a, const struct panel_block *w, ivec dots[ROWS])
+{
+#pragma GCC unroll 8
+    for (size_t i = 0; i < QUADS; i++) {
+#pragma GCC unroll 8
+        for (size_t r = 0; r < ROWS; r++) {
+            const __m512i sum = (__m512i)(i == 0 ? a->offset : dots[r]);
+            dots[r] = (ivec)_mm512_dpbusd_epi32(sum, (__m512i)vec_all(w[r].quads[i]),
+                                                (__m512i)a->quads[i]);
+        }
+    }
+}
+
+#include "slm/kernel/tile_body.h"
+
+const struct tile_kernels tile__avx512_vnni = TILE_KERNELS("v4");
+#endif

@@ -1,0 +1,33 @@
+/* The tile kernels for AVX2 with VNNI. */
+#include "slm/kernel/tile.h"
+
+#if defined(__x86_64__)
+#define LANES 8
+#define TARGET __attribute__((target("avx2,fma,f16c,avxvnni")))
+
+#include "slm/kernel/tile_types.h"
+
+#include <immintrin.h>
+
+#define vec_all _mm256_set1_ps
+#define vec_fma _mm256_fmadd_ps
+#define vec_max _mm256_max_ps
+#define float_of_half _cvtsh_ss
+
+INLINE void block_dots(const struct code_block *a, const struct panel_block *w, ivec dots[ROWS])
+{
+#pragma GCC unroll 8
+    for (size_t i = 0; i < QUADS; i++) {
+#pragma GCC unroll 8
+        for (size_t r = 0; r < ROWS; r++) {
+            const __m256i sum = (__m256i)(i == 0 ? a->offset : dots[r]);
+            dots[r] = (ivec)_mm256_dpbusd_avx_epi32(sum, (__m256i)vec_all(w[r].quads[i]),
+                                                    (__m256i)a->quads[i]);
+        }
+    }
+}
+
+#include "slm/kernel/tile_body.h"
+
+const struct tile_kernels tile__avx_vnni = TILE_KERNELS("v3_vnni");
+#endif

@@ -1,0 +1,333 @@
+/* The body of the tile kernels. Each level includes it once, behind tile_types.h and these:
+ *
+ *     vec_all(x)           x in every lane
+ *     vec_fma(a, b, c)     a * b + c
+ *     vec_max(a, b)
+ *     float_of_half(h)
+ *     block_dots(a, w, dots)   for ROWS rows, the sums of a block's 32 products in each lane
+ *
+ * The level then names its table with TILE_KERNELS. */
+#ifndef SHOAL_SLM_KERNEL_TILE_BODY_H
+#define SHOAL_SLM_KERNEL_TILE_BODY_H
+
+#include "slm/kernel/tile_types.h"
+
+#include <assert.h>
+#include <math.h>
+
+/* Adding this rounds a float to a whole number, which then stands in its lowest bits. */
+#define ROUNDER 12582912.0f
+#define ROUNDER_BITS 0x4b400000
+
+INLINE vec vec_abs(vec x)
+{
+    return (vec)((ivec)x & INT32_MAX);
+}
+
+/* 2 to the power of x, for x from -126 to 127, with a relative error below 0.00001. */
+INLINE vec vec_exp2(vec x)
+{
+    const vec rounded = x + ROUNDER;
+    const vec rest = x - (rounded - ROUNDER);
+    vec power = vec_fma(rest, vec_all(0.00956051f), vec_all(0.05591704f));
+    power = vec_fma(power, rest, vec_all(0.24024981f));
+    power = vec_fma(power, rest, vec_all(0.69312197f));
+    power = vec_fma(power, rest, vec_all(0.99999919f));
+    return (vec)((uvec)power + ((uvec)rounded << 23));
+}
+
+/* --- rows and tiles --------------------------------------------------------------------------- */
+
+typedef float four __attribute__((vector_size(16), aligned(4), may_alias));
+
+/* Transposes four rows of four floats. */
+INLINE void transpose(const float *from, size_t from_stride, float *to, size_t to_stride)
+{
+    const four a = *(const four *)from;
+    const four b = *(const four *)(from + from_stride);
+    const four c = *(const four *)(from + 2 * from_stride);
+    const four d = *(const four *)(from + 3 * from_stride);
+    const four ab_low = __builtin_shufflevector(a, b, 0, 4, 1, 5);
+    const four cd_low = __builtin_shufflevector(c, d, 0, 4, 1, 5);
+    const four ab_high = __builtin_shufflevector(a, b, 2, 6, 3, 7);
+    const four cd_high = __builtin_shufflevector(c, d, 2, 6, 3, 7);
+    *(four *)to = __builtin_shufflevector(ab_low, cd_low, 0, 1, 4, 5);
+    *(four *)(to + to_stride) = __builtin_shufflevector(ab_low, cd_low, 2, 3, 6, 7);
+    *(four *)(to + 2 * to_stride) = __builtin_shufflevector(ab_high, cd_high, 0, 1, 4, 5);
+    *(four *)(to + 3 * to_stride) = __builtin_shufflevector(ab_high, cd_high, 2, 3, 6, 7);
+}
+
+TARGET static void from_rows(const float *rows, size_t stride, size_t len, size_t features,
+                             float *tile)
+{
+    size_t t = 0;
+    for (; t + 4 <= len; t += 4) {
+        for (size_t f = 0; f < features; f += 4) {
+            transpose(rows + t * stride + f, stride, tile + f * LANES + t, LANES);
+        }
+    }
+    for (; t < LANES; t++) {
+        for (size_t f = 0; f < features; f++) {
+            tile[f * LANES + t] = t < len ? rows[t * stride + f] : 0;
+        }
+    }
+}
+
+TARGET static void to_rows(const float *tile, size_t features, float *rows, size_t stride,
+                           size_t len)
+{
+    size_t t = 0;
+    for (; t + 4 <= len; t += 4) {
+        for (size_t f = 0; f < features; f += 4) {
+            transpose(tile + f * LANES + t, LANES, rows + t * stride + f, stride);
+        }
+    }
+    for (; t < len; t++) {
+        for (size_t f = 0; f < features; f++) {
+            rows[t * stride + f] = tile[f * LANES + t];
+        }
+    }
+}
+
+/* --- products --------------------------------------------------------------------------------- */
+
+/* Returns the value that becomes 127. Without VNNI, a CPU adds products in lanes of 16 bits, and
+ * widening those is as dear as multiplying. So the scale is chosen such that eight products fit
+ * into a lane, whatever the weights are: two neighbours add up to at most 128 after rounding, and
+ * the magnitudes of the eight to at most 255. That costs less than one bit, and only in blocks
+ * without outliers. Every level quantizes alike, so that all give the same sums. */
+INLINE vec block_peak(const vec *x)
+{
+    vec peak = vec_all(1e-30f);
+#pragma GCC unroll 16
+    for (size_t lane = 0; lane < 4; lane++) {
+        const vec *pair = x + lane / 2 * 16 + lane % 2 * 2;
+        vec magnitudes = vec_all(0);
+#pragma GCC unroll 16
+        for (size_t i = 0; i < 16; i += 4) {
+            const vec a = vec_abs(pair[i]);
+            const vec b = vec_abs(pair[i + 1]);
+            peak = vec_max(peak, vec_max(vec_max(a, b), vec_abs(pair[i] + pair[i + 1])));
+            magnitudes += a + b;
+        }
+        peak = vec_max(peak, magnitudes * (127.0f / 251));
+    }
+    return peak;
+}
+
+INLINE ivec vec_round(vec x, vec factor)
+{
+    return (ivec)((uvec)vec_fma(x, factor, vec_all(ROUNDER)) - ROUNDER_BITS);
+}
+
+TARGET static void quantize(const float *tiles, size_t features, void *codes)
+{
+    const vec *x = (const void *)tiles;
+    struct code_block *out = codes;
+    for (size_t f = 0; f < features; f += TILE_BLOCK, out++) {
+        const vec peak = block_peak(x + f);
+        const vec factor = 127 / peak;
+        uvec sum = { 0 };
+        for (size_t half = 0; half < 2; half++) {
+            uvec low = { 0 };
+            uvec high = { 0 };
+#pragma GCC unroll 16
+            for (size_t quad = 4 * half; quad < 4 * half + 4; quad++) {
+                const uvec a = (uvec)vec_round(x[f + 4 * quad], factor);
+                const uvec b = (uvec)vec_round(x[f + 4 * quad + 1], factor);
+                const uvec c = (uvec)vec_round(x[f + 4 * quad + 2], factor);
+                const uvec d = (uvec)vec_round(x[f + 4 * quad + 3], factor);
+                out->quads[quad] = (ivec)((a & 255) | (b & 255) << 8 | (c & 255) << 16 | d << 24);
+                low -= a + b;
+                high -= c + d;
+            }
+            out->pair_offsets[half] = (ivec)((low << 7 & 0xffff) | high << 23);
+            sum += low + high;
+        }
+        out->offset = (ivec)(sum << 7);
+        out->scale = peak * (1.0f / 127);
+    }
+}
+
+/* Copies 32 rows into the order in which they are used: block by block, and row by row in each. */
+INLINE void panel_fill(const struct tile_weights *rows, size_t blocks, struct panel_block *panel)
+{
+    typedef uint8_t bytes __attribute__((vector_size(LANES > 4 ? 32 : 16), aligned(1), may_alias));
+    for (size_t r = 0; r < TILE_BLOCK; r++) {
+        for (size_t b = 0; b < blocks; b++, rows++) {
+            struct panel_block *to = &panel[b * TILE_BLOCK + r];
+#pragma GCC unroll 16
+            for (size_t i = 0; i < TILE_BLOCK / sizeof(bytes); i++) {
+                ((bytes *)to->quads)[i] = ((const bytes *)rows->values)[i] ^ 128;
+            }
+            to->scale = float_of_half(rows->scale);
+        }
+    }
+}
+
+/* Adds the products of the panel's 32 rows with one tile to `sums`. */
+INLINE void panel_apply(const struct panel_block *restrict panel,
+                        const struct code_block *restrict codes, size_t blocks, vec *restrict sums,
+                        const char *ahead, size_t ahead_step)
+{
+    for (size_t b = 0; b < blocks; b++, panel += TILE_BLOCK) {
+        for (size_t i = 0; i < ahead_step; i += 64) {
+            __builtin_prefetch(ahead + b * ahead_step + i, 0, 2);
+        }
+        for (size_t first = 0; first < TILE_BLOCK; first += ROWS) {
+            const struct code_block *a = &codes[b];
+            __asm__("" : "+r"(a)); /* The block is read anew, since the sums need the registers. */
+            ivec dots[ROWS];
+            block_dots(a, panel + first, dots);
+#pragma GCC unroll 8
+            for (size_t r = 0; r < ROWS; r++) {
+                const vec scale = a->scale * vec_all(panel[first + r].scale);
+                sums[first + r] = vec_fma(__builtin_convertvector(dots[r], vec), scale,
+                                          sums[first + r]);
+            }
+        }
+    }
+}
+
+TARGET static void multiply(const struct tile_matrix *m, const void *codes, size_t len, float *out,
+                            size_t stride, void *scratch)
+{
+    assert(m->rows % TILE_BLOCK == 0 && m->cols % TILE_BLOCK == 0 && len > 0);
+    const size_t blocks = m->cols / TILE_BLOCK;
+    for (size_t row = 0; row < m->rows; row += TILE_BLOCK) {
+        const struct tile_weights *rows = m->blocks + row * blocks;
+        panel_fill(rows, blocks, scratch);
+        /* The next rows are fetched from memory meanwhile, a share with each block of each tile. */
+        const char *next = (const char *)(rows + TILE_BLOCK * blocks);
+        const size_t share = row + TILE_BLOCK < m->rows ? TILE_BLOCK * sizeof(*rows) / len : 0;
+        for (size_t t = 0; t < len; t++) {
+            vec *sums = (vec *)(void *)out + t * stride + row;
+            for (size_t r = 0; r < TILE_BLOCK; r++) {
+                sums[r] = vec_all(m->bias == NULL ? 0 : m->bias[row + r]);
+            }
+            panel_apply(scratch, (const struct code_block *)codes + t * blocks, blocks, sums,
+                        next + t * blocks * share, share);
+        }
+    }
+}
+
+/* --- between the products --------------------------------------------------------------------- */
+
+/* The normal distribution function is a logistic one of an odd polynomial, fitted up to 6. */
+TARGET static void gelu(float *tiles, size_t features)
+{
+    vec *x = (void *)tiles;
+    for (size_t f = 0; f < features; f++) {
+        const vec minus = vec_max(-vec_max(x[f], vec_all(-6)), vec_all(-6));
+        const vec square = minus * minus;
+        const vec slope = vec_fma(vec_fma(square, vec_all(-0.00101428864f), vec_all(0.10677589f)),
+                                  square, vec_all(2.30112115f));
+        x[f] /= 1 + vec_exp2(minus * slope);
+    }
+}
+
+TARGET static void add_norm(float *tile, const float *residual, const struct tile_norm *norm)
+{
+    vec *x = (void *)tile;
+    const vec *more = (const void *)residual;
+    vec mean = vec_all(0);
+    for (size_t f = 0; f < norm->dim; f += 2) {
+        if (more != NULL) {
+            x[f] += more[f];
+            x[f + 1] += more[f + 1];
+        }
+        mean += x[f] + x[f + 1];
+    }
+    mean /= (float)norm->dim;
+    vec factor = vec_all(0);
+    for (size_t f = 0; f < norm->dim; f += 2) {
+        const vec a = x[f] - mean;
+        const vec b = x[f + 1] - mean;
+        factor += vec_fma(a, a, b * b);
+    }
+    for (size_t t = 0; t < LANES; t++) {
+        factor[t] = 1 / sqrtf(factor[t] / (float)norm->dim + norm->epsilon);
+    }
+    for (size_t f = 0; f < norm->dim; f++) {
+        x[f] = vec_fma((x[f] - mean) * factor, vec_all(norm->weight[f]), vec_all(norm->bias[f]));
+    }
+}
+
+/* --- attention -------------------------------------------------------------------------------- */
+
+/* Multiplies the queries by each key of a tile. */
+INLINE void score_keys(const struct tile_attention *a, const float *keys, vec *scores)
+{
+    const vec *queries = (const void *)a->queries;
+    vec sums[LANES] = { 0 };
+    for (size_t f = 0; f < a->head_dim; f++) {
+#pragma GCC unroll 16
+        for (size_t t = 0; t < LANES; t++) {
+            sums[t] = vec_fma(queries[f], vec_all(keys[f * LANES + t]), sums[t]);
+        }
+    }
+#pragma GCC unroll 16
+    for (size_t t = 0; t < LANES; t++) {
+        scores[t] = sums[t];
+    }
+}
+
+/* Turns scores into weights, and returns the factor that makes their sum 1. */
+INLINE vec softmax(vec *scores, size_t len, float scale)
+{
+    vec top = scores[0];
+    for (size_t i = 1; i < len; i++) {
+        top = vec_max(top, scores[i]);
+    }
+    const vec factor = vec_all(scale * (float)M_LOG2E);
+    vec sum = vec_all(0);
+    for (size_t i = 0; i < len; i++) {
+        /* Smaller weights would give subnormal products, which are slow. */
+        scores[i] = vec_exp2(vec_max((scores[i] - top) * factor, vec_all(-60)));
+        sum += scores[i];
+    }
+    return 1 / sum;
+}
+
+TARGET static void attend(const struct tile_attention *a)
+{
+    assert(a->begin < a->end && a->head_dim % TILE_HEAD_STEP == 0);
+    const size_t base = a->begin - a->begin % LANES;
+    vec *scores = (void *)a->scores;
+    for (size_t t = base; t < a->end; t += LANES) {
+        score_keys(a, a->keys + t * a->stride, scores + (t - base));
+    }
+    const vec factor = softmax(scores + (a->begin - base), a->end - a->begin, a->scale);
+    ivec is_own = { 0 };
+    for (size_t t = 0; t < LANES; t++) {
+        is_own[t] = a->first + t >= a->begin && a->first + t < a->end ? -1 : 0;
+    }
+    ivec *out = (void *)a->out;
+    for (size_t f = 0; f < a->head_dim; f += TILE_HEAD_STEP) {
+        vec sums[TILE_HEAD_STEP] = { 0 };
+        for (size_t first = base; first < a->end; first += LANES) {
+            const float *values = a->values + first * a->stride + f * LANES;
+            const size_t len = a->end - first < LANES ? a->end - first : LANES;
+            for (size_t t = first < a->begin ? a->begin - first : 0; t < len; t++) {
+#pragma GCC unroll 16
+                for (size_t i = 0; i < TILE_HEAD_STEP; i++) {
+                    sums[i] = vec_fma(scores[first - base + t], vec_all(values[i * LANES + t]),
+                                      sums[i]);
+                }
+            }
+        }
+#pragma GCC unroll 16
+        for (size_t i = 0; i < TILE_HEAD_STEP; i++) {
+            out[f + i] = ((ivec)(sums[i] * factor) & is_own) | (out[f + i] & ~is_own);
+        }
+    }
+}
+
+#define TILE_KERNELS(level)                                                             \
+    {                                                                                   \
+        .name = (level), .lanes = LANES, .from_rows = from_rows, .to_rows = to_rows,    \
+        .quantize = quantize, .multiply = multiply, .gelu = gelu, .add_norm = add_norm, \
+        .attend = attend                                                                \
+    }
+
+#endif

@@ -1,0 +1,262 @@
+/* Every level of the tile kernels that this CPU runs, against arithmetic in doubles. The body is
+ * also compiled here with 16 lanes in plain C, so that AVX-512's width is tested on any CPU. */
+#define LANES 16
+#define TARGET
+
+#include "slm/kernel/tile_plain.h"
+
+#include "base/rand.h"
+#include "slm/kernel/tile_body.h"
+#include "tests/support/seed.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdbool.h>
+
+#include <cmocka.h>
+
+enum { TOKENS = 48, INPUTS = 96, OUTPUTS = 64, HEAD = 24 };
+
+static const struct tile_kernels wide = TILE_KERNELS("wide");
+static struct rand_seeded seeded;
+
+static const struct tile_kernels *level_at(size_t i)
+{
+    return i == 0 ? &wide : tile_kernels_at(i - 1);
+}
+
+static float draw(void)
+{
+    return (float)(rand_unit(&seeded.source) + rand_unit(&seeded.source) - 1);
+}
+
+static void draw_all(float *x, size_t len, float scale)
+{
+    for (size_t i = 0; i < len; i++) {
+        x[i] = draw() * scale;
+    }
+}
+
+static void make_tiles(const struct tile_kernels *k, const float *rows, size_t dim, float *tiles)
+{
+    for (size_t t = 0; t < TOKENS; t += k->lanes) {
+        k->from_rows(rows + t * dim, dim, k->lanes, dim, tiles + t * dim);
+    }
+}
+
+static double at(const struct tile_kernels *k, const float *tiles, size_t dim, size_t t, size_t f)
+{
+    return tiles[(t - t % k->lanes) * dim + f * k->lanes + t % k->lanes];
+}
+
+static void test_rows_come_back_from_a_tile_that_is_not_full(void **state)
+{
+    (void)state;
+    float rows[LANES * INPUTS];
+    _Alignas(64) float tile[LANES * OUTPUTS];
+    draw_all(rows, LANES * INPUTS, 1);
+    const struct tile_kernels *k = NULL;
+    for (size_t level = 0; (k = level_at(level)) != NULL; level++) {
+        for (size_t len = 1; len <= k->lanes; len++) {
+            float back[LANES * INPUTS] = { 0 };
+            k->from_rows(rows, INPUTS, len, OUTPUTS, tile);
+            k->to_rows(tile, OUTPUTS, back, INPUTS, len);
+            for (size_t i = 0; i < LANES * INPUTS; i++) {
+                assert_true(back[i] == (i / INPUTS < len && i % INPUTS < OUTPUTS ? rows[i] : 0));
+            }
+            assert_true(len == k->lanes || at(k, tile, OUTPUTS, len, 5) == 0);
+        }
+    }
+}
+
+/* The first tokens and rows are those that bring sums of 16 bits nearest to their limits. */
+static void make_hard_input(float *rows, struct tile_weights *weights)
+{
+    draw_all(rows, TOKENS * INPUTS, 3);
+    for (size_t f = 0; f < INPUTS; f++) {
+        const float hard[] = {
+            1, -1,    f % 2 == 0 ? 1.0f : -1.0f, f % 32 < 2 ? 1.0f : 0, f == 7 ? 900 : draw(),
+            0, 1e-42f
+        };
+        for (size_t t = 0; t < sizeof(hard) / sizeof(*hard); t++) {
+            rows[t * INPUTS + f] = hard[t];
+        }
+    }
+    for (size_t i = 0; i < OUTPUTS * INPUTS; i++) {
+        const int hard[] = { 127, -128, i % 2 == 0 ? 127 : -128 };
+        struct tile_weights *block = &weights[i / TILE_BLOCK];
+        block->values[i % TILE_BLOCK] = (int8_t)(i / INPUTS < 3 ? hard[i / INPUTS]
+                                                                : (int)(draw() * 127));
+        block->scale = (uint16_t)rand_below(&seeded.source, 0x2400); /* subnormal ones, too */
+    }
+}
+
+/* Returns the exact product, and the error that rounding the inputs can cause at most. */
+static double product(const struct tile_weights *weights, const float *x, double *error)
+{
+    double sum = 0;
+    *error = 1e-5;
+    for (size_t b = 0; b < INPUTS / TILE_BLOCK; b++) {
+        double peak = 0;
+        double magnitude = 0;
+        for (size_t i = 0; i < TILE_BLOCK; i++) {
+            const double w = weights[b].values[i] * (double)element_of_half(weights[b].scale);
+            sum += w * x[b * TILE_BLOCK + i];
+            peak = fmax(peak, fabsf(x[b * TILE_BLOCK + i]));
+            magnitude += fabs(w);
+        }
+        *error += magnitude * peak * 4.01 / 251;
+    }
+    return sum;
+}
+
+static void test_products_are_near_exact_and_alike_at_all_levels(void **state)
+{
+    (void)state;
+    static float rows[TOKENS * INPUTS];
+    static struct tile_weights weights[OUTPUTS * INPUTS / TILE_BLOCK];
+    static _Alignas(64) float tiles[TOKENS * INPUTS];
+    static _Alignas(64) float codes[TOKENS * INPUTS];
+    static _Alignas(64) float scratch[INPUTS * TILE_BLOCK];
+    static _Alignas(64) float out[2][TOKENS * OUTPUTS];
+    float bias[OUTPUTS];
+    make_hard_input(rows, weights);
+    draw_all(bias, OUTPUTS, 1);
+    const struct tile_matrix m = { weights, bias, OUTPUTS, INPUTS };
+    const struct tile_kernels *k = NULL;
+    for (size_t level = 0; (k = level_at(level)) != NULL; level++) {
+        make_tiles(k, rows, INPUTS, tiles);
+        k->quantize(tiles, TOKENS / k->lanes * INPUTS, codes);
+        k->multiply(&m, codes, TOKENS / k->lanes, out[level > 0], OUTPUTS, scratch);
+        double errors = 0;
+        for (size_t i = 0; i < TOKENS * OUTPUTS; i++) {
+            const size_t t = i / OUTPUTS;
+            const size_t r = i % OUTPUTS;
+            double bound = 0;
+            const double exact = bias[r] + product(weights + r * INPUTS / TILE_BLOCK,
+                                                   rows + t * INPUTS, &bound);
+            const double found = at(k, out[level > 0], OUTPUTS, t, r);
+            assert_true(fabs(found - exact) <= bound);
+            assert_true(fabs(found - at(&wide, out[0], OUTPUTS, t, r)) <= bound / 4);
+            errors += fabs(found - exact) / bound;
+        }
+        assert_true(errors / (TOKENS * OUTPUTS) < 0.05);
+    }
+}
+
+static void test_gelu_is_that_of_the_error_function(void **state)
+{
+    (void)state;
+    enum { LEN = 2048 };
+    const struct tile_kernels *k = NULL;
+    for (size_t level = 0; (k = level_at(level)) != NULL; level++) {
+        float x[LEN] = { 1000, -1000 };
+        _Alignas(64) float y[LEN];
+        draw_all(x + 2, LEN - 2, 12);
+        memcpy(y, x, sizeof(x));
+        k->gelu(y, LEN / k->lanes);
+        for (size_t i = 0; i < LEN; i++) {
+            assert_true(fabs(y[i] - x[i] * (1 + erf(x[i] / sqrt(2))) / 2) < 1e-4);
+        }
+    }
+}
+
+static void test_norm_has_the_residual_and_each_tokens_own_mean(void **state)
+{
+    (void)state;
+    float weight[INPUTS];
+    float bias[INPUTS];
+    _Alignas(64) float given[2][LANES * INPUTS];
+    _Alignas(64) float tile[LANES * INPUTS];
+    draw_all(weight, INPUTS, 2);
+    draw_all(bias, INPUTS, 1);
+    draw_all(given[0], LANES * INPUTS, 5);
+    draw_all(given[1], LANES * INPUTS, 5);
+    const struct tile_kernels *k = NULL;
+    for (size_t level = 0; (k = level_at(level)) != NULL; level++) {
+        memcpy(tile, given[0], sizeof(tile));
+        k->add_norm(tile, given[1], &(struct tile_norm){ weight, bias, INPUTS, 0.5f });
+        for (size_t t = 0; t < k->lanes; t++) {
+            double x[INPUTS];
+            double mean = 0;
+            double square = 0;
+            for (size_t f = 0; f < INPUTS; f++) {
+                x[f] = at(k, given[0], INPUTS, t, f) + at(k, given[1], INPUTS, t, f);
+                mean += x[f] / INPUTS;
+                square += x[f] * x[f] / INPUTS;
+            }
+            for (size_t f = 0; f < INPUTS; f++) {
+                const double exact = (x[f] - mean) / sqrt(square - mean * mean + 0.5);
+                assert_true(fabs(at(k, tile, INPUTS, t, f) - exact * weight[f] - bias[f]) < 1e-4);
+            }
+        }
+    }
+}
+
+/* Feature f of what the query takes from the tokens `begin` to before `end`. */
+static double attended(const float *q, const float *keys, const float *values, size_t begin,
+                       size_t end, size_t f)
+{
+    double sum = 0;
+    double weights = 0;
+    for (size_t j = begin; j < end; j++) {
+        double score = 0;
+        for (size_t i = 0; i < HEAD; i++) {
+            score += (double)q[i] * keys[j * HEAD + i];
+        }
+        weights += exp(score / 2);
+        sum += exp(score / 2) * values[j * HEAD + f];
+    }
+    return sum / weights;
+}
+
+static void test_attention_reads_and_writes_its_own_text_alone(void **state)
+{
+    (void)state;
+    static float rows[3][TOKENS * HEAD];
+    static _Alignas(64) float tiles[3][TOKENS * HEAD];
+    _Alignas(64) float scores[TOKENS * LANES];
+    const struct tile_kernels *k = NULL;
+    for (size_t round = 0; (k = level_at(round / 20)) != NULL; round++) {
+        for (size_t i = 0; i < 3; i++) {
+            draw_all(rows[i], TOKENS * HEAD, 4);
+            make_tiles(k, rows[i], HEAD, tiles[i]);
+        }
+        _Alignas(64) float out[LANES * HEAD] = { 0 };
+        const size_t begin = rand_below(&seeded.source, TOKENS);
+        const size_t end = begin + 1 + rand_below(&seeded.source, TOKENS - begin);
+        const size_t first = (round % 2 == 0 ? begin : end - 1) / k->lanes * k->lanes;
+        k->attend(&(struct tile_attention){ .queries = tiles[0] + first * HEAD,
+                                            .keys = tiles[1],
+                                            .values = tiles[2],
+                                            .stride = HEAD,
+                                            .head_dim = HEAD,
+                                            .first = first,
+                                            .begin = begin,
+                                            .end = end,
+                                            .scale = 0.5f,
+                                            .scores = scores,
+                                            .out = out });
+        for (size_t i = 0; i < k->lanes * HEAD; i++) {
+            const size_t t = first + i % k->lanes;
+            const double exact = t < begin || t >= end
+                                     ? 0
+                                     : attended(rows[0] + t * HEAD, rows[1], rows[2], begin, end,
+                                                i / k->lanes);
+            assert_true(fabs(out[i] - exact) < 1e-3);
+        }
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_rows_come_back_from_a_tile_that_is_not_full),
+        cmocka_unit_test(test_products_are_near_exact_and_alike_at_all_levels),
+        cmocka_unit_test(test_gelu_is_that_of_the_error_function),
+        cmocka_unit_test(test_norm_has_the_residual_and_each_tokens_own_mean),
+        cmocka_unit_test(test_attention_reads_and_writes_its_own_text_alone),
+    };
+    rand_seeded_init(&seeded, test_seed());
+    return cmocka_run_group_tests_name("tile", tests, NULL, NULL);
+}
