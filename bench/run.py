@@ -23,6 +23,7 @@
     overwrite   recall and disk after every point was written five times more
     memory      ten minutes of writes, deletes and searches, with a plot of the memory
     answers     questions to documents: passages found, answers right, mistakes marked
+    encoders    the embedder, the reranker and the reader beside ONNX Runtime
 
 Other work on the machine moves absolute figures, so ratios are formed of short runs that took
 turns, and print their spread. Figures go to standard output and to build/bench/results.json.
@@ -68,6 +69,7 @@ PARTS = {
     "overwrite": ("part_overwrite", "run"),
     "memory": ("part_memory", "run"),
     "answers": ("part_answers", "run"),
+    "encoders": ("part_encoders", "run"),
 }
 
 
