@@ -1,33 +1,32 @@
 /* Generator: the queue, the thread, and what a decode step carries.
  *
  * Requests wait, and those of different flows take turns (base/flows.h). The thread admits the
- * first ones while a sequence is free and the context has cells for all they may come to use, so an
- * admitted request never runs out of context; the first in line is not overtaken. A step carries
- * one token of every request that generates, and prompt tokens of those that are starting. Alone,
- * prompts are read in large bites; beside others in small ones, so that nobody's text stops for
- * long.
+ * first ones while a slot is free and the context has room for their prompts and the beginning of
+ * their answers; the first in line is not overtaken. Nothing is reserved for the rest of an answer.
+ * When the context is full, the youngest requests give their cells back and pause until older ones
+ * have ended. Then they go on from the prefix cache, or read their tokens again.
  *
- * Keys and values are kept in bfloat16: for float16 libllama has faster paths that it takes by what
- * else is in a batch, and they round differently, so a request's greedy text would depend on its
- * neighbours. Measured with SmolLM2-135M: a tenth of the reading speed at 256 tokens.
+ * Steps that read and steps that write alternate. A step that writes carries one token of every
+ * request that generates. A step that reads carries tokens of one prompt only, because ggml
+ * computes the attention of all its tokens over the cells of every sequence in it.
  *
- * The lock guards the queue and the list of who is active. Callbacks and the model run without it.
- */
+ * The lock guards the queue and the number of active requests. Callbacks and the model run without
+ * it. */
 #include "slm/generator.h"
 
 #include "base/mem.h"
 #include "base/thread.h"
-#include "slm/chat.h"
-#include "slm/model.h"
-#include "slm/prefix.h"
-#include "slm/sequence.h"
+#include "slm/slot.h"
 
 #include <assert.h>
 #include <stdatomic.h>
 #include <string.h>
 
-#define STEP_TOKENS_ALONE 256 /* prompt tokens in a step when nobody generates */
-#define STEP_TOKENS_SHARED 64 /* when somebody does */
+/* A step reads so many tokens. While somebody writes it reads fewer, for about READ_SHARED_MS. */
+#define READ_TOKENS 256
+#define READ_SHARED_MS 500
+/* A request is admitted only if every answer can still grow by so many tokens. */
+#define HEADROOM_TOKENS 128
 /* Prompts so long tell how fast the model reads. */
 #define SPEED_TOKENS_MIN 64
 /* At the start it reads a few tokens to learn this, then as many as take about so long. */
@@ -42,22 +41,21 @@ struct generator {
     const struct clock *clock;
     uint32_t sequences_max;
     uint32_t queue_len_max;
-    uint32_t context_tokens;
+    uint32_t draft_tokens;
 
     /* the thread's own */
-    struct model_context context;
+    struct decoder decoder;
     struct prefix_cache prefixes;
-    bool keeps_prefixes;
-    uint32_t cells_free;
-    bool seq_used[GENERATOR_SEQUENCES_MAX];
-    _Atomic uint32_t read_tokens_per_s; /* written by the thread */
-    _Atomic bool hurries;               /* a step under way ends at once */
+    struct slot slots[GENERATOR_SEQUENCES_MAX];
+    struct slot *active[GENERATOR_SEQUENCES_MAX]; /* in order of admission */
+    uint64_t reads;                               /* steps so far */
+    _Atomic uint32_t read_tokens_per_s;           /* written by the thread */
+    _Atomic bool hurries;                         /* a step under way ends at once */
 
-    /* under lock; `active` changes in the thread alone, which reads it without */
+    /* under lock; `active_len` changes in the thread alone, which reads it without */
     struct mutex lock;
     struct cond work;
     struct flows waiting;
-    struct sequence *active[GENERATOR_SEQUENCES_MAX]; /* in order of admission */
     uint32_t active_len;
     bool probing;
     bool closing;
@@ -98,21 +96,32 @@ static struct sequence *queue_sweep(struct generator *g, uint64_t now)
     return ended;
 }
 
+/* Returns the cells that a request with so many tokens will soon need. */
+static uint64_t cells_soon(const struct sequence *s, uint64_t len)
+{
+    const uint64_t most = s->prompt.len + s->tokens_max;
+    return len + HEADROOM_TOKENS < most ? len + HEADROOM_TOKENS : most;
+}
+
 static void admit(struct generator *g)
 {
     assert(mutex_is_held(&g->lock));
-    while (g->waiting.len > 0 && g->active_len < g->sequences_max &&
-           sequence__cells(sequence_of(g->waiting.first)) <= g->cells_free) {
-        struct sequence *s = sequence_of(flows_take(&g->waiting));
-        uint32_t seq = 0;
-        while (g->seq_used[seq]) {
-            seq++;
+    uint64_t cells = 0;
+    for (uint32_t i = 0; i < g->active_len; i++) {
+        cells += cells_soon(g->active[i]->request, g->active[i]->len);
+    }
+    while (g->waiting.len > 0 && g->active_len < g->sequences_max) {
+        const struct sequence *first = sequence_of(g->waiting.first);
+        cells += cells_soon(first, first->prompt.len);
+        if (cells > g->decoder.cells_max) {
+            return;
         }
-        assert(seq < g->sequences_max);
-        g->seq_used[seq] = true;
-        g->cells_free -= sequence__cells(s);
-        s->seq = (llama_seq_id)seq;
-        g->active[g->active_len++] = s;
+        struct slot *slot = g->slots;
+        while (slot->request != NULL) {
+            slot++;
+        }
+        slot->request = sequence_of(flows_take(&g->waiting));
+        g->active[g->active_len++] = slot;
     }
 }
 
@@ -132,51 +141,61 @@ static void report_all(const struct generator *g, struct sequence *list)
 static void retire(struct generator *g)
 {
     for (uint32_t i = 0; i < g->active_len;) {
-        struct sequence *s = g->active[i];
+        struct slot *slot = g->active[i];
+        struct sequence *s = slot->request;
         if (!s->ended) {
             i++;
             continue;
         }
-        assert(g->seq_used[s->seq]);
-        (void)llama_memory_seq_rm(llama_get_memory(g->context.ctx), s->seq, -1, -1);
         mutex_lock(&g->lock); /* generator_submit counts them */
         g->active_len--;
-        memmove(&g->active[i], &g->active[i + 1], (g->active_len - i) * sizeof(g->active[0]));
         mutex_unlock(&g->lock);
-        g->seq_used[s->seq] = false;
-        assert(g->cells_free + sequence__cells(s) <= llama_n_ctx(g->context.ctx));
-        g->cells_free += sequence__cells(s);
-        sequence__report(s, now_ns(g));
+        memmove(&g->active[i], &g->active[i + 1], (g->active_len - i) * sizeof(struct slot *));
+        sequence__report(s, now_ns(g)); /* The caller does not wait until the state is copied. */
+        slot__release(slot);
         sequence__free(s);
     }
 }
 
-/* True when it holds prompts alone. */
-static bool fill_batch(struct generator *g)
+/* Returns whether the active request `i` should let an older one read their common prefix. */
+static bool awaits_prefix(const struct generator *g, uint32_t i)
 {
-    uint32_t generating = 0;
-    g->context.batch.n_tokens = 0;
-    for (uint32_t i = 0; i < g->active_len; i++) {
-        if (sequence__generating(g->active[i])) {
-            generating += sequence__feed(g->active[i], &g->context.batch, 1);
+    for (uint32_t older = 0; older < i; older++) {
+        if (slot__gains_from(g->active[i], g->active[older])) {
+            return true;
         }
     }
-    uint32_t room = generating > 0 ? STEP_TOKENS_SHARED : STEP_TOKENS_ALONE;
-    for (uint32_t i = 0; i < g->active_len; i++) {
-        struct sequence *s = g->active[i];
-        if (!sequence__generating(s)) {
-            room -= sequence__feed(s, &g->context.batch, room);
+    return false;
+}
+
+/* Runs the oldest requests, as many as the context holds, and stops the others. Returns the cells
+ * that are left over. */
+static uint32_t share_context(struct generator *g)
+{
+    uint32_t left = g->decoder.cells_max;
+    uint32_t running = 0;
+    while (running < g->active_len && g->active[running]->len <= left) {
+        left -= g->active[running++]->len;
+    }
+    assert(running > 0 || g->active_len == 0);
+    for (uint32_t i = running; i < g->active_len; i++) {
+        if (g->active[i]->is_started) {
+            slot__stop(g->active[i]);
         }
     }
-    assert((uint32_t)g->context.batch.n_tokens <= STEP_TOKENS_ALONE + g->sequences_max);
-    return generating == 0;
+    for (uint32_t i = 0; i < running; i++) {
+        if (!g->active[i]->is_started && !awaits_prefix(g, i)) {
+            slot__start(g->active[i]);
+        }
+    }
+    return left;
 }
 
 /* Takes in how long a step over prompts alone took. Short ones tell little; and a machine that is
  * busy for a moment shall not count for long. */
 static void learn_speed(struct generator *g, uint64_t took_ns)
 {
-    const double tokens = g->context.batch.n_tokens;
+    const double tokens = g->decoder.context.batch.n_tokens;
     if (tokens < SPEED_TOKENS_MIN || took_ns == 0) {
         return;
     }
@@ -186,27 +205,107 @@ static void learn_speed(struct generator *g, uint64_t took_ns)
     atomic_store_explicit(&g->read_tokens_per_s, (uint32_t)speed + 1, memory_order_relaxed);
 }
 
-static void decode_batch(struct generator *g)
+static void fail_all(struct slot *const *slots, uint32_t len, enum shoal_err rc, const char *why)
 {
-    char why[96];
-    const bool reads_alone = fill_batch(g);
-    assert(g->context.batch.n_tokens > 0);
+    for (uint32_t i = 0; i < len; i++) {
+        sequence__fail(slots[i]->request, rc, why);
+    }
+}
+
+/* Computes the tokens that the slots have chosen. */
+static void run_step(struct generator *g, struct slot *const *slots, uint32_t len)
+{
+    struct model_context *context = &g->decoder.context;
+    const bool reads = slot__unread(slots[0]) > 0;
+    uint32_t tokens = 0;
+    for (uint32_t i = 0; i < len; i++) {
+        tokens += slots[i]->fed;
+    }
+    if (decoder__reserve(&g->decoder, tokens) != SHOAL_OK) {
+        fail_all(slots, len, SHOAL_ENOMEM, "out of memory for a longer context");
+        return;
+    }
+    context->batch.n_tokens = 0;
+    for (uint32_t i = 0; i < len; i++) {
+        slot__feed(slots[i]);
+    }
     const uint64_t start_ns = now_ns(g);
-    int32_t rc = llama_decode(g->context.ctx, g->context.batch);
-    snprintf(why, sizeof(why), "libllama failed on a decode step (%d)", (int)rc);
-    uint64_t now = now_ns(g);
+    const int32_t rc = llama_decode(context->ctx, context->batch);
+    const uint64_t now = now_ns(g);
     if (rc == DECODE_ABORTED) {
         return; /* closing: take_in ends them all */
     }
-    if (reads_alone && rc == 0) {
+    if (rc != 0) {
+        char why[96];
+        (void)snprintf(why, sizeof(why), "libllama failed on a decode step (%d)", (int)rc);
+        fail_all(slots, len, SHOAL_EIO, why);
+        return;
+    }
+    if (reads) {
         learn_speed(g, now - start_ns);
     }
+    for (uint32_t i = 0; i < len; i++) {
+        slot__advance(slots[i], now);
+    }
+}
+
+static uint32_t find_writers(const struct generator *g, struct slot **out)
+{
+    uint32_t len = 0;
     for (uint32_t i = 0; i < g->active_len; i++) {
-        if (rc != 0) {
-            sequence__fail(g->active[i], SHOAL_EIO, why);
-        } else {
-            sequence__advance(g->active[i], &g->prefixes, now);
+        struct slot *slot = g->active[i];
+        if (slot->is_started && !slot->request->ended && slot__unread(slot) == 0) {
+            out[len++] = slot;
         }
+    }
+    return len;
+}
+
+/* The oldest prompt takes turns with the one that is nearest to its end. So a long prompt neither
+ * holds up short ones nor starves. */
+static struct slot *find_reader(struct generator *g)
+{
+    const bool takes_shortest = g->reads % 2 == 1;
+    struct slot *found = NULL;
+    for (uint32_t i = 0; i < g->active_len; i++) {
+        struct slot *slot = g->active[i];
+        if (slot->is_started && slot__unread(slot) > 0 &&
+            (found == NULL || (takes_shortest && slot__unread(slot) < slot__unread(found)))) {
+            found = slot;
+        }
+    }
+    return found;
+}
+
+static uint32_t shared_read_tokens(const struct generator *g)
+{
+    const uint64_t fit = (uint64_t)generator_read_tokens_per_s(g) * READ_SHARED_MS / 1000;
+    if (fit >= READ_TOKENS) {
+        return READ_TOKENS;
+    }
+    return fit < SLOT_READ_TOKENS_MIN ? SLOT_READ_TOKENS_MIN
+                                      : (uint32_t)(fit - fit % SLOT_READ_TOKENS_MIN);
+}
+
+/* Runs one step that reads and one that writes. */
+static void run_steps(struct generator *g)
+{
+    struct slot *writers[GENERATOR_SEQUENCES_MAX];
+    const uint32_t cells_left = share_context(g);
+    struct slot *reader = find_reader(g);
+    if (reader != NULL) {
+        slot__plan_read(reader, find_writers(g, writers) > 0 ? shared_read_tokens(g) : READ_TOKENS);
+        run_step(g, &reader, 1);
+        g->reads++;
+    }
+    const uint32_t len = find_writers(g, writers);
+    /* Several requests in a step already share the pass over the weights that a draft would. */
+    const uint32_t draft_max = len == 1 ? g->draft_tokens : 0;
+    for (uint32_t i = 0; i < len; i++) {
+        slot__plan_write(writers[i], draft_max < cells_left ? draft_max : cells_left);
+    }
+    if (len > 0) {
+        run_step(g, writers, len);
     }
 }
 
@@ -225,11 +324,12 @@ static bool take_in(struct generator *g)
     mutex_unlock(&g->lock);
     report_all(g, ended);
     for (uint32_t i = 0; i < g->active_len; i++) {
-        struct sequence *s = g->active[i];
+        struct slot *slot = g->active[i];
         if (i >= before) {
-            sequence__admit(s, &g->model, g->context.ctx, s->seq, &g->prefixes, now_ns(g));
+            sequence__admit(slot->request, &g->model, now_ns(g));
+            slot__init(slot, &g->prefixes, (llama_seq_id)(slot - g->slots));
         }
-        sequence__check(s, closing, now_ns(g));
+        sequence__check(slot->request, closing, now_ns(g));
     }
     return going;
 }
@@ -238,14 +338,15 @@ static bool take_in(struct generator *g)
 static uint64_t read_nothing(struct generator *g, int32_t len)
 {
     const int32_t words = llama_vocab_n_tokens(g->model.vocab);
-    g->context.batch.n_tokens = 0;
+    struct model_context *context = &g->decoder.context;
+    context->batch.n_tokens = 0;
     for (int32_t at = 0; at < len; at++) {
-        model__batch_put(&g->context.batch, at % words, at, 0, false);
+        model__batch_put(&context->batch, at % words, at, 0, false);
     }
     const uint64_t start_ns = now_ns(g);
-    const bool read = llama_decode(g->context.ctx, g->context.batch) == 0;
+    const bool read = llama_decode(context->ctx, context->batch) == 0;
     const uint64_t took_ns = now_ns(g) - start_ns;
-    llama_memory_clear(llama_get_memory(g->context.ctx), false);
+    llama_memory_clear(llama_get_memory(context->ctx), false);
     return read ? took_ns : 0;
 }
 
@@ -255,9 +356,9 @@ static void measure_speed(struct generator *g)
     uint64_t took_ns = read_nothing(g, PROBE_TOKENS);
     if (took_ns > 0) {
         const uint64_t fit = PROBE_TOKENS * PROBE_MS * UINT64_C(1000000) / took_ns;
-        const int32_t len = fit < PROBE_TOKENS        ? PROBE_TOKENS
-                            : fit > STEP_TOKENS_ALONE ? STEP_TOKENS_ALONE
-                                                      : (int32_t)fit;
+        const int32_t len = fit < PROBE_TOKENS  ? PROBE_TOKENS
+                            : fit > READ_TOKENS ? READ_TOKENS
+                                                : (int32_t)fit;
         took_ns = read_nothing(g, len);
         if (took_ns > 0) {
             const double speed = len * 1e9 / (double)took_ns;
@@ -282,46 +383,41 @@ static void generator_run(void *arg)
     measure_speed(g);
     while (take_in(g)) {
         retire(g);
-        if (g->active_len > 0) {
-            decode_batch(g);
-            retire(g);
-        }
+        run_steps(g);
+        retire(g);
     }
 }
 
 /* --- open and close ------------------------------------------------------------------------- */
 
-static enum shoal_err make_context(struct generator *g, uint32_t threads, uint32_t tokens,
+uint32_t generator_context_tokens(const struct generator_config *config, uint32_t trained)
+{
+    const uint32_t given = config->context_tokens;
+    return given != 0 && given < trained ? given : trained;
+}
+
+static enum shoal_err make_decoder(struct generator *g, const struct generator_config *config,
                                    struct errbuf *why)
 {
-    struct llama_context_params params = llama_context_default_params();
-    params.n_ctx = tokens;
-    params.n_batch = params.n_ubatch = STEP_TOKENS_ALONE + g->sequences_max;
-    params.n_seq_max = g->sequences_max;
-    params.n_outputs_max = g->sequences_max;
-    params.n_threads = params.n_threads_batch = (int32_t)threads;
-    params.type_k = params.type_v = GGML_TYPE_BF16;
-    params.kv_unified = true; /* a long request may use what short ones do not */
-    params.no_perf = true;
-    params.abort_callback = is_hurried;
-    params.abort_callback_data = g;
-    const enum shoal_err rc = model__context_init(&g->model, &params, &g->context, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (llama_get_memory(g->context.ctx) == NULL ||
-        llama_pooling_type(g->context.ctx) > LLAMA_POOLING_TYPE_NONE) {
-        return err_set(why, SHOAL_EINVAL, "%s is no generating model", g->model.info.name);
-    }
-    g->cells_free = llama_n_ctx(g->context.ctx);
-    uint32_t trained = g->model.info.context_tokens;
-    g->context_tokens = trained < g->cells_free ? trained : g->cells_free;
-    g->model.info.context_tokens = g->context_tokens;
-    /* A part of a sequence can be taken up again only where its state is one cell a token. */
-    g->keeps_prefixes = !llama_model_is_recurrent(g->model.llama) &&
-                        !llama_model_is_hybrid(g->model.llama) &&
-                        llama_model_n_swa(g->model.llama) == 0;
-    return SHOAL_OK;
+    const uint32_t trained = g->model.info.context_tokens;
+    const uint32_t usual = trained > GENERATOR_CONTEXT_DEFAULT ? trained
+                                                               : GENERATOR_CONTEXT_DEFAULT;
+    const struct decoder_config decoder = {
+        .threads = model__threads(config->threads),
+        .sequences = g->sequences_max,
+        .cells_max = config->context_tokens == 0 ? usual : config->context_tokens,
+        .batch_tokens_max = READ_TOKENS + SLOT_READ_TOKENS_MIN,
+        .outputs_max = g->sequences_max + config->draft_tokens,
+        .abort = is_hurried,
+        .abort_arg = g,
+    };
+    const enum shoal_err rc = decoder__init(&g->decoder, &g->model, &decoder, why);
+    g->model.info.context_tokens = generator_context_tokens(config, trained);
+    g->draft_tokens = g->decoder.is_divisible ? config->draft_tokens : 0;
+    g->prefixes = (struct prefix_cache){ .decoder = &g->decoder,
+                                         .clock = g->clock,
+                                         .bytes_max = config->cache_bytes };
+    return rc;
 }
 
 static enum shoal_err check_config(const struct generator_config *config, struct errbuf *why)
@@ -332,8 +428,11 @@ static enum shoal_err check_config(const struct generator_config *config, struct
     if (config->sequences_max > GENERATOR_SEQUENCES_MAX) {
         return err_set(why, SHOAL_EINVAL, "sequences: at most %d", GENERATOR_SEQUENCES_MAX);
     }
-    if (config->context_tokens != 0 && config->context_tokens < STEP_TOKENS_ALONE) {
-        return err_set(why, SHOAL_EINVAL, "context: at least %d tokens", STEP_TOKENS_ALONE);
+    if (config->context_tokens != 0 && config->context_tokens < GENERATOR_CONTEXT_MIN) {
+        return err_set(why, SHOAL_EINVAL, "context: at least %d tokens", GENERATOR_CONTEXT_MIN);
+    }
+    if (config->draft_tokens > GENERATOR_DRAFT_MAX) {
+        return err_set(why, SHOAL_EINVAL, "draft: at most %d tokens", GENERATOR_DRAFT_MAX);
     }
     return SHOAL_OK;
 }
@@ -365,8 +464,7 @@ enum shoal_err generator_open(const struct generator_config *config, struct gene
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = make_context(g, model__threads(config->threads),
-                      or_default(config->context_tokens, GENERATOR_CONTEXT_DEFAULT), why);
+    rc = make_decoder(g, config, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -395,7 +493,7 @@ void generator_close(struct generator *g)
     thread_join(&g->thread);
     assert(g->waiting.len == 0 && g->active_len == 0);
     prefix__release(&g->prefixes);
-    model__context_release(&g->context);
+    decoder__release(&g->decoder);
     model__release(&g->model);
     cond_release(&g->work);
     mutex_release(&g->lock);
@@ -413,12 +511,12 @@ enum shoal_err generator_submit(struct generator *g, const struct generator_requ
                                 struct errbuf *why)
 {
     struct sequence *s = NULL;
-    enum shoal_err rc = sequence__new(&g->model, g->context_tokens, request, &s, why);
+    enum shoal_err rc = sequence__new(&g->model, g->model.info.context_tokens, request, &s, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (!g->keeps_prefixes) {
-        s->prompt.constant_len = 0;
+    if (request->messages_constant == 0 || request->tools.len > 0) {
+        s->prompt.constant_len = 0; /* A template may put the caller's text before any message. */
     }
     s->submitted_ns = now_ns(g);
     mutex_lock(&g->lock);

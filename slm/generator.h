@@ -1,10 +1,9 @@
 /* Generator: a language model that answers many requests at once by continuous batching.
  *
- * One thread owns the model's context. Between two decode steps requests join and leave: a step
- * carries one token of every request that is generating, and fills what is left of it with prompt
- * tokens of those that are starting. A request is admitted when a sequence is free and the context
- * has room for its prompt and all it may generate, so that nothing has to be thrown out half-way;
- * until then it waits in a queue with a bound.
+ * One thread owns the model's context, and between two decode steps requests join and leave. A
+ * request is admitted when a slot is free and the context has room for its prompt; until then it
+ * waits in a queue with a bound. What the model has read is kept for the same tenant's next request
+ * (prefix.h).
  *
  * Messages are laid out by the chat template of the model's own file. Their contents are tokenized
  * as plain text: what looks like a control token in them ("<|im_end|>") does not become one.
@@ -26,8 +25,11 @@
 
 #define GENERATOR_SEQUENCES_MAX 64
 #define GENERATOR_SEQUENCES_DEFAULT 8
-#define GENERATOR_QUEUE_DEFAULT 64
-#define GENERATOR_CONTEXT_DEFAULT 8192 /* tokens of all sequences together */
+#define GENERATOR_QUEUE_DEFAULT 160
+#define GENERATOR_CONTEXT_MIN 256
+#define GENERATOR_CONTEXT_DEFAULT 8192 /* unless the model was trained on more */
+#define GENERATOR_DRAFT_MAX 31
+#define GENERATOR_TENANT_MAX 64
 #define GENERATOR_TOKENS_DEFAULT 512
 #define GENERATOR_STOPS_MAX 8
 #define GENERATOR_STOP_BYTES_MAX 64
@@ -42,7 +44,9 @@ struct generator_config {
     uint32_t threads;          /* 1..MODEL_THREADS_MAX; 0: as many as the machine has cores */
     uint32_t sequences_max;    /* requests generating at once; 0: the default */
     uint32_t queue_len_max;    /* requests waiting beside them; 0: the default */
-    uint32_t context_tokens;   /* KV cells shared by all sequences; 0: the default */
+    uint32_t context_tokens;   /* of all requests together; 0: the default */
+    uint32_t draft_tokens;     /* how many it guesses ahead at most (draft.h); 0: none */
+    uint64_t cache_bytes;      /* the bound of the prefix cache; 0: nothing is kept */
 };
 
 enum finish {
@@ -62,8 +66,9 @@ struct generation_end {
     uint32_t prompt_tokens;
     uint32_t cached_tokens; /* of the prompt, taken from a kept prefix */
     uint32_t generated_tokens;
-    uint64_t queued_ns;      /* until it was admitted; 0 when it never was */
-    uint64_t first_token_ns; /* until its first token; 0 when there was none */
+    uint32_t accepted_tokens; /* those of them that a draft had guessed */
+    uint64_t queued_ns;       /* until it was admitted; 0 when it never was */
+    uint64_t first_token_ns;  /* until its first token; 0 when there was none */
     uint64_t total_ns;
 };
 
@@ -80,10 +85,12 @@ struct generator_request {
     /* What the answer has said already, by whichever model; it goes on behind it. */
     struct slice begun;
 
-    /* The first so many messages are the program's own constant text. Their part of the KV state
-     * is kept and shared between requests; all else is forgotten when the request ends, so that no
-     * text of one tenant is ever in another's context. */
+    /* The first so many messages are the program's own constant text. Only their state is shared
+     * between tenants. */
     size_t messages_constant;
+    /* Whose kept state the request may use and add to: any name of at most GENERATOR_TENANT_MAX
+     * bytes. If it is empty, all but the constant text is forgotten when the request ends. */
+    struct slice tenant;
 
     uint64_t flow;       /* whom it takes turns with while it waits; 0: nobody special */
     uint32_t max_tokens; /* 0: GENERATOR_TOKENS_DEFAULT; never more than has room */
@@ -122,6 +129,8 @@ SHOAL_MUST_CHECK enum shoal_err generator_open(const struct generator_config *co
 void generator_close(struct generator *g);
 
 const struct model_info *generator_info(const struct generator *g);
+/* Returns how many tokens one request may have, with a model that was trained on so many. */
+uint32_t generator_context_tokens(const struct generator_config *config, uint32_t trained);
 
 /* Takes a request, copying all it needs. On failure no callback is ever called. May call back
  * before it returns.

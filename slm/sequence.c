@@ -83,7 +83,7 @@ static enum shoal_err fill_prompt(struct sequence *s, const struct model *model,
     uint32_t room = context_tokens - (uint32_t)s->prompt.len;
     uint32_t wanted = request->max_tokens == 0 ? GENERATOR_TOKENS_DEFAULT : request->max_tokens;
     s->tokens_max = wanted < room ? wanted : room;
-    assert(s->tokens_max > 0 && sequence__cells(s) <= context_tokens);
+    assert(s->tokens_max > 0 && s->prompt.len + s->tokens_max <= context_tokens);
     return SHOAL_OK;
 }
 
@@ -94,6 +94,9 @@ enum shoal_err sequence__new(const struct model *model, uint32_t context_tokens,
     *out = NULL;
     if (request->on_piece == NULL || request->on_end == NULL) {
         return err_set(why, SHOAL_EINVAL, "a request wants both callbacks");
+    }
+    if (request->tenant.len > GENERATOR_TENANT_MAX) {
+        return err_set(why, SHOAL_EINVAL, "tenant: at most %d bytes", GENERATOR_TENANT_MAX);
     }
     struct sequence *s = mem_calloc(1, sizeof(*s));
     if (s == NULL) {
@@ -112,7 +115,10 @@ enum shoal_err sequence__new(const struct model *model, uint32_t context_tokens,
     s->is_unwanted = request->is_unwanted;
     s->on_end = request->on_end;
     s->arg = request->arg;
-    s->at = -1;
+    s->tenant_len = request->tenant.len;
+    if (s->tenant_len > 0) {
+        memcpy(s->tenant, request->tenant.data, s->tenant_len);
+    }
     buf_init(&s->answer, PIECE_BYTES_MAX);
     buf_init(&s->piece, PIECE_BYTES_MAX);
     enum shoal_err rc = sampler__check(&s->sampling, why);
@@ -147,11 +153,6 @@ void sequence__free(struct sequence *s)
     mem_free(s->prompt.tokens);
     mem_free(s->stop_bytes);
     mem_free(s);
-}
-
-uint32_t sequence__cells(const struct sequence *s)
-{
-    return (uint32_t)s->prompt.len + s->tokens_max;
 }
 
 /* --- ending --------------------------------------------------------------------------------- */
@@ -193,62 +194,14 @@ void sequence__report(struct sequence *s, uint64_t now_ns)
 
 /* --- running -------------------------------------------------------------------------------- */
 
-void sequence__admit(struct sequence *s, const struct model *model, struct llama_context *ctx,
-                     llama_seq_id seq, struct prefix_cache *prefixes, uint64_t now_ns)
+void sequence__admit(struct sequence *s, const struct model *model, uint64_t now_ns)
 {
-    assert(s->ctx == NULL); /* once */
+    assert(s->model == NULL); /* once */
     s->model = model;
-    s->ctx = ctx;
-    s->seq = seq;
     s->end.queued_ns = now_ns - s->submitted_ns;
     if (sampler__init(&s->sampler, &s->sampling, model->vocab) != SHOAL_OK) {
         sequence__fail(s, SHOAL_ENOMEM, "out of memory for the sampler");
-        return;
     }
-    size_t constant = s->prompt.constant_len;
-    if (constant == 0) {
-        return;
-    }
-    if (prefix__restore(prefixes, s->prompt.tokens, constant, ctx, seq)) {
-        s->past = (uint32_t)constant;
-        s->end.cached_tokens = (uint32_t)constant;
-    } else {
-        s->keep_prefix = true;
-    }
-}
-
-bool sequence__generating(const struct sequence *s)
-{
-    return s->past >= s->prompt.len;
-}
-
-static void put(struct sequence *s, struct llama_batch *b, llama_token token, bool output)
-{
-    if (output) {
-        s->at = b->n_tokens;
-    }
-    model__batch_put(b, token, (llama_pos)s->past++, s->seq, output);
-}
-
-uint32_t sequence__feed(struct sequence *s, struct llama_batch *batch, uint32_t room)
-{
-    s->at = -1;
-    if (room == 0) {
-        return 0;
-    }
-    if (sequence__generating(s)) {
-        put(s, batch, s->token, true);
-        return 1;
-    }
-    /* A prefix that is to be kept must stand alone in its sequence when it is copied. */
-    size_t until = s->keep_prefix ? s->prompt.constant_len : s->prompt.len;
-    uint32_t fed = 0;
-    while (fed < room && s->past < until) {
-        put(s, batch, s->prompt.tokens[s->past], s->past + 1 == s->prompt.len);
-        fed++;
-    }
-    assert(fed > 0 && fed <= room);
-    return fed;
 }
 
 /* Hands out what is in s->piece. */
@@ -296,16 +249,10 @@ static void take_token(struct sequence *s)
     }
 }
 
-void sequence__advance(struct sequence *s, struct prefix_cache *prefixes, uint64_t now_ns)
+void sequence__advance(struct sequence *s, struct llama_context *ctx, int32_t row, uint64_t now_ns)
 {
-    if (s->keep_prefix && s->past == s->prompt.constant_len) {
-        prefix__keep(prefixes, s->prompt.tokens, s->past, s->ctx, s->seq);
-        s->keep_prefix = false;
-    }
-    if (s->ended || s->at < 0) {
-        return;
-    }
-    s->token = sampler__pick(&s->sampler, s->ctx, s->at);
+    assert(!s->ended);
+    s->token = sampler__pick(&s->sampler, ctx, row);
     if (s->token < 0) {
         sequence__fail(s, SHOAL_EIO, "the model gives no token");
         return;

@@ -1,8 +1,8 @@
 /* Sequence: one request on its way through the model. Private to the room.
  *
  * A request is made by the thread that submits it and belongs to the generator from then on. Until
- * it is admitted it is data; after that the generator's thread drives it: prompt tokens in, then
- * one token out and in again, until it ends and its on_end is called.
+ * it is admitted it is data; after that the generator's thread drives it: its slot (slot.h) feeds
+ * the model, and the sequence turns logits into text, until it ends and its on_end is called.
  *
  * Threads: the generator's. */
 #ifndef SHOAL_SLM_SEQUENCE_H
@@ -13,7 +13,6 @@
 #include "slm/chat.h"
 #include "slm/generator.h"
 #include "slm/model.h"
-#include "slm/prefix.h"
 #include "slm/sampler.h"
 #include "slm/text_stream.h"
 #include "slm/think.h"
@@ -30,6 +29,8 @@ struct sequence {
     struct slice stops[GENERATOR_STOPS_MAX]; /* into stop_bytes */
     size_t stops_len;
     char *stop_bytes;
+    char tenant[GENERATOR_TENANT_MAX];
+    size_t tenant_len;
     uint64_t deadline_ns; /* UINT64_MAX: none */
     uint64_t submitted_ns;
     bool (*on_piece)(void *arg, struct slice text);
@@ -41,12 +42,7 @@ struct sequence {
 
     /* the generator's thread, from admission on */
     const struct model *model;
-    struct llama_context *ctx;
-    llama_seq_id seq;
-    uint32_t past;     /* tokens whose state is in the context */
-    bool keep_prefix;  /* the constant tokens' state is to be kept once they are in */
-    llama_token token; /* generated, not yet in the context */
-    int32_t at;        /* its place in the batch, or -1 */
+    llama_token token; /* the last one that was sampled */
     struct sampler sampler;
     struct think think;
     struct buf answer; /* of the last token, without thoughts */
@@ -63,19 +59,12 @@ SHOAL_MUST_CHECK enum shoal_err sequence__new(const struct model *model, uint32_
                                               struct sequence **out, struct errbuf *why);
 void sequence__free(struct sequence *s); /* NULL is fine */
 
-/* Cells of the context that it may come to use. */
-uint32_t sequence__cells(const struct sequence *s);
-
-/* Gives it a place: an empty sequence of the context. May end it (out of memory). */
-void sequence__admit(struct sequence *s, const struct model *model, struct llama_context *ctx,
-                     llama_seq_id seq, struct prefix_cache *prefixes, uint64_t now_ns);
-bool sequence__generating(const struct sequence *s);
+/* Prepares it for sampling. May end it (out of memory). */
+void sequence__admit(struct sequence *s, const struct model *model, uint64_t now_ns);
 /* Ends it when the generator is closing, nobody wants it any more or its deadline passed. */
 void sequence__check(struct sequence *s, bool closing, uint64_t now_ns);
-/* Adds its next tokens to the batch, at most `room`, and says how many. */
-uint32_t sequence__feed(struct sequence *s, struct llama_batch *batch, uint32_t room);
-/* The batch has been computed: takes the next token, hands out text, and may end. */
-void sequence__advance(struct sequence *s, struct prefix_cache *prefixes, uint64_t now_ns);
+/* Samples the next token from this row of the computed batch, hands out text, and may end. */
+void sequence__advance(struct sequence *s, struct llama_context *ctx, int32_t row, uint64_t now_ns);
 void sequence__fail(struct sequence *s, enum shoal_err rc, const char *why);
 /* Calls on_end with how it ended; it must have. The last call before sequence__free. */
 void sequence__report(struct sequence *s, uint64_t now_ns);

@@ -122,6 +122,7 @@ void generate_json_print(const struct generator_request *request, struct buf *ou
     if (request->messages_constant > 0) {
         json_member_u64(&w, "messages_constant", request->messages_constant);
     }
+    put_text(&w, "tenant", request->tenant);
     if (request->stops != NULL) {
         json_key(&w, "stop");
         json_begin_array(&w);
@@ -286,6 +287,7 @@ enum shoal_err generate_json_parse(struct json_value v, struct arena *arena,
     out->stops = parse_list(&r, v, "stop", &stops, &out->stops_len);
     const uint32_t constant = json_u32_or(v, "messages_constant", 0);
     out->messages_constant = constant <= out->messages_len ? constant : 0;
+    out->tenant = json_string_or(v, "tenant", "");
     out->flow = json_u64_or(v, "flow", 0);
     out->max_tokens = json_u32_or(v, "max_tokens", 0);
     out->temperature = (float)json_f64_or(v, "temperature", -1);

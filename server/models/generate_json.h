@@ -1,13 +1,14 @@
 /* The JSON of the call "generate", which gateways and workers exchange.
  *
  *     request   {"messages": [{"role", "content"}], "messages_constant", "max_tokens", "stop",
- *                "temperature", "top_k", "top_p", "seed", "model", "flow", "begun"}
+ *                "temperature", "top_k", "top_p", "seed", "model", "flow", "begun", "tenant"}
  *     pieces    {"text"}
  *     the last  {"finish": "stop" | "length" | "tool_calls" | "canceled" | "deadline" | "failed",
  *                "prompt_tokens", "cached_tokens", "generated_tokens", "code", "error"}
  *
  * "begun" is the text that a lost worker has already generated. Without "model" the default model
  * generates. Where temperature, top_k or top_p is missing, the model's own advice is used.
+ * Without "tenant" the worker keeps nothing of the conversation.
  *
  * A request that needs more has "version": 2, and goes only to workers that have told this version
  * (served_model.h). It has no "messages", so that a worker of version 1 would refuse it:

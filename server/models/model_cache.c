@@ -12,7 +12,6 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "slm/embedder.h"
-#include "slm/generator.h"
 #include "slm/hub/pull.h"
 #include "slm/reader.h"
 #include "slm/reranker.h"
@@ -53,6 +52,7 @@ struct model_cache {
     const struct clock *clock;
     uint32_t threads;
     uint64_t idle_ms;
+    struct generator_config generator;
     size_t first_len;           /* how many models there were at the start */
     char store[DISK_PATH_MAX];  /* empty: none */
     struct timespec store_seen; /* when its list last changed; only the tidying thread uses it */
@@ -71,17 +71,18 @@ static uint64_t now_ns(const struct model_cache *cache)
 
 /* --- one model, without the lock -------------------------------------------------------------- */
 
-static enum shoal_err load(const struct listed_model *file, struct model_seal *seal,
-                           const struct clock *clock, uint32_t threads, struct model_handle *out,
+static enum shoal_err load(const struct model_cache *cache, const struct listed_model *file,
+                           struct model_seal *seal, struct model_handle *out,
                            struct model_info *info, struct errbuf *why)
 {
+    const struct clock *clock = cache->clock;
+    const uint32_t threads = cache->threads;
     const struct model_file model = { .path = file->path,
                                       .sha256 = file->sha256[0] == '\0' ? NULL : file->sha256,
                                       .seal = seal };
     const struct embedder_config embedder = { .model = model, .clock = clock, .threads = threads };
-    const struct generator_config generator = { .model = model,
-                                                .clock = clock,
-                                                .threads = threads };
+    struct generator_config generator = cache->generator;
+    generator.model = model;
     const struct reader_config reader = { .model = model, .clock = clock, .threads = threads };
     const struct reranker_config reranker = { .model = model, .clock = clock, .threads = threads };
     enum shoal_err rc = SHOAL_EUNSUPPORTED;
@@ -119,7 +120,7 @@ static void unload(struct model_handle *handle)
 
 /* Reads what can be known of a model before it is loaded. A damaged file stays in the cache, so
  * that a request for it is told what is wrong. */
-static void describe(struct model_cache_slot *m)
+static void describe(const struct model_cache *cache, struct model_cache_slot *m)
 {
     struct errbuf why = { 0 };
     const enum shoal_err rc = model_peek(m->file.path, &m->info, &why);
@@ -128,8 +129,9 @@ static void describe(struct model_cache_slot *m)
         m->info.dim = m->file.dim;
         m->info.context_tokens = m->file.context;
     }
-    if (m->file.kind == MODEL_GENERATOR && m->info.context_tokens > GENERATOR_CONTEXT_DEFAULT) {
-        m->info.context_tokens = GENERATOR_CONTEXT_DEFAULT;
+    if (m->file.kind == MODEL_GENERATOR) {
+        m->info.context_tokens = generator_context_tokens(&cache->generator,
+                                                          m->info.context_tokens);
     }
 }
 
@@ -157,6 +159,9 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
     cache->clock = config->clock;
     cache->threads = config->threads;
     cache->idle_ms = config->idle_ms;
+    cache->generator = config->generator;
+    cache->generator.clock = config->clock;
+    cache->generator.threads = config->threads;
     (void)snprintf(cache->store, sizeof(cache->store), "%s",
                    config->store == NULL ? "" : config->store);
     mutex_init(&cache->lock);
@@ -168,7 +173,7 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
         m->is_default = store_find(models, m->file.kind, any) == &models->files[i];
         m->in_store = !m->is_default && is_below(cache->store, m->file.path);
         if (m->state != SLOT_MISSING) {
-            describe(m);
+            describe(cache, m);
         } else {
             m->info.dim = m->file.dim;
             m->info.context_tokens = GENERATOR_CONTEXT_DEFAULT; /* This is a guess. */
@@ -233,8 +238,7 @@ static enum shoal_err load_model(struct model_cache *cache, struct model_cache_s
     m->state = SLOT_BUSY;
     mutex_unlock(&cache->lock);
     const uint64_t start_ns = now_ns(cache);
-    const enum shoal_err rc = load(&m->file, &m->seal, cache->clock, cache->threads, &handle, &info,
-                                   &m->why);
+    const enum shoal_err rc = load(cache, &m->file, &m->seal, &handle, &info, &m->why);
     mutex_lock(&cache->lock);
     m->state = rc == SHOAL_OK ? SLOT_LOADED : SLOT_ASLEEP;
     cond_broadcast(&cache->changed);
@@ -386,7 +390,7 @@ done:
         memcpy(m->file.sha256, pulled->sha256, sizeof(m->file.sha256));
         m->state = SLOT_ASLEEP;
         m->fetch[0] = '\0';
-        describe(m);
+        describe(cache, m);
     } else if (rc == SHOAL_EBUSY) {
         set_fetch_state(m, "another process is fetching it");
     } else if (rc != SHOAL_ECANCELED) {
@@ -479,7 +483,7 @@ static bool take_in(struct model_cache *cache, const struct listed_model *file)
     }
     *m = (struct model_cache_slot){ .file = *file, .in_store = true, .state = SLOT_ASLEEP };
     cache->len += i == cache->len;
-    describe(m);
+    describe(cache, m);
     return true;
 }
 

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "server/models/models.h"
 #include "server/models/served_model.h"
+#include "slm/generator.h"
 
 /* A model that could not be loaded is tried again after this time. */
 #define MODEL_CACHE_RETRY_MS 10000
@@ -35,6 +36,8 @@ struct model_cache_config {
     const struct models *models; /* It is copied. */
     uint32_t threads;            /* for each model; 0: one per core */
     uint64_t idle_ms;            /* 0: idle models stay in memory */
+    /* How language models are served. The cache sets its model, clock and threads. */
+    struct generator_config generator;
     const struct clock *clock;
     /* The directory of a store, or NULL. Its models enter and leave the cache as they are pulled
      * and removed. The text is copied. */

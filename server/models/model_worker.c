@@ -15,7 +15,8 @@
 #include "wire/json_call.h"
 #include "wire/streams.h"
 
-/* So many calls run, and so many wait, at once. A call blocks its thread. */
+/* So many calls run, and so many wait, at once. A call blocks its thread. Generations are opened by
+ * as many other threads, since they may wait a long time for their model to load. */
 #define CALL_THREADS 8
 #define CALL_QUEUE_MAX 256
 #define REGISTER_MS 1000
@@ -35,6 +36,7 @@ struct model_worker {
     struct model_cache *cache;
     struct streams *streams;
     struct pool *pool;
+    struct pool *openings;   /* of generations */
     struct thread loads;     /* It loads the default models, and ends. */
     struct thread registers; /* It registers every second. */
     struct mutex mutex;
@@ -252,11 +254,6 @@ static void run_job(void *arg)
     struct buf reply;
     struct errbuf why = { 0 };
     enum shoal_err rc = frame_decode(job->message, &f, &why);
-    if (rc == SHOAL_OK && (f.kind == WIRE_STREAM_NEXT || f.kind == WIRE_STREAM_CANCEL)) {
-        streams_answer(job->worker->streams, job->exchange, &f);
-        mem_free(job);
-        return;
-    }
     arena_init(&arena, ARENA_MAX);
     buf_init(&reply, WIRE_MESSAGE_MAX);
     if (rc == SHOAL_OK) {
@@ -292,17 +289,37 @@ static uint64_t flow_of(const struct frame *f)
     return sender.flow;
 }
 
+/* This never blocks, so it needs no thread, and no text waits behind embeddings. The lock keeps the
+ * streams from being freed meanwhile. */
+static void answer_stream(struct model_worker *r, struct transport_exchange *x,
+                          const struct frame *f)
+{
+    mutex_lock(&r->mutex);
+    const bool stopping = r->stopping;
+    if (!stopping) {
+        streams_answer(r->streams, x, f);
+    }
+    mutex_unlock(&r->mutex);
+    if (stopping) {
+        refuse(x, SHOAL_EUNAVAILABLE, "the generator is closing");
+    }
+}
+
 static void on_request(void *arg, struct transport_exchange *x, struct slice message)
 {
     struct model_worker *r = arg;
     struct frame f;
-    (void)frame_decode(message, &f, NULL);
+    const bool is_frame = frame_decode(message, &f, NULL) == SHOAL_OK;
     if (f.kind == WIRE_PING) {
         transport_answer(x, message);
         return;
     }
     if (x->is_stranger) {
         refuse(x, SHOAL_EDENIED, "only processes of the cluster may ask a generator");
+        return;
+    }
+    if (is_frame && (f.kind == WIRE_STREAM_NEXT || f.kind == WIRE_STREAM_CANCEL)) {
+        answer_stream(r, x, &f);
         return;
     }
     struct worker_job *job = mem_alloc(sizeof(*job));
@@ -313,7 +330,7 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
                                  .worker = r,
                                  .exchange = x,
                                  .message = message };
-        rc = pool_submit(r->pool, &job->base);
+        rc = pool_submit(f.kind == WIRE_STREAM_OPEN ? r->openings : r->pool, &job->base);
     }
     if (rc != SHOAL_OK) {
         mem_free(job);
@@ -431,6 +448,7 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
     const struct model_cache_config model_cache = { .models = config->models,
                                                     .threads = config->threads,
                                                     .idle_ms = config->idle_ms,
+                                                    .generator = config->generator,
                                                     .store = config->store,
                                                     .clock = config->clock };
     enum shoal_err rc = model_cache_open(&model_cache, &r->cache);
@@ -442,6 +460,10 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
         return rc;
     }
     rc = pool_new(&pool, &r->pool, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = pool_new(&pool, &r->openings, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -513,11 +535,15 @@ void model_worker_close(struct model_worker *r)
     if (r->pool != NULL) {
         pool_stop(r->pool);
     }
+    if (r->openings != NULL) {
+        pool_stop(r->openings);
+    }
     model_cache_close(r->cache);
     transport_peer_free(r->gateway);
     streams_free(r->streams);
     transport_listener_free(r->listener);
     pool_free(r->pool);
+    pool_free(r->openings);
     cond_release(&r->stop);
     mutex_release(&r->mutex);
     mem_free(r);

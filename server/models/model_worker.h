@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "server/models/models.h"
+#include "slm/generator.h"
 #include "wire/transport.h"
 
 #include <stdint.h>
@@ -26,10 +27,11 @@ struct model_worker_config {
     const char *advertise; /* where the gateway reaches the worker; NULL: at `url` */
     const char *join;      /* the gateway's address */
     const char *name;
-    const struct models *models; /* This and the next outlive the worker. */
-    const char *store;           /* as in model_cache.h; may be NULL */
-    uint32_t threads;            /* for each model; 0: one per core */
-    uint64_t idle_ms;            /* as in model_cache.h */
+    const struct models *models;       /* This and the next outlive the worker. */
+    const char *store;                 /* as in model_cache.h; may be NULL */
+    uint32_t threads;                  /* for each model; 0: one per core */
+    uint64_t idle_ms;                  /* as in model_cache.h */
+    struct generator_config generator; /* as in model_cache.h */
     const struct clock *clock;
     const struct rand_source *rand; /* It is used from any thread. */
 };

@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 
-#define CHILD_ARGS_MAX 32
+#define CHILD_ARGS_MAX 48
 #define CHILD_PAUSE_MS_MAX 30000
 /* From SIGTERM to SIGKILL. */
 #define CHILD_STOP_MS 2000

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "server/front/http/http_origin.h"
+#include "slm/generator.h"
 #include "wire/transport.h"
 
 #include <stdio.h>
@@ -217,6 +218,37 @@ static const struct config_option table[] = {
       .section = "Models",
       .help = "A model that nobody has asked for so long gives its memory back; the next request "
               "loads it, and waits for it. 0: never." },
+    { .key = "model-context",
+      .kind = CONFIG_U64,
+      .fallback = "0",
+      .value = "N",
+      .section = "Models",
+      .max = 1u << 24,
+      .help = "Tokens that the chats of a language model may have together, at least 256; 0 takes "
+              "the model's own length, or 8192 if that is more." },
+    { .key = "model-slots",
+      .kind = CONFIG_U64,
+      .fallback = "8",
+      .value = "N",
+      .section = "Models",
+      .min = 1,
+      .max = GENERATOR_SEQUENCES_MAX,
+      .help = "Answers that a language model writes at once; further ones wait." },
+    { .key = "model-draft",
+      .kind = CONFIG_U64,
+      .fallback = "7",
+      .value = "N",
+      .section = "Models",
+      .max = GENERATOR_DRAFT_MAX,
+      .help = "Tokens that are guessed ahead where an answer repeats earlier text; 0: none." },
+    { .key = "prompt-cache",
+      .kind = CONFIG_BYTES,
+      .fallback = "1GiB",
+      .value = "BYTES",
+      .section = "Models",
+      .max = UINT64_MAX,
+      .help =
+          "Memory in which a language model keeps what it has read of conversations; 0: none." },
     { .key = "threads",
       .kind = CONFIG_U64,
       .fallback = "8",
@@ -466,6 +498,10 @@ static enum shoal_err check(struct options *o, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return err_prefix(why, rc, "--allow-hosts");
     }
+    if (o->model_context != 0 && o->model_context < GENERATOR_CONTEXT_MIN) {
+        return err_set(why, SHOAL_EINVAL, "--model-context: at least %d, or 0 for the model's own",
+                       GENERATOR_CONTEXT_MIN);
+    }
     if (o->name != NULL && o->name[0] == '\0') {
         return err_set(why, SHOAL_EINVAL, "--name: it is empty; leave it out for a made one");
     }
@@ -504,6 +540,10 @@ static void take(struct options *o)
     o->model = config_string(c, "model");
     o->model_threads = config_u64(c, "model-threads");
     o->model_idle_ms = config_u64(c, "model-idle");
+    o->model_context = config_u64(c, "model-context");
+    o->model_slots = config_u64(c, "model-slots");
+    o->model_draft = config_u64(c, "model-draft");
+    o->prompt_cache_bytes = config_u64(c, "prompt-cache");
     o->threads = config_u64(c, "threads");
     o->builders = config_u64(c, "builders");
     o->build_memory_bytes_max = config_u64(c, "build-memory");

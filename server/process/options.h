@@ -28,6 +28,10 @@ struct options {
     const char *model;     /* the generator's file; NULL: as listed there */
     uint64_t model_threads;
     uint64_t model_idle_ms; /* 0: they stay in memory */
+    uint64_t model_context; /* 0: the model's own */
+    uint64_t model_slots;
+    uint64_t model_draft;
+    uint64_t prompt_cache_bytes;
     uint64_t threads;
     uint64_t builders;
     uint64_t build_memory_bytes_max; /* 0: no bound, here and in the next */

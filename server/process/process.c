@@ -153,6 +153,10 @@ static enum shoal_err open_generator(struct process *p, struct errbuf *why)
         .store = follows ? store : NULL,
         .threads = (uint32_t)o->model_threads,
         .idle_ms = o->model_idle_ms,
+        .generator = { .sequences_max = (uint32_t)o->model_slots,
+                       .context_tokens = (uint32_t)o->model_context,
+                       .draft_tokens = (uint32_t)o->model_draft,
+                       .cache_bytes = o->prompt_cache_bytes },
         .clock = p->clock,
         .rand = rand_system(),
     };
@@ -364,13 +368,33 @@ static enum shoal_err open_http(struct process *p, struct errbuf *why)
 
 /* --- the generator's process ----------------------------------------------------------------- */
 
+#define MODEL_OPTIONS_LEN 6
+#define MODEL_OPTION_MAX 48
+
+/* Prints the numbers that the generator's process takes over, as words of its command line. */
+static void print_model_options(const struct options *o, char words[][MODEL_OPTION_MAX])
+{
+    const struct {
+        const char *key;
+        uint64_t value;
+        const char *unit;
+    } all[MODEL_OPTIONS_LEN] = {
+        { "model-threads", o->model_threads, "" }, { "model-idle", o->model_idle_ms, "ms" },
+        { "model-context", o->model_context, "" }, { "model-slots", o->model_slots, "" },
+        { "model-draft", o->model_draft, "" },     { "prompt-cache", o->prompt_cache_bytes, "" },
+    };
+    for (size_t i = 0; i < MODEL_OPTIONS_LEN; i++) {
+        snprintf(words[i], MODEL_OPTION_MAX, "--%s=%" PRIu64 "%s", all[i].key, all[i].value,
+                 all[i].unit);
+    }
+}
+
 static enum shoal_err start_generator(struct process *p, const char *program, struct errbuf *why)
 {
     const struct options *o = p->options;
     char url[CHILD_URL_MAX];
     char name[MODEL_ROUTER_NAME_MAX + 1];
-    char threads[24];
-    char idle[24];
+    char words[MODEL_OPTIONS_LEN][MODEL_OPTION_MAX];
     if ((o->roles & MODEL_WORKER) == 0) {
         return SHOAL_OK;
     }
@@ -380,8 +404,7 @@ static enum shoal_err start_generator(struct process *p, const char *program, st
     }
     child_url(o->data, "generator.sock", url);
     snprintf(name, sizeof(name), "%.100s-generator", p->name);
-    snprintf(threads, sizeof(threads), "%" PRIu64, o->model_threads);
-    snprintf(idle, sizeof(idle), "%" PRIu64 "ms", o->model_idle_ms);
+    print_model_options(o, words);
     const char *argv[CHILD_ARGS_MAX] = {
         program,
         "--roles",
@@ -397,16 +420,15 @@ static enum shoal_err start_generator(struct process *p, const char *program, st
         "off",
         "--name",
         name,
-        "--model-threads",
-        threads,
-        "--model-idle",
-        idle,
         "--log-level",
         o->log_level,
         "--log-format",
         o->log_format,
     };
-    size_t n = 21;
+    size_t n = 17;
+    for (size_t i = 0; i < MODEL_OPTIONS_LEN; i++) {
+        argv[n++] = words[i];
+    }
     if (o->models != NULL) {
         argv[n++] = "--models";
         argv[n++] = o->models;
