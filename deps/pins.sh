@@ -11,7 +11,8 @@ run_logged "pip-tools" "$SCRATCH/install.log" \
     "$SCRATCH/venv/bin/pip" install --disable-pip-version-check --no-input pip-tools
 CLIENTS=tests/e2e/clients
 for name in deps/tools python/wheel scripts/linters tests/requirements \
-    bench/{requirements,optional} $CLIENTS/{client_1_9,client_1_20,frameworks,js/node}; do
+    bench/{requirements,optional} \
+    $CLIENTS/{client_1_9,client_1_20,frameworks,model_clients,js/node}; do
     (
         cd "$ROOT/$(dirname "$name")"
         run_logged "$name.txt" "$SCRATCH/$(basename "$name").log" \

@@ -38,7 +38,7 @@ DIRECTORIES = {
     "server": ("catalog", "directory", "collection", "node", "gateway", "cluster", "auth", "limits",
                "models", "rag", "rag/retrieve", "rag/ingest", "rag/answer", "snapshot", "backup",
                "", "service", "front/nng", "front/http", "front/qdrant", "front/v1",
-               "front/openai",
+               "front/openai", "front/ollama", "front/cohere",
                "front", "process"),
 }
 EMBEDDED_CLIENT = {"server", "extract", "query", "shard", "index", "wire", "base"}

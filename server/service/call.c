@@ -209,7 +209,6 @@ void call_settle_tokens(struct call *call, uint64_t actual)
 
 enum shoal_err call_emit(struct call *call, const void *event)
 {
-    assert(call->operation->handler->event != NULL);
     return call->front != NULL ? call->front->emit(call, event)
                                : err_set(&call->why, SHOAL_EUNSUPPORTED, "a streamed reply");
 }

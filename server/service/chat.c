@@ -5,70 +5,174 @@
 #include "server/service/questions.h"
 
 #include <inttypes.h>
-#include <stdio.h>
+#include <string.h>
 
-#define ANSWER_BYTES_MAX (16u << 20)
+#define ANSWER_BYTES_MAX (16U << 20)
 /* This applies where only a temperature is given. OpenAI's default is 1, at which a small model
  * draws so many unlikely words that it talks nonsense. */
-#define TOP_P_DEFAULT 0.9f
+#define TOP_P_DEFAULT 0.9F
 
 struct chat_run {
     struct call *call;
     const struct chat_request *request;
-    bool streams;
-    struct chat_completion head; /* what the reply and all events have */
-    struct chat_usage *usage;
-    struct chat_completion end; /* `head` with the finish and the citations */
-    struct buf text;            /* of a reply that is not streamed */
-    enum shoal_err rc;          /* of passing the text on */
+    chat_event_fn *on_event;
+    void *arg;
+    struct chat_completion *out;
+    enum shoal_err rc; /* of keeping a piece and passing it on */
+    bool is_unheard;   /* The client has stopped listening to the stream. */
+
+    /* The choice that is being written points into these until it ends. */
+    struct chat_choice *choice;
+    bool has_begun;
+    struct buf text;
+    struct buf arguments; /* of its last call */
+    struct buf logprobs;  /* an array of struct token_logprobs */
+    size_t logprobs_told;
+    struct tool_call *calls;
 };
 
-/* --- the reply -------------------------------------------------------------------------------- */
+/* --- collecting an answer --------------------------------------------------------------------- */
 
-/* Returns false if the answer is to stop. A client that no longer listens is no failure. */
-static bool emit(struct chat_run *run, const struct chat_completion *event)
+/* Like the other functions of this part, it returns false if the answer is to stop. */
+static bool check(struct chat_run *run, enum shoal_err rc)
 {
-    const enum shoal_err rc = call_emit(run->call, event);
-    run->rc = rc == SHOAL_ECANCELED && run->call->is_streaming ? SHOAL_OK : rc;
-    return rc == SHOAL_OK;
+    run->rc = run->rc == SHOAL_OK ? rc : run->rc;
+    return run->rc == SHOAL_OK;
 }
 
-static bool begin_stream(struct chat_run *run)
+static bool keep(struct chat_run *run, struct slice *text)
 {
-    struct chat_completion event = run->head;
-    event.choice = (struct chat_choice){ .role = "assistant", .text = SLICE_LIT("") };
-    event.ignored = run->request->ignored;
-    return run->call->is_streaming || emit(run, &event);
+    text->data = arena_strndup(run->call->arena, text->len > 0 ? text->data : "", text->len);
+    return check(run, text->data == NULL ? SHOAL_ENOMEM : SHOAL_OK);
+}
+
+static bool tell(struct chat_run *run, struct chat_event event)
+{
+    if (run->on_event == NULL || run->rc != SHOAL_OK) {
+        return run->rc == SHOAL_OK;
+    }
+    if (!run->has_begun) {
+        run->has_begun = true;
+        if (!tell(run, (struct chat_event){ .kind = CHAT_CHOICE_BEGINS })) {
+            return false;
+        }
+    }
+    event.completion = run->out;
+    event.choice = run->choice;
+    if (event.kind != CHAT_CHOICE_BEGINS && run->logprobs_told < run->choice->logprobs_len) {
+        event.logprobs = run->choice->logprobs + run->logprobs_told;
+        event.logprobs_len = run->choice->logprobs_len - run->logprobs_told;
+        run->logprobs_told = run->choice->logprobs_len;
+    }
+    run->rc = run->on_event(run->call, &event, run->arg);
+    run->is_unheard = run->rc == SHOAL_ECANCELED && run->call->is_streaming;
+    return run->rc == SHOAL_OK;
 }
 
 static bool add_text(void *arg, struct slice text)
 {
     struct chat_run *run = arg;
-    if (!run->streams) {
-        run->rc = buf_append_slice(&run->text, text);
+    if (text.len == 0 || !check(run, buf_append_slice(&run->text, text))) {
         return run->rc == SHOAL_OK;
     }
-    struct chat_completion event = run->head;
-    event.choice.text = text.data != NULL ? text : SLICE_LIT("");
-    return begin_stream(run) && emit(run, &event);
+    run->choice->text = buf_slice(&run->text);
+    return tell(run, (struct chat_event){ .kind = CHAT_TEXT, .text = text });
 }
 
-static enum shoal_err end_stream(struct chat_run *run)
+static bool end_call(struct chat_run *run)
 {
-    struct chat_completion event = run->head;
-    event.choices_len = 0;
-    event.usage = run->usage;
-    if (begin_stream(run) && emit(run, &run->end) && run->request->include_usage) {
-        (void)emit(run, &event);
+    const size_t len = run->choice->calls_len;
+    const bool is_kept = len == 0 || keep(run, &run->calls[len - 1].arguments);
+    buf_reset(&run->arguments);
+    return is_kept;
+}
+
+static bool begin_call(struct chat_run *run, const struct tool_call_delta *delta)
+{
+    struct chat_choice *choice = run->choice;
+    if (choice->calls_len == 0) {
+        run->calls = arena_array(run->call->arena, CHAT_TOOL_CALLS_MAX, sizeof(*run->calls));
+        choice->calls = run->calls;
     }
-    return run->rc;
+    if (!check(run, run->calls == NULL ? SHOAL_ENOMEM : SHOAL_OK) || !end_call(run)) {
+        return false;
+    }
+    struct tool_call *call = &run->calls[choice->calls_len++];
+    *call = (struct tool_call){ .id = delta->id, .name = delta->name };
+    return keep(run, &call->id) && keep(run, &call->name);
 }
 
-static void set_end(struct chat_run *run, bool is_cut, const struct generate_stats *stats)
+static bool add_call(void *arg, const struct tool_call_delta *delta)
 {
-    run->end.choice.finish = is_cut ? "length" : "stop";
-    *run->usage = (struct chat_usage){ stats->prompt_tokens, stats->generated_tokens,
-                                       stats->prompt_tokens + stats->generated_tokens };
+    struct chat_run *run = arg;
+    const size_t len = run->choice->calls_len;
+    if (delta->index >= CHAT_TOOL_CALLS_MAX || delta->index > len || delta->index + 1 < len) {
+        return check(run, err_set(&run->call->why, SHOAL_EPROTO,
+                                  "the model went on with tool call %" PRIu32 " after %zu calls",
+                                  delta->index, len));
+    }
+    if ((delta->index == len && !begin_call(run, delta)) ||
+        !check(run, buf_append_slice(&run->arguments, delta->arguments))) {
+        return false;
+    }
+    run->calls[delta->index].arguments = buf_slice(&run->arguments);
+    return tell(run, (struct chat_event){ .kind = CHAT_CALL, .call = delta });
+}
+
+static bool add_logprobs(void *arg, const struct token_logprobs *token)
+{
+    struct chat_run *run = arg;
+    struct token_logprob *top = arena_array(run->call->arena, token->top_len, sizeof(*top));
+    struct token_logprobs kept = { .chosen = token->chosen, .top = top, .top_len = token->top_len };
+    if (top == NULL) {
+        return check(run, SHOAL_ENOMEM);
+    }
+    for (size_t i = 0; i < token->top_len; i++) {
+        top[i] = token->top[i];
+        (void)keep(run, &top[i].bytes);
+    }
+    if (!keep(run, &kept.chosen.bytes) ||
+        !check(run, buf_append(&run->logprobs, &kept, sizeof(kept)))) {
+        return false;
+    }
+    run->choice->logprobs = (const struct token_logprobs *)(const void *)run->logprobs.data;
+    run->choice->logprobs_len++;
+    return true;
+}
+
+static void begin_choice(struct chat_run *run)
+{
+    const uint32_t index = (uint32_t)run->out->choices_len++;
+    run->choice = &run->out->choices[index];
+    *run->choice = (struct chat_choice){ .index = index,
+                                         .has_logprobs = run->request->wants_logprobs };
+    run->has_begun = false;
+    run->logprobs_told = 0;
+    buf_reset(&run->text);
+    buf_reset(&run->logprobs);
+}
+
+static bool end_choice(struct chat_run *run, enum chat_finish finish)
+{
+    struct slice logprobs = buf_slice(&run->logprobs);
+    if (!keep(run, &run->choice->text) || !keep(run, &logprobs) || !end_call(run)) {
+        return false;
+    }
+    run->choice->logprobs = (const struct token_logprobs *)(const void *)logprobs.data;
+    run->choice->finish = finish;
+    return tell(run, (struct chat_event){ .kind = CHAT_CHOICE_ENDS });
+}
+
+static void count(struct chat_completion *out, const struct generate_stats *stats)
+{
+    const uint64_t first_ns = stats->first_token_ns < stats->total_ns ? stats->first_token_ns
+                                                                      : stats->total_ns;
+    out->usage.prompt_tokens += stats->prompt_tokens;
+    out->usage.cached_tokens += stats->cached_tokens;
+    out->usage.completion_tokens += stats->generated_tokens;
+    out->usage.total_tokens += stats->prompt_tokens + stats->generated_tokens;
+    out->prompt_ns += first_ns;
+    out->generation_ns += stats->total_ns - first_ns;
 }
 
 /* --- by a language model ---------------------------------------------------------------------- */
@@ -76,21 +180,31 @@ static void set_end(struct chat_run *run, bool is_cut, const struct generate_sta
 static bool is_gone(void *arg)
 {
     struct chat_run *run = arg;
-    if (call_is_abandoned(run->call)) {
+    if (run->rc == SHOAL_OK && call_is_abandoned(run->call)) {
         run->rc = err_set(&run->call->why, SHOAL_ECANCELED, "the client has gone");
     }
     return run->rc != SHOAL_OK;
 }
 
-static enum shoal_err answer_by_model(struct chat_run *run)
+static uint32_t answers_each(const struct chat_request *r)
 {
-    struct call *call = run->call;
-    const struct chat_request *r = run->request;
-    const struct generate_listener listener = { .piece = add_text, .is_gone = is_gone, .arg = run };
-    struct generate_stats stats = { 0 };
-    struct generator_request chat = {
+    return r->n > 0 ? r->n : 1;
+}
+
+static size_t answers_len(const struct chat_request *r)
+{
+    return answers_each(r) * (r->prompts_len > 0 ? r->prompts_len : 1);
+}
+
+static struct generator_request model_request(struct call *call, const struct chat_request *r)
+{
+    return (struct generator_request){
         .messages = r->messages,
         .messages_len = r->messages_len,
+        .tools = r->tools,
+        .format = r->format,
+        .schema = r->schema,
+        .tenant = call_tenant_key(call),
         .stops = r->stops,
         .stops_len = r->stops_len,
         .temperature = r->has_temperature ? r->temperature : -1,
@@ -98,16 +212,60 @@ static enum shoal_err answer_by_model(struct chat_run *run)
         .top_k = r->top_k,
         .seed = r->has_seed ? r->seed
                             : (uint32_t)rand_below(gateway_rand(call->gateway), UINT32_MAX),
+        .sampling = r->sampling,
+        .wants_logprobs = r->wants_logprobs,
+        .top_logprobs = r->top_logprobs,
     };
-    enum shoal_err rc = call_reserve_tokens(
-        call, r->max_tokens > 0 ? r->max_tokens : GENERATOR_TOKENS_DEFAULT, &chat.max_tokens);
+}
+
+static enum chat_finish finish_of(const struct generate_stats *stats)
+{
+    if (strcmp(stats->finish, "tool_calls") == 0) {
+        return CHAT_CALLED_TOOLS;
+    }
+    return strcmp(stats->finish, "stop") == 0 ? CHAT_STOPPED : CHAT_CUT;
+}
+
+/* The tokens of all answers are reserved at once, so that no limit refuses the second answer after
+ * the first was paid. A budget that has fewer is shared evenly. */
+static enum shoal_err answer_by_model(struct chat_run *run)
+{
+    struct call *call = run->call;
+    const struct chat_request *r = run->request;
+    const struct generate_listener listener = { .piece = add_text,
+                                                .call = add_call,
+                                                .logprobs = add_logprobs,
+                                                .is_gone = is_gone,
+                                                .arg = run };
+    const uint32_t len = (uint32_t)answers_len(r);
+    const uint32_t wanted = r->max_tokens > 0 ? r->max_tokens : GENERATOR_TOKENS_DEFAULT;
+    struct generator_request chat = model_request(call, r);
+    struct generate_stats *stats = arena_array(call->arena, 1, sizeof(*stats));
+    uint32_t granted = 0;
+    if (stats == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    enum shoal_err rc = call_reserve_tokens(call, wanted * len, &granted);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = metered_chat(gateway_model_router(call->gateway), &call->ctx,
-                      slice_from_str(run->head.model), &chat, &listener, &stats, &call->why);
-    call_settle_tokens(call, stats.generated_tokens);
-    set_end(run, strcmp(stats.finish, "stop") != 0, &stats);
+    chat.max_tokens = granted >= len ? granted / len : 1;
+    run->out->place = stats->place;
+    for (uint32_t i = 0; i < len && rc == SHOAL_OK && run->rc == SHOAL_OK; i++, chat.seed++) {
+        begin_choice(run);
+        if (r->prompts_len > 0) {
+            chat.prompt = r->prompts[i / answers_each(r)];
+            run->choice->prompt = chat.prompt;
+        }
+        *stats = (struct generate_stats){ 0 };
+        rc = metered_chat(gateway_model_router(call->gateway), &call->ctx,
+                          slice_from_str(run->out->model), &chat, &listener, stats, &call->why);
+        count(run->out, stats);
+        if (rc == SHOAL_OK) {
+            (void)end_choice(run, finish_of(stats));
+        }
+    }
+    call_settle_tokens(call, run->out->usage.completion_tokens);
     return rc;
 }
 
@@ -130,8 +288,7 @@ static bool add_places(struct chat_run *run, const struct answer *a)
             (void)buf_append_slice(&places, p->section);
         }
     }
-    run->rc = places.failed;
-    const bool goes_on = run->rc == SHOAL_OK && add_text(run, buf_slice(&places));
+    const bool goes_on = check(run, places.failed) && add_text(run, buf_slice(&places));
     buf_release(&places);
     return goes_on;
 }
@@ -145,17 +302,51 @@ static bool on_answer_event(void *run, const struct answer_event *event)
     return event->kind != ANSWER_TOKEN || add_text(run, event->token);
 }
 
+/* Returns the argument that asks for an answer of another form than documents give, or NULL. */
+static const char *beyond_documents(const struct chat_request *r)
+{
+    return r->prompts_len > 0                   ? "a prompt without a chat"
+           : r->tools.choice > TOOL_CHOICE_NONE ? "tool_choice"
+           : r->format != OUTPUT_TEXT           ? "a JSON format"
+           : r->wants_logprobs                  ? "logprobs"
+           : r->n > 1                           ? "n other than 1"
+                                                : NULL;
+}
+
+/* Returns an argument that an answer from documents may go without, or NULL. Chat programs offer
+ * their tools to every model, and leave it to the model whether it calls one. */
+static const char *unused_by_documents(const struct chat_request *r)
+{
+    return r->tools.len > 0                     ? "tools"
+           : r->stops_len > 0                   ? "stop"
+           : r->sampling.biases_len > 0         ? "logit_bias"
+           : r->sampling.frequency_penalty != 0 ? "frequency_penalty"
+           : r->sampling.presence_penalty != 0  ? "presence_penalty"
+           : r->sampling.repeat_penalty != 0    ? "repeat_penalty"
+           : r->sampling.min_p != 0             ? "min_p"
+                                                : NULL;
+}
+
 /* The user's last message is the question. A bound on tokens counts only where it is below the
  * default of a chat; otherwise the prompt decides. */
 static enum shoal_err answer_from_documents(struct chat_run *run)
 {
     const struct chat_request *r = run->request;
+    struct chat_completion *out = run->out;
     struct ask_request question = {
         .limit = PASSAGES_DEFAULT,
         .max_tokens = r->max_tokens < GENERATOR_TOKENS_DEFAULT ? r->max_tokens : 0,
         .temperature = r->temperature,
         .seed = r->seed,
     };
+    if (beyond_documents(r) != NULL) {
+        return err_set(&run->call->why, SHOAL_EUNSUPPORTED,
+                       "%s with the collection `%s` as the model; name a language model",
+                       beyond_documents(r), out->model);
+    }
+    if (out->ignored.data == NULL && unused_by_documents(r) != NULL) {
+        out->ignored = slice_from_str(unused_by_documents(r));
+    }
     for (size_t i = 0; i < r->messages_len; i++) {
         if (slice_is(r->messages[i].role, "user")) {
             question.earlier = question.question;
@@ -163,18 +354,44 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
         }
     }
     struct answer *a = arena_alloc(run->call->arena, sizeof(*a));
+    begin_choice(run);
     const enum shoal_err rc = a == NULL
                                   ? SHOAL_ENOMEM
                                   : service_ask(run->call, &question, on_answer_event, run, a);
     if (rc == SHOAL_OK) {
-        set_end(run, strcmp(a->finish, "length") == 0, &a->generation);
-        run->end.citations = a->citations;
-        run->end.citations_len = a->citations_len;
+        count(out, &a->generation);
+        out->generator = a->generation.model;
+        out->place = a->generation.place;
+        out->citations = a->citations;
+        out->citations_len = a->citations_len;
+        (void)end_choice(run, strcmp(a->finish, "length") == 0 ? CHAT_CUT : CHAT_STOPPED);
     }
     return rc;
 }
 
 /* --- the operation ---------------------------------------------------------------------------- */
+
+static enum shoal_err check_request(const struct chat_request *r, struct errbuf *why)
+{
+    if (r->messages_len == 0 && r->prompts_len == 0) {
+        return err_set(why, SHOAL_EINVAL, "messages: missing");
+    }
+    if (r->messages_len > GENERATOR_MESSAGES_MAX) {
+        return err_set(why, SHOAL_ETOOBIG, "messages: %zu of them; a model is given %d at most",
+                       r->messages_len, GENERATOR_MESSAGES_MAX);
+    }
+    if (answers_len(r) > CHAT_CHOICES_MAX) {
+        return err_set(why, SHOAL_EVALIDATION, "n: %zu answers in one request; ask for at most %d",
+                       answers_len(r), CHAT_CHOICES_MAX);
+    }
+    if (r->tools.choice > TOOL_CHOICE_NONE && r->tools.len == 0) {
+        return err_set(why, SHOAL_EINVAL, "tool_choice: asks for a call, but there are no tools");
+    }
+    if (r->top_logprobs > 0 && !r->wants_logprobs) {
+        return err_set(why, SHOAL_EINVAL, "top_logprobs: needs \"logprobs\": true");
+    }
+    return SHOAL_OK;
+}
 
 /* A name that no language model has may be that of a collection, which the call then holds. */
 static enum shoal_err choose(struct call *call, struct slice name, const char **out)
@@ -189,40 +406,40 @@ static enum shoal_err choose(struct call *call, struct slice name, const char **
         caller_collection(call->caller, call->gateway, name, &call->collection, NULL) != SHOAL_OK) {
         return rc;
     }
+    err_clear(&call->why);
     *out = call->collection->name;
     return SHOAL_OK;
 }
 
 enum shoal_err chat_complete(struct call *call, const struct chat_request *request,
-                             struct chat_completion *out)
+                             chat_event_fn *on_event, void *arg, struct chat_completion *out)
 {
-    struct chat_run run = { .call = call,
-                            .request = request,
-                            .streams = request->stream || call->wants_events,
-                            .head = { .include_usage = request->include_usage, .choices_len = 1 },
-                            .usage = arena_alloc(call->arena, sizeof(*run.usage)) };
-    if (request->messages_len == 0) {
-        return err_set(&call->why, SHOAL_EINVAL, "messages: missing");
-    }
-    enum shoal_err rc = run.usage == NULL ? SHOAL_ENOMEM
-                                          : choose(call, request->model, &run.head.model);
+    struct chat_run run = {
+        .call = call, .request = request, .on_event = on_event, .arg = arg, .out = out
+    };
+    *out = (struct chat_completion){
+        .id = rand_u64(gateway_rand(call->gateway)),
+        .created_s = clock_wall_ns(call->ctx.clock) / UINT64_C(1000000000),
+        .ignored = request->ignored,
+    };
+    enum shoal_err rc = check_request(request, &call->why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    (void)snprintf(run.head.id, sizeof(run.head.id), "chatcmpl-%016" PRIx64,
-                   rand_u64(gateway_rand(call->gateway)));
-    run.head.created_s = clock_wall_ns(call->ctx.clock) / UINT64_C(1000000000);
-    run.end = run.head;
-    buf_init(&run.text, ANSWER_BYTES_MAX);
-    rc = call->collection != NULL ? answer_from_documents(&run) : answer_by_model(&run);
-    rc = rc == SHOAL_OK ? run.rc : rc;
-    if (rc != SHOAL_OK || run.streams) {
-        buf_release(&run.text);
-        return rc == SHOAL_OK ? end_stream(&run) : rc;
+    out->choices = arena_array(call->arena, answers_len(request), sizeof(*out->choices));
+    rc = out->choices == NULL ? SHOAL_ENOMEM : choose(call, request->model, &out->model);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    *out = run.end;
-    out->choice.role = "assistant";
-    out->usage = run.usage;
-    out->ignored = request->ignored;
-    return buf_keep(&run.text, call->arena, &out->choice.text);
+    buf_init(&run.text, ANSWER_BYTES_MAX);
+    buf_init(&run.arguments, ANSWER_BYTES_MAX);
+    buf_init(&run.logprobs, CHAT_TOKENS_MAX * sizeof(struct token_logprobs));
+    rc = call->collection != NULL ? answer_from_documents(&run) : answer_by_model(&run);
+    if (rc == SHOAL_OK) {
+        (void)tell(&run, (struct chat_event){ .kind = CHAT_ENDS });
+    }
+    buf_release(&run.text);
+    buf_release(&run.arguments);
+    buf_release(&run.logprobs);
+    return rc != SHOAL_OK || run.is_unheard ? rc : run.rc;
 }

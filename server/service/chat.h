@@ -1,5 +1,6 @@
-/* Chat: a conversation is continued by a language model, or from the documents of a collection
- * whose name stands in the place of the model's.
+/* Chat: a language model continues a conversation or a bare prompt. A collection whose name stands
+ * in the place of the model's answers from its documents. Every dialect of server/front/ that has a
+ * text generated decodes a chat_request, and encodes a chat_completion or its events.
  *
  * Threads: as call.h; chat_complete blocks until the answer has ended. */
 #ifndef SHOAL_SERVER_SERVICE_CHAT_H
@@ -9,56 +10,114 @@
 #include "server/service/call.h"
 #include "slm/generator.h"
 
+/* A request has at most so many answers, for all its prompts together. It is OpenAI's bound. */
+#define CHAT_CHOICES_MAX 128
+#define CHAT_TOKENS_MAX 1000000U
+
 /* A member that is zero is not given. Without temperature, top_p and top_k, the model's own advice
  * holds. */
 struct chat_request {
     struct slice model; /* as models_choose takes it, or a collection's name */
     const struct chat_message *messages;
-    size_t messages_len; /* 1..GENERATOR_MESSAGES_MAX */
+    size_t messages_len; /* up to GENERATOR_MESSAGES_MAX */
+    /* These stand in the place of messages. Each is continued by itself, without a template, and
+     * the control tokens that it spells are read as such. */
+    const struct slice *prompts;
+    size_t prompts_len;
+    uint32_t n; /* answers to the messages, or to each prompt */
+    struct chat_tools tools;
+    enum output_format format;
+    struct slice schema; /* for OUTPUT_JSON_SCHEMA */
     const struct slice *stops;
     size_t stops_len;
-    uint32_t max_tokens;
+    uint32_t max_tokens; /* of each answer, up to CHAT_TOKENS_MAX */
     bool has_temperature;
     float temperature; /* 0..2 */
     float top_p;       /* 0..1 */
     uint32_t top_k;
     bool has_seed;
-    uint32_t seed;
-    bool stream;
-    bool include_usage;   /* A stream ends with an event that counts the tokens. */
+    uint32_t seed; /* of the first answer; each further one takes the next number */
+    struct sampling_options sampling;
+    bool wants_logprobs;
+    uint32_t top_logprobs;
     struct slice ignored; /* an argument without effect, which the reply names; no data: none */
 };
 
-struct chat_choice {
-    const char *role;   /* NULL in all events but the first */
-    struct slice text;  /* has no data in the event that tells the finish */
-    const char *finish; /* "stop", or "length" if the answer was cut; NULL while it goes on */
+enum chat_finish {
+    CHAT_UNFINISHED,
+    CHAT_STOPPED,
+    CHAT_CUT, /* by max_tokens, the budget or the model's context */
+    CHAT_CALLED_TOOLS,
 };
 
+/* One answer. */
+struct chat_choice {
+    uint32_t index;
+    enum chat_finish finish;
+    struct slice text;
+    const struct tool_call *calls; /* The arguments of the last one may be cut. */
+    size_t calls_len;
+    bool has_logprobs;
+    const struct token_logprobs *logprobs;
+    size_t logprobs_len;
+    struct slice prompt; /* the one that it continues; empty in a conversation */
+};
+
+/* These are the tokens that were charged. The prompt counts once for each answer. */
 struct chat_usage {
     uint64_t prompt_tokens, completion_tokens, total_tokens;
+    uint64_t cached_tokens; /* those of the prompt that did not have to be read again */
 };
 
-/* This is the whole reply, and also an event, which has the members up to `choice` and a part of
- * the others. The first event has the role and `ignored`, each of the next a piece of the text, and
- * one the finish and the citations. With include_usage a last one has the usage and no choice. */
 struct chat_completion {
-    char id[32];
-    uint64_t created_s; /* since 1970 */
-    const char *model;  /* or the collection */
-    bool include_usage;
-    size_t choices_len; /* 0 or 1 */
-    struct chat_choice choice;
-    const struct chat_usage *usage;
+    uint64_t id;           /* random */
+    uint64_t created_s;    /* since 1970 */
+    const char *model;     /* or the collection */
+    const char *generator; /* the model that has written for a collection; NULL or empty: none */
+    const char *place;     /* where the model ran; NULL or empty: none did */
+    struct chat_choice *choices;
+    size_t choices_len;
+    struct chat_usage usage;
+    uint64_t prompt_ns;     /* until the first token, with the time of waiting and loading */
+    uint64_t generation_ns; /* after it */
     const struct passage *citations;
     size_t citations_len;
-    struct slice ignored;
+    struct slice ignored; /* the request's, or else one that a collection has no use for */
 };
 
-/* Fills *out, or sends events by call_emit if the request or the call asks for a stream. Nothing is
- * sent before the first piece of text, so a failure until then is an ordinary refusal. Errors are
- * those of models_choose, metered_chat and service_ask. SHOAL_EINVAL: there is no message. */
+/* The answers come one after the other. Each begins, has any number of texts and calls, and ends.
+ */
+enum chat_event_kind {
+    CHAT_CHOICE_BEGINS,
+    CHAT_TEXT,
+    CHAT_CALL,
+    CHAT_CHOICE_ENDS,
+    CHAT_ENDS,
+};
+
+/* All of it is borrowed for the time of the callback. */
+struct chat_event {
+    enum chat_event_kind kind;
+    const struct chat_completion *completion; /* as far as it is known */
+    const struct chat_choice *choice;         /* with all that has come so far */
+    struct slice text;                        /* of CHAT_TEXT */
+    const struct tool_call_delta *call;       /* of CHAT_CALL */
+    const struct token_logprobs *logprobs;    /* of the tokens since the event before */
+    size_t logprobs_len;
+};
+
+/* An error ends the chat. */
+typedef enum shoal_err chat_event_fn(struct call *call, const struct chat_event *event, void *arg);
+
+/* Fills *out, which lives as long as the call, and tells `on_event` of each part unless that is
+ * NULL. There is no event before the model's first piece, so a failure until then is an ordinary
+ * refusal. A client that stops listening to a stream is no failure.
+ *
+ * Errors are those of models_choose, metered_chat, service_ask and `on_event`. SHOAL_EINVAL: there
+ * is no message, or the arguments contradict each other. SHOAL_EUNSUPPORTED: a collection cannot
+ * answer in the form that is asked for. */
 SHOAL_MUST_CHECK enum shoal_err chat_complete(struct call *call, const struct chat_request *request,
+                                              chat_event_fn *on_event, void *arg,
                                               struct chat_completion *out);
 
 #endif

@@ -57,8 +57,8 @@ static enum shoal_err list_served(struct call *call, size_t more, struct model_l
     for (size_t k = 0; k < KINDS_LEN; k++) {
         for (size_t i = 0; i < len; i++) {
             if (served[i].kind == kinds[k]) {
-                out->entries[out->len++] = (struct model_entry){ served[i].name,
-                                                                 model_kind_word(kinds[k]) };
+                out->entries[out->len++] =
+                    (struct model_entry){ served[i].name, model_kind_word(kinds[k]), &served[i] };
             }
         }
     }
@@ -87,10 +87,26 @@ enum shoal_err models_list(struct call *call, struct model_list *out)
     for (size_t i = 0; i < map->collections_len; i++) {
         const struct catalog_collection *c = map->collections[i];
         if (!catalog_is_pending(c) && has_documents(call, c->name)) {
-            out->entries[out->len++] = (struct model_entry){ c->name, "collection" };
+            out->entries[out->len++] = (struct model_entry){ c->name, "collection", NULL };
         }
     }
     return SHOAL_OK;
+}
+
+static const struct model_entry *find_entry(const struct model_list *list, struct slice name)
+{
+    for (size_t i = 0; i < list->len; i++) {
+        if (slice_is(name, list->entries[i].name)) {
+            return &list->entries[i];
+        }
+    }
+    return NULL;
+}
+
+bool models_is_served(struct call *call, struct slice name)
+{
+    struct model_list served;
+    return list_served(call, 0, &served) == SHOAL_OK && find_entry(&served, name) != NULL;
 }
 
 enum shoal_err models_get(struct call *call, struct slice name, struct model_entry *out)
@@ -99,16 +115,15 @@ enum shoal_err models_get(struct call *call, struct slice name, struct model_ent
     if (list_served(call, 0, &served) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    for (size_t i = 0; i < served.len; i++) {
-        if (slice_is(name, served.entries[i].name)) {
-            *out = served.entries[i];
-            return SHOAL_OK;
-        }
+    const struct model_entry *found = find_entry(&served, name);
+    if (found != NULL) {
+        *out = *found;
+        return SHOAL_OK;
     }
     if (caller_collection(call->caller, call->gateway, name, &call->collection, NULL) != SHOAL_OK) {
         return err_set(&call->why, SHOAL_ENOTFOUND, "The model `%.*s` does not exist here",
                        quoted(name), name.data);
     }
-    *out = (struct model_entry){ call->collection->name, "collection" };
+    *out = (struct model_entry){ call->collection->name, "collection", NULL };
     return SHOAL_OK;
 }

@@ -10,7 +10,8 @@
 
 struct model_entry {
     const char *name;
-    const char *kind; /* a model_kind_word, or "collection" */
+    const char *kind;                  /* a model_kind_word, or "collection" */
+    const struct served_model *served; /* NULL for a collection */
 };
 
 struct model_list {
@@ -24,6 +25,8 @@ SHOAL_MUST_CHECK enum shoal_err models_list(struct call *call, struct model_list
 /* Finds the model or the collection that has exactly this name. SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err models_get(struct call *call, struct slice name,
                                            struct model_entry *out);
+/* Returns whether a served model has exactly this name. */
+bool models_is_served(struct call *call, struct slice name);
 /* Chooses the model that a request names. An empty name or "default" means the default of the kind.
  * SHOAL_ENOTFOUND: only other models of that kind are served, and the text names one.
  * SHOAL_EUNAVAILABLE: no model of that kind is served. */

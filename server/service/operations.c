@@ -2,8 +2,9 @@
  * it a row here. Every front then serves it, with its right, its limits, its metrics and its
  * schema.
  *
- * An operation without a handler is one of Qdrant's API. Its bodies are a dialect that only a front
- * can read (server/front/http/routes.h), and that front calls the typed functions beneath. */
+ * An operation without a handler belongs to the API of Qdrant, OpenAI or Ollama. Its bodies are a
+ * dialect that only a front can read (server/front/http/routes.h), and that front calls the typed
+ * functions beneath. The list of operations is also a front's, since it shows those dialects. */
 #include "server/service/operation.h"
 
 #include <string.h>
@@ -27,12 +28,15 @@ extern const struct handler list_backups_handler, create_backup_handler, restore
     delete_backup_handler;
 extern const struct handler get_status_handler, get_cluster_state_handler, change_cluster_handler;
 extern const struct handler optimize_collection_handler, verify_collection_handler;
-extern const struct handler list_operations_handler;
-extern const struct handler chat_handler, embeddings_handler, get_models_handler, get_model_handler;
 extern const struct handler create_documents_handler, put_documents_handler,
     check_documents_handler, delete_documents_handler, get_documents_handler,
     list_documents_handler, get_document_handler, show_document_handler;
 extern const struct handler search_passages_handler, ask_handler;
+
+const char *const option_names[OPTIONS_LEN] = {
+    "wait", "ordering",      "timeout",        "consistency", "priority", "checksum", "trace",
+    "with", "details_level", "per_collection", "limit",       "offset",   "force"
+};
 
 static const struct handler no_cluster_telemetry = {
     .missing = "telemetry of a cluster; each node has its own at /metrics"
@@ -40,10 +44,9 @@ static const struct handler no_cluster_telemetry = {
 static const struct handler no_partial_snapshots = {
     .missing = "partial snapshots; a snapshot has everything"
 };
-static const struct handler no_completions = {
-    .missing = "completions without a chat; use /v1/chat/completions"
+static const struct handler no_pull = {
+    .missing = "pulling a model by a request; run `shoal model pull` on the server"
 };
-static const struct handler no_responses = { .missing = "responses; use /v1/chat/completions" };
 
 /* A literal path stands before a pattern that it would fit as well. */
 const struct operation operation_table[] = {
@@ -56,8 +59,7 @@ const struct operation operation_table[] = {
     { "get_telemetry", "GET", "/telemetry", NEEDS_OPERATOR, OPTION_DETAILS, READS | FREE, NULL },
     { "get_status", "GET", "/v1/status", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
       &get_status_handler },
-    { "list_operations", "GET", "/v1/operations", NEEDS_READ, 0, READS | FREE,
-      &list_operations_handler },
+    { "list_operations", "GET", "/v1/operations", NEEDS_READ, 0, READS | FREE, NULL },
 
     /* collections */
     { "list_collections", "GET", "/collections", NEEDS_READ, OPTION_TIMEOUT, READS | LISTS, NULL },
@@ -272,13 +274,28 @@ const struct operation operation_table[] = {
 
     /* OpenAI's API */
     { "chat", "POST", "/v1/chat/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW | GENERATES,
-      &chat_handler },
-    { "embeddings", "POST", "/v1/embeddings", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW,
-      &embeddings_handler },
-    { "get_models", "GET", "/v1/models", NEEDS_READ, 0, READS | FREE, &get_models_handler },
-    { "get_model", "GET", "/v1/models/{m}", NEEDS_READ, 0, READS | FREE, &get_model_handler },
-    { "complete", "POST", "/v1/completions", NEEDS_READ, 0, 0, &no_completions },
-    { "respond", "POST", "/v1/responses", NEEDS_READ, 0, 0, &no_responses },
+      NULL },
+    { "complete", "POST", "/v1/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW | GENERATES,
+      NULL },
+    { "respond", "POST", "/v1/responses", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW | GENERATES,
+      NULL },
+    { "embeddings", "POST", "/v1/embeddings", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW, NULL },
+    { "get_models", "GET", "/v1/models", NEEDS_READ, 0, READS | FREE, NULL },
+    { "get_model", "GET", "/v1/models/{m}", NEEDS_READ, 0, READS | FREE, NULL },
+
+    /* Ollama's API */
+    { "ollama_chat", "POST", "/api/chat", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW | GENERATES,
+      NULL },
+    { "ollama_generate", "POST", "/api/generate", NEEDS_READ, OPTION_TIMEOUT,
+      READS | SLOW | GENERATES, NULL },
+    { "ollama_embed", "POST", "/api/embed", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW, NULL },
+    { "ollama_embeddings", "POST", "/api/embeddings", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW,
+      NULL },
+    { "ollama_tags", "GET", "/api/tags", NEEDS_READ, 0, READS | FREE, NULL },
+    { "ollama_ps", "GET", "/api/ps", NEEDS_READ, 0, READS | FREE, NULL },
+    { "ollama_show", "POST", "/api/show", NEEDS_READ, 0, READS | FREE, NULL },
+    { "ollama_version", "GET", "/api/version", NEEDS_READ, 0, READS | FREE, NULL },
+    { "ollama_pull", "POST", "/api/pull", NEEDS_READ, 0, READS, &no_pull },
 };
 
 const size_t operation_table_len = sizeof(operation_table) / sizeof(operation_table[0]);

@@ -128,9 +128,9 @@ enum shoal_err request_read_part(struct json_reader *r, struct json_value body,
     return rc == SHOAL_OK ? rc : json_at(r, rc, SLICE_LIT("shard_key"));
 }
 
-enum shoal_err request_read(struct call *call, const struct json_value *body, void **out)
+enum shoal_err request_read(struct call *call, const struct handler *h,
+                            const struct json_value *body, void **out)
 {
-    const struct handler *h = call->operation->handler;
     struct json_reader r = { .arena = call->arena, .why = &call->why, .context = call };
     struct collection *all = NULL;
     *out = NULL;

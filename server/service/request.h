@@ -7,10 +7,10 @@
 
 #include "server/service/call.h"
 
-/* Reads the body by the type of the call's handler, into the call's arena. The body must live as
+/* Reads the body by the handler's type, into the call's arena. The body must live as
  * long as the call. Without such a type, `body` is not looked at and *out is NULL. */
-SHOAL_MUST_CHECK enum shoal_err request_read(struct call *call, const struct json_value *body,
-                                             void **out);
+SHOAL_MUST_CHECK enum shoal_err request_read(struct call *call, const struct handler *h,
+                                             const struct json_value *body, void **out);
 
 /* Gives the part of `all` that the body's "shard_key" chooses; without one, that is `all`. If `all`
  * is NULL, the keys are only checked. */

@@ -18,7 +18,8 @@ static enum shoal_err run_handler(struct call *base)
     struct json_writer w;
     void *request = NULL;
     void *reply = arena_array(base->arena, 1, h->reply->size);
-    enum shoal_err rc = reply == NULL ? SHOAL_ENOMEM : request_read(base, &call->request, &request);
+    enum shoal_err rc = reply == NULL ? SHOAL_ENOMEM
+                                      : request_read(base, h, &call->request, &request);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -314,6 +314,17 @@ MODEL_REQUESTS = {
     "POST /v1/chat/completions": ("/v1/chat/completions?timeout=20", CHAT),
     "POST /v1/embeddings": ("/v1/embeddings", {"input": ["a b", "c"], "encoding_format": "base64",
                                                "user": "u"}, {"input": "one"}),
+    "POST /v1/completions": ("/v1/completions", {"prompt": ["One"], "max_tokens": 1, "logprobs": 1,
+                                                 "logit_bias": {"9": 1}, "stream": True}),
+    "POST /v1/responses": ("/v1/responses", {
+        "instructions": "Brief.", "input": [{"role": "user", "content": "Hi"}],
+        "max_output_tokens": 1, "text": {"format": {"type": "text"}}, "stream": True}),
+    "POST /api/chat": ("/api/chat", {"messages": CHAT["messages"], "options": {"num_predict": 1}}),
+    "POST /api/generate": ("/api/generate", {"prompt": "One", "raw": True, "stream": False,
+                                             "options": {"num_predict": 1, "stop": ["."]}}),
+    "POST /api/embed": ("/api/embed", {"input": ["a b", "c"]}),
+    "POST /api/embeddings": ("/api/embeddings", {"prompt": "a b"}),
+    "POST /api/show": ("/api/show", {"model": "$MODEL:latest"}),
     "GET /v1/models": ("/v1/models", None), "GET /v1/models/{m}": ("/v1/models/$MODEL", None),
 }
 

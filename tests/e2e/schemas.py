@@ -50,11 +50,12 @@ def faults(schema, value, at="$"):
 
 
 def reply_faults(operation, reply):
-    """The reply is what came over HTTP: an object, or the text of server-sent events."""
+    """The reply is what came over HTTP: an object, or the text of a stream of events."""
     if isinstance(reply, str):
-        events = [json.loads(line[6:]) for line in reply.splitlines() if line.startswith("data: {")]
+        lines = [line.removeprefix("data: ") for line in reply.split("\n")]
+        events = [json.loads(line) for line in lines if line.startswith("{")]
         return [fault for event in events for fault in faults(operation["event"], event)]
-    if "status" not in reply:  # OpenAI's API has nothing around a reply.
+    if "result" not in reply:  # The APIs of model servers have nothing around a reply.
         return faults(operation["reply"], reply)
     beside = {name: value for name, value in reply.items()
               if name not in ("result", "status", "time", "coverage")}

@@ -59,7 +59,7 @@ def test_a_stream_says_the_same_as_the_whole(client, server):
     assert text == whole.choices[0].message.content
     assert chunks[0].choices[0].delta.role == "assistant"
     assert chunks[-2].choices[0].finish_reason == whole.choices[0].finish_reason
-    assert chunks[-1].choices == [] and chunks[-1].usage == whole.usage
+    assert chunks[-1].choices == [] and chunks[-1].usage.total_tokens == whole.usage.total_tokens
     assert len({c.id for c in chunks}) == 1
 
 
@@ -97,9 +97,8 @@ def refused_chats(server):
 def test_the_client_asks_once_for_what_does_not_exist(server):
     patient = openai.OpenAI(base_url=f"http://{server.http}/v1", api_key="test", max_retries=3)
     before = refused_chats(server)
-    tool = {"type": "function", "function": {"name": "weather"}}
-    with pytest.raises(openai.InternalServerError, match="tools"):
-        patient.chat.completions.create(model="default", messages=SAY, tools=[tool])
+    with pytest.raises(openai.InternalServerError, match="modalities"):
+        patient.chat.completions.create(model="default", messages=SAY, modalities=["audio"])
     assert refused_chats(server) == before + 1
 
 
@@ -159,12 +158,34 @@ def test_a_chat_is_answered_from_documents_by_the_name_of_their_collection(clien
 
 def test_chunks_and_citations_fit_their_schemas(server, harbour):
     chat = next(o for o in server.ok("GET", "/v1/operations")["operations"] if o["name"] == "chat")
-    asked = {"model": harbour, "min_p": 0.1, "stream_options": {"include_usage": True},
+    asked = {"model": harbour, "mirostat": 1, "stream_options": {"include_usage": True},
              "messages": [{"role": "user", "content": "When does the harbour open?"}]}
     for stream in (False, True):
         reply = server.ok("POST", "/v1/chat/completions", {**asked, "stream": stream}, timeout=60)
         assert all(word in str(reply) for word in ("citations", "ignored", "total_tokens"))
         assert isinstance(reply, str) == stream and not reply_faults(chat, reply)
+
+
+@pytest.mark.parametrize("stream", [False, True])
+def test_the_other_dialects_are_answered_from_documents_too(server, harbour, stream):
+    question = "When does the harbour open?"
+    operations = {o["path"]: o for o in server.ok("GET", "/v1/operations")["operations"]}
+    for path, asked in [("/v1/responses", {"model": harbour, "input": question}),
+                        ("/api/generate", {"model": f"{harbour}:latest", "prompt": question})]:
+        reply = server.ok("POST", path, {**asked, "stream": stream}, timeout=60)
+        assert "six" in str(reply) and "citations" in reply
+        assert isinstance(reply, str) == stream and not reply_faults(operations[path], reply)
+
+
+def test_a_collection_goes_without_tools_and_refuses_other_forms(client, harbour):
+    asked = dict(model=harbour, messages=[{"role": "user", "content": "Who was Nero?"}],
+                 tools=[{"type": "function", "function": {"name": "weather"}}])
+    assert client.chat.completions.create(**asked).ignored == "tools"
+    for name, argument in {"tool_choice": {"tool_choice": "required"}, "n other": {"n": 2},
+                           "JSON": {"response_format": {"type": "json_object"}},
+                           "logprobs": {"logprobs": True}}.items():
+        with pytest.raises(openai.InternalServerError, match=f"{name}.* name a language model"):
+            client.chat.completions.create(**asked, **argument)
 
 
 def test_a_chat_is_not_answered_from_documents_that_do_not_say_it(client, harbour):

@@ -130,7 +130,8 @@ static enum shoal_err begin_events(struct rest_call *call)
     }
     buf_reset(call->body);
     if (res != NULL) {
-        res->content_type = "text/event-stream; charset=utf-8";
+        res->content_type = call->route->form == ROUTE_OLLAMA ? "application/x-ndjson"
+                                                              : "text/event-stream; charset=utf-8";
         http_response_field(res, "Cache-Control", "no-cache");
         rest_add_limit_fields(call);
     }
@@ -139,8 +140,9 @@ static enum shoal_err begin_events(struct rest_call *call)
     return rc;
 }
 
-/* Over HTTP these are server-sent events. Our JSON has no line breaks. */
-static bool send_event(struct rest_call *call, struct slice json)
+/* Over HTTP these are server-sent events, each with its name if that is not NULL, or in Ollama's
+ * form bare lines. Our JSON has no line breaks. */
+static bool send_event(struct rest_call *call, const char *name, struct slice json)
 {
     if (call->res == NULL) {
         return clock_mono_ns(call->base.ctx.clock) < call->base.ctx.deadline_ns &&
@@ -148,9 +150,13 @@ static bool send_event(struct rest_call *call, struct slice json)
     }
     struct buf line;
     buf_init(&line, EVENT_MAX);
-    (void)buf_append_str(&line, "data: ");
+    const bool is_bare = call->route->form == ROUTE_OLLAMA;
+    if (name != NULL) {
+        (void)buf_printf(&line, "event: %s\n", name);
+    }
+    (void)buf_append_str(&line, is_bare ? "" : "data: ");
     (void)buf_append_slice(&line, json);
-    (void)buf_append_str(&line, "\n\n");
+    (void)buf_append_str(&line, is_bare ? "\n" : "\n\n");
     const bool is_sent = line.failed == SHOAL_OK &&
                          http_stream_push(call->http_stream, buf_slice(&line),
                                           call->base.ctx.deadline_ns);
@@ -158,12 +164,17 @@ static bool send_event(struct rest_call *call, struct slice json)
     return is_sent;
 }
 
-bool rest_event(struct rest_call *call, struct slice json)
+static bool send_unless_stopping(struct rest_call *call, const char *name, struct slice json)
 {
     assert(call->base.is_streaming);
     call->events_cut = call->events_cut || atomic_load(&call->base.service->is_stopping);
     call->base.reply_bytes += json.len;
-    return !call->events_cut && send_event(call, json);
+    return !call->events_cut && send_event(call, name, json);
+}
+
+bool rest_event(struct rest_call *call, struct slice json)
+{
+    return send_unless_stopping(call, NULL, json);
 }
 
 /* A reply that was cut must not look like one that came to its end. */
@@ -173,13 +184,21 @@ static enum shoal_err tell_cut(struct rest_call *call)
     const enum shoal_err rc = err_set(&call->base.why, SHOAL_ECANCELED, "the server is stopping");
     buf_init(&json, EVENT_MAX);
     if (rest_form_event(call->route->form, &json, rc, &call->base.why) == SHOAL_OK) {
-        (void)send_event(call, buf_slice(&json)); /* This is the last try. */
+        (void)send_event(call, NULL, buf_slice(&json)); /* This is the last try. */
     }
     buf_release(&json);
     return rc;
 }
 
 /* --- what the service asks of this front ------------------------------------------------------ */
+
+/* OpenAI names an event that is one of several kinds. */
+static const char *event_name(const struct route *route, const void *event)
+{
+    const struct json_key *variants = route->handler->event->variants;
+    return route->form == ROUTE_OPENAI && variants != NULL ? variants[*(const unsigned *)event].name
+                                                           : NULL;
+}
 
 static enum shoal_err emit(struct call *base, const void *event)
 {
@@ -188,12 +207,13 @@ static enum shoal_err emit(struct call *base, const void *event)
     struct buf json;
     buf_init(&json, EVENT_MAX);
     json_writer_init(&w, &json);
-    json_type_write(&w, base->operation->handler->event, event);
+    json_type_write(&w, call->route->handler->event, event);
     enum shoal_err rc = json.failed;
     if (rc == SHOAL_OK && !base->is_streaming) {
         rc = begin_events(call);
     }
-    if (rc == SHOAL_OK && !rest_event(call, buf_slice(&json))) {
+    if (rc == SHOAL_OK &&
+        !send_unless_stopping(call, event_name(call->route, event), buf_slice(&json))) {
         rc = SHOAL_ECANCELED;
     }
     buf_release(&json);

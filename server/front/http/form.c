@@ -49,10 +49,15 @@ void rest_form_end(struct rest_call *call)
 
 /* --- errors --------------------------------------------------------------------------------- */
 
+bool rest_form_is_of_models(enum route_form form)
+{
+    return form == ROUTE_OPENAI || form == ROUTE_OLLAMA;
+}
+
 unsigned rest_form_status(enum route_form form, enum shoal_err code)
 {
     const bool is_of_request = code == SHOAL_EVALIDATION || code == SHOAL_ETOOBIG;
-    return form == ROUTE_OPENAI && is_of_request ? 400 : service_status(code);
+    return rest_form_is_of_models(form) && is_of_request ? 400 : service_status(code);
 }
 
 /* The `type` that OpenAI's clients know for a status. */
@@ -79,12 +84,13 @@ static const char *openai_code(enum shoal_err code)
 }
 
 /* The text of an unsupported feature is its name. */
-static void put_message(struct json_writer *w, enum shoal_err code, const struct errbuf *why)
+static void put_message(struct json_writer *w, const char *key, enum shoal_err code,
+                        const struct errbuf *why)
 {
     char text[ERRBUF_TEXT_MAX + 16];
     (void)snprintf(text, sizeof(text), "%s%s", code == SHOAL_EUNSUPPORTED ? "Not supported: " : "",
                    err_why(why, code));
-    json_member_str(w, "message", text);
+    json_member_str(w, key, text);
 }
 
 static enum shoal_err openai_error(struct buf *out, enum shoal_err code, const struct errbuf *why)
@@ -94,7 +100,7 @@ static enum shoal_err openai_error(struct buf *out, enum shoal_err code, const s
     json_begin_object(&w);
     json_key(&w, "error");
     json_begin_object(&w);
-    put_message(&w, code, why);
+    put_message(&w, "message", code, why);
     json_member_str(&w, "type", openai_type(rest_form_status(ROUTE_OPENAI, code)));
     json_key(&w, "param");
     json_put_null(&w);
@@ -106,8 +112,8 @@ static enum shoal_err openai_error(struct buf *out, enum shoal_err code, const s
 
 enum shoal_err rest_form_error(const struct rest_call *call, struct buf *out, enum shoal_err code)
 {
-    return call->route->form == ROUTE_OPENAI
-               ? openai_error(out, code, &call->base.why)
+    return rest_form_is_of_models(call->route->form)
+               ? rest_form_event(call->route->form, out, code, &call->base.why)
                : rest_error_print(out, code, &call->base.why, seconds_taken(call));
 }
 
@@ -120,9 +126,11 @@ enum shoal_err rest_form_event(enum route_form form, struct buf *out, enum shoal
     }
     json_writer_init(&w, out);
     json_begin_object(&w);
-    json_member_str(&w, "type", "error");
-    json_member_str(&w, "code", err_word(code));
-    put_message(&w, code, why);
+    if (form != ROUTE_OLLAMA) {
+        json_member_str(&w, "type", "error");
+        json_member_str(&w, "code", err_word(code));
+    }
+    put_message(&w, form == ROUTE_OLLAMA ? "error" : "message", code, why);
     json_end_object(&w);
     return out->failed;
 }

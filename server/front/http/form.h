@@ -10,11 +10,13 @@
 void rest_form_begin(struct rest_call *call);
 void rest_form_end(struct rest_call *call);
 
+/* Returns whether the form is that of a model server's API, and not Qdrant's or Shoal's own. */
+bool rest_form_is_of_models(enum route_form form);
 unsigned rest_form_status(enum route_form form, enum shoal_err code);
 /* Appends the whole body of the call's error. */
 enum shoal_err rest_form_error(const struct rest_call *call, struct buf *out, enum shoal_err code);
-/* Appends an error as an event, in the place of those that do not come: an OpenAI error, or
- * {"type": "error", "code", "message"}. */
+/* Appends an error as an event, in the place of those that do not come: an error of OpenAI or
+ * Ollama, or {"type": "error", "code", "message"}. */
 enum shoal_err rest_form_event(enum route_form form, struct buf *out, enum shoal_err code,
                                const struct errbuf *why);
 

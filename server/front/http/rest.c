@@ -13,6 +13,10 @@ static const struct route *guess_route(const struct http_request *req)
 {
     static const struct route result = { .form = ROUTE_RESULT };
     static const struct route openai = { .form = ROUTE_OPENAI };
+    static const struct route ollama = { .form = ROUTE_OLLAMA };
+    if (req->segments_len > 1 && slice_is(req->segments[0], "api")) {
+        return &ollama;
+    }
     const bool is_openai = req->segments_len > 1 && slice_is(req->segments[0], "v1") &&
                            !slice_is(req->segments[1], "collections");
     return is_openai ? &openai : &result;
@@ -22,6 +26,7 @@ static void begin_as(struct rest *r, const struct http_request *req, const struc
                      struct rest_call *call)
 {
     *call = (struct rest_call){ .req = req,
+                                .routes = r->routes,
                                 .route = op == NULL ? guess_route(req)
                                                     : &r->routes[op - operation_table] };
     service_begin(r->service, &call->base, op, req->arena, req->deadline_ns);
@@ -83,7 +88,7 @@ static void put_error(struct rest_call *call, unsigned status, enum shoal_err co
     buf_reset(&res->body);
     res->status = status;
     res->content_type = "application/json";
-    if (code == SHOAL_ENOKEY && call->route->form != ROUTE_OPENAI) {
+    if (code == SHOAL_ENOKEY && !rest_form_is_of_models(call->route->form)) {
         /* Qdrant's clients print the text as it comes. */
         res->content_type = "text/plain; charset=utf-8";
         (void)buf_append_str(&res->body, err_why(&call->base.why, code));

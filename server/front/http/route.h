@@ -17,12 +17,14 @@ typedef enum shoal_err route_fn(struct rest_call *call);
 enum route_form {
     ROUTE_RESULT, /* {"result": <value>, "status": "ok", "time": s}; errors as error.h says */
     ROUTE_BARE,   /* the value alone; errors as above */
-    ROUTE_OPENAI  /* the value alone; errors as {"error": {"message", "type", "param", "code"}} */
+    ROUTE_OPENAI, /* the value alone; errors as {"error": {"message", "type", "param", "code"}} */
+    ROUTE_OLLAMA  /* the value alone; errors as {"error": "<text>"}; a stream is lines of JSON */
 };
 
 struct route {
     route_fn *handle;
     enum route_form form;
+    const struct handler *handler; /* the dialect's, or else the operation's own; may be NULL */
 };
 
 struct route_match {

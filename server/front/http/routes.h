@@ -90,18 +90,38 @@
     X("clear_issues", rest_clear_issues, ROUTE_RESULT)                           \
     X("get_quotas", rest_get_quotas, ROUTE_RESULT)                               \
     X("put_quotas", rest_put_quotas, ROUTE_RESULT)                               \
+    /* Ollama's API */                                                           \
+    X("ollama_pull", rest_by_types, ROUTE_OLLAMA)                                \
     /* documents and questions */                                                \
-    X("create_documents", rest_create_documents, ROUTE_RESULT)                   \
-    /* OpenAI's API */                                                           \
-    X("chat", rest_chat, ROUTE_OPENAI)                                           \
-    X("embeddings", rest_by_types, ROUTE_OPENAI)                                 \
-    X("get_models", rest_by_types, ROUTE_OPENAI)                                 \
-    X("get_model", rest_by_types, ROUTE_OPENAI)                                  \
-    X("complete", rest_by_types, ROUTE_OPENAI)                                   \
-    X("respond", rest_by_types, ROUTE_OPENAI)
+    X("create_documents", rest_create_documents, ROUTE_RESULT)
+
+/* The operations whose handler belongs to a front, because its types are a dialect. */
+#define REST_DIALECTS(X)                                                           \
+    X("list_operations", rest_by_types, ROUTE_RESULT, list_operations_handler)     \
+    /* OpenAI's API */                                                             \
+    X("chat", rest_openai_chunks, ROUTE_OPENAI, openai_chat_handler)               \
+    X("complete", rest_openai_chunks, ROUTE_OPENAI, openai_completions_handler)    \
+    X("respond", rest_in_dialect, ROUTE_OPENAI, openai_responses_handler)          \
+    X("embeddings", rest_by_types, ROUTE_OPENAI, openai_embeddings_handler)        \
+    X("get_models", rest_by_types, ROUTE_OPENAI, openai_get_models_handler)        \
+    X("get_model", rest_by_types, ROUTE_OPENAI, openai_get_model_handler)          \
+    /* Ollama's API */                                                             \
+    X("ollama_chat", rest_in_dialect, ROUTE_OLLAMA, ollama_chat_handler)           \
+    X("ollama_generate", rest_in_dialect, ROUTE_OLLAMA, ollama_generate_handler)   \
+    X("ollama_embed", rest_by_types, ROUTE_OLLAMA, ollama_embed_handler)           \
+    X("ollama_embeddings", rest_by_types, ROUTE_OLLAMA, ollama_embeddings_handler) \
+    X("ollama_tags", rest_by_types, ROUTE_OLLAMA, ollama_tags_handler)             \
+    X("ollama_ps", rest_by_types, ROUTE_OLLAMA, ollama_ps_handler)                 \
+    X("ollama_show", rest_by_types, ROUTE_OLLAMA, ollama_show_handler)             \
+    X("ollama_version", rest_by_types, ROUTE_OLLAMA, ollama_version_handler)
 
 #define REST_DECLARE(operation, handle, form) route_fn handle;
 REST_ROUTES(REST_DECLARE)
+#undef REST_DECLARE
+#define REST_DECLARE(operation, handle, form, types) \
+    route_fn handle;                                 \
+    extern const struct handler types;
+REST_DIALECTS(REST_DECLARE)
 #undef REST_DECLARE
 
 /* Returns the route of an operation. server/front/routes.c defines it above all APIs. */

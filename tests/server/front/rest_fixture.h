@@ -28,7 +28,7 @@ struct script {
     struct mutex mutex;
     struct cond changed;
     /* guarded by mutex */
-    const char *pieces[SCRIPT_PIECES_MAX];
+    const char *pieces[SCRIPT_PIECES_MAX]; /* a text, or the whole piece if it begins with "{" */
     uint32_t pieces_len;
     const char *finish;  /* "stop" unless set */
     enum shoal_err fail; /* of opening a stream, and of embedding */
@@ -64,6 +64,10 @@ static inline void script_piece(struct script *s, uint32_t i, struct buf *out)
 {
     struct json_writer w;
     bool last = !s->endless && i == s->pieces_len;
+    if (!last && !s->endless && s->pieces[i][0] == '{') {
+        (void)buf_append_str(out, s->pieces[i]);
+        return;
+    }
     json_writer_init(&w, out);
     json_begin_object(&w);
     if (!last) {
@@ -74,6 +78,7 @@ static inline void script_piece(struct script *s, uint32_t i, struct buf *out)
         json_put_str(&w, s->breaks ? "failed" : s->finish == NULL ? "stop" : s->finish);
         json_key(&w, "prompt_tokens");
         json_put_u64(&w, 7);
+        json_member_u64(&w, "cached_tokens", 3);
         json_key(&w, "generated_tokens");
         json_put_u64(&w, s->pieces_len);
         if (s->breaks) {
@@ -176,6 +181,19 @@ static inline void script_answer(void *arg, struct transport_exchange *x, struct
     arena_release(&arena);
 }
 
+/* Has the generator answer with these pieces, and then finish so. */
+#define SCRIPT(f, how, ...) script_set(&(f)->script, how, (const char *[]){ __VA_ARGS__, NULL })
+
+static inline void script_set(struct script *s, const char *finish, const char *const *pieces)
+{
+    mutex_lock(&s->mutex);
+    s->finish = finish;
+    for (s->pieces_len = 0; pieces[s->pieces_len] != NULL; s->pieces_len++) {
+        s->pieces[s->pieces_len] = pieces[s->pieces_len];
+    }
+    mutex_unlock(&s->mutex);
+}
+
 static inline void await_opened(struct script *s)
 {
     mutex_lock(&s->mutex);
@@ -215,7 +233,8 @@ static inline void register_script(struct rest_fixture *f)
         text, sizeof(text),
         "{\"name\":\"g\",\"url\":\"%s\",\"models\":["
         "{\"name\":\"mapper\",\"kind\":\"embedder\",\"dim\":3,\"context\":512},"
-        "{\"name\":\"talker\",\"kind\":\"generator\",\"context\":2048,\"parameters\":1000}]}",
+        "{\"name\":\"talker\",\"kind\":\"generator\",\"context\":2048,\"parameters\":1000,"
+        "\"version\":2}]}",
         transport_listener_url(f->listener));
     struct json_doc *doc = NULL;
     struct errbuf why = { 0 };

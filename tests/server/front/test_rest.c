@@ -67,9 +67,9 @@ static void test_a_wrong_method_names_the_right_ones(void **state)
 static void test_a_route_that_is_not_built_says_what_it_would_be(void **state)
 {
     struct rest_fixture *f = *state;
-    struct http_reply r = ask(f, "POST /v1/completions", "{}");
+    struct http_reply r = ask(f, "POST /api/pull", "{}");
     assert_status(r, 501);
-    assert_has(r, "use /v1/chat/completions");
+    assert_has(r, "run `shoal model pull`");
 }
 
 static void test_arguments_are_checked_before_the_handler_runs(void **state)

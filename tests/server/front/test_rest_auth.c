@@ -71,6 +71,9 @@ static bool changes_something(const struct operation *r)
         "/v1/embeddings",
         "/v1/completions",
         "/v1/responses",
+        "/v1/rerank",
+        "/v2/rerank",
+        "/api/",
         "/v1/limits/check",
         "/v1/limits/settle",
     };

@@ -34,11 +34,12 @@ static void test_a_whole_answer_has_the_form(void **state)
     assert_field(r, "Content-Type", "application/json");
     assert_has(r, "{\"id\":\"chatcmpl-");
     assert_has(r, "\"object\":\"chat.completion\",\"created\":1");
-    assert_has(r, "\"model\":\"talker\"");
+    assert_has(r, "\"model\":\"talker\",\"place\":\"g\"");
     assert_has(r, "\"choices\":[{\"index\":0,\"message\":{\"role\":\"assistant\",\"content\":"
                   "\"Hello \\\"you\\\"\",\"refusal\":null},\"logprobs\":null,"
                   "\"finish_reason\":\"stop\"}]");
-    assert_has(r, "\"usage\":{\"prompt_tokens\":7,\"completion_tokens\":2,\"total_tokens\":9}}");
+    assert_has(r, "\"usage\":{\"prompt_tokens\":7,\"completion_tokens\":2,\"total_tokens\":9,"
+                  "\"prompt_tokens_details\":{\"cached_tokens\":3}}}");
 }
 
 static void test_what_is_asked_reaches_the_generator(void **state)
@@ -51,11 +52,11 @@ static void test_what_is_asked_reaches_the_generator(void **state)
         "\"max_completion_tokens\":33,\"temperature\":0.5,\"top_p\":0.25,\"seed\":9,"
         "\"stop\":\"END\",\"n\":1,\"user\":\"u\",\"tools\":[],\"logprobs\":false}");
     assert_status(r, 200);
-    assert_string_equal(
-        f->script.request,
-        "{\"messages\":[{\"role\":\"system\",\"content\":\"be brief\"},{\"role\":\"user\","
-        "\"content\":\"ab\"}],\"stop\":[\"END\"],\"max_tokens\":33,\"temperature\":0.5,"
-        "\"top_p\":0.25,\"seed\":9}");
+    const struct http_reply told = { .body = f->script.request };
+    assert_has(told, "{\"messages\":[{\"role\":\"system\",\"content\":\"be brief\"},{\"role\":"
+                     "\"user\",\"content\":\"ab\"}],\"tenant\":\"");
+    assert_has(told, "\"stop\":[\"END\"],\"max_tokens\":33,\"temperature\":0.5,\"top_p\":0.25,"
+                     "\"seed\":9}");
 }
 
 /* What is not given is the model's own to choose. */
@@ -104,17 +105,17 @@ static void test_arguments_for_other_servers_do_not_stop_a_chat(void **state)
         { "\"reasoning_effort\":\"low\"", "reasoning_effort" },
         { "\"prompt_cache_options\":{\"mode\":\"auto\"},\"moderation\":{}",
           "prompt_cache_options" },
-        { "\"logit_bias\":{\"50256\":-100}", "logit_bias" },
-        { "\"frequency_penalty\":0.1,\"presence_penalty\":0.2", "frequency_penalty" },
+        { "\"logit_bias\":{\"50256\":-100}", NULL },
+        { "\"frequency_penalty\":0.1,\"presence_penalty\":0.2", NULL },
         { "\"stream_options\":{\"include_usage\":null,\"continuous_usage_stats\":true}", NULL },
         /* of ollama, llama.cpp, vLLM, LM Studio */
         { "\"keep_alive\":\"5m\",\"options\":{\"num_ctx\":4096}", "keep_alive" },
         { "\"think\":false", "think" },
-        { "\"min_p\":0.05,\"repeat_penalty\":1.1,\"mirostat\":0", "min_p" },
+        { "\"min_p\":0.05,\"repeat_penalty\":1.1,\"mirostat\":0", "mirostat" },
         { "\"cache_prompt\":true,\"grammar\":\"\",\"json_schema\":{}", "cache_prompt" },
         { "\"chat_template_kwargs\":{\"enable_thinking\":false}", "chat_template_kwargs" },
         { "\"repetition_penalty\":1.05,\"stop_token_ids\":[],\"ignore_eos\":false",
-          "repetition_penalty" },
+          "stop_token_ids" },
         { "\"ttl\":300", "ttl" },
         /* and a slip, which nobody would find otherwise */
         { "\"maxtokens\":3", "maxtokens" },
@@ -201,10 +202,10 @@ static void test_too_long_a_chat_is_refused_with_the_code_that_clients_know(void
 static void test_clients_are_told_not_to_repeat_what_does_not_exist(void **state)
 {
     struct rest_fixture *f = *state;
-    struct http_reply r = ask(f, CHAT, "{\"tools\":[{}]," QUESTION "}");
+    struct http_reply r = ask(f, CHAT, "{\"modalities\":[\"audio\"]," QUESTION "}");
     assert_status(r, 501);
     assert_field(r, "X-Should-Retry", "false");
-    r = ask(f, "POST /v1/responses", "{}");
+    r = ask(f, "POST /v1/responses", "{\"previous_response_id\":\"resp_1\"}");
     assert_status(r, 501);
     assert_field(r, "X-Should-Retry", "false");
     f->script.fail = SHOAL_EBUSY;
@@ -245,7 +246,8 @@ static void test_usage_comes_last_when_asked_for(void **state)
     assert_status(r, 200);
     assert_has(r, "\"finish_reason\":null}],\"usage\":null}\n\n");
     assert_has(r, "\"choices\":[],\"usage\":{\"prompt_tokens\":7,\"completion_tokens\":2,"
-                  "\"total_tokens\":9}}\n\ndata: [DONE]\n\n");
+                  "\"total_tokens\":9,\"prompt_tokens_details\":{\"cached_tokens\":3}}}\n\n"
+                  "data: [DONE]\n\n");
 }
 
 static void test_a_failure_before_the_first_token_has_a_status(void **state)
@@ -328,11 +330,17 @@ static void test_a_bad_request_is_refused_with_the_argument(void **state)
         { "{\"max_tokens\":0," QUESTION "}", 400, "max_tokens: must be from 1" },
         { "{\"temperature\":3," QUESTION "}", 400, "temperature: must be from 0 to 2" },
         { "{\"stop\":[1]," QUESTION "}", 400, "stop: must be" },
-        { "{\"n\":2," QUESTION "}", 501, "Not supported: n other than 1" },
-        { "{\"tools\":[{}]," QUESTION "}", 501, "tools" },
-        { "{\"response_format\":{\"type\":\"json_object\"}," QUESTION "}", 501, "response_format" },
-        { "{\"tools\":[{}],\"tool_choice\":\"auto\"," QUESTION "}", 501, "tools" },
-        { "{\"tool_choice\":\"required\"," QUESTION "}", 501, "tool_choice" },
+        { "{\"n\":129," QUESTION "}", 400, "n: value 129 invalid" },
+        { "{\"tools\":[{}]," QUESTION "}", 400, "tools[0]: key \\\"name\\\" is missing" },
+        { "{\"tools\":[{\"type\":\"custom\"}]," QUESTION "}", 501, "tools[0]: the type custom" },
+        { "{\"tool_choice\":\"required\"," QUESTION "}", 400, "there are no tools" },
+        { "{\"tool_choice\":\"some\"," QUESTION "}", 400, "tool_choice: must be auto" },
+        { "{\"tool_choice\":{\"type\":\"allowed_tools\"}," QUESTION "}", 501, "allowed_tools" },
+        { "{\"response_format\":{\"type\":\"regex\"}," QUESTION "}", 501, "response_format other" },
+        { "{\"response_format\":{\"type\":\"json_schema\"}," QUESTION "}", 400, "schema" },
+        { "{\"top_logprobs\":2," QUESTION "}", 400, "top_logprobs: needs" },
+        { "{\"presence_penalty\":3," QUESTION "}", 400, "presence_penalty: must be from -2 to 2" },
+        { "{\"logit_bias\":{\"yes\":1}," QUESTION "}", 400, "yes: is no number of a token" },
         { "{\"functions\":[{}]," QUESTION "}", 501, "functions" },
         { "{\"modalities\":[\"text\",\"audio\"]," QUESTION "}", 501, "modalities" },
         { "{\"guided_json\":{\"type\":\"object\"}," QUESTION "}", 501, "guided_json" },

@@ -116,7 +116,7 @@ static void test_every_operation_can_be_served(void **state)
     (void)state;
     for (size_t i = 0; i < operation_table_len; i++) {
         const struct operation *op = &operation_table[i];
-        const struct handler *h = op->handler;
+        const struct handler *h = rest_route_of(op).handler;
         size_t names = 0;
         for (const char *at = op->path; *at != '\0'; at++) {
             names += *at == '{';

@@ -1,10 +1,6 @@
-/* The operation that describes all others. */
-#include "server/service/call.h"
-
-const char *const option_names[OPTIONS_LEN] = {
-    "wait", "ordering",      "timeout",        "consistency", "priority", "checksum", "trace",
-    "with", "details_level", "per_collection", "limit",       "offset",   "force"
-};
+/* The operation that describes all others, each with the types in which its route speaks. */
+#include "server/front/http/call.h"
+#include "server/front/http/routes.h"
 
 static const char *const right_words[] = {
     [NEEDS_UNSAID] = "unsaid", [NEEDS_NOTHING] = "none",          [NEEDS_READ] = "read",
@@ -71,10 +67,17 @@ static const struct json_type list_type = { JSON_OBJECT_TYPE(struct operation_li
 
 static enum shoal_err list_operations(struct call *call, const void *request, void *reply)
 {
-    (void)call;
+    const struct route *routes = ((const struct rest_call *)call)->routes;
+    struct operation *list = arena_array(call->arena, operation_table_len, sizeof(*list));
     (void)request;
-    *(struct operation_list *)reply = (struct operation_list){ operation_table,
-                                                               operation_table_len };
+    if (list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < operation_table_len; i++) {
+        list[i] = operation_table[i];
+        list[i].handler = routes[i].handler;
+    }
+    *(struct operation_list *)reply = (struct operation_list){ list, operation_table_len };
     return SHOAL_OK;
 }
 

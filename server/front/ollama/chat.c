@@ -1,0 +1,241 @@
+/* POST /api/chat and /api/generate. They differ only in where a reply has its text. The lines of a
+ * stream have the form of a whole reply, and the last one is "done". */
+#include "server/front/http/routes.h"
+#include "server/front/ollama/chat_request.h"
+#include "server/front/ollama/models.h"
+#include "server/front/openai/reply.h"
+#include "server/service/models.h"
+
+struct ollama_reply {
+    const struct chat_completion *completion;
+    struct slice text;
+    struct tool_call *calls; /* Their arguments are JSON objects on one line. */
+    size_t calls_len;
+    const struct token_logprobs *logprobs;
+    size_t logprobs_len;
+    bool is_done;
+    const char *done_reason;
+    uint64_t total_ns;
+};
+
+/* --- the form --------------------------------------------------------------------------------- */
+
+CONSTANT_TYPE(const_zero, "0");
+CONSTANT_TYPE(const_assistant, "\"assistant\"");
+
+static const struct json_key function_keys[] = {
+    { JSON_OUT("name", struct tool_call, name) },
+    { JSON_OUT_AS("arguments", struct tool_call, arguments, json_raw_type) },
+};
+static const struct json_type function_type = { JSON_OBJECT_TYPE(struct tool_call, function_keys) };
+
+static const struct json_key call_keys[] = {
+    { JSON_OUT("id", struct tool_call, id) },
+    { JSON_OUT_BY("function", function_type) },
+};
+static const struct json_type call_type = { JSON_OBJECT_TYPE(struct tool_call, call_keys) };
+
+static const struct json_key message_keys[] = {
+    { JSON_OUT_BY("role", const_assistant) },
+    { JSON_OUT("content", struct ollama_reply, text) },
+    { JSON_OUT_LIST("tool_calls", struct ollama_reply, calls, calls_len, call_type),
+      .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type message_type = { JSON_OBJECT_TYPE(struct ollama_reply,
+                                                                message_keys) };
+
+static const struct json_key head_keys[] = {
+    { JSON_OUT_BY(NULL, openai_origin_type) },
+    { JSON_OUT_AS("created_at", struct chat_completion, created_s, json_time_type) },
+};
+static const struct json_type head_type = { JSON_OBJECT_TYPE(struct chat_completion, head_keys) };
+
+/* The time of loading is a part of that of the prompt. */
+static const struct json_key counts_keys[] = {
+    { JSON_OUT_BY("load_duration", const_zero) },
+    { JSON_OUT("prompt_eval_count", struct chat_completion, usage.prompt_tokens) },
+    { JSON_OUT("prompt_eval_duration", struct chat_completion, prompt_ns) },
+    { JSON_OUT("eval_count", struct chat_completion, usage.completion_tokens) },
+    { JSON_OUT("eval_duration", struct chat_completion, generation_ns) },
+    { JSON_OUT_BY(NULL, openai_citations_type) },
+    { JSON_OUT_BY(NULL, openai_ignored_type) },
+};
+static const struct json_type counts_type = { JSON_OBJECT_TYPE(struct chat_completion,
+                                                               counts_keys) };
+
+static const struct json_key end_keys[] = {
+    { JSON_OUT("done_reason", struct ollama_reply, done_reason) },
+    { JSON_OUT("total_duration", struct ollama_reply, total_ns) },
+    { JSON_OUT_POINTER(NULL, struct ollama_reply, completion, counts_type) },
+};
+static const struct json_type end_type = { JSON_OBJECT_TYPE(struct ollama_reply, end_keys) };
+
+static bool is_done(const void *reply)
+{
+    return ((const struct ollama_reply *)reply)->is_done;
+}
+
+static const struct json_key tail_keys[] = {
+    { JSON_OUT_LIST("logprobs", struct ollama_reply, logprobs, logprobs_len, openai_logprobs_type),
+      .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("done", struct ollama_reply, is_done) },
+    { JSON_OUT_BY(NULL, end_type), .if_empty = JSON_LEFT_OUT, .is_there = is_done },
+};
+static const struct json_type tail_type = { JSON_OBJECT_TYPE(struct ollama_reply, tail_keys) };
+
+static const struct json_key chat_keys[] = {
+    { JSON_OUT_POINTER(NULL, struct ollama_reply, completion, head_type) },
+    { JSON_OUT_BY("message", message_type) },
+    { JSON_OUT_BY(NULL, tail_type) },
+};
+static const struct json_type chat_type = { JSON_OBJECT_TYPE(struct ollama_reply, chat_keys) };
+
+static const struct json_key generate_keys[] = {
+    { JSON_OUT_POINTER(NULL, struct ollama_reply, completion, head_type) },
+    { JSON_OUT("response", struct ollama_reply, text) },
+    { JSON_OUT_BY(NULL, tail_type) },
+};
+static const struct json_type generate_type = { JSON_OBJECT_TYPE(struct ollama_reply,
+                                                                 generate_keys) };
+
+/* --- the answer ------------------------------------------------------------------------------- */
+
+/* SHOAL_EPARSE: the text is no JSON object. */
+static enum shoal_err compact(struct arena *arena, struct slice *arguments)
+{
+    struct json_reader r = { .arena = arena };
+    struct json_doc *doc = NULL;
+    enum shoal_err rc = json_parse(arguments->len > 0 ? *arguments : SLICE_LIT("{}"), &doc, NULL);
+    if (rc == SHOAL_OK) {
+        rc = json_kind(json_root(doc)) == JSON_OBJECT ? json_keep(&r, json_root(doc), arguments)
+                                                      : SHOAL_EPARSE;
+        json_free(doc);
+    }
+    return rc;
+}
+
+/* Arguments are objects here, so a call that was cut cannot be shown. The reason "length" tells
+ * that something is missing. */
+static enum shoal_err set_calls(struct call *call, const struct chat_choice *choice,
+                                struct ollama_reply *out)
+{
+    out->calls = arena_array(call->arena, choice->calls_len, sizeof(*out->calls));
+    if (out->calls == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < choice->calls_len; i++) {
+        const bool may_be_cut = choice->finish == CHAT_CUT && i + 1 == choice->calls_len;
+        out->calls[i] = choice->calls[i];
+        const enum shoal_err rc = may_be_cut && out->calls[i].arguments.len == 0
+                                      ? SHOAL_EPARSE
+                                      : compact(call->arena, &out->calls[i].arguments);
+        if (rc == SHOAL_EPARSE) {
+            return may_be_cut ? SHOAL_OK
+                              : err_set(&call->why, SHOAL_EPROTO,
+                                        "the model's arguments for a tool are no JSON object");
+        }
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        out->calls_len++;
+    }
+    return SHOAL_OK;
+}
+
+static void set_done(const struct call *call, const char *reason, struct ollama_reply *out)
+{
+    out->is_done = true;
+    out->done_reason = reason;
+    out->total_ns = clock_mono_ns(call->ctx.clock) - call->start_ns;
+}
+
+static const char *reason_of(const struct chat_choice *choice)
+{
+    return choice->finish == CHAT_CUT ? "length" : "stop";
+}
+
+/* Calls are not sent in pieces: they come whole, when the answer has ended. */
+static enum shoal_err send_line(struct call *call, const struct chat_event *event, void *unused)
+{
+    struct ollama_reply line = { .completion = event->completion,
+                                 .text = event->text,
+                                 .logprobs = event->logprobs,
+                                 .logprobs_len = event->logprobs_len };
+    (void)unused;
+    if (event->kind == CHAT_ENDS) {
+        set_done(call, reason_of(event->choice), &line);
+    }
+    const enum shoal_err rc = event->kind == CHAT_CHOICE_ENDS
+                                  ? set_calls(call, event->choice, &line)
+                                  : SHOAL_OK;
+    const bool is_empty = line.text.len + line.calls_len + line.logprobs_len == 0 && !line.is_done;
+    return rc != SHOAL_OK || is_empty ? rc : call_emit(call, &line);
+}
+
+/* Only a request loads a model, so one that is asleep is asked for a token. */
+static enum shoal_err load(struct call *call, struct slice name, struct chat_completion *out)
+{
+    const struct chat_message hello = { .role = SLICE_LIT("user"), .content = SLICE_LIT("Hi") };
+    const struct chat_request request = {
+        .model = name, .messages = &hello, .messages_len = 1, .max_tokens = 1
+    };
+    struct model_entry entry;
+    if (models_get(call, name, &entry) != SHOAL_OK ||
+        (entry.served != NULL && entry.served->asleep)) {
+        err_clear(&call->why);
+        return chat_complete(call, &request, NULL, NULL, out);
+    }
+    *out = (struct chat_completion){
+        .model = entry.name, .created_s = clock_wall_ns(call->ctx.clock) / UINT64_C(1000000000)
+    };
+    return SHOAL_OK;
+}
+
+static enum shoal_err run_chat(struct call *call, const void *request, void *reply)
+{
+    const struct ollama_request *r = request;
+    const bool streams = r->stream || call->wants_events;
+    struct ollama_reply *out = reply;
+    struct chat_request chat = r->chat;
+    struct chat_completion *completion = arena_alloc(call->arena, sizeof(*completion));
+    if (completion == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    out->completion = completion;
+    chat.model = ollama_model_name(call, chat.model);
+    if (chat.messages_len == 0 && chat.prompts_len == 0) {
+        const enum shoal_err rc = load(call, chat.model, completion);
+        completion->ignored = chat.ignored;
+        set_done(call, "load", out);
+        return rc == SHOAL_OK && streams ? call_emit(call, out) : rc;
+    }
+    const enum shoal_err rc = chat_complete(call, &chat, streams ? send_line : NULL, NULL,
+                                            completion);
+    if (rc != SHOAL_OK || streams) {
+        return rc;
+    }
+    const struct chat_choice *choice = &completion->choices[0];
+    out->text = choice->text;
+    out->logprobs = choice->logprobs;
+    out->logprobs_len = choice->logprobs_len;
+    set_done(call, reason_of(choice), out);
+    return set_calls(call, choice, out);
+}
+
+const struct handler ollama_chat_handler = {
+    .summary = "Continues a chat by a language model, or from the collection named as the model. "
+               "The reply is streamed as lines of JSON, unless `stream` is false.",
+    .request = &ollama_chat_request_type,
+    .reply = &chat_type,
+    .event = &chat_type,
+    .run = run_chat,
+};
+
+const struct handler ollama_generate_handler = {
+    .summary = "Answers one prompt, or continues it as it stands if it is `raw`. The reply is "
+               "streamed as lines of JSON, unless `stream` is false.",
+    .request = &ollama_generate_request_type,
+    .reply = &generate_type,
+    .event = &generate_type,
+    .run = run_chat,
+};

@@ -1,0 +1,110 @@
+/* The arguments that requests to models have in common, in OpenAI's API and in the dialects that
+ * follow it. Unless it says otherwise, a taker here is given a struct chat_request, or a struct
+ * that begins with one.
+ *
+ * Programs send the same body to every server, with arguments of OpenAI's API and of local servers.
+ * An argument that asks for a kind of answer that does not exist here, such as audio, is refused by
+ * name. An unknown one has no effect, and the reply names the first.
+ *
+ * Threads: the types are constant. */
+#ifndef SHOAL_SERVER_FRONT_OPENAI_ARGUMENTS_H
+#define SHOAL_SERVER_FRONT_OPENAI_ARGUMENTS_H
+
+#include "server/service/chat.h"
+
+/* Reads the body by the type's keys. The last key only tells the schema which member is required.
+ * It is not read, because the operation itself refuses a request without that member. */
+SHOAL_MUST_CHECK enum shoal_err openai_read_body(struct json_reader *r, struct json_value body,
+                                                 const struct json_type *type, void *out);
+/* Refuses the argument that is being read, as "<argument><what>". */
+enum shoal_err openai_refuse(struct json_reader *r, const char *what);
+/* Has the reply name this argument as without effect, unless it names another one. */
+void openai_ignore(struct json_reader *r, const char *argument);
+/* Returns whether the value is a string, a list or an object with nothing in it. */
+bool openai_is_empty(struct json_value v);
+
+/* Reads a text, or a list of 1 to `max` texts. None may be empty. */
+SHOAL_MUST_CHECK enum shoal_err openai_read_texts(struct json_reader *r, struct json_value v,
+                                                  size_t max, const struct slice **out,
+                                                  size_t *len);
+
+/* A request in OpenAI's chat or completions API. */
+struct openai_request {
+    struct chat_request chat;
+    bool stream;
+    bool include_usage; /* A stream ends with an event that counts the tokens. */
+};
+
+json_take_fn openai_take_nothing; /* refuses all but an empty value */
+json_take_fn openai_take_false;   /* refuses true */
+json_take_fn openai_take_max_tokens;
+json_take_fn openai_take_temperature;
+json_take_fn openai_take_top_p;
+json_take_fn openai_take_top_k;
+json_take_fn openai_take_min_p;
+json_take_fn openai_take_penalty; /* a float */
+json_take_fn openai_take_repeat_penalty;
+json_take_fn openai_take_seed;
+json_take_fn openai_take_stops;
+json_take_fn openai_take_logit_bias;
+json_take_fn openai_take_format;
+json_take_fn openai_take_stream_options; /* a struct openai_request */
+
+extern const struct json_type openai_unused_type, openai_empty_type, openai_false_type,
+    openai_texts_type, openai_logit_bias_type, openai_format_type, openai_stream_options_type;
+
+#define OPENAI_UNUSED(key) JSON_BY(key, json_take_seen), .type = &openai_unused_type
+#define OPENAI_ONLY_EMPTY(key) JSON_BY(key, openai_take_nothing), .type = &openai_empty_type
+#define OPENAI_ONLY_FALSE(key) JSON_BY(key, openai_take_false), .type = &openai_false_type
+#define OPENAI_INTEGER(key, taker) JSON_BY(key, taker), .type = &json_u64_type
+#define OPENAI_NUMBER(key, taker) JSON_BY(key, taker), .type = &json_f32_type
+#define OPENAI_PENALTY(key, member)                                                 \
+    JSON_TO(float, key, struct chat_request, sampling.member, openai_take_penalty), \
+        .type = &json_f32_type
+#define OPENAI_TOP_LOGPROBS \
+    JSON_TO_U32("top_logprobs", struct chat_request, top_logprobs, 0, CHAT_TOP_LOGPROBS_MAX)
+
+/* clang-format off */
+/* These keys say how tokens are drawn. */
+#define OPENAI_SAMPLING_KEYS                                         \
+    { OPENAI_NUMBER("temperature", openai_take_temperature) },       \
+    { OPENAI_NUMBER("top_p", openai_take_top_p) },                   \
+    { OPENAI_INTEGER("top_k", openai_take_top_k) },                  \
+    { OPENAI_NUMBER("min_p", openai_take_min_p) },                   \
+    { OPENAI_PENALTY("presence_penalty", presence_penalty) },        \
+    { OPENAI_PENALTY("frequency_penalty", frequency_penalty) },      \
+    { OPENAI_NUMBER("repeat_penalty", openai_take_repeat_penalty) }, \
+    { JSON_BY("stop", openai_take_stops), .type = &openai_texts_type }
+
+/* Chats and completions both have these keys, in a struct openai_request. Some are the names that
+ * llama.cpp and vLLM use. Those that must be empty constrain the form of the answer there. */
+#define OPENAI_REQUEST_KEYS                                                                        \
+    { JSON_TO_TEXT("model", struct chat_request, model) },                                         \
+    { OPENAI_INTEGER("max_tokens", openai_take_max_tokens) },                                      \
+    { OPENAI_INTEGER("n_predict", openai_take_max_tokens) },                                       \
+    { JSON_TO_U32("n", struct chat_request, n, 1, CHAT_CHOICES_MAX) },                             \
+    OPENAI_SAMPLING_KEYS,                                                                          \
+    { OPENAI_NUMBER("repetition_penalty", openai_take_repeat_penalty) },                           \
+    { OPENAI_INTEGER("seed", openai_take_seed) },                                                  \
+    { JSON_BY("logit_bias", openai_take_logit_bias), .type = &openai_logit_bias_type },            \
+    { JSON_BY("response_format", openai_take_format), .type = &openai_format_type },               \
+    { JSON_TO_BOOL("stream", struct openai_request, stream) },                                     \
+    { JSON_BY("stream_options", openai_take_stream_options), .type = &openai_stream_options_type },\
+    { OPENAI_ONLY_EMPTY("grammar") },                                                              \
+    { OPENAI_ONLY_EMPTY("json_schema") },                                                          \
+    { OPENAI_ONLY_EMPTY("structured_outputs") },                                                   \
+    { OPENAI_ONLY_EMPTY("guided_json") },                                                          \
+    { OPENAI_ONLY_EMPTY("guided_regex") },                                                         \
+    { OPENAI_ONLY_EMPTY("guided_choice") },                                                        \
+    { OPENAI_ONLY_EMPTY("guided_grammar") }
+
+/* These keys are about billing. They change nothing in an answer, and are accepted in silence. */
+#define OPENAI_BILLING_KEYS                 \
+    { OPENAI_UNUSED("user") },              \
+    { OPENAI_UNUSED("service_tier") },      \
+    { OPENAI_UNUSED("safety_identifier") }, \
+    { OPENAI_UNUSED("prompt_cache_key") },  \
+    { OPENAI_UNUSED("prompt_cache_retention") }
+/* clang-format on */
+
+#endif

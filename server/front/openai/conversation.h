@@ -1,0 +1,32 @@
+/* The messages and the tools of a request, as OpenAI's and Ollama's APIs spell them.
+ *
+ * Threads: the types are constant. */
+#ifndef SHOAL_SERVER_FRONT_OPENAI_CONVERSATION_H
+#define SHOAL_SERVER_FRONT_OPENAI_CONVERSATION_H
+
+#include "server/service/chat.h"
+
+/* Reads a string, or joins a list of text parts, into a struct slice. */
+json_take_fn openai_take_content;
+/* Reads a struct chat_message. Its role stays empty if the message says nothing. */
+json_take_fn openai_take_message;
+/* These are given a struct chat_request. */
+json_take_fn openai_take_messages;
+json_take_fn openai_take_tool_choice;
+
+/* Reads the body's "tools" after its other keys, unless the choice of tools is "none". */
+SHOAL_MUST_CHECK enum shoal_err openai_read_tools(struct json_reader *r, struct json_value body,
+                                                  struct chat_tools *out);
+
+extern const struct json_type openai_message_type, openai_tool_type, openai_tool_choice_type;
+
+#define OPENAI_MESSAGES(taker) \
+    JSON_BY("messages", taker), .type = &openai_message_type, .form = JSON_LIST
+/* The entry for the key that openai_read_tools reads. */
+#define OPENAI_TOOLS JSON_BY("tools", json_take_seen), .type = &openai_tool_type, .form = JSON_LIST
+#define OPENAI_TOOL_CHOICE \
+    JSON_BY("tool_choice", openai_take_tool_choice), .type = &openai_tool_choice_type
+#define OPENAI_PARALLEL_CALLS \
+    JSON_TO_BOOL("parallel_tool_calls", struct chat_request, tools.allows_parallel)
+
+#endif

@@ -1,0 +1,125 @@
+/* POST /v1/embeddings. */
+#include "server/service/embeddings.h"
+
+#include "base/base64.h"
+#include "server/front/http/routes.h"
+#include "server/front/openai/arguments.h"
+#include "server/front/openai/reply.h"
+
+/* --- the request ------------------------------------------------------------------------------ */
+
+static enum shoal_err take_input(struct json_reader *r, struct json_value v, void *out)
+{
+    struct embeddings_request *request = out;
+    return openai_read_texts(r, v, EMBEDDINGS_INPUTS_MAX, &request->inputs, &request->inputs_len);
+}
+
+static enum shoal_err take_encoding(struct json_reader *r, struct json_value v, void *bool_out)
+{
+    struct slice word;
+    if (!json_string(v, &word) || !(slice_is(word, "float") || slice_is(word, "base64"))) {
+        return json_wrong(r, v, "float or base64");
+    }
+    *(bool *)bool_out = slice_is(word, "base64");
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_dimensions(struct json_reader *r, struct json_value v, void *u64_out)
+{
+    uint64_t *out = u64_out;
+    return json_u64(v, out) && *out > 0 ? SHOAL_OK : json_wrong(r, v, "a whole number");
+}
+
+static const struct json_type encoding_type = { .schema = "{\"enum\":[\"float\",\"base64\"]}" };
+
+static const struct json_key request_keys[] = {
+    { JSON_BY("input", take_input), .type = &openai_texts_type },
+    { JSON_TO_TEXT("model", struct embeddings_request, model) },
+    { JSON_TO(bool, "encoding_format", struct embeddings_request, as_base64, take_encoding),
+      .type = &encoding_type },
+    { JSON_TO(uint64_t, "dimensions", struct embeddings_request, dimensions, take_dimensions),
+      .type = &json_u64_type },
+    { OPENAI_UNUSED("user") },
+    { .name = "input", .required = true },
+};
+
+static const struct json_type request_type;
+
+static enum shoal_err take_embeddings(struct json_reader *r, struct json_value body, void *out)
+{
+    struct embeddings_request *request = out;
+    r->ignored = &request->ignored;
+    return openai_read_body(r, body, &request_type, out);
+}
+
+static const struct json_type request_type = {
+    JSON_OBJECT_TYPE(struct embeddings_request, request_keys), .manner = JSON_OF_SETTINGS,
+    .take = take_embeddings
+};
+
+/* --- the reply -------------------------------------------------------------------------------- */
+
+CONSTANT_TYPE(const_list, "\"list\"");
+CONSTANT_TYPE(const_embedding, "\"embedding\"");
+
+static void write_vector(struct json_writer *w, const void *value)
+{
+    const struct text_embedding *e = value;
+    if (!e->as_base64) {
+        json_put_floats(w, e->vector, e->dim);
+        return;
+    }
+    json_put_raw(w, SLICE_LIT("\""));
+    base64_encode(slice_make(e->vector, e->dim * sizeof(*e->vector)), w->out);
+    (void)buf_append_char(w->out, '"');
+}
+
+static const struct json_type vector_type = {
+    .schema = "{\"type\":[\"array\",\"string\"],\"items\":{\"type\":\"number\"},"
+              "\"description\":\"A string holds little-endian floats in base64.\"}",
+    .write = write_vector
+};
+
+static const struct json_key embedding_keys[] = {
+    { JSON_OUT_BY("object", const_embedding) },
+    { JSON_OUT("index", struct text_embedding, index) },
+    { JSON_OUT_BY("embedding", vector_type) },
+};
+static const struct json_type embedding_type = { JSON_OBJECT_TYPE(struct text_embedding,
+                                                                  embedding_keys) };
+
+static const struct json_key embeddings_usage_keys[] = {
+    { JSON_OUT("prompt_tokens", struct embeddings_reply, tokens) },
+    { JSON_OUT("total_tokens", struct embeddings_reply, tokens) },
+};
+static const struct json_type embeddings_usage_type = { JSON_OBJECT_TYPE(struct embeddings_reply,
+                                                                         embeddings_usage_keys) };
+
+/* An argument may have the empty name. */
+static bool embeddings_has_ignored(const void *reply)
+{
+    return ((const struct embeddings_reply *)reply)->ignored.data != NULL;
+}
+
+static const struct json_key embeddings_keys[] = {
+    { JSON_OUT_BY("object", const_list) },
+    { JSON_OUT_LIST("data", struct embeddings_reply, list, len, embedding_type) },
+    { JSON_OUT("model", struct embeddings_reply, model.name) },
+    { JSON_OUT_BY("usage", embeddings_usage_type) },
+    { JSON_OUT("ignored", struct embeddings_reply, ignored), .if_empty = JSON_LEFT_OUT,
+      .is_there = embeddings_has_ignored },
+};
+static const struct json_type embeddings_type = { JSON_OBJECT_TYPE(struct embeddings_reply,
+                                                                   embeddings_keys) };
+
+static enum shoal_err run_embeddings(struct call *call, const void *request, void *reply)
+{
+    return embeddings_create(call, request, reply);
+}
+
+const struct handler openai_embeddings_handler = {
+    .summary = "Turns texts into vectors.",
+    .request = &request_type,
+    .reply = &embeddings_type,
+    .run = run_embeddings,
+};

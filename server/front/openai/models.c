@@ -1,0 +1,46 @@
+/* GET /v1/models and /v1/models/{m}. */
+#include "server/service/models.h"
+#include "server/front/http/routes.h"
+#include "server/front/openai/reply.h"
+
+CONSTANT_TYPE(const_zero, "0");
+CONSTANT_TYPE(const_list, "\"list\"");
+CONSTANT_TYPE(const_model, "\"model\"");
+CONSTANT_TYPE(const_shoal, "\"shoal\"");
+
+static const struct json_key model_keys[] = {
+    { JSON_OUT("id", struct model_entry, name) },   { JSON_OUT_BY("object", const_model) },
+    { JSON_OUT_BY("created", const_zero) },         { JSON_OUT_BY("owned_by", const_shoal) },
+    { JSON_OUT("kind", struct model_entry, kind) },
+};
+static const struct json_type model_type = { JSON_OBJECT_TYPE(struct model_entry, model_keys) };
+
+static const struct json_key models_keys[] = {
+    { JSON_OUT_BY("object", const_list) },
+    { JSON_OUT_LIST("data", struct model_list, entries, len, model_type) },
+};
+static const struct json_type models_type = { JSON_OBJECT_TYPE(struct model_list, models_keys) };
+
+static enum shoal_err run_get_models(struct call *call, const void *request, void *reply)
+{
+    (void)request;
+    return models_list(call, reply);
+}
+
+const struct handler openai_get_models_handler = {
+    .summary = "Lists the served models, and the collections that answer chats.",
+    .reply = &models_type,
+    .run = run_get_models,
+};
+
+static enum shoal_err run_get_model(struct call *call, const void *request, void *reply)
+{
+    (void)request;
+    return models_get(call, call->names[0], reply);
+}
+
+const struct handler openai_get_model_handler = {
+    .summary = "Shows a served model or a collection.",
+    .reply = &model_type,
+    .run = run_get_model,
+};

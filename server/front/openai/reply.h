@@ -1,0 +1,52 @@
+/* The parts that replies of models have in common, in OpenAI's API and in the dialects that follow
+ * it.
+ *
+ * Threads: the types are constant. */
+#ifndef SHOAL_SERVER_FRONT_OPENAI_REPLY_H
+#define SHOAL_SERVER_FRONT_OPENAI_REPLY_H
+
+#include "server/service/chat.h"
+
+/* Defines the type of a member that always has this JSON text. */
+#define CONSTANT_TYPE(name, json)                                       \
+    static void write_##name(struct json_writer *w, const void *unused) \
+    {                                                                   \
+        (void)unused;                                                   \
+        json_put_raw(w, SLICE_LIT(json));                               \
+    }                                                                   \
+    static const struct json_type name = { .schema = "{\"const\":" json "}", .write = write_##name }
+
+/* Defines the type of a uint64_t that is written in hex digits behind a prefix. */
+#define ID_TYPE(name, prefix)                                                 \
+    static void write_##name(struct json_writer *w, const void *id)           \
+    {                                                                         \
+        openai_put_id(w, prefix, *(const uint64_t *)id);                      \
+    }                                                                         \
+    static const struct json_type name = { .schema = "{\"type\":\"string\"}", \
+                                           .write = write_##name }
+
+void openai_put_id(struct json_writer *w, const char *prefix, uint64_t id);
+
+/* These are members of a struct chat_completion, to stand in an object under the key NULL. The
+ * first has "model" with "generator" and "place", the second "citations", the third "ignored". */
+extern const struct json_type openai_origin_type, openai_citations_type, openai_ignored_type;
+extern const struct json_type openai_usage_type;    /* a struct chat_usage */
+extern const struct json_type openai_finish_type;   /* an enum chat_finish */
+extern const struct json_type openai_logprobs_type; /* a struct token_logprobs */
+
+/* An event in a stream of chat completions or text completions. */
+struct openai_chunk {
+    const struct chat_completion *completion;
+    size_t choices_len; /* 0 in the event that has the usage, and otherwise 1 */
+    bool include_usage;
+    const struct chat_usage *usage;
+    const struct chat_completion *opening; /* only in the first event */
+    const struct chat_completion *closing; /* only in an event that ends a choice */
+};
+
+/* Makes the chunk of an event. Returns false if there is none to send. */
+bool openai_chunk_of(const struct chat_event *event, bool include_usage, struct openai_chunk *out);
+/* These are the members of a struct openai_chunk that stand behind its choices. */
+extern const struct json_type openai_chunk_tail_type;
+
+#endif
