@@ -9,12 +9,10 @@ their name. `make chaos` runs it."""
 from __future__ import annotations
 
 import dataclasses
-import io
 import os
 import shutil
 import subprocess
 import sys
-import tarfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -136,8 +134,7 @@ def copy_tree() -> None:
     for old in TREE.iterdir():
         if old.name != "build":
             shutil.rmtree(old) if old.is_dir() else old.unlink()
-    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
-        files.extractall(TREE, filter="data")
+    subprocess.run(["tar", "-x", "--no-same-owner", "-C", TREE], input=archive, check=True)
     subprocess.run(["git", "init", "-q"], cwd=TREE, check=True)
     if run("cmake", "--preset", "debug", "--log-level=WARNING") != 0:
         raise SystemExit("planted: the tree cannot be configured")

@@ -4,7 +4,6 @@ import contextlib
 import json
 import pathlib
 import subprocess
-import tarfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -225,8 +224,7 @@ def test_a_successor_carries_the_line_on_only_after_it_has_restored(tmp_path):
 
 @pytest.fixture(params=EARLIER, ids=lambda archive: archive.name.split(".")[0])
 def earlier(request, tmp_path):
-    with tarfile.open(request.param) as archive:
-        archive.extractall(tmp_path, filter="data")
+    subprocess.run(["tar", "-xf", request.param, "--no-same-owner", "-C", tmp_path], check=True)
     return tmp_path
 
 

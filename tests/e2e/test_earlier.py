@@ -8,7 +8,6 @@ import pathlib
 import platform
 import re
 import subprocess
-import tarfile
 
 import pytest
 from shoald import Shoald, scaled, wait_for_copies
@@ -18,8 +17,7 @@ ARCHIVES = sorted((pathlib.Path(__file__).parent / "earlier").glob("*.tar.xz"))
 
 @pytest.fixture(params=ARCHIVES, ids=lambda archive: archive.name.split(".")[0])
 def earlier(request, tmp_path):
-    with tarfile.open(request.param) as archive:
-        archive.extractall(tmp_path, filter="data")
+    subprocess.run(["tar", "-xf", request.param, "--no-same-owner", "-C", tmp_path], check=True)
     return tmp_path
 
 

@@ -5,7 +5,7 @@ import contextlib
 import json
 import pathlib
 import socket
-import tarfile
+import subprocess
 import time
 
 from machines import until
@@ -20,8 +20,9 @@ CAN_SET_CLOCK = FAKETIME is not None and SLOWDOWN == 1  # A sanitizer wants to b
 
 
 def unpack(name, folder):
-    with tarfile.open(CLUSTERS / f"{name}.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
+    folder.mkdir(exist_ok=True)
+    subprocess.run(["tar", "-xf", CLUSTERS / f"{name}.tar.xz", "--no-same-owner", "-C", folder],
+                   check=True)
 
 
 @contextlib.contextmanager
