@@ -54,9 +54,25 @@ struct tile_attention {
     size_t first; /* the token in the tile's first lane */
     size_t begin; /* The text has the tokens from here to before `end`. */
     size_t end;
-    float scale;   /* of a query's product with a key */
-    float *scores; /* scratch: a register for each token of the tiles that the text touches */
-    float *out;    /* a tile, in which only the lanes of the text are written */
+    float scale;       /* of a query's product with a key */
+    const float *bias; /* for each key from `begin` on, a register to add before scaling; or NULL */
+    float *scores;     /* scratch: a register for each token of the tiles that the text touches */
+    float *out;        /* a tile, in which only the lanes of the text are written */
+};
+
+/* A step of attention over a cache, as in FlashAttention (Dao and others, 2022): a tile of queries
+ * meets the next TILE_BLOCK keys. */
+struct tile_attention_step {
+    const float *queries; /* a tile of key_dim features */
+    const float *keys;    /* rows of key_dim floats */
+    const float *values;  /* rows of value_dim floats */
+    size_t key_dim;
+    size_t value_dim;
+    float scale;
+    const float *mask; /* for each key, a register to add after scaling; or NULL */
+    /* A tile of 2 + value_dim features that is carried from step to step: the highest score, the
+     * sum of the weights, and the weighted values. It starts as -FLT_MAX and zeros. */
+    float *state;
 };
 
 struct tile_kernels {
@@ -77,6 +93,9 @@ struct tile_kernels {
     /* Adds `residual` (may be NULL) to the tile, and applies layer normalization in place. */
     void (*add_norm)(float *tile, const float *residual, const struct tile_norm *norm);
     void (*attend)(const struct tile_attention *a);
+    void (*attend_step)(const struct tile_attention_step *a);
+    /* Converts half floats; `len` is a multiple of the lanes. */
+    void (*from_halves)(const void *halves, size_t len, float *out);
 };
 
 /* The fastest kernels for this CPU. SHOAL_CPU=v2, v3 or v3_vnni takes slower ones, to compare. */

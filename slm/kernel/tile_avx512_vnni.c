@@ -13,6 +13,7 @@
 #define vec_fma _mm512_fmadd_ps
 #define vec_max _mm512_max_ps
 #define float_of_half _cvtsh_ss
+#define vec_of_halves(p) _mm512_cvtph_ps(_mm256_loadu_si256(p))
 
 INLINE void block_dots(const struct code_block *a, const struct panel_block *w, ivec dots[ROWS])
 {

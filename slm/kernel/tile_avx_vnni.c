@@ -13,6 +13,7 @@
 #define vec_fma _mm256_fmadd_ps
 #define vec_max _mm256_max_ps
 #define float_of_half _cvtsh_ss
+#define vec_of_halves(p) _mm256_cvtph_ps(_mm_loadu_si128(p))
 
 INLINE void block_dots(const struct code_block *a, const struct panel_block *w, ivec dots[ROWS])
 {

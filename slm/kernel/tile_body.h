@@ -4,6 +4,7 @@
  *     vec_fma(a, b, c)     a * b + c
  *     vec_max(a, b)
  *     float_of_half(h)
+ *     vec_of_halves(p)     may be left out
  *     block_dots(a, w, dots)   for ROWS rows, the sums of a block's 32 products in each lane
  *
  * The level then names its table with TILE_KERNELS. */
@@ -89,6 +90,20 @@ TARGET static void to_rows(const float *tile, size_t features, float *rows, size
     }
 }
 
+TARGET static void from_halves(const void *halves, size_t len, float *out)
+{
+    const uint16_t *from = halves;
+#ifdef vec_of_halves
+    for (size_t i = 0; i < len; i += LANES) {
+        *(vec *)(void *)(out + i) = vec_of_halves((const void *)(from + i));
+    }
+#else
+    for (size_t i = 0; i < len; i++) {
+        out[i] = float_of_half(from[i]);
+    }
+#endif
+}
+
 /* --- products --------------------------------------------------------------------------------- */
 
 /* Returns the value that becomes 127. Without VNNI, a CPU adds products in lanes of 16 bits, and
@@ -168,11 +183,11 @@ INLINE void panel_fill(const struct tile_weights *rows, size_t blocks, struct pa
 /* Adds the products of the panel's 32 rows with one tile to `sums`. */
 INLINE void panel_apply(const struct panel_block *restrict panel,
                         const struct code_block *restrict codes, size_t blocks, vec *restrict sums,
-                        const char *ahead, size_t ahead_step)
+                        uintptr_t ahead, size_t ahead_step)
 {
     for (size_t b = 0; b < blocks; b++, panel += TILE_BLOCK) {
         for (size_t i = 0; i < ahead_step; i += 64) {
-            __builtin_prefetch(ahead + b * ahead_step + i, 0, 2);
+            __builtin_prefetch((const void *)(ahead + b * ahead_step + i), 0, 2);
         }
         for (size_t first = 0; first < TILE_BLOCK; first += ROWS) {
             const struct code_block *a = &codes[b];
@@ -197,9 +212,11 @@ TARGET static void multiply(const struct tile_matrix *m, const void *codes, size
     for (size_t row = 0; row < m->rows; row += TILE_BLOCK) {
         const struct tile_weights *rows = m->blocks + row * blocks;
         panel_fill(rows, blocks, scratch);
-        /* The next rows are fetched from memory meanwhile, a share with each block of each tile. */
-        const char *next = (const char *)(rows + TILE_BLOCK * blocks);
-        const size_t share = row + TILE_BLOCK < m->rows ? TILE_BLOCK * sizeof(*rows) / len : 0;
+        /* The next rows are fetched from memory meanwhile, a share with each block of each tile.
+         * Behind the last rows lie those of the caller's next call, or nothing, which is harmless.
+         */
+        const uintptr_t next = (uintptr_t)(rows + TILE_BLOCK * blocks);
+        const size_t share = TILE_BLOCK * sizeof(*rows) / len;
         for (size_t t = 0; t < len; t++) {
             vec *sums = (vec *)(void *)out + t * stride + row;
             for (size_t r = 0; r < TILE_BLOCK; r++) {
@@ -255,6 +272,27 @@ TARGET static void add_norm(float *tile, const float *residual, const struct til
 
 /* --- attention -------------------------------------------------------------------------------- */
 
+/* For each of TILE_HEAD_STEP sums i, adds x[j] times the float at numbers[i * across + j * along].
+ */
+INLINE void add_products(vec *sums, const vec *x, size_t len, const float *numbers, size_t across,
+                         size_t along)
+{
+    for (size_t j = 0; j < len; j++) {
+#pragma GCC unroll 8
+        for (size_t i = 0; i < TILE_HEAD_STEP; i++) {
+            sums[i] = vec_fma(x[j], vec_all(numbers[i * across + j * along]), sums[i]);
+        }
+    }
+}
+
+/* Returns e to the power of x, which is not positive. What would be tiny becomes zero, since
+ * subnormal products are slow. */
+INLINE vec vec_weight(vec x)
+{
+    const vec power = x * (float)M_LOG2E;
+    return (vec)((ivec)vec_exp2(vec_max(power, vec_all(-60))) & ~(power < -60));
+}
+
 /* Multiplies the queries by each key of a tile. */
 INLINE void score_keys(const struct tile_attention *a, const float *keys, vec *scores)
 {
@@ -279,11 +317,9 @@ INLINE vec softmax(vec *scores, size_t len, float scale)
     for (size_t i = 1; i < len; i++) {
         top = vec_max(top, scores[i]);
     }
-    const vec factor = vec_all(scale * (float)M_LOG2E);
     vec sum = vec_all(0);
     for (size_t i = 0; i < len; i++) {
-        /* Smaller weights would give subnormal products, which are slow. */
-        scores[i] = vec_exp2(vec_max((scores[i] - top) * factor, vec_all(-60)));
+        scores[i] = vec_weight((scores[i] - top) * scale);
         sum += scores[i];
     }
     return 1 / sum;
@@ -297,6 +333,9 @@ TARGET static void attend(const struct tile_attention *a)
     for (size_t t = base; t < a->end; t += LANES) {
         score_keys(a, a->keys + t * a->stride, scores + (t - base));
     }
+    for (size_t t = a->begin; a->bias != NULL && t < a->end; t++) {
+        scores[t - base] += ((const vec *)(const void *)a->bias)[t - a->begin];
+    }
     const vec factor = softmax(scores + (a->begin - base), a->end - a->begin, a->scale);
     ivec is_own = { 0 };
     for (size_t t = 0; t < LANES; t++) {
@@ -306,15 +345,10 @@ TARGET static void attend(const struct tile_attention *a)
     for (size_t f = 0; f < a->head_dim; f += TILE_HEAD_STEP) {
         vec sums[TILE_HEAD_STEP] = { 0 };
         for (size_t first = base; first < a->end; first += LANES) {
-            const float *values = a->values + first * a->stride + f * LANES;
+            const size_t skip = first < a->begin ? a->begin - first : 0;
             const size_t len = a->end - first < LANES ? a->end - first : LANES;
-            for (size_t t = first < a->begin ? a->begin - first : 0; t < len; t++) {
-#pragma GCC unroll 16
-                for (size_t i = 0; i < TILE_HEAD_STEP; i++) {
-                    sums[i] = vec_fma(scores[first - base + t], vec_all(values[i * LANES + t]),
-                                      sums[i]);
-                }
-            }
+            add_products(sums, scores + (first - base + skip), len - skip,
+                         a->values + first * a->stride + f * LANES + skip, LANES, 1);
         }
 #pragma GCC unroll 16
         for (size_t i = 0; i < TILE_HEAD_STEP; i++) {
@@ -323,11 +357,46 @@ TARGET static void attend(const struct tile_attention *a)
     }
 }
 
+TARGET static void attend_step(const struct tile_attention_step *a)
+{
+    const vec *mask = (const void *)a->mask;
+    vec *state = (void *)a->state;
+    vec scores[TILE_BLOCK];
+    vec top = state[0];
+    for (size_t t = 0; t < TILE_BLOCK; t += TILE_HEAD_STEP) {
+        vec sums[TILE_HEAD_STEP] = { 0 };
+        add_products(sums, (const void *)a->queries, a->key_dim, a->keys + t * a->key_dim,
+                     a->key_dim, 1);
+#pragma GCC unroll 8
+        for (size_t i = 0; i < TILE_HEAD_STEP; i++) {
+            scores[t + i] = vec_fma(sums[i], vec_all(a->scale),
+                                    mask == NULL ? vec_all(0) : mask[t + i]);
+            top = vec_max(top, scores[t + i]);
+        }
+    }
+    const vec fade = vec_weight(state[0] - top);
+    vec weights = state[1] * fade;
+    for (size_t t = 0; t < TILE_BLOCK; t++) {
+        scores[t] = vec_weight(scores[t] - top);
+        weights += scores[t];
+    }
+    state[0] = top;
+    state[1] = weights;
+    for (size_t f = 0; f < a->value_dim; f += TILE_HEAD_STEP) {
+        vec sums[TILE_HEAD_STEP] = { 0 };
+        add_products(sums, scores, TILE_BLOCK, a->values + f, 1, a->value_dim);
+#pragma GCC unroll 8
+        for (size_t i = 0; i < TILE_HEAD_STEP; i++) {
+            state[2 + f + i] = vec_fma(state[2 + f + i], fade, sums[i]);
+        }
+    }
+}
+
 #define TILE_KERNELS(level)                                                             \
     {                                                                                   \
         .name = (level), .lanes = LANES, .from_rows = from_rows, .to_rows = to_rows,    \
         .quantize = quantize, .multiply = multiply, .gelu = gelu, .add_norm = add_norm, \
-        .attend = attend                                                                \
+        .attend = attend, .attend_step = attend_step, .from_halves = from_halves        \
     }
 
 #endif
