@@ -3,7 +3,7 @@ shoal_room(slm
     LINKS Shoal::llama Shoal::utf8proc Shoal::curl)
 
 if(SHOAL_QUICK OR CMAKE_BUILD_TYPE STREQUAL "Debug") # Models spend their time here.
-    file(GLOB kernels kernel/*.c encoder/*.c)
+    file(GLOB kernels kernel/*.c encoder/*.c backend/*.c)
     set_source_files_properties(${kernels} PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
 endif()
 

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "slm/backend/backend.h"
 #include "slm/encoder/bert.h"
 #include "slm/long_word.h"
 
@@ -92,6 +93,10 @@ static void set_up(void)
 {
     llama_log_set(on_log, NULL);
     llama_backend_init();
+    ggml_backend_reg_t tiles = backend__reg();
+    if (tiles != NULL) {
+        ggml_backend_register(tiles);
+    }
 }
 
 void model__set_up(void)
@@ -293,7 +298,11 @@ enum shoal_err model__context_init(const struct model *m, const struct llama_con
 {
     char reason[REASON_MAX];
     take_reason(reason); /* This drops the reason for an earlier failure. */
-    out->ctx = llama_init_from_model(m->llama, *params);
+    /* Left to itself, libllama gives up fused attention when our backend takes it from the CPU's.
+     */
+    struct llama_context_params fused = *params;
+    fused.flash_attn_type = LLAMA_FLASH_ATTN_TYPE_ENABLED;
+    out->ctx = llama_init_from_model(m->llama, fused);
     take_reason(reason);
     if (out->ctx == NULL) {
         return err_set(why, SHOAL_EINVAL, "libllama makes no context: %s", reason);
