@@ -3,6 +3,7 @@
  * compare-and-swap: fine at the rates of requests. */
 #include "base/metrics.h"
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/thread.h"
 
@@ -11,6 +12,8 @@
 #include <math.h>
 #include <stdatomic.h>
 #include <string.h>
+
+#define CHAINS 1024
 
 enum kind { KIND_COUNTER, KIND_GAUGE, KIND_HISTOGRAM };
 
@@ -40,14 +43,21 @@ struct metric_series {
         struct metric_histogram histogram;
     } as;
     struct metric_series *next;
+    struct metric_series *next_in_chain;
 };
 
 struct metrics {
     struct mutex mutex;
-    struct metric_series *first; /* mutex, as are the two below */
+    struct metric_series *first; /* mutex, as are those below */
     struct metric_series **last;
     size_t len;
+    struct metric_series *chains[CHAINS]; /* the same series by their hash, for quick lookups */
 };
+
+static struct metric_series **chain_of(struct metrics *m, const char *name, const char *labels)
+{
+    return &m->chains[hash64_seeded(labels, strlen(labels), hash64(name, strlen(name))) % CHAINS];
+}
 
 enum shoal_err metrics_new(struct metrics **out)
 {
@@ -128,6 +138,9 @@ static enum shoal_err add(struct metrics *m, const struct metric_desc *desc, enu
     s->name = desc->name;
     s->help = desc->help;
     s->labels = labels;
+    struct metric_series **chain = chain_of(m, s->name, labels);
+    s->next_in_chain = *chain;
+    *chain = s;
     *m->last = s;
     m->last = &s->next;
     m->len++;
@@ -138,10 +151,10 @@ static enum shoal_err add(struct metrics *m, const struct metric_desc *desc, enu
 static struct metric_series *find(struct metrics *m, const char *name, const char *labels)
 {
     assert(mutex_is_held(&m->mutex));
-    struct metric_series *s = m->first;
     assert(name != NULL && labels != NULL);
+    struct metric_series *s = *chain_of(m, name, labels);
     while (s != NULL && (strcmp(s->name, name) != 0 || strcmp(s->labels, labels) != 0)) {
-        s = s->next;
+        s = s->next_in_chain;
     }
     return s;
 }
@@ -242,6 +255,11 @@ void metrics_remove(struct metrics *m, const struct metric_label *first)
             at = &s->next;
             continue;
         }
+        struct metric_series **link = chain_of(m, s->name, s->labels);
+        while (*link != s) {
+            link = &(*link)->next_in_chain;
+        }
+        *link = s->next_in_chain;
         *at = s->next;
         m->len--;
         mem_free(s->labels);
