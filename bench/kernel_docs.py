@@ -10,8 +10,8 @@ from common import unpack_debian
 PACKAGE = "linux-doc-6.1"
 
 
-def files(cache: Path, count: int) -> list[Path]:
-    """So many of its English pages, the same ones at each call."""
+def files(cache: Path) -> list[Path]:
+    """Its English pages, shuffled in the same way at each call."""
     folder = cache / PACKAGE
     if not folder.exists():
         with tempfile.TemporaryDirectory(dir=cache) as scratch:
@@ -23,13 +23,15 @@ def files(cache: Path, count: int) -> list[Path]:
                     name = "-".join(page.relative_to(root).parts[1:]).replace(".rst.gz", ".txt")
                     (made / name).write_bytes(gzip.decompress(page.read_bytes()))
             made.rename(folder)
-    return random.Random(1).sample(sorted(folder.iterdir()), count)
+    pages = sorted(folder.iterdir())
+    random.Random(1).shuffle(pages)
+    return pages
 
 
 def passages(cache: Path, words: int, count: int) -> list[str]:
     """Runs of so many words of prose, each from another page."""
     found = []
-    for page in files(cache, 2000):
+    for page in files(cache):
         prose = [word for line in page.read_text().splitlines() if line[:1].isalpha()
                  for word in line.split() if word.strip(".,").isalpha()]
         if len(prose) >= 2 * words:

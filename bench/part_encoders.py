@@ -26,11 +26,12 @@ class Model:
     name: str
     words: tuple[int, ...]  # of a text, from short to long
     words_a_turn: int
+    tokens_max: int  # Shoal would cut a longer text, or read it in windows.
 
 
-MODELS = (Model("embedder", "sentence-transformers/all-MiniLM-L6-v2", (10, 115, 200), 6000),
-          Model("reranker", "cross-encoder/ms-marco-MiniLM-L6-v2", (30, 115, 380), 6000),
-          Model("reader", "deepset/roberta-base-squad2", (30, 115, 280), 1200))
+MODELS = (Model("embedder", "sentence-transformers/all-MiniLM-L6-v2", (10, 115, 200), 6000, 256),
+          Model("reranker", "cross-encoder/ms-marco-MiniLM-L6-v2", (30, 115, 380), 6000, 512),
+          Model("reader", "deepset/roberta-base-squad2", (30, 115, 280), 1200, 384))
 
 
 def result_of(kind: str, peer: OnnxEncoder, states: np.ndarray) -> np.ndarray:
@@ -59,8 +60,7 @@ def agreement(kind: str, found: np.ndarray, exact: np.ndarray) -> str:
 def measure(bench, model: Model, peer: OnnxEncoder, words: int) -> None:
     passages = kernel_docs.passages(bench.args.cache, words, model.words_a_turn // words)
     texts = [(text,) if model.kind == "embedder" else (QUESTION, text) for text in passages]
-    if model.kind == "embedder":
-        texts = [text for text in texts if len(peer.tokenizer.encode(*text)) <= 256]
+    texts = [text for text in texts if len(peer.tokenizer.encode(*text)) <= model.tokens_max]
     lines, out = bench.work / "texts.tsv", bench.work / "results.f32"
     lines.write_text("".join(f"{QUESTION}\t{text[-1]}\n" for text in texts))
     file = bench.args.model.with_name(model.name.split("/")[1].lower() + ".gguf")

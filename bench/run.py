@@ -24,6 +24,7 @@
     memory      ten minutes of writes, deletes and searches, with a plot of the memory
     answers     questions to documents: passages found, answers right, mistakes marked
     encoders    the embedder, the reranker and the reader beside ONNX Runtime
+    files       `shoal ingest` of 1,000 files beside fastembed and Chroma
 
 Other work on the machine moves absolute figures, so ratios are formed of short runs that took
 turns, and print their spread. Figures go to standard output and to build/bench/results.json.
@@ -70,6 +71,7 @@ PARTS = {
     "memory": ("part_memory", "run"),
     "answers": ("part_answers", "run"),
     "encoders": ("part_encoders", "run"),
+    "files": ("part_files", "run"),
 }
 
 
@@ -154,7 +156,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--filter-queries", type=int, default=300, help="of filters, a case")
     parser.add_argument("--filter-sets", default="glove,sentences")
     parser.add_argument("--ingest-rows", type=int, default=200000, help="of ingest")
-    parser.add_argument("--ingest-rounds", type=int, default=3)
+    parser.add_argument("--ingest-rounds", type=int, default=3, help="of ingest and files")
+    parser.add_argument("--files", type=int, default=1000, help="of files")
     parser.add_argument("--tenant-rows", type=int, default=200000, help="of tenants")
     parser.add_argument("--cold-rows", type=int, default=1000000, help="of cold")
     parser.add_argument("--collections", type=int, default=10000, help="of collections")
