@@ -8,10 +8,10 @@ SHOAL_CPU=v3 makes Shoal use AVX2 alone; ONNX Runtime has no such switch.
 import statistics
 import time
 from dataclasses import dataclass
-
-import numpy as np
+from typing import Any
 
 import kernel_docs
+import numpy as np
 from common import ratio_text, ratios, run_lines, say
 from peer_onnx import OnnxEncoder
 
@@ -38,10 +38,10 @@ def result_of(kind: str, peer: OnnxEncoder, states: np.ndarray) -> np.ndarray:
     """What Shoal's model of this kind gives for a text whose tokens have these states."""
     w = peer.weights
     if kind == "embedder":
-        return states.mean(0) / np.linalg.norm(states.mean(0))
+        return np.asarray(states.mean(0) / np.linalg.norm(states.mean(0)))
     if kind == "reranker":
         pooled = np.tanh(w["pooler.dense.weight"] @ states[0] + w["pooler.dense.bias"])
-        return w["classifier.weight"] @ pooled + w["classifier.bias"]
+        return np.asarray(w["classifier.weight"] @ pooled + w["classifier.bias"])
     begins, ends = w["qa_outputs.weight"] @ states.T
     first = len(peer.tokenizer.encode(QUESTION)) + 1
     spans = np.tril(np.triu(np.add.outer(begins[first:-1], ends[first:-1] + 1000)),
@@ -57,7 +57,7 @@ def agreement(kind: str, found: np.ndarray, exact: np.ndarray) -> str:
     return f"score off by {errors.mean():.2f}, at most {errors.max():.2f}"
 
 
-def measure(bench, model: Model, peer: OnnxEncoder, words: int) -> None:
+def measure(bench: Any, model: Model, peer: OnnxEncoder, words: int) -> None:
     passages = kernel_docs.passages(bench.args.cache, words, model.words_a_turn // words)
     texts = [(text,) if model.kind == "embedder" else (QUESTION, text) for text in passages]
     texts = [text for text in texts if len(peer.tokenizer.encode(*text)) <= model.tokens_max]
@@ -91,7 +91,7 @@ def measure(bench, model: Model, peer: OnnxEncoder, words: int) -> None:
         f"ONNX Runtime {agreement(model.kind, peers, wanted)}")
 
 
-def run(bench) -> None:
+def run(bench: Any) -> None:
     say("\n== encoders: tokens a CPU second, beside ONNX Runtime in 8 bits")
     for model in MODELS:
         if model.kind not in bench.args.skip.split(","):

@@ -11,13 +11,14 @@ import subprocess
 import tempfile
 import time
 from pathlib import Path
+from typing import Any
 
 import chromadb
+import kernel_docs
+from common import ratio_text, ratios, say
 from fastembed import TextEmbedding
 from fastembed.common.model_description import ModelSource, PoolingType
 
-import kernel_docs
-from common import ratio_text, ratios, say
 from server import cpu_s
 
 PEER_MODEL = "Xenova/all-MiniLM-L6-v2"
@@ -33,7 +34,7 @@ def model_cpu_s(server_pid: int) -> float:
     return sum(cpu_s(int(pid)) for task in tasks for pid in task.read_text().split())
 
 
-def ingest_shoal(bench, folder: Path) -> tuple[float, float]:
+def ingest_shoal(bench: Any, folder: Path) -> tuple[float, float]:
     """Returns the seconds, and the share of all cores' time that went to the embedder."""
     server = bench.server(Path(tempfile.mkdtemp(dir=bench.work)) / "data")
     server.roles += ",generator"
@@ -48,7 +49,7 @@ def ingest_shoal(bench, folder: Path) -> tuple[float, float]:
         return seconds, (model_cpu_s(server.process.pid) - before) / seconds / (os.cpu_count() or 1)
 
 
-def ingest_peer(bench, folder: Path, embedder: TextEmbedding) -> float:
+def ingest_peer(bench: Any, folder: Path, embedder: TextEmbedding) -> float:
     client = chromadb.PersistentClient(tempfile.mkdtemp(dir=bench.work),
                                        chromadb.Settings(anonymized_telemetry=False))
     collection = client.create_collection("pages", embedding_function=None)
@@ -66,7 +67,7 @@ def ingest_peer(bench, folder: Path, embedder: TextEmbedding) -> float:
     return time.perf_counter() - start
 
 
-def run(bench) -> None:
+def run(bench: Any) -> None:
     folder = bench.work / "pages"
     folder.mkdir()
     pages = [p for p in kernel_docs.files(bench.args.cache) if p.stat().st_size <= FILE_BYTES_MAX]

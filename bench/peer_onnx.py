@@ -4,8 +4,12 @@ The graph is written from the publisher's weights with the fused operators that 
 optimizer for transformers would give it, so that no exporter is needed and the peer is at its best.
 """
 
+from __future__ import annotations
+
 import json
+from collections.abc import Sequence
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import onnx
@@ -18,15 +22,16 @@ from tokenizers import ByteLevelBPETokenizer, Tokenizer, processors
 
 MICROSOFT = "com.microsoft"
 Weights = dict[str, np.ndarray]
+Config = dict[str, Any]
 
 
 class Graph:
-    def __init__(self, weights: Weights, config: dict) -> None:
+    def __init__(self, weights: Weights, config: Config) -> None:
         self.weights, self.config = weights, config
         self.nodes: list[onnx.NodeProto] = []
         self.constants: list[onnx.TensorProto] = []
 
-    def node(self, op: str, *inputs: str | np.ndarray, **attributes) -> str:
+    def node(self, op: str, *inputs: str | np.ndarray, **attributes: object) -> str:
         names = []
         for given in inputs:
             if isinstance(given, np.ndarray):
@@ -76,7 +81,7 @@ class Graph:
             ir_version=9)
 
 
-def tokenizer_of(name: str, config: dict) -> Tokenizer:
+def tokenizer_of(name: str, config: Config) -> Tokenizer:
     if config["model_type"] == "bert":
         return Tokenizer.from_file(hf_hub_download(name, "tokenizer.json"))
     made = ByteLevelBPETokenizer(*(hf_hub_download(name, f) for f in ("vocab.json", "merges.txt")))
@@ -107,7 +112,7 @@ class OnnxEncoder:
         options.intra_op_num_threads = 1
         return onnxruntime.InferenceSession(self.files[bits], options)
 
-    def states(self, session: onnxruntime.InferenceSession, texts: list,
+    def states(self, session: onnxruntime.InferenceSession, texts: Sequence[tuple[str, ...]],
                batch: int) -> list[np.ndarray]:
         """The tokens' final states for each text, or pair of texts. Texts of like length share a
         batch, so that little of it is padding."""

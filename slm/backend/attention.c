@@ -50,10 +50,10 @@ static bool is_cache(const struct ggml_tensor *t)
 static bool supports(const struct ggml_tensor *node)
 {
     struct ggml_tensor *const *src = node->src;
-    return node->op == GGML_OP_FLASH_ATTN_EXT && src[QUERIES]->type == GGML_TYPE_F32 &&
-           src[QUERIES]->nb[0] == sizeof(float) && is_cache(src[KEYS]) && is_cache(src[VALUES]) &&
-           src[KEYS]->ne[2] == src[VALUES]->ne[2] && src[MASK] != NULL && src[MASK]->ne[2] == 1 &&
-           src[SINKS] == NULL && parameter(node, 1) == 0 && parameter(node, 2) == 0;
+    return src[QUERIES]->type == GGML_TYPE_F32 && src[QUERIES]->nb[0] == sizeof(float) &&
+           is_cache(src[KEYS]) && is_cache(src[VALUES]) && src[KEYS]->ne[2] == src[VALUES]->ne[2] &&
+           src[MASK] != NULL && src[MASK]->ne[2] == 1 && src[SINKS] == NULL &&
+           parameter(node, 1) == 0 && parameter(node, 2) == 0;
 }
 
 static struct backend_scratch scratch(const struct tile_kernels *k, const struct ggml_tensor *node)

@@ -14,8 +14,6 @@
 #define LANES_MIN 8
 #define PHASES 2
 
-static const struct backend_op *const ops[] = { &backend__product, &backend__attention };
-
 /* One for each of libllama's contexts. */
 struct tile_backend {
     struct ggml_backend base;
@@ -38,12 +36,10 @@ static const struct tile_kernels *kernels;
 
 static const struct backend_op *find_op(const struct ggml_tensor *node)
 {
-    for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++) {
-        if (ops[i]->supports(node)) {
-            return ops[i];
-        }
-    }
-    return NULL;
+    const struct backend_op *op = node->op == GGML_OP_MUL_MAT          ? &backend__product
+                                  : node->op == GGML_OP_FLASH_ATTN_EXT ? &backend__attention
+                                                                       : NULL;
+    return op != NULL && op->supports(node) ? op : NULL;
 }
 
 /* --- computing -------------------------------------------------------------------------------- */

@@ -10,9 +10,8 @@ static bool supports(const struct ggml_tensor *node)
 {
     const struct ggml_tensor *weights = node->src[0];
     const struct ggml_tensor *tokens = node->src[1];
-    return node->op == GGML_OP_MUL_MAT && weights->type == GGML_TYPE_Q8_0 &&
-           tokens->type == GGML_TYPE_F32 && ggml_is_matrix(weights) &&
-           ggml_is_contiguous(weights) && ggml_is_contiguous(tokens) &&
+    return weights->type == GGML_TYPE_Q8_0 && tokens->type == GGML_TYPE_F32 &&
+           ggml_is_matrix(weights) && ggml_is_contiguous(weights) && ggml_is_contiguous(tokens) &&
            weights->ne[1] % TILE_BLOCK == 0 && ggml_nrows(tokens) >= TOKENS_MIN;
 }
 
