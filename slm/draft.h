@@ -2,19 +2,20 @@
  * to the room.
  *
  * If the text's last tokens have occurred before, the guess is what followed them then. The model
- * checks a whole draft in one step. On a CPU each drafted token adds about half the cost of a step,
- * so a draft pays only if half of it is accepted. After one that did not pay, a longer match is
- * needed. No clock is asked, so the same request is always computed in the same steps.
+ * checks a whole draft in one step. After a draft that has cost more than it saved, a longer match
+ * is needed. No clock is asked, so the same request is always computed in the same steps.
  *
  * Threads: pure functions. */
 #ifndef SHOAL_SLM_DRAFT_H
 #define SHOAL_SLM_DRAFT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
-/* How the drafts for one text have fared. It starts zeroed. */
 struct drafter {
-    uint32_t doubt; /* A match must be longer by so many tokens. */
+    /* A whole draft adds less than half to the cost of a step. Otherwise each of its tokens may. */
+    bool is_cheap;
+    uint32_t doubt; /* A match must be longer by so many tokens. It starts at 0. */
 };
 
 /* Writes up to `max` guessed tokens behind the `len` that `tokens` has, and returns how many. */

@@ -299,14 +299,17 @@ static void run_steps(struct generator *g)
         g->reads++;
     }
     const uint32_t len = find_writers(g, writers);
-    /* Several requests in a step already share the pass over the weights that a draft would. */
-    const uint32_t draft_max = len == 1 ? g->draft_tokens : 0;
+    if (len == 0) {
+        return;
+    }
+    /* The drafts share the tokens that one alone would have. Where further tokens are dear, several
+     * requests in a step already save what a draft could. */
+    const uint32_t rows = len == 1 || g->decoder.has_cheap_rows ? g->draft_tokens + 1 : 1;
+    const uint32_t spare = rows > len ? rows - len : 0;
     for (uint32_t i = 0; i < len; i++) {
-        slot__plan_write(writers[i], draft_max < cells_left ? draft_max : cells_left);
+        slot__plan_write(writers[i], (spare < cells_left ? spare : cells_left) / len);
     }
-    if (len > 0) {
-        run_step(g, writers, len);
-    }
+    run_step(g, writers, len);
 }
 
 /* Waits for work, takes in what has come and reports what has ended unseen. False at the end. */

@@ -66,7 +66,8 @@ struct generation_end {
     uint32_t prompt_tokens;
     uint32_t cached_tokens; /* of the prompt, taken from a kept prefix */
     uint32_t generated_tokens;
-    uint32_t accepted_tokens; /* those of them that a draft had guessed */
+    uint32_t drafted_tokens;  /* guesses that the model has checked */
+    uint32_t accepted_tokens; /* those of them that were right */
     uint64_t queued_ns;       /* until it was admitted; 0 when it never was */
     uint64_t first_token_ns;  /* until its first token; 0 when there was none */
     uint64_t total_ns;

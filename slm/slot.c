@@ -49,6 +49,7 @@ void slot__init(struct slot *slot, struct prefix_cache *cache, llama_seq_id seq)
         .seq = seq,
         .tokens = mem_array(s->prompt.len + s->tokens_max, sizeof(llama_token)),
         .len = (uint32_t)s->prompt.len,
+        .drafter.is_cheap = cache->decoder->has_cheap_rows,
     };
     if (slot->tokens == NULL) {
         sequence__fail(s, SHOAL_ENOMEM, "out of memory for the tokens");
@@ -178,6 +179,7 @@ static void advance_writing(struct slot *slot, uint64_t now_ns)
     if (drafted == 0) {
         return;
     }
+    s->end.drafted_tokens += drafted;
     s->end.accepted_tokens += accepted;
     draft__learn(&slot->drafter, drafted, accepted);
     if (!decoder__truncate(decoder, slot->seq, slot->past)) {

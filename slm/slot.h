@@ -13,7 +13,7 @@
 #include "slm/prefix.h"
 #include "slm/sequence.h"
 
-/* ggml computes attention much faster for so many tokens or more. */
+/* A step that reads fewer tokens than this is much slower for each of them. */
 #define SLOT_READ_TOKENS_MIN 64
 
 struct slot {
