@@ -21,6 +21,7 @@ struct value {
     char *text; /* owned; NULL: unset */
     bool set;   /* by file, environment or flag */
     uint64_t number;
+    unsigned source; /* the number of the load that has set it */
 };
 
 struct config {
@@ -30,6 +31,7 @@ struct config {
     struct value *values;
     const char **args;
     size_t args_len;
+    unsigned source; /* counts the loads */
 };
 
 /* --- values --------------------------------------------------------------------------------- */
@@ -145,15 +147,19 @@ static enum shoal_err parse_value(const struct config_option *o, const char *tex
 static enum shoal_err assign(struct config *c, size_t at, const char *text, bool set,
                              struct errbuf *why)
 {
-    struct value v = { .set = set };
+    struct value v = { .set = set, .source = c->source };
+    const struct value *before = &c->values[at];
     enum shoal_err rc = parse_value(&c->options[at], text, &v, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    v.text = mem_strdup(text);
+    const bool adds = c->options[at].repeats && before->set && before->source == c->source;
+    const size_t size = (adds ? strlen(before->text) + 1 : 0) + strlen(text) + 1;
+    v.text = mem_alloc(size);
     if (v.text == NULL) {
         return SHOAL_ENOMEM;
     }
+    (void)snprintf(v.text, size, "%s%s%s", adds ? before->text : "", adds ? " " : "", text);
     mem_free(c->values[at].text);
     c->values[at] = v;
     return SHOAL_OK;
@@ -290,6 +296,7 @@ enum shoal_err config_load_file(struct config *c, const struct disk *disk, const
     buf_init(&text, FILE_MAX);
     enum shoal_err rc = disk->read_whole(disk->arg, path, &text, why);
     size_t number = 0;
+    c->source++;
     for (size_t at = 0; rc == SHOAL_OK && at < text.len;) {
         const char *line = text.data + at;
         const char *newline = memchr(line, '\n', text.len - at);
@@ -321,6 +328,7 @@ static bool is_of_a_service(const char *name)
 enum shoal_err config_load_env(struct config *c, char *const *envp, struct errbuf *why)
 {
     size_t prefix_len = strlen(c->env_prefix);
+    c->source++;
     for (char *const *e = envp; *e != NULL; e++) {
         const char *equals = strchr(*e, '=');
         if (equals == NULL || strncmp(*e, c->env_prefix, prefix_len) != 0) {
@@ -384,6 +392,7 @@ enum shoal_err config_load_args(struct config *c, int argc, char *const *argv, s
         }
     }
     bool flags = true;
+    c->source++;
     for (int i = 1; i < argc;) {
         if (flags && strcmp(argv[i], "--") == 0) {
             flags = false;

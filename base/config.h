@@ -34,6 +34,8 @@ struct config_option {
     const char *help;     /* sentences for --help */
     const char *section;  /* heading it stands under in --help */
     uint64_t min, max;    /* for U64, BYTES and DURATION_MS; max 0: no bound */
+    /* A string that may be given several times. The values from one source are joined by spaces. */
+    bool repeats;
 };
 
 struct config;

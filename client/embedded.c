@@ -250,6 +250,7 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
     if (rc != SHOAL_OK) {
         return rc;
     }
+    model_router_set_metrics(e->model_router, e->metrics);
     const struct engine_config config = {
         .data_dir = dir,
         .roles = ENGINE_GATEWAY | ENGINE_NODE | ENGINE_CATALOG,
@@ -314,8 +315,9 @@ static void be_quiet(void)
     log_setup(&config);
 }
 
-enum shoal_err backend_embedded_open(const char *dir, const struct clock *clock,
-                                     struct backend **out, struct errbuf *why)
+enum shoal_err backend_embedded_open(const char *dir, const struct shoal_models *models,
+                                     const struct clock *clock, struct backend **out,
+                                     struct errbuf *why)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     *out = NULL;
@@ -343,12 +345,13 @@ enum shoal_err backend_embedded_open(const char *dir, const struct clock *clock,
         goto fail;
     }
     const struct embedded_models_config config = { .dir = dir,
+                                                   .models = models,
                                                    .transport = e->transport,
                                                    .engine = e->engine,
                                                    .model_router = e->model_router,
                                                    .clock = e->clock,
                                                    .routes = rest_front_routes(e->rest) };
-    rc = embedded_models_new(&config, &e->models);
+    rc = embedded_models_new(&config, &e->models, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }

@@ -4,9 +4,11 @@
 #include "base/mem.h"
 #include "base/sibling.h"
 #include "base/thread.h"
+#include "server/models/provider_registry.h"
 #include "server/process/child.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 /* The generator's registrations, and the caller's questions. */
 #define FRONT_THREADS 2
@@ -20,6 +22,7 @@ static const struct sibling shoald = { .name = "shoald",
 struct embedded_models {
     struct embedded_models_config config;
     char dir[DISK_PATH_MAX];
+    bool has_generator;
     struct mutex mutex; /* held while they start; guards all below */
     struct streams *streams;
     struct front_nng *front;
@@ -68,9 +71,10 @@ static enum shoal_err start_generator(struct embedded_models *m, struct errbuf *
     }
     child_url(m->dir, "generator.sock", url);
     const char *const argv[] = {
-        program, "--roles",     "generator", "--join", front_nng_url(m->front), "--nng",
-        url,     "--http",      "off",       "--name", GENERATOR_NAME,          "--advertise",
-        "off",   "--log-level", "warn",      NULL,
+        program,          "--roles",     "generator", "--join",      front_nng_url(m->front),
+        "--nng",          url,           "--http",    "off",         "--name",
+        GENERATOR_NAME,   "--advertise", "off",       "--log-level", "warn",
+        "--provider=off", NULL,
     };
     model_router_expect(m->config.model_router, GENERATOR_NAME);
     return child_start("generator", program, argv, m->config.clock, &m->child, why);
@@ -98,7 +102,7 @@ static enum shoal_err start(void *arg, struct errbuf *why)
     mutex_lock(&m->mutex);
     if (!m->is_running) {
         rc = open_front(m, why);
-        rc = rc == SHOAL_OK ? start_generator(m, why) : rc;
+        rc = rc == SHOAL_OK && m->has_generator ? start_generator(m, why) : rc;
         m->is_running = rc == SHOAL_OK;
         if (!m->is_running) {
             stop(m);
@@ -108,8 +112,14 @@ static enum shoal_err start(void *arg, struct errbuf *why)
     return rc;
 }
 
+static bool is_off_by_environment(void)
+{
+    return slice_is(slice_from_str(getenv("SHOALD_MODELS")), "off") &&
+           getenv("SHOALD_MODEL") == NULL;
+}
+
 enum shoal_err embedded_models_new(const struct embedded_models_config *config,
-                                   struct embedded_models **out)
+                                   struct embedded_models **out, struct errbuf *why)
 {
     struct embedded_models *m = *out = mem_calloc(1, sizeof(*m));
     if (m == NULL) {
@@ -118,8 +128,15 @@ enum shoal_err embedded_models_new(const struct embedded_models_config *config,
     m->config = *config;
     (void)snprintf(m->dir, sizeof(m->dir), "%s", config->dir);
     mutex_init(&m->mutex);
-    model_router_on_need(config->model_router, start, m);
-    return SHOAL_OK;
+    const struct shoal_models given = config->models != NULL ? *config->models
+                                                             : (struct shoal_models){ 0 };
+    m->has_generator = !given.no_local_models && !is_off_by_environment();
+    if (m->has_generator) {
+        model_router_on_need(config->model_router, start, m);
+    }
+    return provider_registry_add(
+        model_router_providers(config->model_router),
+        given.providers != NULL ? given.providers : getenv("SHOALD_PROVIDER"), why);
 }
 
 enum shoal_err embedded_models_backend(struct embedded_models *m, struct backend **out,

@@ -18,6 +18,8 @@ struct embedded_models;
 
 struct embedded_models_config {
     const char *dir; /* copied */
+    const struct shoal_models
+        *models; /* It is read only by embedded_models_new, and may be NULL. */
     /* All outlive it. */
     struct transport *transport;
     struct engine *engine;
@@ -26,8 +28,10 @@ struct embedded_models_config {
     const struct clock *clock;
 };
 
+/* Gives the router its providers. SHOAL_EINVAL: their text is wrong. */
 SHOAL_MUST_CHECK enum shoal_err embedded_models_new(const struct embedded_models_config *config,
-                                                    struct embedded_models **out);
+                                                    struct embedded_models **out,
+                                                    struct errbuf *why);
 /* The engine as a server that is reached over its socket; opened by the first call. Borrowed.
  * SHOAL_EUNAVAILABLE: the program shoald is missing. */
 SHOAL_MUST_CHECK enum shoal_err embedded_models_backend(struct embedded_models *m,

@@ -69,6 +69,18 @@ const char *shoal_status_text(int status);
 
 /* `options` may be NULL. Over the network it returns at once; the first call connects. */
 int shoal_open(const char *url, const struct shoal_options *options, struct shoal **out, char *why);
+
+/* Where the engine of a data directory gets its models. */
+struct shoal_models {
+    /* As `shoald --provider` takes them, with spaces between several. NULL: as the variable
+     * SHOALD_PROVIDER says, or none. */
+    const char *providers;
+    bool no_local_models; /* None is fetched or run on this machine, as with SHOALD_MODELS=off. */
+};
+/* As shoal_open; `models` may be NULL. SHOAL_E_UNSUPPORTED: it is given for a server. */
+int shoal_open_with_models(const char *url, const struct shoal_options *options,
+                           const struct shoal_models *models, struct shoal **out, char *why);
+
 /* Another handle to what `db` has open, with its own timeout (0: 30,000 ms). Each is closed by
  * itself, in any order; a directory is free again after the last. */
 int shoal_share(struct shoal *db, uint32_t timeout_ms, struct shoal **out, char *why);

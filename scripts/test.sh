@@ -172,6 +172,7 @@ clients)
     must "Python packages" \
         python_packages tests/e2e/clients/client_1_9.txt tests/e2e/clients/frameworks.txt
     deps/npm.sh build tests/e2e/clients/js >/dev/null || exit 1
+    must "llama-server and Ollama" deps/providers.sh build
     must "build: debug" compile debug programs_e2e
     run_tests debug '^clients$' -C clients
     ;;

@@ -84,6 +84,19 @@ static void print_citations(struct json_value v)
     }
 }
 
+static void print_writer(struct json_value v)
+{
+    if (cli_text(v, "model", "").len == 0) {
+        return;
+    }
+    printf(json_is_true(v, "generated") ? "    written by "
+                                        : "    from the documents, after asking ");
+    cli_put_line(cli_text(v, "model", ""));
+    printf(" at ");
+    cli_put_line(cli_text(v, "place", "?"));
+    printf("\n");
+}
+
 static void print_timings(struct json_value v)
 {
     struct json_value t;
@@ -133,6 +146,7 @@ static bool on_event(void *arg, const char *json)
         print_citations(v);
     } else if (!a->json && slice_is(type, "done")) {
         end_line(a);
+        print_writer(v);
         print_timings(v);
     }
     json_free(doc);

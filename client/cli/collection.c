@@ -22,6 +22,12 @@ static const char *print_create(struct cli *cli, uint64_t dim, struct buf *out)
         json_end_object(&w);
     }
     json_member_u64(&w, "shard_number", config_u64(cli->options, "shards"));
+    if (config_bool(cli->options, "local-only")) {
+        json_member_bool(&w, "local_only", true);
+    }
+    if (config_string(cli->options, "embedder") != NULL) {
+        json_member_str(&w, "embedder", config_string(cli->options, "embedder"));
+    }
     json_end_object(&w);
     return buf_cstr(out);
 }

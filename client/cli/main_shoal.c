@@ -85,6 +85,10 @@ static const struct config_option table[] = {
     { OPTION("datatype", CONFIG_STRING, "NAME", "float32"),
       .help = "collection create: as what vectors are kept: float32, float16 (half the room) or "
               "uint8 (a quarter, for whole numbers from 0 to 255)." },
+    { OPTION("embedder", CONFIG_STRING, "MODEL", NULL),
+      .help = "collection create: the model that embeds its documents, if not the default." },
+    { OPTION("local-only", CONFIG_BOOL, NULL, "false"),
+      .help = "collection create: none of its texts ever goes to a provider of models." },
     { OPTION("limits", CONFIG_STRING, "RULES", NULL),
       .help = "tenant, key create: how much it may use, as `shoald --limits` takes it: "
               "search=requests:100/s." },
@@ -321,6 +325,10 @@ static int run_command(const struct config *options)
     }
     if (!take_consistency(&cli)) {
         return cli_fail("--consistency: one, majority or leader");
+    }
+    if ((command == &cli_ingest_command || command == &cli_import_command) &&
+        (config_bool(options, "local-only") || config_is_set(options, "embedder"))) {
+        return cli_fail("give --local-only and --embedder to `shoal collection create` first");
     }
     char why[SHOAL_WHY_MAX];
     if (!begins_database(&cli, command) && !has_database(url)) {

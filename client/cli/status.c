@@ -59,12 +59,33 @@ static void put_collection(struct cli_table *t, struct json_value v)
 static void put_model(struct cli_table *t, struct json_value v)
 {
     begin_row(t, "model", v);
-    table_printf(t, "%.0f tokens", cli_number(v, "context"));
+    const struct slice provider = cli_text(v, "provider", "");
+    if (provider.len > 0 && cli_number(v, "context") == 0) {
+        table_put(t, SLICE_LIT("? tokens"));
+    } else {
+        table_printf(t, "%.0f tokens", cli_number(v, "context"));
+    }
     const struct slice kind = cli_text(v, "kind", "?");
     const struct slice fetch = cli_text(v, "fetch", "");
+    if (provider.len > 0) {
+        table_printf(t, "%.*s at %.*s%s", (int)kind.len, kind.data, (int)provider.len,
+                     provider.data, json_is_true(v, "default") ? ", the default" : "");
+        return;
+    }
     table_printf(t, "%.*s%s%s%.*s", (int)kind.len, kind.data,
                  json_is_true(v, "asleep") ? ", asleep" : "", fetch.len > 0 ? ", not here: " : "",
                  (int)fetch.len, fetch.data);
+}
+
+static void put_provider(struct cli_table *t, struct json_value v)
+{
+    const struct slice shown = cli_text(v, "trouble", "").len > 0 ? cli_text(v, "trouble", "")
+                                                                  : cli_text(v, "url", "");
+    const struct slice gateway = cli_text(v, "gateway", "");
+    begin_row(t, "provider", v);
+    table_put(t, json_is_true(v, "up") ? SLICE_LIT("up") : SLICE_LIT("down"));
+    table_printf(t, "%.*s%s%.*s", (int)shown.len, shown.data, gateway.len > 0 ? ", through " : "",
+                 (int)gateway.len, gateway.data);
 }
 
 static size_t put_each(struct cli_table *t, struct json_value result, const char *key,
@@ -92,6 +113,7 @@ static int print_status(struct json_value result)
     table_init(&t, columns, 4);
     (void)put_each(&t, result, "nodes", put_node);
     (void)put_each(&t, result, "collections", put_collection);
+    (void)put_each(&t, result, "providers", put_provider);
     const size_t models = put_each(&t, result, "models", put_model);
     const int code = table_print(&t);
     if (models == 0) {

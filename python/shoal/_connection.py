@@ -18,7 +18,7 @@ from typing import Any
 
 from . import _download, _library
 from ._arrays import to_json
-from ._library import Handle, Options, Why, check, interruptible, lib, text
+from ._library import Handle, Models, Options, Why, check, interruptible, lib, text
 from .errors import Error, InvalidRequest, Unavailable
 
 FILE = "file://"
@@ -40,11 +40,11 @@ def _status(handle: c_void_p) -> Any:
     return _answer(handle, "shoal_call", b"GET", b"/v1/status", None)
 
 
-def _open_handle(url: str, options: Options) -> c_void_p:
+def _open_handle(url: str, options: Options, models: Models | None) -> c_void_p:
     if not url.startswith(("http://", "https://")):
         _library.prepare_threads()
     handle, why = Handle(), Why()
-    check(lib.shoal_open(os.fsencode(url), options, byref(handle), why), why)
+    check(lib.shoal_open_with_models(os.fsencode(url), options, models, byref(handle), why), why)
     return handle
 
 
@@ -57,11 +57,16 @@ def _identity(path: str) -> tuple[int, int] | None:
     return log.st_dev, log.st_ino
 
 
+def _choice_of(models: Models | None) -> tuple[bytes | None, bool]:
+    return (None, False) if models is None else (models.providers, models.no_local_models)
+
+
 class _Engine:
     """The engine of a directory, and the handles that share it."""
 
-    def __init__(self, url: str, options: Options) -> None:
-        self.handle = _open_handle(url, options)
+    def __init__(self, url: str, options: Options, models: Models | None) -> None:
+        self.handle = _open_handle(url, options, models)
+        self.models = _choice_of(models)
         self.path = os.path.realpath(url.removeprefix(FILE))
         self.identity = _identity(self.path)
         self.users: list[_Open] = []
@@ -106,9 +111,9 @@ class _Open:
         #: Why it takes no more calls; empty while it does.
         self.refusal = ""
 
-    def open(self, url: str, options: Options) -> None:
+    def open(self, url: str, options: Options, models: Models | None) -> None:
         if not url.startswith(FILE + "/") or options.api_key is not None:
-            self.handle = _open_handle(url, options)
+            self.handle = _open_handle(url, options, models)
             return
         path = os.path.realpath(url.removeprefix(FILE))
         # The engine of a directory that was deleted or moved would disturb the next one.
@@ -120,9 +125,14 @@ class _Open:
             identity = _identity(path)
             engine = next((e for e in _engines if e.identity == identity and identity), None)
             if engine is not None:
+                if engine.models != _choice_of(models):
+                    raise InvalidRequest(
+                        "this process has the directory open with other providers or "
+                        "local_models; give the same ones, or close it first"
+                    )
                 engine.users.append(self)
             if engine is None or engine not in _engines:  # the collector may just have ended it
-                engine = _Engine(url, options)
+                engine = _Engine(url, options, models)
                 engine.users.append(self)
                 _engines.append(engine)
             self.engine, why = engine, Why()
@@ -174,17 +184,20 @@ class _Open:
 class Connection:
     """A database that is open. Any number of threads may use it."""
 
-    def __init__(self, url: str, timeout: float, api_key: str | None) -> None:
+    def __init__(
+        self, url: str, timeout: float, api_key: str | None, models: Models | None = None
+    ) -> None:
         self.url = url
         #: False once the server has turned out to be too old to keep the originals of documents.
         self.keeps_originals = True
         self._options = Options(int(timeout * 1000), text(api_key))
+        self._models = models
         interruptible(self._connect)
 
     def _connect(self) -> None:
         opened = _Open()
         weakref.finalize(self, opened.drop)  # also when the program ends
-        opened.open(self.url, self._options)
+        opened.open(self.url, self._options, self._models)
         self._open = opened
 
     def close(self) -> None:

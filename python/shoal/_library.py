@@ -37,6 +37,10 @@ NATIVE = Path(__file__).parent / "native"
 WHY_MAX = 512
 
 
+class Models(ctypes.Structure):
+    _fields_ = [("providers", c_char_p), ("no_local_models", c_bool)]
+
+
 class Options(ctypes.Structure):
     _fields_ = [("timeout_ms", c_uint32), ("api_key", c_char_p)]
 
@@ -140,7 +144,10 @@ Why = c_char * WHY_MAX
 # The functions that are used here; each gives a status but those that free.
 SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_version": (c_char_p, []),
-    "shoal_open": (c_int, [c_char_p, POINTER(Options), POINTER(Handle), Why]),
+    "shoal_open_with_models": (
+        c_int,
+        [c_char_p, POINTER(Options), POINTER(Models), POINTER(Handle), Why],
+    ),
     "shoal_share": (c_int, [Handle, c_uint32, POINTER(Handle), Why]),
     "shoal_close": (None, [Handle]),
     "shoal_id_parse": (c_int, [c_char_p, POINTER(Id)]),

@@ -14,7 +14,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import os
-from collections.abc import AsyncIterator, Coroutine
+from collections.abc import AsyncIterator, Coroutine, Sequence
 from typing import TYPE_CHECKING, Any, Callable, TypeVar
 
 from . import database
@@ -133,7 +133,13 @@ async def open(
     *,
     timeout: float = 60,
     api_key: str | None = None,
+    providers: str | Sequence[str] | None = None,
+    local_models: bool = True,
 ) -> AsyncDatabase:
     """As :func:`shoal.open`."""
-    opened = await _on_thread(lambda: database.open(where, timeout=timeout, api_key=api_key))
+    opened = await _on_thread(
+        lambda: database.open(
+            where, timeout=timeout, api_key=api_key, providers=providers, local_models=local_models
+        )
+    )
     return AsyncDatabase(opened)

@@ -479,13 +479,21 @@ class Database(Collection):
         distance: str = "Cosine",
         shards: int = 1,
         settings: Mapping[str, Any] | None = None,
+        embedder: str | None = None,
+        local_only: bool = False,
     ) -> Collection:
         """Makes a collection: for vectors of ``dim`` components, or for documents.
 
         :param distance: ``Cosine``, ``Dot``, ``Euclid`` or ``Manhattan``.
         :param settings: more of them, as in the HTTP API: ``{"hnsw_config": {"m": 32}}``
+        :param embedder: the model that makes the vectors of its documents, if not the default.
+        :param local_only: none of its texts, and no question to it, ever goes to a provider.
         """
         body: dict[str, Any] = {"shard_number": shards, **(settings or {})}
+        if embedder is not None:
+            body["embedder"] = embedder
+        if local_only:
+            body["local_only"] = True
         if dim is None:
             self._connection.call("PUT", f"/v1/collections/{quote(name, safe='')}", body)
         else:
@@ -544,6 +552,8 @@ def open(
     *,
     timeout: float = 60,
     api_key: str | None = None,
+    providers: str | Sequence[str] | None = None,
+    local_models: bool = True,
 ) -> Database:
     """Opens a database.
 
@@ -552,9 +562,17 @@ def open(
         ``--nng`` address, which is faster. A process may open its directory any number of times.
     :param timeout: seconds until a request fails.
     :param api_key: of a server.
+    :param providers: servers with OpenAI's API whose models a directory may use, each as
+        ``shoald --provider`` takes it: ``"http://localhost:11434,generator=llama3.2"``.
+    :param local_models: with ``False`` a directory fetches and runs no model of its own.
     """
     url = url_of(where)
-    return Database(Connection(url, timeout, api_key), url)
+    models = None
+    if providers is not None or not local_models:
+        if providers is not None and not isinstance(providers, str):
+            providers = " ".join(providers)
+        models = _library.Models(_library.text(providers), not local_models)
+    return Database(Connection(url, timeout, api_key, models), url)
 
 
 def _make_if_missing(store: Callable[[], Any], make: Callable[[], Any]) -> None:

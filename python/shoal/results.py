@@ -147,6 +147,11 @@ class Answer:
     abstained: bool = False
     #: What makes the answer less than it seems: files that are still being stored, for example.
     notes: tuple[str, ...] = ()
+    #: The language model that was asked, and the name of its worker or provider.
+    model: str | None = None
+    place: str | None = None
+    #: That model has written the text. Otherwise it is taken from the documents.
+    generated: bool = False
 
     @classmethod
     def of(cls, question: str, events: Iterable[Mapping[str, Any]]) -> Answer:
@@ -160,6 +165,9 @@ class Answer:
             passages=Passages.of(told.get("passages", ())),
             abstained=told.get("abstained", False),
             notes=tuple(told.get("notes", ())),
+            model=told.get("model"),
+            place=told.get("place"),
+            generated=told.get("generated", False),
         )
 
     def __str__(self) -> str:

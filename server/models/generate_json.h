@@ -4,7 +4,8 @@
  *                "temperature", "top_k", "top_p", "seed", "model", "flow", "begun", "tenant"}
  *     pieces    {"text"}
  *     the last  {"finish": "stop" | "length" | "tool_calls" | "canceled" | "deadline" | "failed",
- *                "prompt_tokens", "cached_tokens", "generated_tokens", "code", "error"}
+ *                "prompt_tokens", "cached_tokens", "generated_tokens", "accepted_tokens",
+ *                "queued_ns", "code", "error"}
  *
  * "begun" is the text that a lost worker has already generated. Without "model" the default model
  * generates. Where temperature, top_k or top_p is missing, the model's own advice is used.

@@ -2,6 +2,7 @@
 
 #include "limit/budget.h"
 #include "server/models/generate_json.h"
+#include "server/models/provider.h"
 
 static void count(const struct query_context *ctx, const struct limit_cost *used)
 {
@@ -10,26 +11,89 @@ static void count(const struct query_context *ctx, const struct limit_cost *used
     }
 }
 
-enum shoal_err metered_embed(struct model_router *router, const struct query_context *ctx,
-                             struct slice model, const struct slice *texts, size_t len,
-                             const float **vectors, uint32_t *dim, uint64_t *tokens,
-                             struct errbuf *why)
+static uint64_t bytes_of(const struct slice *texts, size_t len)
 {
-    struct limit_reservation guess;
     uint64_t bytes = 0;
     for (size_t i = 0; i < len; i++) {
         bytes += texts[i].len;
     }
+    return bytes;
+}
+
+static void settle_embedded(const struct query_context *ctx, struct limit_reservation *guess,
+                            uint64_t tokens)
+{
+    const struct limit_cost used = { .amount = { [LIMIT_EMBEDDED_TOKENS] = tokens } };
+    count(ctx, &used);
+    budget_settle(ctx->budget, guess, &used);
+}
+
+/* Returns whether the name, as model_router_find gives it, means the collection's own embedder. */
+static bool is_own_embedder(const struct collection *c, struct slice name)
+{
+    char bare[MODEL_NAME_MAX + 1];
+    (void)slice_put(bare, sizeof(bare), 0, name);
+    bare[strcspn(bare, "@")] = '\0';
+    const struct slice own = slice_make(c->embedder, strcspn(c->embedder, "@"));
+    return name.len == 0 || slice_is(name, c->embedder) || provider_model_is_named(bare, own);
+}
+
+enum shoal_err metered_embed(struct model_router *router, const struct query_context *ctx,
+                             const struct metered_texts *texts, struct embed_result *out,
+                             struct errbuf *why)
+{
+    const struct collection *c = texts->collection;
+    const struct embed_request request = {
+        .model = texts->model.len > 0 || c == NULL ? texts->model : slice_from_str(c->embedder),
+        .texts = texts->list,
+        .len = texts->len,
+        .wait = { ctx->deadline_ns, ctx->flow },
+        .fingerprint = c != NULL && is_own_embedder(c, texts->model) ? c->fingerprint : NULL,
+        .is_stored = texts->use == TEXT_PASSAGE,
+    };
+    struct limit_reservation guess;
+    *out = (struct embed_result){ .tokens = 0 };
+    enum shoal_err rc = budget_take_texts(ctx->budget, LIMIT_EMBEDDED_TOKENS,
+                                          bytes_of(texts->list, texts->len), &guess, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = model_router_embed(model_router_for(router, c), &request, ctx->arena, out, why);
+    settle_embedded(ctx, &guess, out->tokens);
+    return rc;
+}
+
+enum shoal_err metered_rank(struct model_router *router, const struct query_context *ctx,
+                            const struct rank_request *request, float *scores,
+                            struct rank_stats *stats, struct errbuf *why)
+{
+    struct model_wait wait = { ctx->deadline_ns, ctx->flow };
+    struct served_model model = { .dim = 0 };
+    struct limit_reservation guess;
+    *stats = (struct rank_stats){ .tokens = 0 };
+    if (!request->is_paid &&
+        model_router_provider_may_have(router, MODEL_RERANKER, request->model)) {
+        const enum shoal_err rc = model_router_find(router, MODEL_RERANKER, request->model, &model,
+                                                    why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    if (!request->is_paid && model.provider[0] == '\0') {
+        return model_router_rank(router, request, wait, scores, stats, why);
+    }
+    const uint64_t now_ns = clock_mono_ns(ctx->clock);
+    if (!request->is_paid && now_ns < ctx->deadline_ns) {
+        wait.deadline_ns -= (ctx->deadline_ns - now_ns) / 2;
+    }
+    const uint64_t bytes = request->len * request->question.len +
+                           bytes_of(request->texts, request->len);
     enum shoal_err rc = budget_take_texts(ctx->budget, LIMIT_EMBEDDED_TOKENS, bytes, &guess, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    *tokens = 0;
-    const struct model_wait wait = { ctx->deadline_ns, ctx->flow };
-    rc = model_router_embed(router, model, texts, len, wait, ctx->arena, vectors, dim, tokens, why);
-    const struct limit_cost used = { .amount = { [LIMIT_EMBEDDED_TOKENS] = *tokens } };
-    count(ctx, &used);
-    budget_settle(ctx->budget, &guess, &used);
+    rc = model_router_rank(router, request, wait, scores, stats, why);
+    settle_embedded(ctx, &guess, stats->tokens);
     return rc;
 }
 

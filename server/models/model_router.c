@@ -3,6 +3,7 @@
 #include "base/json/json_members.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "query/collection.h"
 #include "server/models/model_router_private.h"
 
 #include <assert.h>
@@ -25,15 +26,9 @@ struct worker_entry {
     unsigned requests; /* While any are under way, the entry is not freed. */
 };
 
-/* A router is one of the two views of a registry. */
-struct model_router {
-    struct worker_registry *registry;
-    bool is_local;
-};
-
 struct worker_registry {
-    struct model_router all;
-    struct model_router local;
+    struct model_router views[REACHES_LEN];
+    struct fingerprint_cache fingerprints;
     struct peers *peers;
     const struct clock *clock;
     enum shoal_err (*start)(void *arg, struct errbuf *why); /* may be NULL */
@@ -52,17 +47,26 @@ enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
 {
     *out = NULL;
     struct worker_registry *r = mem_calloc(1, sizeof(*r));
-    if (r == NULL) {
+    struct provider_registry *providers = NULL;
+    if (r == NULL || provider_registry_new(clock, &providers) != SHOAL_OK) {
+        mem_free(r);
         return SHOAL_ENOMEM;
     }
-    r->all = (struct model_router){ .registry = r };
-    r->local = (struct model_router){ .registry = r, .is_local = true };
+    for (size_t i = 0; i < REACHES_LEN; i++) {
+        r->views[i] = (struct model_router){ .reach = (enum router_reach)i,
+                                             .registry = r,
+                                             .providers = providers,
+                                             .fingerprints = &r->fingerprints,
+                                             .peers = peers,
+                                             .clock = clock };
+    }
     r->peers = peers;
     r->clock = clock;
     mutex_init(&r->mutex);
     cond_init(&r->changed);
-    model_router_set_policy(&r->all, &placement_fewest_requests);
-    *out = &r->all;
+    mutex_init(&r->fingerprints.mutex);
+    *out = &r->views[REACH_WORKERS];
+    model_router_set_policy(*out, &placement_fewest_requests);
     return SHOAL_OK;
 }
 
@@ -82,6 +86,8 @@ void model_router_free(struct model_router *router)
     for (size_t i = 0; i < r->len; i++) {
         worker_free(r->workers[i]);
     }
+    provider_registry_free(router->providers);
+    mutex_release(&r->fingerprints.mutex);
     cond_release(&r->changed);
     mutex_release(&r->mutex);
     mem_free(r);
@@ -89,7 +95,21 @@ void model_router_free(struct model_router *router)
 
 struct model_router *model_router_local(struct model_router *router)
 {
-    return &router->registry->local;
+    return &router->registry->views[REACH_FORWARDED];
+}
+
+struct model_router *model_router_for(struct model_router *router, const struct collection *c)
+{
+    return &router->registry
+                ->views[c != NULL && c->local_only ? REACH_LOCAL_ONLY : REACH_PROVIDERS];
+}
+
+const struct placement_policy *model_router__policy(struct model_router *router)
+{
+    mutex_lock(&router->registry->mutex);
+    const struct placement_policy *policy = router->registry->policy;
+    mutex_unlock(&router->registry->mutex);
+    return policy;
 }
 
 const struct clock *model_router__clock(const struct model_router *router)
@@ -104,6 +124,13 @@ void model_router_set_policy(struct model_router *router, const struct placement
     mutex_unlock(&router->registry->mutex);
 }
 
+void model_router_set_metrics(struct model_router *router, struct metrics *metrics)
+{
+    for (size_t i = 0; i < REACHES_LEN; i++) {
+        router->registry->views[i].metrics = i == REACH_FORWARDED ? NULL : metrics;
+    }
+}
+
 void model_router_expect(struct model_router *router, const char *name)
 {
     struct worker_registry *r = router->registry;
@@ -116,6 +143,7 @@ void model_router_expect(struct model_router *router, const char *name)
 void model_router_stop(struct model_router *router)
 {
     model_router_expect(router, "");
+    provider_registry_stop(router->providers);
 }
 
 void model_router_on_need(struct model_router *router,
@@ -221,7 +249,8 @@ enum shoal_err model_router_register(struct model_router *router, struct json_va
 enum shoal_err model_router_register_remote(struct model_router *router, struct json_value arg,
                                             struct errbuf *why)
 {
-    return take_registration(router->registry, arg, true, why);
+    const enum shoal_err rc = take_registration(router->registry, arg, true, why);
+    return rc == SHOAL_OK ? provider_registry_take(router->providers, arg) : rc;
 }
 
 /* --- the models of live workers --------------------------------------------------------------- */
@@ -230,10 +259,10 @@ static bool is_usable(const struct model_router *router, const struct worker_ent
                       uint64_t now_ns)
 {
     return !worker->is_lost && now_ns <= worker->seen_ns + STALE_NS &&
-           !(router->is_local && worker->is_remote);
+           !(router->reach == REACH_FORWARDED && worker->is_remote);
 }
 
-size_t model_router_list(struct model_router *router, struct served_model *out, size_t max)
+size_t model_router__list_workers(struct model_router *router, struct served_model *out, size_t max)
 {
     struct worker_registry *r = router->registry;
     const uint64_t now_ns = clock_mono_ns(r->clock);
@@ -264,7 +293,7 @@ void model_router_print(struct model_router *local, const char *name, const char
                         struct json_writer *w)
 {
     struct served_model models[MODEL_WORKER_MODELS_MAX];
-    const size_t len = model_router_list(local, models, MODEL_WORKER_MODELS_MAX);
+    const size_t len = model_router__list_workers(local, models, MODEL_WORKER_MODELS_MAX);
     json_begin_object(w);
     json_member_str(w, "name", name);
     json_member_str(w, "url", url);
@@ -275,6 +304,7 @@ void model_router_print(struct model_router *local, const char *name, const char
         served_model_put(w, &models[i]);
     }
     json_end_array(w);
+    provider_registry_print(local->providers, w);
     json_end_object(w);
 }
 
@@ -340,7 +370,7 @@ static bool is_awaited(const struct worker_registry *r)
     assert(mutex_is_held(&r->mutex));
     for (size_t i = 0; i < r->len; i++) {
         if (strcmp(r->workers[i]->name, r->expected) == 0 &&
-            is_usable(&r->all, r->workers[i], now_ns)) {
+            is_usable(&r->views[REACH_WORKERS], r->workers[i], now_ns)) {
             return false;
         }
     }
@@ -373,10 +403,11 @@ static enum shoal_err refuse(const struct placement_request *wanted, bool is_sta
 /* Chooses a worker and counts the request there, after waiting for an expected worker if need be.
  * Returns NULL, with the reason in `why`, if no worker has the model. */
 static struct worker_entry *open_route(struct model_router *router, const struct model_call *call,
-                                       struct model_route *out, struct errbuf *why)
+                                       struct model_run *run, struct model_route *out,
+                                       struct errbuf *why)
 {
     struct worker_registry *r = router->registry;
-    const struct placement_request *wanted = &call->wanted;
+    const struct placement_request *wanted = &run->wanted;
     const uint64_t started_ns = clock_mono_ns(r->clock) + MODEL_ROUTER_START_MS * NS_PER_MS;
     const uint64_t until_ns = call->deadline_ns < started_ns ? call->deadline_ns : started_ns;
     bool in_time = true;
@@ -389,6 +420,8 @@ static struct worker_entry *open_route(struct model_router *router, const struct
     if (worker == NULL) {
         mutex_unlock(&r->mutex);
         (void)refuse(wanted, !in_time, why);
+        /* A provider's model does not become the default because a worker is late. */
+        run->is_over = !in_time && wanted->model.len == 0;
         return NULL;
     }
     const struct served_model *model = find_model(worker, wanted->kind, wanted->model);
@@ -397,6 +430,7 @@ static struct worker_entry *open_route(struct model_router *router, const struct
     *out = (struct model_route){ .worker = worker->name,
                                  .peer = worker->peer.peer,
                                  .model = *model,
+                                 .name = out->model.name,
                                  .is_default = strcmp(first->name, model->name) == 0,
                                  .clock = r->clock,
                                  .deadline_ns = call->deadline_ns };
@@ -449,45 +483,33 @@ static bool lacks_version(struct model_router *router, const struct placement_re
     return old != NULL;
 }
 
-enum shoal_err model_router__run(struct model_router *router, const struct model_call *call,
-                                 struct errbuf *why)
+void model_router__run_at_workers(struct model_router *router, const struct model_call *call,
+                                  struct model_run *run, struct errbuf *why)
 {
     struct worker_registry *r = router->registry;
-    enum shoal_err rc = r->start == NULL ? SHOAL_OK : r->start(r->start_arg, why);
-    for (bool again = rc == SHOAL_OK; again;) {
+    struct errbuf *refusal = run->was_tried ? NULL : why; /* The error of an attempt says more. */
+    const enum shoal_err started = r->start == NULL ? SHOAL_OK : r->start(r->start_arg, refusal);
+    if (started != SHOAL_OK) {
+        run->rc = run->was_tried ? run->rc : started;
+        return;
+    }
+    for (bool again = true; again; refusal = NULL) {
         struct model_route route;
-        err_clear(why);
-        struct worker_entry *worker = open_route(router, call, &route, why);
+        struct worker_entry *worker = open_route(router, call, run, &route, refusal);
         if (worker == NULL) {
-            return lacks_version(router, &call->wanted, why) ? SHOAL_EUNSUPPORTED
-                                                             : SHOAL_EUNAVAILABLE;
+            run->rc = !run->was_tried && lacks_version(router, &run->wanted, why)
+                          ? SHOAL_EUNSUPPORTED
+                          : run->rc;
+            return;
         }
-        rc = call->attempt(&route, call->arg, why);
-        again = rc == SHOAL_EUNAVAILABLE && !route.is_last &&
+        model_router__attempt(router, call, &route, run, why);
+        again = run->rc == SHOAL_EUNAVAILABLE && !route.is_last &&
                 fail_over(router, worker, &route.model, call->wanted.version);
         if (!again && call->finish != NULL) {
             call->finish(&route, call->arg);
         }
         close_route(r, worker, &route);
     }
-    return rc;
-}
-
-static enum shoal_err copy_model(struct model_route *route, void *out, struct errbuf *why)
-{
-    (void)why;
-    *(struct served_model *)out = route->model;
-    return SHOAL_OK;
-}
-
-enum shoal_err model_router_find(struct model_router *router, enum model_kind kind,
-                                 struct slice name, struct served_model *out, struct errbuf *why)
-{
-    const struct model_call call = { .wanted = { .kind = kind, .model = name },
-                                     .deadline_ns = UINT64_MAX,
-                                     .attempt = copy_model,
-                                     .arg = out };
-    return model_router__run(router, &call, why);
 }
 
 /* --- frames on a route ------------------------------------------------------------------------ */
@@ -515,7 +537,10 @@ enum shoal_err model_route__send(struct model_route *route, enum shoal_err encod
                                                         timeout_ms, &route->reply, why);
     buf_reset(&route->request);
     if (rc != SHOAL_OK) {
-        return err_prefix(why, rc, "generator %s", route->worker);
+        return err_prefix(why, rc, "%s %s",
+                          route->model.provider[0] != '\0' ? "the gateway of provider"
+                                                           : "generator",
+                          route->worker);
     }
     *reply = transport_reply_bytes(route->reply);
     return SHOAL_OK;

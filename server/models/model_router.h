@@ -1,6 +1,9 @@
-/* Model router: a gateway's list of model workers, and the inference calls that it sends to them.
+/* Model router: a gateway's model workers and providers, and the inference calls that it sends to
+ * them.
  *
- *     model_router.c           keeps the list, and routes each call to a worker
+ *     model_router_place.c     decides between workers and providers
+ *     provider_registry.h      keeps the list of providers; provider.h calls one
+ *     model_router.c           keeps the list of workers, and routes a call to one
  *     scheduler_placement.h    has the policy that chooses that worker
  *     model_discovery.h        adds the workers of other gateways to the list
  *     model_worker.h           is the process at the other end; users know it as a "generator"
@@ -25,6 +28,7 @@
 #include "base/arena.h"
 #include "base/clock.h"
 #include "server/gateway/peers.h"
+#include "server/models/embedder_fingerprint.h"
 #include "server/models/served_model.h"
 #include "slm/chat_types.h"
 
@@ -33,8 +37,12 @@
 #define MODEL_ROUTER_WORKERS_MAX 64
 #define MODEL_ROUTER_NAME_MAX 127 /* bytes of a worker's name */
 #define MODEL_WORKER_MODELS_MAX 32
+#define MODEL_ROUTER_LISTED_MAX 64 /* models of workers in a list for clients */
 
+struct collection;
+struct metrics;
 struct model_router;
+struct provider_registry;
 struct placement_policy;
 
 /* The peers and the clock outlive the router. All deadlines are times of this clock. */
@@ -43,11 +51,22 @@ SHOAL_MUST_CHECK enum shoal_err model_router_new(struct peers *peers, const stru
 /* No call may be under way. NULL is fine. */
 void model_router_free(struct model_router *router);
 
-/* Returns a view of the router that leaves out remote workers. It lives as long as the router. */
+/* The router itself uses only workers. These return other views of it, which live as long.
+ *
+ * The first is for the texts of a collection, or with NULL for texts that belong to none. It also
+ * uses providers, unless the collection is local_only. */
+struct model_router *model_router_for(struct model_router *router, const struct collection *c);
+/* This view is for calls of other processes. It leaves out remote workers, and uses a provider only
+ * for a name of the form MODEL@PROVIDER. */
 struct model_router *model_router_local(struct model_router *router);
+struct provider_registry *model_router_providers(struct model_router *router);
 
 /* Later requests are placed by this policy, which outlives the router. */
 void model_router_set_policy(struct model_router *router, const struct placement_policy *policy);
+
+/* Has calls counted there (model_meter.h), except those that other gateways forward and count. The
+ * metrics outlive all calls. Call this before the first request. */
+void model_router_set_metrics(struct model_router *router, struct metrics *metrics);
 
 /* From now on requests wait for the worker of this name while it is missing. */
 void model_router_expect(struct model_router *router, const char *name);
@@ -56,7 +75,7 @@ void model_router_expect(struct model_router *router, const char *name);
  * the first request. */
 void model_router_on_need(struct model_router *router,
                           enum shoal_err (*start)(void *arg, struct errbuf *why), void *arg);
-/* Ends all waiting for the expected worker. */
+/* Ends all waiting for the expected worker, and all calls to providers. */
 void model_router_stop(struct model_router *router);
 
 /* Takes the argument of "generator.register". SHOAL_EPROTO, SHOAL_EFULL. */
@@ -71,13 +90,20 @@ void model_router_print(struct model_router *local, const char *name, const char
 
 /* Finds the model that a call would use now. An empty name means the default of the kind. A name
  * matches in any case, with or without its owner ("sentence-transformers/.."). Like the calls
- * below, this may wait for an expected worker. SHOAL_EUNAVAILABLE says how to get a model. */
+ * below, this may wait for an expected worker or for a provider. SHOAL_EUNAVAILABLE says how to get
+ * a model. SHOAL_EDENIED: the view is local_only, and only a provider has the embedder. */
 SHOAL_MUST_CHECK enum shoal_err model_router_find(struct model_router *router, enum model_kind kind,
                                                   struct slice name, struct served_model *out,
                                                   struct errbuf *why);
-/* Lists up to `max` models of live workers, each name once. A model counts as asleep if no worker
- * has it in memory. */
+/* Lists up to `max` models of live workers, each name once, and those of the view's providers. A
+ * model counts as asleep if no worker has it in memory. A provider's model whose name another has
+ * too is listed as MODEL@PROVIDER. */
 size_t model_router_list(struct model_router *router, struct served_model *out, size_t max);
+/* Returns how much room that list needs now. */
+size_t model_router_list_max(struct model_router *router);
+/* Returns whether a provider has the model, or is down and might have it. Never waits. */
+bool model_router_provider_may_have(struct model_router *router, enum model_kind kind,
+                                    struct slice name);
 
 /* How a call waits for its model. */
 struct model_wait {
@@ -85,12 +111,33 @@ struct model_wait {
     uint64_t flow; /* its fair queue (base/flows.h); 0: the common one */
 };
 
-/* Embeds the texts. *vectors gets len x dim floats in the arena; each vector has unit length. */
-SHOAL_MUST_CHECK enum shoal_err model_router_embed(struct model_router *router, struct slice model,
-                                                   const struct slice *texts, size_t len,
-                                                   struct model_wait wait, struct arena *arena,
-                                                   const float **vectors, uint32_t *dim,
-                                                   uint64_t *tokens, struct errbuf *why);
+struct embed_request {
+    struct slice model; /* empty: the default */
+    const struct slice *texts;
+    size_t len;
+    struct model_wait wait;
+    const char *fingerprint; /* which the embedder must have; NULL or empty: any */
+    bool is_stored; /* The vectors will be kept, so the fingerprint is checked more often. */
+};
+
+struct embed_result {
+    const float *vectors; /* len x dim floats in the arena; each vector has unit length */
+    uint32_t dim;
+    uint64_t tokens; /* that were read, also after a failure */
+};
+
+/* SHOAL_ECONFLICT: the embedder has another fingerprint. */
+SHOAL_MUST_CHECK enum shoal_err model_router_embed(struct model_router *router,
+                                                   const struct embed_request *request,
+                                                   struct arena *arena, struct embed_result *out,
+                                                   struct errbuf *why);
+/* Finds an embedder as model_router_find does, and takes its fingerprint. If only the second step
+ * fails, *model is set all the same; otherwise its name is empty after a failure. */
+SHOAL_MUST_CHECK enum shoal_err model_router_fingerprint(struct model_router *router,
+                                                         struct slice name, struct model_wait wait,
+                                                         struct served_model *model,
+                                                         struct embedder_fingerprint *out,
+                                                         struct errbuf *why);
 
 /* Finds the words of the text that answer the question best, and their score (slm/reader.h). */
 SHOAL_MUST_CHECK enum shoal_err model_router_read(struct model_router *router,
@@ -98,13 +145,26 @@ SHOAL_MUST_CHECK enum shoal_err model_router_read(struct model_router *router,
                                                   struct model_wait wait, struct slice *answer,
                                                   float *score, struct errbuf *why);
 
-/* Scores how well each text answers the question, as a logit (slm/reranker.h). A text that was not
- * begun after within_ms gets NaN. */
+struct rank_request {
+    struct slice model; /* empty: the default */
+    struct slice question;
+    const struct slice *texts;
+    size_t len;
+    uint32_t within_ms; /* A text that a worker has not begun after so long gets NaN. */
+    bool is_paid;       /* metered_rank charges the tokens of a worker too. */
+};
+
+struct rank_stats {
+    uint64_t tokens; /* that were read, also after a failure; 0 if a worker does not tell */
+    char model[MODEL_NAME_MAX + 1];
+    char place[MODEL_ROUTER_NAME_MAX + 1]; /* the name of its worker or provider */
+};
+
+/* Scores how well each text answers the question, as a logit (slm/reranker.h). */
 SHOAL_MUST_CHECK enum shoal_err model_router_rank(struct model_router *router,
-                                                  struct slice question, const struct slice *texts,
-                                                  size_t len, uint32_t within_ms,
+                                                  const struct rank_request *request,
                                                   struct model_wait wait, float *scores,
-                                                  struct errbuf *why);
+                                                  struct rank_stats *stats, struct errbuf *why);
 
 /* These forward another gateway's call "read" or "rank" and append the reply to `out`.
  * SHOAL_EPROTO: the call has another name. */
@@ -127,13 +187,16 @@ struct generate_stats {
     uint64_t prompt_tokens;
     uint64_t cached_tokens; /* those of the prompt that the worker had kept */
     uint64_t generated_tokens;
-    uint64_t first_token_ns; /* measured at the gateway */
+    uint64_t accepted_tokens; /* those of them that a draft had guessed */
+    uint64_t queued_ns;       /* how long it waited for a slot; 0: not told */
+    uint64_t first_token_ns;  /* measured at the gateway */
     uint64_t total_ns;
     char finish[16]; /* "stop", "length", "tool_calls", "canceled" */
-    /* The model that has written the text, or its end, and the name of its worker. Both are set
-     * before the listener is called for the first time. */
+    /* The model that has written the text, or its end, and the name of its worker or provider. They
+     * are set before the listener is called for the first time. */
     char model[MODEL_NAME_MAX + 1];
     char place[MODEL_ROUTER_NAME_MAX + 1];
+    bool is_at_provider;
 };
 
 /* The receiver of the text. Its functions run on the thread that calls model_router_generate. */

@@ -1,20 +1,62 @@
-/* What all calls of the model router share: a route to one worker, and failing over to the next.
- * A kind of call only encodes its request and decodes the reply. Private to model_router*.c. */
+/* What all calls of the model router share: a route to one worker or provider, and failing over to
+ * the next. A kind of call has one implementation for each of the two. Private to model_router*.c.
+ */
 #ifndef SHOAL_SERVER_MODELS_MODEL_ROUTER_PRIVATE_H
 #define SHOAL_SERVER_MODELS_MODEL_ROUTER_PRIVATE_H
 
-#include "server/models/model_router.h"
+#include "base/thread.h"
+#include "server/models/model_meter.h"
+#include "server/models/provider_registry.h"
 #include "server/models/scheduler_placement.h"
 #include "wire/message.h"
 
-/* The way to the worker that was chosen for one attempt. It is valid during that attempt. */
+#define FINGERPRINTS_SEEN_MAX 32
+
+struct seen_fingerprint {
+    char key[MODEL_ROUTER_NAME_MAX + MODEL_NAME_MAX + 16]; /* the place and the model */
+    struct embedder_fingerprint fingerprint;
+    uint64_t at_ns;
+};
+
+struct fingerprint_cache {
+    struct mutex mutex;
+    struct seen_fingerprint list[FINGERPRINTS_SEEN_MAX];
+};
+
+/* Where the calls of a view may go. */
+enum router_reach {
+    REACH_WORKERS,
+    REACH_LOCAL_ONLY, /* to workers too, but a refusal names the collection's setting */
+    REACH_PROVIDERS,  /* to workers and providers */
+    REACH_FORWARDED,  /* as model_router_local says */
+    REACHES_LEN
+};
+
+/* A router is one of the views of a registry, which owns what it points to. */
+struct model_router {
+    enum router_reach reach;
+    struct worker_registry *registry;
+    struct provider_registry *providers;
+    struct fingerprint_cache *fingerprints;
+    struct peers *peers;
+    struct metrics *metrics; /* NULL: its calls are not counted */
+    const struct clock *clock;
+};
+
+/* The way to the place that was chosen for one attempt. It is valid during that attempt. */
 struct model_route {
-    const char *worker; /* its name */
+    const char *worker; /* its name, or the provider's */
+    /* A provider of this process is called by this. All else is reached by frames to the peer. */
+    struct provider_call *provider;
     struct transport_peer *peer;
     struct served_model model; /* the model that it shall use */
+    const char *name;          /* what frames call that model */
+    bool is_pinned;            /* The request has named the model's provider. */
+    bool needs_worker;         /* An attempt sets this to forbid failing over to a provider. */
     bool is_default;           /* The worker uses this model when none is named. */
     const struct clock *clock;
     uint64_t deadline_ns;
+    struct model_meter meter;      /* An attempt counts its texts and tokens here. */
     bool is_last;                  /* An attempt sets this to forbid failing over. */
     struct buf request;            /* An attempt encodes its next frame into this. */
     struct transport_reply *reply; /* the reply to the last frame */
@@ -23,12 +65,34 @@ struct model_route {
 struct model_call {
     struct placement_request wanted;
     uint64_t deadline_ns;
-    /* Makes the call on one worker. After SHOAL_EUNAVAILABLE it may run again for another. */
+    bool is_lookup; /* It is not counted as a call of the model. */
+    /* Makes the call at one place. After SHOAL_EUNAVAILABLE it may run again for another. */
     enum shoal_err (*attempt)(struct model_route *route, void *arg, struct errbuf *why);
     /* Runs after the last attempt, while its route is still valid. May be NULL. */
     void (*finish)(struct model_route *route, void *arg);
     void *arg;
 };
+
+/* How far a call has come on its way from place to place. */
+struct model_run {
+    struct placement_request wanted; /* From the first attempt on it names the model. */
+    char name[MODEL_NAME_MAX + 1];
+    enum shoal_err rc;
+    bool was_tried;
+    bool is_over;
+    bool needs_worker;
+};
+
+/* Makes one attempt, counts it in the metrics, and notes its outcome in *run. */
+void model_router__attempt(const struct model_router *router, const struct model_call *call,
+                           struct model_route *route, struct model_run *run, struct errbuf *why);
+/* Makes attempts on the workers that have the model. If there is none, and nothing was tried
+ * before, `why` says how to get one. */
+void model_router__run_at_workers(struct model_router *router, const struct model_call *call,
+                                  struct model_run *run, struct errbuf *why);
+size_t model_router__list_workers(struct model_router *router, struct served_model *out,
+                                  size_t max);
+const struct placement_policy *model_router__policy(struct model_router *router);
 
 /* Returns the result of the last attempt, or an error of model_router_find. */
 SHOAL_MUST_CHECK enum shoal_err model_router__run(struct model_router *router,

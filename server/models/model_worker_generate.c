@@ -72,6 +72,8 @@ void generation_push_end(struct stream *stream, const struct generate_stats *sta
     json_member_u64(&w, "prompt_tokens", stats->prompt_tokens);
     json_member_u64(&w, "cached_tokens", stats->cached_tokens);
     json_member_u64(&w, "generated_tokens", stats->generated_tokens);
+    json_member_u64(&w, "accepted_tokens", stats->accepted_tokens);
+    json_member_u64(&w, "queued_ns", stats->queued_ns);
     if (rc != SHOAL_OK) {
         json_member_u64(&w, "code", (uint64_t)rc);
         json_member_str(&w, "error", error);
@@ -117,7 +119,9 @@ static void on_end(void *arg, const struct generation_end *end)
     struct generation_run *run = arg;
     struct generate_stats stats = { .prompt_tokens = end->prompt_tokens,
                                     .cached_tokens = end->cached_tokens,
-                                    .generated_tokens = end->generated_tokens };
+                                    .generated_tokens = end->generated_tokens,
+                                    .accepted_tokens = end->accepted_tokens,
+                                    .queued_ns = end->queued_ns };
     (void)snprintf(stats.finish, sizeof(stats.finish), "%s", finishes[end->finish]);
     generation_push_end(run->stream, &stats, end->rc, end->why);
     model_cache_release(run->model_cache, &run->handle);

@@ -18,6 +18,10 @@ void served_model_put(struct json_writer *w, const struct served_model *model)
     if (model->fetch[0] != '\0') {
         json_member_str(w, "fetch", model->fetch);
     }
+    if (model->provider[0] != '\0') {
+        json_member_str(w, "provider", model->provider);
+        json_member_bool(w, "default", model->is_default);
+    }
     json_end_object(w);
 }
 
@@ -30,7 +34,9 @@ bool served_model_parse(struct json_value v, struct served_model *out)
                                   .version = json_u32_or(v, "version", 0),
                                   .asleep = json_is_true(v, "asleep") };
     (void)json_copy_string(v, "fetch", out->fetch, sizeof(out->fetch));
+    (void)json_copy_string(v, "provider", out->provider, sizeof(out->provider));
+    out->is_default = json_is_true(v, "default");
     return json_copy_string(v, "name", out->name, sizeof(out->name)) &&
            model_kind_of(json_string_or(v, "kind", ""), &out->kind) &&
-           (out->kind != MODEL_EMBEDDER || out->dim > 0);
+           (out->kind != MODEL_EMBEDDER || out->dim > 0 || out->provider[0] != '\0');
 }

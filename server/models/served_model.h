@@ -8,6 +8,7 @@
 #include "slm/inference.h"
 
 #define SERVED_MODEL_FETCH_MAX 128
+#define PROVIDER_NAME_MAX 47
 
 struct served_model {
     char name[MODEL_NAME_MAX + 1];
@@ -22,10 +23,15 @@ struct served_model {
     bool asleep;      /* It is not in memory, so the next request waits until it is loaded. */
     /* How far its download is, or "failed". Empty when the file is on the worker's machine. */
     char fetch[SERVED_MODEL_FETCH_MAX];
+    /* The provider that runs it; empty: a worker does. A provider's model may have 0 as its
+     * dimension and its context, which means that they are not known. */
+    char provider[PROVIDER_NAME_MAX + 1];
+    bool is_default; /* The provider's spec names it as the default of its kind. */
 };
 
 void served_model_put(struct json_writer *w, const struct served_model *model);
-/* Returns false if the name is missing, the kind is unknown, or an embedder has no dimension. */
+/* Returns false if the name is missing, the kind is unknown, or a worker's embedder has no
+ * dimension. */
 bool served_model_parse(struct json_value v, struct served_model *out);
 
 #endif

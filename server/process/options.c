@@ -204,6 +204,14 @@ static const struct config_option table[] = {
       .section = "Models",
       .help = "The language model that answers: ORG/NAME on huggingface.co, fetched at the first "
               "start; a model on this machine by its name; or a GGUF file." },
+    { .key = "provider",
+      .kind = CONFIG_STRING,
+      .repeats = true,
+      .value = "URL[,SETTING=VALUE...]",
+      .section = "Models",
+      .help = "A server with OpenAI's API whose models may be used, such as Ollama at "
+              "http://localhost:11434; may be repeated. generator=, embedder= and reranker= make a "
+              "model the default; key-env= or key-file= say where its key is." },
     { .key = "model-threads",
       .kind = CONFIG_U64,
       .fallback = "0",
@@ -424,7 +432,10 @@ static enum shoal_err check_keys(const struct options *o, struct errbuf *why)
         return err_set(why, SHOAL_EINVAL, "--cluster-secret: give at least %d characters",
                        TRANSPORT_SECRET_MIN);
     }
-    return SHOAL_OK;
+    return o->providers == NULL || (o->roles & ROLE_GATEWAY) != 0
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EINVAL,
+                         "--provider needs the role gateway; give this process --provider off");
 }
 
 /* With a certificate the port speaks HTTPS, unless the address says otherwise. */
@@ -538,6 +549,7 @@ static void take(struct options *o)
     o->name = config_string(c, "name");
     o->models = config_string(c, "models");
     o->model = config_string(c, "model");
+    o->providers = unless_off(config_string(c, "provider"));
     o->model_threads = config_u64(c, "model-threads");
     o->model_idle_ms = config_u64(c, "model-idle");
     o->model_context = config_u64(c, "model-context");

@@ -36,6 +36,7 @@
 #include "server/models/model_discovery.h"
 #include "server/models/model_worker.h"
 #include "server/models/models.h"
+#include "server/models/provider_registry.h"
 #include "server/process/child.h"
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
@@ -119,6 +120,10 @@ static enum shoal_err open_common(struct process *p, struct errbuf *why)
     }
     if ((o->roles & MODEL_WORKER) != 0) {
         rc = models_load(o->models, o->model, &p->models, why);
+        if (rc == SHOAL_ENOTFOUND && o->model != NULL && o->providers != NULL) {
+            return err_set(why, rc, "%s; for a provider's model give --provider URL,generator=NAME",
+                           err_why(why, rc));
+        }
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -188,6 +193,11 @@ static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
     rc = model_router_new(p->peers, p->clock, &p->model_router);
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    model_router_set_metrics(p->model_router, p->metrics);
+    rc = provider_registry_add(model_router_providers(p->model_router), p->options->providers, why);
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, rc, "--provider");
     }
     rc = open_limiter(p, why);
     if (rc != SHOAL_OK) {
@@ -399,7 +409,8 @@ static enum shoal_err start_generator(struct process *p, const char *program, st
         return SHOAL_OK;
     }
     if (p->models.len == 0) {
-        log_info("no models found: no texts are embedded or generated here");
+        log_info(o->providers != NULL ? "no models found: only providers embed and generate here"
+                                      : "no models found: no texts are embedded or generated here");
         return SHOAL_OK;
     }
     child_url(o->data, "generator.sock", url);
@@ -429,6 +440,7 @@ static enum shoal_err start_generator(struct process *p, const char *program, st
     for (size_t i = 0; i < MODEL_OPTIONS_LEN; i++) {
         argv[n++] = words[i];
     }
+    argv[n++] = "--provider=off";
     if (o->models != NULL) {
         argv[n++] = "--models";
         argv[n++] = o->models;

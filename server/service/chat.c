@@ -14,6 +14,7 @@
 
 struct chat_run {
     struct call *call;
+    struct model_router *models; /* the view in which the model was found */
     const struct chat_request *request;
     chat_event_fn *on_event;
     void *arg;
@@ -258,8 +259,8 @@ static enum shoal_err answer_by_model(struct chat_run *run)
             run->choice->prompt = chat.prompt;
         }
         *stats = (struct generate_stats){ 0 };
-        rc = metered_chat(gateway_model_router(call->gateway), &call->ctx,
-                          slice_from_str(run->out->model), &chat, &listener, stats, &call->why);
+        rc = metered_chat(run->models, &call->ctx, slice_from_str(run->out->model), &chat,
+                          &listener, stats, &call->why);
         count(run->out, stats);
         if (rc == SHOAL_OK) {
             (void)end_choice(run, finish_of(stats));
@@ -393,21 +394,52 @@ static enum shoal_err check_request(const struct chat_request *r, struct errbuf 
     return SHOAL_OK;
 }
 
-/* A name that no language model has may be that of a collection, which the call then holds. */
-static enum shoal_err choose(struct call *call, struct slice name, const char **out)
+/* Returns a reference to the caller's collection that the name may mean, or NULL. Ollama's clients
+ * add ":latest", which must not lead a question past a local_only collection to a provider. */
+static struct collection *collection_named(struct call *call, struct slice name)
 {
+    const struct slice tag = SLICE_LIT(":latest");
+    struct collection *c = NULL;
+    if (name.len == 0 ||
+        caller_collection(call->caller, call->gateway, name, &c, NULL) == SHOAL_OK) {
+        return c;
+    }
+    if (name.len > tag.len &&
+        slice_equal(slice_make(name.data + name.len - tag.len, tag.len), tag) &&
+        caller_collection(call->caller, call->gateway, slice_make(name.data, name.len - tag.len),
+                          &c, NULL) == SHOAL_OK &&
+        !c->local_only) {
+        collection_unref(c);
+        return NULL;
+    }
+    return c;
+}
+
+/* A name that no worker's language model has may be that of a collection, which the call then
+ * holds. A provider can list any name at any time, so its models come after the collections. */
+static enum shoal_err choose(struct chat_run *run, struct slice name, const char **out)
+{
+    struct call *call = run->call;
     struct served_model *model = arena_alloc(call->arena, sizeof(*model));
     if (model == NULL) {
         return SHOAL_ENOMEM;
     }
-    const enum shoal_err rc = models_choose(call, MODEL_GENERATOR, name, model);
+    struct collection *c = collection_named(call, name);
+    const bool is_default = slice_is(name, "default");
+    const bool stays_local = c != NULL && (c->local_only || !is_default);
+    run->models = stays_local ? gateway_model_router(call->gateway) : models_router(call);
+    const enum shoal_err rc = stays_local ? model_router_find(run->models, MODEL_GENERATOR,
+                                                              is_default ? SLICE_LIT("") : name,
+                                                              model, NULL)
+                                          : models_choose(call, MODEL_GENERATOR, name, model);
     *out = model->name;
-    if (rc == SHOAL_OK || name.len == 0 ||
-        caller_collection(call->caller, call->gateway, name, &call->collection, NULL) != SHOAL_OK) {
+    if (rc == SHOAL_OK || c == NULL) {
+        collection_unref(c);
         return rc;
     }
     err_clear(&call->why);
-    *out = call->collection->name;
+    call->collection = c;
+    *out = c->name;
     return SHOAL_OK;
 }
 
@@ -427,7 +459,7 @@ enum shoal_err chat_complete(struct call *call, const struct chat_request *reque
         return rc;
     }
     out->choices = arena_array(call->arena, answers_len(request), sizeof(*out->choices));
-    rc = out->choices == NULL ? SHOAL_ENOMEM : choose(call, request->model, &out->model);
+    rc = out->choices == NULL ? SHOAL_ENOMEM : choose(&run, request->model, &out->model);
     if (rc != SHOAL_OK) {
         return rc;
     }

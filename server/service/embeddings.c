@@ -13,19 +13,26 @@
 
 /* Gives len x model->dim floats in the call's arena, and adds the tokens that were read. */
 static enum shoal_err embed_batch(struct call *call, const struct served_model *model,
-                                  const struct slice *texts, size_t len, const float **vectors,
+                                  const struct slice *list, size_t len, const float **vectors,
                                   uint64_t *tokens)
 {
-    uint32_t dim = 0;
-    uint64_t used = 0;
-    const enum shoal_err rc = metered_embed(gateway_model_router(call->gateway), &call->ctx,
-                                            slice_from_str(model->name), texts, len, vectors, &dim,
-                                            &used, &call->why);
-    *tokens += used;
-    return rc != SHOAL_OK || dim == model->dim
+    const struct metered_texts texts = { .collection = call->collection,
+                                         .use = call->operation->flags & OPERATION_READS
+                                                    ? TEXT_QUERY
+                                                    : TEXT_PASSAGE,
+                                         .model = slice_from_str(model->name),
+                                         .list = list,
+                                         .len = len };
+    struct embed_result got;
+    const enum shoal_err rc = metered_embed(gateway_model_router(call->gateway), &call->ctx, &texts,
+                                            &got, &call->why);
+    *tokens += got.tokens;
+    *vectors = got.vectors;
+    return rc != SHOAL_OK || got.dim == model->dim
                ? rc
                : err_set(&call->why, SHOAL_EPROTO,
-                         "an embedder of %" PRIu32 " components gave %" PRIu32, model->dim, dim);
+                         "an embedder of %" PRIu32 " components gave %" PRIu32, model->dim,
+                         got.dim);
 }
 
 /* --- for the client --------------------------------------------------------------------------- */
@@ -82,9 +89,10 @@ static enum shoal_err find_embedder(struct call *call, const struct text_vector 
                        "the model " BM25 " makes sparse vectors; the vector \"%s\" is dense",
                        space->name);
     }
-    enum shoal_err rc = model_router_find(gateway_model_router(call->gateway), MODEL_EMBEDDER,
-                                          t->model, out, &why);
-    if (rc == SHOAL_EUNAVAILABLE || t->model.len == 0) {
+    struct model_router *router = models_router(call);
+    enum shoal_err rc = model_router_find(router, MODEL_EMBEDDER, t->model, out, &why);
+    if (t->model.len == 0 || (rc == SHOAL_EUNAVAILABLE &&
+                              !model_router_provider_may_have(router, MODEL_EMBEDDER, t->model))) {
         return err_set(&call->why, SHOAL_EINVAL,
                        "no embedder \"%.*s\" is served here (GET /v1/models lists those that are): "
                        "%s",

@@ -1,6 +1,5 @@
 #include "server/service/models.h"
 
-#define LISTED_MODELS_MAX 64
 /* An error's text repeats at most so many bytes of a name. */
 #define QUOTE_MAX 200
 
@@ -19,15 +18,21 @@ static int quoted(struct slice name)
     return (int)(name.len < QUOTE_MAX ? name.len : QUOTE_MAX);
 }
 
+struct model_router *models_router(struct call *call)
+{
+    return model_router_for(gateway_model_router(call->gateway), call->collection);
+}
+
 enum shoal_err models_choose(struct call *call, enum model_kind kind, struct slice name,
                              struct served_model *out)
 {
-    struct model_router *router = gateway_model_router(call->gateway);
+    struct model_router *router = models_router(call);
     const struct slice any = { NULL, 0 };
     struct served_model other;
     name = slice_is(name, "default") ? any : name;
     const enum shoal_err rc = model_router_find(router, kind, name, out, &call->why);
     if (rc != SHOAL_EUNAVAILABLE || name.len == 0 ||
+        model_router_provider_may_have(router, kind, name) ||
         model_router_find(router, kind, any, &other, NULL) != SHOAL_OK) {
         return rc;
     }
@@ -46,19 +51,20 @@ enum shoal_err models_choose(struct call *call, enum model_kind kind, struct sli
 /* Lists the served models, and leaves room for `more` entries behind them. */
 static enum shoal_err list_served(struct call *call, size_t more, struct model_list *out)
 {
-    struct served_model *served = arena_array(call->arena, LISTED_MODELS_MAX, sizeof(*served));
-    *out = (struct model_list){ .entries = arena_array(call->arena, LISTED_MODELS_MAX + more,
+    const size_t max = model_router_list_max(models_router(call));
+    struct served_model *served = arena_array(call->arena, max, sizeof(*served));
+    *out = (struct model_list){ .entries = arena_array(call->arena, max + more,
                                                        sizeof(*out->entries)) };
     if (served == NULL || out->entries == NULL) {
         return SHOAL_ENOMEM;
     }
-    const size_t len = model_router_list(gateway_model_router(call->gateway), served,
-                                         LISTED_MODELS_MAX);
+    const size_t len = model_router_list(models_router(call), served, max);
     for (size_t k = 0; k < KINDS_LEN; k++) {
         for (size_t i = 0; i < len; i++) {
             if (served[i].kind == kinds[k]) {
-                out->entries[out->len++] =
-                    (struct model_entry){ served[i].name, model_kind_word(kinds[k]), &served[i] };
+                out->entries[out->len++] = (struct model_entry){ served[i].name,
+                                                                 model_kind_word(kinds[k]),
+                                                                 &served[i], served[i].provider };
             }
         }
     }
@@ -87,7 +93,7 @@ enum shoal_err models_list(struct call *call, struct model_list *out)
     for (size_t i = 0; i < map->collections_len; i++) {
         const struct catalog_collection *c = map->collections[i];
         if (!catalog_is_pending(c) && has_documents(call, c->name)) {
-            out->entries[out->len++] = (struct model_entry){ c->name, "collection", NULL };
+            out->entries[out->len++] = (struct model_entry){ c->name, "collection", NULL, "" };
         }
     }
     return SHOAL_OK;
@@ -124,6 +130,6 @@ enum shoal_err models_get(struct call *call, struct slice name, struct model_ent
         return err_set(&call->why, SHOAL_ENOTFOUND, "The model `%.*s` does not exist here",
                        quoted(name), name.data);
     }
-    *out = (struct model_entry){ call->collection->name, "collection", NULL };
+    *out = (struct model_entry){ call->collection->name, "collection", NULL, "" };
     return SHOAL_OK;
 }

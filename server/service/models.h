@@ -12,6 +12,7 @@ struct model_entry {
     const char *name;
     const char *kind;                  /* a model_kind_word, or "collection" */
     const struct served_model *served; /* NULL for a collection */
+    const char *provider;              /* empty: none runs it */
 };
 
 struct model_list {
@@ -27,6 +28,8 @@ SHOAL_MUST_CHECK enum shoal_err models_get(struct call *call, struct slice name,
                                            struct model_entry *out);
 /* Returns whether a served model has exactly this name. */
 bool models_is_served(struct call *call, struct slice name);
+/* Returns the view of the router for the call's collection, or for texts of none. */
+struct model_router *models_router(struct call *call);
 /* Chooses the model that a request names. An empty name or "default" means the default of the kind.
  * SHOAL_ENOTFOUND: only other models of that kind are served, and the text names one.
  * SHOAL_EUNAVAILABLE: no model of that kind is served. */

@@ -1,6 +1,7 @@
 #include "server/service/rerank.h"
 
 #include "server/rag/retrieve/ranking.h"
+#include "server/service/models.h"
 #include "shard/field/json_path.h"
 
 #include <assert.h>
@@ -83,7 +84,7 @@ enum shoal_err rerank_hits(struct call *call, const struct rerank *by, struct qu
             return rc;
         }
     }
-    rc = ranking_read(call->gateway, &call->ctx, by->question, texts, found->len, scores,
+    rc = ranking_read(models_router(call), &call->ctx, by->question, texts, found->len, scores,
                       &call->why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "limit/loans.h"
 #include "server/gateway/gateway_session.h"
+#include "server/models/provider.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"
 
@@ -245,6 +246,9 @@ static enum shoal_err run_in_budget(struct call *call, service_work_fn *work)
     struct query_stats stats = { .work = 0 }; /* outside the call, which threads of a batch copy */
     call->ctx.stats = &stats;
     const enum shoal_err rc = run_work(call, work);
+    if (rc == SHOAL_ELIMITED && call->retry_after_s == 0) {
+        call->retry_after_s = provider_retry_after_s(&call->why);
+    }
     budget_add_work(call->ctx.budget, stats.work, stats.points);
     budget_leave(call->ctx.budget, call->reply_bytes, !call->is_deferred);
     call->ctx.stats = NULL;

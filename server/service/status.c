@@ -1,11 +1,10 @@
 /* The operation that shows this process, with its cluster's nodes, models and collections. */
 #include "server/cluster/cluster_view.h"
-#include "server/models/model_router.h"
+#include "server/models/provider_registry.h"
 #include "server/service/service.h"
 
 /* The status waits so long for the shards of one collection. */
 #define SHARDS_WAIT_MS 500
-#define MODELS_LISTED_MAX 64
 
 static const struct json_key node_keys[] = {
     { JSON_OUT("name", struct cluster_node, name) },
@@ -28,6 +27,11 @@ static bool is_embedder(const void *model)
     return ((const struct served_model *)model)->kind == MODEL_EMBEDDER;
 }
 
+static bool is_at_provider(const void *model)
+{
+    return ((const struct served_model *)model)->provider[0] != '\0';
+}
+
 static const struct json_key model_keys[] = {
     { JSON_OUT("name", struct served_model, name) },
     { JSON_OUT_AS("kind", struct served_model, kind, kind_type) },
@@ -36,8 +40,21 @@ static const struct json_key model_keys[] = {
       .is_there = is_embedder },
     { JSON_OUT("asleep", struct served_model, asleep) },
     { JSON_OUT("fetch", struct served_model, fetch), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("provider", struct served_model, provider), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("default", struct served_model, is_default), .if_empty = JSON_LEFT_OUT,
+      .is_there = is_at_provider },
 };
 static const struct json_type model_type = { JSON_OBJECT_TYPE(struct served_model, model_keys) };
+
+static const struct json_key provider_keys[] = {
+    { JSON_OUT("name", struct provider_status, name) },
+    { JSON_OUT("url", struct provider_status, url) },
+    { JSON_OUT("up", struct provider_status, is_up) },
+    { JSON_OUT("gateway", struct provider_status, gateway), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("trouble", struct provider_status, trouble), .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type provider_type = { JSON_OBJECT_TYPE(struct provider_status,
+                                                                 provider_keys) };
 
 struct collection_status {
     const char *name;
@@ -66,8 +83,10 @@ struct process_status {
     const char *version, *name, *roles;
     bool is_ready;
     struct cluster_nodes nodes;
-    struct served_model models[MODELS_LISTED_MAX];
+    struct served_model *models;
     size_t models_len;
+    struct provider_status providers[PROVIDERS_MAX];
+    size_t providers_len;
     struct collection_status *collections;
     size_t collections_len;
 };
@@ -78,7 +97,8 @@ static const struct json_key status_keys[] = {
     { JSON_OUT("roles", struct process_status, roles) },
     { JSON_OUT("ready", struct process_status, is_ready) },
     { JSON_OUT_ARRAY("nodes", struct process_status, nodes.list, nodes.len, node_type) },
-    { JSON_OUT_ARRAY("models", struct process_status, models, models_len, model_type) },
+    { JSON_OUT_LIST("models", struct process_status, models, models_len, model_type) },
+    { JSON_OUT_ARRAY("providers", struct process_status, providers, providers_len, provider_type) },
     { JSON_OUT_LIST("collections", struct process_status, collections, collections_len,
                     collection_type) },
 };
@@ -111,8 +131,11 @@ static enum shoal_err get_status(struct call *call, const void *request, void *r
     struct process_status *out = reply;
     struct cluster_view v;
     const struct catalog_map *m = call_map(call);
+    struct model_router *router = model_router_for(gateway_model_router(call->gateway), NULL);
+    const size_t models_max = model_router_list_max(router);
     (void)request;
-    if (m == NULL) {
+    out->models = arena_array(call->arena, models_max, sizeof(*out->models));
+    if (m == NULL || out->models == NULL) {
         return SHOAL_ENOMEM;
     }
     cluster_view_take(&v, call->gateway, m);
@@ -121,8 +144,8 @@ static enum shoal_err get_status(struct call *call, const void *request, void *r
     out->name = call->service->config.name;
     out->roles = call->service->config.roles;
     out->is_ready = service_is_ready(call->service);
-    out->models_len = model_router_list(gateway_model_router(call->gateway), out->models,
-                                        MODELS_LISTED_MAX);
+    out->models_len = model_router_list(router, out->models, models_max);
+    out->providers_len = provider_registry_statuses(model_router_providers(router), out->providers);
     out->collections = arena_array(call->arena, m->collections_len, sizeof(*out->collections));
     enum shoal_err rc = out->collections == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     for (size_t i = 0; rc == SHOAL_OK && i < m->collections_len; i++) {

@@ -22,7 +22,8 @@ struct recovering {
     uint64_t deadline_ns;
     struct archive *archive;
     const struct archive_collection *from;
-    uint64_t replaces; /* first shard of the collection that has the name now; 0: none */
+    uint64_t replaces;   /* first shard of the collection that has the name now; 0: none */
+    struct buf settings; /* if they differ from those in the file */
     char pending[CATALOG_NAME_MAX + 1];
     const char *keys[COLLECTION_SHARDS_MAX]; /* of the shards */
     uint32_t slots_ends[COLLECTION_SHARDS_MAX];
@@ -182,8 +183,29 @@ done:
     return rc == SHOAL_OK ? rc : err_prefix(why, rc, "the snapshot's collection");
 }
 
+/* A restore never lifts local_only from the collection that it replaces. */
+static enum shoal_err keep_local_only(struct recovering *r, const struct catalog_collection *old,
+                                      struct catalog_create *create, struct errbuf *why)
+{
+    struct collection_settings s;
+    struct arena arena;
+    arena_init(&arena, SETTINGS_ARENA_MAX);
+    enum shoal_err rc = settings_parse(slice_from_str(old->settings), &arena, &s, why);
+    if (rc == SHOAL_OK && s.local_only) {
+        rc = settings_parse(create->settings, &arena, &s, why);
+        s.local_only = true;
+        rc = rc == SHOAL_OK
+                 ? json_record_add(&s, offsetof(struct collection_settings, local_only), &arena)
+                 : rc;
+        rc = rc == SHOAL_OK ? settings_print(&s, &r->settings) : rc;
+        create->settings = buf_slice(&r->settings);
+    }
+    arena_release(&arena);
+    return rc;
+}
+
 /* Whoever asks for a collection's vectors goes on asking for the same ones. */
-static enum shoal_err check_present(struct recovering *r, const struct catalog_create *create,
+static enum shoal_err check_present(struct recovering *r, struct catalog_create *create,
                                     struct errbuf *why)
 {
     struct catalog_map *m = directory_map(r->s->config.directory);
@@ -192,7 +214,7 @@ static enum shoal_err check_present(struct recovering *r, const struct catalog_c
     if (old != NULL) {
         r->replaces = old->shards[0].id;
         rc = schema_fits(&old->schema, &create->schema)
-                 ? SHOAL_OK
+                 ? keep_local_only(r, old, create, why)
                  : err_set(why, SHOAL_EINVAL,
                            "the snapshot is of a collection with other vectors than this one; "
                            "delete this one first, or recover it under another name");
@@ -311,7 +333,9 @@ enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, c
                                  struct slice sha256, uint64_t deadline_ns, struct errbuf *why)
 {
     struct recovering r = { .s = s, .name = collection, .deadline_ns = deadline_ns };
+    buf_init(&r.settings, SETTINGS_TEXT_MAX);
     enum shoal_err rc = recover(&r, path, sha256, why);
+    buf_release(&r.settings);
     if (rc != SHOAL_OK) {
         /* A file that is no good is the asker's, not the server's trouble. */
         return rc == SHOAL_ECORRUPT ? err_set(why, SHOAL_EINVAL, "%s", err_why(why, rc)) : rc;

@@ -12,15 +12,20 @@ enum shoal_err front_models_embed(struct model_router *own, const struct frame *
                                   struct errbuf *why)
 {
     struct wire_embed msg;
-    struct wire_embed_reply out = { .dim = 0 };
     enum shoal_err rc = wire_decode_embed(f, arena, &msg, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    out.texts_len = msg.texts_len;
-    const struct model_wait wait = { deadline_ns, msg.flow };
-    rc = model_router_embed(own, msg.model, msg.texts, msg.texts_len, wait, arena, &out.vectors,
-                            &out.dim, &out.tokens, why);
+    const struct embed_request request = { .model = msg.model,
+                                           .texts = msg.texts,
+                                           .len = msg.texts_len,
+                                           .wait = { deadline_ns, msg.flow } };
+    struct embed_result result;
+    rc = model_router_embed(own, &request, arena, &result, why);
+    const struct wire_embed_reply out = { .texts_len = msg.texts_len,
+                                          .dim = result.dim,
+                                          .vectors = result.vectors,
+                                          .tokens = result.tokens };
     return rc == SHOAL_OK ? wire_reply_embed_reply(reply, f->kind, f->trace_id, &out) : rc;
 }
 

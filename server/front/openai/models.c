@@ -9,9 +9,12 @@ CONSTANT_TYPE(const_model, "\"model\"");
 CONSTANT_TYPE(const_shoal, "\"shoal\"");
 
 static const struct json_key model_keys[] = {
-    { JSON_OUT("id", struct model_entry, name) },   { JSON_OUT_BY("object", const_model) },
-    { JSON_OUT_BY("created", const_zero) },         { JSON_OUT_BY("owned_by", const_shoal) },
+    { JSON_OUT("id", struct model_entry, name) },
+    { JSON_OUT_BY("object", const_model) },
+    { JSON_OUT_BY("created", const_zero) },
+    { JSON_OUT_BY("owned_by", const_shoal) },
     { JSON_OUT("kind", struct model_entry, kind) },
+    { JSON_OUT("provider", struct model_entry, provider), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type model_type = { JSON_OBJECT_TYPE(struct model_entry, model_keys) };
 

@@ -1,8 +1,29 @@
 /* The route that creates a collection for documents, whose settings are in Qdrant's dialect. */
+#include "base/log.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/settings.h"
 #include "server/front/v1/typed.h"
 #include "server/models/model_router.h"
+
+/* A worker may still be fetching or unable to load its embedder. That has never kept a collection
+ * from being made, so such a one goes without a fingerprint. */
+static enum shoal_err find_embedder(struct call *call, struct json_value body, struct slice name,
+                                    struct served_model *model, struct embedder_fingerprint *out)
+{
+    const struct collection future = { .local_only = json_is_true(body, "local_only") };
+    struct model_router *router = model_router_for(gateway_model_router(call->gateway), &future);
+    const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
+    const uint64_t left_ns = now_ns < call->ctx.deadline_ns ? call->ctx.deadline_ns - now_ns : 0;
+    const struct model_wait wait = { now_ns + left_ns / 2, call->ctx.flow };
+    const enum shoal_err rc = model_router_fingerprint(router, name, wait, model, out, &call->why);
+    if (rc == SHOAL_OK || model->name[0] == '\0' || model->provider[0] != '\0') {
+        return rc;
+    }
+    log_warn("a new collection gets no fingerprint of its embedder", LOG_ERR(rc, &call->why));
+    err_clear(&call->why);
+    out->text[0] = '\0';
+    return SHOAL_OK;
+}
 
 enum shoal_err rest_create_documents(struct rest_call *call)
 {
@@ -11,6 +32,7 @@ enum shoal_err rest_create_documents(struct rest_call *call)
     struct json_value v;
     struct slice name = { NULL, 0 }; /* the default embedder */
     struct served_model model;
+    struct embedder_fingerprint fingerprint;
     struct collection_settings settings;
     enum shoal_err rc = rest_body_or_empty(call, &body);
     if (rc != SHOAL_OK) {
@@ -22,8 +44,7 @@ enum shoal_err rest_create_documents(struct rest_call *call)
     if (json_given(body, "embedder", &v) && !json_string(v, &name)) {
         return err_set(why, SHOAL_EINVAL, "embedder: must be the name of a model");
     }
-    rc = model_router_find(gateway_model_router(call->base.gateway), MODEL_EMBEDDER, name, &model,
-                           why);
+    rc = find_embedder(&call->base, body, name, &model, &fingerprint);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -34,5 +55,10 @@ enum shoal_err rest_create_documents(struct rest_call *call)
     /* The collection keeps the embedder's name, since another may become the default. */
     rc = rest_settings_read_for_embedder(body, model.name, model.dim, call->base.arena, &settings,
                                          why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = settings_default_embedder_text(&settings, offsetof(struct embedder_settings, fingerprint),
+                                        slice_from_str(fingerprint.text), call->base.arena);
     return rc == SHOAL_OK ? rest_reply(call, &settings) : rc;
 }

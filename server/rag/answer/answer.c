@@ -64,6 +64,9 @@ static const struct json_key done_keys[] = {
     { JSON_OUT_ARRAY("notes", struct answer, notes, notes_len, json_slice_type) },
     { JSON_OUT_AS("evidence", struct answer, evidence, evidence_type) },
     { JSON_OUT("finish", struct answer, finish) },
+    { JSON_OUT("generated", struct answer, is_generated) },
+    { JSON_OUT("model", struct answer, generation.model), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("place", struct answer, generation.place), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_BY("timings", timings_type) },
 };
 static const struct json_type done_part = { JSON_OBJECT_TYPE(struct answer, done_keys) };

@@ -38,6 +38,7 @@ struct answer {
     bool abstained;
     struct slice text;
     /* A note says why the answer may be incomplete. The text ends with the notes as well. */
+    bool is_generated; /* A language model has written it. Otherwise it is taken from passages. */
     struct slice notes[ANSWER_NOTES_MAX];
     size_t notes_len;
     struct evidence evidence;

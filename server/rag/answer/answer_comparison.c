@@ -162,7 +162,7 @@ static enum shoal_err choose_part(const struct answer_search *s, struct compared
     }
     rc = english_of(s->text) == ENGLISH_NOT
              ? SHOAL_EUNAVAILABLE
-             : ranking_read(s->gateway, s->ctx, asked, side->texts, side->parts_len, likely, why);
+             : ranking_read(s->models, s->ctx, asked, side->texts, side->parts_len, likely, why);
     if (rc == SHOAL_EUNAVAILABLE) {
         side->best = &side->parts[0];
         return SHOAL_OK;

@@ -34,6 +34,7 @@ struct answer_points {
 /* What the points of a question are looked for in. */
 struct answer_search {
     struct gateway *gateway;
+    struct model_router *models; /* the view for the collection */
     const struct collection *collection;
     const struct query_context *ctx;
     struct slice text;           /* the question */

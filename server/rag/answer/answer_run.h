@@ -16,6 +16,8 @@
 
 struct answer_run {
     struct gateway *gateway;
+    struct errbuf model_trouble; /* why a provider has not written the answer; may be empty */
+    struct model_router *models; /* the view for the collection */
     struct document_progress *ingests;
     const struct query_context *ctx;
     const struct ask_request *request;

@@ -153,9 +153,6 @@ static enum shoal_err choose_sentences(const struct answer_search *s, struct pas
     size_t chosen[SUMMARY_CHOSEN_MAX];
     size_t len = 0;
     size_t chosen_len = 0;
-    const float *vectors = NULL;
-    uint32_t dim = 0;
-    uint64_t tokens = 0;
     for (size_t i = 0; i < found->len; i++) {
         const struct passage *p = &found->list[i];
         texts[i] = (struct summary_text){ .section = p->section,
@@ -169,13 +166,15 @@ static enum shoal_err choose_sentences(const struct answer_search *s, struct pas
     for (size_t i = 0; i < len; i++) {
         plain[i] = sentences[i].sentence;
     }
-    rc = metered_embed(gateway_model_router(s->gateway), s->ctx,
-                       slice_from_str(s->collection->embedder), plain, len, &vectors, &dim, &tokens,
-                       why);
+    const struct metered_texts all = {
+        .collection = s->collection, .use = TEXT_QUERY, .list = plain, .len = len
+    };
+    struct embed_result got;
+    rc = metered_embed(gateway_model_router(s->gateway), s->ctx, &all, &got, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    summary_choose(sentences, len, vectors, dim, chosen, &chosen_len);
+    summary_choose(sentences, len, got.vectors, got.dim, chosen, &chosen_len);
     take_chosen(sentences, chosen, chosen_len, found, out);
     return SHOAL_OK;
 }

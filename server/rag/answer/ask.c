@@ -56,6 +56,7 @@ static enum shoal_err find_points_or_evidence(struct answer_run *a, const struct
                                               struct errbuf *why)
 {
     struct answer_search s = { .gateway = a->gateway,
+                               .models = a->models,
                                .collection = c,
                                .ctx = a->ctx,
                                .text = a->question,
@@ -144,10 +145,18 @@ static enum shoal_err add_notes(struct answer_run *a, const struct collection *c
     const struct query_coverage *coverage = &a->passages->coverage;
     uint64_t done = 0;
     uint64_t total = 0;
-    char text[160];
+    char text[ERRBUF_TEXT_MAX + 64];
     enum shoal_err rc = a->points.note.len > 0 ? note(a, a->points.note.data) : SHOAL_OK;
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (a->model_trouble.code != SHOAL_OK) {
+        snprintf(text, sizeof(text), "(No language model has written this: %s.)",
+                 a->model_trouble.text);
+        rc = note(a, text);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
     }
     if (coverage->answered < coverage->asked) {
         snprintf(text, sizeof(text),
@@ -252,6 +261,7 @@ enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
         return SHOAL_ENOMEM;
     }
     *a = (struct answer_run){ .gateway = g,
+                              .models = model_router_for(gateway_model_router(g), c),
                               .ingests = ingests,
                               .ctx = ctx,
                               .request = request,

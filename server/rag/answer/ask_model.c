@@ -124,6 +124,13 @@ static bool is_gone(void *arg)
     return a->stopped;
 }
 
+/* A provider that does not tell the size of its model has a large one. */
+static uint64_t parameters_of(const struct served_model *model)
+{
+    const bool is_unknown = model->parameters == 0 && model->provider[0] != '\0';
+    return is_unknown ? PROMPT_SMALL_PARAMETERS : model->parameters;
+}
+
 static enum shoal_err build_prompt(struct answer_run *a, const struct served_model *model,
                                    struct errbuf *why)
 {
@@ -132,7 +139,7 @@ static enum shoal_err build_prompt(struct answer_run *a, const struct served_mod
     if (list == NULL) {
         return SHOAL_ENOMEM;
     }
-    const struct prompt_model reader = { .parameters = model->parameters,
+    const struct prompt_model reader = { .parameters = parameters_of(model),
                                          .context_tokens = model->context,
                                          .read_tokens_per_s = model->read_tokens_per_s };
     for (size_t i = 0; i < len; i++) {
@@ -181,24 +188,31 @@ static enum shoal_err say_what_model_says(struct answer_run *a, const struct ser
                                             .seed = a->request->seed };
     struct listening l = { .ask = a, .why = why };
     const struct generate_listener listener = { .piece = on_piece, .is_gone = is_gone, .arg = &l };
-    rc = metered_chat(gateway_model_router(a->gateway), a->ctx, (struct slice){ 0 }, &chat,
-                      &listener, &a->out->generation, why);
+    rc = metered_chat(a->models, a->ctx, (struct slice){ 0 }, &chat, &listener, &a->out->generation,
+                      why);
+    a->out->is_generated = a->out->sentences_len > 0;
+    if (rc == SHOAL_EUNAVAILABLE && a->out->generation.is_at_provider && !a->out->is_generated) {
+        (void)err_set(&a->model_trouble, rc, "%s", err_why(why, rc));
+        err_clear(why);
+        return l.rc; /* The passages speak for themselves, and a note says why. */
+    }
     if (l.rc != SHOAL_OK || rc != SHOAL_OK || a->stopped) {
         return l.rc != SHOAL_OK ? l.rc : rc;
     }
-    return judge_draft(a, true, why);
+    rc = judge_draft(a, true, why);
+    a->out->is_generated = a->out->sentences_len > 0;
+    return rc;
 }
 
 enum shoal_err answer__try_model(struct answer_run *a, struct errbuf *why)
 {
     const struct slice any = { NULL, 0 };
     struct served_model model;
-    const enum shoal_err rc = model_router_find(gateway_model_router(a->gateway), MODEL_GENERATOR,
-                                                any, &model, why);
+    const enum shoal_err rc = model_router_find(a->models, MODEL_GENERATOR, any, &model, why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_EUNAVAILABLE ? SHOAL_OK : rc; /* the passages speak for themselves */
     }
-    const struct prompt_model reader = { .parameters = model.parameters };
+    const struct prompt_model reader = { .parameters = parameters_of(&model) };
     a->is_single = prompt_style_for(reader) == PROMPT_SINGLE;
     const bool is_plain = !answer__has_few_words(a) || a->evidence.quote.len <= PLAIN_BYTES_MAX ||
                           a->evidence.words_confidence < calibration.form.rephrase_min;

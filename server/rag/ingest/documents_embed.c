@@ -111,24 +111,27 @@ static enum shoal_err list_texts(struct documents_batch *b, struct document_in *
 static enum shoal_err embed_some(struct documents_batch *b, const struct embedding_list *w,
                                  size_t first, size_t len, struct errbuf *why)
 {
-    const float *vectors = NULL;
-    uint32_t dim = 0;
-    uint64_t tokens = 0;
-    enum shoal_err rc = metered_embed(gateway_model_router(b->gateway), b->ctx, b->embedder,
-                                      w->texts + first, len, &vectors, &dim, &tokens, why);
+    const struct metered_texts texts = { .collection = b->collection,
+                                         .use = TEXT_PASSAGE,
+                                         .model = b->embedder,
+                                         .list = w->texts + first,
+                                         .len = len };
+    struct embed_result got;
+    const enum shoal_err rc = metered_embed(gateway_model_router(b->gateway), b->ctx, &texts, &got,
+                                            why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (dim != b->dim) {
+    if (got.dim != b->dim) {
         return err_set(why, SHOAL_EINVAL,
                        "the collection's vectors have %u components, the embedder's %u; make a "
                        "collection for documents",
-                       b->dim, dim);
+                       b->dim, got.dim);
     }
     for (size_t i = 0; i < len; i++) {
-        *w->places[first + i] = vectors + i * dim;
+        *w->places[first + i] = got.vectors + i * got.dim;
     }
-    b->tokens += tokens;
+    b->tokens += got.tokens;
     return SHOAL_OK;
 }
 
@@ -165,8 +168,8 @@ enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
     if (b->in.chunks_len == 0) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = model_router_find(gateway_model_router(b->gateway), MODEL_EMBEDDER,
-                                          embedder, &model, why);
+    struct model_router *models = model_router_for(gateway_model_router(b->gateway), b->collection);
+    enum shoal_err rc = model_router_find(models, MODEL_EMBEDDER, embedder, &model, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -58,17 +58,19 @@ static enum shoal_err embed(struct gateway *g, const struct collection *c,
                             const struct query_context *ctx, struct slice text, uint32_t want_dim,
                             const float **vector, struct errbuf *why)
 {
-    uint32_t dim = 0;
-    uint64_t tokens = 0;
-    enum shoal_err rc = metered_embed(gateway_model_router(g), ctx, slice_from_str(c->embedder),
-                                      &text, 1, vector, &dim, &tokens, why);
+    const struct metered_texts texts = {
+        .collection = c, .use = TEXT_QUERY, .list = &text, .len = 1
+    };
+    struct embed_result got;
+    const enum shoal_err rc = metered_embed(gateway_model_router(g), ctx, &texts, &got, why);
+    *vector = got.vectors;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (dim != want_dim) {
+    if (got.dim != want_dim) {
         return err_set(why, SHOAL_EINVAL,
                        "the collection's vectors have %u components, the embedder's %u", want_dim,
-                       dim);
+                       got.dim);
     }
     return SHOAL_OK;
 }
@@ -187,7 +189,8 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
         len += is_passage;
     }
     const uint64_t found_ns = clock_mono_ns(clock);
-    rc = ranking_sort(g, ctx, q->text, q->rerank, list, len, why);
+    rc = ranking_sort(model_router_for(gateway_model_router(g), c), ctx, q->text, q->rerank, list,
+                      len, why);
     out->rank_ns = clock_mono_ns(clock) - found_ns;
     out->len = len < q->limit ? len : q->limit;
     for (size_t i = 0; i < out->len; i++) {

@@ -1,6 +1,6 @@
 #include "server/rag/retrieve/ranking.h"
 
-#include "server/models/model_router.h"
+#include "server/models/metered.h"
 #include "server/rag/calibration.h"
 #include "server/rag/retrieve/english.h"
 #include "text/code.h"
@@ -60,7 +60,7 @@ static uint32_t half_left_ms(const struct query_context *ctx)
 
 /* One question and its candidates. */
 struct ranking {
-    struct gateway *gateway;
+    struct model_router *models;
     const struct query_context *ctx;
     struct slice question;
     bool is_english;
@@ -224,9 +224,11 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
         }
     }
     const uint32_t within_ms = r->rerank == PASSAGES_RERANK ? half_left_ms(r->ctx) : READ_MS;
-    const struct model_wait wait = { r->ctx->deadline_ns, r->ctx->flow };
-    rc = model_router_rank(gateway_model_router(r->gateway), r->question, texts, len, within_ms,
-                           wait, scores, why);
+    const struct rank_request request = {
+        .question = r->question, .texts = texts, .len = len, .within_ms = within_ms
+    };
+    struct rank_stats stats;
+    rc = metered_rank(r->models, r->ctx, &request, scores, &stats, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -277,11 +279,11 @@ static enum shoal_err read_doubtful(struct ranking *r, struct errbuf *why)
     return rc;
 }
 
-enum shoal_err ranking_sort(struct gateway *g, const struct query_context *ctx,
+enum shoal_err ranking_sort(struct model_router *models, const struct query_context *ctx,
                             struct slice question, enum passages_rerank rerank,
                             struct passage *list, size_t len, struct errbuf *why)
 {
-    struct ranking r = { .gateway = g,
+    struct ranking r = { .models = models,
                          .ctx = ctx,
                          .question = question,
                          .is_english = english_of(question) == ENGLISH,
@@ -325,7 +327,7 @@ static enum shoal_err put_windows(const struct query_context *ctx, struct slice 
     return rc;
 }
 
-enum shoal_err ranking_read(struct gateway *g, const struct query_context *ctx,
+enum shoal_err ranking_read(struct model_router *models, const struct query_context *ctx,
                             struct slice question, const struct slice *texts, size_t len,
                             float *likely, struct errbuf *why)
 {
@@ -335,9 +337,11 @@ enum shoal_err ranking_read(struct gateway *g, const struct query_context *ctx,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct model_wait wait = { ctx->deadline_ns, ctx->flow };
-    rc = model_router_rank(gateway_model_router(g), question, windows, len, half_left_ms(ctx), wait,
-                           likely, why);
+    const struct rank_request request = {
+        .question = question, .texts = windows, .len = len, .within_ms = half_left_ms(ctx)
+    };
+    struct rank_stats stats;
+    rc = metered_rank(models, ctx, &request, likely, &stats, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

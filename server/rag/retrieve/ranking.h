@@ -15,11 +15,14 @@
 
 #include <math.h>
 
+struct model_router; /* It is the view for the collection (model_router_for). */
+
 /* Sorts the list, best first, and sets each one's relevance. Their scores are cosines. Without a
  * reranking model, or when it is too late, the first order is the last. SHOAL_ENOMEM, SHOAL_EIO. */
-SHOAL_MUST_CHECK enum shoal_err ranking_sort(struct gateway *g, const struct query_context *ctx,
-                                             struct slice question, enum passages_rerank rerank,
-                                             struct passage *list, size_t len, struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err ranking_sort(struct model_router *models,
+                                             const struct query_context *ctx, struct slice question,
+                                             enum passages_rerank rerank, struct passage *list,
+                                             size_t len, struct errbuf *why);
 
 /* What a model says as a logit. */
 static inline float ranking_probability(float logit)
@@ -33,8 +36,9 @@ static inline float ranking_probability(float logit)
 /* How likely each text answers the question, 0..1, as far as the reranking model can tell; 0 for an
  * empty text and for those that there was no time for. SHOAL_EUNAVAILABLE: there is no such model;
  * SHOAL_ETIMEOUT, SHOAL_EIO, SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err ranking_read(struct gateway *g, const struct query_context *ctx,
-                                             struct slice question, const struct slice *texts,
-                                             size_t len, float *likely, struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err ranking_read(struct model_router *models,
+                                             const struct query_context *ctx, struct slice question,
+                                             const struct slice *texts, size_t len, float *likely,
+                                             struct errbuf *why);
 
 #endif

@@ -1,0 +1,33 @@
+/* Embedder fingerprint: tells an embedder from another that has taken its name.
+ *
+ * It is made from the vectors of a few fixed texts. Each vector is folded into 64 numbers with
+ * random signs, which keeps angles (a count sketch: Charikar, Chen and Farach-Colton, 2002). The
+ * same weights at another precision or on another runtime give nearly the same directions, and
+ * another model does not. Collections store fingerprints, so the texts and the folding never change
+ * under one version.
+ *
+ * Threads: pure functions. */
+#ifndef SHOAL_SERVER_MODELS_EMBEDDER_FINGERPRINT_H
+#define SHOAL_SERVER_MODELS_EMBEDDER_FINGERPRINT_H
+
+#include "base/slice.h"
+
+#define FINGERPRINT_PROBES_LEN 3
+#define FINGERPRINT_SKETCH_LEN 64
+/* A version, a colon, and two hex digits for each number. */
+#define FINGERPRINT_TEXT_LEN (2 + 2 * FINGERPRINT_PROBES_LEN * FINGERPRINT_SKETCH_LEN)
+/* Two fingerprints of one model are at least so similar. */
+#define FINGERPRINT_SIMILARITY_MIN 0.97
+
+extern const struct slice fingerprint_probes[FINGERPRINT_PROBES_LEN];
+
+struct embedder_fingerprint {
+    char text[FINGERPRINT_TEXT_LEN + 1];
+};
+
+/* `vectors` are those of the probes, one after the other. */
+void fingerprint_make(const float *vectors, uint32_t dim, struct embedder_fingerprint *out);
+/* Returns the cosine between two fingerprints, or 0 if a text is none. */
+double fingerprint_similarity(const char *a, const char *b);
+
+#endif

@@ -1,0 +1,203 @@
+/* Where a call runs: at a provider or at a worker. The first of these that has the model is taken:
+ *
+ *     1. a provider whose spec names the model as a default,
+ *     2. a worker,
+ *     3. any other provider.
+ *
+ * A call that fails goes on down this list, and only ever to a model of the same name. This file is
+ * the only way to a provider, and takes it only for a view of the router that allows it. */
+#include "base/log.h"
+#include "server/models/model_router_private.h"
+
+static void pin(struct served_model *model)
+{
+    size_t len = slice_put(model->name, sizeof(model->name), strlen(model->name), SLICE_LIT("@"));
+    (void)slice_put(model->name, sizeof(model->name), len, slice_from_str(model->provider));
+}
+
+void model_router__attempt(const struct model_router *router, const struct model_call *call,
+                           struct model_route *route, struct model_run *run, struct errbuf *why)
+{
+    err_clear(why);
+    model_meter_begin(&route->meter, call->is_lookup ? NULL : router->metrics, router->clock,
+                      &route->model);
+    const enum shoal_err rc = call->attempt(route, call->arg, why);
+    model_meter_end(&route->meter, rc);
+    run->rc = rc;
+    run->was_tried = true;
+    run->is_over = (rc != SHOAL_EUNAVAILABLE && rc != SHOAL_ECONFLICT) || route->is_last;
+    run->needs_worker = route->needs_worker;
+    if (run->wanted.model.len == 0) {
+        memcpy(run->name, route->model.name, sizeof(run->name));
+        run->wanted.model = slice_from_str(run->name);
+    }
+}
+
+/* --- at providers ----------------------------------------------------------------------------- */
+
+/* A relayed call is a worker's call, to the gateway that has the provider. */
+static void attempt_at(struct model_router *router, const struct model_call *call,
+                       struct provider_route *found, struct model_run *run, struct errbuf *why)
+{
+    struct served_model pinned = found->model.served;
+    struct provider_call direct = { .provider = found->provider,
+                                    .model = &found->model,
+                                    .deadline_ns = call->deadline_ns };
+    struct channel_peer gateway = { .peer = NULL };
+    if (found->provider == NULL) {
+        run->rc = peers_get(router->peers, found->gateway_url, &gateway, why);
+        run->was_tried = true;
+        if (run->rc != SHOAL_OK) {
+            return;
+        }
+    }
+    pin(&pinned);
+    struct model_route route = { .worker = pinned.provider,
+                                 .provider = found->provider != NULL ? &direct : NULL,
+                                 .peer = gateway.peer,
+                                 .model = found->model.served,
+                                 .name = pinned.name,
+                                 .is_pinned = found->is_pinned,
+                                 .clock = router->clock,
+                                 .deadline_ns = call->deadline_ns };
+    buf_init(&route.request, WIRE_MESSAGE_MAX);
+    model_router__attempt(router, call, &route, run, why);
+    if (call->finish != NULL) {
+        call->finish(&route, call->arg);
+    }
+    found->model.served.dim = route.model.dim;
+    transport_reply_free(route.reply);
+    buf_release(&route.request);
+    if (found->provider == NULL) {
+        gateway.release(gateway.arg);
+    }
+}
+
+static void run_at_providers(struct model_router *router, const struct model_call *call,
+                             struct provider_search *search, struct model_run *run,
+                             struct errbuf *why)
+{
+    struct provider_route found;
+    search->wanted = run->wanted;
+    while (!run->is_over && !run->needs_worker &&
+           provider_registry_open(router->providers, search, &found)) {
+        attempt_at(router, call, &found, run, why);
+        const bool has_failed = run->rc == SHOAL_EUNAVAILABLE;
+        provider_registry_close(router->providers, &found, has_failed);
+        if (has_failed) { /* A search goes on without its reranker, and tells nobody else. */
+            log_warn("a call to a provider has failed", LOG_ERR(run->rc, why));
+        }
+        search->wanted = run->wanted;
+    }
+}
+
+/* --- when no place has the model -------------------------------------------------------------- */
+
+bool model_router_provider_may_have(struct model_router *router, enum model_kind kind,
+                                    struct slice name)
+{
+    const struct placement_request wanted = { .kind = kind, .model = name };
+    struct served_model model;
+    return provider_registry_has(router->providers, &wanted, &model) ||
+           provider_registry_has_trouble(router->providers, NULL);
+}
+
+/* Tells what providers have to do with it. Otherwise the workers' refusal stands. */
+static enum shoal_err explain(struct model_router *router, const struct placement_request *wanted,
+                              struct errbuf *why)
+{
+    const char *kind = model_kind_word(wanted->kind);
+    const struct slice name = wanted->model;
+    struct served_model model;
+    const bool is_at_provider = provider_registry_has(router->providers, wanted, &model);
+    if (router->reach == REACH_LOCAL_ONLY && is_at_provider) {
+        /* An answer can do without the other kinds, and so can a search. */
+        return err_set(why, wanted->kind == MODEL_EMBEDDER ? SHOAL_EDENIED : SHOAL_EUNAVAILABLE,
+                       "the collection is local_only, and the %s %s is only at provider %s: run "
+                       "a local %s, or set local_only to false",
+                       kind, model.name, model.provider, kind);
+    }
+    if (router->reach != REACH_PROVIDERS) {
+        return SHOAL_EUNAVAILABLE;
+    }
+    if (is_at_provider && name.len == 0) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "providers have several %ss and none is the default: name one, as in "
+                       "--provider URL,%s=%s",
+                       kind, kind, model.name);
+    }
+    if (provider_registry_has_trouble(router->providers, why)) {
+        return err_prefix(why, SHOAL_EUNAVAILABLE, "no %s%s%.*s is known", kind,
+                          name.len > 0 ? " " : "",
+                          (int)(name.len < MODEL_NAME_MAX ? name.len : MODEL_NAME_MAX),
+                          name.len > 0 ? name.data : "");
+    }
+    return SHOAL_EUNAVAILABLE;
+}
+
+/* --- the whole -------------------------------------------------------------------------------- */
+
+enum shoal_err model_router__run(struct model_router *router, const struct model_call *call,
+                                 struct errbuf *why)
+{
+    const bool is_forwarded = router->reach == REACH_FORWARDED;
+    /* Another process reaches a provider only by "MODEL@PROVIDER", which its router sends only for
+     * texts that may leave. No default and no failing over here leads its call to one. */
+    const bool names_place = call->wanted.model.len > 0 &&
+                             memchr(call->wanted.model.data, '@', call->wanted.model.len) != NULL;
+    const bool may_leave = call->wanted.kind != MODEL_READER &&
+                           call->wanted.kind != MODEL_GENERATOR &&
+                           (router->reach == REACH_PROVIDERS || (is_forwarded && names_place));
+    struct provider_search search = { .only_defaults = !names_place,
+                                      .is_forwarded = is_forwarded,
+                                      .policy = model_router__policy(router),
+                                      .deadline_ns = call->deadline_ns };
+    struct model_run run = { .wanted = call->wanted, .rc = SHOAL_EUNAVAILABLE };
+    if (may_leave) {
+        run_at_providers(router, call, &search, &run, why);
+    }
+    if (!run.is_over) {
+        model_router__run_at_workers(router, call, &run, why);
+    }
+    if (may_leave && search.only_defaults) {
+        search.only_defaults = false;
+        run_at_providers(router, call, &search, &run, why);
+    }
+    return run.was_tried || run.is_over || run.rc != SHOAL_EUNAVAILABLE
+               ? run.rc
+               : explain(router, &call->wanted, why);
+}
+
+/* --- lists ------------------------------------------------------------------------------------ */
+
+size_t model_router_list_max(struct model_router *router)
+{
+    return MODEL_ROUTER_LISTED_MAX +
+           provider_registry_models(router->providers, true, NULL, SIZE_MAX) +
+           provider_registry_models(router->providers, false, NULL, SIZE_MAX);
+}
+
+size_t model_router_list(struct model_router *router, struct served_model *out, size_t max)
+{
+    if (router->reach != REACH_PROVIDERS) {
+        return model_router__list_workers(router, out, max);
+    }
+    const size_t defaults = provider_registry_models(router->providers, true, out, max);
+    const size_t workers = model_router__list_workers(router, out + defaults, max - defaults);
+    size_t len = defaults + workers;
+    len += provider_registry_models(router->providers, false, out + len, max - len);
+    for (size_t i = 0; i < len; i++) {
+        for (size_t k = 0; out[i].provider[0] != '\0' && (k < i || k < defaults + workers); k++) {
+            if (k != i && strcmp(out[k].name, out[i].name) == 0) {
+                pin(&out[i]);
+                break;
+            }
+        }
+    }
+    return len;
+}
+
+struct provider_registry *model_router_providers(struct model_router *router)
+{
+    return router->providers;
+}
