@@ -170,7 +170,7 @@ ubsan | tsan)
     ;;
 clients)
     must "Python packages" \
-        python_packages tests/e2e/clients/client_1_9.txt tests/e2e/clients/frameworks.txt
+        python_packages tests/e2e/clients/{client_1_9,frameworks,model_clients}.txt
     deps/npm.sh build tests/e2e/clients/js >/dev/null || exit 1
     must "llama-server and Ollama" deps/providers.sh build
     must "build: debug" compile debug programs_e2e

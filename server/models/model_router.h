@@ -152,6 +152,8 @@ struct rank_request {
     size_t len;
     uint32_t within_ms; /* A text that a worker has not begun after so long gets NaN. */
     bool is_paid;       /* metered_rank charges the tokens of a worker too. */
+    /* If it is not NULL, this has `len` flags. Those of the texts that a worker has cut are set. */
+    bool *truncated;
 };
 
 struct rank_stats {
@@ -160,7 +162,8 @@ struct rank_stats {
     char place[MODEL_ROUTER_NAME_MAX + 1]; /* the name of its worker or provider */
 };
 
-/* Scores how well each text answers the question, as a logit (slm/reranker.h). */
+/* Scores how well each text answers the question, as a logit (slm/reranker.h).
+ * SHOAL_EUNSUPPORTED: the request is paid, and the worker is too old to count its tokens. */
 SHOAL_MUST_CHECK enum shoal_err model_router_rank(struct model_router *router,
                                                   const struct rank_request *request,
                                                   struct model_wait wait, float *scores,

@@ -94,6 +94,21 @@ struct rank_attempt {
     struct rank_stats *stats;
 };
 
+static void take_truncated(struct json_value reply, const struct rank_request *r)
+{
+    struct json_value v;
+    uint64_t place = 0;
+    if (r->truncated == NULL || !json_get(reply, "truncated", &v)) {
+        return;
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
+        if (json_u64(v, &place) && place < r->len) {
+            r->truncated[place] = true;
+        }
+    }
+}
+
+/* A worker that tells no tokens also ignores the model's name, and does not say what it has cut. */
 static enum shoal_err rank_at_worker(struct model_route *route, const struct rank_attempt *call,
                                      struct errbuf *why)
 {
@@ -118,7 +133,9 @@ static enum shoal_err rank_at_worker(struct model_route *route, const struct ran
     if (rc != SHOAL_OK) {
         return rc;
     }
-    call->stats->tokens += json_u64_or(json_root(reply), "tokens", 0);
+    const uint64_t tokens = json_u64_or(json_root(reply), "tokens", 0);
+    call->stats->tokens += tokens;
+    take_truncated(json_root(reply), r);
     if (json_get(json_root(reply), "scores", &v)) {
         for (struct json_iter it = json_iter(v); found < r->len && json_next(&it, NULL, &v);) {
             double score = 0;
@@ -126,6 +143,9 @@ static enum shoal_err rank_at_worker(struct model_route *route, const struct ran
         }
     }
     json_free(reply);
+    if (r->is_paid && tokens == 0 && found > 0 && !isnan(call->scores[0])) {
+        return err_set(why, SHOAL_EUNSUPPORTED, "reranking by a generator of an earlier release");
+    }
     return found == r->len
                ? SHOAL_OK
                : err_set(why, SHOAL_EPROTO, "the generator scored %zu texts of %zu", found, r->len);
@@ -191,7 +211,9 @@ static enum shoal_err forward_rank(struct model_router *router, struct json_valu
                                    struct model_wait wait, struct json_writer *w,
                                    struct errbuf *why)
 {
+    bool truncated[WIRE_TEXTS_MAX] = { false };
     struct rank_request request = { .model = json_string_or(v, "model", ""),
+                                    .truncated = truncated,
                                     .question = json_string_or(v, "question", ""),
                                     .within_ms = json_u32_or(v, "within_ms", 0) };
     struct rank_stats stats;
@@ -212,6 +234,14 @@ static enum shoal_err forward_rank(struct model_router *router, struct json_valu
         json_key(w, "scores");
         json_put_floats(w, scores, request.len);
         json_member_u64(w, "tokens", stats.tokens);
+        json_key(w, "truncated");
+        json_begin_array(w);
+        for (size_t i = 0; i < request.len; i++) {
+            if (truncated[i]) {
+                json_put_u64(w, i);
+            }
+        }
+        json_end_array(w);
     }
     mem_free(scores);
     mem_free(texts);

@@ -2,8 +2,8 @@
  * it a row here. Every front then serves it, with its right, its limits, its metrics and its
  * schema.
  *
- * An operation without a handler belongs to the API of Qdrant, OpenAI or Ollama. Its bodies are a
- * dialect that only a front can read (server/front/http/routes.h), and that front calls the typed
+ * An operation without a handler belongs to the API of Qdrant or of a model server. Its bodies are
+ * a dialect that only a front can read (server/front/http/routes.h), and that front calls the typed
  * functions beneath. The list of operations is also a front's, since it shows those dialects. */
 #include "server/service/operation.h"
 
@@ -282,6 +282,10 @@ const struct operation operation_table[] = {
     { "embeddings", "POST", "/v1/embeddings", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW, NULL },
     { "get_models", "GET", "/v1/models", NEEDS_READ, 0, READS | FREE, NULL },
     { "get_model", "GET", "/v1/models/{m}", NEEDS_READ, 0, READS | FREE, NULL },
+
+    /* Cohere's and Jina's API */
+    { "rerank", "POST", "/v1/rerank", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW, NULL },
+    { "rerank_v2", "POST", "/v2/rerank", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW, NULL },
 
     /* Ollama's API */
     { "ollama_chat", "POST", "/api/chat", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW | GENERATES,

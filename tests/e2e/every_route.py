@@ -319,6 +319,9 @@ MODEL_REQUESTS = {
     "POST /v1/responses": ("/v1/responses", {
         "instructions": "Brief.", "input": [{"role": "user", "content": "Hi"}],
         "max_output_tokens": 1, "text": {"format": {"type": "text"}}, "stream": True}),
+    "POST /v1/rerank": ("/v1/rerank", {"query": "Who?", "documents": ["a", {"text": "b"}],
+                                       "top_n": 1, "return_documents": True}),
+    "POST /v2/rerank": ("/v2/rerank", {"query": "Who?", "documents": ["a"]}),
     "POST /api/chat": ("/api/chat", {"messages": CHAT["messages"], "options": {"num_predict": 1}}),
     "POST /api/generate": ("/api/generate", {"prompt": "One", "raw": True, "stream": False,
                                              "options": {"num_predict": 1, "stop": ["."]}}),

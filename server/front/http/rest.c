@@ -17,7 +17,8 @@ static const struct route *guess_route(const struct http_request *req)
     if (req->segments_len > 1 && slice_is(req->segments[0], "api")) {
         return &ollama;
     }
-    const bool is_openai = req->segments_len > 1 && slice_is(req->segments[0], "v1") &&
+    const bool is_openai = req->segments_len > 1 &&
+                           (slice_is(req->segments[0], "v1") || slice_is(req->segments[0], "v2")) &&
                            !slice_is(req->segments[1], "collections");
     return is_openai ? &openai : &result;
 }

@@ -113,7 +113,10 @@
     X("ollama_tags", rest_by_types, ROUTE_OLLAMA, ollama_tags_handler)             \
     X("ollama_ps", rest_by_types, ROUTE_OLLAMA, ollama_ps_handler)                 \
     X("ollama_show", rest_by_types, ROUTE_OLLAMA, ollama_show_handler)             \
-    X("ollama_version", rest_by_types, ROUTE_OLLAMA, ollama_version_handler)
+    X("ollama_version", rest_by_types, ROUTE_OLLAMA, ollama_version_handler)       \
+    /* Cohere's and Jina's API */                                                  \
+    X("rerank", rest_by_types, ROUTE_OPENAI, cohere_rerank_handler)                \
+    X("rerank_v2", rest_by_types, ROUTE_OPENAI, cohere_rerank_handler)
 
 #define REST_DECLARE(operation, handle, form) route_fn handle;
 REST_ROUTES(REST_DECLARE)

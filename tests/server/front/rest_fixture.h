@@ -35,6 +35,7 @@ struct script {
     bool breaks;         /* the stream ends in an error after its pieces */
     bool endless;        /* pieces without end, until cancelled */
     bool silent;         /* no piece comes, until cancelled */
+    const char *reply;   /* to a call, such as "rank" */
     unsigned opened, canceled, embedded;
     char request[8192]; /* the last one, JSON */
 };
@@ -142,6 +143,11 @@ static inline void script_open(struct script *s, const struct frame *f, struct a
     s->opened++;
     cond_broadcast(&s->changed);
     snprintf(s->request, sizeof(s->request), "%.*s", (int)call.json.len, call.json.data);
+    if (f->kind == WIRE_CALL) {
+        const struct slice json = slice_from_str(s->reply);
+        (void)wire_reply_json(reply, f->kind, f->trace_id, &json);
+        return;
+    }
     (void)wire_reply_stream_id(reply, f->kind, f->trace_id, &id);
 }
 
@@ -164,7 +170,7 @@ static inline void script_answer(void *arg, struct transport_exchange *x, struct
         (void)frame_encode_error(&reply, f.kind, f.trace_id, s->fail, "scripted failure");
     } else if (f.kind == WIRE_EMBED) {
         script_embed(s, &f, &arena, &reply);
-    } else if (f.kind == WIRE_STREAM_OPEN) {
+    } else if (f.kind == WIRE_STREAM_OPEN || (f.kind == WIRE_CALL && s->reply != NULL)) {
         script_open(s, &f, &arena, &reply);
     } else if (wire_decode_stream_ref(&f, &arena, &ref, &why) == SHOAL_OK) {
         if (f.kind == WIRE_STREAM_NEXT) {
@@ -234,8 +240,9 @@ static inline void register_script(struct rest_fixture *f)
         "{\"name\":\"g\",\"url\":\"%s\",\"models\":["
         "{\"name\":\"mapper\",\"kind\":\"embedder\",\"dim\":3,\"context\":512},"
         "{\"name\":\"talker\",\"kind\":\"generator\",\"context\":2048,\"parameters\":1000,"
-        "\"version\":2}]}",
-        transport_listener_url(f->listener));
+        "\"version\":2}%s]}",
+        transport_listener_url(f->listener),
+        f->script.reply == NULL ? "" : ",{\"name\":\"ranker\",\"kind\":\"reranker\"}");
     struct json_doc *doc = NULL;
     struct errbuf why = { 0 };
     must(json_parse(slice_from_str(text), &doc, &why), &why);

@@ -75,7 +75,7 @@ static int setup(void **state)
 
 static int setup_budget(void **state)
 {
-    return setup_limited(state, "t=generated_tokens:40/h");
+    return setup_limited(state, "t=generated_tokens:40/h;e=embedded_tokens:50/h");
 }
 
 /* --- chat completions ------------------------------------------------------------------------- */
@@ -314,6 +314,43 @@ static void test_ollama_lists_shows_and_embeds(void **state)
     assert_int_equal(f->script.opened, 0); /* It was in memory. */
 }
 
+/* --- rerank ----------------------------------------------------------------------------------- */
+
+static void serve_reranker(struct rest_fixture *f, const char *reply)
+{
+    mutex_lock(&f->script.mutex);
+    f->script.reply = reply;
+    mutex_unlock(&f->script.mutex);
+    register_script(f);
+}
+
+static void test_documents_come_back_in_the_order_of_their_scores(void **state)
+{
+    struct rest_fixture *f = *state;
+    serve_reranker(f, "{\"scores\":[-1,30,0,31],\"tokens\":60,\"truncated\":[0,2]}");
+    HAS(answer(f, "POST /v1/rerank",
+               "{'query':'q','documents':['a','b','c',{'t':'d','u':'e'}],'rank_fields':['u','t'],"
+               "'top_n':3,'return_documents':true,'max_tokens_per_doc':9}"),
+        "'model':'ranker','place':'g','results':[{'index':3,'relevance_score':1.0,'document':"
+        "{'t':'d','u':'e'}},{'index':1,",
+        "{'index':2,'relevance_score':0.5,'document':{'text':'c'},'truncated':true}],'usage':"
+        "{'total_tokens':60},'truncated':2,'ignored':'max_tokens_per_doc'}");
+    TOLD(f, "'question':'q'", "'texts':['a','b','c','e\\nd']");
+    /* That was more than the budget has. */
+    assert_status(ask(f, "POST /v2/rerank", json("{'query':'q','documents':['a']}")), 429);
+}
+
+static void test_no_score_is_made_up(void **state)
+{
+    static const char body[] = "{\"query\":\"q\",\"documents\":[\"a\",\"b\"]}";
+    struct rest_fixture *f = *state;
+    serve_reranker(f, "{\"scores\":[1,null],\"tokens\":5}");
+    assert_status(ask(f, "POST /v2/rerank", body), 408);
+    serve_reranker(f, "{\"scores\":[1,2]}"); /* An earlier release tells no tokens. */
+    assert_status(ask(f, "POST /v2/rerank", body), 501);
+    HAS(answer(f, "POST /v2/rerank", "{'query':'q','documents':[]}"), "'results':[]");
+}
+
 /* --- all of them ------------------------------------------------------------------------------ */
 
 static void test_what_cannot_be_done_is_refused_by_name(void **state)
@@ -344,6 +381,8 @@ static void test_what_cannot_be_done_is_refused_by_name(void **state)
         { "POST /api/generate", "{'model':'x'}", 404, "does not exist" },
         { "POST /api/generate", "{'prompt':'q','context':[1]}", 501, "context" },
         { "POST /api/show", "{'model':'x'}", 404, "{'error':'The model" },
+        { "POST /v1/rerank", "{'query':'q','documents':[{}]}", 400, "documents[0]: text: must be" },
+        { "POST /v2/rerank", "{'query':'','documents':[]}", 400, "query: must not be empty" },
         { "POST /api/copy", "{}", 404, "{'error':'no such path" },
     };
     struct rest_fixture *f = *state;
@@ -399,6 +438,9 @@ int main(void)
         WITH(test_ollamas_options_reach_the_model),
         WITH(test_ollamas_arguments_of_calls_are_objects),
         WITH(test_ollama_lists_shows_and_embeds),
+        cmocka_unit_test_setup_teardown(test_documents_come_back_in_the_order_of_their_scores,
+                                        setup_budget, rest_teardown),
+        WITH(test_no_score_is_made_up),
         WITH(test_what_cannot_be_done_is_refused_by_name),
         cmocka_unit_test_setup_teardown(test_all_dialects_draw_on_one_budget, setup_budget,
                                         rest_teardown),

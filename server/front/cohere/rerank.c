@@ -1,0 +1,188 @@
+/* POST /v1/rerank and /v2/rerank. Both take what Cohere's two versions and Jina's API have. */
+#include "server/front/http/routes.h"
+#include "server/front/openai/arguments.h"
+#include "server/front/openai/reply.h"
+#include "server/service/rerank_texts.h"
+#include "wire/message.h"
+
+#define RANK_FIELDS_MAX 16
+
+/* --- the request ------------------------------------------------------------------------------ */
+
+struct cohere_request {
+    struct rerank_texts_request base;
+    const struct slice *fields; /* the members of a document that are its text */
+    size_t fields_len;
+    bool returns_documents;
+    struct json_value documents;
+    struct slice ignored;
+};
+
+/* The text of an object is that of its fields, each on a line. */
+static enum shoal_err join_fields(struct json_reader *r, struct json_value document,
+                                  struct buf *out)
+{
+    const struct cohere_request *request = r->context;
+    for (size_t i = 0; i < request->fields_len; i++) {
+        const struct slice name = request->fields[i];
+        struct json_value field;
+        struct slice text;
+        if (!json_get_slice(document, name, &field) || !json_string(field, &text)) {
+            return json_at(r, err_set(r->why, SHOAL_EINVAL, "must be a string"), name);
+        }
+        (void)buf_append_str(out, i > 0 ? "\n" : "");
+        (void)buf_append_slice(out, text);
+    }
+    return out->failed;
+}
+
+static enum shoal_err take_document(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct buf joined;
+    if (json_kind(v) != JSON_OBJECT) {
+        return json_string(v, slice_out) ? SHOAL_OK : json_wrong(r, v, "a string or an object");
+    }
+    buf_init(&joined, WIRE_PAYLOAD_MAX);
+    enum shoal_err rc = join_fields(r, v, &joined);
+    rc = rc == SHOAL_OK ? buf_keep(&joined, r->arena, slice_out) : rc;
+    buf_release(&joined);
+    return rc;
+}
+
+static enum shoal_err take_fields(struct json_reader *r, struct json_value v, void *out)
+{
+    struct cohere_request *request = out;
+    return openai_read_texts(r, v, RANK_FIELDS_MAX, &request->fields, &request->fields_len);
+}
+
+static const struct json_type document_type = { .schema = "{\"type\":[\"string\",\"object\"]}" };
+
+static const struct json_key request_keys[] = {
+    { JSON_TO_TEXT("model", struct cohere_request, base.model) },
+    { JSON_TO_TEXT("query", struct cohere_request, base.question), .required = true },
+    { JSON_BY("documents", json_take_seen), .type = &document_type, .form = JSON_LIST,
+      .required = true },
+    { JSON_TO_U32("top_n", struct cohere_request, base.limit, 0, UINT32_MAX) },
+    { JSON_BY("rank_fields", take_fields), .type = &openai_texts_type },
+    { JSON_TO_BOOL("return_documents", struct cohere_request, returns_documents) },
+};
+
+static enum shoal_err take_request(struct json_reader *r, struct json_value body, void *out)
+{
+    static const struct json_list documents = { "documents", RERANK_TEXTS_MAX, sizeof(struct slice),
+                                                take_document };
+    static const struct slice text_field = { "text", 4 };
+    struct cohere_request *request = out;
+    void *texts = NULL;
+    r->ignored = &request->ignored;
+    enum shoal_err rc = JSON_READ(r, body, request_keys, out);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (request->base.question.len == 0) {
+        return err_set(r->why, SHOAL_EINVAL, "query: must not be empty");
+    }
+    if (request->fields_len == 0) {
+        request->fields = &text_field;
+        request->fields_len = 1;
+    }
+    r->context = request;
+    (void)json_get(body, "documents", &request->documents);
+    rc = json_read_list(r, request->documents, &documents, &texts, &request->base.len);
+    request->base.texts = texts;
+    return json_at(r, rc, SLICE_LIT("documents"));
+}
+
+static const struct json_type request_type = { JSON_OBJECT_TYPE(struct cohere_request,
+                                                                request_keys),
+                                               .manner = JSON_OF_SETTINGS, .take = take_request };
+
+/* --- the reply -------------------------------------------------------------------------------- */
+
+struct cohere_result {
+    struct ranked_text base;
+    const struct json_value *document; /* as it was sent; NULL: it is not wanted */
+};
+
+struct cohere_reply {
+    struct rerank_texts_reply base;
+    uint64_t id;
+    struct cohere_result *results;
+    struct slice ignored;
+};
+
+static void write_document(struct json_writer *w, const void *value)
+{
+    const struct json_value *document = value;
+    if (json_kind(*document) == JSON_OBJECT) {
+        json_put_value(w, *document);
+        return;
+    }
+    json_begin_object(w);
+    json_member_value(w, "text", *document);
+    json_end_object(w);
+}
+
+static const struct json_type returned_type = { .schema = "{\"type\":\"object\"}",
+                                                .write = write_document };
+
+static const struct json_key result_keys[] = {
+    { JSON_OUT("index", struct cohere_result, base.index) },
+    { JSON_OUT("relevance_score", struct cohere_result, base.probability) },
+    { JSON_OUT_POINTER("document", struct cohere_result, document, returned_type),
+      .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("truncated", struct cohere_result, base.is_truncated), .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type result_type = { JSON_OBJECT_TYPE(struct cohere_result, result_keys) };
+
+static const struct json_key usage_keys[] = {
+    { JSON_OUT("total_tokens", struct cohere_reply, base.tokens) },
+};
+static const struct json_type usage_type = { JSON_OBJECT_TYPE(struct cohere_reply, usage_keys) };
+
+ID_TYPE(id_type, "rerank-");
+
+static const struct json_key reply_keys[] = {
+    { JSON_OUT_AS("id", struct cohere_reply, id, id_type) },
+    { JSON_OUT("model", struct cohere_reply, base.model.name) },
+    { JSON_OUT("place", struct cohere_reply, base.place), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_LIST("results", struct cohere_reply, results, base.len, result_type) },
+    { JSON_OUT_BY("usage", usage_type) },
+    { JSON_OUT("truncated", struct cohere_reply, base.truncated), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("ignored", struct cohere_reply, ignored), .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type reply_type = { JSON_OBJECT_TYPE(struct cohere_reply, reply_keys) };
+
+static enum shoal_err run_rerank(struct call *call, const void *request, void *reply)
+{
+    const struct cohere_request *r = request;
+    struct cohere_reply *out = reply;
+    struct json_value *documents = arena_array(call->arena, r->base.len, sizeof(*documents));
+    out->id = rand_u64(gateway_rand(call->gateway));
+    out->ignored = r->ignored;
+    out->results = arena_array(call->arena, r->base.len, sizeof(*out->results));
+    if (documents == NULL || out->results == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = rerank_texts(call, &r->base, &out->base);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct json_iter it = json_iter(r->documents);
+    for (size_t i = 0; i < r->base.len; i++) {
+        (void)json_next(&it, NULL, &documents[i]);
+    }
+    for (size_t i = 0; i < out->base.len; i++) {
+        const struct ranked_text *ranked = &out->base.list[i];
+        out->results[i].base = *ranked;
+        out->results[i].document = r->returns_documents ? &documents[ranked->index] : NULL;
+    }
+    return SHOAL_OK;
+}
+
+const struct handler cohere_rerank_handler = {
+    .summary = "Orders documents by how well they answer a query.",
+    .request = &request_type,
+    .reply = &reply_type,
+    .run = run_rerank,
+};

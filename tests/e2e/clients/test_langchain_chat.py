@@ -1,0 +1,42 @@
+"""LangChain's own tests of a chat model, against the default language model. SHOAL_TEST_GENERATOR
+names another one, in the form of `shoald --model`."""
+
+import os
+
+import pytest
+from langchain_openai import ChatOpenAI
+from langchain_tests.integration_tests import ChatModelIntegrationTests
+from shoald import scaled
+
+# The default model answers these in a valid form, but not with what the test wants to hear.
+LACKS_SKILL = {}
+
+# The suite has both kinds of tests in one class.
+pytestmark = [pytest.mark.asyncio,
+              pytest.mark.filterwarnings("ignore:.* marked with '@pytest.mark.asyncio'")]
+
+
+@pytest.fixture(autouse=True)
+def served(request, model_server, monkeypatch):
+    monkeypatch.setenv("LANGSMITH_TRACING", "false")
+    request.cls.server = model_server
+    reason = LACKS_SKILL.get(request.node.originalname)
+    if reason and "SHOAL_TEST_GENERATOR" not in os.environ:
+        request.applymarker(pytest.mark.xfail(reason=reason, raises=AssertionError, strict=False))
+
+
+class TestChatCompletions(ChatModelIntegrationTests):
+    @property
+    def chat_model_class(self):
+        return ChatOpenAI
+
+    @property
+    def chat_model_params(self):
+        return {"model": self.server.names["generator"], "api_key": "test",
+                "base_url": f"http://{self.server.http}/v1",
+                "temperature": 0, "max_tokens": 128, "stream_usage": True,
+                "max_retries": 0, "timeout": scaled(600)}
+
+    @property
+    def supports_json_mode(self):
+        return True
