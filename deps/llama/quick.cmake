@@ -34,7 +34,8 @@ piece(llama core -O0 ${core} ${models} ${families} ${graph})
 
 edited(templates "${common_dir}/chat.cpp"
     "return common_chat_params_init_[a-z0-9_]+\\(tmpl, params[^)]*\\)" "${refusal}"
-    "is_lfm2_template\\(([^)]*\\(\\)|src)\\)" "(\\1.find(\"<|tool_list_end|>\") != std::string::npos)"
+    "is_lfm2_template\\(([^)]*\\(\\)|src)\\)"
+        "(\\1.find(\"<|tool_list_end|>\") != std::string::npos)"
     "workaround::convert_tool_responses_gemma4" "(void)")
 # Its helpers for strings and tokens are all that the rest calls.
 edited(helpers "${common_dir}/common.cpp"
