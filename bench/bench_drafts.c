@@ -31,11 +31,11 @@ static const struct {
 };
 
 struct answer {
+    struct hash64_stream text;
+    double first_s, last_s;
     struct mutex mutex;
     struct cond ended;
     bool has_ended; /* guarded by mutex; the rest is read after it */
-    struct hash64_stream text;
-    double first_s, last_s;
     struct generation_end end;
 };
 
@@ -95,7 +95,7 @@ static double ask(struct generator *g, const char *prompt, struct answer *a)
 
 static bool compare(struct generator *const generators[2], size_t task, long rounds)
 {
-    struct answer answers[2];
+    struct answer answers[2] = { { .has_ended = false } };
     double best[2] = { 0, 0 };
     for (long turn = 0; turn < 2 * rounds; turn++) {
         const long side = turn % 2;
