@@ -144,6 +144,7 @@ Why = c_char * WHY_MAX
 # The functions that are used here; each gives a status but those that free.
 SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_version": (c_char_p, []),
+    "shoal_open": (c_int, [c_char_p, POINTER(Options), POINTER(Handle), Why]),
     "shoal_open_with_models": (
         c_int,
         [c_char_p, POINTER(Options), POINTER(Models), POINTER(Handle), Why],

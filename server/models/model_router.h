@@ -160,6 +160,7 @@ struct rank_stats {
     uint64_t tokens; /* that were read, also after a failure; 0 if a worker does not tell */
     char model[MODEL_NAME_MAX + 1];
     char place[MODEL_ROUTER_NAME_MAX + 1]; /* the name of its worker or provider */
+    bool is_at_provider;
 };
 
 /* Scores how well each text answers the question, as a logit (slm/reranker.h).

@@ -157,6 +157,7 @@ static enum shoal_err attempt_rank(struct model_route *route, void *arg, struct 
     const struct rank_request *r = call->request;
     (void)snprintf(call->stats->model, sizeof(call->stats->model), "%s", route->model.name);
     (void)snprintf(call->stats->place, sizeof(call->stats->place), "%s", route->worker);
+    call->stats->is_at_provider = route->model.provider[0] != '\0';
     const uint64_t before = call->stats->tokens;
     const enum shoal_err rc = route->provider == NULL
                                   ? rank_at_worker(route, call, why)

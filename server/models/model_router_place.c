@@ -68,7 +68,7 @@ static void attempt_at(struct model_router *router, const struct model_call *cal
     found->model.served.dim = route.model.dim;
     transport_reply_free(route.reply);
     buf_release(&route.request);
-    if (found->provider == NULL) {
+    if (gateway.release != NULL) {
         gateway.release(gateway.arg);
     }
 }
@@ -146,7 +146,6 @@ enum shoal_err model_router__run(struct model_router *router, const struct model
     const bool names_place = call->wanted.model.len > 0 &&
                              memchr(call->wanted.model.data, '@', call->wanted.model.len) != NULL;
     const bool may_leave = call->wanted.kind != MODEL_READER &&
-                           call->wanted.kind != MODEL_GENERATOR &&
                            (router->reach == REACH_PROVIDERS || (is_forwarded && names_place));
     struct provider_search search = { .only_defaults = !names_place,
                                       .is_forwarded = is_forwarded,

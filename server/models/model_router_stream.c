@@ -23,6 +23,7 @@ struct generation_stream {
     uint32_t earlier; /* how many pieces came from workers that were lost */
     bool is_canceled;
     /* The rest describes the present worker's stream. */
+    struct model_route *route;
     uint64_t id;
     uint32_t pieces; /* how many were handed out */
     bool is_open;
@@ -49,7 +50,7 @@ static enum shoal_err print_request(const struct generation_stream *s,
     json_writer_init(&w, out);
     json_begin_object(&w);
     if (!route->is_default) {
-        json_member_str(&w, "model", route->model.name);
+        json_member_str(&w, "model", route->name);
     }
     if (s->request->flow != 0) {
         json_member_u64(&w, "flow", s->request->flow);
@@ -85,6 +86,16 @@ static enum shoal_err open_stream(struct generation_stream *s, struct model_rout
     return rc == SHOAL_OK ? wire_read_stream_id(reply, &s->scratch, &s->id, why) : rc;
 }
 
+/* Notes the time of a first piece, and returns who gets the piece. */
+static const struct generate_listener *begin_piece(struct generation_stream *s)
+{
+    model_meter_piece(&s->route->meter);
+    if (s->stats->first_token_ns == 0) {
+        s->stats->first_token_ns = clock_mono_ns(s->route->clock) - s->begun_ns;
+    }
+    return s->listener;
+}
+
 /* Takes the last piece, in which the worker tells how the generation has ended. */
 static enum shoal_err take_end(struct generation_stream *s, const struct model_route *route,
                                struct json_value v, struct errbuf *why)
@@ -94,10 +105,13 @@ static enum shoal_err take_end(struct generation_stream *s, const struct model_r
     s->stats->prompt_tokens = json_u64_or(v, "prompt_tokens", 0);
     s->stats->cached_tokens = json_u64_or(v, "cached_tokens", 0);
     s->stats->generated_tokens = json_u64_or(v, "generated_tokens", 0);
+    s->stats->accepted_tokens = json_u64_or(v, "accepted_tokens", 0);
+    s->stats->queued_ns = json_u64_or(v, "queued_ns", 0);
     (void)json_copy_string(v, "finish", s->stats->finish, sizeof(s->stats->finish));
     if (json_get_string(v, "error", &error)) {
-        return err_set(why, err_from_number(json_u32_or(v, "code", 0)), "generator %s: %.*s",
-                       route->worker, (int)error.len, error.data);
+        const enum shoal_err rc = err_set(why, err_from_number(json_u32_or(v, "code", 0)), "%.*s",
+                                          (int)error.len, error.data);
+        return s->stats->is_at_provider ? rc : err_prefix(why, rc, "generator %s", route->worker);
     }
     return SHOAL_OK;
 }
@@ -113,8 +127,8 @@ static enum shoal_err take_piece(struct generation_stream *s, const struct model
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (s->stats->first_token_ns == 0 && !json_get_string(json_root(doc), "finish", &text)) {
-        s->stats->first_token_ns = clock_mono_ns(route->clock) - s->begun_ns;
+    if (!json_get_string(json_root(doc), "finish", &text)) {
+        (void)begin_piece(s);
     }
     if (json_get_string(json_root(doc), "text", &text)) {
         (void)buf_append_slice(&s->said, text); /* A failure only rules out failing over. */
@@ -162,24 +176,86 @@ static enum shoal_err fetch_pieces(struct generation_stream *s, struct model_rou
     return rc;
 }
 
-/* Lets one worker generate the rest of the text. */
+/* --- at a provider ---------------------------------------------------------------------------- */
+
+static bool note_piece(struct generation_stream *s, bool is_wanted)
+{
+    s->pieces++;
+    s->is_canceled = !is_wanted;
+    return is_wanted;
+}
+
+static bool pass_text(void *s, struct slice text)
+{
+    const struct generate_listener *to = begin_piece(s);
+    return note_piece(s, to->piece(to->arg, text));
+}
+
+static bool pass_call(void *s, const struct tool_call_delta *delta)
+{
+    const struct generate_listener *to = begin_piece(s);
+    return note_piece(s, to->call == NULL || to->call(to->arg, delta));
+}
+
+static bool pass_logprobs(void *s, const struct token_logprobs *token)
+{
+    const struct generate_listener *to = begin_piece(s);
+    return note_piece(s, to->logprobs == NULL || to->logprobs(to->arg, token));
+}
+
+static bool pass_is_gone(void *arg)
+{
+    struct generation_stream *s = arg;
+    s->is_canceled = s->is_canceled || s->listener->is_gone(s->listener->arg);
+    return s->is_canceled;
+}
+
+static enum shoal_err generate_at_provider(struct generation_stream *s, struct provider_call *call,
+                                           struct errbuf *why)
+{
+    const struct generate_listener listener = { .piece = pass_text,
+                                                .call = pass_call,
+                                                .logprobs = pass_logprobs,
+                                                .is_gone = pass_is_gone,
+                                                .arg = s };
+    struct generator_request request = { .messages_len = 0 };
+    struct json_doc *doc = NULL;
+    enum shoal_err rc = json_parse(s->request->json, &doc, why);
+    rc = rc == SHOAL_OK ? generate_json_parse(json_root(doc), &s->scratch, &request, why) : rc;
+    rc = rc == SHOAL_OK ? provider_generate(call, &request, &listener, s->stats, why) : rc;
+    s->has_ended = true;
+    json_free(doc);
+    return rc;
+}
+
+/* --- the call --------------------------------------------------------------------------------- */
+
+/* Lets one worker or provider generate the rest of the text. */
 static enum shoal_err attempt_generate(struct model_route *route, void *arg, struct errbuf *why)
 {
     struct generation_stream *s = arg;
+    s->route = route;
     s->earlier += s->pieces;
     s->pieces = 0;
     s->has_ended = false;
     (void)snprintf(s->stats->model, sizeof(s->stats->model), "%s", route->model.name);
     (void)snprintf(s->stats->place, sizeof(s->stats->place), "%s", route->worker);
-    enum shoal_err rc = open_stream(s, route, why);
-    s->is_open = rc == SHOAL_OK;
+    s->stats->is_at_provider = route->model.provider[0] != '\0';
+    enum shoal_err rc = route->provider != NULL ? generate_at_provider(s, route->provider, why)
+                                                : open_stream(s, route, why);
+    s->is_open = rc == SHOAL_OK && route->provider == NULL;
     while (rc == SHOAL_OK && !s->has_ended && !s->is_canceled) {
         rc = fetch_pieces(s, route, why);
         s->is_canceled = s->is_canceled ||
                          (!s->has_ended && s->listener->is_gone(s->listener->arg));
     }
+    const struct generate_stats so_far = { .generated_tokens = s->pieces };
+    model_meter_answer(&route->meter, s->has_ended ? s->stats : &so_far);
     route->is_last = s->is_canceled || s->said.failed != SHOAL_OK;
-    if (rc == SHOAL_EUNAVAILABLE && s->request->version > 1 && s->pieces > 0) {
+    /* OpenAI's API has no way to go on with a text, and a provider's is not that of a worker. */
+    route->needs_worker = s->earlier + s->pieces > 0;
+    if (rc == SHOAL_EUNAVAILABLE && (s->request->version > 1 || s->stats->is_at_provider) &&
+        s->pieces > 0) {
         route->is_last = true;
     }
     return rc;

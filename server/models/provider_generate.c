@@ -412,6 +412,7 @@ enum shoal_err provider_generate(struct provider_call *call,
         .is_gone = is_gone,
         .arg = &s,
     };
+    const unsigned refused_before = call->model->refused_members;
     struct errbuf failure = { .code = SHOAL_OK };
     struct buf body;
     enum shoal_err rc = SHOAL_OK;
@@ -426,6 +427,9 @@ enum shoal_err provider_generate(struct provider_call *call,
         rc = body.failed != SHOAL_OK ? body.failed
                                      : provider__exchange(call->provider, &x, &failure);
     } while (rc == SHOAL_EINVAL && learn_refusal(call->model, failure.text));
+    if (x.status != 200) { /* The refusal may only have quoted the client's own text. */
+        call->model->refused_members = refused_before;
+    }
     rc = rc == SHOAL_OK ? take_end(&s, &failure) : rc;
     if (x.status == 200 || (x.status == 0 && (s.is_left || rc == SHOAL_ETIMEOUT))) {
         count_tokens(&s, body.len);

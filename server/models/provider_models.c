@@ -39,7 +39,7 @@ static uint64_t soon_ns(const struct provider *p)
 /* Returns whether a request that has failed with this status may succeed later. */
 static bool is_passing(long status)
 {
-    return status == 0 || status == 429 || (status >= 502 && status <= 504);
+    return status == 0 || status == 401 || status == 429 || (status >= 502 && status <= 504);
 }
 
 /* --- the kind --------------------------------------------------------------------------------- */
@@ -178,7 +178,7 @@ static bool begin_model(const struct provider_spec *spec, struct slice name,
         }
     }
     (void)slice_put(out->served.name, sizeof(out->served.name), 0, name);
-    memcpy(out->served.provider, spec->name, sizeof(spec->name));
+    (void)snprintf(out->served.provider, sizeof(out->served.provider), "%s", spec->name);
     return name.len > 0 && name.len + 1 + strlen(spec->name) <= MODEL_NAME_MAX;
 }
 

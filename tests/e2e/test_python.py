@@ -9,6 +9,7 @@ import sys
 
 import numpy as np
 import pytest
+from provider import Provider
 from python_package import ROOT, Home, build_wheel
 from shoald import ALL_ROLES, SLOWDOWN, Shoald
 from test_docs import FENCE, pattern
@@ -47,6 +48,23 @@ def test_the_examples_of_the_manual_print_what_it_says(home):
     printed = home.run(home.python, "-c", program)
     assert re.fullmatch(".*?".join(map(pattern, wanted)) + ".*", printed, re.DOTALL), printed
     assert len(wanted) > 3
+
+
+def test_a_directory_needs_no_model_of_its_own_beside_a_provider(shoal, tmp_path):
+    with Provider() as provider:
+        models = {"providers": [f"{provider.url},name=mock"], "local_models": False}
+        with shoal.open(tmp_path / "data", **models) as db:
+            db.add(["The ladder is kept behind the green shed."])
+            answer = db.ask("Where is the ladder kept?")
+            assert (answer.generated, answer.model, answer.place) == (True, "big-chat", "mock")
+            assert "green shed" in answer.text and not answer.notes
+            with pytest.raises(shoal.Denied, match="local_only"):
+                db.create("vault", local_only=True)
+            with pytest.raises(shoal.InvalidRequest, match="other providers"):
+                shoal.open(tmp_path / "data")
+        assert not list((tmp_path / "data").glob("generator*"))
+        with pytest.raises(shoal.Error, match="--provider"):
+            shoal.open(provider.url, **models)
 
 
 def test_the_programs_come_along(home):

@@ -247,7 +247,13 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
         struct candidate *c = &r->list[i];
         c->read = isnan(c->read) ? calibration.reranking.unread_logit : c->read;
         c->order += r->is_english ? calibration.reranking.reranker_weight * c->read : 0;
+        const float retrieved = c->passage.relevance;
         c->passage.relevance = relevance(c, r->is_english);
+        /* The calibration does not fit a provider's scores. llama-server gives a plain answer -3,
+         * so they may raise a passage's relevance, but do not make Shoal abstain. */
+        if (stats.is_at_provider && retrieved > c->passage.relevance) {
+            c->passage.relevance = retrieved;
+        }
     }
     qsort(r->list, to, sizeof(*r->list), compare_candidates);
     return SHOAL_OK;
