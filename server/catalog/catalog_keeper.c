@@ -1,5 +1,6 @@
 #include "server/catalog/catalog_keeper.h"
 
+#include "base/mem.h"
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_replicas.h"
 
@@ -100,6 +101,23 @@ static enum shoal_err begin_with(const struct catalog_keeper *k, const struct ca
     return catalog_group_copy(out, &first);
 }
 
+/* The first copy names no node if its process became one only after the group was formed. With the
+ * node's id it keeps that node in the map until the group is without the copy, as all others do.
+ * A change must leave one copy as it was (catalog_group.c), so a lone copy waits for company. */
+static void name_first_copy(const struct catalog_map *m, struct catalog_group *g)
+{
+    const struct catalog_replica *first = catalog_shard_on(&g->seats, 0);
+    const struct catalog_node *n = first == NULL ? NULL : catalog_map_identity(m, g->home_identity);
+    if (n == NULL || g->seats.replicas_len < 2 || catalog_shard_on(&g->seats, n->id) != NULL) {
+        return;
+    }
+    g->seats.replicas[first - g->seats.replicas].node = n->id;
+    mem_free(g->home_identity);
+    mem_free(g->home_url);
+    g->home_identity = NULL;
+    g->home_url = NULL;
+}
+
 enum seat_standing { STAYS, IS_AWAY, GOES };
 
 static enum seat_standing judge(struct catalog_keeper *k, const struct catalog_map *m,
@@ -107,7 +125,6 @@ static enum seat_standing judge(struct catalog_keeper *k, const struct catalog_m
 {
     const char *url = catalog_group_url(m, r);
     const char *identity = catalog_group_identity(m, r);
-    /* The first copy names no node if its process became one only after the group was formed. */
     const struct catalog_node *n = r->node == 0 && identity != NULL
                                        ? catalog_map_identity(m, identity)
                                        : catalog_map_node(m, r->node);
@@ -162,6 +179,7 @@ static bool differs(const struct catalog_shard *a, const struct catalog_shard *b
     bool same = a->replicas_len == b->replicas_len;
     for (size_t i = 0; i < a->replicas_len && same; i++) {
         same = a->replicas[i].member == b->replicas[i].member &&
+               a->replicas[i].node == b->replicas[i].node &&
                a->replicas[i].leaves == b->replicas[i].leaves;
     }
     return !same;
@@ -208,6 +226,7 @@ bool catalog_keeper_next(struct catalog_keeper *k, const struct catalog_map *m,
         return false;
     }
     const size_t len_before = next.seats.replicas_len;
+    name_first_copy(m, &next);
     change(k, m, &next);
     const bool is_new = m->group.cluster == 0 ? next.seats.replicas_len > len_before
                                               : differs(&next.seats, &m->group.seats);

@@ -203,6 +203,23 @@ static void test_the_first_copy_goes_with_the_node_that_its_process_became(void 
     assert_string_equal(copies(f), "n2 n3 n4");
 }
 
+static void test_the_first_copy_goes_with_a_node_that_is_removed_at_once(void **state)
+{
+    struct fixture *f = *state;
+    struct catalog_keeper k = keeper();
+    add_process(f, 2);
+    add_process(f, 3);
+    (void)settle(f, &k);
+    add_process(f, 1);
+    add_process(f, 4);
+    (void)settle(f, &k);
+    assert_string_equal(copies(f), "n1 n2 n3");
+    remove_node(f, catalog_map_identity(f->map, "i1")->id); /* It has no shards to wait for. */
+    (void)settle(f, &k);
+    assert_string_equal(copies(f), "n2 n3 n4");
+    assert_null(catalog_map_identity(f->map, "i1"));
+}
+
 static void test_who_does_not_answer_keeps_its_place_for_a_while(void **state)
 {
     struct fixture *f = *state;
@@ -322,6 +339,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(
             test_the_first_copy_goes_with_the_node_that_its_process_became, begin, teardown),
+        cmocka_unit_test_setup_teardown(
+            test_the_first_copy_goes_with_a_node_that_is_removed_at_once, begin, teardown),
         cmocka_unit_test_setup_teardown(test_one_of_five_is_replaced_in_two_steps, begin, teardown),
         cmocka_unit_test_setup_teardown(
             test_processes_that_cannot_be_reached_or_are_earlier_get_none, begin, teardown),
