@@ -269,6 +269,15 @@ static void note_answer(struct directory *d, enum shoal_err rc, enum catalog_new
     d->is_away = is_away;
 }
 
+/* Mutex held. A watch that began before the only copy of the catalog was opened here brings back a
+ * map of that very copy. If the copy was put back to an earlier state, the map has shards that the
+ * catalog no longer knows, and this node must not create them. */
+static bool is_echo(const struct directory *d, const struct catalog_map *m)
+{
+    return atomic_load(&d->is_sole) && d->map->group.cluster == 0 && m->group.cluster == 0 &&
+           !catalog_is_worth_fetching(d->map, m->epoch);
+}
+
 /* Mutex held, and given away meanwhile. */
 static void hear(struct directory *d)
 {
@@ -285,7 +294,9 @@ static void hear(struct directory *d)
     }
     transport_reply_free(reply);
     mutex_lock(&d->mutex);
-    if (rc == SHOAL_OK) {
+    if (rc == SHOAL_OK && is_echo(d, m)) {
+        catalog_map_unref(m);
+    } else if (rc == SHOAL_OK) {
         news = directory__offer(d, m);
     }
     note_answer(d, rc, news, &why);

@@ -63,11 +63,13 @@ def test_a_catalog_that_went_back_gives_no_shard_to_another_collection(tmp_path)
         shards = sorted((b.data / "shards").iterdir())
         site.wipe(0)
         (tmp_path / "older").rename(a.data)
-        a.start()
+        with b.standing_still():  # Its later map then reaches a process that already has a catalog.
+            a.start()
         assert until(b.process.poll, site.nodes) == 1
         assert b.times_logged("from an older copy of its data")
         b.kill()
-        a.kill()  # It ends by itself too, if it has heard of the later map.
+        assert a.ok("GET", "/collections")["collections"] == []
+        assert not list(a.data.glob("shards/*")) and not a.times_logged("out of service")
         assert shards and sorted((b.data / "shards").iterdir()) == shards
         assert "gone on without this node" in cli(b.data, "collection", "list", code=1)
 
@@ -146,7 +148,8 @@ def test_keys_and_aliases_have_a_greatest_age(tmp_path):
             assert put(a, name, [1], turn)
         for i in range(30):  # The latest state has the latest alias, at any gateway.
             point_alias(site.nodes[i % 3], "xy"[i % 2])
-            assert turns(site.nodes[(i + 1) % 3], "live") == {1: i % 2}
+            first = until(lambda i=i: turns(site.nodes[(i + 1) % 3], "live"), site.nodes)
+            assert first == {1: i % 2}
         c.ok("PUT", "/v1/tenants/ada", {})
         key = {"api-key": c.ok("POST", "/v1/tenants/ada/keys", {"all_points": True})["key"]}
 
