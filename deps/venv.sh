@@ -7,7 +7,7 @@
 # Without SHOAL_PYTHON it takes the system's interpreter, if that can make environments.
 # Distributions build theirs with profile-guided optimisation; pyenv's takes a third longer.
 if [ -z "${SHOAL_PYTHON:-}" ] &&
-    /usr/bin/python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; then
+    /usr/bin/python3 -c 'import ensurepip, tomllib' 2>/dev/null; then # tomllib came with 3.11
     SHOAL_PYTHON=/usr/bin/python3
 fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
