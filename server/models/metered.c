@@ -108,8 +108,8 @@ enum shoal_err metered_chat(struct model_router *router, const struct query_cont
     generate_json_print(chat, &json);
     enum shoal_err rc = json.failed != SHOAL_OK
                             ? json.failed
-                            : budget_take_texts(ctx->budget, LIMIT_PROMPT_TOKENS, json.len, &guess,
-                                                why);
+                            : budget_take_texts(ctx->budget, LIMIT_PROMPT_TOKENS,
+                                                json.len - chat->tenant.len, &guess, why);
     if (rc != SHOAL_OK) {
         buf_release(&json);
         return rc;

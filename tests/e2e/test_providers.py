@@ -171,6 +171,29 @@ def test_a_client_reranks_at_the_provider(gateway, provider):
     assert [len(body["documents"]) for body in provider.sent("rerank")][-2:] == [4, 2]
 
 
+def test_its_models_are_counted_once_by_the_gateway_that_was_asked(running, gateway, provider):
+    series = {
+        'input_tokens_total{model="word-embed",kind="embedder"}': 14,
+        'texts_total{model="word-rerank",kind="reranker"}': 3,
+        'generated_tokens_total{model="big-chat",kind="generator"}': 5,
+        'first_token_seconds_count{model="big-chat",kind="generator"}': 1,
+    }
+
+    def counts(node):
+        lines = node.call("GET", "/metrics")[1].splitlines()
+        told = dict(line.rsplit(" ", 1) for line in lines)
+        return {name: float(told.get("shoal_model_" + name, 0)) for name in series}
+
+    embed(gateway, ["the dimension is known from now on"])
+    before = {node: counts(node) for node in running[1:]}
+    embed(gateway, ["apple", "pear"])
+    gateway.ok("POST", "/v1/rerank", {"model": "word-rerank", "query": "a", "documents": [*"abc"]})
+    assert chat(gateway)[0] == 200
+    for node, was in before.items():
+        grown = {name: count - was[name] for name, count in counts(node).items()}
+        assert grown == (series if node is gateway else dict.fromkeys(series, 0))
+
+
 def test_low_scores_of_a_providers_reranker_do_not_make_shoal_abstain(server, provider):
     make(server, "strict")
     assert ask(server, "strict")[0] == 200  # The scale of scores is known from now on.
