@@ -92,7 +92,7 @@ static size_t compute(struct encoder_bench *b, size_t i, float *out)
             len++;
         }
         must(b, reranker_score(b->reranker, b->questions[i], b->texts + i, len, UINT64_MAX, out,
-                               &b->why));
+                               NULL, &b->why));
     } else {
         struct reader_answer found;
         must(b, reader_find(b->reader, b->questions[i], b->texts[i], UINT64_MAX, &found, &b->why));

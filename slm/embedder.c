@@ -384,7 +384,7 @@ static enum shoal_err list_grow(struct token_list *list, size_t more)
 }
 
 static enum shoal_err list_add(const struct embedder *e, struct token_list *list, struct slice text,
-                               struct embedded_text *each)
+                               struct model_input *each)
 {
     llama_token *tokens = NULL;
     size_t len = 0;
@@ -402,7 +402,7 @@ static enum shoal_err list_add(const struct embedder *e, struct token_list *list
         tokens[0] = tokens[0] < 0 ? 0 : tokens[0];
     }
     size_t max = e->model.info.context_tokens;
-    *each = (struct embedded_text){ .tokens = (uint32_t)len, .truncated = len > max };
+    *each = (struct model_input){ .tokens = (uint32_t)len, .truncated = len > max };
     if (len > max) {
         /* The mark at the end is a part of what the model learned: it moves up. */
         if (llama_vocab_is_control(e->model.vocab, tokens[len - 1])) {
@@ -422,8 +422,31 @@ done:
     return rc;
 }
 
+static enum shoal_err check_bytes(const struct slice *texts, size_t i, struct errbuf *why)
+{
+    return texts[i].len <= EMBEDDER_TEXT_BYTES_MAX
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ETOOBIG, "text %zu has %zu bytes, at most %d: cut it", i,
+                         texts[i].len, EMBEDDER_TEXT_BYTES_MAX);
+}
+
+enum shoal_err embedder_count(const struct embedder *e, const struct slice *texts, size_t len,
+                              uint32_t *tokens, struct errbuf *why)
+{
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
+        llama_token *list = NULL;
+        size_t found = 0;
+        rc = check_bytes(texts, i, why);
+        rc = rc == SHOAL_OK ? model__tokenize(&e->model, texts[i], true, false, &list, &found) : rc;
+        mem_free(list);
+        tokens[i] = (uint32_t)found;
+    }
+    return rc;
+}
+
 static enum shoal_err tokenize_all(const struct embedder *e, const struct slice *texts, size_t len,
-                                   struct token_list *list, struct embedded_text *each_out,
+                                   struct token_list *list, struct model_input *each_out,
                                    struct errbuf *why)
 {
     list->ends = mem_array(len, sizeof(*list->ends));
@@ -431,12 +454,9 @@ static enum shoal_err tokenize_all(const struct embedder *e, const struct slice 
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
-        if (texts[i].len > EMBEDDER_TEXT_BYTES_MAX) {
-            return err_set(why, SHOAL_ETOOBIG, "text %zu has %zu bytes, at most %d: cut it", i,
-                           texts[i].len, EMBEDDER_TEXT_BYTES_MAX);
-        }
-        struct embedded_text each;
-        enum shoal_err rc = list_add(e, list, texts[i], &each);
+        struct model_input each;
+        enum shoal_err rc = check_bytes(texts, i, why);
+        rc = rc == SHOAL_OK ? list_add(e, list, texts[i], &each) : rc;
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -479,7 +499,7 @@ static enum shoal_err call_run(struct embedder *e, struct embed_call *c, uint64_
 }
 
 enum shoal_err embedder_embed(struct embedder *e, const struct slice *texts, size_t len,
-                              uint64_t deadline_ns, float *vectors, struct embedded_text *each_out,
+                              uint64_t deadline_ns, float *vectors, struct model_input *each_out,
                               struct errbuf *why)
 {
     if (len == 0) {

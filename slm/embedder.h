@@ -7,7 +7,7 @@
  * The same text gives the same vector up to rounding (cosine above 0.9999) whatever it was batched
  * with, and bit for bit the same when it is alone.
  *
- * Threads: embedder_embed and embedder_info from any thread. */
+ * Threads: any, but for embedder_close. */
 #ifndef SHOAL_SLM_EMBEDDER_H
 #define SHOAL_SLM_EMBEDDER_H
 
@@ -32,12 +32,6 @@ struct embedder_config {
     uint32_t queue_texts_max;  /* waiting texts of all callers; 0: the default */
 };
 
-/* What became of one text. */
-struct embedded_text {
-    uint32_t tokens; /* that went into the vector, the model's own marks included */
-    bool truncated;  /* the text had more */
-};
-
 /* Loads the model (blocks: reads and checks the file) and starts the threads. On failure *out is
  * NULL. SHOAL_ENOTFOUND, SHOAL_EIO the file; SHOAL_ECORRUPT another SHA-256 than expected;
  * SHOAL_EINVAL no GGUF, not an embedding model, or the config; SHOAL_ENOMEM. */
@@ -57,6 +51,11 @@ const struct model_info *embedder_info(const struct embedder *e);
  * SHOAL_ECANCELED closing; SHOAL_EIO the model failed; SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err embedder_embed(struct embedder *e, const struct slice *texts,
                                                size_t len, uint64_t deadline_ns, float *vectors,
-                                               struct embedded_text *each_out, struct errbuf *why);
+                                               struct model_input *each_out, struct errbuf *why);
+
+/* Counts the tokens that each text has before it is cut, the model's own marks included. It does
+ * not wait for the model. SHOAL_ETOOBIG a text over its limit; SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err embedder_count(const struct embedder *e, const struct slice *texts,
+                                               size_t len, uint32_t *tokens, struct errbuf *why);
 
 #endif

@@ -3,10 +3,11 @@
  *
  *     embedder.h    turns texts into vectors
  *     reranker.h    scores how well a text answers a question
+ *     entailment.h  judges whether one text follows from another
  *     reader.h      finds the words of a text that answer a question
  *     generator.h   writes text
  *
- * This header has what the four share. Other processes reach them through server/models/.
+ * This header has what they share. Other processes reach them through server/models/.
  *
  * A model is one GGUF file. It is checked against a SHA-256 when the caller has one, since a model
  * is code in all but name; a file that is no GGUF, or that libllama refuses, gives SHOAL_EINVAL
@@ -24,12 +25,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* By the words "embedder", "generator", "reader" and "reranker" in lists of models. */
+/* By the words "embedder", "generator", "reader", "reranker" and "entailment" in lists of
+ * models. */
 enum model_kind {
-    MODEL_EMBEDDER,  /* embedder.h */
-    MODEL_GENERATOR, /* generator.h */
-    MODEL_READER,    /* reader.h */
-    MODEL_RERANKER,  /* reranker.h */
+    MODEL_EMBEDDER,   /* embedder.h */
+    MODEL_GENERATOR,  /* generator.h */
+    MODEL_READER,     /* reader.h */
+    MODEL_RERANKER,   /* reranker.h */
+    MODEL_ENTAILMENT, /* entailment.h */
 };
 
 const char *model_kind_word(enum model_kind kind);
@@ -55,6 +58,12 @@ struct model_file {
                            looked through for NaN and infinity */
     struct model_seal *seal; /* of the last time that it was opened, and is written anew: a file
                                 that has not changed since is not checked again. NULL: always */
+};
+
+/* What a model has read of one input. */
+struct model_input {
+    uint32_t tokens; /* the model's own marks included */
+    bool truncated;  /* The input had more. */
 };
 
 /* What a model says of itself. */

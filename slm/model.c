@@ -9,6 +9,7 @@
 #include "slm/long_word.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,10 +19,8 @@
 /* --- kinds ---------------------------------------------------------------------------------- */
 
 static const char *const kinds[] = {
-    [MODEL_EMBEDDER] = "embedder",
-    [MODEL_GENERATOR] = "generator",
-    [MODEL_READER] = "reader",
-    [MODEL_RERANKER] = "reranker",
+    [MODEL_EMBEDDER] = "embedder", [MODEL_GENERATOR] = "generator",   [MODEL_READER] = "reader",
+    [MODEL_RERANKER] = "reranker", [MODEL_ENTAILMENT] = "entailment",
 };
 
 const char *model_kind_word(enum model_kind kind)
@@ -107,6 +106,12 @@ void model__set_up(void)
 
 /* --- opening -------------------------------------------------------------------------------- */
 
+/* libllama finds the other parts of a model only by the name of the first. */
+static bool is_first_part(const char *path)
+{
+    return fnmatch("*-00001-of-?????.gguf", path, 0) == 0 && strstr(path, "-of-00001.gguf") == NULL;
+}
+
 /* Reads the magic and, when asked, the whole, and leaves the file at its beginning. The file stays
  * open from here until libllama has it, so what was checked is what is loaded. */
 static enum shoal_err check_file(FILE *file, const struct model_file *expected, struct errbuf *why)
@@ -119,6 +124,10 @@ static enum shoal_err check_file(FILE *file, const struct model_file *expected, 
     rewind(file);
     if (expected->sha256 == NULL) {
         return SHOAL_OK;
+    }
+    if (is_first_part(expected->path)) {
+        return err_set(why, SHOAL_EINVAL,
+                       "one SHA-256 cannot stand for several files: `shoal model pull` joins them");
     }
     if (!digest_is_hex(expected->sha256)) {
         return err_set(why, SHOAL_EINVAL, "the expected SHA-256 wants 64 hex digits");
@@ -187,11 +196,11 @@ static void describe(struct model *m, const char *path)
                                    sizeof(info->arch)); /* cleared when absent */
     if (m->bert != NULL) {
         info->parameters = m->bert->parameters;
-        info->dim = (uint32_t)m->bert->dim;
-        info->context_tokens = (uint32_t)m->bert->positions.len;
+        info->dim = (uint32_t)m->bert->output_dim;
+        info->context_tokens = (uint32_t)m->bert->context;
     } else {
         info->parameters = llama_model_n_params(m->llama);
-        info->dim = (uint32_t)llama_model_n_embd(m->llama);
+        info->dim = (uint32_t)llama_model_n_embd_out(m->llama);
         info->context_tokens = (uint32_t)llama_model_n_ctx_train(m->llama);
     }
     info->temperature = advised(m, LLAMA_MODEL_META_KEY_SAMPLING_TEMP, MODEL_TEMPERATURE_DEFAULT);
@@ -208,7 +217,8 @@ static enum shoal_err load(const struct model_file *file, bool is_checked, FILE 
     params.check_tensors = !is_checked;
     params.vocab_only = m->bert != NULL;
     take_reason(reason);
-    m->llama = llama_model_load_from_file_ptr(stream, params);
+    m->llama = is_first_part(file->path) ? llama_model_load_from_file(file->path, params)
+                                         : llama_model_load_from_file_ptr(stream, params);
     take_reason(reason);
     if (m->llama == NULL) {
         return err_set(why, SHOAL_EINVAL, "libllama refuses the model: %s",
@@ -274,6 +284,24 @@ enum shoal_err model__open_encoder(const struct model_file *file, struct model *
                                    struct errbuf *why)
 {
     return open_model(file, true, out, why);
+}
+
+enum shoal_err model__open_head(const char *path, bool vocab_only, struct model *out,
+                                struct errbuf *why)
+{
+    char reason[REASON_MAX];
+    struct llama_model_params params = llama_model_default_params();
+    params.n_gpu_layers = 0;
+    params.vocab_only = vocab_only;
+    params.no_alloc = true;
+    params.load_mode = LLAMA_LOAD_MODE_NONE;
+    model__set_up();
+    take_reason(reason);
+    *out = (struct model){ .llama = llama_model_load_from_file(path, params) };
+    take_reason(reason);
+    return out->llama != NULL ? SHOAL_OK
+                              : err_set(why, SHOAL_EINVAL, "libllama refuses the model: %s",
+                                        reason[0] == '\0' ? "it gave no reason" : reason);
 }
 
 void model__release(struct model *m)

@@ -27,8 +27,15 @@ SHOAL_MUST_CHECK enum shoal_err model__open(const struct model_file *file, struc
 /* Opens a model that computes in an encoder pass (encoder/encoder_pass.h) and nowhere else. */
 SHOAL_MUST_CHECK enum shoal_err model__open_encoder(const struct model_file *file,
                                                     struct model *out, struct errbuf *why);
+/* Lets libllama check a file's keys and, unless `vocab_only`, the shapes of its tensors. It reads
+ * none of their data, and only out->llama is set. SHOAL_EINVAL has libllama's reason. */
+SHOAL_MUST_CHECK enum shoal_err model__open_head(const char *path, bool vocab_only,
+                                                 struct model *out, struct errbuf *why);
 /* A zeroed model is fine. */
 void model__release(struct model *m);
+
+/* Returns whether the file has the tensors of a classifier. */
+bool model__has_classifier(const char *path);
 
 /* Number of threads for a config's value: itself, or thread_cores() for 0. */
 uint32_t model__threads(uint32_t configured);

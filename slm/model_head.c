@@ -47,9 +47,25 @@ enum shoal_err model_peek(const char *path, struct model_info *out, struct errbu
     if (arch >= 0 && gguf_get_kv_type(head, arch) == GGUF_TYPE_STRING) {
         snprintf(out->arch, sizeof(out->arch), "%s", gguf_get_val_str(head, arch));
     }
-    out->dim = (uint32_t)number(head, out->arch, "embedding_length");
+    out->dim = (uint32_t)number(head, out->arch, "embedding_length_out");
+    if (out->dim == 0) {
+        out->dim = (uint32_t)number(head, out->arch, "embedding_length");
+    }
     out->context_tokens = (uint32_t)number(head, out->arch, "context_length");
     out->parameters = count_parameters(head);
     gguf_free(head);
     return SHOAL_OK;
+}
+
+bool model__has_classifier(const char *path)
+{
+    struct gguf_context *head = gguf_init_from_file(path,
+                                                    (struct gguf_init_params){ .no_alloc = true });
+    if (head == NULL) {
+        return false;
+    }
+    const bool has = gguf_find_tensor(head, "cls.weight") >= 0 ||
+                     gguf_find_tensor(head, "cls.output.weight") >= 0;
+    gguf_free(head);
+    return has;
 }

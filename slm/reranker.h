@@ -1,11 +1,11 @@
-/* Reranker: how well a text answers a question, by a BERT that reads both at once (a
+/* Reranker: how well a text answers a question, by a model that reads both at once (a
  * cross-encoder).
  *
  * An embedder reads a question and a text apart, and what it finds is near in subject. This model
  * sees which words of the one answer which of the other. It is asked about the few texts that an
  * embedder and an index have found, since it has to read each of them anew for every question.
  *
- * Its file is written by slm/hub/convert.c. Texts are read side by side, one on each core.
+ * Texts are read side by side, one on each core.
  *
  * Threads: any; the texts of several callers take turns. */
 #ifndef SHOAL_SLM_RERANKER_H
@@ -39,12 +39,12 @@ const struct model_info *reranker_info(const struct reranker *r);
 
 /* Scores the texts in their order, so the likeliest should come first. A score is a logit: above 0
  * for a text that more likely answers the question than not, as far as the model's training goes.
- * It is NaN for a text whose turn did not come before deadline_ns. Of a long
- * question, and of a text that does not fit beside it, the beginning is read. SHOAL_EINVAL over
- * RERANKER_TEXTS_MAX; SHOAL_EIO the model failed; SHOAL_ENOMEM. */
+ * It is NaN for a text whose turn did not come before deadline_ns. If question and text do not
+ * fit the context, the longer loses its end, and then both do; each_out (may be NULL) tells it.
+ * SHOAL_EINVAL over RERANKER_TEXTS_MAX; SHOAL_EIO the model failed; SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err reranker_score(struct reranker *r, struct slice question,
                                                const struct slice *texts, size_t len,
                                                uint64_t deadline_ns, float *scores,
-                                               struct errbuf *why);
+                                               struct model_input *each_out, struct errbuf *why);
 
 #endif

@@ -554,6 +554,7 @@ static const struct message_row embed_reply_rows[] = {
     FIELD(texts_len, WIRE_TEXTS_MAX),
     FIELD(dim, VECTOR_DIM_MAX),
     FIELD(tokens, UINT64_MAX),
+    FIELD(truncated, WIRE_TEXTS_MAX),
     RAW_COUNTED(vectors, count_components),
 };
 static const struct message_table embed_reply = { TABLE(embed_reply_rows, 3) };

@@ -148,6 +148,8 @@ struct wire_embed_reply {
     uint32_t dim;
     const float *vectors; /* texts_len x dim, borrowed from the frame */
     uint64_t tokens;
+    /* A byte for each text, which is 1 if its end was cut off. Empty: the sender does not know. */
+    struct slice truncated;
 };
 
 /* With the kinds that each is sent under: one, or two. */

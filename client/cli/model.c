@@ -122,12 +122,14 @@ static int pull(const struct cli *cli)
     char dir[DISK_PATH_MAX];
     struct errbuf why = { 0 };
     struct progress progress;
+    char kept[MODEL_NAME_MAX + 1] = "";
     const struct pull_config config = { .reference = cli->words[1],
                                         .dir = dir,
                                         .sha256 = config_string(cli->options, "sha256"),
                                         .progress = on_progress,
                                         .arg = &progress,
-                                        .clock = cli->clock };
+                                        .clock = cli->clock,
+                                        .kept = kept };
     struct listed_model model;
     progress_begin(&progress, cli->clock);
     enum shoal_err rc = own_dir(cli, dir, &why);
@@ -143,6 +145,12 @@ static int pull(const struct cli *cli)
     progress_show(&progress, 1, 1, true, "%s", "done");
     printf("%s: %s, %" PRIu64 " MB\n", model.name, model_kind_word(model.kind),
            megabytes(model.path));
+    if (kept[0] != '\0') {
+        (void)fprintf(stderr,
+                      "shoal: this version makes other vectors than %s, which stays as it is for "
+                      "the collections that use it. Name %s for new ones.\n",
+                      kept, model.name);
+    }
     return CLI_OK;
 }
 

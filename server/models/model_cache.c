@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "slm/embedder.h"
+#include "slm/entailment.h"
 #include "slm/hub/pull.h"
 #include "slm/reader.h"
 #include "slm/reranker.h"
@@ -38,6 +39,7 @@ struct model_cache_slot {
     struct model_handle handle; /* what its users get while it is loaded */
     struct model_info info;     /* It comes from the file's head until the model is loaded. */
     uint32_t read_tokens_per_s; /* a generator's speed when it fell asleep */
+    struct embedder_prefixes prefixes;
     unsigned users;
     uint64_t used_ns;
     uint64_t retry_ns;          /* After a failure it is not loaded before this time. */
@@ -85,6 +87,9 @@ static enum shoal_err load(const struct model_cache *cache, const struct listed_
     generator.model = model;
     const struct reader_config reader = { .model = model, .clock = clock, .threads = threads };
     const struct reranker_config reranker = { .model = model, .clock = clock, .threads = threads };
+    const struct entailment_config entailment = { .model = model,
+                                                  .clock = clock,
+                                                  .threads = threads };
     enum shoal_err rc = SHOAL_EUNSUPPORTED;
     switch (file->kind) {
     case MODEL_EMBEDDER:
@@ -103,6 +108,10 @@ static enum shoal_err load(const struct model_cache *cache, const struct listed_
         rc = reranker_open(&reranker, &out->reranker, why);
         *info = rc == SHOAL_OK ? *reranker_info(out->reranker) : *info;
         break;
+    case MODEL_ENTAILMENT:
+        rc = entailment_open(&entailment, &out->entailment, why);
+        *info = rc == SHOAL_OK ? *entailment_info(out->entailment) : *info;
+        break;
     }
     return rc;
 }
@@ -113,6 +122,7 @@ static void unload(struct model_handle *handle)
     embedder_close(handle->embedder);
     reader_close(handle->reader);
     reranker_close(handle->reranker);
+    entailment_close(handle->entailment);
     *handle = (struct model_handle){ .from = handle->from };
 }
 
@@ -128,6 +138,9 @@ static void describe(const struct model_cache *cache, struct model_cache_slot *m
         log_warn("a model's file is damaged", LOG_STR("model", m->file.name), LOG_ERR(rc, &why));
         m->info.dim = m->file.dim;
         m->info.context_tokens = m->file.context;
+    }
+    if (m->file.kind == MODEL_EMBEDDER) {
+        embedder_prefixes_read(m->file.path, m->file.name, &m->prefixes);
     }
     if (m->file.kind == MODEL_GENERATOR) {
         m->info.context_tokens = generator_context_tokens(&cache->generator,
@@ -177,6 +190,7 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
         } else {
             m->info.dim = m->file.dim;
             m->info.context_tokens = GENERATOR_CONTEXT_DEFAULT; /* This is a guess. */
+            embedder_prefixes_default(m->file.name, &m->prefixes);
             set_fetch_state(m, PULL_WAITING);
         }
     }
@@ -558,6 +572,8 @@ size_t model_cache_list(struct model_cache *cache, struct served_model *out)
             .parameters = m->info.parameters,
             .read_tokens_per_s = m->state == SLOT_LOADED ? read_speed(m) : m->read_tokens_per_s,
             .asleep = m->state == SLOT_ASLEEP,
+            .counts_tokens = m->file.kind == MODEL_EMBEDDER,
+            .prefixes = m->prefixes,
         };
         memcpy(out[len - 1].name, m->file.name, sizeof(m->file.name));
         memcpy(out[len - 1].fetch, m->fetch, sizeof(m->fetch));

@@ -29,6 +29,7 @@ struct model_handle {
     struct generator *generator;
     struct reader *reader;
     struct reranker *reranker;
+    struct entailment *entailment;
     struct model_cache_slot *from;
 };
 

@@ -8,10 +8,9 @@
 #include "base/thread.h"
 #include "server/models/generate_json.h"
 #include "server/models/model_cache.h"
+#include "server/models/model_worker_calls.h"
 #include "server/models/model_worker_generate.h"
 #include "slm/embedder.h"
-#include "slm/reader.h"
-#include "slm/reranker.h"
 #include "wire/json_call.h"
 #include "wire/streams.h"
 
@@ -75,117 +74,38 @@ static enum shoal_err embed(struct model_worker *r, const struct frame *f, struc
     }
     const uint32_t dim = embedder_info(handle.embedder)->dim;
     float *vectors = arena_array(arena, (size_t)msg.texts_len * dim, sizeof(*vectors));
-    struct embedded_text *each = arena_array(arena, msg.texts_len, sizeof(*each));
-    rc = vectors == NULL || each == NULL ? SHOAL_ENOMEM
-                                         : embedder_embed(handle.embedder, msg.texts, msg.texts_len,
-                                                          deadline_ns, vectors, each, why);
+    struct model_input *each = arena_array(arena, msg.texts_len, sizeof(*each));
+    uint8_t *truncated = arena_alloc(arena, msg.texts_len + 1);
+    rc = vectors == NULL || each == NULL || truncated == NULL
+             ? SHOAL_ENOMEM
+             : embedder_embed(handle.embedder, msg.texts, msg.texts_len, deadline_ns, vectors, each,
+                              why);
     model_cache_release(r->cache, &handle);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct wire_embed_reply out = { .texts_len = msg.texts_len, .dim = dim, .vectors = vectors };
+    struct wire_embed_reply out = { .texts_len = msg.texts_len,
+                                    .dim = dim,
+                                    .vectors = vectors,
+                                    .truncated = slice_make(truncated, msg.texts_len) };
     for (uint32_t i = 0; i < msg.texts_len; i++) {
         out.tokens += each[i].tokens;
+        truncated[i] = each[i].truncated;
     }
     return wire_reply_embed_reply(reply, f->kind, f->trace_id, &out);
 }
 
 /* --- calls ---------------------------------------------------------------------------------- */
 
-static enum shoal_err read_text(struct model_worker *r, struct json_value arg, uint64_t deadline_ns,
-                                struct json_writer *out, struct errbuf *why)
-{
-    const struct slice model = json_string_or(arg, "model", "");
-    struct slice question;
-    struct slice text;
-    struct model_handle handle;
-    struct reader_answer found;
-    if (!json_get_string(arg, "question", &question) || !json_get_string(arg, "text", &text)) {
-        return err_set(why, SHOAL_EPROTO, "read: wants a question and a text");
-    }
-    enum shoal_err rc = model_cache_acquire(r->cache, MODEL_READER, model, deadline_ns, &handle,
-                                            why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = reader_find(handle.reader, question, text, deadline_ns, &found, why);
-    model_cache_release(r->cache, &handle);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    json_begin_object(out);
-    json_member_u64(out, "begin", found.begin);
-    json_member_u64(out, "end", found.end);
-    json_member_f32(out, "score", found.score);
-    json_end_object(out);
-    return SHOAL_OK;
-}
-
-static enum shoal_err take_texts(struct json_value list, struct slice *texts, size_t *len,
-                                 struct errbuf *why)
-{
-    struct json_value v;
-    if (json_len(list) > RERANKER_TEXTS_MAX) {
-        return err_set(why, SHOAL_EPROTO, "rank: takes %d texts at most", RERANKER_TEXTS_MAX);
-    }
-    *len = 0;
-    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v); (*len)++) {
-        if (!json_string(v, &texts[*len])) {
-            return err_set(why, SHOAL_EPROTO, "rank: texts[%zu] is no string", *len);
-        }
-    }
-    return SHOAL_OK;
-}
-
-/* A text that was not begun within "within_ms" scores NaN, which is printed as null. */
-static enum shoal_err rank_texts(struct model_worker *r, struct json_value arg,
-                                 uint64_t deadline_ns, struct json_writer *out, struct errbuf *why)
-{
-    const struct slice any = { NULL, 0 };
-    struct json_value list;
-    struct slice question;
-    struct slice texts[RERANKER_TEXTS_MAX];
-    float scores[RERANKER_TEXTS_MAX];
-    struct model_handle handle;
-    uint32_t within_ms = 0;
-    size_t len = 0;
-    if (!json_get_string(arg, "question", &question) || !json_get(arg, "texts", &list) ||
-        !json_get_u32(arg, "within_ms", &within_ms)) {
-        return err_set(why, SHOAL_EPROTO, "rank: wants a question, texts and a time");
-    }
-    enum shoal_err rc = take_texts(list, texts, &len, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = model_cache_acquire(r->cache, MODEL_RERANKER, any, deadline_ns, &handle, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = reranker_score(handle.reranker, question, texts, len,
-                        clock_mono_ns(r->clock) + within_ms * NS_PER_MS, scores, why);
-    model_cache_release(r->cache, &handle);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    json_begin_object(out);
-    json_key(out, "scores");
-    json_begin_array(out);
-    for (size_t i = 0; i < len; i++) {
-        json_put_f32(out, scores[i]);
-    }
-    json_end_array(out);
-    json_end_object(out);
-    return SHOAL_OK;
-}
-
-static enum shoal_err answer_in_json(struct model_worker *r, const struct frame *f, bool is_read,
+static enum shoal_err answer_in_json(struct model_worker *r, const struct frame *f, struct slice op,
                                      struct json_value arg, struct buf *reply, struct errbuf *why)
 {
     struct buf text;
     struct json_writer out;
+    const struct worker_call call = { r->cache, r->clock, op, arg, deadline_of(r, f) };
     buf_init(&text, WIRE_MESSAGE_MAX);
     json_writer_init(&out, &text);
-    enum shoal_err rc = (is_read ? read_text : rank_texts)(r, arg, deadline_of(r, f), &out, why);
+    enum shoal_err rc = worker_call_run(&call, &out, why);
     if (rc == SHOAL_OK) {
         const struct slice json = buf_slice(&text);
         rc = text.failed != SHOAL_OK ? text.failed
@@ -207,7 +127,8 @@ static enum shoal_err generate(struct model_worker *r, const struct frame *f, st
     return rc != SHOAL_OK ? rc : wire_reply_stream_id(reply, f->kind, f->trace_id, &id);
 }
 
-/* Runs a request whose argument is JSON: "read", "rank", or the stream "generate". */
+/* Runs a request whose argument is JSON: a call (model_worker_calls.h), or the stream "generate".
+ */
 static enum shoal_err run_call(struct model_worker *r, const struct frame *f, struct arena *arena,
                                struct buf *reply, struct errbuf *why)
 {
@@ -218,8 +139,8 @@ static enum shoal_err run_call(struct model_worker *r, const struct frame *f, st
         return rc;
     }
     const bool is_stream = f->kind == WIRE_STREAM_OPEN;
-    const bool is_read = slice_is(call.op, "read");
-    if (is_stream ? !slice_is(call.op, "generate") : !is_read && !slice_is(call.op, "rank")) {
+    enum model_kind kind = MODEL_GENERATOR;
+    if (is_stream ? !slice_is(call.op, "generate") : !worker_call_kind(call.op, &kind)) {
         return err_set(why, SHOAL_EPROTO, "unknown %s \"%.*s\"", is_stream ? "stream" : "call",
                        (int)call.op.len, call.op.data);
     }
@@ -228,7 +149,7 @@ static enum shoal_err run_call(struct model_worker *r, const struct frame *f, st
         return rc;
     }
     rc = is_stream ? generate(r, f, json_root(doc), arena, reply, why)
-                   : answer_in_json(r, f, is_read, json_root(doc), reply, why);
+                   : answer_in_json(r, f, call.op, json_root(doc), reply, why);
     json_free(doc);
     return rc;
 }

@@ -5,6 +5,7 @@
 #define SHOAL_SERVER_MODELS_SERVED_MODEL_H
 
 #include "base/json/json.h"
+#include "slm/embedder_prefixes.h"
 #include "slm/inference.h"
 
 #define SERVED_MODEL_FETCH_MAX 128
@@ -27,6 +28,8 @@ struct served_model {
      * dimension and its context, which means that they are not known. */
     char provider[PROVIDER_NAME_MAX + 1];
     bool is_default; /* The provider's spec names it as the default of its kind. */
+    struct embedder_prefixes prefixes; /* what an embedder wants before its texts */
+    bool counts_tokens;                /* It is an embedder that knows the call "count". */
 };
 
 void served_model_put(struct json_writer *w, const struct served_model *model);

@@ -1,6 +1,7 @@
 #include "slm/encoder/bert.h"
 
 #include "base/mem.h"
+#include "slm/encoder/relative.h"
 
 #include <assert.h>
 #include <gguf.h>
@@ -22,6 +23,7 @@ struct loader {
     float *row;           /* scratch for one row of the widest matrix */
     size_t quantized_len; /* blocks */
     size_t quantized_len_max;
+    struct relative_config relative; /* Only DeBERTa has distances. */
 };
 
 void bert__table_row(const struct bert_table *table, size_t i, float *out)
@@ -72,6 +74,7 @@ static bool read_shape(struct loader *l)
     b->inner = number(l, "bert.feed_forward_length");
     b->heads = number(l, "bert.attention.head_count");
     b->layers_len = number(l, "bert.block_count");
+    b->context = number(l, "bert.context_length");
     return is_width(b->dim, TILE_BLOCK) && is_width(b->inner, TILE_BLOCK) && b->heads > 0 &&
            is_width(b->dim, b->heads * TILE_HEAD_STEP) && b->layers_len > 0 &&
            b->layers_len <= LAYERS_MAX;
@@ -173,21 +176,77 @@ static void read_layer(struct loader *l, size_t i)
     layer->output_norm = read_norm(l, in_layer(name, i, "layer_output_norm"));
 }
 
+/* Returns the key's number, or -1 unless it is a list of strings. */
+static int64_t find_strings(const struct loader *l, const char *name)
+{
+    const int64_t id = find_key(l, name, GGUF_TYPE_ARRAY);
+    return id >= 0 && gguf_get_arr_type(l->head, id) == GGUF_TYPE_STRING ? id : -1;
+}
+
+static void read_dense(struct loader *l)
+{
+    struct bert *b = l->bert;
+    const int64_t activations = find_strings(l, MODEL_KEY_DENSE_ACTIVATIONS);
+    const size_t len = activations < 0 ? 0 : gguf_get_arr_n(l->head, activations);
+    b->output_dim = b->width_max = b->dim;
+    l->is_unfit |= len > MODEL_DENSE_LAYERS_MAX;
+    for (; b->dense_len < len && !l->is_unfit; b->dense_len++) {
+        char name[GGML_MAX_NAME];
+        struct bert_dense *d = &b->dense[b->dense_len];
+        const char *activation = gguf_get_arr_str(l->head, activations, b->dense_len);
+        (void)snprintf(name, sizeof(name), MODEL_TENSOR_DENSE ".%u", (unsigned)b->dense_len);
+        d->weights = read_table(l, name, b->output_dim);
+        d->has_tanh = strcmp(activation, "tanh") == 0;
+        l->is_unfit |= !is_width(d->weights.len, 1) ||
+                       (!d->has_tanh && strcmp(activation, "identity") != 0);
+        b->output_dim = d->weights.len;
+        b->width_max = b->output_dim > b->width_max ? b->output_dim : b->width_max;
+    }
+}
+
+static void read_positions(struct loader *l)
+{
+    struct bert *b = l->bert;
+    struct relative_config *r = &l->relative;
+    const size_t buckets = number(l, MODEL_KEY_RELATIVE_BUCKETS);
+    if (buckets == 0) {
+        b->positions = find_tensor(l, "position_embd", "weight", b->dim);
+        l->is_unfit |= b->positions.rows == NULL || b->positions.len != b->context;
+        return;
+    }
+    r->distances = find_tensor(l, MODEL_TENSOR_RELATIVE, "weight", b->dim);
+    r->norm = read_norm(l, MODEL_TENSOR_RELATIVE_NORM);
+    r->distance_max = number(l, MODEL_KEY_RELATIVE_DISTANCE_MAX);
+    l->is_unfit |= r->distances.len != 2 * buckets || !is_width(r->distances.len, TILE_BLOCK) ||
+                   !is_width(b->dim / b->heads, TILE_BLOCK) || !is_width(b->context, 1) ||
+                   r->distance_max <= buckets / 2 + 1;
+}
+
+static void read_labels(const struct loader *l)
+{
+    const int64_t id = find_strings(l, MODEL_KEY_LABELS);
+    for (size_t i = 0; id >= 0 && i < gguf_get_arr_n(l->head, id) && i < BERT_LABELS_MAX; i++) {
+        (void)snprintf(l->bert->labels[i], sizeof(l->bert->labels[i]), "%s",
+                       gguf_get_arr_str(l->head, id, i));
+    }
+}
+
 static void read_tensors(struct loader *l)
 {
     struct bert *b = l->bert;
     const int64_t tokens = find_key(l, "tokenizer.ggml.tokens", GGUF_TYPE_ARRAY);
     b->words = find_tensor(l, "token_embd", "weight", b->dim);
-    b->positions = find_tensor(l, "position_embd", "weight", b->dim);
+    read_positions(l);
     b->types = find_tensor(l, "token_types", "weight", b->dim);
     b->embedding_norm = read_norm(l, "token_embd_norm");
     b->pooler = read_table(l, "cls", b->dim);
     b->classifier = read_table(l, "cls.output", b->dim);
     l->is_unfit |= tokens < 0 || b->words.len != gguf_get_arr_n(l->head, tokens) ||
-                   b->positions.rows == NULL ||
-                   b->positions.len != number(l, "bert.context_length") ||
+                   b->classifier.len > b->dim ||
                    (b->pooling == LLAMA_POOLING_TYPE_RANK &&
                     (b->pooler.len != b->dim || b->classifier.rows == NULL));
+    read_labels(l);
+    read_dense(l);
     for (size_t i = 0; i < b->layers_len; i++) {
         read_layer(l, i);
     }
@@ -236,9 +295,12 @@ static enum shoal_err load(struct loader *l, FILE *file)
         return SHOAL_ENOMEM;
     }
     read_tensors(l);
+    const enum shoal_err rc = l->is_unfit || l->relative.distances.rows == NULL
+                                  ? SHOAL_OK
+                                  : relative__new(b, &l->relative, &b->relative);
     /* Pages that were only checked or quantized need not count as this process's memory. */
     (void)madvise(b->map, b->map_bytes, MADV_DONTNEED);
-    return SHOAL_OK;
+    return rc;
 }
 
 enum shoal_err bert__open(FILE *file, bool validates, struct bert **out)
@@ -270,6 +332,7 @@ void bert__close(struct bert *b)
     if (b->map != NULL) {
         (void)munmap(b->map, b->map_bytes);
     }
+    relative__free(b->relative);
     mem_free(b->quantized);
     mem_free(b->layers);
     mem_free(b);

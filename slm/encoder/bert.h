@@ -1,5 +1,6 @@
 /* BERT: the weights of an encoder of that architecture, laid out for the tile kernels. RoBERTa and
- * DistilBERT have the same architecture in their files. Private to the room.
+ * DistilBERT have the same architecture in their files, and DeBERTa adds relative.h to it. Private
+ * to the room.
  *
  * The file stays mapped. Matrices in Q8_0 are used where they lie, and others are quantized to
  * Q8_0 when the model is opened. bert_pass.h computes with them.
@@ -10,6 +11,7 @@
 
 #include "base/err.h"
 #include "slm/kernel/tile.h"
+#include "slm/model_keys.h"
 
 #include <llama.h>
 #include <stdbool.h>
@@ -35,23 +37,39 @@ struct bert_layer {
     struct tile_norm output_norm;
 };
 
+#define BERT_LABELS_MAX 3
+
+/* A layer that an embedder applies to its pooled vector. */
+struct bert_dense {
+    struct bert_table weights;
+    bool has_tanh;
+};
+
 struct bert {
     const struct tile_kernels *kernels;
     size_t dim;
     size_t inner; /* the width of the feed-forward part */
     size_t heads;
+    size_t context;    /* in tokens */
+    size_t output_dim; /* of an embedder's vector */
+    size_t width_max;  /* of a vector from the pooling on */
     uint64_t parameters;
     enum llama_pooling_type pooling;
 
     struct bert_table words;
     struct bert_table positions; /* one row for each token of the context */
-    struct bert_table types;     /* Its first row is added to all tokens. */
+    struct relative *relative;   /* DeBERTa has this in their place; otherwise it is NULL. */
+    struct bert_table types;     /* Its first row is added to the tokens of a first text. */
     struct tile_norm embedding_norm;
     struct bert_layer *layers;
     size_t layers_len;
-    /* A reranker's score is classifier(tanh(pooler(the first token's state))). */
+    /* A reranker's score is classifier(tanh(pooler(the first token's state))). DeBERTa has GELU
+     * for tanh. */
     struct bert_table pooler;
     struct bert_table classifier;
+    char labels[BERT_LABELS_MAX][16]; /* of its first outputs; empty if the file names none */
+    struct bert_dense dense[MODEL_DENSE_LAYERS_MAX];
+    size_t dense_len;
 
     char *map;
     size_t map_bytes;

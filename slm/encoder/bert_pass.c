@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/pool_each.h"
+#include "slm/encoder/relative.h"
 
 #include <assert.h>
 #include <math.h>
@@ -22,6 +23,7 @@ struct bert_scratch {
     char *codes;       /* of `tiles` */
     char *inner_codes; /* of the feed-forward part */
     float *scores;
+    float *bias; /* of the scores, for relative attention */
     void *panel;
 };
 
@@ -36,12 +38,14 @@ struct bert_pass {
     float *queries;
     float *keys;
     float *values;
+    float *products; /* of queries and keys with distances, for relative attention */
     /* The features from one tile of keys or values to the next. One head more than dim keeps a
      * head's tiles out of the same sets of the cache. */
     size_t stride;
 
     /* The step that is being computed. */
     const struct llama_batch *batch;
+    size_t second_type_from;
     const struct bert_layer *layer;
     size_t tiles_len;
     size_t groups_len;
@@ -74,8 +78,11 @@ static bool scratch_init(struct bert_scratch *s, const struct bert *b, size_t to
     s->inner_codes = mem_aligned(tiles * tile_codes_bytes(b->kernels, b->inner));
     s->scores = mem_aligned(tokens * b->kernels->lanes * sizeof(float));
     s->panel = mem_aligned(tile_scratch_bytes(b->dim + b->inner));
-    return s->tiles != NULL && s->strip != NULL && s->codes != NULL && s->inner_codes != NULL &&
-           s->scores != NULL && s->panel != NULL;
+    if (b->relative != NULL) {
+        s->bias = mem_aligned(tokens * b->kernels->lanes * sizeof(float));
+    }
+    return (b->relative == NULL || s->bias != NULL) && s->tiles != NULL && s->strip != NULL &&
+           s->codes != NULL && s->inner_codes != NULL && s->scores != NULL && s->panel != NULL;
 }
 
 static enum shoal_err pass_init(struct bert_pass *p, struct errbuf *why)
@@ -89,6 +96,12 @@ static enum shoal_err pass_init(struct bert_pass *p, struct errbuf *why)
     if (p->states == NULL || p->queries == NULL || p->keys == NULL || p->values == NULL ||
         p->scratch == NULL) {
         return SHOAL_ENOMEM;
+    }
+    if (p->bert->relative != NULL) {
+        p->products = mem_aligned(relative__products_len(p->bert, p->tokens_max) * sizeof(float));
+        if (p->products == NULL) {
+            return SHOAL_ENOMEM;
+        }
     }
     for (unsigned i = 0; i < p->threads; i++) {
         if (!scratch_init(&p->scratch[i], p->bert, p->tokens_max)) {
@@ -137,6 +150,7 @@ void bert_pass__free(struct bert_pass *p)
         mem_free(s->codes);
         mem_free(s->inner_codes);
         mem_free(s->scores);
+        mem_free(s->bias);
         mem_free(s->panel);
     }
     mem_free(p->scratch);
@@ -144,6 +158,7 @@ void bert_pass__free(struct bert_pass *p)
     mem_free(p->queries);
     mem_free(p->keys);
     mem_free(p->values);
+    mem_free(p->products);
     mem_free(p);
 }
 
@@ -179,9 +194,12 @@ static bool embed(void *arg, size_t group, unsigned worker)
         for (size_t t = 0; t < len; t++) {
             float *row = rows + t * b->dim;
             bert__table_row(&b->words, (size_t)p->batch->token[first + t], row);
-            add_row(&b->positions, (size_t)p->batch->pos[first + t], row, spare);
+            if (b->positions.rows != NULL) {
+                add_row(&b->positions, (size_t)p->batch->pos[first + t], row, spare);
+            }
             if (b->types.rows != NULL) {
-                add_row(&b->types, 0, row, spare);
+                const bool is_second = p->second_type_from > 0 && first + t >= p->second_type_from;
+                add_row(&b->types, is_second ? 1 : 0, row, spare);
             }
         }
         float *tile = p->states + first * b->dim;
@@ -202,6 +220,18 @@ static bool project(void *arg, size_t group, unsigned worker)
     k->multiply(&p->layer->query, s->codes, g.len, p->queries + g.offset, p->bert->dim, s->panel);
     k->multiply(&p->layer->key, s->codes, g.len, p->keys + at, p->stride, s->panel);
     k->multiply(&p->layer->value, s->codes, g.len, p->values + at, p->stride, s->panel);
+    if (p->products != NULL) {
+        const struct relative_tiles tiles = { .layer = (size_t)(p->layer - p->bert->layers),
+                                              .tokens = (size_t)p->batch->n_tokens,
+                                              .first = g.first,
+                                              .len = g.len,
+                                              .queries = p->queries,
+                                              .keys = p->keys,
+                                              .keys_stride = p->stride,
+                                              .codes = s->codes,
+                                              .panel = s->panel };
+        relative__multiply(p->bert, &tiles, p->products);
+    }
     return true;
 }
 
@@ -213,19 +243,24 @@ static void attend_head(const struct bert_pass *p, const struct bert_scratch *s,
     const size_t lanes = b->kernels->lanes;
     const size_t head_dim = b->dim / b->heads;
     const size_t at = head * head_dim * lanes;
+    const size_t terms = p->products != NULL ? RELATIVE_TERMS : 1;
     struct tile_attention a = { .keys = p->keys + at,
                                 .values = p->values + at,
                                 .stride = p->stride,
                                 .head_dim = head_dim,
                                 .begin = begin,
                                 .end = end,
-                                .scale = 1 / sqrtf((float)head_dim),
+                                .scale = 1 / sqrtf((float)(terms * head_dim)),
+                                .bias = s->bias,
                                 .scores = s->scores };
     const size_t first = begin / lanes > g.first ? begin / lanes : g.first;
     for (size_t tile = first; tile < smaller(divide_up(end, lanes), g.first + g.len); tile++) {
         a.first = tile * lanes;
         a.queries = p->queries + a.first * b->dim + at;
         a.out = s->tiles + a.first * b->dim - g.offset + at;
+        if (p->products != NULL) {
+            relative__bias(b, p->products, head, &a, s->bias);
+        }
         b->kernels->attend(&a);
     }
 }
@@ -303,12 +338,14 @@ static void run_step(struct bert_pass *p, pool_part_fn *step, size_t tokens)
     pool_each(p->helpers, p->threads - 1, p->groups_len, step, p);
 }
 
-const float *bert_pass__run(struct bert_pass *p, const struct llama_batch *batch, size_t wanted)
+const float *bert_pass__run(struct bert_pass *p, const struct llama_batch *batch, size_t wanted,
+                            size_t second_type_from)
 {
     const struct bert *b = p->bert;
     const size_t tokens = (size_t)batch->n_tokens;
     assert(wanted > 0 && wanted <= tokens && tokens <= p->tokens_max && batch->pos[0] == 0);
     p->batch = batch;
+    p->second_type_from = second_type_from;
     run_step(p, embed, tokens);
     for (size_t i = 0; i < b->layers_len; i++) {
         p->layer = &b->layers[i];

@@ -33,8 +33,13 @@ enum shoal_err encoder_pass__init(struct encoder_pass *p, const struct model *m,
     p->bert = m->bert;
     p->pooling = config->pooling == LLAMA_POOLING_TYPE_UNSPECIFIED ? m->bert->pooling
                                                                    : config->pooling;
+    if (p->pooling == LLAMA_POOLING_TYPE_RANK &&
+        (m->bert->pooler.len != m->bert->dim || m->bert->classifier.rows == NULL)) {
+        return err_set(why, SHOAL_EINVAL, "the file of %s lacks a part of its classifier",
+                       m->info.name);
+    }
     p->context.batch = llama_batch_init((int32_t)config->tokens_max, 0, 1);
-    p->outputs = mem_array(config->texts_max + 2, m->bert->dim * sizeof(*p->outputs));
+    p->outputs = mem_array(config->texts_max + 2, m->bert->width_max * sizeof(*p->outputs));
     if (p->context.batch.token == NULL || p->outputs == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -48,11 +53,10 @@ void encoder_pass__release(struct encoder_pass *p)
     mem_free(p->outputs);
 }
 
-/* Applies a small linear layer in floats. `row` is scratch. At most table->cols outputs are made.
- */
+/* Applies a small linear layer in floats. `row` is scratch. */
 static void apply(const struct bert_table *table, const float *in, float *out, float *row)
 {
-    for (size_t i = 0; i < table->len && i < table->cols; i++) {
+    for (size_t i = 0; i < table->len; i++) {
         bert__table_row(table, i, row);
         out[i] = table->bias == NULL ? 0 : table->bias[i];
         for (size_t f = 0; f < table->cols; f++) {
@@ -61,17 +65,23 @@ static void apply(const struct bert_table *table, const float *in, float *out, f
     }
 }
 
+static float gelu(float x)
+{
+    return x / 2 * (1 + erff(x / sqrtf(2)));
+}
+
 /* Pools the states of a text's `len` tokens into `out`, behind which lies scratch. */
 static void pool_text(const struct encoder_pass *p, const float *states, size_t len, float *out)
 {
     const size_t dim = p->bert->dim;
+    float *pooled = out + p->bert->width_max;
+    float *row = pooled + p->bert->width_max;
     if (p->pooling == LLAMA_POOLING_TYPE_RANK) {
-        float *pooled = out + dim;
-        apply(&p->bert->pooler, states, pooled, pooled + dim);
+        apply(&p->bert->pooler, states, pooled, row);
         for (size_t f = 0; f < dim; f++) {
-            pooled[f] = tanhf(pooled[f]);
+            pooled[f] = p->bert->relative != NULL ? gelu(pooled[f]) : tanhf(pooled[f]);
         }
-        apply(&p->bert->classifier, pooled, out, pooled + dim);
+        apply(&p->bert->classifier, pooled, out, row);
     } else if (p->pooling == LLAMA_POOLING_TYPE_MEAN) {
         memset(out, 0, dim * sizeof(*out));
         for (size_t t = 0; t < len; t++) {
@@ -82,6 +92,13 @@ static void pool_text(const struct encoder_pass *p, const float *states, size_t 
     } else {
         const size_t t = p->pooling == LLAMA_POOLING_TYPE_LAST ? len - 1 : 0;
         memcpy(out, states + t * dim, dim * sizeof(*out));
+    }
+    for (const struct bert_dense *d = p->bert->dense; d < p->bert->dense + p->bert->dense_len;
+         d++) {
+        apply(&d->weights, out, pooled, row);
+        for (size_t f = 0; f < d->weights.len; f++) {
+            out[f] = d->has_tanh ? tanhf(pooled[f]) : pooled[f];
+        }
     }
 }
 
@@ -97,13 +114,14 @@ bool encoder_pass__run(struct encoder_pass *p)
     const bool is_first_enough = p->pooling == LLAMA_POOLING_TYPE_CLS ||
                                  p->pooling == LLAMA_POOLING_TYPE_RANK;
     p->states = bert_pass__run(p->bert_pass, batch,
-                               is_first_enough ? len - (size_t)batch->pos[len - 1] : len);
+                               is_first_enough ? len - (size_t)batch->pos[len - 1] : len,
+                               p->second_type_from);
     float *out = p->outputs;
     for (size_t end = 1; p->pooling != LLAMA_POOLING_TYPE_NONE && end <= len; end++) {
         if (end == len || batch->pos[end] == 0) {
             const size_t text_len = (size_t)batch->pos[end - 1] + 1;
             pool_text(p, p->states + (end - text_len) * p->bert->dim, text_len, out);
-            out += p->bert->dim;
+            out += p->bert->width_max;
         }
     }
     return true;
@@ -113,7 +131,7 @@ const float *encoder_pass__output(const struct encoder_pass *p, size_t i)
 {
     const bool is_pooled = p->pooling != LLAMA_POOLING_TYPE_NONE;
     if (p->bert != NULL) {
-        return (is_pooled ? p->outputs : p->states) + i * p->bert->dim;
+        return is_pooled ? p->outputs + i * p->bert->width_max : p->states + i * p->bert->dim;
     }
     return is_pooled ? llama_get_embeddings_seq(p->context.ctx, (llama_seq_id)i)
                      : llama_get_embeddings_ith(p->context.ctx, (int32_t)i);

@@ -22,10 +22,11 @@ struct encoder_pass {
     enum llama_pooling_type pooling;
 
     /* The rest is set only for a BERT. */
+    size_t second_type_from; /* The caller may set it, as bert_pass__run takes it. */
     const struct bert *bert;
     struct bert_pass *bert_pass;
     const float *states; /* of the last batch's tokens */
-    float *outputs;      /* dim floats for each text, and twice as many as scratch */
+    float *outputs;      /* width_max floats for each text, and twice as many as scratch */
 };
 
 /* The model was opened by model__open_encoder and outlives the pass. The caller releases a zeroed

@@ -8,8 +8,10 @@
 #include "base/mem.h"
 #include "slm/hub/family.h"
 #include "slm/hub/given.h"
+#include "slm/hub/modules.h"
 #include "slm/hub/safetensors.h"
 #include "slm/hub/tokenizer_files.h"
+#include "slm/hub/trial.h"
 #include "slm/hub/vocabulary.h"
 #include "slm/model.h"
 
@@ -47,6 +49,7 @@ static enum ggml_type matrix_type(const struct model_shape *s)
         return count_parameters(s) < FOUR_BITS_PARAMETERS_MIN ? GGML_TYPE_Q8_0 : GGML_TYPE_Q4_0;
     case MODEL_READER:
     case MODEL_RERANKER: return GGML_TYPE_Q8_0;
+    case MODEL_ENTAILMENT:
     case MODEL_EMBEDDER: break;
     }
     return GGML_TYPE_BF16;
@@ -78,13 +81,13 @@ struct planned {
 
 struct conversion {
     struct json_doc *config;
-    struct json_doc *limits;
-    struct json_doc *pooling;
     struct json_doc *tokenizer;
     struct json_doc *tokenizer_config;
     struct json_doc *sampling;
     struct safetensors *weights;
+    struct safetensors *dense[MODEL_DENSE_LAYERS_MAX];
     struct model_shape shape;
+    struct modules modules; /* of an embedder */
     struct planned *plan;
     size_t plan_len;
     float *second; /* what makes the vector of a question's word that of a text's; or NULL */
@@ -100,18 +103,31 @@ static enum shoal_err read_shape(struct conversion *c, const char *dir)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = given_load(dir, "sentence_bert_config.json", &c->limits, c->why);
+    struct json_doc *modules = NULL;
+    rc = given_load(dir, MODULES_NAME, &modules, c->why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    return family_find(json_root(c->config), json_root(c->limits), &c->shape, c->why);
+    const bool has_modules = json_len(json_root(modules)) > 0;
+    json_free(modules);
+    rc = family_find(json_root(c->config), has_modules, &c->shape, c->why);
+    return rc == SHOAL_OK && c->shape.kind == MODEL_EMBEDDER
+               ? modules_list(dir, &c->modules, c->why)
+               : rc;
 }
 
-static enum shoal_err read_rest(struct conversion *c, const char *dir)
+/* Reads all but the weights. */
+static enum shoal_err read_settings(struct conversion *c, const char *dir, const char *name)
 {
-    enum shoal_err rc = given_load(dir, "1_Pooling/config.json", &c->pooling, c->why);
+    enum shoal_err rc = read_shape(c, dir);
+    if (rc == SHOAL_OK && c->shape.kind == MODEL_EMBEDDER) {
+        rc = modules_read(dir, name, c->shape.dim, &c->modules, c->why);
+    }
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (c->modules.tokens_max > 0 && c->modules.tokens_max < c->shape.context) {
+        c->shape.context = c->modules.tokens_max;
     }
     rc = tokenizer_files_load(dir, &c->tokenizer, c->why);
     if (rc != SHOAL_OK) {
@@ -121,11 +137,18 @@ static enum shoal_err read_rest(struct conversion *c, const char *dir)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = given_load(dir, "generation_config.json", &c->sampling, c->why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    return given_load(dir, "generation_config.json", &c->sampling, c->why);
+}
+
+static enum shoal_err open_weights(struct conversion *c, const char *dir)
+{
+    enum shoal_err rc = safetensors_open(dir, &c->weights, c->why);
+    for (size_t i = 0; rc == SHOAL_OK && i < c->modules.dense_len; i++) {
+        char path[DISK_PATH_MAX];
+        rc = disk_join(path, sizeof(path), dir, c->modules.dense[i].path);
+        rc = rc == SHOAL_OK ? safetensors_open(path, &c->dense[i], c->why) : rc;
     }
-    return safetensors_open(dir, &c->weights, c->why);
+    return rc;
 }
 
 /* --- the plan --------------------------------------------------------------------------------- */
@@ -146,6 +169,11 @@ static const struct safetensor *find_weight(const struct conversion *c, const ch
 /* A cross-encoder reads a question and a text at once, and tells them apart by a vector that is
  * added to each token: one for the question's, another for the text's. libllama adds the first to
  * all. So the file has every word twice, the second time with the difference. */
+static bool has_words_twice(const struct model_shape *s)
+{
+    return s->kind == MODEL_RERANKER && s->family->type == FAMILY_BERT;
+}
+
 static enum shoal_err read_second(struct conversion *c)
 {
     const struct safetensor *types = find_weight(c, "embeddings.token_type_embeddings.weight");
@@ -194,6 +222,12 @@ static void fill_name(const char *pattern, uint32_t layer, const char *end,
     }
 }
 
+/* Each part has a weight and a bias. The classifier or the dense layers count as one layer more. */
+static size_t plan_len_max(const struct conversion *c)
+{
+    return (size_t)(c->shape.layers + 2) * FAMILY_PARTS_MAX * 2;
+}
+
 static enum shoal_err plan_tensor(struct conversion *c, const struct family_part *part,
                                   uint32_t layer, bool bias)
 {
@@ -211,7 +245,7 @@ static enum shoal_err plan_tensor(struct conversion *c, const struct family_part
         return err_set(c->why, SHOAL_EUNSUPPORTED,
                        "%s: only weights of type F32, F16 and BF16 are converted here", theirs);
     }
-    assert(c->plan_len < (size_t)(c->shape.layers + 1) * FAMILY_PARTS_MAX * 2);
+    assert(c->plan_len < plan_len_max(c));
     struct planned *p = &c->plan[c->plan_len++];
     *p = (struct planned){ .from = t,
                            .type = type_of(c, part, t),
@@ -249,19 +283,43 @@ static enum shoal_err plan_parts(struct conversion *c, const struct family_part 
     return SHOAL_OK;
 }
 
+static enum shoal_err plan_dense(struct conversion *c, size_t layer, bool bias)
+{
+    const struct dense_module *d = &c->modules.dense[layer];
+    const char *name = bias ? "linear.bias" : "linear.weight";
+    const struct safetensor *t = safetensors_find(c->dense[layer], slice_from_str(name));
+    if (t == NULL || t->element == ELEMENT_OTHER || t->rows != (bias ? 1 : d->outputs) ||
+        t->cols != (bias ? d->outputs : d->inputs)) {
+        return err_set(c->why, SHOAL_ECORRUPT, "%s has no %s of the size that it names", d->path,
+                       name);
+    }
+    struct planned *p = &c->plan[c->plan_len++];
+    *p = (struct planned){ .from = t, .type = GGML_TYPE_F32, .rows = t->rows };
+    (void)snprintf(p->name, sizeof(p->name), MODEL_TENSOR_DENSE ".%zu.%s", layer,
+                   bias ? "bias" : "weight");
+    return SHOAL_OK;
+}
+
 static enum shoal_err make_plan(struct conversion *c)
 {
-    c->plan = mem_calloc((size_t)(c->shape.layers + 1) * FAMILY_PARTS_MAX * 2, sizeof(*c->plan));
+    c->plan = mem_calloc(plan_len_max(c), sizeof(*c->plan));
     if (c->plan == NULL) {
         return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = c->shape.kind == MODEL_RERANKER ? read_second(c) : SHOAL_OK;
+    enum shoal_err rc = has_words_twice(&c->shape) ? read_second(c) : SHOAL_OK;
     if (rc != SHOAL_OK) {
         return rc;
     }
     rc = plan_parts(c, c->shape.family->once, 0);
+    if (rc == SHOAL_OK && (c->shape.kind == MODEL_RERANKER || c->shape.kind == MODEL_ENTAILMENT)) {
+        rc = plan_parts(c, c->shape.family->classifier, 0);
+    }
     for (uint32_t layer = 0; rc == SHOAL_OK && layer < c->shape.layers; layer++) {
         rc = plan_parts(c, c->shape.family->each_layer, layer);
+    }
+    for (size_t i = 0; rc == SHOAL_OK && i < c->modules.dense_len; i++) {
+        rc = plan_dense(c, i, false);
+        rc = rc == SHOAL_OK && c->modules.dense[i].has_bias ? plan_dense(c, i, true) : rc;
     }
     return rc;
 }
@@ -369,30 +427,46 @@ static bool learnt_to_refuse(const char *name)
            strcasestr(name, "squad-v2") != NULL;
 }
 
+static void put_modules(struct conversion *c)
+{
+    const struct modules *m = &c->modules;
+    const char *activations[MODEL_DENSE_LAYERS_MAX];
+    if (m->prefixes.query[0] != '\0' || m->prefixes.passage[0] != '\0') {
+        gguf_set_val_str(c->head, MODEL_KEY_QUERY_PREFIX, m->prefixes.query);
+        gguf_set_val_str(c->head, MODEL_KEY_PASSAGE_PREFIX, m->prefixes.passage);
+    }
+    for (size_t i = 0; i < m->dense_len; i++) {
+        activations[i] = m->dense[i].has_tanh ? "tanh" : "identity";
+    }
+    if (m->dense_len > 0) {
+        gguf_set_arr_str(c->head, MODEL_KEY_DENSE_ACTIVATIONS, activations, m->dense_len);
+        gguf_set_val_u32(c->head, "bert.embedding_length_out", m->dense[m->dense_len - 1].outputs);
+    }
+}
+
+/* Puts the keys that need no weights. */
 static enum shoal_err put_keys(struct conversion *c, const char *dir, const char *name)
 {
-    family_put(&c->shape, json_root(c->config), json_root(c->pooling), c->head);
+    const struct vocabulary_source vocabulary = {
+        .tokenizer = json_root(c->tokenizer),
+        .config = json_root(c->tokenizer_config),
+        .len = c->shape.vocabulary,
+        .twice = has_words_twice(&c->shape),
+        .has_marks = c->shape.kind == MODEL_EMBEDDER,
+        .lowercases = c->modules.lowercases,
+    };
+    c->head = gguf_init_empty();
+    family_put(&c->shape, json_root(c->config), c->modules.pooling, c->head);
     gguf_set_val_str(c->head, "general.name", name);
     gguf_set_val_u32(c->head, "general.quantization_version", GGML_QNT_VERSION);
-    enum shoal_err rc = vocabulary_put(json_root(c->tokenizer), json_root(c->tokenizer_config),
-                                       c->shape.vocabulary, c->second != NULL, c->head, c->why);
-    if (rc != SHOAL_OK) {
+    put_modules(c);
+    enum shoal_err rc = vocabulary_put(&vocabulary, c->head, c->why);
+    if (rc != SHOAL_OK || c->shape.kind != MODEL_GENERATOR) {
         return rc;
     }
-    if (c->shape.kind == MODEL_GENERATOR) {
-        put_sampling(c);
-        rc = put_chat_template(c, dir);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    if (c->shape.kind == MODEL_READER) {
-        rc = put_reader_head(c);
-        if (learnt_to_refuse(name)) {
-            gguf_set_val_str(c->head, READER_REFUSES, "yes");
-        }
-    }
-    return rc;
+    put_sampling(c);
+    rc = put_chat_template(c, dir);
+    return rc == SHOAL_OK ? trial_of_template(c->head, c->why) : rc;
 }
 
 /* The list of tensors. libllama wants each as a tensor of its own, of which only the shape counts.
@@ -512,18 +586,32 @@ static void release(struct conversion *c)
     mem_free(c->plan);
     mem_free(c->second);
     safetensors_close(c->weights);
-    struct json_doc *const docs[] = { c->config,    c->limits,           c->pooling,
-                                      c->tokenizer, c->tokenizer_config, c->sampling };
-    for (size_t i = 0; i < sizeof(docs) / sizeof(docs[0]); i++) {
-        json_free(docs[i]);
+    for (size_t i = 0; i < MODEL_DENSE_LAYERS_MAX; i++) {
+        safetensors_close(c->dense[i]);
     }
+    json_free(c->config);
+    json_free(c->tokenizer);
+    json_free(c->tokenizer_config);
+    json_free(c->sampling);
 }
 
-enum shoal_err convert_check(const char *dir, enum model_kind *kind, struct errbuf *why)
+enum shoal_err convert_check(const char *dir, enum model_kind *kind, struct modules *modules,
+                             struct errbuf *why)
 {
     struct conversion c = { .why = why };
     const enum shoal_err rc = read_shape(&c, dir);
     *kind = c.shape.kind;
+    *modules = c.modules;
+    release(&c);
+    return rc;
+}
+
+enum shoal_err convert_check_settings(const char *dir, const char *name, struct errbuf *why)
+{
+    struct conversion c = { .why = why };
+    model__set_up();
+    enum shoal_err rc = read_settings(&c, dir, name);
+    rc = rc == SHOAL_OK ? put_keys(&c, dir, name) : rc;
     release(&c);
     return rc;
 }
@@ -532,11 +620,11 @@ enum shoal_err convert_model(const char *dir, const char *name, const char *to, 
 {
     struct conversion c = { .why = why };
     model__set_up(); /* what libllama says goes to the log */
-    enum shoal_err rc = read_shape(&c, dir);
+    enum shoal_err rc = read_settings(&c, dir, name);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = read_rest(&c, dir);
+    rc = open_weights(&c, dir);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -544,8 +632,13 @@ enum shoal_err convert_model(const char *dir, const char *name, const char *to, 
     if (rc != SHOAL_OK) {
         goto done;
     }
-    c.head = gguf_init_empty();
     rc = put_keys(&c, dir, name);
+    if (rc == SHOAL_OK && c.shape.kind == MODEL_READER) {
+        rc = put_reader_head(&c);
+        if (learnt_to_refuse(name)) {
+            gguf_set_val_str(c.head, READER_REFUSES, "yes");
+        }
+    }
     if (rc != SHOAL_OK) {
         goto done;
     }

@@ -1,12 +1,14 @@
 #include "slm/hub/family.h"
 
+#include "slm/hub/family_settings.h"
 #include "slm/hub/given.h"
+#include "slm/model_keys.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
-/* libllama's numbers for how the vectors of a text's tokens become one. */
-enum pooling { POOLING_NONE = 0, POOLING_MEAN = 1, POOLING_FIRST = 2, POOLING_RANK = 4 };
+#define ENTAILMENT_LABELS 3
 
 /* --- names ------------------------------------------------------------------------------------ */
 
@@ -40,11 +42,7 @@ static const struct family_part bert_once[] = {
     { .theirs = NULL },
 };
 /* .. and the last step of one that judges: a score, from what the first token became. */
-static const struct family_part ranker_once[] = {
-    { .theirs = "embeddings.word_embeddings", .ours = "token_embd" },
-    { .theirs = "embeddings.position_embeddings", .ours = "position_embd", .exact = true },
-    { .theirs = "embeddings.token_type_embeddings", .ours = "token_types", .exact = true },
-    { .theirs = "embeddings.LayerNorm", .ours = "token_embd_norm" },
+static const struct family_part bert_classifier[] = {
     { .theirs = "pooler.dense", .ours = "cls", .exact = true },
     { .theirs = "classifier", .ours = "cls.output", .exact = true },
     { .theirs = NULL },
@@ -62,6 +60,31 @@ static const struct family_part bert_layer[] = {
 };
 
 static const char *const roberta_prefixes[] = { "", "roberta.", NULL };
+static const struct family_part roberta_classifier[] = {
+    { .theirs = "classifier.dense", .ours = "cls", .exact = true },
+    { .theirs = "classifier.out_proj", .ours = "cls.output", .exact = true },
+    { .theirs = NULL },
+};
+
+static const char *const deberta_prefixes[] = { "", "deberta.", NULL };
+static const struct family_part deberta_once[] = {
+    { .theirs = "embeddings.word_embeddings", .ours = "token_embd" },
+    { .theirs = "embeddings.LayerNorm", .ours = "token_embd_norm" },
+    { .theirs = "encoder.rel_embeddings", .ours = MODEL_TENSOR_RELATIVE, .exact = true },
+    { .theirs = "encoder.LayerNorm", .ours = MODEL_TENSOR_RELATIVE_NORM },
+    { .theirs = NULL },
+};
+static const struct family_part deberta_layer[] = {
+    { .theirs = "encoder.layer.*.attention.self.query_proj", .ours = "blk.*.attn_q" },
+    { .theirs = "encoder.layer.*.attention.self.key_proj", .ours = "blk.*.attn_k" },
+    { .theirs = "encoder.layer.*.attention.self.value_proj", .ours = "blk.*.attn_v" },
+    { .theirs = "encoder.layer.*.attention.output.dense", .ours = "blk.*.attn_output" },
+    { .theirs = "encoder.layer.*.attention.output.LayerNorm", .ours = "blk.*.attn_output_norm" },
+    { .theirs = "encoder.layer.*.intermediate.dense", .ours = "blk.*.ffn_up" },
+    { .theirs = "encoder.layer.*.output.dense", .ours = "blk.*.ffn_down" },
+    { .theirs = "encoder.layer.*.output.LayerNorm", .ours = "blk.*.layer_output_norm" },
+    { .theirs = NULL },
+};
 
 static const char *const distilbert_prefixes[] = { "", "distilbert.", NULL };
 static const struct family_part distilbert_once[] = {
@@ -82,193 +105,227 @@ static const struct family_part distilbert_layer[] = {
     { .theirs = NULL },
 };
 
-static const struct family llama = { "llama", plain, llama_once, llama_layer };
-static const struct family bert = { "bert", bert_prefixes, bert_once, bert_layer };
-static const struct family ranker = { "bert", bert_prefixes, ranker_once, bert_layer };
-static const struct family roberta = { "roberta", roberta_prefixes, bert_once, bert_layer };
-static const struct family distilbert = { "distilbert", distilbert_prefixes, distilbert_once,
-                                          distilbert_layer };
+/* libllama has no DeBERTa. As a BERT its file still gives it the vocabulary. */
+static const struct family families[] = {
+    { FAMILY_LLAMA, "llama", "llama", plain, llama_once, llama_layer, NULL },
+    { FAMILY_SMOLLM3, "smollm3", "smollm3", plain, llama_once, llama_layer, NULL },
+    { FAMILY_BERT, "bert", "bert", bert_prefixes, bert_once, bert_layer, bert_classifier },
+    { FAMILY_ROBERTA, "roberta", "bert", roberta_prefixes, bert_once, bert_layer,
+      roberta_classifier },
+    { FAMILY_ROBERTA, "xlm-roberta", "bert", roberta_prefixes, bert_once, bert_layer,
+      roberta_classifier },
+    { FAMILY_DISTILBERT, "distilbert", "bert", distilbert_prefixes, distilbert_once,
+      distilbert_layer, NULL },
+    { FAMILY_DEBERTA, "deberta-v2", "bert", deberta_prefixes, deberta_once, deberta_layer,
+      bert_classifier },
+};
 
 /* --- config.json ------------------------------------------------------------------------------ */
 
-static struct model_shape llama_shape(struct json_value config)
+static bool generates(const struct family *family)
 {
-    const uint32_t heads = json_u32_or(config, "num_attention_heads", 0);
-    const uint32_t key_heads = json_u32_or(config, "num_key_value_heads", 0);
-    return (struct model_shape){ .family = &llama,
-                                 .kind = MODEL_GENERATOR,
-                                 .dim = json_u32_or(config, "hidden_size", 0),
-                                 .layers = json_u32_or(config, "num_hidden_layers", 0),
-                                 .heads = heads,
-                                 .key_heads = key_heads == 0 ? heads : key_heads,
-                                 .inner = json_u32_or(config, "intermediate_size", 0),
-                                 .context = json_u32_or(config, "max_position_embeddings", 0) };
+    return family->type == FAMILY_LLAMA || family->type == FAMILY_SMOLLM3;
 }
 
-static struct model_shape bert_shape(struct json_value config)
+static struct model_shape shape_of(const struct family *family, struct json_value config)
 {
-    return (struct model_shape){ .family = &bert,
-                                 .dim = json_u32_or(config, "hidden_size", 0),
-                                 .layers = json_u32_or(config, "num_hidden_layers", 0),
-                                 .heads = json_u32_or(config, "num_attention_heads", 0),
-                                 .inner = json_u32_or(config, "intermediate_size", 0),
-                                 .context = json_u32_or(config, "max_position_embeddings", 0) };
-}
-
-static struct model_shape roberta_shape(struct json_value config)
-{
-    struct model_shape s = bert_shape(config);
-    s.family = &roberta;
-    s.unread = json_u32_or(config, "pad_token_id", 0) + 1;
-    s.context = s.context > s.unread ? s.context - s.unread : 0;
+    const bool is_distilled = family->type == FAMILY_DISTILBERT;
+    struct model_shape s = {
+        .family = family,
+        .vocabulary = json_u32_or(config, "vocab_size", 0),
+        .dim = json_u32_or(config, is_distilled ? "dim" : "hidden_size", 0),
+        .layers = json_u32_or(config, is_distilled ? "n_layers" : "num_hidden_layers", 0),
+        .heads = json_u32_or(config, is_distilled ? "n_heads" : "num_attention_heads", 0),
+        .inner = json_u32_or(config, is_distilled ? "hidden_dim" : "intermediate_size", 0),
+        .context = json_u32_or(config, "max_position_embeddings", 0),
+        .token_types = json_u32_or(config, "type_vocab_size",
+                                   family->type == FAMILY_ROBERTA ? 1 : 2),
+    };
+    s.key_heads = json_u32_or(config, "num_key_value_heads", 0);
+    s.key_heads = s.key_heads == 0 ? s.heads : s.key_heads;
+    if (family->type == FAMILY_ROBERTA) {
+        s.unread = json_u32_or(config, "pad_token_id", 1) + 1;
+        s.context = s.context > s.unread ? s.context - s.unread : 0;
+    }
     return s;
 }
 
-static struct model_shape distilbert_shape(struct json_value config)
+/* Returns false unless the three outputs are those of entailment, in any order. */
+static bool find_labels(struct json_value config, const char *out[ENTAILMENT_LABELS])
 {
-    return (struct model_shape){ .family = &distilbert,
-                                 .dim = json_u32_or(config, "dim", 0),
-                                 .layers = json_u32_or(config, "n_layers", 0),
-                                 .heads = json_u32_or(config, "n_heads", 0),
-                                 .inner = json_u32_or(config, "hidden_dim", 0),
-                                 .context = json_u32_or(config, "max_position_embeddings", 0) };
+    static const char *const words[] = { "entailment", "neutral", "contradiction" };
+    static const char *const ids[] = { "0", "1", "2" };
+    struct json_value labels;
+    unsigned found = 0;
+    if (!json_given(config, "id2label", &labels) || json_len(labels) != ENTAILMENT_LABELS) {
+        return false;
+    }
+    for (size_t i = 0; i < ENTAILMENT_LABELS; i++) {
+        char label[32] = "";
+        (void)json_copy_string(labels, ids[i], label, sizeof(label));
+        for (unsigned k = 0; k < ENTAILMENT_LABELS; k++) {
+            if (strcasecmp(label, words[k]) == 0) {
+                out[i] = words[k];
+                found |= 1u << k;
+            }
+        }
+    }
+    return found == (1u << ENTAILMENT_LABELS) - 1;
+}
+
+static enum shoal_err find_classifier(struct json_value config, struct model_shape *out,
+                                      struct errbuf *why)
+{
+    const char *names[ENTAILMENT_LABELS];
+    struct json_value labels;
+    const bool is_deberta = out->family->type == FAMILY_DEBERTA;
+    out->kind = is_deberta ? MODEL_ENTAILMENT : MODEL_RERANKER;
+    if (is_deberta ? find_labels(config, names)
+                   : !json_given(config, "id2label", &labels) || json_len(labels) == 1) {
+        return SHOAL_OK;
+    }
+    return err_set(why, SHOAL_EUNSUPPORTED, "config.json: id2label must have %s",
+                   is_deberta ? "the labels entailment, neutral and contradiction"
+                              : "a single label, whose score ranks texts");
 }
 
 /* By the name of the class that the publisher computes with: "BertForQuestionAnswering". */
-static enum shoal_err find_kind(struct json_value config, struct model_shape *out,
+static enum shoal_err find_kind(struct json_value config, bool has_modules, struct model_shape *out,
                                 struct errbuf *why)
 {
-    struct json_value list;
-    struct json_value first;
+    const struct family *family = out->family;
+    const bool is_encoder = !generates(family) && family->type != FAMILY_DEBERTA;
+    struct json_value v;
     struct slice name = { NULL, 0 };
     char word[128] = "";
-    if (json_given(config, "architectures", &list)) {
-        struct json_iter it = json_iter(list);
-        (void)(json_next(&it, NULL, &first) && json_string(first, &name));
+    if (json_given(config, "architectures", &v)) {
+        struct json_iter it = json_iter(v);
+        (void)(json_next(&it, NULL, &v) && json_string(v, &name));
     }
-    snprintf(word, sizeof(word), "%.*s", (int)name.len, name.len == 0 ? "" : name.data);
-    if (out->family == &llama ? strcmp(word, "LlamaForCausalLM") == 0 : name.len == 0) {
+    (void)slice_put(word, sizeof(word), 0, name);
+    if (generates(family) && strstr(word, "ForCausalLM") != NULL) {
+        out->kind = MODEL_GENERATOR;
         return SHOAL_OK;
     }
-    if (out->family != &llama && strstr(word, "ForQuestionAnswering") != NULL) {
+    if (family->classifier != NULL && strstr(word, "ForSequenceClassification") != NULL) {
+        return find_classifier(config, out, why);
+    }
+    if (is_encoder && strcmp(family->word, "xlm-roberta") != 0 &&
+        strstr(word, "ForQuestionAnswering") != NULL) {
         out->kind = MODEL_READER;
         return SHOAL_OK;
     }
-    if (out->family != &llama && strstr(word, "Model") != NULL) {
+    if (is_encoder && (has_modules || name.len == 0 || strstr(word, "Model") != NULL)) {
         out->kind = MODEL_EMBEDDER;
-        return SHOAL_OK;
-    }
-    if (out->family == &bert && strstr(word, "ForSequenceClassification") != NULL) {
-        out->kind = MODEL_RERANKER;
-        out->family = &ranker;
         return SHOAL_OK;
     }
     return err_set(why, SHOAL_EUNSUPPORTED, "%s models are not converted here", word);
 }
 
-/* What would make the model compute something else than libllama does. */
-static enum shoal_err check_arithmetic(const struct family *family, struct json_value config,
-                                       struct errbuf *why)
+enum shoal_err family_find(struct json_value config, bool has_modules, struct model_shape *out,
+                           struct errbuf *why)
 {
-    struct json_value v;
-    struct slice word = { NULL, 0 };
-    if (!json_get_string(config, "hidden_act", &word)) {
-        (void)json_get_string(config, "activation", &word);
+    const struct slice word = json_string_or(config, "model_type", "");
+    const struct family *family = families;
+    const struct family *end = families + sizeof(families) / sizeof(families[0]);
+    while (family < end && !slice_is(word, family->word)) {
+        family++;
     }
-    if (!slice_is(word, family == &llama ? "silu" : "gelu")) {
-        return err_set(why, SHOAL_EUNSUPPORTED, "its activation %.*s is not known here",
-                       (int)word.len, word.len == 0 ? "" : word.data);
-    }
-    if (json_given(config, "rope_scaling", &v)) {
+    if (family == end) {
         return err_set(why, SHOAL_EUNSUPPORTED,
-                       "its positions are scaled (rope_scaling), which is not converted here: look "
-                       "for a GGUF file of the model");
+                       "models of type \"%.*s\" are not converted here, only llama, smollm3, bert, "
+                       "roberta, xlm-roberta, distilbert and deberta-v2: look for a GGUF file of "
+                       "the model",
+                       (int)word.len, word.data);
     }
-    return SHOAL_OK;
-}
-
-enum shoal_err family_find(struct json_value config, struct json_value limits,
-                           struct model_shape *out, struct errbuf *why)
-{
-    struct slice word = { NULL, 0 };
-    (void)json_get_string(config, "model_type", &word);
-    if (slice_is(word, llama.word)) {
-        *out = llama_shape(config);
-    } else if (slice_is(word, bert.word)) {
-        *out = bert_shape(config);
-    } else if (slice_is(word, roberta.word)) {
-        *out = roberta_shape(config);
-    } else if (slice_is(word, distilbert.word)) {
-        *out = distilbert_shape(config);
-    } else {
-        return err_set(why, SHOAL_EUNSUPPORTED,
-                       "models of type \"%.*s\" are not converted here, only llama, bert, "
-                       "roberta and distilbert: look for a GGUF file of the model",
-                       (int)word.len, word.len == 0 ? "" : word.data);
-    }
-    out->vocabulary = json_u32_or(config, "vocab_size", 0);
-    const uint32_t limit = json_u32_or(limits, "max_seq_length", 0);
-    out->context = limit > 0 && limit < out->context ? limit : out->context;
+    *out = shape_of(family, config);
     if (out->vocabulary == 0 || out->dim == 0 || out->layers == 0 || out->heads == 0 ||
         out->inner == 0 || out->context == 0 || out->dim % out->heads != 0 ||
         out->layers > FAMILY_LAYERS_MAX) {
         return err_set(why, SHOAL_ECORRUPT, "config.json does not say how large the model is");
     }
-    const enum shoal_err rc = find_kind(config, out, why);
-    return rc == SHOAL_OK ? check_arithmetic(out->family, config, why) : rc;
+    const enum shoal_err rc = find_kind(config, has_modules, out, why);
+    return rc == SHOAL_OK ? family_settings_check(out, config, why) : rc;
 }
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
+#define KEY_MAX 96
+
 static void put_u32(struct gguf_context *out, const char *arch, const char *name, uint32_t value)
 {
-    char key[96];
+    char key[KEY_MAX];
     snprintf(key, sizeof(key), "%s.%s", arch, name);
     gguf_set_val_u32(out, key, value);
+}
+
+static void put_f32(struct gguf_context *out, const char *arch, const char *name, double value)
+{
+    char key[KEY_MAX];
+    snprintf(key, sizeof(key), "%s.%s", arch, name);
+    gguf_set_val_f32(out, key, (float)value);
+}
+
+/* The defaults here and below are those of the family's class in transformers. */
+static double rope_theta(const struct family *family, struct json_value config)
+{
+    struct json_value v;
+    double theta = json_f64_or(config, "rope_theta", family->type == FAMILY_SMOLLM3 ? 2e6 : 1e4);
+    if (json_given(config, "rope_scaling", &v) || json_given(config, "rope_parameters", &v)) {
+        theta = json_f64_or(v, "rope_theta", theta);
+    }
+    return theta;
 }
 
 static void put_llama(const struct model_shape *s, struct json_value config,
                       struct gguf_context *out)
 {
+    const char *arch = s->family->architecture;
     const uint32_t head = json_u32_or(config, "head_dim", 0);
-    put_u32(out, "llama", "attention.head_count_kv", s->key_heads);
-    put_u32(out, "llama", "vocab_size", s->vocabulary);
-    put_u32(out, "llama", "rope.dimension_count", head == 0 ? s->dim / s->heads : head);
+    put_u32(out, arch, "attention.head_count_kv", s->key_heads);
+    put_u32(out, arch, "vocab_size", s->vocabulary);
+    put_u32(out, arch, "rope.dimension_count", head == 0 ? s->dim / s->heads : head);
     if (head != 0) {
-        put_u32(out, "llama", "attention.key_length", head);
-        put_u32(out, "llama", "attention.value_length", head);
+        put_u32(out, arch, "attention.key_length", head);
+        put_u32(out, arch, "attention.value_length", head);
     }
-    gguf_set_val_f32(out, "llama.rope.freq_base", (float)json_f64_or(config, "rope_theta", 10000));
-    gguf_set_val_f32(out, "llama.attention.layer_norm_rms_epsilon",
-                     (float)json_f64_or(config, "rms_norm_eps", 1e-6));
+    put_f32(out, arch, "rope.freq_base", rope_theta(s->family, config));
+    put_f32(out, arch, "attention.layer_norm_rms_epsilon",
+            json_f64_or(config, "rms_norm_eps", 1e-6));
 }
 
 static void put_bert(const struct model_shape *s, struct json_value config,
-                     struct json_value pooling, struct gguf_context *out)
+                     enum llama_pooling_type pooling, struct gguf_context *out)
 {
-    const bool first = given_flag(pooling, "pooling_mode_cls_token", false);
-    const enum pooling kind = s->kind == MODEL_RERANKER   ? POOLING_RANK
-                              : s->kind != MODEL_EMBEDDER ? POOLING_NONE
-                              : first                     ? POOLING_FIRST
-                                                          : POOLING_MEAN;
-    gguf_set_val_f32(out, "bert.attention.layer_norm_epsilon",
-                     (float)json_f64_or(config, "layer_norm_eps", 1e-12));
+    const bool is_deberta = s->family->type == FAMILY_DEBERTA;
+    const char *labels[ENTAILMENT_LABELS];
+    if (s->kind != MODEL_EMBEDDER) {
+        pooling = s->kind == MODEL_READER ? LLAMA_POOLING_TYPE_NONE : LLAMA_POOLING_TYPE_RANK;
+    }
+    put_f32(out, "bert", "attention.layer_norm_epsilon",
+            json_f64_or(config, "layer_norm_eps", is_deberta ? 1e-7 : 1e-12));
     gguf_set_val_bool(out, "bert.attention.causal", false);
-    put_u32(out, "bert", "pooling_type", kind);
-    gguf_set_val_u32(out, "tokenizer.ggml.token_type_count", s->family == &roberta ? 1 : 2);
+    put_u32(out, "bert", "pooling_type", (uint32_t)pooling);
+    gguf_set_val_u32(out, "tokenizer.ggml.token_type_count", is_deberta ? 0 : s->token_types);
+    if (is_deberta && find_labels(config, labels)) {
+        gguf_set_arr_str(out, MODEL_KEY_LABELS, labels, ENTAILMENT_LABELS);
+        gguf_set_val_u32(out, MODEL_KEY_RELATIVE_BUCKETS,
+                         json_u32_or(config, "position_buckets", 0));
+        gguf_set_val_u32(out, MODEL_KEY_RELATIVE_DISTANCE_MAX, s->context);
+    }
 }
 
-void family_put(const struct model_shape *s, struct json_value config, struct json_value pooling,
-                struct gguf_context *out)
+void family_put(const struct model_shape *s, struct json_value config,
+                enum llama_pooling_type pooling, struct gguf_context *out)
 {
-    const char *arch = s->family == &llama ? "llama" : "bert";
+    const char *arch = s->family->architecture;
     gguf_set_val_str(out, "general.architecture", arch);
     put_u32(out, arch, "context_length", s->context);
     put_u32(out, arch, "embedding_length", s->dim);
     put_u32(out, arch, "feed_forward_length", s->inner);
     put_u32(out, arch, "block_count", s->layers);
     put_u32(out, arch, "attention.head_count", s->heads);
-    if (s->family == &llama) {
+    if (generates(s->family)) {
         put_llama(s, config, out);
     } else {
         put_bert(s, config, pooling, out);

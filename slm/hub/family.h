@@ -10,6 +10,7 @@
 #include "slm/inference.h"
 
 #include <gguf.h>
+#include <llama.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -31,11 +32,23 @@ struct family_part {
     bool exact;    /* added and not multiplied: stays float32 */
 };
 
+enum family_type {
+    FAMILY_LLAMA,
+    FAMILY_SMOLLM3,
+    FAMILY_BERT,
+    FAMILY_ROBERTA, /* XLM-RoBERTa differs only in its tokenizer. */
+    FAMILY_DISTILBERT,
+    FAMILY_DEBERTA,
+};
+
 struct family {
+    enum family_type type;
     const char *word;            /* model_type of config.json */
+    const char *architecture;    /* of the GGUF file */
     const char *const *prefixes; /* that the names may have, "" among them; ends in NULL */
     const struct family_part *once;
     const struct family_part *each_layer; /* both end in a part without names */
+    const struct family_part *classifier; /* the last steps of one that judges; NULL: it has none */
 };
 
 /* What config.json says, whatever the family calls it. */
@@ -50,14 +63,15 @@ struct model_shape {
     uint32_t inner;   /* of the feed-forward part */
     uint32_t context; /* tokens that it reads */
     uint32_t unread;  /* rows before the first position's: RoBERTa counts positions from 2 */
+    uint32_t token_types;
 };
 
-/* `limits` is sentence_bert_config.json, or an empty object. SHOAL_EUNSUPPORTED, SHOAL_ECORRUPT. */
-SHOAL_MUST_CHECK enum shoal_err family_find(struct json_value config, struct json_value limits,
+/* `has_modules` says that sentence-transformers uses the model, whatever it was trained for first.
+ * SHOAL_EUNSUPPORTED, SHOAL_ECORRUPT. */
+SHOAL_MUST_CHECK enum shoal_err family_find(struct json_value config, bool has_modules,
                                             struct model_shape *out, struct errbuf *why);
-/* Puts the shape and what the family computes with. `pooling` is 1_Pooling/config.json, or an empty
- * object. */
+/* Puts the shape and what the family computes with. `pooling` counts only for an embedder. */
 void family_put(const struct model_shape *shape, struct json_value config,
-                struct json_value pooling, struct gguf_context *out);
+                enum llama_pooling_type pooling, struct gguf_context *out);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/digest.h"
 #include "base/disk.h"
 #include "base/mem.h"
+#include "slm/hub/hub_environment.h"
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -18,12 +19,15 @@
 #define ENDPOINT "https://huggingface.co"
 #define URL_MAX 2048
 #define REDIRECTS_MAX 5
-#define TOKEN_MAX 512
+#define REVISION_MAX 128
 #define CONNECT_TIMEOUT_S 30
 /* No byte for so long ends a request; HF_HUB_DOWNLOAD_TIMEOUT changes it. */
 #define SILENCE_TIMEOUT_S 60
 /* In a row without a byte more. The first pause is a second, each later one twice as long. */
 #define ATTEMPTS_MAX 5
+/* The hub counts requests in windows of five minutes. If it asks for more patience, it gets none.
+ */
+#define PAUSE_MAX_S 330
 #define LISTING_BYTES_MAX (16u << 20)
 
 /* What the head of an answer told. */
@@ -34,6 +38,8 @@ struct fetch_head {
     uint64_t size;
     uint64_t linked_size;
     uint64_t whole_size; /* of which a part came */
+    uint64_t status;
+    uint64_t wait_s; /* before it is asked again; 0: it does not say */
 };
 
 struct fetch {
@@ -41,7 +47,8 @@ struct fetch {
     CURL *curl;
     struct curl_slist *fields;
     char endpoint[URL_MAX / 2];
-    char commit[64];
+    char revision[3 * REVISION_MAX]; /* as a URL has it; the commit, as soon as that is known */
+    bool has_commit;
     long silence_s;
 
     /* of the request under way */
@@ -51,73 +58,9 @@ struct fetch {
     uint64_t begun; /* bytes that were there before */
     FILE *to;
     struct buf *text;
+    uint64_t got;       /* bytes of the body so far */
+    uint64_t range_len; /* of the part from `begun` on that `text` wants; 0: it wants all */
 };
-
-/* --- the environment -------------------------------------------------------------------------- */
-
-static const char *environment_of(const char *name)
-{
-    const char *value = getenv(name);
-    return value == NULL || value[0] == '\0' ? NULL : value;
-}
-
-static bool is_on(const char *name)
-{
-    const char *value = environment_of(name);
-    return value != NULL && (strcmp(value, "1") == 0 || strcasecmp(value, "true") == 0 ||
-                             strcasecmp(value, "yes") == 0 || strcasecmp(value, "on") == 0);
-}
-
-/* The file that a login leaves. */
-static void token_path(char *out, size_t out_len)
-{
-    const char *path = environment_of("HF_TOKEN_PATH");
-    const char *home = environment_of("HF_HOME");
-    const char *cache = environment_of("XDG_CACHE_HOME");
-    const char *user = environment_of("HOME");
-    if (path != NULL) {
-        (void)snprintf(out, out_len, "%s", path);
-    } else if (home != NULL) {
-        (void)snprintf(out, out_len, "%s/token", home);
-    } else if (cache != NULL) {
-        (void)snprintf(out, out_len, "%s/huggingface/token", cache);
-    } else {
-        (void)snprintf(out, out_len, "%s/.cache/huggingface/token", user == NULL ? "" : user);
-    }
-}
-
-static void find_token(char out[TOKEN_MAX])
-{
-    const char *token = environment_of("HF_TOKEN");
-    token = token == NULL ? environment_of("HUGGING_FACE_HUB_TOKEN") : token;
-    out[0] = '\0';
-    if (token != NULL) {
-        (void)snprintf(out, TOKEN_MAX, "%s", token);
-    } else if (!is_on("HF_HUB_DISABLE_IMPLICIT_TOKEN")) {
-        char path[DISK_PATH_MAX];
-        token_path(path, sizeof(path));
-        FILE *file = fopen(path, "re");
-        if (file != NULL) {
-            if (fgets(out, TOKEN_MAX, file) == NULL) {
-                out[0] = '\0';
-            }
-            fclose(file);
-        }
-    }
-    out[strcspn(out, " \t\r\n")] = '\0';
-}
-
-/* libcurl itself looks at none of these. */
-static const char *certificates(void)
-{
-    static const char *const names[] = { "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_FILE" };
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (environment_of(names[i]) != NULL) {
-            return environment_of(names[i]);
-        }
-    }
-    return NULL;
-}
 
 /* --- libcurl's callbacks ---------------------------------------------------------------------- */
 
@@ -164,8 +107,16 @@ static size_t on_field(char *line, size_t size, size_t n, void *arg)
     struct fetch_head *told = &((struct fetch *)arg)->told;
     const size_t len = size * n;
     char range[64] = "";
+    char limit[128] = "";
     if (len >= 5 && memcmp(line, "HTTP/", 5) == 0) {
         *told = (struct fetch_head){ .size = 0 }; /* another answer begins */
+        const char *blank = memchr(line, ' ', len);
+        told->status = blank == NULL ? 0 : strtoull(blank, NULL, 10);
+    }
+    take_number(line, len, "retry-after", &told->wait_s);
+    take_text(line, len, "ratelimit", limit, sizeof(limit)); /* "api";r=0;t=55 */
+    if (told->status == 429 && told->wait_s == 0 && strstr(limit, ";t=") != NULL) {
+        told->wait_s = strtoull(strstr(limit, ";t=") + strlen(";t="), NULL, 10);
     }
     take_text(line, len, "x-repo-commit", told->commit, sizeof(told->commit));
     take_text(line, len, "etag", told->etag, sizeof(told->etag));
@@ -179,13 +130,34 @@ static size_t on_field(char *line, size_t size, size_t n, void *arg)
     return len;
 }
 
+/* A mirror that knows no ranges sends the whole file, which is broken off behind the range. */
+static size_t take_range(struct fetch *f, const char *data, size_t len)
+{
+    const uint64_t first = f->told.status == 206 ? 0 : f->begun;
+    const uint64_t end = first + f->range_len;
+    const uint64_t at = f->got;
+    f->got += len;
+    const uint64_t from = at > first ? at : first;
+    const uint64_t to = f->got < end ? f->got : end;
+    if (from < to && buf_append(f->text, data + (from - at), to - from) != SHOAL_OK) {
+        return 0;
+    }
+    return f->got > end ? 0 : len;
+}
+
 static size_t on_bytes(char *data, size_t size, size_t n, void *arg)
 {
     struct fetch *f = arg;
     if (f->to != NULL) {
         return fwrite(data, size, n, f->to);
     }
-    return f->text == NULL || buf_append(f->text, data, size * n) == SHOAL_OK ? size * n : 0;
+    if (f->text == NULL || f->told.status >= 300) {
+        return size * n;
+    }
+    if (f->range_len > 0) {
+        return take_range(f, data, size * n);
+    }
+    return buf_append(f->text, data, size * n) == SHOAL_OK ? size * n : 0;
 }
 
 static int on_progress(void *arg, curl_off_t total, curl_off_t done, curl_off_t up_total,
@@ -208,6 +180,7 @@ static enum shoal_err perform(struct fetch *f, const char *url, long *status, st
 {
     f->said[0] = '\0';
     f->told = (struct fetch_head){ .size = 0 };
+    f->got = 0;
     *status = 0;
     (void)curl_easy_setopt(f->curl, CURLOPT_URL, url);
     const CURLcode code = curl_easy_perform(f->curl);
@@ -217,12 +190,55 @@ static enum shoal_err perform(struct fetch *f, const char *url, long *status, st
     case CURLE_OUT_OF_MEMORY: return SHOAL_ENOMEM;
     case CURLE_ABORTED_BY_CALLBACK: return err_set(why, SHOAL_ECANCELED, "given up");
     case CURLE_WRITE_ERROR:
+        if (f->range_len > 0) {
+            return f->text->failed;
+        }
         return f->to != NULL ? err_errno(why, errno, "writing %s", f->file)
                              : err_set(why, SHOAL_ETOOBIG, "the hub's answer is too long");
     default:
         return err_set(why, SHOAL_EUNAVAILABLE, "%s: %s", f->endpoint,
                        f->said[0] != '\0' ? f->said : curl_easy_strerror(code));
     }
+}
+
+/* Waits before another attempt, for as long as the hub has asked, or else longer each time. The
+ * caller is asked every second whether it gives up. */
+static enum shoal_err pause_before(const struct fetch *f, int attempt, struct errbuf *why)
+{
+    const struct clock *clock = f->config->clock;
+    const uint64_t seconds = f->told.wait_s > 0 ? f->told.wait_s : 1u << (attempt - 1);
+    if (seconds > PAUSE_MAX_S) {
+        return err_set(why, SHOAL_EUNAVAILABLE, "%s asks to try again in %llu seconds", f->endpoint,
+                       (unsigned long long)seconds);
+    }
+    for (uint64_t i = 0; i < seconds; i++) {
+        clock_pause_until(clock, clock_mono_ns(clock) + UINT64_C(1000000000));
+        if (f->config->progress != NULL &&
+            !f->config->progress(f->config->arg, f->file == NULL ? "the list of files" : f->file,
+                                 f->begun, 0)) {
+            return err_set(why, SHOAL_ECANCELED, "given up");
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* 501 is how a mirror says that it knows no HEAD. */
+static bool may_pass(long status)
+{
+    return status == 408 || status == 429 || (status >= 500 && status != 501);
+}
+
+/* Repeats the request while the hub is busy or out of order. */
+static enum shoal_err perform_patiently(struct fetch *f, const char *url, long *status,
+                                        struct errbuf *why)
+{
+    enum shoal_err rc = perform(f, url, status, why);
+    for (int attempt = 1; rc == SHOAL_OK && may_pass(*status) && attempt < ATTEMPTS_MAX;
+         attempt++) {
+        rc = pause_before(f, attempt, why);
+        rc = rc == SHOAL_OK ? perform(f, url, status, why) : rc;
+    }
+    return rc;
 }
 
 static enum shoal_err judge_status(const struct fetch *f, long status, const char *what,
@@ -245,19 +261,29 @@ static enum shoal_err judge_status(const struct fetch *f, long status, const cha
                    what, repository);
 }
 
-static const char *revision_of(const struct fetch *f)
-{
-    if (f->commit[0] != '\0') {
-        return f->commit;
-    }
-    return f->config->revision == NULL ? "main" : f->config->revision;
-}
-
 static enum shoal_err print_url(const struct fetch *f, const char *file, char out[URL_MAX])
 {
     const int n = snprintf(out, URL_MAX, "%s/%s/resolve/%s/%s", f->endpoint, f->config->repository,
-                           revision_of(f), file);
+                           f->revision, file);
     return n > 0 && n < URL_MAX ? SHOAL_OK : SHOAL_ETOOBIG;
+}
+
+/* Appends up to `len` bytes from `first` on to `out`. */
+static enum shoal_err ask_range(struct fetch *f, const char *url, uint64_t first, uint64_t len,
+                                struct buf *out, long *status, struct errbuf *why)
+{
+    char range[48];
+    (void)snprintf(range, sizeof(range), "%llu-%llu", (unsigned long long)first,
+                   (unsigned long long)(first + len - 1));
+    f->text = out;
+    f->begun = first;
+    f->range_len = len;
+    (void)curl_easy_setopt(f->curl, CURLOPT_RANGE, range);
+    const enum shoal_err rc = perform_patiently(f, url, status, why);
+    (void)curl_easy_setopt(f->curl, CURLOPT_RANGE, NULL);
+    f->text = NULL;
+    f->begun = f->range_len = 0;
+    return rc;
 }
 
 /* Some mirrors know no request for the head alone. The first byte has the same head, and the whole
@@ -267,11 +293,7 @@ static enum shoal_err ask_first_byte(struct fetch *f, const char *url, long *sta
 {
     struct buf byte;
     buf_init(&byte, LISTING_BYTES_MAX);
-    f->text = &byte;
-    (void)curl_easy_setopt(f->curl, CURLOPT_RANGE, "0-0");
-    const enum shoal_err rc = perform(f, url, status, why);
-    (void)curl_easy_setopt(f->curl, CURLOPT_RANGE, NULL);
-    f->text = NULL;
+    const enum shoal_err rc = ask_range(f, url, 0, 1, &byte, status, why);
     buf_release(&byte);
     f->told.size = f->told.whole_size > 0 ? f->told.whole_size : f->told.size;
     return rc;
@@ -288,7 +310,7 @@ static enum shoal_err ask_head(struct fetch *f, const char *file, struct errbuf 
     (void)curl_easy_setopt(f->curl, CURLOPT_FOLLOWLOCATION, 0L);
     for (int i = 0; rc == SHOAL_OK && i < REDIRECTS_MAX; i++) {
         const char *next = NULL;
-        rc = perform(f, url, &status, why);
+        rc = perform_patiently(f, url, &status, why);
         if (rc != SHOAL_OK || status < 300 || status >= 400) {
             break;
         }
@@ -345,23 +367,10 @@ static enum shoal_err go_on(struct fetch *f, const char *url, const char *partia
     }
     f->to = NULL;
     *more = size_of(partial) > f->begun;
-    if (status >= 400 && status < 500 && status != 408 && status != 429) {
+    if (status >= 400) {
         return judge_status(f, status, f->file, why);
     }
     return rc;
-}
-
-/* False when the caller gives up meanwhile, of which it is asked every second. */
-static bool pause_for(const struct fetch *f, unsigned seconds)
-{
-    const struct clock *clock = f->config->clock;
-    bool going = true;
-    for (unsigned i = 0; going && i < seconds; i++) {
-        clock_pause_until(clock, clock_mono_ns(clock) + UINT64_C(1000000000));
-        going = f->config->progress == NULL ||
-                f->config->progress(f->config->arg, f->file, f->begun, 0);
-    }
-    return going;
 }
 
 /* Until it has its size. What a broken connection left is gone on with. */
@@ -371,8 +380,9 @@ static enum shoal_err download(struct fetch *f, const char *url, const char *par
     enum shoal_err rc = SHOAL_OK;
     for (int attempt = 0; size_of(partial) < size; attempt++) {
         bool more = false;
-        if (attempt > 0 && !pause_for(f, 1u << (attempt - 1))) {
-            return err_set(why, SHOAL_ECANCELED, "given up");
+        rc = attempt > 0 ? pause_before(f, attempt, why) : SHOAL_OK;
+        if (rc != SHOAL_OK) {
+            return rc;
         }
         rc = go_on(f, url, partial, &more, why);
         attempt = more ? 0 : attempt;
@@ -409,28 +419,56 @@ static enum shoal_err check_file(const char *path, uint64_t size, const char *sh
                : err_set(why, SHOAL_ECORRUPT, "SHA-256 is %s, the hub announced %s", found, sha256);
 }
 
-static enum shoal_err fetch_to(struct fetch *f, const char *file, const char *path,
+/* What the hub tells of a file. */
+struct remote_file {
+    uint64_t size;
+    char etag[128];
+    char partial[DISK_PATH_MAX + 32]; /* where it grows; that of another version is left alone */
+};
+
+static enum shoal_err look_up(struct fetch *f, const char *file, const char *path,
+                              struct remote_file *out, struct errbuf *why)
+{
+    const struct fetch_head *told = &f->told;
+    const enum shoal_err rc = ask_head(f, file, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (!f->has_commit && told->commit[0] != '\0') {
+        (void)snprintf(f->revision, sizeof(f->revision), "%s", told->commit);
+        f->has_commit = true;
+    }
+    out->size = told->linked_size > 0 ? told->linked_size : told->size;
+    memcpy(out->etag, told->linked_etag[0] != '\0' ? told->linked_etag : told->etag,
+           sizeof(out->etag));
+    (void)snprintf(out->partial, sizeof(out->partial), "%s.%.8s.partial", path, out->etag);
+    return SHOAL_OK;
+}
+
+static uint64_t missing_of(const struct remote_file *remote)
+{
+    const uint64_t here = size_of(remote->partial);
+    return here < remote->size ? remote->size - here : 0;
+}
+
+static enum shoal_err fetch_to(struct fetch *f, const char *file, const char *dir, const char *path,
                                struct errbuf *why)
 {
     const struct disk *disk = disk_shared();
     char url[URL_MAX];
-    char partial[DISK_PATH_MAX];
-    enum shoal_err rc = ask_head(f, file, why);
+    struct remote_file remote;
+    enum shoal_err rc = look_up(f, file, path, &remote, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (f->commit[0] == '\0') {
-        (void)snprintf(f->commit, sizeof(f->commit), "%s", f->told.commit);
-    }
-    const struct fetch_head told = f->told;
-    const char *etag = told.linked_etag[0] != '\0' ? told.linked_etag : told.etag;
-    const uint64_t size = told.linked_size > 0 ? told.linked_size : told.size;
+    const char *etag = remote.etag;
+    const char *partial = remote.partial;
+    const uint64_t size = remote.size;
     if (digest_is_hex(etag) && check_file(path, size, etag, NULL) == SHOAL_OK) {
         return SHOAL_OK; /* it is here, and still what the hub has */
     }
-    /* What was begun of another version is left alone. */
-    const int n = snprintf(partial, sizeof(partial), "%s.%.8s.partial", path, etag);
-    rc = n > 0 && (size_t)n < sizeof(partial) ? print_url(f, file, url) : SHOAL_ETOOBIG;
+    rc = print_url(f, file, url);
+    rc = rc == SHOAL_OK ? fetch_check_room(dir, missing_of(&remote), why) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -453,12 +491,22 @@ static void global_init(void)
     (void)curl_global_init(CURL_GLOBAL_DEFAULT);
 }
 
+/* "refs/pr/1" is one word of a URL. */
+static void set_revision(struct fetch *f, const char *revision)
+{
+    size_t len = 0;
+    for (const char *at = revision; *at != '\0'; at++) {
+        len = slice_put(f->revision, sizeof(f->revision), len,
+                        *at == '/' ? SLICE_LIT("%2F") : slice_make(at, 1));
+    }
+}
+
 static enum shoal_err set_up(struct fetch *f)
 {
-    char token[TOKEN_MAX];
-    char field[TOKEN_MAX + 32];
-    const char *endpoint = environment_of("HF_ENDPOINT");
-    const char *silence = environment_of("HF_HUB_DOWNLOAD_TIMEOUT");
+    char token[HUB_TOKEN_MAX];
+    char field[HUB_TOKEN_MAX + 32];
+    const char *endpoint = hub_environment_get("HF_ENDPOINT");
+    const char *silence = hub_environment_get("HF_HUB_DOWNLOAD_TIMEOUT");
     (void)snprintf(f->endpoint, sizeof(f->endpoint), "%s", endpoint == NULL ? ENDPOINT : endpoint);
     for (size_t len = strlen(f->endpoint); len > 0 && f->endpoint[len - 1] == '/'; len--) {
         f->endpoint[len - 1] = '\0';
@@ -467,7 +515,7 @@ static enum shoal_err set_up(struct fetch *f)
     f->silence_s = f->silence_s > 0 ? f->silence_s : SILENCE_TIMEOUT_S;
     f->curl = curl_easy_init();
     f->fields = curl_slist_append(NULL, "Accept-Encoding: identity"); /* sizes are those of files */
-    find_token(token);
+    hub_environment_token(token);
     if (f->curl == NULL || f->fields == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -496,8 +544,8 @@ static enum shoal_err set_up(struct fetch *f)
     (void)curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
     (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, f);
     (void)curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
-    if (certificates() != NULL) {
-        (void)curl_easy_setopt(c, CURLOPT_CAINFO, certificates());
+    if (hub_environment_certificates() != NULL) {
+        (void)curl_easy_setopt(c, CURLOPT_CAINFO, hub_environment_certificates());
     }
     return SHOAL_OK;
 }
@@ -506,7 +554,7 @@ enum shoal_err fetch_open(const struct fetch_config *config, struct fetch **out,
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     *out = NULL;
-    if (is_on("HF_HUB_OFFLINE")) {
+    if (hub_environment_is_on("HF_HUB_OFFLINE")) {
         return err_set(why, SHOAL_EUNAVAILABLE, "%s is not here, and HF_HUB_OFFLINE is set",
                        config->repository);
     }
@@ -516,6 +564,7 @@ enum shoal_err fetch_open(const struct fetch_config *config, struct fetch **out,
         return SHOAL_ENOMEM;
     }
     f->config = config;
+    set_revision(f, config->revision == NULL ? "main" : config->revision);
     const enum shoal_err rc = set_up(f);
     if (rc != SHOAL_OK) {
         fetch_close(f);
@@ -553,9 +602,57 @@ enum shoal_err fetch_file(struct fetch *f, const char *file, const char *dir, st
         return rc;
     }
     f->file = file;
-    rc = fetch_to(f, file, path, why);
+    rc = fetch_to(f, file, dir, path, why);
     f->file = NULL;
+    f->begun = 0;
     return rc;
+}
+
+enum shoal_err fetch_ask_size(struct fetch *f, const char *file, const char *dir,
+                              struct fetch_size *out, struct errbuf *why)
+{
+    char path[DISK_PATH_MAX] = "";
+    struct remote_file remote;
+    enum shoal_err rc = dir == NULL ? SHOAL_OK : disk_join(path, sizeof(path), dir, file);
+    f->file = file;
+    rc = rc == SHOAL_OK ? look_up(f, file, path, &remote, why) : rc;
+    f->file = NULL;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    *out = (struct fetch_size){ .whole = remote.size, .missing = remote.size };
+    if (dir != NULL) {
+        out->missing = size_of(path) == remote.size ? 0 : missing_of(&remote);
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err fetch_range(struct fetch *f, const char *file, uint64_t first, uint64_t len,
+                           struct buf *out, struct errbuf *why)
+{
+    char url[URL_MAX];
+    long status = 0;
+    const size_t before = out->len;
+    enum shoal_err rc = print_url(f, file, url);
+    f->file = file;
+    rc = rc == SHOAL_OK ? ask_range(f, url, first, len, out, &status, why) : rc;
+    f->file = NULL;
+    rc = rc == SHOAL_OK ? judge_status(f, status, file, why) : rc;
+    return rc == SHOAL_OK && out->len - before != len
+               ? err_set(why, SHOAL_ECORRUPT, "%s is shorter than the hub announced", file)
+               : rc;
+}
+
+enum shoal_err fetch_check_room(const char *dir, uint64_t bytes, struct errbuf *why)
+{
+    const struct disk *disk = disk_shared();
+    struct disk_space space;
+    const enum shoal_err rc = disk->space(disk->arg, dir, &space, why);
+    return rc == SHOAL_OK && space.free_bytes < bytes
+               ? err_set(why, SHOAL_EFULL, "it needs %llu MB more, and the disk of %s has %llu MB",
+                         (unsigned long long)(bytes / 1000000), dir,
+                         (unsigned long long)(space.free_bytes / 1000000))
+               : rc;
 }
 
 enum shoal_err fetch_listing(struct fetch *f, struct buf *out, struct errbuf *why)
@@ -563,12 +660,12 @@ enum shoal_err fetch_listing(struct fetch *f, struct buf *out, struct errbuf *wh
     char url[URL_MAX];
     long status = 0;
     const int n = snprintf(url, sizeof(url), "%s/api/models/%s/revision/%s", f->endpoint,
-                           f->config->repository, revision_of(f));
+                           f->config->repository, f->revision);
     if (n < 0 || (size_t)n >= sizeof(url)) {
         return SHOAL_ETOOBIG;
     }
     f->text = out;
-    const enum shoal_err rc = perform(f, url, &status, why);
+    const enum shoal_err rc = perform_patiently(f, url, &status, why);
     f->text = NULL;
     return rc == SHOAL_OK ? judge_status(f, status, "list of files", why) : rc;
 }

@@ -8,6 +8,8 @@
  * its name only when it is whole; until then another grows beside it, and a later call goes on
  * there. Weights are checked against the SHA-256 that the hub tells.
  *
+ * A request that gets 408, 429 or 5xx is repeated, after as long as Retry-After or RateLimit say.
+ *
  * Threads: one at a time for each. Blocks as long as the network takes. */
 #ifndef SHOAL_SLM_HUB_FETCH_H
 #define SHOAL_SLM_HUB_FETCH_H
@@ -42,6 +44,21 @@ void fetch_close(struct fetch *f); /* NULL is fine */
  * is not what the hub told of; SHOAL_ECANCELED; SHOAL_EFULL, SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err fetch_file(struct fetch *f, const char *file, const char *dir,
                                            struct errbuf *why);
+
+struct fetch_size {
+    uint64_t whole;
+    uint64_t missing; /* what fetch_file would still have to fetch */
+};
+/* `dir` is that of fetch_file, or NULL. The errors are those of fetch_file, here and below. */
+SHOAL_MUST_CHECK enum shoal_err fetch_ask_size(struct fetch *f, const char *file, const char *dir,
+                                               struct fetch_size *out, struct errbuf *why);
+/* Appends `len` bytes of the file, at least one, to `out`. */
+SHOAL_MUST_CHECK enum shoal_err fetch_range(struct fetch *f, const char *file, uint64_t first,
+                                            uint64_t len, struct buf *out, struct errbuf *why);
+/* SHOAL_EFULL unless the disk of `dir` has room for so many bytes. */
+SHOAL_MUST_CHECK enum shoal_err fetch_check_room(const char *dir, uint64_t bytes,
+                                                 struct errbuf *why);
+
 /* What the hub tells of the repository, as JSON: {"siblings": [{"rfilename"}], ..}. */
 SHOAL_MUST_CHECK enum shoal_err fetch_listing(struct fetch *f, struct buf *out, struct errbuf *why);
 #endif

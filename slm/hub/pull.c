@@ -5,16 +5,14 @@
 #include "base/digest.h"
 #include "base/json/json.h"
 #include "base/mem.h"
-#include "slm/embedder.h"
-#include "slm/generator.h"
 #include "slm/hub/convert.h"
 #include "slm/hub/fetch.h"
-#include "slm/hub/given.h"
+#include "slm/hub/gguf_parts.h"
+#include "slm/hub/gguf_source.h"
+#include "slm/hub/reference.h"
 #include "slm/hub/safetensors.h"
-#include "slm/reader.h"
-#include "slm/reranker.h"
+#include "slm/hub/trial.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -23,102 +21,26 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PART_MAX 128
 #define LISTING_BYTES_MAX (16u << 20)
-/* Enough to open a language model with; its own context may want gigabytes. */
-#define TRIAL_CONTEXT_TOKENS 256
 
 struct pull {
     const struct pull_config *config;
     struct errbuf *why;
-    char repository[2 * PART_MAX + 2]; /* "ORG/NAME"; empty for a directory */
-    char file[2 * PART_MAX];           /* the GGUF file asked for, or chosen; may be empty */
-    bool chosen;                       /* it was not asked for */
-    char revision[PART_MAX];           /* may be empty */
-    char from[DISK_PATH_MAX];          /* the directory with the publisher's files */
-    char fetched[DISK_PATH_MAX];       /* what is removed at the end; empty for none */
-    int lock;                          /* on that directory; -1: none */
-    bool checked;                      /* the weights there have the sum that is asked for */
+    struct listed_model *model;
+    struct reference reference;  /* It is empty for what is on this machine. */
+    char from[DISK_PATH_MAX];    /* the directory with the publisher's files */
+    char gguf[DISK_PATH_MAX];    /* a GGUF file or a part of one; empty: the model is converted */
+    char fresh[DISK_PATH_MAX];   /* the new file */
+    char fetched[DISK_PATH_MAX]; /* what is removed at the end; empty for none */
+    int lock;                    /* on that directory; -1: none */
+    bool checked;                /* the weights there have the sum that is asked for */
 };
-
-/* --- references ------------------------------------------------------------------------------- */
-
-/* Letters, digits, '.', '_' and '-', as the hub has them; its length. */
-static size_t part_len(const char *at)
-{
-    size_t n = 0;
-    while (isalnum((unsigned char)at[n]) != 0 || (at[n] != '\0' && strchr("._-", at[n]) != NULL)) {
-        n++;
-    }
-    return at[0] == '.' || at[0] == '-' ? 0 : n;
-}
-
-static bool ends_in(const char *text, size_t len, const char *end)
-{
-    const size_t end_len = strlen(end);
-    return len > end_len && strncasecmp(text + len - end_len, end, end_len) == 0;
-}
-
-static bool parse_reference(const char *reference, struct pull *out)
-{
-    const size_t org = part_len(reference);
-    const char *name = reference + org + 1;
-    if (org == 0 || org >= PART_MAX || reference[org] != '/') {
-        return false;
-    }
-    const size_t name_len = part_len(name);
-    const char *rest = name + name_len;
-    if (name_len == 0 || name_len >= PART_MAX || ends_in(name, name_len, ".gguf")) {
-        return false;
-    }
-    (void)snprintf(out->repository, sizeof(out->repository), "%.*s/%.*s", (int)org, reference,
-                   (int)name_len, name);
-    if (*rest == '/') {
-        const size_t len = part_len(++rest);
-        if (len >= sizeof(out->file) || !ends_in(rest, len, ".gguf")) {
-            return false;
-        }
-        (void)snprintf(out->file, sizeof(out->file), "%.*s", (int)len, rest);
-        rest += len;
-    }
-    if (*rest == '@') {
-        const size_t len = part_len(++rest);
-        if (len == 0 || len >= sizeof(out->revision)) {
-            return false;
-        }
-        (void)snprintf(out->revision, sizeof(out->revision), "%.*s", (int)len, rest);
-        rest += len;
-    }
-    return *rest == '\0';
-}
-
-/* The last part of the source, or the file that was asked for. False when that is no name. */
-static bool name_after(const char *source, const struct pull *p, char out[MODEL_NAME_MAX + 1])
-{
-    const char *whole = p->file[0] != '\0' && !p->chosen ? p->file : source;
-    size_t end = strlen(whole);
-    while (end > 0 && whole[end - 1] == '/') {
-        end--;
-    }
-    size_t begin = end;
-    while (begin > 0 && whole[begin - 1] != '/') {
-        begin--;
-    }
-    end -= ends_in(whole + begin, end - begin, ".gguf") ? strlen(".gguf") : 0;
-    if (begin == end || end - begin > MODEL_NAME_MAX || whole[begin] == '.') {
-        return false;
-    }
-    for (size_t i = begin; i < end; i++) {
-        out[i - begin] = (char)tolower((unsigned char)whole[i]);
-    }
-    out[end - begin] = '\0';
-    return true;
-}
 
 bool pull_name(const char *reference, char out[MODEL_NAME_MAX + 1])
 {
-    struct pull p = { .config = NULL };
-    return parse_reference(reference, &p) && name_after(p.repository, &p, out);
+    struct reference r;
+    return reference_parse(reference, &r) &&
+           reference_name(r.file[0] != '\0' ? r.file : r.repository, out);
 }
 
 /* --- sums ------------------------------------------------------------------------------------- */
@@ -130,7 +52,7 @@ static enum shoal_err sum_up(const char *path, struct listed_model *out, struct 
         return err_errno(why, errno, "%s", path);
     }
     const enum shoal_err rc = digest_file(file, out->sha256, why);
-    fclose(file);
+    (void)fclose(file);
     return rc;
 }
 
@@ -142,11 +64,16 @@ static enum shoal_err check_weights(struct pull *p, struct errbuf *why)
     if (p->config->sha256 == NULL || p->checked) {
         return SHOAL_OK;
     }
-    const char *file = p->file[0] != '\0' ? p->file : SAFETENSORS_NAME;
-    enum shoal_err rc = disk_join(path, sizeof(path), p->from, file);
+    enum shoal_err rc = SHOAL_OK;
+    if (p->gguf[0] != '\0') {
+        memcpy(path, p->gguf, sizeof(path));
+    } else {
+        rc = disk_join(path, sizeof(path), p->from, SAFETENSORS_NAME);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }
+    const char *file = strrchr(path, '/') == NULL ? path : strrchr(path, '/') + 1;
     rc = sum_up(path, &found, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -166,7 +93,7 @@ static bool tell_progress(const struct pull *p, const char *step, uint64_t done,
 
 static bool on_progress(void *arg, const char *file, uint64_t done, uint64_t total)
 {
-    char step[2 * PART_MAX + 16];
+    char step[REFERENCE_PATH_MAX + 16];
     (void)snprintf(step, sizeof(step), "fetching %s", file);
     return tell_progress(arg, step, done, total);
 }
@@ -208,91 +135,125 @@ done:
     return rc;
 }
 
-/* config.json is there. What a model of its kind may lack is asked for and not missed. */
-static enum shoal_err fetch_files(struct pull *p, struct fetch *f)
+/* Some mirrors refuse a file that is not there. A copy from an earlier commit must not stay. */
+static enum shoal_err fetch_if_there(struct pull *p, struct fetch *f, const char *file, bool *found)
 {
-    static const char *const small[] = {
-        "tokenizer.json",      "tokenizer_config.json",     "generation_config.json",
-        "chat_template.jinja", "sentence_bert_config.json", "1_Pooling/config.json",
-    };
-    static const char *const older[] = { "vocab.json", "merges.txt" }; /* than tokenizer.json */
-    enum model_kind kind = MODEL_GENERATOR;
-    enum shoal_err rc = convert_check(p->from, &kind, p->why);
-    bool has_tokenizer = true;
-    for (size_t i = 0; rc == SHOAL_OK && i < sizeof(small) / sizeof(small[0]); i++) {
-        rc = fetch_file(f, small[i], p->from, p->why);
-        if (rc == SHOAL_ENOTFOUND || (i > 0 && rc == SHOAL_EDENIED)) {
-            has_tokenizer = has_tokenizer && i > 0;
-            rc = SHOAL_OK;
-        }
+    const struct disk *disk = disk_shared();
+    char path[DISK_PATH_MAX];
+    const enum shoal_err rc = fetch_file(f, file, p->from, p->why);
+    if (found != NULL) {
+        *found = rc == SHOAL_OK;
     }
-    for (size_t i = 0; rc == SHOAL_OK && !has_tokenizer && i < 2; i++) {
-        rc = fetch_file(f, older[i], p->from, p->why);
+    if (rc != SHOAL_ENOTFOUND && rc != SHOAL_EDENIED) {
+        return rc;
     }
-    return rc == SHOAL_OK ? fetch_weights(p, f) : rc;
+    if (disk_join(path, sizeof(path), p->from, file) == SHOAL_OK) {
+        (void)disk->remove_file(disk->arg, path, NULL);
+    }
+    err_clear(p->why);
+    return SHOAL_OK;
 }
 
-/* Of GGUF files that hold one model in several sizes: about four bits, and what libllama is fastest
- * with before what is best. */
-static enum shoal_err choose_gguf(struct pull *p, struct fetch *f)
+static enum shoal_err fetch_tokenizer(struct pull *p, struct fetch *f)
 {
-    static const char *const wanted[] = { "q4_0", "q4_k_m", "q4_k_s", "q4_1", "q5_k_m", "q5_0",
-                                          "q6_k", "q8_0",   "bf16",   "f16",  "" };
-    struct buf text;
-    struct json_doc *doc = NULL;
-    struct json_value list;
-    struct json_value v;
-    struct slice name;
-    buf_init(&text, LISTING_BYTES_MAX);
-    enum shoal_err rc = fetch_listing(f, &text, p->why);
-    if (rc != SHOAL_OK) {
-        goto done;
+    bool found = false;
+    enum shoal_err rc = fetch_if_there(p, f, "tokenizer.json", &found);
+    if (rc == SHOAL_OK && !found) {
+        rc = fetch_file(f, "vocab.json", p->from, p->why);
+        rc = rc == SHOAL_OK ? fetch_file(f, "merges.txt", p->from, p->why) : rc;
     }
-    rc = json_parse(buf_slice(&text), &doc, p->why);
-    if (rc != SHOAL_OK || !json_given(json_root(doc), "siblings", &list)) {
-        goto done;
-    }
-    for (size_t i = 0; p->file[0] == '\0' && i < sizeof(wanted) / sizeof(wanted[0]); i++) {
-        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
-            char file[2 * PART_MAX] = "";
-            if (json_get_string(v, "rfilename", &name) && name.len < sizeof(file)) {
-                memcpy(file, name.data, name.len);
-            }
-            /* A part of a model, or what only its eyes need, is none. */
-            if (ends_in(file, strlen(file), ".gguf") && part_len(file) == strlen(file) &&
-                strcasestr(file, wanted[i]) != NULL && strstr(file, "-of-") == NULL &&
-                strstr(file, "mmproj") == NULL) {
-                (void)snprintf(p->file, sizeof(p->file), "%s", file);
-                p->chosen = true;
-                break;
-            }
-        }
-    }
-done:
-    json_free(doc);
-    buf_release(&text);
-    return rc != SHOAL_OK || p->file[0] != '\0'
-               ? rc
-               : err_set(p->why, SHOAL_EUNSUPPORTED,
-                         "%s has neither config.json nor a GGUF file of a whole model",
-                         p->repository);
+    return rc == SHOAL_OK ? fetch_if_there(p, f, "tokenizer_config.json", NULL) : rc;
 }
 
-/* The first file tells whether there are others to ask for. */
+/* Dense layers are small, so their weights come with the settings. */
+static enum shoal_err fetch_modules(struct pull *p, struct fetch *f, const struct modules *m)
+{
+    char file[MODULE_PATH_MAX + sizeof(SAFETENSORS_NAME)];
+    (void)snprintf(file, sizeof(file), "%s/config.json", m->pooling_path);
+    enum shoal_err rc = fetch_if_there(p, f, file, NULL);
+    rc = rc == SHOAL_OK ? fetch_if_there(p, f, "sentence_bert_config.json", NULL) : rc;
+    rc = rc == SHOAL_OK ? fetch_if_there(p, f, "config_sentence_transformers.json", NULL) : rc;
+    for (size_t i = 0; rc == SHOAL_OK && i < 2 * m->dense_len; i++) {
+        (void)snprintf(file, sizeof(file), "%s/%s", m->dense[i / 2].path,
+                       i % 2 == 0 ? "config.json" : SAFETENSORS_NAME);
+        rc = fetch_file(f, file, p->from, p->why);
+    }
+    return rc;
+}
+
+/* Fetches all but the weights, and tries what can be tried without them. */
+static enum shoal_err fetch_settings(struct pull *p, struct fetch *f)
+{
+    enum model_kind *kind = &p->model->kind;
+    struct modules modules;
+    enum shoal_err rc = fetch_file(f, "config.json", p->from, p->why);
+    rc = rc == SHOAL_OK ? fetch_if_there(p, f, MODULES_NAME, NULL) : rc;
+    rc = rc == SHOAL_OK ? convert_check(p->from, kind, &modules, p->why) : rc;
+    rc = rc == SHOAL_OK ? fetch_tokenizer(p, f) : rc;
+    if (rc == SHOAL_OK && *kind == MODEL_EMBEDDER) {
+        rc = fetch_modules(p, f, &modules);
+    }
+    if (rc == SHOAL_OK && *kind == MODEL_GENERATOR) {
+        rc = fetch_if_there(p, f, "generation_config.json", NULL);
+        rc = rc == SHOAL_OK ? fetch_if_there(p, f, "chat_template.jinja", NULL) : rc;
+    }
+    return rc == SHOAL_OK ? convert_check_settings(p->from, p->model->name, p->why) : rc;
+}
+
+static enum shoal_err check_sum_applies(const struct pull *p, const char *file)
+{
+    return p->config->sha256 == NULL || gguf_parts_len(file) == 1
+               ? SHOAL_OK
+               : err_set(p->why, SHOAL_EINVAL, "one SHA-256 cannot stand for a model in %u files",
+                         gguf_parts_len(file));
+}
+
+/* Only the head of a chosen file tells the model's kind, and so whether its size is the right one.
+ */
+static enum shoal_err fetch_gguf(struct pull *p, struct fetch *f, bool is_chosen)
+{
+    char *file = p->reference.file;
+    enum shoal_err rc = gguf_source_check(f, file, p->from, &p->model->kind, p->why);
+    if (rc == SHOAL_OK && is_chosen && p->model->kind != MODEL_GENERATOR &&
+        p->config->sha256 == NULL) {
+        rc = gguf_source_choose(f, p->model->kind, file, p->why);
+        rc = rc == SHOAL_OK ? gguf_source_check(f, file, p->from, &p->model->kind, p->why) : rc;
+    }
+    rc = rc == SHOAL_OK ? check_sum_applies(p, file) : rc;
+    rc = rc == SHOAL_OK ? disk_join(p->gguf, sizeof(p->gguf), p->from, file) : rc;
+    return rc == SHOAL_OK ? gguf_source_fetch(f, file, p->from, p->why) : rc;
+}
+
+/* A repository of GGUF files may have a config.json too, so they are looked for whenever the
+ * publisher's own files are of no use. */
 static enum shoal_err fetch_all(struct pull *p, struct fetch *f)
 {
-    if (p->file[0] == '\0') {
-        enum shoal_err rc = fetch_file(f, "config.json", p->from, p->why);
-        rc = rc == SHOAL_OK ? fetch_files(p, f) : rc;
+    struct errbuf listing = { 0 };
+    if (p->reference.file[0] != '\0') {
+        return fetch_gguf(p, f, false);
+    }
+    enum shoal_err rc = fetch_settings(p, f);
+    if (rc == SHOAL_OK) {
+        rc = fetch_weights(p, f);
         if (rc != SHOAL_ENOTFOUND) {
             return rc;
         }
-        rc = choose_gguf(p, f);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
     }
-    return fetch_file(f, p->file, p->from, p->why);
+    if (rc != SHOAL_ENOTFOUND && rc != SHOAL_EUNSUPPORTED && rc != SHOAL_ECORRUPT) {
+        return rc;
+    }
+    const enum shoal_err listed = gguf_source_choose(f, MODEL_GENERATOR, p->reference.file,
+                                                     &listing);
+    if (listed != SHOAL_OK && (rc == SHOAL_ENOTFOUND || listed == SHOAL_ECANCELED)) {
+        return err_set(p->why, listed, "%s", err_why(&listing, listed));
+    }
+    if (p->reference.file[0] != '\0') {
+        err_clear(p->why);
+        return fetch_gguf(p, f, true);
+    }
+    return rc == SHOAL_ENOTFOUND
+               ? err_prefix(p->why, SHOAL_EUNSUPPORTED, "it has no GGUF file of a whole model")
+               : rc;
 }
 
 /* What two would fetch into one directory would be neither's. */
@@ -315,15 +276,15 @@ static enum shoal_err lock_fetched(struct pull *p)
 static enum shoal_err fetch_model(struct pull *p)
 {
     const struct fetch_config config = {
-        .repository = p->repository,
-        .revision = p->revision[0] == '\0' ? NULL : p->revision,
+        .repository = p->reference.repository,
+        .revision = p->reference.revision[0] == '\0' ? NULL : p->reference.revision,
         .progress = on_progress,
         .arg = p,
         .clock = p->config->clock,
     };
     struct fetch *f = NULL;
-    char flat[sizeof(p->repository)];
-    (void)snprintf(flat, sizeof(flat), "%s", p->repository);
+    char flat[sizeof(p->reference.repository)];
+    (void)snprintf(flat, sizeof(flat), "%s", p->reference.repository);
     *strchr(flat, '/') = '_'; /* no name of an owner has one */
     const int n = snprintf(p->fetched, sizeof(p->fetched), "%s/fetched-%s", p->config->dir, flat);
     if (n < 0 || (size_t)n >= sizeof(p->fetched)) {
@@ -346,164 +307,194 @@ done:
 
 /* --- the model -------------------------------------------------------------------------------- */
 
-/* A GGUF file does not say what it is for; its architecture does. */
-static enum shoal_err kind_of_gguf(const char *path, enum model_kind *kind, struct errbuf *why)
-{
-    struct model_info info;
-    const enum shoal_err rc = model_peek(path, &info, why);
-    *kind = strstr(info.arch, "bert") != NULL ? MODEL_EMBEDDER : MODEL_GENERATOR;
-    return rc;
-}
-
-/* Opens it as it will be opened for use. */
-static enum shoal_err try_model(const char *path, const struct clock *clock,
-                                struct listed_model *out, struct errbuf *why)
-{
-    const struct model_file file = { .path = path };
-    const struct embedder_config embedder = { .model = file, .clock = clock, .threads = 1 };
-    const struct reader_config reader = { .model = file, .clock = clock, .threads = 1 };
-    const struct reranker_config reranker = { .model = file, .clock = clock, .threads = 1 };
-    const struct generator_config generator = {
-        .model = file, .clock = clock, .threads = 1, .context_tokens = TRIAL_CONTEXT_TOKENS
-    };
-    struct embedder *e = NULL;
-    struct generator *g = NULL;
-    struct reader *r = NULL;
-    struct reranker *k = NULL;
-    struct model_info info = { .dim = 0 };
-    enum shoal_err rc = SHOAL_EUNSUPPORTED;
-    switch (out->kind) {
-    case MODEL_EMBEDDER: rc = embedder_open(&embedder, &e, why); break;
-    case MODEL_GENERATOR: rc = generator_open(&generator, &g, why); break;
-    case MODEL_READER: rc = reader_open(&reader, &r, why); break;
-    case MODEL_RERANKER: rc = reranker_open(&reranker, &k, why); break;
-    }
-    embedder_close(e);
-    generator_close(g);
-    reader_close(r);
-    reranker_close(k);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = model_peek(path, &info, why);
-    out->dim = info.dim;
-    out->context = info.context_tokens;
-    return rc;
-}
-
-/* Makes `fresh` of the publisher's files. */
-static enum shoal_err make_model(struct pull *p, const char *fresh, struct listed_model *out)
+/* Makes p->fresh of the publisher's files. */
+static enum shoal_err make_model(struct pull *p)
 {
     const struct disk *disk = disk_shared();
-    char path[DISK_PATH_MAX];
-    if (p->file[0] == '\0') {
+    const bool is_fetched = p->fetched[0] != '\0';
+    struct modules modules;
+    if (p->gguf[0] == '\0') {
         (void)tell_progress(p, "converting", 0, 0);
-        const enum shoal_err rc = convert_check(p->from, &out->kind, p->why);
-        return rc == SHOAL_OK ? convert_model(p->from, out->name, fresh, p->why) : rc;
+        const enum shoal_err rc = convert_check(p->from, &p->model->kind, &modules, p->why);
+        return rc == SHOAL_OK ? convert_model(p->from, p->model->name, p->fresh, p->why) : rc;
     }
-    enum shoal_err rc = disk_join(path, sizeof(path), p->from, p->file);
-    if (rc != SHOAL_OK) {
-        return rc;
+    if (is_fetched && gguf_parts_len(p->gguf) == 1) {
+        return disk->rename(disk->arg, p->gguf, p->fresh, p->why);
     }
-    rc = kind_of_gguf(path, &out->kind, p->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    return disk->rename(disk->arg, path, fresh, p->why);
+    (void)tell_progress(p, is_fetched ? "joining the parts" : "copying", 0, 0);
+    return gguf_parts_join(p->gguf, p->fresh, is_fetched, p->why);
 }
 
-static enum shoal_err keep_model(struct pull *p, struct listed_model *out)
+static const struct listed_model *find_listed(const struct models *list, const char *name)
+{
+    for (size_t i = 0; i < list->len; i++) {
+        if (strcmp(list->files[i].name, name) == 0) {
+            return &list->files[i];
+        }
+    }
+    return NULL;
+}
+
+/* The caller frees *out, after a failure too. */
+static enum shoal_err read_list(const struct pull *p, struct models **out)
+{
+    *out = mem_calloc(1, sizeof(**out));
+    const enum shoal_err rc = *out == NULL ? SHOAL_ENOMEM
+                                           : store_read(p->config->dir, *out, p->why);
+    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+}
+
+static enum shoal_err check_name(const struct pull *p)
+{
+    struct models *list = NULL;
+    enum shoal_err rc = read_list(p, &list);
+    const struct listed_model *m = rc == SHOAL_OK ? find_listed(list, p->model->name) : NULL;
+    if (m != NULL && strcasecmp(m->source, p->model->source) != 0) {
+        rc = err_set(p->why, SHOAL_EEXISTS, "%s is here already, from %s: remove it first", m->name,
+                     m->source[0] == '\0' ? "this machine" : m->source);
+    }
+    mem_free(list);
+    return rc;
+}
+
+/* Finds out whether the new model may not take the place of `old`. */
+static enum shoal_err must_stay(const struct pull *p, const struct listed_model *old, bool *stays)
+{
+    const struct listed_model *fresh = p->model;
+    *stays = old != NULL && strcasecmp(old->source, fresh->source) != 0;
+    if (old == NULL || *stays || old->kind != MODEL_EMBEDDER || old->path[0] == '\0' ||
+        strcasecmp(old->sha256, fresh->sha256) == 0) {
+        return SHOAL_OK;
+    }
+    *stays = fresh->kind != MODEL_EMBEDDER;
+    return *stays ? SHOAL_OK
+                  : trial_embedders_differ(old, p->fresh, p->config->clock, stays, p->why);
+}
+
+/* Collections know their embedder by its name. So a version that makes other vectors gets the next
+ * of the names NAME-2, NAME-3 and so on. */
+static enum shoal_err choose_name(struct pull *p)
+{
+    char *name = p->model->name;
+    char first[MODEL_NAME_MAX + 1];
+    struct models *list = NULL;
+    bool stays = false;
+    memcpy(first, name, sizeof(first));
+    enum shoal_err rc = read_list(p, &list);
+    for (unsigned version = 2; rc == SHOAL_OK; version++) {
+        rc = must_stay(p, find_listed(list, name), &stays);
+        if (rc != SHOAL_OK || !stays) {
+            break;
+        }
+        (void)snprintf(name, sizeof(first), "%.*s-%u", MODEL_NAME_MAX - 11, first, version);
+        if (p->config->kept != NULL) {
+            memcpy(p->config->kept, first, sizeof(first));
+        }
+    }
+    mem_free(list);
+    return rc;
+}
+
+static enum shoal_err print_path(const struct pull *p, const char *end, char out[DISK_PATH_MAX])
+{
+    const int n = snprintf(out, DISK_PATH_MAX, "%s/%s%s", p->config->dir, p->model->name, end);
+    return n > 0 && n < DISK_PATH_MAX
+               ? SHOAL_OK
+               : err_set(p->why, SHOAL_ETOOBIG, "the store's path is too long");
+}
+
+static enum shoal_err keep_model(struct pull *p)
 {
     const struct disk *disk = disk_shared();
-    char fresh[DISK_PATH_MAX];
-    const int n = snprintf(out->path, sizeof(out->path), "%s/%s.gguf", p->config->dir, out->name);
-    const int m = snprintf(fresh, sizeof(fresh), "%s/%s.gguf.new", p->config->dir, out->name);
-    if (n < 0 || m < 0 || (size_t)m >= sizeof(fresh)) {
-        return err_set(p->why, SHOAL_ETOOBIG, "the store's path is too long");
+    struct listed_model *out = p->model;
+    enum shoal_err rc = print_path(p, ".gguf.new", p->fresh);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    enum shoal_err rc = make_model(p, fresh, out);
+    rc = make_model(p);
     if (rc != SHOAL_OK) {
         goto fail;
     }
     (void)tell_progress(p, "checking", 0, 0);
-    rc = try_model(fresh, p->config->clock, out, p->why);
+    rc = trial_of_model(p->fresh, p->config->clock, out, p->why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = sum_up(fresh, out, p->why);
+    rc = sum_up(p->fresh, out, p->why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = disk->sync_file(disk->arg, fresh, p->why);
+    rc = choose_name(p);
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = disk->rename(disk->arg, fresh, out->path, p->why);
+    rc = print_path(p, ".gguf", out->path);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = disk->sync_file(disk->arg, p->fresh, p->why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = disk->rename(disk->arg, p->fresh, out->path, p->why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
     return store_add(p->config->dir, out, p->why);
 fail:
-    (void)disk->remove_file(disk->arg, fresh, NULL);
+    (void)disk->remove_file(disk->arg, p->fresh, NULL);
     return rc;
 }
 
-static enum shoal_err check_name(const struct pull *p, const struct listed_model *wanted)
+/* Finds out where the model is, and gives it its name. */
+static enum shoal_err take_reference(struct pull *p)
 {
-    struct models *list = mem_calloc(1, sizeof(*list));
-    if (list == NULL) {
-        return SHOAL_ENOMEM;
+    const char *given = p->config->reference;
+    const char *named = given;
+    struct stat st;
+    if (stat(given, &st) == 0 && strlen(given) < DISK_PATH_MAX) {
+        memcpy(S_ISDIR(st.st_mode) ? p->from : p->gguf, given, strlen(given) + 1);
+    } else if (reference_parse(given, &p->reference)) {
+        named = p->reference.file[0] != '\0' ? p->reference.file : p->reference.repository;
+        (void)snprintf(p->model->source, sizeof(p->model->source), "%s", p->reference.repository);
+    } else {
+        return err_set(p->why, SHOAL_EINVAL,
+                       "\"%s\" is no directory, no file and no name of the form ORG/NAME", given);
     }
-    enum shoal_err rc = store_read(p->config->dir, list, p->why);
-    for (size_t i = 0; i < list->len; i++) {
-        const struct listed_model *m = &list->files[i];
-        if (strcmp(m->name, wanted->name) == 0 && strcasecmp(m->source, wanted->source) != 0) {
-            rc = err_set(p->why, SHOAL_EEXISTS, "%s is here already, from %s: remove it first",
-                         m->name, m->source[0] == '\0' ? "a directory" : m->source);
-        }
-    }
-    mem_free(list);
-    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+    return reference_name(named, p->model->name)
+               ? SHOAL_OK
+               : err_set(p->why, SHOAL_EINVAL, "\"%s\" gives the model no name", given);
 }
 
 enum shoal_err pull_model(const struct pull_config *config, struct listed_model *out,
                           struct errbuf *why)
 {
     const struct disk *disk = disk_shared();
-    struct stat st;
-    struct pull p = { .config = config, .why = why, .lock = -1 };
+    struct pull p = { .config = config, .why = why, .model = out, .lock = -1 };
     *out = (struct listed_model){ .dim = 0 };
     enum shoal_err rc = disk->make_dir(disk->arg, config->dir, why);
+    rc = rc == SHOAL_OK ? take_reference(&p) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const bool is_dir = stat(config->reference, &st) == 0 && S_ISDIR(st.st_mode);
-    if (is_dir) {
-        (void)snprintf(p.from, sizeof(p.from), "%s", config->reference);
-    } else if (!parse_reference(config->reference, &p)) {
-        return err_set(why, SHOAL_EINVAL,
-                       "\"%s\" is neither a directory nor a name of the form ORG/NAME",
-                       config->reference);
-    }
-    (void)snprintf(out->source, sizeof(out->source), "%s", p.repository);
-    if (!name_after(is_dir ? p.from : p.repository, &p, out->name)) {
-        return err_set(why, SHOAL_EINVAL, "\"%s\" gives the model no name", config->reference);
-    }
-    rc = check_name(&p, out);
+    rc = check_name(&p);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    if (!is_dir) {
+    if (p.gguf[0] != '\0') {
+        rc = check_sum_applies(&p, p.gguf);
+        rc = rc == SHOAL_OK ? trial_of_head(p.gguf, &out->kind, why) : rc;
+    } else if (p.from[0] == '\0') {
         rc = fetch_model(&p);
-        if (rc != SHOAL_OK) {
-            goto done;
-        }
+    }
+    if (rc != SHOAL_OK) {
+        goto done;
     }
     rc = check_weights(&p, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = keep_model(&p, out);
+    rc = keep_model(&p);
     if (rc != SHOAL_OK) {
         goto done;
     }

@@ -1,16 +1,17 @@
 /* Pull: a model from its publisher into a store, by name.
  *
- *     ORG/NAME                  its weights, converted and quantized here (convert.h); of a
- *                               repository that has GGUF files alone, one of about four bits
- *     ORG/NAME/FILE.gguf        this file
- *     DIR                       a directory with the publisher's files; needs no network
+ *     ORG/NAME                  its weights, converted and quantized here (convert.h); or else one
+ *                               of its GGUF files (gguf_source.h)
+ *     ORG/NAME/PATH.gguf        this file, with the other parts if it is one of several
+ *     DIR, PATH.gguf            the same on this machine; needs no network
  *
  * "@REVISION" at the end of the first two names a branch, tag or commit. The model is opened once
  * before it is listed, so that what is listed works. What a broken pull has fetched is kept for the
  * next one.
  *
  * A name belongs to one source: a model of another owner with the same name is refused until the
- * first is removed.
+ * first is removed. A model that is pulled again takes the place of the former, but an embedder
+ * does so only if it makes the same vectors. Otherwise it gets a name of its own.
  *
  * Threads: any. */
 #ifndef SHOAL_SLM_HUB_PULL_H
@@ -43,6 +44,9 @@ struct pull_config {
     bool (*progress)(void *arg, const char *step, uint64_t done, uint64_t total);
     void *arg;
     const struct clock *clock;
+    /* Gets the name of an earlier version that stays beside the new one, if there is such. It has
+     * room for MODEL_NAME_MAX + 1 bytes, or is NULL. */
+    char *kept;
 };
 
 /* The name that a model of the hub will have here: that of its repository or file, in small

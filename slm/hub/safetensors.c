@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #define FILES_MAX 512
+#define HALVES_AT_ONCE 512
 #define HEAD_BYTES_MAX (100u << 20) /* the format's own limit */
 #define INDEX_BYTES_MAX (64u << 20)
 
@@ -290,10 +291,17 @@ void safetensor_row(const struct safetensor *t, uint64_t row, float *out)
         memcpy(out, from, t->cols * sizeof(*out));
         return;
     }
-    for (uint64_t i = 0; i < t->cols; i++) {
-        uint16_t half;
-        memcpy(&half, from + 2 * i, sizeof(half));
-        out[i] = t->element == ELEMENT_F16 ? ggml_fp16_to_fp32(half)
-                                           : ggml_bf16_to_fp32((ggml_bf16_t){ half });
+    for (uint64_t at = 0; at < t->cols; at += HALVES_AT_ONCE) {
+        union {
+            ggml_fp16_t f16[HALVES_AT_ONCE];
+            ggml_bf16_t bf16[HALVES_AT_ONCE];
+        } halves;
+        const size_t len = t->cols - at < HALVES_AT_ONCE ? (size_t)(t->cols - at) : HALVES_AT_ONCE;
+        memcpy(&halves, from + 2 * at, 2 * len);
+        if (t->element == ELEMENT_F16) {
+            ggml_fp16_to_fp32_row(halves.f16, out + at, (int64_t)len);
+        } else {
+            ggml_bf16_to_fp32_row(halves.bf16, out + at, (int64_t)len);
+        }
     }
 }

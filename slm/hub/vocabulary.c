@@ -3,6 +3,8 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "slm/hub/given.h"
+#include "slm/hub/tokenizer_rules.h"
+#include "slm/model_keys.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,8 +14,6 @@
 #define WORD_START "\u2581"
 #define INSIDE_WORD "##"
 #define TOKEN_BYTES_MAX 1024
-/* Begins the second name of a word. Tokenizers drop the character, so no text has such a word. */
-#define SECOND_WORD "\x01"
 
 /* libllama's numbers for what a token is. */
 enum token_type {
@@ -29,6 +29,7 @@ enum token_type {
 #define SCORE_UNUSED -10000.0f
 
 struct vocabulary {
+    const struct vocabulary_source *source;
     struct arena arena;
     struct errbuf *why;
     const char **texts;
@@ -213,6 +214,10 @@ static enum shoal_err put_word_piece(struct vocabulary *v, struct json_value tok
     };
     struct json_value normalizer;
     uint32_t id = 0;
+    const enum shoal_err rc = tokenizer_rules_of_word_piece(tokenizer, v->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         if (find_token(v, slice_from_str(keys[i][0]), &id)) {
             gguf_set_val_u32(out, keys[i][1], id);
@@ -270,17 +275,13 @@ static enum shoal_err decode_base64(struct vocabulary *v, struct slice text, str
 static enum shoal_err put_charsmap(struct vocabulary *v, struct json_value tokenizer,
                                    struct gguf_context *out)
 {
-    struct json_value normalizer;
     struct slice text;
     struct slice map = { NULL, 0 };
-    if (!json_given(tokenizer, "normalizer", &normalizer)) {
-        return SHOAL_OK;
+    enum shoal_err rc = tokenizer_rules_of_unigram(tokenizer, &text, v->why);
+    if (rc != SHOAL_OK || text.len == 0) {
+        return rc;
     }
-    if (!json_get_string(normalizer, "precompiled_charsmap", &text)) {
-        return err_set(v->why, SHOAL_EUNSUPPORTED,
-                       "its tokenizer changes text in a way that is not known here");
-    }
-    const enum shoal_err rc = decode_base64(v, text, &map);
+    rc = decode_base64(v, text, &map);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -407,49 +408,6 @@ static enum shoal_err put_sentence_piece(struct vocabulary *v, struct json_value
 
 /* --- byte-level BPE --------------------------------------------------------------------------- */
 
-/* The steps that split a text, in their order. */
-struct steps {
-    bool digits;     /* each digit by itself */
-    bool byte_level; /* by GPT-2's rule */
-    bool other;
-};
-
-static void take_step(struct json_value step, struct steps *out)
-{
-    if (json_has_string(step, "type", "Digits")) {
-        out->digits = given_flag(step, "individual_digits", false);
-        out->other = out->other || !out->digits || out->byte_level;
-    } else if (json_has_string(step, "type", "ByteLevel")) {
-        out->byte_level = given_flag(step, "use_regex", true);
-        out->other = out->other || !out->byte_level || given_flag(step, "add_prefix_space", false);
-    } else {
-        out->other = true;
-    }
-}
-
-/* libllama's name of the rule; NULL for one that is not known here. */
-static const char *rule_of(struct json_value tokenizer)
-{
-    struct json_value rule;
-    struct json_value list;
-    struct json_value step;
-    struct steps steps = { .other = false };
-    if (!json_given(tokenizer, "pre_tokenizer", &rule)) {
-        return NULL;
-    }
-    if (!json_has_string(rule, "type", "Sequence")) {
-        take_step(rule, &steps);
-    } else if (json_given(rule, "pretokenizers", &list)) {
-        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &step);) {
-            take_step(step, &steps);
-        }
-    }
-    if (steps.other || !steps.byte_level) {
-        return NULL;
-    }
-    return steps.digits ? "smollm" : "gpt-2";
-}
-
 /* Pairs that become one token, the first to be joined first: "a b" or ["a", "b"]. */
 static enum shoal_err put_merges(struct vocabulary *v, struct json_value model,
                                  struct gguf_context *out)
@@ -486,17 +444,20 @@ static enum shoal_err put_bpe(struct vocabulary *v, struct json_value tokenizer,
                               struct json_value model, struct json_value config,
                               struct gguf_context *out)
 {
-    const char *rule = rule_of(tokenizer);
-    if (rule == NULL) {
-        return err_set(v->why, SHOAL_EUNSUPPORTED,
-                       "its tokenizer splits text in a way that is not known here: look for a GGUF "
-                       "file of the model");
+    const char *rule = NULL;
+    const enum shoal_err rc = tokenizer_rules_of_bpe(tokenizer, &rule, v->why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     put_specials(v, config, out);
     gguf_set_val_str(out, "tokenizer.ggml.model", "gpt2");
     gguf_set_val_str(out, "tokenizer.ggml.pre", rule);
     gguf_set_val_bool(out, "tokenizer.ggml.add_bos_token",
-                      given_flag(config, "add_bos_token", false));
+                      v->source->has_marks || tokenizer_rules_add_first(tokenizer) ||
+                          json_is_true(config, "add_bos_token"));
+    if (v->source->has_marks) {
+        gguf_set_val_bool(out, "tokenizer.ggml.add_eos_token", true);
+    }
     return put_merges(v, model, out);
 }
 
@@ -509,12 +470,12 @@ static enum shoal_err list_again(struct vocabulary *v)
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
-        const size_t size = strlen(SECOND_WORD) + strlen(v->texts[i]) + 1;
+        const size_t size = strlen(MODEL_SECOND_WORD) + strlen(v->texts[i]) + 1;
         char *again = arena_alloc(&v->arena, size);
         if (again == NULL) {
             return SHOAL_ENOMEM;
         }
-        (void)snprintf(again, size, SECOND_WORD "%s", v->texts[i]);
+        (void)snprintf(again, size, MODEL_SECOND_WORD "%s", v->texts[i]);
         texts[i] = v->texts[i];
         texts[len + i] = again;
         types[i] = types[len + i] = v->types[i];
@@ -527,10 +488,11 @@ static enum shoal_err list_again(struct vocabulary *v)
 
 /* --- all -------------------------------------------------------------------------------------- */
 
-static enum shoal_err put_vocabulary(struct vocabulary *v, struct json_value tokenizer,
-                                     struct json_value config, size_t len, bool twice,
-                                     struct gguf_context *out)
+static enum shoal_err put_vocabulary(struct vocabulary *v, struct gguf_context *out)
 {
+    const struct json_value tokenizer = v->source->tokenizer;
+    const struct json_value config = v->source->config;
+    const size_t len = v->source->len;
     struct json_value model;
     struct json_value tokens;
     if (len == 0 || len > VOCABULARY_MAX) {
@@ -562,7 +524,13 @@ static enum shoal_err put_vocabulary(struct vocabulary *v, struct json_value tok
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (twice) {
+    const int64_t lowercase = gguf_find_key(out, "tokenizer.ggml.normalizer.lowercase");
+    if (v->source->lowercases && (lowercase < 0 || !gguf_get_val_bool(out, lowercase))) {
+        return err_set(v->why, SHOAL_EUNSUPPORTED,
+                       "sentence_bert_config.json asks for do_lower_case, which its tokenizer does "
+                       "not do");
+    }
+    if (v->source->twice) {
         rc = list_again(v);
         if (rc != SHOAL_OK) {
             return rc;
@@ -573,12 +541,12 @@ static enum shoal_err put_vocabulary(struct vocabulary *v, struct json_value tok
     return rc;
 }
 
-enum shoal_err vocabulary_put(struct json_value tokenizer, struct json_value config, size_t len,
-                              bool twice, struct gguf_context *out, struct errbuf *why)
+enum shoal_err vocabulary_put(const struct vocabulary_source *source, struct gguf_context *out,
+                              struct errbuf *why)
 {
-    struct vocabulary v = { .why = why };
+    struct vocabulary v = { .source = source, .why = why };
     arena_init(&v.arena, TEXT_BYTES_MAX);
-    const enum shoal_err rc = put_vocabulary(&v, tokenizer, config, len, twice, out);
+    const enum shoal_err rc = put_vocabulary(&v, out);
     arena_release(&v.arena);
     return rc;
 }

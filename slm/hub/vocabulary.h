@@ -19,12 +19,19 @@
 
 #define VOCABULARY_MAX (4u << 20) /* tokens */
 
-/* `tokenizer` is tokenizer.json, `config` tokenizer_config.json or any object when there is none;
- * `len` is how many tokens the model has vectors for; `twice` lists each once more, under a name
- * that no text can spell, for a model that has two vectors a word. SHOAL_EUNSUPPORTED says what is
- * not known; SHOAL_ECORRUPT, SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err vocabulary_put(struct json_value tokenizer,
-                                               struct json_value config, size_t len, bool twice,
+struct vocabulary_source {
+    struct json_value tokenizer; /* tokenizer.json */
+    struct json_value config;    /* tokenizer_config.json, or any object when there is none */
+    size_t len;                  /* how many tokens the model has vectors for */
+    /* Each token is listed once more, under a name that no text can spell, for a model that has two
+     * vectors a word. */
+    bool twice;
+    bool has_marks;  /* A special token goes before each text, and another behind it. */
+    bool lowercases; /* Texts must be read in small letters. */
+};
+
+/* SHOAL_EUNSUPPORTED says what is not known; SHOAL_ECORRUPT, SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err vocabulary_put(const struct vocabulary_source *source,
                                                struct gguf_context *out, struct errbuf *why);
 
 #endif

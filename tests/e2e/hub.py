@@ -2,6 +2,7 @@
 It can break a transfer off, and keeps what it was asked. And tiny models to hand out: their
 weights are random, so what they say means nothing."""
 
+import contextlib
 import hashlib
 import http.server
 import json
@@ -19,6 +20,8 @@ class Hub:
         self.files = files
         self.token = token
         self.knows_head = True  # False: a mirror that answers GET alone
+        self.knows_ranges = True
+        self.refusals = []  # (end of a path, status, fields): each answers one request
         self.break_after = None  # bytes of the next large file that are sent before it breaks off
         self.asked = []  # (method, path, value of Range)
         self.weights_asked = threading.Event()
@@ -42,7 +45,7 @@ class Hub:
         self.url = f"http://127.0.0.1:{self.server.server_port}"
 
     def __enter__(self):
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+        threading.Thread(target=self.server.serve_forever, args=[0.01], daemon=True).start()
         return self
 
     def __exit__(self, *_):
@@ -61,6 +64,10 @@ class Hub:
     def answer(self, request, with_body):
         wanted = request.headers.get("Range")
         self.asked.append((request.command, request.path, wanted))
+        wanted = wanted if self.knows_ranges else None
+        if self.refusals and request.path.endswith(self.refusals[0][0]):
+            _, status, fields = self.refusals.pop(0)
+            return self.send(request, status, b"not now", with_body, fields)
         if self.token and request.headers.get("Authorization") != f"Bearer {self.token}":
             return self.send(request, 401, b"", with_body)
         if with_body and request.path.endswith("model.safetensors"):
@@ -90,17 +97,20 @@ class Hub:
         if self.break_after is not None and len(data) > self.break_after:
             data, self.break_after = data[: self.break_after], None
             request.close_connection = True
-        request.wfile.write(data)
+        with contextlib.suppress(ConnectionError):  # The client may want only a range.
+            request.wfile.write(data)
 
 
-def safetensors(shapes, seed):
-    """Random float32 weights of these shapes."""
+def safetensors(shapes, seed, lively=False):
+    """Random float32 weights of these shapes. With lively ones, outputs depend on every token."""
     rand = random.Random(seed)
     head, body = {}, bytearray()
     for name, shape in shapes.items():
         count = shape[0] * (shape[1] if len(shape) > 1 else 1)
         first = len(body)
-        body += struct.pack(f"<{count}f", *(rand.gauss(0, 0.05) for _ in range(count)))
+        mean = 1 if lively and name.endswith("LayerNorm.weight") else 0
+        spread = 0.12 if lively else 0.05
+        body += struct.pack(f"<{count}f", *(rand.gauss(mean, spread) for _ in range(count)))
         head[name] = {"dtype": "F32", "shape": shape, "data_offsets": [first, len(body)]}
     text = json.dumps(head).encode()
     text += b" " * (-len(text) % 8)
@@ -210,7 +220,7 @@ def tiny_roberta(dim=64, heads=2, inner=128, positions=386):
     }
 
 
-def tiny_bert(dim=64, layers=1, heads=2, inner=128, positions=64, reads=32):
+def tiny_bert(dim=64, layers=1, heads=2, inner=128, positions=64, reads=32, lively=False):
     tokens = ["[PAD]", "[UNK]", "[CLS]", "[SEP]", "[MASK]",
               *(chr(c) for c in range(ord("a"), ord("z") + 1)),
               *(f"##{chr(c)}" for c in range(ord("a"), ord("z") + 1))]
@@ -247,5 +257,26 @@ def tiny_bert(dim=64, layers=1, heads=2, inner=128, positions=64, reads=32):
                                              "pad_token": "[PAD]", "cls_token": "[CLS]",
                                              "mask_token": "[MASK]"}).encode(),
         "sentence_bert_config.json": json.dumps({"max_seq_length": reads}).encode(),
-        "model.safetensors": safetensors(shapes, 2),
+        "model.safetensors": safetensors(shapes, 2, lively),
     }
+
+
+def changed(files, name, **members):
+    """The same files, with these members in one of JSON."""
+    return {**files, name: json.dumps({**json.loads(files.get(name, "{}")), **members}).encode()}
+
+
+def with_modules(files, pooling, dense=0):
+    """The files of sentence-transformers, perhaps with a dense layer of so many outputs."""
+    steps = {"": "Transformer", "1_Pooling": "Pooling", **({"2_Dense": "Dense"} if dense else {})}
+    listed = [{"name": step, "path": path, "type": f"sentence_transformers.models.{step}"}
+              for path, step in steps.items()]
+    dim = json.loads(files["config.json"])["hidden_size"]
+    files = changed({**files, "modules.json": json.dumps(listed).encode()}, "1_Pooling/config.json",
+                    embedding_dimension=dim, pooling_mode=pooling)
+    if dense:
+        shapes = {"linear.weight": [dense, dim], "linear.bias": [dense]}
+        files = changed({**files, "2_Dense/model.safetensors": safetensors(shapes, 4, lively=True)},
+                        "2_Dense/config.json", in_features=dim, out_features=dense, bias=True,
+                        activation_function="torch.nn.modules.activation.Tanh")
+    return files

@@ -53,7 +53,7 @@ static int group_teardown(void **state)
     return mem_live() == 0 ? 0 : -1;
 }
 
-static void embed(const char *const *texts, size_t len, float *vectors, struct embedded_text *each)
+static void embed(const char *const *texts, size_t len, float *vectors, struct model_input *each)
 {
     struct slice slices[64];
     struct errbuf why = { .code = SHOAL_OK };
@@ -166,7 +166,7 @@ static void test_vectors_agree_with_the_reference(void **state)
         struct slice numbers = next_line(&rest);
         float expected[DIM];
         float got[DIM];
-        struct embedded_text each;
+        struct model_input each;
         char *at = (char *)(uintptr_t)numbers.data;
         for (size_t i = 0; i < DIM; i++) {
             expected[i] = strtof(at, &at);
@@ -191,7 +191,7 @@ static void test_long_text_is_cut_and_said_so(void **state)
     }
     struct slice texts[] = { slice_make(text, sizeof(text)), slice_make(text, FITS * WORD),
                              slice_make(text, 10 * WORD) };
-    struct embedded_text each[3];
+    struct model_input each[3];
     float v[3 * DIM];
     assert_int_equal(embedder_embed(shared, texts, 3, test_deadline_ns(), v, each, NULL), SHOAL_OK);
     assert_true(each[0].truncated);

@@ -53,7 +53,7 @@ static void score(struct slice question, const struct slice *texts, size_t len, 
 {
     struct errbuf why = { 0 };
     const enum shoal_err rc = reranker_score(shared, question, texts, len, test_deadline_ns(),
-                                             scores, &why);
+                                             scores, NULL, &why);
     if (rc != SHOAL_OK) {
         fail_msg("%s", err_why(&why, rc));
     }
@@ -137,7 +137,7 @@ static void test_texts_that_are_too_late_have_no_score(void **state)
     (void)state;
     const struct slice texts[] = { SLICE_LIT("Anna built it."), SLICE_LIT("The sea is wide.") };
     float scores[2] = { 0, 0 };
-    assert_int_equal(reranker_score(shared, texts[0], texts, 2, 1, scores, NULL), SHOAL_OK);
+    assert_int_equal(reranker_score(shared, texts[0], texts, 2, 1, scores, NULL, NULL), SHOAL_OK);
     assert_true(isnan(scores[0]) && isnan(scores[1]));
 }
 
@@ -153,9 +153,9 @@ static void test_what_is_no_reranker_is_refused(void **state)
         assert_null(r);
         assert_non_null(strstr(why.text, "ranks no texts"));
     }
-    assert_int_equal(
-        reranker_score(shared, texts[0], texts, RERANKER_TEXTS_MAX + 1, UINT64_MAX, NULL, NULL),
-        SHOAL_EINVAL);
+    assert_int_equal(reranker_score(shared, texts[0], texts, RERANKER_TEXTS_MAX + 1, UINT64_MAX,
+                                    NULL, NULL, NULL),
+                     SHOAL_EINVAL);
 }
 
 struct caller {
@@ -174,7 +174,7 @@ static void ask_often(void *arg)
     for (size_t i = 0; i < REPEATS; i++) {
         float s[3];
         c->right += reranker_score(shared, SLICE_LIT("Who built the house?"), texts, 3,
-                                   test_deadline_ns(), s, NULL) == SHOAL_OK &&
+                                   test_deadline_ns(), s, NULL, NULL) == SHOAL_OK &&
                     s[0] == s[2] && (s[0] > s[1] + 3) == c->answers;
     }
 }
@@ -207,7 +207,7 @@ static void test_each_failed_allocation_is_reported(void **state)
     for (size_t nth = 0; rc == SHOAL_ENOMEM && nth < TEST_ALLOCS_MAX; nth++, failed++) {
         float found = 0;
         test_heap_fail_at(nth);
-        rc = reranker_score(shared, text, &text, 1, test_deadline_ns(), &found, NULL);
+        rc = reranker_score(shared, text, &text, 1, test_deadline_ns(), &found, NULL, NULL);
         test_heap_fail_never();
     }
     assert_int_equal(rc, SHOAL_OK);

@@ -1,0 +1,71 @@
+#include "slm/hub/hub_environment.h"
+
+#include "base/disk.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+const char *hub_environment_get(const char *name)
+{
+    const char *value = getenv(name);
+    return value == NULL || value[0] == '\0' ? NULL : value;
+}
+
+bool hub_environment_is_on(const char *name)
+{
+    const char *value = hub_environment_get(name);
+    return value != NULL && (strcmp(value, "1") == 0 || strcasecmp(value, "true") == 0 ||
+                             strcasecmp(value, "yes") == 0 || strcasecmp(value, "on") == 0);
+}
+
+/* The file that a login leaves. */
+static void token_path(char *out, size_t out_len)
+{
+    const char *path = hub_environment_get("HF_TOKEN_PATH");
+    const char *home = hub_environment_get("HF_HOME");
+    const char *cache = hub_environment_get("XDG_CACHE_HOME");
+    const char *user = hub_environment_get("HOME");
+    if (path != NULL) {
+        (void)snprintf(out, out_len, "%s", path);
+    } else if (home != NULL) {
+        (void)snprintf(out, out_len, "%s/token", home);
+    } else if (cache != NULL) {
+        (void)snprintf(out, out_len, "%s/huggingface/token", cache);
+    } else {
+        (void)snprintf(out, out_len, "%s/.cache/huggingface/token", user == NULL ? "" : user);
+    }
+}
+
+void hub_environment_token(char out[HUB_TOKEN_MAX])
+{
+    const char *token = hub_environment_get("HF_TOKEN");
+    token = token == NULL ? hub_environment_get("HUGGING_FACE_HUB_TOKEN") : token;
+    out[0] = '\0';
+    if (token != NULL) {
+        (void)snprintf(out, HUB_TOKEN_MAX, "%s", token);
+    } else if (!hub_environment_is_on("HF_HUB_DISABLE_IMPLICIT_TOKEN")) {
+        char path[DISK_PATH_MAX];
+        token_path(path, sizeof(path));
+        FILE *file = fopen(path, "re");
+        if (file != NULL) {
+            if (fgets(out, HUB_TOKEN_MAX, file) == NULL) {
+                out[0] = '\0';
+            }
+            (void)fclose(file);
+        }
+    }
+    out[strcspn(out, " \t\r\n")] = '\0';
+}
+
+const char *hub_environment_certificates(void)
+{
+    static const char *const names[] = { "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_FILE" };
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (hub_environment_get(names[i]) != NULL) {
+            return hub_environment_get(names[i]);
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,20 @@
+/* Hub environment: the variables that Hugging Face's own client reads.
+ *
+ * Private to the directory. Threads: any, while nobody changes the environment. */
+#ifndef SHOAL_SLM_HUB_HUB_ENVIRONMENT_H
+#define SHOAL_SLM_HUB_HUB_ENVIRONMENT_H
+
+#include <stdbool.h>
+
+#define HUB_TOKEN_MAX 512
+
+/* Returns NULL for a variable that is not set or is empty. */
+const char *hub_environment_get(const char *name);
+bool hub_environment_is_on(const char *name);
+/* Finds the token in a variable, or in the file that a login leaves. It is empty if there is none.
+ */
+void hub_environment_token(char out[HUB_TOKEN_MAX]);
+/* Returns the file of trusted certificates, or NULL. libcurl itself reads no such variable. */
+const char *hub_environment_certificates(void);
+
+#endif

@@ -1,0 +1,164 @@
+/* Each core has a slot of its own, in which one thread computes one pair. Threads that share a pair
+ * meet after every operation and wait for each other, most of all on a busy machine. */
+#include "slm/pair_scorer.h"
+
+#include "base/mem.h"
+#include "base/pool.h"
+#include "base/pool_each.h"
+#include "slm/encoder/bert.h"
+
+#include <assert.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#define CONTEXT_TOKENS_MAX 512
+#define TEXT_TOKENS_MIN 16 /* The context must have room for so many besides the marks. */
+
+/* --- open and close --------------------------------------------------------------------------- */
+
+/* Many files of rerankers name no pooling, and leave it to the program that runs them. */
+static enum llama_pooling_type choose_pooling(const struct model *m, const char *path)
+{
+    char key[64];
+    char value[16];
+    (void)snprintf(key, sizeof(key), "%s.pooling_type", m->info.arch);
+    const bool is_named = llama_model_meta_val_str(m->llama, key, value, sizeof(value)) > 0 &&
+                          strcmp(value, "0") != 0;
+    return !is_named && model__has_classifier(path) ? LLAMA_POOLING_TYPE_RANK
+                                                    : LLAMA_POOLING_TYPE_UNSPECIFIED;
+}
+
+enum shoal_err pair_scorer__init(struct pair_scorer *s, const struct model_file *file,
+                                 const struct clock *clock, uint32_t threads, struct errbuf *why)
+{
+    struct cross_encoder *e = &s->encoder;
+    const struct model *m = &e->model;
+    enum shoal_err rc = cross_encoder__init(e, file, clock, threads, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = pair_layout__init(&s->layout, m, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct cross_encoder_slots slots = {
+        .len = model__threads(threads),
+        .threads_each = 1,
+        .tokens_min = (uint32_t)pair_layout__marks_len(&s->layout) + TEXT_TOKENS_MIN,
+        .tokens_max = CONTEXT_TOKENS_MAX,
+        .pooling = choose_pooling(m, file->path),
+    };
+    rc = cross_encoder__add_slots(e, &slots, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (e->slots[0].pooling != LLAMA_POOLING_TYPE_RANK) {
+        return err_set(why, SHOAL_EINVAL, "%s ranks no texts: its file names another pooling",
+                       m->info.name);
+    }
+    s->outputs = m->bert != NULL ? m->bert->classifier.len : llama_model_n_cls_out(m->llama);
+    const struct pool_config pool = { .name = "reranker",
+                                      .threads_len = e->slots_len - 1,
+                                      .queue_len_max = 64 };
+    return e->slots_len == 1 ? SHOAL_OK : pool_new(&pool, &s->helpers, why);
+}
+
+void pair_scorer__release(struct pair_scorer *s)
+{
+    pool_free(s->helpers);
+    pair_layout__release(&s->layout);
+    cross_encoder__release(&s->encoder);
+}
+
+/* --- scoring ---------------------------------------------------------------------------------- */
+
+struct pair_scoring {
+    struct pair_scorer *scorer;
+    const struct text_pairs *pairs;
+    struct token_run first;
+    float *outputs;
+    struct model_input each[PAIR_SCORER_TEXTS_MAX];
+    enum shoal_err rcs[PAIR_SCORER_TEXTS_MAX];
+};
+
+static size_t smaller(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Returns whether a text had to be cut. */
+static bool fit(size_t room, struct token_run *a, struct token_run *b)
+{
+    if (a->len + b->len <= room) {
+        return false;
+    }
+    struct token_run *shorter = a->len <= b->len ? a : b;
+    struct token_run *longer = shorter == a ? b : a;
+    shorter->len = smaller(shorter->len, room / 2);
+    longer->len = room - shorter->len;
+    return true;
+}
+
+static enum shoal_err compute(struct pair_scoring *c, size_t i, struct token_run second,
+                              struct encoder_pass *slot)
+{
+    const struct pair_scorer *s = c->scorer;
+    struct token_run first = c->first;
+    const size_t room = s->encoder.model.info.context_tokens - pair_layout__marks_len(&s->layout);
+    c->each[i].truncated = fit(room, &first, &second);
+    pair_layout__put(&s->layout, first, second, slot);
+    c->each[i].tokens = (uint32_t)slot->context.batch.n_tokens;
+    const float *found = encoder_pass__run(slot) ? encoder_pass__output(slot, 0) : NULL;
+    for (size_t k = 0; k < s->outputs; k++) {
+        if (found == NULL || !isfinite(found[k])) {
+            return SHOAL_EIO;
+        }
+        c->outputs[i * s->outputs + k] = found[k];
+    }
+    return SHOAL_OK;
+}
+
+static bool score_pair(void *arg, size_t i, unsigned worker)
+{
+    struct pair_scoring *c = arg;
+    struct cross_encoder *e = &c->scorer->encoder;
+    const uint64_t deadline_ns = c->pairs->deadline_ns;
+    struct token_run second = { .list = NULL };
+    (void)worker;
+    c->rcs[i] = pair_layout__tokenize(&c->scorer->layout, 1, c->pairs->seconds[i], &second);
+    if (c->rcs[i] != SHOAL_OK) {
+        return false;
+    }
+    const bool in_time = clock_mono_ns(e->clock) < deadline_ns;
+    struct encoder_pass *slot = in_time ? cross_encoder__acquire(e, deadline_ns) : NULL;
+    if (slot != NULL) {
+        c->rcs[i] = compute(c, i, second, slot);
+        cross_encoder__give_back(e, slot);
+    }
+    mem_free(second.list);
+    return slot != NULL && c->rcs[i] == SHOAL_OK;
+}
+
+enum shoal_err pair_scorer__score(struct pair_scorer *s, const struct text_pairs *pairs,
+                                  float *outputs, struct model_input *each, struct errbuf *why)
+{
+    assert(pairs->len <= PAIR_SCORER_TEXTS_MAX);
+    struct pair_scoring c = { .scorer = s, .pairs = pairs, .outputs = outputs };
+    enum shoal_err rc = pair_layout__tokenize(&s->layout, 0, pairs->first, &c.first);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < pairs->len * s->outputs; i++) {
+        outputs[i] = NAN;
+    }
+    pool_each(s->helpers, s->encoder.slots_len - 1, pairs->len, score_pair, &c);
+    mem_free(c.first.list);
+    for (size_t i = 0; i < pairs->len && rc == SHOAL_OK; i++) {
+        rc = c.rcs[i];
+    }
+    if (each != NULL) {
+        memcpy(each, c.each, pairs->len * sizeof(*each));
+    }
+    return rc == SHOAL_EIO ? err_set(why, rc, "the model failed on a text") : rc;
+}
