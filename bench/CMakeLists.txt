@@ -13,3 +13,4 @@ foreach(source IN LISTS benches)
     add_dependencies(benches ${name})
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/bench")
 endforeach()
+target_link_libraries(bench_outputs PRIVATE Shoal::llama) # It reads tokens and logits.
