@@ -123,6 +123,15 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
         file->is_settled = true; /* as long as it is as it is */
     }
     const size_t chunks = (size_t)json_u64_or(v, "chunks", 0);
+    const uint64_t truncated = json_u64_or(v, "truncated", 0);
+    if (truncated > 0) {
+        char text[128];
+        (void)snprintf(text, sizeof(text),
+                       "the embedder has cut %llu of its passages; their ends are found only by "
+                       "their words",
+                       (unsigned long long)truncated);
+        report_note(s->report, file->path, text);
+    }
     file->chunks += chunks;
     if (t->is_last && !file->is_refused) {
         report_stored(s->report, file->chunks);

@@ -196,6 +196,9 @@ static int run_search(struct cli *cli)
     if (code == CLI_OK) {
         code = print_answer(cli, result);
         tell_missing(json_root(doc));
+        if (json_is_true(result, "truncated")) {
+            fprintf(stderr, "shoal: the text is too long for the embedder, which has cut it\n");
+        }
     }
     json_free(doc);
     buf_release(&body);

@@ -18,6 +18,8 @@ from .results import Ingested
 
 # Kinds of events (shoal.h).
 PROGRESS, FAILED = 0, 1
+#: A note about a file begins with this if the embedder has cut its passages (sync/send.c).
+CUT = "the embedder has cut "
 
 
 def ingest(
@@ -53,6 +55,8 @@ def ingest(
             for event in events:
                 if event.kind == FAILED:
                     problems[event.path] = event.text
+                elif event.text.startswith(CUT):
+                    warnings.warn(f"{event.path}: {event.text}", stacklevel=3)
                 elif event.kind == PROGRESS and bar is not None:
                     event.show(bar)
                 elif progress is not False:

@@ -26,6 +26,7 @@ OLD_SERVER = (
     "this server is too old to keep documents as they are written: texts come back with their "
     "lines joined, and empty ones are not stored"
 )
+QUERY_CUT = "the query is too long for the embedder, which has cut it"
 
 
 def documents_of(
@@ -62,6 +63,16 @@ def requests_of(documents: Iterable[dict[str, Any]]) -> Iterator[list[dict[str, 
     last = list({document["id"]: document for document in documents}.values())
     sizes = [max(len(d["text"]), len(to_json(d)) // BYTES_PER_CHARACTER) for d in last]
     return (last[part] for part in batches(sizes, TEXTS_MAX, TEXT_CHARACTERS))
+
+
+def warn_of_cuts(stored: Iterable[Mapping[str, Any]]) -> None:
+    for document in stored:
+        if document.get("truncated"):
+            warnings.warn(
+                f"{document['id']}: the embedder has cut {document['truncated']} of its passages; "
+                "their ends are found only by their words",
+                stacklevel=2,
+            )
 
 
 def is_unknown_original(error: InvalidRequest) -> bool:

@@ -183,7 +183,8 @@ class Collection:
     def _put_documents(self, batch: list[dict[str, Any]], shard_key: ShardKey | None) -> None:
         if self._connection.keeps_originals:
             try:
-                self._call("PUT", "/documents", {"documents": batch, **_key(shard_key)})
+                stored = self._call("PUT", "/documents", {"documents": batch, **_key(shard_key)})
+                _texts.warn_of_cuts(stored["documents"])
                 return
             except InvalidRequest as error:
                 if not _texts.is_unknown_original(error):
@@ -214,7 +215,10 @@ class Collection:
         found: list[dict[str, Any]] = []
         while True:
             body["limit"] = min(limit - len(found), PASSAGES_MAX)
-            page = self._call("POST", "/search", body)["passages"]
+            result = self._call("POST", "/search", body)
+            if result.get("truncated") and not found:
+                warnings.warn(_texts.QUERY_CUT, stacklevel=2)
+            page = result["passages"]
             found += page
             if len(page) < body["limit"] or len(found) >= limit:
                 break

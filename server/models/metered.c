@@ -38,14 +38,42 @@ static bool is_own_embedder(const struct collection *c, struct slice name)
     return name.len == 0 || slice_is(name, c->embedder) || provider_model_is_named(bare, own);
 }
 
+/* Puts the collection's prefix before each text. A collection that names no embedder has its
+ * prefixes for any. */
+static enum shoal_err add_prefix(const struct metered_texts *texts, struct arena *arena,
+                                 const struct slice **out)
+{
+    const struct collection *c = texts->collection;
+    *out = texts->list;
+    if (c == NULL || (c->embedder[0] != '\0' && !is_own_embedder(c, texts->model))) {
+        return SHOAL_OK;
+    }
+    const struct slice prefix = slice_from_str(texts->use == TEXT_QUERY ? c->query_prefix
+                                                                        : c->passage_prefix);
+    if (prefix.len == 0) {
+        return SHOAL_OK;
+    }
+    struct slice *list = arena_array(arena, texts->len, sizeof(*list));
+    for (size_t i = 0; list != NULL && i < texts->len; i++) {
+        const size_t room = prefix.len + texts->list[i].len + 1;
+        char *text = arena_alloc(arena, room);
+        if (text == NULL) {
+            return SHOAL_ENOMEM;
+        }
+        list[i] = slice_make(
+            text, slice_put(text, room, slice_put(text, room, 0, prefix), texts->list[i]));
+    }
+    *out = list;
+    return list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
 enum shoal_err metered_embed(struct model_router *router, const struct query_context *ctx,
                              const struct metered_texts *texts, struct embed_result *out,
                              struct errbuf *why)
 {
     const struct collection *c = texts->collection;
-    const struct embed_request request = {
+    struct embed_request request = {
         .model = texts->model.len > 0 || c == NULL ? texts->model : slice_from_str(c->embedder),
-        .texts = texts->list,
         .len = texts->len,
         .wait = { ctx->deadline_ns, ctx->flow },
         .fingerprint = c != NULL && is_own_embedder(c, texts->model) ? c->fingerprint : NULL,
@@ -53,8 +81,12 @@ enum shoal_err metered_embed(struct model_router *router, const struct query_con
     };
     struct limit_reservation guess;
     *out = (struct embed_result){ .tokens = 0 };
-    enum shoal_err rc = budget_take_texts(ctx->budget, LIMIT_EMBEDDED_TOKENS,
-                                          bytes_of(texts->list, texts->len), &guess, why);
+    enum shoal_err rc = add_prefix(texts, ctx->arena, &request.texts);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = budget_take_texts(ctx->budget, LIMIT_EMBEDDED_TOKENS, bytes_of(request.texts, texts->len),
+                           &guess, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

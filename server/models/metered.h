@@ -24,7 +24,8 @@ struct metered_texts {
 };
 
 /* As model_router_embed, and SHOAL_ELIMITED. Any view of the router will do: the collection decides
- * whether a provider may be used, and which fingerprint its own embedder must have. */
+ * whether a provider may be used, which prefixes go before the texts, and which fingerprint its own
+ * embedder must have. */
 SHOAL_MUST_CHECK enum shoal_err metered_embed(struct model_router *router,
                                               const struct query_context *ctx,
                                               const struct metered_texts *texts,

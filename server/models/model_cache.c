@@ -572,7 +572,6 @@ size_t model_cache_list(struct model_cache *cache, struct served_model *out)
             .parameters = m->info.parameters,
             .read_tokens_per_s = m->state == SLOT_LOADED ? read_speed(m) : m->read_tokens_per_s,
             .asleep = m->state == SLOT_ASLEEP,
-            .counts_tokens = m->file.kind == MODEL_EMBEDDER,
             .prefixes = m->prefixes,
         };
         memcpy(out[len - 1].name, m->file.name, sizeof(m->file.name));

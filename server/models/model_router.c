@@ -297,13 +297,18 @@ void model_router_print(struct model_router *local, const char *name, const char
     json_begin_object(w);
     json_member_str(w, "name", name);
     json_member_str(w, "url", url);
-    json_key(w, "models");
-    json_begin_array(w);
-    for (size_t i = 0; i < len; i++) {
-        models[i].fetch[0] = '\0'; /* A gateway reports only the downloads of its own workers. */
-        served_model_put(w, &models[i]);
+    /* An earlier version refuses a first list that has a later kind, and ignores the second. */
+    for (int is_later = 0; is_later < 2; is_later++) {
+        json_key(w, is_later ? "more_models" : "models");
+        json_begin_array(w);
+        for (size_t i = 0; i < len; i++) {
+            models[i].fetch[0] = '\0'; /* A gateway reports only its own workers' downloads. */
+            if ((models[i].kind > MODEL_RERANKER) == is_later) {
+                served_model_put(w, &models[i]);
+            }
+        }
+        json_end_array(w);
     }
-    json_end_array(w);
     provider_registry_print(local->providers, w);
     json_end_object(w);
 }
@@ -381,10 +386,9 @@ static enum shoal_err refuse(const struct placement_request *wanted, bool is_sta
                              struct errbuf *why)
 {
     static const char *const kinds[] = {
-        [MODEL_EMBEDDER] = "an embedding model",
-        [MODEL_GENERATOR] = "a language model",
-        [MODEL_READER] = "a reading model",
-        [MODEL_RERANKER] = "a reranking model",
+        [MODEL_EMBEDDER] = "an embedding model",      [MODEL_GENERATOR] = "a language model",
+        [MODEL_READER] = "a reading model",           [MODEL_RERANKER] = "a reranking model",
+        [MODEL_ENTAILMENT] = "a model of entailment",
     };
     const struct slice name = wanted->model;
     if (is_starting) {

@@ -31,6 +31,7 @@
 #include "server/models/embedder_fingerprint.h"
 #include "server/models/served_model.h"
 #include "slm/chat_types.h"
+#include "slm/entailment.h"
 
 #define MODEL_ROUTER_STALE_MS 5000
 #define MODEL_ROUTER_START_MS 30000
@@ -124,7 +125,16 @@ struct embed_result {
     const float *vectors; /* len x dim floats in the arena; each vector has unit length */
     uint32_t dim;
     uint64_t tokens; /* that were read, also after a failure */
+    /* A byte for each text, which is 1 if its end was cut off. It is empty if that is not known:
+     * providers and workers of earlier versions do not tell. */
+    struct slice truncated;
 };
+
+/* Returns whether text i is known to have been cut. */
+static inline bool embed_result_is_truncated(const struct embed_result *r, size_t i)
+{
+    return i < r->truncated.len && r->truncated.data[i] != 0;
+}
 
 /* SHOAL_ECONFLICT: the embedder has another fingerprint. */
 SHOAL_MUST_CHECK enum shoal_err model_router_embed(struct model_router *router,
@@ -170,7 +180,29 @@ SHOAL_MUST_CHECK enum shoal_err model_router_rank(struct model_router *router,
                                                   struct model_wait wait, float *scores,
                                                   struct rank_stats *stats, struct errbuf *why);
 
-/* These forward another gateway's call "read" or "rank" and append the reply to `out`.
+struct worker_texts {
+    struct slice model;   /* empty: the default */
+    struct slice premise; /* only for entailment */
+    const struct slice *list;
+    size_t len; /* at most WORKER_TEXTS_MAX */
+    struct model_wait wait;
+};
+
+/* Judges whether each text follows from the premise (slm/entailment.h). The verdicts tell no
+ * tokens.
+ */
+SHOAL_MUST_CHECK enum shoal_err model_router_entail(struct model_router *router,
+                                                    const struct worker_texts *texts,
+                                                    struct entailment_verdict *out,
+                                                    struct errbuf *why);
+/* Counts the tokens that each text has for an embedder, which reads *tokens_max of them.
+ * SHOAL_EUNSUPPORTED: its place cannot count (served_model_knows_calls). */
+SHOAL_MUST_CHECK enum shoal_err model_router_count(struct model_router *router,
+                                                   const struct worker_texts *texts,
+                                                   uint32_t *tokens, uint32_t *tokens_max,
+                                                   struct errbuf *why);
+
+/* These forward another gateway's call (model_worker_calls.h) and append the reply to `out`.
  * SHOAL_EPROTO: the call has another name. */
 bool model_router_can_forward(struct slice op);
 SHOAL_MUST_CHECK enum shoal_err model_router_forward(struct model_router *router, struct slice op,

@@ -2,6 +2,7 @@
 #include "base/json/json_members.h"
 #include "base/mem.h"
 #include "server/models/model_router_private.h"
+#include "server/models/model_worker_calls.h"
 #include "wire/json_call.h"
 
 #include <math.h>
@@ -10,10 +11,8 @@
 /* The median score of an answer. It stands in when a worker of an earlier version tells none. */
 #define READ_SCORE_USUAL 3
 
-/* Ends the object that the writer has begun, sends it, and releases its buf. On success the caller
- * frees *reply. */
-static enum shoal_err call_worker(struct model_route *route, struct slice op, struct json_writer *w,
-                                  uint64_t flow, struct json_doc **reply, struct errbuf *why)
+enum shoal_err model_route__call(struct model_route *route, struct slice op, struct json_writer *w,
+                                 uint64_t flow, struct json_doc **reply, struct errbuf *why)
 {
     json_end_object(w);
     const struct wire_meta meta = model_route__meta(route);
@@ -50,7 +49,8 @@ static enum shoal_err attempt_read(struct model_route *route, void *arg, struct 
     struct json_writer w;
     begin_question(&w, &json, r->question);
     json_member_string(&w, "text", r->text);
-    const enum shoal_err rc = call_worker(route, SLICE_LIT("read"), &w, r->flow, &r->reply, why);
+    const enum shoal_err rc = model_route__call(route, SLICE_LIT("read"), &w, r->flow, &r->reply,
+                                                why);
     if (rc == SHOAL_OK) {
         model_meter_texts(&route->meter, 1, 0);
     }
@@ -94,20 +94,6 @@ struct rank_attempt {
     struct rank_stats *stats;
 };
 
-static void take_truncated(struct json_value reply, const struct rank_request *r)
-{
-    struct json_value v;
-    uint64_t place = 0;
-    if (r->truncated == NULL || !json_get(reply, "truncated", &v)) {
-        return;
-    }
-    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
-        if (json_u64(v, &place) && place < r->len) {
-            r->truncated[place] = true;
-        }
-    }
-}
-
 /* A worker that tells no tokens also ignores the model's name, and does not say what it has cut. */
 static enum shoal_err rank_at_worker(struct model_route *route, const struct rank_attempt *call,
                                      struct errbuf *why)
@@ -118,6 +104,11 @@ static enum shoal_err rank_at_worker(struct model_route *route, const struct ran
     struct json_doc *reply = NULL;
     struct json_value v;
     size_t found = 0;
+    if (!route->is_default && route->model.version < 2) {
+        return err_set(why, SHOAL_EUNSUPPORTED,
+                       "%s is of an earlier version, which ranks only with its default model",
+                       route->worker);
+    }
     begin_question(&w, &json, r->question);
     if (!route->is_default) {
         json_member_str(&w, "model", route->name);
@@ -129,13 +120,14 @@ static enum shoal_err rank_at_worker(struct model_route *route, const struct ran
     }
     json_end_array(&w);
     json_member_u64(&w, "within_ms", r->within_ms);
-    const enum shoal_err rc = call_worker(route, SLICE_LIT("rank"), &w, call->flow, &reply, why);
+    const enum shoal_err rc = model_route__call(route, SLICE_LIT("rank"), &w, call->flow, &reply,
+                                                why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     const uint64_t tokens = json_u64_or(json_root(reply), "tokens", 0);
     call->stats->tokens += tokens;
-    take_truncated(json_root(reply), r);
+    model_router__take_truncated(json_root(reply), r->truncated, r->len);
     if (json_get(json_root(reply), "scores", &v)) {
         for (struct json_iter it = json_iter(v); found < r->len && json_next(&it, NULL, &v);) {
             double score = 0;
@@ -188,7 +180,8 @@ enum shoal_err model_router_rank(struct model_router *router, const struct rank_
 
 bool model_router_can_forward(struct slice op)
 {
-    return slice_is(op, "read") || slice_is(op, "rank");
+    enum model_kind kind = MODEL_GENERATOR;
+    return worker_call_kind(op, &kind);
 }
 
 static enum shoal_err forward_read(struct model_router *router, struct json_value v,
@@ -261,11 +254,18 @@ enum shoal_err model_router_forward(struct model_router *router, struct slice op
     if (rc != SHOAL_OK) {
         return rc;
     }
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    rc = (slice_is(op, "read") ? forward_read : forward_rank)(router, json_root(doc), wait, &w,
-                                                              why);
-    json_end_object(&w);
+    if (slice_is(op, "read") || slice_is(op, "rank")) {
+        json_writer_init(&w, out);
+        json_begin_object(&w);
+        rc = (slice_is(op, "read") ? forward_read : forward_rank)(router, json_root(doc), wait, &w,
+                                                                  why);
+        json_end_object(&w);
+    } else {
+        struct json_doc *reply = NULL;
+        rc = model_router__call_worker(router, op, json_root(doc), wait, &reply, why);
+        rc = rc == SHOAL_OK ? json_print(json_root(reply), out) : rc;
+        json_free(reply);
+    }
     json_free(doc);
     return rc == SHOAL_OK ? out->failed : rc;
 }

@@ -28,15 +28,19 @@ static enum shoal_err embed_at_worker(struct model_route *route, const struct em
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (got.texts_len != request.texts_len || got.dim == 0) {
+    if (got.texts_len != request.texts_len || got.dim == 0 ||
+        (got.truncated.len > 0 && got.truncated.len != got.texts_len)) {
         return err_set(why, SHOAL_EPROTO, "the generator answered %u vectors for %u texts",
                        got.texts_len, request.texts_len);
     }
     const size_t floats = (size_t)got.texts_len * got.dim;
     float *copy = arena_array(arena, floats, sizeof(*copy));
-    if (copy == NULL) {
+    char *truncated = arena_alloc(arena, got.truncated.len + 1);
+    if (copy == NULL || truncated == NULL) {
         return SHOAL_ENOMEM;
     }
+    out->truncated = slice_make(truncated,
+                                slice_put(truncated, got.truncated.len + 1, 0, got.truncated));
     out->vectors = memcpy(copy, got.vectors, floats * sizeof(*copy));
     out->dim = got.dim;
     out->tokens += got.tokens;
@@ -49,6 +53,7 @@ static enum shoal_err embed_on(struct model_route *route, const struct embed_req
     struct provider_call *call = route->provider;
     enum shoal_err rc = SHOAL_OK;
     if (call != NULL) {
+        out->truncated = slice_make(NULL, 0);
         call->tokens = 0;
         call->deadline_ns = route->deadline_ns;
         rc = provider_embed(call, r->texts, r->len, arena, &out->vectors, why);

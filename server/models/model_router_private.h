@@ -106,5 +106,18 @@ struct wire_meta model_route__meta(const struct model_route *route);
  * `encoded` is the result of encoding the request; a failure is returned as it is. */
 SHOAL_MUST_CHECK enum shoal_err model_route__send(struct model_route *route, enum shoal_err encoded,
                                                   struct slice *reply, struct errbuf *why);
+/* Ends the object that the writer has begun, sends it as a call, and releases its buf. On success
+ * the caller frees *reply. */
+SHOAL_MUST_CHECK enum shoal_err model_route__call(struct model_route *route, struct slice op,
+                                                  struct json_writer *w, uint64_t flow,
+                                                  struct json_doc **reply, struct errbuf *why);
+/* Makes a call of model_worker_calls.h as it is, at a worker that has the model which it names. */
+SHOAL_MUST_CHECK enum shoal_err model_router__call_worker(struct model_router *router,
+                                                          struct slice op, struct json_value arg,
+                                                          struct model_wait wait,
+                                                          struct json_doc **reply,
+                                                          struct errbuf *why);
+/* Sets the flags of the texts that a worker's reply names as cut. `flags` may be NULL. */
+void model_router__take_truncated(struct json_value reply, bool *flags, size_t len);
 
 #endif

@@ -284,7 +284,7 @@ static void print_registration(struct model_worker *r, struct buf *out)
     struct served_model models[MODELS_MAX];
     const size_t len = model_cache_list(r->cache, models);
     for (size_t i = 0; i < len; i++) {
-        models[i].version = models[i].kind == MODEL_GENERATOR ? GENERATE_VERSION : 0;
+        models[i].version = GENERATE_VERSION;
     }
     struct json_writer w;
     json_writer_init(&w, out);

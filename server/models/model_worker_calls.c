@@ -10,7 +10,7 @@
 
 struct call_texts {
     struct slice first; /* the question or premise */
-    struct slice list[WORKER_CALL_TEXTS_MAX];
+    struct slice list[WORKER_TEXTS_MAX];
     size_t len;
 };
 
@@ -52,8 +52,8 @@ static enum shoal_err rank_texts(const struct worker_call *call, const struct mo
                                  const struct call_texts *texts, struct json_writer *out,
                                  struct errbuf *why)
 {
-    float scores[WORKER_CALL_TEXTS_MAX];
-    struct model_input each[WORKER_CALL_TEXTS_MAX];
+    float scores[WORKER_TEXTS_MAX];
+    struct model_input each[WORKER_TEXTS_MAX];
     uint32_t within_ms = 0;
     if (!json_get_u32(call->arg, "within_ms", &within_ms)) {
         return err_set(why, SHOAL_EPROTO, "rank: wants a question, texts and a time");
@@ -78,8 +78,8 @@ static enum shoal_err judge_texts(const struct worker_call *call, const struct m
                                   const struct call_texts *texts, struct json_writer *out,
                                   struct errbuf *why)
 {
-    struct entailment_verdict verdicts[WORKER_CALL_TEXTS_MAX];
-    struct model_input each[WORKER_CALL_TEXTS_MAX];
+    struct entailment_verdict verdicts[WORKER_TEXTS_MAX];
+    struct model_input each[WORKER_TEXTS_MAX];
     const enum shoal_err rc = entailment_judge(model->entailment, texts->first, texts->list,
                                                texts->len, call->deadline_ns, verdicts, why);
     if (rc != SHOAL_OK) {
@@ -102,7 +102,7 @@ static enum shoal_err count_tokens(const struct worker_call *call, const struct 
                                    const struct call_texts *texts, struct json_writer *out,
                                    struct errbuf *why)
 {
-    uint32_t tokens[WORKER_CALL_TEXTS_MAX];
+    uint32_t tokens[WORKER_TEXTS_MAX];
     (void)call;
     const enum shoal_err rc = embedder_count(model->embedder, texts->list, texts->len, tokens, why);
     if (rc != SHOAL_OK) {
@@ -165,9 +165,9 @@ static enum shoal_err take_texts(const struct call_row *row, struct json_value a
     if (row->list == NULL) {
         return SHOAL_OK;
     }
-    if (!json_get(arg, row->list, &list) || json_len(list) > WORKER_CALL_TEXTS_MAX) {
+    if (!json_get(arg, row->list, &list) || json_len(list) > WORKER_TEXTS_MAX) {
         return err_set(why, SHOAL_EPROTO, "%s: wants %s, %d at most", row->op, row->list,
-                       WORKER_CALL_TEXTS_MAX);
+                       WORKER_TEXTS_MAX);
     }
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v); out->len++) {
         if (!json_string(v, &out->list[out->len])) {

@@ -16,9 +16,6 @@
 #include "base/json/json.h"
 #include "server/models/model_cache.h"
 
-/* So many texts may be in one call. */
-#define WORKER_CALL_TEXTS_MAX 256
-
 struct worker_call {
     struct model_cache *cache;
     const struct clock *clock;

@@ -26,9 +26,6 @@ void served_model_put(struct json_writer *w, const struct served_model *model)
         json_member_str(w, "query_prefix", model->prefixes.query);
         json_member_str(w, "passage_prefix", model->prefixes.passage);
     }
-    if (model->counts_tokens) {
-        json_member_bool(w, "counts_tokens", true);
-    }
     json_end_object(w);
 }
 
@@ -46,7 +43,6 @@ bool served_model_parse(struct json_value v, struct served_model *out)
     (void)json_copy_string(v, "query_prefix", out->prefixes.query, sizeof(out->prefixes.query));
     (void)json_copy_string(v, "passage_prefix", out->prefixes.passage,
                            sizeof(out->prefixes.passage));
-    out->counts_tokens = json_is_true(v, "counts_tokens");
     return json_copy_string(v, "name", out->name, sizeof(out->name)) &&
            model_kind_of(json_string_or(v, "kind", ""), &out->kind) &&
            (out->kind != MODEL_EMBEDDER || out->dim > 0 || out->provider[0] != '\0');

@@ -9,6 +9,7 @@
 #include "slm/inference.h"
 
 #define SERVED_MODEL_FETCH_MAX 128
+#define WORKER_TEXTS_MAX 256 /* in one call of model_worker_calls.h */
 #define PROVIDER_NAME_MAX 47
 
 struct served_model {
@@ -20,7 +21,7 @@ struct served_model {
     /* How many tokens of a prompt a language model reads in a second on its machine; 0: not known.
      */
     uint32_t read_tokens_per_s;
-    uint32_t version; /* of "generate" that its worker knows (generate_json.h); 0: the first */
+    uint32_t version; /* of the calls that its worker knows (generate_json.h); 0: the first */
     bool asleep;      /* It is not in memory, so the next request waits until it is loaded. */
     /* How far its download is, or "failed". Empty when the file is on the worker's machine. */
     char fetch[SERVED_MODEL_FETCH_MAX];
@@ -29,8 +30,14 @@ struct served_model {
     char provider[PROVIDER_NAME_MAX + 1];
     bool is_default; /* The provider's spec names it as the default of its kind. */
     struct embedder_prefixes prefixes; /* what an embedder wants before its texts */
-    bool counts_tokens;                /* It is an embedder that knows the call "count". */
 };
+
+/* Returns whether its place knows all of model_worker_calls.h. A worker of the first version knows
+ * "read" and "rank" for its default models, and a provider has calls of its own. */
+static inline bool served_model_knows_calls(const struct served_model *model)
+{
+    return model->version >= 2 && model->provider[0] == '\0';
+}
 
 void served_model_put(struct json_writer *w, const struct served_model *model);
 /* Returns false if the name is missing, the kind is unknown, or a worker's embedder has no

@@ -277,6 +277,7 @@ static const struct json_key outcome_keys[] = {
     { JSON_OUT("id", struct document_outcome, id), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("chunks", struct document_outcome, chunks), .if_empty = JSON_LEFT_OUT,
       .is_there = is_stored },
+    { JSON_OUT("truncated", struct document_outcome, truncated), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("error", struct document_outcome, error), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("code", struct document_outcome, code), .if_empty = JSON_LEFT_OUT },
 };

@@ -11,10 +11,9 @@
 #define FILL_BATCH_LEN 64
 #define BM25 "qdrant/bm25"
 
-/* Gives len x model->dim floats in the call's arena, and adds the tokens that were read. */
+/* The vectors have model->dim floats each. */
 static enum shoal_err embed_batch(struct call *call, const struct served_model *model,
-                                  const struct slice *list, size_t len, const float **vectors,
-                                  uint64_t *tokens)
+                                  const struct slice *list, size_t len, struct embed_result *got)
 {
     const struct metered_texts texts = { .collection = call->collection,
                                          .use = call->operation->flags & OPERATION_READS
@@ -23,19 +22,34 @@ static enum shoal_err embed_batch(struct call *call, const struct served_model *
                                          .model = slice_from_str(model->name),
                                          .list = list,
                                          .len = len };
-    struct embed_result got;
     const enum shoal_err rc = metered_embed(gateway_model_router(call->gateway), &call->ctx, &texts,
-                                            &got, &call->why);
-    *tokens += got.tokens;
-    *vectors = got.vectors;
-    return rc != SHOAL_OK || got.dim == model->dim
+                                            got, &call->why);
+    return rc != SHOAL_OK || got->dim == model->dim
                ? rc
                : err_set(&call->why, SHOAL_EPROTO,
                          "an embedder of %" PRIu32 " components gave %" PRIu32, model->dim,
-                         got.dim);
+                         got->dim);
 }
 
 /* --- for the client --------------------------------------------------------------------------- */
+
+static enum shoal_err refuse_cuts(struct call *call, const struct served_model *model,
+                                  const struct embed_result *got, size_t first)
+{
+    if (got->truncated.len == 0) {
+        return err_set(&call->why, SHOAL_EUNSUPPORTED,
+                       "truncate: where %s runs, it is not told whether a text was cut",
+                       model->name);
+    }
+    for (size_t i = 0; i < got->truncated.len; i++) {
+        if (embed_result_is_truncated(got, i)) {
+            return err_set(&call->why, SHOAL_EINVAL,
+                           "input[%zu]: the input length exceeds the context length of %s",
+                           first + i, model->name);
+        }
+    }
+    return SHOAL_OK;
+}
 
 enum shoal_err embeddings_create(struct call *call, const struct embeddings_request *request,
                                  struct embeddings_reply *out)
@@ -59,16 +73,22 @@ enum shoal_err embeddings_create(struct call *call, const struct embeddings_requ
     }
     for (size_t at = 0; at < out->len; at += CREATE_BATCH_LEN) {
         const size_t len = out->len - at < CREATE_BATCH_LEN ? out->len - at : CREATE_BATCH_LEN;
-        const float *vectors = NULL;
-        rc = embed_batch(call, &out->model, request->inputs + at, len, &vectors, &out->tokens);
+        struct embed_result got;
+        rc = embed_batch(call, &out->model, request->inputs + at, len, &got);
+        out->tokens += got.tokens;
+        rc = rc == SHOAL_OK && request->refuses_cuts ? refuse_cuts(call, &out->model, &got, at)
+                                                     : rc;
         if (rc != SHOAL_OK) {
             return rc;
         }
         for (size_t i = 0; i < len; i++) {
-            out->list[at + i] = (struct text_embedding){ .index = (uint32_t)(at + i),
-                                                         .dim = dim,
-                                                         .vector = vectors + i * dim,
-                                                         .as_base64 = request->as_base64 };
+            out->list[at + i] =
+                (struct text_embedding){ .index = (uint32_t)(at + i),
+                                         .dim = dim,
+                                         .vector = got.vectors + i * dim,
+                                         .as_base64 = request->as_base64,
+                                         .truncated = embed_result_is_truncated(&got, i) };
+            out->truncated += out->list[at + i].truncated;
         }
     }
     return SHOAL_OK;
@@ -116,8 +136,7 @@ static enum shoal_err fill_batch(struct call *call, const struct text_vector **l
     const struct text_vector *t = *list;
     struct slice texts[FILL_BATCH_LEN];
     struct served_model model = { 0 };
-    const float *vector = NULL;
-    uint64_t tokens = 0;
+    struct embed_result got;
     size_t len = 0;
     for (; t != NULL && len < FILL_BATCH_LEN && slice_equal(t->model, (*list)->model);
          t = t->next) {
@@ -127,12 +146,13 @@ static enum shoal_err fill_batch(struct call *call, const struct text_vector **l
         }
         texts[len++] = t->text;
     }
-    const enum shoal_err rc = embed_batch(call, &model, texts, len, &vector, &tokens);
+    const enum shoal_err rc = embed_batch(call, &model, texts, len, &got);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    for (; *list != t; *list = (*list)->next, vector += model.dim) {
-        memcpy((*list)->row, vector, model.dim * sizeof(*vector));
+    for (size_t i = 0; *list != t; *list = (*list)->next, i++) {
+        memcpy((*list)->row, got.vectors + i * model.dim, model.dim * sizeof(*got.vectors));
+        call->truncated += embed_result_is_truncated(&got, i);
     }
     return SHOAL_OK;
 }
@@ -145,6 +165,7 @@ enum shoal_err embeddings_may_fill(struct call *call, const struct text_vector *
 enum shoal_err embeddings_fill(struct call *call, const struct text_vector *list)
 {
     enum shoal_err rc = embeddings_may_fill(call, list);
+    call->truncated = 0;
     while (rc == SHOAL_OK && list != NULL) {
         rc = fill_batch(call, &list);
         call_lap(call, STAGE_EMBED);

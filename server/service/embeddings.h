@@ -16,6 +16,7 @@ struct embeddings_request {
     size_t inputs_len;    /* 1..EMBEDDINGS_INPUTS_MAX */
     uint64_t dimensions;  /* 0: the model's own */
     bool as_base64;       /* It is passed on to each embedding, for whoever encodes the reply. */
+    bool refuses_cuts;    /* A text that is longer than the model reads fails the request. */
     struct slice ignored; /* an argument without effect, which the reply names; no data: none */
 };
 
@@ -24,6 +25,7 @@ struct text_embedding {
     uint32_t dim;
     const float *vector;
     bool as_base64;
+    bool truncated; /* The model has not read the end of the text. */
 };
 
 struct embeddings_reply {
@@ -31,11 +33,13 @@ struct embeddings_reply {
     size_t len;
     struct served_model model;
     uint64_t tokens;
+    uint64_t truncated; /* how many of the texts */
     struct slice ignored;
 };
 
 /* Errors are those of models_choose and metered_embed. SHOAL_EINVAL: there is no input.
- * SHOAL_EUNSUPPORTED: the model has another dimension. */
+ * SHOAL_EUNSUPPORTED: the model has another dimension. With refuses_cuts, SHOAL_EINVAL: a text is
+ * too long; SHOAL_EUNSUPPORTED: the model does not tell. */
 SHOAL_MUST_CHECK enum shoal_err embeddings_create(struct call *call,
                                                   const struct embeddings_request *request,
                                                   struct embeddings_reply *out);
@@ -54,8 +58,9 @@ struct text_vector {
  * before anything is counted against the request, or it will be counted twice. */
 SHOAL_MUST_CHECK enum shoal_err embeddings_may_fill(struct call *call,
                                                     const struct text_vector *list);
-/* Fills the rows of the list, which may be NULL. Errors are those of embeddings_may_fill and
- * metered_embed. SHOAL_EINVAL: no embedder has that name, or its vectors do not fit the space. */
+/* Fills the rows of the list, which may be NULL, and sets call->truncated. Errors are those of
+ * embeddings_may_fill and metered_embed. SHOAL_EINVAL: no embedder has that name, or its vectors do
+ * not fit the space. */
 SHOAL_MUST_CHECK enum shoal_err embeddings_fill(struct call *call, const struct text_vector *list);
 
 #endif

@@ -5,13 +5,15 @@
 
 /* The list shows the kinds in this order. */
 static const enum model_kind kinds[] = { MODEL_GENERATOR, MODEL_EMBEDDER, MODEL_READER,
-                                         MODEL_RERANKER };
+                                         MODEL_RERANKER, MODEL_ENTAILMENT };
 #define KINDS_LEN (sizeof(kinds) / sizeof(kinds[0]))
 
 static const char *const abilities[] = { [MODEL_GENERATOR] = "chats",
                                          [MODEL_EMBEDDER] = "makes embeddings",
                                          [MODEL_READER] = "finds words in a text",
-                                         [MODEL_RERANKER] = "ranks texts" };
+                                         [MODEL_RERANKER] = "ranks texts",
+                                         [MODEL_ENTAILMENT] =
+                                             "judges whether a text follows from another" };
 
 static int quoted(struct slice name)
 {

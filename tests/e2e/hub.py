@@ -109,7 +109,7 @@ def safetensors(shapes, seed, lively=False):
         count = shape[0] * (shape[1] if len(shape) > 1 else 1)
         first = len(body)
         mean = 1 if lively and name.endswith("LayerNorm.weight") else 0
-        spread = 0.12 if lively else 0.05
+        spread = 0.05 if not lively else 0.2 if "attention.self" in name else 0.12
         body += struct.pack(f"<{count}f", *(rand.gauss(mean, spread) for _ in range(count)))
         head[name] = {"dtype": "F32", "shape": shape, "data_offsets": [first, len(body)]}
     text = json.dumps(head).encode()
@@ -280,3 +280,47 @@ def with_modules(files, pooling, dense=0):
                         "2_Dense/config.json", in_features=dim, out_features=dense, bias=True,
                         activation_function="torch.nn.modules.activation.Tanh")
     return files
+
+
+def tiny_encoder(family, architecture, head, **settings):
+    """A lively model of one layer that reads 64 tokens. `head` has the shapes of its last steps."""
+    dim, is_deberta = 64, family == "deberta-v2"
+    words = [*"\u2581abcdefghijklmnopqrstuvwxyz"]
+    if family == "bert":
+        tokenizer = json.loads(tiny_bert(dim=2, inner=2)["tokenizer.json"])
+        size, marks = len(tokenizer["model"]["vocab"]), {}
+    else:
+        specials = ["[PAD]", "[CLS]", "[SEP]", "[UNK]"] if is_deberta else [
+            "<s>", "<pad>", "</s>", "<unk>"]
+        first, last = specials[1 if is_deberta else 0], specials[2]
+        marks = {"bos_token": first, "cls_token": first, "eos_token": last, "sep_token": last}
+        tokens = [*specials, *([*byte_letters(), "th"] if family == "roberta" else words)]
+        size = len(tokens)
+        tokenizer = {
+            "added_tokens": [{"id": i, "content": s, "special": True}
+                             for i, s in enumerate(specials)],
+            "pre_tokenizer": {"type": "ByteLevel" if family == "roberta" else "Metaspace"},
+            "model": {"vocab": {t: i for i, t in enumerate(tokens)}, "merges": ["t h"]}
+            if family == "roberta" else {"vocab": [[t, -1.0] for t in tokens], "unk_id": 3}}
+    positions = 66 if "roberta" in family else 64
+    shapes = {"embeddings.word_embeddings.weight": [size, dim]}
+    shapes |= {"encoder.rel_embeddings.weight": [32, dim]} if is_deberta else {
+        "embeddings.position_embeddings.weight": [positions, dim],
+        "embeddings.token_type_embeddings.weight": [2, dim]}
+    layer = {f"attention.self.{part}{'_proj' * is_deberta}": [dim, dim]
+             for part in ("query", "key", "value")}
+    layer |= {"attention.output.dense": [dim, dim], "attention.output.LayerNorm": [dim],
+              "intermediate.dense": [dim, dim], "output.dense": [dim, dim],
+              "output.LayerNorm": [dim]}
+    parts = {"embeddings.LayerNorm": [dim], **({"encoder.LayerNorm": [dim]} if is_deberta else {}),
+             **{f"encoder.layer.0.{name}": shape for name, shape in layer.items()}, **head}
+    for name, shape in parts.items():
+        shapes |= {f"{name}.weight": shape, f"{name}.bias": shape[:1]}
+    config = {"architectures": [architecture], "model_type": family, "hidden_size": dim,
+              "num_hidden_layers": 1, "num_attention_heads": 2, "intermediate_size": dim,
+              "vocab_size": size, "max_position_embeddings": positions, "type_vocab_size": 2,
+              **settings}
+    return {"config.json": json.dumps(config).encode(),
+            "tokenizer.json": json.dumps(tokenizer).encode(),
+            "tokenizer_config.json": json.dumps(marks).encode(),
+            "model.safetensors": safetensors(shapes, 5, lively=True)}

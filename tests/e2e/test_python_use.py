@@ -246,6 +246,18 @@ def test_a_mistyped_path_or_collection_is_named(shoal):
 # --- the first download ---
 
 
+def test_what_the_embedder_cuts_gets_a_warning(shoal, tmp_path):
+    long = "abc " * 20  # The tiny embedder reads 30 letters.
+    (tmp_path / "a.md").write_text(f"# {long}\n\nShort.")
+    with shoal.open("cut") as db:
+        with pytest.warns(UserWarning, match="a.md: the embedder has cut 1 of"):
+            db.ingest(tmp_path / "a.md")
+        with pytest.warns(UserWarning, match="b: the embedder has cut 1 of"):
+            db.add("a" * 31, ids=["b"])
+        with pytest.warns(UserWarning, match="query is too long"):
+            db.search(long)
+
+
 def fetched(folder):
     return sorted(path.name for path in (folder / "shoal/models").iterdir())
 

@@ -2,6 +2,7 @@
 #include "base/buf.h"
 #include "tests/support/heap.h"
 #include "text/chunk/chunk.h"
+#include "text/chunk/halve.h"
 #include "text/parse/parse.h"
 
 #include <setjmp.h>
@@ -359,6 +360,36 @@ static void test_each_failed_allocation(void **state)
     buf_release(&text);
 }
 
+static void assert_halves(const char *markdown, const char *first, const char *second)
+{
+    struct cut c;
+    struct text_chunk halves[2];
+    cut(slice_from_str(markdown), DOCUMENT_MARKDOWN, 0, &c);
+    assert_int_equal(c.len, 1);
+    assert_int_equal(chunk_halve(&c.chunks[0], &c.arena, halves), SHOAL_OK);
+    for (size_t i = 0; i < 2; i++) {
+        const struct text_chunk *h = &halves[i];
+        const size_t own = h->end - h->begin;
+        assert_string_equal(arena_strndup(&c.arena, h->text.data, h->text.len),
+                            i == 0 ? first : second);
+        assert_memory_equal(h->text.data + h->text.len - own, c.document.text.data + h->begin, own);
+        assert_memory_not_equal(h->id, halves[1 - i].id, sizeof(h->id));
+    }
+    release(&c);
+}
+
+static void test_halves_end_at_the_best_border_near_the_middle(void **state)
+{
+    (void)state;
+    assert_halves("The ferry leaves at nine. It does not wait for anybody who is late.",
+                  "The ferry leaves at nine.", "It does not wait for anybody who is late.");
+    assert_halves("one two three four five six seven eight nine ten", "one two three four five",
+                  "six seven eight nine ten");
+    assert_halves("ааааааааааббббббббббб", "аааааааааа", "ббббббббббб");
+    assert_halves("Take:\n\n- a coat for the rain\n- a map of the town\n",
+                  "Take:\n- a coat for the rain", "Take:\n- a map of the town");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -375,6 +406,7 @@ int main(void)
         cmocka_unit_test(test_nothing_gives_nothing),
         cmocka_unit_test(test_config_is_checked),
         cmocka_unit_test(test_embedded_text),
+        cmocka_unit_test(test_halves_end_at_the_best_border_near_the_middle),
         cmocka_unit_test(test_each_failed_allocation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

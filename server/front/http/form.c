@@ -36,6 +36,9 @@ void rest_form_end(struct rest_call *call)
             json_key(w, "coverage");
             json_type_write(w, &coverage_type, &call->base.coverage);
         }
+        if (call->base.truncated > 0) {
+            json_member_u64(w, "truncated", call->base.truncated);
+        }
         if (call->ignored.data != NULL) {
             json_member_string(w, "ignored", call->ignored);
         }

@@ -25,7 +25,8 @@ enum shoal_err front_models_embed(struct model_router *own, const struct frame *
     const struct wire_embed_reply out = { .texts_len = msg.texts_len,
                                           .dim = result.dim,
                                           .vectors = result.vectors,
-                                          .tokens = result.tokens };
+                                          .tokens = result.tokens,
+                                          .truncated = result.truncated };
     return rc == SHOAL_OK ? wire_reply_embed_reply(reply, f->kind, f->trace_id, &out) : rc;
 }
 

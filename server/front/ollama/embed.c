@@ -24,6 +24,16 @@ static enum shoal_err take_options(struct json_reader *r, struct json_value v, v
     return json_read(r, v, NULL, 0, NULL);
 }
 
+static enum shoal_err take_truncate(struct json_reader *r, struct json_value v, void *out)
+{
+    bool truncates = true;
+    if (!json_bool(v, &truncates)) {
+        return json_wrong(r, v, "true or false");
+    }
+    ((struct embeddings_request *)out)->refuses_cuts = !truncates;
+    return SHOAL_OK;
+}
+
 static const struct json_type options_type = { .schema = "{\"type\":\"object\"}" };
 
 static const struct json_key embed_keys[] = {
@@ -31,6 +41,7 @@ static const struct json_key embed_keys[] = {
     { JSON_BY("input", take_input), .type = &openai_texts_type },
     { JSON_TO_U64("dimensions", struct embeddings_request, dimensions, 0, UINT32_MAX) },
     { JSON_BY("options", take_options), .type = &options_type },
+    { JSON_BY("truncate", take_truncate), .type = &json_bool_type },
     { .name = "input", .required = true },
 };
 
@@ -81,6 +92,8 @@ static const struct json_type vector_type = {
     .write = write_vector
 };
 
+#define TRUNCATED \
+    JSON_OUT("truncated", struct ollama_vectors, base.truncated), .if_empty = JSON_LEFT_OUT
 #define IGNORED JSON_OUT("ignored", struct ollama_vectors, base.ignored), .if_empty = JSON_LEFT_OUT
 
 static const struct json_key vectors_keys[] = {
@@ -88,6 +101,7 @@ static const struct json_key vectors_keys[] = {
     { JSON_OUT_LIST("embeddings", struct ollama_vectors, base.list, base.len, vector_type) },
     { JSON_OUT("total_duration", struct ollama_vectors, total_ns) },
     { JSON_OUT("prompt_eval_count", struct ollama_vectors, base.tokens) },
+    { TRUNCATED },
     { IGNORED },
 };
 static const struct json_type vectors_type = { JSON_OBJECT_TYPE(struct ollama_vectors,
@@ -95,6 +109,7 @@ static const struct json_type vectors_type = { JSON_OBJECT_TYPE(struct ollama_ve
 
 static const struct json_key one_vector_keys[] = {
     { JSON_OUT_POINTER("embedding", struct ollama_vectors, base.list, vector_type) },
+    { TRUNCATED },
     { IGNORED },
 };
 static const struct json_type one_vector_type = { JSON_OBJECT_TYPE(struct ollama_vectors,

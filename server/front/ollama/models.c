@@ -47,7 +47,8 @@ static void describe(const struct call *call, const struct model_entry *entry,
     static const char *const capabilities[] = { [MODEL_GENERATOR] = "[\"completion\",\"tools\"]",
                                                 [MODEL_EMBEDDER] = "[\"embedding\"]",
                                                 [MODEL_READER] = "[]",
-                                                [MODEL_RERANKER] = "[]" };
+                                                [MODEL_RERANKER] = "[]",
+                                                [MODEL_ENTAILMENT] = "[]" };
     const struct served_model *m = entry->served;
     struct digest digest;
     *out = (struct ollama_model){ .modified_s = call->service->started_s,

@@ -84,6 +84,7 @@ static const struct json_key embedding_keys[] = {
     { JSON_OUT_BY("object", const_embedding) },
     { JSON_OUT("index", struct text_embedding, index) },
     { JSON_OUT_BY("embedding", vector_type) },
+    { JSON_OUT("truncated", struct text_embedding, truncated), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type embedding_type = { JSON_OBJECT_TYPE(struct text_embedding,
                                                                   embedding_keys) };

@@ -3,6 +3,7 @@
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/settings.h"
 #include "server/front/v1/typed.h"
+#include "server/gateway/gateway_config.h"
 #include "server/models/model_router.h"
 
 /* A worker may still be fetching or unable to load its embedder. That has never kept a collection
@@ -23,6 +24,29 @@ static enum shoal_err find_embedder(struct call *call, struct json_value body, s
     err_clear(&call->why);
     out->text[0] = '\0';
     return SHOAL_OK;
+}
+
+/* Gateways of earlier versions add no prefixes. While one is in the cluster, a collection gets none
+ * unless it asks for them, so that all its vectors are made alike. */
+static enum shoal_err keep_prefixes(struct call *call, struct served_model *model,
+                                    struct collection_settings *settings)
+{
+    struct embedder_prefixes *p = &model->prefixes;
+    embedder_prefixes_default(model->name, p);
+    if ((p->query[0] != '\0' || p->passage[0] != '\0') &&
+        directory_has_earlier_nodes(gateway_parts(call->gateway)->directory)) {
+        log_warn("a new collection does not get its embedder's prefixes during an upgrade",
+                 LOG_STR("model", model->name));
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = settings_default_embedder_text(
+        settings, offsetof(struct embedder_settings, query_prefix), slice_from_str(p->query),
+        call->arena);
+    return rc != SHOAL_OK
+               ? rc
+               : settings_default_embedder_text(settings,
+                                                offsetof(struct embedder_settings, passage_prefix),
+                                                slice_from_str(p->passage), call->arena);
 }
 
 enum shoal_err rest_create_documents(struct rest_call *call)
@@ -55,6 +79,10 @@ enum shoal_err rest_create_documents(struct rest_call *call)
     /* The collection keeps the embedder's name, since another may become the default. */
     rc = rest_settings_read_for_embedder(body, model.name, model.dim, call->base.arena, &settings,
                                          why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = keep_prefixes(&call->base, &model, &settings);
     if (rc != SHOAL_OK) {
         return rc;
     }

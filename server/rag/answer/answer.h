@@ -13,7 +13,7 @@
 #include "server/rag/retrieve/passages.h"
 
 #define ANSWER_SENTENCES_MAX 256
-#define ANSWER_NOTES_MAX 4
+#define ANSWER_NOTES_MAX 5
 
 /* A sentence of the answer, and the part of a passage that it rests on. */
 struct answer_sentence {

@@ -147,6 +147,9 @@ static enum shoal_err add_notes(struct answer_run *a, const struct collection *c
     uint64_t total = 0;
     char text[ERRBUF_TEXT_MAX + 64];
     enum shoal_err rc = a->points.note.len > 0 ? note(a, a->points.note.data) : SHOAL_OK;
+    if (rc == SHOAL_OK && a->passages->truncated) {
+        rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }

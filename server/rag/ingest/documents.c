@@ -8,6 +8,7 @@
 #include "server/rag/ingest/documents_embed.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_parts.h"
+#include "server/rag/ingest/documents_split.h"
 #include "server/rag/ingest/documents_store.h"
 #include "server/rag/retrieve/passages.h"
 #include "server/rag/retrieve/word_index.h"
@@ -95,7 +96,9 @@ static enum shoal_err list_outcomes(const struct documents_batch *b, struct docu
         return SHOAL_ENOMEM;
     }
     for (const struct document_in *d = in->list; d < in->list + in->len; d++) {
-        out->list[d->place] = (struct document_outcome){ .id = d->id, .chunks = d->chunks_len };
+        out->list[d->place] = (struct document_outcome){ .id = d->id,
+                                                         .chunks = d->chunks_len,
+                                                         .truncated = d->chunks_truncated };
     }
     for (const struct document_refused *d = in->refused; d < in->refused + in->refused_len; d++) {
         out->list[d->place] =
@@ -138,6 +141,10 @@ enum shoal_err documents_put(struct gateway *g, struct document_progress *progre
         return rc;
     }
     rc = collection_check_key(b.collection, r.why); /* at once, not after minutes of embedding */
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = documents_split(&b, r.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -28,6 +28,7 @@ SHOAL_MUST_CHECK enum shoal_err documents_create(struct gateway *g, struct slice
 struct document_outcome {
     struct slice id; /* empty: a skipped document had none */
     uint64_t chunks;
+    uint64_t truncated;       /* chunks whose end the embedder has not read */
     const char *error, *code; /* why it was skipped; NULL: it is stored */
 };
 

@@ -86,6 +86,7 @@ static enum shoal_err find_vectors(struct documents_batch *b, struct errbuf *why
 struct embedding_list {
     struct slice *texts;
     const float ***places;
+    struct document_in **documents;
     size_t len;
 };
 
@@ -103,6 +104,7 @@ static enum shoal_err list_texts(struct documents_batch *b, struct document_in *
         if (rc != SHOAL_OK) {
             return rc;
         }
+        w->documents[w->len] = d;
         w->places[w->len++] = &d->vectors[k];
     }
     return SHOAL_OK;
@@ -130,6 +132,7 @@ static enum shoal_err embed_some(struct documents_batch *b, const struct embeddi
     }
     for (size_t i = 0; i < len; i++) {
         *w->places[first + i] = got.vectors + i * got.dim;
+        w->documents[first + i]->chunks_truncated += embed_result_is_truncated(&got, i);
     }
     b->tokens += got.tokens;
     return SHOAL_OK;
@@ -140,8 +143,9 @@ static enum shoal_err embed_new(struct documents_batch *b, struct errbuf *why)
     struct embedding_list w = {
         .texts = arena_array(b->ctx->arena, b->in.chunks_len, sizeof(*w.texts)),
         .places = arena_array(b->ctx->arena, b->in.chunks_len, sizeof(*w.places)),
+        .documents = arena_array(b->ctx->arena, b->in.chunks_len, sizeof(struct document_in *)),
     };
-    if (w.texts == NULL || w.places == NULL) {
+    if (w.texts == NULL || w.places == NULL || w.documents == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < b->in.len; i++) {

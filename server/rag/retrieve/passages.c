@@ -56,7 +56,7 @@ static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
 
 static enum shoal_err embed(struct gateway *g, const struct collection *c,
                             const struct query_context *ctx, struct slice text, uint32_t want_dim,
-                            const float **vector, struct errbuf *why)
+                            const float **vector, bool *truncated, struct errbuf *why)
 {
     const struct metered_texts texts = {
         .collection = c, .use = TEXT_QUERY, .list = &text, .len = 1
@@ -64,6 +64,7 @@ static enum shoal_err embed(struct gateway *g, const struct collection *c,
     struct embed_result got;
     const enum shoal_err rc = metered_embed(gateway_model_router(g), ctx, &texts, &got, why);
     *vector = got.vectors;
+    *truncated = embed_result_is_truncated(&got, 0);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -154,7 +155,8 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = embed(g, c, ctx, q->text, c->schema.spaces[space].dim, &vector.vector, why);
+    rc = embed(g, c, ctx, q->text, c->schema.spaces[space].dim, &vector.vector, &out->truncated,
+               why);
     out->embed_ns = clock_mono_ns(clock) - start_ns;
     if (rc != SHOAL_OK) {
         return rc;
@@ -300,6 +302,7 @@ const struct json_type passages_timings_type = { JSON_OBJECT_TYPE(struct passage
 
 static const struct json_key passages_keys[] = {
     { JSON_OUT_ARRAY("passages", struct passages, list, len, passage_type) },
+    { JSON_OUT("truncated", struct passages, truncated), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_BY("timings", passages_timings_type) },
 };
 const struct json_type passages_type = { JSON_OBJECT_TYPE(struct passages, passages_keys) };

@@ -37,6 +37,7 @@ struct passage {
 struct passages {
     struct passage list[PASSAGES_MAX]; /* best first */
     size_t len;
+    bool truncated; /* The embedder has not read the end of the question. */
     struct query_coverage coverage;
     const struct query_shard_trace *shards;
     size_t shards_len;

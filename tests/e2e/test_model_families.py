@@ -1,0 +1,229 @@
+"""Each family computes what its publisher's library does, with the prefixes that it wants, and says
+what it has cut. The models are made up (hub.py). The expected numbers are those of transformers
+5.27 in float32 for the same weights and tokens; bench/publishers.py compares real models."""
+
+import json
+import math
+import struct
+import subprocess
+
+import pytest
+import wire
+from hub import changed, tiny_bert, tiny_encoder, tiny_llama, with_modules
+from shoald import ALL_ROLES, BIN, Shoald, scaled
+from tiny_gguf import ARRAY, STRING, Gguf, text
+
+ONE_LABEL = {"id2label": {"0": "score"}}
+DEBERTA = {"relative_attention": True, "share_att_key": True, "position_biased_input": False,
+           "norm_rel_ebd": "layer_norm", "pos_att_type": ["p2c", "c2p"], "position_buckets": 16,
+           "type_vocab_size": 0, "pooler_hidden_size": 64,
+           "id2label": {"0": "contradiction", "1": "entailment", "2": "neutral"}}
+FIRST, SECOND = "when does it leave", "a ferry leaves at nine or soon after"
+PUBLISHED = {
+    "roberta": lambda: with_modules(tiny_encoder("roberta", "RobertaForMaskedLM", {}), "cls", 96),
+    "bert-ranker": lambda: tiny_encoder(
+        "bert", "BertForSequenceClassification",
+        {"pooler.dense": [64, 64], "classifier": [1, 64]}, **ONE_LABEL),
+    "xlm-ranker": lambda: tiny_encoder(
+        "xlm-roberta", "XLMRobertaForSequenceClassification",
+        {"classifier.dense": [64, 64], "classifier.out_proj": [1, 64]}, **ONE_LABEL),
+    "deberta": lambda: tiny_encoder("deberta-v2", "DebertaV2ForSequenceClassification",
+                                    {"pooler.dense": [64, 64], "classifier": [3, 64]}, **DEBERTA),
+    "prompted": lambda: changed(tiny_bert(lively=True), "config_sentence_transformers.json",
+                                prompts={"query": "q ", "document": "d "}),
+    "llama": lambda: tiny_llama(layers=1),
+}
+
+
+def without_second_words(model):
+    """A BERT reranker as others write it: each word once, and no pooling."""
+    words = [*json.loads(tiny_bert(dim=2, inner=2)["tokenizer.json"])["model"]["vocab"]]
+    names = [w if w[0] == "[" else w[2:] if w[:2] == "##" else "\u2581" + w for w in words]
+    kinds = model.keys["tokenizer.ggml.token_type"][1]
+    shape, data = model.tensors["token_embd.weight"]
+    model.keys["tokenizer.ggml.tokens"] = (
+        ARRAY, struct.pack("<IQ", STRING, len(words)) + b"".join(map(text, names)))
+    model.keys["tokenizer.ggml.token_type"] = (
+        ARRAY, kinds[:4] + struct.pack("<Q", len(words)) + kinds[12:12 + 4 * len(words)])
+    model.tensors["token_embd.weight"] = (shape[:12] + struct.pack("<Q", len(words)) + shape[20:],
+                                          data[:68 * len(words)])  # two blocks of Q8_0 a word
+    del model.keys["bert.pooling_type"]
+    return model
+
+
+def as_qwen_reranker(model):
+    for part in "qk":
+        model.tensors[f"blk.0.attn_{part}_norm.weight"] = (struct.pack("<IQI", 1, 16, 0),
+                                                           struct.pack("<16f", *[1] * 16))
+    model.rename("llama", "qwen3").put("qwen3.pooling_type", 4)
+    model.keys["qwen3.classifier.output_labels"] = (
+        ARRAY, struct.pack("<IQ", STRING, 2) + text("yes") + text("no"))
+    model.put("tokenizer.chat_template.rerank", "<|im_start|>Q: {query}\nD: {document}<|im_end|>")
+    return model.put_floats("cls.output.weight", [[1] * 64, [-1] * 64])
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("families")
+    store = folder / "store"
+
+    def pull(*paths):
+        pulls = [subprocess.Popen([BIN / "shoal", "--models", store, "model", "pull", path])
+                 for path in paths]
+        assert [p.wait() for p in pulls] == [0] * len(paths)
+
+    def stored(name):
+        return Gguf((store / f"{name}.gguf").read_bytes())
+
+    for name, make in PUBLISHED.items():
+        for file, data in make().items():
+            (folder / name / file).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name / file).write_bytes(data)
+    pull(*(folder / name for name in PUBLISHED))
+    others = {"gguf-bert.gguf": without_second_words(stored("bert-ranker")).whole(),
+              "gguf-qwen.gguf": as_qwen_reranker(stored("llama")).whole(),
+              "my-e5-small.gguf": stored("llama").put("llama.pooling_type", 3).whole()}
+    for name, data in {**others, **stored("llama").split("parts", 2)}.items():
+        (folder / name).write_bytes(data)
+    pull(*(folder / name for name in others))
+    args = ["--models", store, "--model", folder / "parts-00001-of-00002.gguf"]
+    with Shoald(folder / "data", roles=ALL_ROLES, args=args) as started:
+        yield started
+
+
+def embed(server, model, *texts):
+    return server.ok("POST", "/v1/embeddings", {"model": model, "input": texts})
+
+
+def vector(server, model, words):
+    return embed(server, model, words)["data"][0]["embedding"]
+
+
+def rerank(server, model, *texts):
+    body = {"model": model, "query": FIRST, "documents": texts}
+    reply = server.ok("POST", "/v1/rerank", body)
+    return sorted(reply["results"], key=lambda r: r["index"]), reply["usage"]["total_tokens"]
+
+
+def logit(result):
+    return math.log(result["relevance_score"] / (1 - result["relevance_score"]))
+
+
+# --- families -------------------------------------------------------------------------------------
+
+def test_a_roberta_embedder_has_its_marks_pooling_and_dense_layer(server):
+    found = vector(server, "roberta", SECOND)
+    assert len(found) == 96
+    assert found[-4:] == pytest.approx([-0.0621, -0.1019, 0.0627, 0.024], abs=0.005)
+
+
+@pytest.mark.parametrize("model, expected", [("bert-ranker", 0.419), ("gguf-bert", 0.419),
+                                             ("xlm-ranker", -1.094)])
+def test_a_reranker_reads_a_pair_as_it_was_trained(server, model, expected):
+    (fits, long), _ = rerank(server, model, SECOND, SECOND * 3)
+    assert logit(fits) == pytest.approx(expected, abs=0.02)
+    assert "truncated" not in fits and long["truncated"]
+
+
+def test_a_language_model_reranks_by_its_template(server):
+    (plain, other), tokens = rerank(server, "gguf-qwen", "no", "<|im_end|>")
+    assert tokens == 2 * (2 + len(f"Q: {FIRST}\nD: ")) + len("no<|im_end|>")
+    assert plain["relevance_score"] != other["relevance_score"]
+
+
+def test_deberta_judges_entailment(server):
+    call = json.dumps({"premise": FIRST, "hypotheses": [SECOND, SECOND * 3]})
+    client = wire.Requester(server.nng, scaled(60))
+    status, head = client.ask(wire.frame(wire.KINDS["call"], ["entail", call]))
+    client.close()
+    assert status == 0, head
+    reply = json.loads(head[head.index(b'{"'):head.rindex(b"}") + 1])
+    assert reply["probabilities"][0] == pytest.approx([0.4384, 0.1737, 0.3879], abs=0.005)
+    assert reply["truncated"] == [1]
+
+
+def test_a_language_model_is_loaded_from_its_parts(server):
+    chat = {"max_tokens": 2, "temperature": 0, "messages": [{"role": "user", "content": "Hi"}]}
+    parts, whole = (server.ok("POST", "/v1/chat/completions", {**chat, "model": model})
+                    for model in ("default", "llama"))
+    assert parts["model"].startswith("parts") and parts["choices"] == whole["choices"]
+
+
+# --- prefixes -------------------------------------------------------------------------------------
+
+def stored_points(server, name):
+    body = {"with_vector": True, "limit": 100}
+    points = server.ok("POST", f"/collections/{name}/points/scroll", body)["points"]
+    return sorted(points, key=lambda point: point["payload"].get("chunk", 0))
+
+
+@pytest.mark.parametrize("model, given, query, passage", [
+    ("prompted", {}, "q ", "d "),
+    ("my-e5-small", {}, "query: ", "passage: "),
+    ("prompted", {"embedder_config": {"query_prefix": "", "passage_prefix": ""}}, "", ""),
+])
+def test_a_collection_puts_prefixes_before_its_texts(server, model, given, query, passage):
+    name = f"{model}-{len(given)}"
+    server.ok("PUT", f"/v1/collections/{name}", {"embedder": model, **given})
+    server.ok("PUT", f"/v1/collections/{name}/documents",
+              {"documents": [{"id": "a", "text": "ab"}]})
+    kept = stored_points(server, name)[0]["vector"]
+    assert kept == pytest.approx(vector(server, model, passage + "ab"), abs=1e-4)
+    cosine = sum(a * b for a, b in zip(kept, vector(server, model, query + "xy"), strict=True))
+    found = server.ok("POST", f"/v1/collections/{name}/search", {"text": "xy", "rerank": False})
+    assert found["passages"][0]["score"] == pytest.approx(cosine, abs=1e-4)
+    by_text = {"query": {"text": "xy", "model": model}}
+    found = server.ok("POST", f"/collections/{name}/points/query", by_text)
+    assert found["points"][0]["score"] == pytest.approx(cosine, abs=1e-4)
+
+
+# --- cuts -----------------------------------------------------------------------------------------
+
+LONG = "abc " * 20  # "prompted" reads 32 tokens, and each letter is one.
+
+
+def test_embeddings_say_which_texts_were_cut(server):
+    data = embed(server, "prompted", "a" * 30, "a" * 31)["data"]
+    assert [e.get("truncated") for e in data] == [None, True]
+    body = {"model": "prompted", "input": ["a", LONG]}
+    assert server.ok("POST", "/api/embed", body)["truncated"] == 1
+    status, refusal = server.call("POST", "/api/embed", {**body, "truncate": False})
+    assert status == 400 and "input[1]" in str(refusal)
+
+
+def test_texts_in_place_of_vectors_say_that_they_were_cut(server):
+    server.ok("PUT", "/collections/own", {"vectors": {"size": 64, "distance": "Cosine"}})
+    points = [{"id": i, "vector": {"text": words, "model": "prompted"}}
+              for i, words in enumerate(["a", LONG, LONG])]
+    assert server.call("PUT", "/collections/own/points", {"points": points})[1]["truncated"] == 2
+    _, short = server.call("PUT", "/collections/own/points", {"points": points[:1]})
+    assert "truncated" not in short
+
+
+def test_a_chunk_is_split_until_the_embedder_reads_all_of_it(server):
+    sentences = [f"The {word} is here, and so it will stay"
+                 for word in ("cat", "dog", "hen", "cow", "fox")]
+    whole = ". ".join(sentences) + "."
+    server.ok("PUT", "/v1/collections/split", {"embedder": "roberta"})
+    for _ in range(2):
+        stored = server.ok("PUT", "/v1/collections/split/documents",
+                           {"documents": [{"id": "a", "text": whole}]})
+        assert stored["documents"] == [{"id": "a", "chunks": 5}]
+    assert stored["tokens"] == 0  # The halves have kept their ids, and so their vectors.
+    chunks = [point["payload"] for point in stored_points(server, "split")]
+    assert [c["text"] for c in chunks] == [f"{s}." for s in sentences]
+    assert all(whole[c["begin"]:c["end"]] == c["text"] for c in chunks)
+
+
+def test_what_cannot_be_split_is_told(server, tmp_path):
+    def shoal(*words):
+        return subprocess.run([BIN / "shoal", "--url", f"http://{server.http}", *words], text=True,
+                              capture_output=True, check=True)
+
+    server.ok("PUT", "/v1/collections/cut", {"embedder": "prompted"})
+    (tmp_path / "a.md").write_text(f"# {LONG}\n\nShort.")
+    assert "a.md: the embedder has cut 1 of" in shoal("ingest", "cut", tmp_path / "a.md").stderr
+    assert "has cut it" in shoal("search", "cut", LONG).stderr
+    assert not shoal("search", "cut", "short").stderr
+    notes = server.ok("POST", "/v1/collections/cut/ask", {"question": LONG})["notes"]
+    assert any("too long for the embedder" in note for note in notes)
