@@ -58,6 +58,7 @@ THIRD_PARTY = {
     "nng/": "wire",
     "hiredis/": "limit",
     "llama": "slm",
+    "common/": "slm",
     "ggml": "slm",
     "gguf": "slm",
     "utf8proc.h": ("shard", "text", "slm"),

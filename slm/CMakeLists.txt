@@ -1,9 +1,9 @@
 shoal_room(slm
     DEPENDS text base
-    LINKS Shoal::llama Shoal::utf8proc Shoal::curl)
+    LINKS Shoal::llama_chat Shoal::llama Shoal::utf8proc Shoal::curl)
 
 if(SHOAL_QUICK OR CMAKE_BUILD_TYPE STREQUAL "Debug") # Models spend their time here.
-    file(GLOB kernels kernel/*.c encoder/*.c backend/*.c)
+    file(GLOB kernels kernel/*.c encoder/*.c backend/*.c sampler.c)
     set_source_files_properties(${kernels} PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
 endif()
 

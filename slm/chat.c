@@ -1,266 +1,388 @@
 #include "slm/chat.h"
 
-#include "base/arena.h"
-#include "base/buf.h"
-#include "base/mem.h"
+#include "slm/chat/conversation.h"
+#include "slm/schema/schema.h"
 
-#include <stdio.h>
-#include <string.h>
+#define TEXT_BYTES_MAX ((size_t)16 * GENERATOR_PROMPT_BYTES_MAX)
+#define CALLS_RULE "calls-root"
+/* A parser that takes this for text is at the place where an answer begins. */
+#define PROBE_ANSWER "{\"a\": 1}"
 
-/* Stands for a content while the template is laid out: a control character, eight hex digits. No
- * template and no role has a control character. */
-#define MARK '\x01'
-#define MARK_BYTES 9
-#define LAYOUT_BYTES_MAX (1u << 20)
-/* What templates that can switch thinking off put before an answer that shall come at once. */
-#define NO_THOUGHT "<think>\n\n</think>\n\n"
-
-static bool role_known(struct slice role)
+enum shoal_err chat__open(const struct model *model, struct slice source, struct chat_model *out)
 {
-    return slice_is(role, "system") || slice_is(role, "user") || slice_is(role, "assistant");
-}
-
-/* The template around marks, in the arena. */
-static enum shoal_err lay_out(const struct model *m, const struct chat_message *messages,
-                              size_t len, struct arena *arena, struct slice *out,
-                              struct errbuf *why)
-{
-    struct llama_chat_message *marked = arena_array(arena, len, sizeof(*marked));
-    char *marks = arena_array(arena, len, MARK_BYTES + 1);
-    char *layout = arena_alloc(arena, LAYOUT_BYTES_MAX);
-    if (marked == NULL || marks == NULL || layout == NULL) {
-        return SHOAL_ENOMEM;
+    *out = (struct chat_model){ .model = model };
+    enum shoal_err rc = chat_template__open(model->llama, source, &out->template, &out->refusal);
+    if (source.len == 0) {
+        source = slice_from_str(llama_model_chat_template(model->llama, NULL));
     }
-    for (size_t i = 0; i < len; i++) {
-        if (!role_known(messages[i].role)) {
-            return err_set(why, SHOAL_EINVAL, "message %zu: the role is system, user or assistant",
-                           i);
-        }
-        char *mark = marks + i * (MARK_BYTES + 1);
-        snprintf(mark, MARK_BYTES + 1, "%c%08x", MARK, (unsigned)i);
-        marked[i] = (struct llama_chat_message){
-            .role = arena_strndup(arena, messages[i].role.data, messages[i].role.len),
-            .content = mark,
-        };
-        if (marked[i].role == NULL) {
-            return SHOAL_ENOMEM;
-        }
+    if (rc == SHOAL_OK || rc == SHOAL_EUNSUPPORTED) {
+        rc = control_tokens__init(&out->control, model, rc == SHOAL_OK ? source : SLICE_LIT(""));
     }
-    const char *template = llama_model_chat_template(m->llama, NULL);
-    int32_t n = template == NULL ? -1
-                                 : llama_chat_apply_template(template, marked, len, true, layout,
-                                                             (int32_t)LAYOUT_BYTES_MAX);
-    if (n <= 0) {
-        return err_set(why, SHOAL_EUNSUPPORTED,
-                       "the model has no chat template that libllama knows: give a prompt, not "
-                       "messages");
+    if (rc == SHOAL_OK) {
+        rc = token_table__init(&out->table, model->vocab);
     }
-    if ((uint32_t)n > LAYOUT_BYTES_MAX - sizeof(NO_THOUGHT)) {
-        return SHOAL_ETOOBIG;
-    }
-    size_t len_out = (size_t)n;
-    if (strstr(template, "enable_thinking") != NULL) {
-        memcpy(layout + len_out, NO_THOUGHT, strlen(NO_THOUGHT));
-        len_out += strlen(NO_THOUGHT);
-    }
-    *out = slice_make(layout, len_out);
-    return SHOAL_OK;
-}
-
-static enum shoal_err append(struct chat_tokens *to, const llama_token *tokens, size_t len)
-{
-    if (len == 0) {
-        return SHOAL_OK;
-    }
-    llama_token *grown = mem_realloc(to->tokens, (to->len + len) * sizeof(*grown));
-    if (grown == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    memcpy(grown + to->len, tokens, len * sizeof(*grown));
-    to->tokens = grown;
-    to->len += len;
-    return SHOAL_OK;
-}
-
-static enum shoal_err append_text(const struct model *m, struct slice text, bool control,
-                                  struct chat_tokens *to)
-{
-    llama_token *tokens = NULL;
-    size_t len = 0;
-    if (text.len == 0) {
-        return SHOAL_OK;
-    }
-    enum shoal_err rc = model__tokenize(m, text, false, control, &tokens, &len);
     if (rc != SHOAL_OK) {
-        goto done;
+        chat__close(out);
     }
-    rc = append(to, tokens, len);
-done:
-    mem_free(tokens);
     return rc;
 }
 
-/* SentencePiece puts a blank before each text that it is given, so a layout that comes in parts
- * would have more of them than the model has learned. */
-static bool adds_blanks(const struct model *m)
+void chat__close(struct chat_model *chat)
 {
-    return llama_vocab_type(m->vocab) == LLAMA_VOCAB_TYPE_SPM;
+    llama_common__close(chat->template.jinja);
+    control_tokens__release(&chat->control);
+    token_table__release(&chat->table);
+    *chat = (struct chat_model){ .model = NULL };
 }
 
-/* The text as it stands behind what is there already, with `blank` or without before it. It is
- * given after a newline, which never joins what follows it, and the tokens of that are left out. */
-static enum shoal_err append_behind(const struct model *m, bool blank, struct slice text,
-                                    bool control, struct chat_tokens *to)
+void chat__release(struct chat_plan *plan)
 {
-    const struct slice newline = SLICE_LIT("\n");
-    struct chat_tokens alone = { .tokens = NULL };
-    struct chat_tokens both = { .tokens = NULL };
-    struct buf joined;
-    if (!adds_blanks(m) || to->len == 0 || text.len + blank == 0) {
-        return append_text(m, text, control, to);
-    }
-    buf_init(&joined, GENERATOR_PROMPT_BYTES_MAX + 2);
-    (void)buf_append_slice(&joined, newline);
-    (void)buf_append(&joined, " ", blank);
-    (void)buf_append_slice(&joined, text);
-    enum shoal_err rc = joined.failed;
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = append_text(m, newline, false, &alone);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = append_text(m, buf_slice(&joined), control, &both);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    if (both.len >= alone.len) {
-        rc = append(to, both.tokens + alone.len, both.len - alone.len);
-    }
-done:
-    buf_release(&joined);
-    mem_free(alone.tokens);
-    mem_free(both.tokens);
-    return rc;
+    grammar__free(plan->grammar);
+    answer_parser__free(plan->parser);
+    llama_common__free(plan->layout);
+    *plan = (struct chat_plan){ .layout = NULL };
 }
 
-/* The model's mark of a beginning, unless the template has put it there. */
-static enum shoal_err begin_marked(const struct model *m, struct chat_tokens *to)
+/* All that is made on the way to one plan. */
+struct planner {
+    const struct chat_model *chat;
+    const struct generator_request *request;
+    struct conversation conversation;
+    struct schema_compiler *schemas; /* NULL: the answer has no grammar */
+    struct slice format;             /* the narrowed schema of the text; empty: none */
+    struct buf narrowed_tools;
+    bool needs_generic; /* The template's own format would not keep the tools as they are. */
+    struct buf prompt;
+    struct slice opening; /* what the prompt has behind that of the layout */
+    struct chat_plan *plan;
+    struct errbuf *why;
+};
+
+/* --- schemas ---------------------------------------------------------------------------------- */
+
+static bool is_separator(char c)
 {
-    llama_token bos = llama_vocab_bos(m->vocab);
-    if (!llama_vocab_get_add_bos(m->vocab) || bos < 0 || (to->len > 0 && to->tokens[0] == bos)) {
-        return SHOAL_OK;
+    return c == '_' || c == '-' || c == '.';
+}
+
+/* llama.cpp names a rule after each tool, with "-" for every separator, beside rules of its own. */
+static bool rules_would_collide(const struct conversation *c, size_t at)
+{
+    const struct slice name = c->tools[at].name;
+    bool collides = slice_is(name, "call") || slice_is(name, "calls");
+    for (size_t i = 0; i < at && !collides; i++) {
+        const struct slice other = c->tools[i].name;
+        collides = other.len == name.len;
+        for (size_t k = 0; k < name.len && collides; k++) {
+            collides = name.data[k] == other.data[k] ||
+                       (is_separator(name.data[k]) && is_separator(other.data[k]));
+        }
     }
-    enum shoal_err rc = append(to, &bos, 1);
+    return collides;
+}
+
+static enum shoal_err narrow_tool(struct planner *p, size_t at, struct json_writer *w)
+{
+    const struct chat_tool *tool = &p->conversation.tools[at];
+    const bool has_parameters = tool->parameters.len > strlen("{}");
+    struct narrowed_schema narrowed;
+    const enum shoal_err rc = schema__narrow(
+        p->schemas, has_parameters ? tool->parameters : SLICE_LIT("{\"properties\": {}}"),
+        tool->is_strict ? SCHEMA_OF_STRICT_TOOL : SCHEMA_OF_TOOL, &narrowed, p->why);
+    if (rc != SHOAL_OK) {
+        return err_prefix(p->why, rc, "the parameters of tool \"%.*s\"", (int)tool->name.len,
+                          tool->name.data);
+    }
+    const bool is_kept = !p->chat->template.has_tagged_arguments ||
+                         (!tool->is_strict && narrowed.has_names);
+    p->needs_generic = p->needs_generic || !is_kept || rules_would_collide(&p->conversation, at);
+    json_begin_object(w);
+    json_member_str(w, "type", "function");
+    json_key(w, "function");
+    json_begin_object(w);
+    json_member_string(w, "name", tool->name);
+    json_member_raw(w, "parameters", narrowed.json);
+    json_end_object(w);
+    json_end_object(w);
+    return SHOAL_OK;
+}
+
+static enum shoal_err narrow_schemas(struct planner *p)
+{
+    const struct generator_request *r = p->request;
+    struct narrowed_schema narrowed = { .has_names = false };
+    struct json_writer w;
+    if (r->begun.len > 0) {
+        return err_set(p->why, SHOAL_EINVAL, "an answer with tools or JSON cannot be continued");
+    }
+    enum shoal_err rc = schema__new(&p->schemas);
+    if (rc == SHOAL_OK && r->format != OUTPUT_TEXT) {
+        rc = schema__narrow(p->schemas,
+                            r->format == OUTPUT_JSON_SCHEMA ? r->schema
+                                                            : SLICE_LIT("{\"type\": \"object\"}"),
+                            SCHEMA_OF_ANSWER, &narrowed, p->why);
+        if (rc != SHOAL_OK) {
+            return err_prefix(p->why, rc, "the schema of the answer");
+        }
+        p->format = narrowed.json;
+    }
+    json_writer_init(&w, &p->narrowed_tools);
+    json_begin_array(&w);
+    for (size_t i = 0; i < p->conversation.tools_len && rc == SHOAL_OK; i++) {
+        rc = narrow_tool(p, i, &w);
+    }
+    json_end_array(&w);
+    return rc == SHOAL_OK ? p->narrowed_tools.failed : rc;
+}
+
+/* --- the layout ------------------------------------------------------------------------------- */
+
+static bool has_native_calls(const struct planner *p)
+{
+    return p->conversation.style == STYLE_NATIVE && p->conversation.tools_len > 0;
+}
+
+static struct layout_request ask_for_calls(const struct planner *p)
+{
+    const struct chat_tools *tools = &p->request->tools;
+    return (struct layout_request){
+        .narrowed_tools = buf_slice(&p->narrowed_tools),
+        .requires_call = has_native_calls(p) && p->chat->template.calls == CALLS_BARE,
+        .allows_parallel = tools->allows_parallel && tools->choice != TOOL_CHOICE_NAMED,
+    };
+}
+
+/* Replaces the plan's layout and the prompt. */
+static enum shoal_err apply_template(struct planner *p)
+{
+    struct layout_request request = ask_for_calls(p);
+    struct buf messages;
+    struct buf tools;
+    buf_init(&messages, TEXT_BYTES_MAX);
+    buf_init(&tools, TEXT_BYTES_MAX);
+    conversation__print_messages(&p->conversation, &messages);
+    if (has_native_calls(p)) {
+        conversation__print_tools(&p->conversation, &tools);
+    }
+    request.messages = buf_slice(&messages);
+    request.shown_tools = buf_slice(&tools);
+    request.continues = p->conversation.ends_in_answer;
+    chat__release(p->plan);
+    buf_reset(&p->prompt);
+    enum shoal_err rc = messages.failed != SHOAL_OK ? messages.failed : tools.failed;
+    if (rc == SHOAL_OK) {
+        rc = llama_common__apply(p->chat->template.jinja, &request, &p->plan->layout, p->why);
+    }
+    buf_release(&messages);
+    buf_release(&tools);
+    return rc == SHOAL_OK
+               ? buf_append_slice(&p->prompt, llama_common__facts(p->plan->layout)->prompt)
+               : rc;
+}
+
+/* Parses PROBE_ANSWER behind the opening. */
+static struct parsed_answer probe(const struct planner *p, struct slice opening)
+{
+    char text[256];
+    struct parsed_answer parsed = { .has_thought = false };
+    const size_t len = slice_put(text, sizeof(text), slice_put(text, sizeof(text), 0, opening),
+                                 SLICE_LIT(PROBE_ANSWER));
+    if (llama_common__parse(p->plan->layout, slice_make(text, len), true, &parsed, NULL) !=
+        SHOAL_OK) {
+        parsed.content.len = 0;
+    }
+    return parsed;
+}
+
+/* Lets the prompt end where the text of the answer begins. */
+static enum shoal_err open_answer(struct planner *p)
+{
+    p->conversation.ends_in_answer = true;
+    const enum shoal_err rc = apply_template(p);
+    const size_t mark = strlen(VARYING_MARK);
+    p->conversation.ends_in_answer = false;
+    p->opening.len = 0;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    memmove(to->tokens + 1, to->tokens, (to->len - 1) * sizeof(*to->tokens));
-    to->tokens[0] = bos;
+    if (p->prompt.len < mark ||
+        !slice_is(buf_part(&p->prompt, p->prompt.len - mark, mark), VARYING_MARK)) {
+        return apply_template(p);
+    }
+    p->prompt.len -= mark;
     return SHOAL_OK;
 }
 
-/* The number after a MARK; len when it is none of ours. */
-static size_t mark_index(const char *mark, const char *end, size_t len)
+/* An answer with a grammar, or one that has begun, has no room for a thought. SHOAL_EINVAL: the
+ * next style may do. */
+static enum shoal_err lay_out_in_style(struct planner *p)
 {
-    size_t index = 0;
-    if (end - mark < MARK_BYTES) {
-        return len;
+    const bool is_bound = p->schemas != NULL || p->request->begun.len > 0;
+    p->opening.len = 0;
+    enum shoal_err rc = apply_template(p);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    for (int i = 1; i < MARK_BYTES; i++) {
-        char c = mark[i];
-        index = index << 4 | (size_t)(c <= '9' ? c - '0' : c - 'a' + 10);
+    const struct slice thought_end = llama_common__facts(p->plan->layout)->thought_end;
+    if (is_bound && probe(p, p->opening).has_thought) {
+        p->opening = thought_end;
+        rc = buf_append_slice(&p->prompt, thought_end);
     }
-    return index < len ? index : len;
+    struct slice text = probe(p, p->opening).content;
+    while (text.len > 0 && text.data[0] == '\n') {
+        text = slice_make(text.data + 1, text.len - 1);
+    }
+    const bool is_at_text = slice_is(text, PROBE_ANSWER);
+    if (has_native_calls(p)) {
+        return p->format.len == 0 || is_at_text ? rc : SHOAL_EINVAL;
+    }
+    if (!is_bound && (!is_at_text || thought_end.len > 0)) {
+        return rc; /* The parser finds the text. */
+    }
+    if (rc == SHOAL_OK && !is_at_text) {
+        rc = open_answer(p);
+    }
+    chat__release(p->plan);
+    p->opening.len = 0;
+    const struct layout_request calls = ask_for_calls(p);
+    return rc == SHOAL_OK && p->conversation.tools_len > 0
+               ? llama_common__generic(&calls, &p->plan->layout, p->why)
+               : rc;
 }
 
-static enum shoal_err fill(const struct model *m, struct slice layout,
-                           const struct chat_message *messages, size_t len, size_t constant,
-                           struct chat_tokens *out)
+static enum shoal_err lay_out(struct planner *p)
 {
-    const char *at = layout.data;
-    const char *end = layout.data + layout.len;
-    bool varies = false;
-    while (at < end) {
-        const char *mark = memchr(at, MARK, (size_t)(end - at));
-        const char *stop = mark == NULL ? end : mark;
-        /* A blank before a content belongs to its first word. */
-        const bool blank = mark != NULL && adds_blanks(m) && stop > at && stop[-1] == ' ';
-        enum shoal_err rc = append_behind(m, false, slice_make(at, (size_t)(stop - blank - at)),
-                                          true, out);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        if (at == layout.data) {
-            rc = begin_marked(m, out);
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
-        }
-        if (mark == NULL) {
-            break;
-        }
-        size_t index = mark_index(mark, end, len);
-        if (index == len) {
-            return SHOAL_EUNSUPPORTED; /* a template that rewrites contents */
-        }
-        if (!varies && index >= constant) {
-            varies = true;
-            out->constant_len = out->len;
-        }
-        rc = append_behind(m, blank, messages[index].content, false, out);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        at = mark + MARK_BYTES;
+    const struct chat_template *t = &p->chat->template;
+    if (t->jinja == NULL) {
+        return err_set(p->why, SHOAL_EUNSUPPORTED, "%s: give a prompt, not messages",
+                       p->chat->refusal.text);
     }
-    if (!varies) {
-        out->constant_len = 0; /* all constant: there is nothing that would share it */
+    enum shoal_err rc = SHOAL_EINVAL;
+    for (int style = t->calls == CALLS_UNKNOWN || p->needs_generic ? STYLE_GENERIC : STYLE_NATIVE;
+         style <= STYLE_ALTERNATING && rc == SHOAL_EINVAL; style++) {
+        p->conversation.style = (enum conversation_style)style;
+        rc = lay_out_in_style(p);
     }
-    return SHOAL_OK;
+    if (rc == SHOAL_EINVAL) {
+        return err_prefix(p->why, rc, "the model's chat template refuses the messages");
+    }
+    err_clear(p->why);
+    return rc == SHOAL_OK && p->plan->layout != NULL
+               ? answer_parser__new(p->plan->layout, p->opening,
+                                    ask_for_calls(p).allows_parallel ? CHAT_TOOL_CALLS_MAX : 1,
+                                    &p->plan->parser)
+               : rc;
 }
 
-enum shoal_err chat__tokenize(const struct model *m, const struct generator_request *request,
-                              struct chat_tokens *out, struct errbuf *why)
+/* --- the grammar ------------------------------------------------------------------------------ */
+
+/* Appends the layout's rules, with CALLS_RULE for nothing but calls. */
+static void append_calls(const struct layout_facts *facts, struct buf *out)
 {
-    struct arena arena;
-    struct slice layout = { NULL, 0 };
-    *out = (struct chat_tokens){ .tokens = NULL };
-    arena_init(&arena, 4 * LAYOUT_BYTES_MAX);
-    enum shoal_err rc = lay_out(m, request->messages, request->messages_len, &arena, &layout, why);
-    if (rc != SHOAL_OK) {
-        goto done;
+    static const char root[] = "\nroot ::= ";
+    const char *at = memmem(facts->grammar.data, facts->grammar.len, root, strlen(root));
+    const size_t before = at == NULL ? facts->grammar.len : (size_t)(at + 1 - facts->grammar.data);
+    (void)buf_append(out, facts->grammar.data, before);
+    if (at != NULL) {
+        (void)buf_append_str(out, "calls-");
+        (void)buf_append(out, at + 1, facts->grammar.len - before);
     }
-    rc = fill(m, layout, request->messages, request->messages_len, request->messages_constant, out);
-    if (rc != SHOAL_OK) {
-        goto done;
+    if (!facts->is_lazy) { /* Of two rules with one name the later counts. */
+        (void)buf_append_str(out, "\n" CALLS_RULE " ::= tool-call\n");
     }
-    rc = append_behind(m, false, request->begun, false, out);
-done:
-    arena_release(&arena);
-    if (rc != SHOAL_OK) {
-        mem_free(out->tokens);
-        *out = (struct chat_tokens){ .tokens = NULL };
+}
+
+static enum shoal_err make_grammar(struct planner *p)
+{
+    const bool has_calls = p->conversation.tools_len > 0;
+    const bool must_call = has_calls && p->request->tools.choice != TOOL_CHOICE_AUTO;
+    const bool has_format = p->format.len > 0 && !must_call;
+    const enum grammar_kind kind = has_format  ? GRAMMAR_JSON
+                                   : must_call ? GRAMMAR_CALLS
+                                               : GRAMMAR_LAZY_CALLS;
+    struct buf rules;
+    struct buf completed;
+    enum shoal_err rc = SHOAL_OK;
+    p->plan->must_call = must_call;
+    buf_init(&rules, TEXT_BYTES_MAX);
+    buf_init(&completed, TEXT_BYTES_MAX);
+    (void)buf_printf(&rules, "root ::= %s%s%s\n", has_calls ? CALLS_RULE : "",
+                     has_calls && has_format ? " | " : "", has_format ? FORMAT_RULE : "");
+    if (has_calls) {
+        append_calls(llama_common__facts(p->plan->layout), &rules);
     }
+    if (has_format) {
+        rc = llama_common__schema_rules(p->format, &rules, p->why);
+    }
+    schema__complete(p->schemas, buf_slice(&rules), &completed);
+    const char *text = buf_cstr(&completed);
+    if (rc == SHOAL_OK) {
+        rc = rules.failed != SHOAL_OK || text == NULL
+                 ? SHOAL_ENOMEM
+                 : grammar__new(&p->chat->table, text, p->plan->layout, kind, &p->plan->grammar,
+                                p->why);
+    }
+    buf_release(&rules);
+    buf_release(&completed);
     return rc;
 }
 
-enum shoal_err chat__tokenize_raw(const struct model *m, struct slice prompt,
-                                  struct chat_tokens *out)
+/* --- the plan --------------------------------------------------------------------------------- */
+
+static enum shoal_err tokenize(struct planner *p, struct chat_tokens *out)
 {
-    *out = (struct chat_tokens){ .tokens = NULL };
-    enum shoal_err rc = append_text(m, prompt, true, out);
-    if (rc != SHOAL_OK) {
-        goto fail;
+    const struct control_tokens *control = &p->chat->control;
+    const struct generator_request *r = p->request;
+    if (r->prompt_is_plain) {
+        control_tokens__hide(control, r->prompt, &p->prompt);
+    } else {
+        (void)buf_append_slice(&p->prompt, r->prompt);
     }
-    rc = begin_marked(m, out);
-    if (rc != SHOAL_OK) {
-        goto fail;
+    enum shoal_err rc = p->prompt.failed != SHOAL_OK
+                            ? p->prompt.failed
+                            : control_tokens__tokenize(control, buf_slice(&p->prompt), out);
+    if (r->messages_constant == 0) {
+        out->constant_len = 0;
     }
-    return SHOAL_OK;
-fail:
-    mem_free(out->tokens);
-    *out = (struct chat_tokens){ .tokens = NULL };
+    const size_t len = out->len;
+    buf_reset(&p->prompt);
+    control_tokens__hide(control, r->begun, &p->prompt);
+    if (rc == SHOAL_OK) {
+        rc = p->prompt.failed != SHOAL_OK
+                 ? p->prompt.failed
+                 : control_tokens__tokenize(control, buf_slice(&p->prompt), out);
+    }
+    out->begun_len = out->len - len;
+    return rc == SHOAL_OK ? control_tokens__begin(control, out) : rc;
+}
+
+enum shoal_err chat__plan(const struct chat_model *chat, const struct generator_request *request,
+                          struct chat_tokens *prompt, struct chat_plan *out, struct errbuf *why)
+{
+    struct planner p = { .chat = chat,
+                         .request = request,
+                         .conversation = { .control = &chat->control, .request = request },
+                         .plan = out,
+                         .why = why };
+    *prompt = (struct chat_tokens){ .tokens = NULL };
+    *out = (struct chat_plan){ .layout = NULL };
+    buf_init(&p.narrowed_tools, TEXT_BYTES_MAX);
+    buf_init(&p.prompt, TEXT_BYTES_MAX);
+    enum shoal_err rc = conversation__check(&p.conversation, why);
+    if (rc == SHOAL_OK && (p.conversation.tools_len > 0 || request->format != OUTPUT_TEXT)) {
+        rc = narrow_schemas(&p);
+    }
+    if (rc == SHOAL_OK && request->messages_len > 0) {
+        rc = lay_out(&p);
+    }
+    if (rc == SHOAL_OK && p.schemas != NULL) {
+        rc = make_grammar(&p);
+    }
+    if (rc == SHOAL_OK) {
+        rc = tokenize(&p, prompt);
+    }
+    schema__free(p.schemas);
+    buf_release(&p.narrowed_tools);
+    buf_release(&p.prompt);
     return rc;
 }

@@ -38,6 +38,7 @@
 struct generator {
     /* immutable after open */
     struct model model;
+    struct chat_model chat;
     const struct clock *clock;
     uint32_t sequences_max;
     uint32_t queue_len_max;
@@ -464,6 +465,9 @@ enum shoal_err generator_open(const struct generator_config *config, struct gene
     g->sequences_max = or_default(config->sequences_max, GENERATOR_SEQUENCES_DEFAULT);
     g->queue_len_max = or_default(config->queue_len_max, GENERATOR_QUEUE_DEFAULT);
     rc = model__open(&config->model, &g->model, why);
+    if (rc == SHOAL_OK) {
+        rc = chat__open(&g->model, SLICE_LIT(""), &g->chat);
+    }
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -497,6 +501,7 @@ void generator_close(struct generator *g)
     assert(g->waiting.len == 0 && g->active_len == 0);
     prefix__release(&g->prefixes);
     decoder__release(&g->decoder);
+    chat__close(&g->chat);
     model__release(&g->model);
     cond_release(&g->work);
     mutex_release(&g->lock);
@@ -514,7 +519,7 @@ enum shoal_err generator_submit(struct generator *g, const struct generator_requ
                                 struct errbuf *why)
 {
     struct sequence *s = NULL;
-    enum shoal_err rc = sequence__new(&g->model, g->model.info.context_tokens, request, &s, why);
+    enum shoal_err rc = sequence__new(&g->chat, g->model.info.context_tokens, request, &s, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #define PIECE_BYTES_MAX (1u << 20)
-#define TOKEN_BYTES_MAX 1024 /* the longest token of known vocabularies has a few hundred */
 
 /* --- making --------------------------------------------------------------------------------- */
 
@@ -38,37 +37,48 @@ static enum shoal_err copy_stops(const struct generator_request *request, struct
     return SHOAL_OK;
 }
 
-static enum shoal_err check_sizes(const struct generator_request *request, struct errbuf *why)
+static enum shoal_err check_request(const struct generator_request *request, struct errbuf *why)
 {
-    if ((request->messages_len == 0) == (request->prompt.len == 0)) {
-        return err_set(why, SHOAL_EINVAL, "either messages or a prompt, and not empty");
+    if (request->on_piece == NULL || request->on_end == NULL ||
+        (request->tools.len > 0 && request->on_call == NULL) ||
+        (request->wants_logprobs && request->on_logprobs == NULL)) {
+        return err_set(why, SHOAL_EINVAL, "a request lacks a callback");
     }
-    if (request->messages_len > GENERATOR_MESSAGES_MAX) {
-        return err_set(why, SHOAL_EINVAL, "at most %d messages", GENERATOR_MESSAGES_MAX);
+    if (request->tenant.len > GENERATOR_TENANT_MAX) {
+        return err_set(why, SHOAL_EINVAL, "tenant: at most %d bytes", GENERATOR_TENANT_MAX);
     }
-    size_t bytes = request->prompt.len;
-    for (size_t i = 0; i < request->messages_len; i++) {
-        if (!size_add(bytes, request->messages[i].content.len, &bytes)) {
-            bytes = SIZE_MAX;
-        }
-    }
-    if (bytes > GENERATOR_PROMPT_BYTES_MAX) {
-        return err_set(why, SHOAL_ETOOBIG, "a prompt has at most %d bytes",
-                       GENERATOR_PROMPT_BYTES_MAX);
+    if (request->top_logprobs > CHAT_TOP_LOGPROBS_MAX) {
+        return err_set(why, SHOAL_EINVAL, "top_logprobs: at most %d", CHAT_TOP_LOGPROBS_MAX);
     }
     return SHOAL_OK;
 }
 
-static enum shoal_err fill_prompt(struct sequence *s, const struct model *model,
+static enum shoal_err prepare_sampling(struct sequence *s, const struct model *model,
+                                       const struct generator_request *request, struct errbuf *why)
+{
+    const struct model_info *info = &model->info;
+    const struct sampler_params params = {
+        .temperature = request->temperature < 0 ? info->temperature : request->temperature,
+        .top_k = request->top_k == 0 ? info->top_k : request->top_k,
+        .top_p = request->top_p == 0 ? info->top_p : request->top_p,
+        .seed = request->seed,
+        .options = request->sampling,
+    };
+    s->logprobs = (struct logprobs){
+        .vocab = model->vocab,
+        .top_len = request->top_logprobs,
+        .on_token = request->wants_logprobs ? request->on_logprobs : NULL,
+        .arg = request->arg,
+    };
+    logprobs__init(&s->logprobs);
+    return sampler__init(&s->sampler, &params, model->vocab, &s->prompt, s->plan.grammar, why);
+}
+
+static enum shoal_err fill_prompt(struct sequence *s, const struct chat_model *chat,
                                   uint32_t context_tokens, const struct generator_request *request,
                                   struct errbuf *why)
 {
-    enum shoal_err rc = check_sizes(request, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = request->messages_len > 0 ? chat__tokenize(model, request, &s->prompt, why)
-                                   : chat__tokenize_raw(model, request->prompt, &s->prompt);
+    const enum shoal_err rc = chat__plan(chat, request, &s->prompt, &s->plan, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -87,31 +97,23 @@ static enum shoal_err fill_prompt(struct sequence *s, const struct model *model,
     return SHOAL_OK;
 }
 
-enum shoal_err sequence__new(const struct model *model, uint32_t context_tokens,
+enum shoal_err sequence__new(const struct chat_model *chat, uint32_t context_tokens,
                              const struct generator_request *request, struct sequence **out,
                              struct errbuf *why)
 {
     *out = NULL;
-    if (request->on_piece == NULL || request->on_end == NULL) {
-        return err_set(why, SHOAL_EINVAL, "a request wants both callbacks");
-    }
-    if (request->tenant.len > GENERATOR_TENANT_MAX) {
-        return err_set(why, SHOAL_EINVAL, "tenant: at most %d bytes", GENERATOR_TENANT_MAX);
+    enum shoal_err rc = check_request(request, why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     struct sequence *s = mem_calloc(1, sizeof(*s));
     if (s == NULL) {
         return SHOAL_ENOMEM;
     }
-    const struct model_info *info = &model->info;
-    s->sampling = (struct sampler_params){
-        .temperature = request->temperature < 0 ? info->temperature : request->temperature,
-        .top_k = request->top_k == 0 ? info->top_k : request->top_k,
-        .top_p = request->top_p == 0 ? info->top_p : request->top_p,
-        .seed = request->seed,
-    };
     s->turn.flow = request->flow;
     s->deadline_ns = request->deadline_ns == 0 ? UINT64_MAX : request->deadline_ns;
     s->on_piece = request->on_piece;
+    s->on_call = request->on_call;
     s->is_unwanted = request->is_unwanted;
     s->on_end = request->on_end;
     s->arg = request->arg;
@@ -121,15 +123,15 @@ enum shoal_err sequence__new(const struct model *model, uint32_t context_tokens,
     }
     buf_init(&s->answer, PIECE_BYTES_MAX);
     buf_init(&s->piece, PIECE_BYTES_MAX);
-    enum shoal_err rc = sampler__check(&s->sampling, why);
-    if (rc != SHOAL_OK) {
-        goto fail;
-    }
     rc = copy_stops(request, s, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = fill_prompt(s, model, context_tokens, request, why);
+    rc = fill_prompt(s, chat, context_tokens, request, why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = prepare_sampling(s, chat->model, request, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -147,6 +149,8 @@ void sequence__free(struct sequence *s)
         return;
     }
     sampler__release(&s->sampler);
+    logprobs__release(&s->logprobs);
+    chat__release(&s->plan);
     text_stream__release(&s->text);
     buf_release(&s->answer);
     buf_release(&s->piece);
@@ -199,71 +203,109 @@ void sequence__admit(struct sequence *s, const struct model *model, uint64_t now
     assert(s->model == NULL); /* once */
     s->model = model;
     s->end.queued_ns = now_ns - s->submitted_ns;
-    if (sampler__init(&s->sampler, &s->sampling, model->vocab) != SHOAL_OK) {
-        sequence__fail(s, SHOAL_ENOMEM, "out of memory for the sampler");
-    }
 }
 
-/* Hands out what is in s->piece. */
-static void emit(struct sequence *s)
+/* Hands out the text, and before it the logprobs of its tokens. The tokens that wait when the first
+ * text comes may begin with those of a thought. */
+static enum shoal_err emit_text(struct sequence *s, const struct answer_news *news, bool is_last)
 {
-    if (s->piece.len > 0 && !s->on_piece(s->arg, buf_slice(&s->piece))) {
+    buf_reset(&s->answer);
+    buf_reset(&s->piece);
+    enum shoal_err rc = think__push(&s->think, news->text, &s->answer);
+    if (rc == SHOAL_OK && is_last) {
+        rc = think__end(&s->think, &s->answer);
+    }
+    if (rc == SHOAL_OK) {
+        rc = text_stream__push(&s->text, buf_slice(&s->answer), &s->piece);
+    }
+    if (rc == SHOAL_OK && is_last) {
+        rc = text_stream__end(&s->text, &s->piece);
+    }
+    const size_t bytes = s->has_text ? SIZE_MAX : s->answer.len;
+    s->has_text = s->has_text || s->answer.len > 0;
+    if ((s->answer.len > 0 && !logprobs__flush(&s->logprobs, bytes)) ||
+        (s->piece.len > 0 && !s->on_piece(s->arg, buf_slice(&s->piece)))) {
         end(s, FINISH_CANCELED, SHOAL_ECANCELED);
     }
-    buf_reset(&s->piece);
+    return rc;
 }
 
-static void end_text(struct sequence *s, enum finish finish)
+static enum shoal_err emit(struct sequence *s, struct slice bytes, enum answer_state state)
 {
-    buf_reset(&s->answer);
-    if (think__end(&s->think, &s->answer) != SHOAL_OK ||
-        text_stream__push(&s->text, buf_slice(&s->answer), &s->piece) != SHOAL_OK ||
-        text_stream__end(&s->text, &s->piece) != SHOAL_OK) {
-        sequence__fail(s, SHOAL_ENOMEM, "out of memory for the text");
-        return;
+    struct answer_news news = { .text = bytes };
+    enum shoal_err rc = s->plan.parser == NULL
+                            ? SHOAL_OK
+                            : answer_parser__push(s->plan.parser, bytes, state, &news, &s->why);
+    if (rc == SHOAL_OK) {
+        rc = emit_text(s, &news, state != ANSWER_GOES_ON);
     }
-    emit(s);
-    end(s, finish, SHOAL_OK);
+    for (size_t i = 0; i < news.deltas_len && rc == SHOAL_OK && !s->ended; i++) {
+        if (s->on_call == NULL || !s->on_call(s->arg, &news.deltas[i])) {
+            end(s, FINISH_CANCELED, SHOAL_ECANCELED);
+        }
+    }
+    s->has_calls = news.has_calls;
+    return rc;
 }
 
-static void take_token(struct sequence *s)
+static enum shoal_err end_answer(struct sequence *s, enum answer_state state)
 {
-    char bytes[TOKEN_BYTES_MAX];
-    int32_t n = llama_token_to_piece(s->model->vocab, s->token, bytes, sizeof(bytes), 0, false);
-    if (n < 0) {
-        sequence__fail(s, SHOAL_ETOOBIG, "the model has a token that is too long to show");
-        return;
+    const enum shoal_err rc = emit(s, SLICE_LIT(""), state);
+    if (rc == SHOAL_OK && state == ANSWER_IS_WHOLE && s->plan.must_call && !s->has_calls) {
+        return err_set(&s->why, SHOAL_EIO,
+                       "the model has ended without the call that was required");
     }
+    if (rc == SHOAL_OK) {
+        const enum finish whole = s->has_calls ? FINISH_TOOL_CALLS : FINISH_STOP;
+        end(s, state == ANSWER_IS_CUT ? FINISH_LENGTH : whole, SHOAL_OK);
+    }
+    return rc;
+}
+
+static enum shoal_err take_token(struct sequence *s, const float *logits)
+{
+    char room[TOKEN_BYTES_MAX];
+    struct slice bytes;
     assert(s->end.generated_tokens <= s->tokens_max);
-    buf_reset(&s->answer);
-    if (think__push(&s->think, slice_make(bytes, (size_t)n), &s->answer) != SHOAL_OK ||
-        text_stream__push(&s->text, buf_slice(&s->answer), &s->piece) != SHOAL_OK) {
-        sequence__fail(s, SHOAL_ENOMEM, "out of memory for the text");
-        return;
+    if (!token_text(s->model->vocab, s->plan.layout, s->token, room, &bytes)) {
+        return err_set(&s->why, SHOAL_ETOOBIG, "the model has a token that is too long to show");
     }
-    emit(s);
+    enum shoal_err rc = logprobs__add(&s->logprobs, logits, s->token, bytes.len);
+    if (rc == SHOAL_OK) {
+        rc = emit(s, bytes, ANSWER_GOES_ON);
+    }
     if (s->text.stopped) {
         end(s, FINISH_STOP, SHOAL_OK);
-    } else if (!s->ended && s->end.generated_tokens == s->tokens_max) {
-        end_text(s, FINISH_LENGTH);
+    }
+    if (rc != SHOAL_OK || s->ended) {
+        return rc;
+    }
+    if (s->plan.parser != NULL && answer_parser__has_ended(s->plan.parser)) {
+        return end_answer(s, ANSWER_IS_WHOLE);
+    }
+    return s->end.generated_tokens == s->tokens_max ? end_answer(s, ANSWER_IS_CUT) : SHOAL_OK;
+}
+
+void sequence__sample(struct sequence *s, const float *logits, uint64_t now_ns)
+{
+    assert(!s->ended);
+    enum shoal_err rc = logits == NULL ? err_set(&s->why, SHOAL_EIO, "the model gives no token")
+                                       : sampler__pick(&s->sampler, logits, &s->token, &s->why);
+    if (rc == SHOAL_OK && llama_vocab_is_eog(s->model->vocab, s->token)) {
+        rc = end_answer(s, ANSWER_IS_WHOLE);
+    } else if (rc == SHOAL_OK) {
+        s->end.generated_tokens++;
+        if (s->end.first_token_ns == 0) {
+            s->end.first_token_ns = now_ns - s->submitted_ns;
+        }
+        rc = take_token(s, logits);
+    }
+    if (rc != SHOAL_OK) {
+        end(s, FINISH_FAILED, rc);
     }
 }
 
 void sequence__advance(struct sequence *s, struct llama_context *ctx, int32_t row, uint64_t now_ns)
 {
-    assert(!s->ended);
-    s->token = sampler__pick(&s->sampler, ctx, row);
-    if (s->token < 0) {
-        sequence__fail(s, SHOAL_EIO, "the model gives no token");
-        return;
-    }
-    if (llama_vocab_is_eog(s->model->vocab, s->token)) {
-        end_text(s, FINISH_STOP);
-        return;
-    }
-    s->end.generated_tokens++;
-    if (s->end.first_token_ns == 0) {
-        s->end.first_token_ns = now_ns - s->submitted_ns;
-    }
-    take_token(s);
+    sequence__sample(s, llama_get_logits_ith(ctx, row), now_ns);
 }

@@ -164,10 +164,6 @@ enum shoal_err generation_open(const struct generation_config *config, struct js
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (generate_json_version(&parsed) > 1) {
-        return err_set(why, SHOAL_EUNSUPPORTED,
-                       "tools, formats, logprobs and penalties are not supported");
-    }
     if (json_get(request, "model", &v) && !json_string(v, &model)) {
         return err_set(why, SHOAL_EINVAL, "model: no string");
     }
