@@ -44,11 +44,6 @@ struct ollama_model {
 static void describe(const struct call *call, const struct model_entry *entry,
                      struct ollama_model *out)
 {
-    static const char *const capabilities[] = { [MODEL_GENERATOR] = "[\"completion\",\"tools\"]",
-                                                [MODEL_EMBEDDER] = "[\"embedding\"]",
-                                                [MODEL_READER] = "[]",
-                                                [MODEL_RERANKER] = "[]",
-                                                [MODEL_ENTAILMENT] = "[]" };
     const struct served_model *m = entry->served;
     struct digest digest;
     *out = (struct ollama_model){ .modified_s = call->service->started_s,
@@ -62,7 +57,9 @@ static void describe(const struct call *call, const struct model_entry *entry,
     if (m == NULL) {
         return;
     }
-    out->capabilities = slice_from_str(capabilities[m->kind]);
+    out->capabilities = slice_from_str(m->kind == MODEL_GENERATOR  ? "[\"completion\",\"tools\"]"
+                                       : m->kind == MODEL_EMBEDDER ? "[\"embedding\"]"
+                                                                   : "[]");
     out->parameters = m->parameters;
     out->context = m->context;
     out->dim = m->kind == MODEL_EMBEDDER ? m->dim : 0;
@@ -113,7 +110,7 @@ static const struct json_key models_keys[] = {
 };
 static const struct json_type models_type = { JSON_OBJECT_TYPE(struct ollama_models, models_keys) };
 
-/* Readers and rerankers are left out, because no route of Ollama's can use them. */
+/* Other kinds of models are left out, because no route of Ollama's can use them. */
 static enum shoal_err list_models(struct call *call, bool only_loaded, struct ollama_models *out)
 {
     struct model_list all;

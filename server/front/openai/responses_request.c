@@ -27,8 +27,8 @@ static enum shoal_err take_call(struct json_reader *r, struct json_value v, stru
         { JSON_BY("id", json_take_seen) },
         { JSON_BY("status", json_take_seen) },
     };
-    struct chat_message *last = in->messages_len > 0 ? &in->messages[in->messages_len - 1] : NULL;
-    if (last == NULL || !slice_is(last->role, "assistant") ||
+    struct chat_message *last = &in->messages[in->messages_len > 0 ? in->messages_len - 1 : 0];
+    if (in->messages_len == 0 || !slice_is(last->role, "assistant") ||
         (last->tool_calls_len > 0 && last->tool_calls + last->tool_calls_len != in->next_call)) {
         last = &in->messages[in->messages_len++];
         *last = (struct chat_message){ .role = SLICE_LIT("assistant") };

@@ -61,7 +61,7 @@ def ai(url):
 
 
 def test_a_tool_is_called_and_its_result_is_read(ai, model):
-    asked = dict(model=model, tools=TOOLS, temperature=0, parallel_tool_calls=False)
+    asked = {"model": model, "tools": TOOLS, "temperature": 0, "parallel_tool_calls": False}
     choice = ai.chat.completions.create(messages=ASKED, tool_choice="required", **asked).choices[0]
     (call,) = choice.message.tool_calls
     assert choice.finish_reason == "tool_calls" and call.function.name == "weather"
@@ -89,7 +89,7 @@ def test_each_of_n_answers_fits_the_schema(ai, model):
 
 
 def test_logprobs_spell_the_text_and_a_second_turn_is_cached(ai, model):
-    asked = dict(model=model, max_tokens=4, temperature=0)
+    asked = {"model": model, "max_tokens": 4, "temperature": 0}
     first = ai.chat.completions.create(messages=ASKED, logprobs=True, top_logprobs=2, **asked)
     tokens = first.choices[0].logprobs.content
     assert b"".join(bytes(t.bytes) for t in tokens).decode() == first.choices[0].message.content
@@ -102,8 +102,8 @@ def test_logprobs_spell_the_text_and_a_second_turn_is_cached(ai, model):
 
 
 def test_prompts_are_completed_whole_and_streamed(ai, url, model):
-    asked = dict(model=model, prompt=["one, two, three,", "Monday, Tuesday,"], max_tokens=2,
-                 temperature=0, logprobs=1)
+    asked = {"model": model, "prompt": ["one, two, three,", "Monday, Tuesday,"], "max_tokens": 2,
+             "temperature": 0, "logprobs": 1}
     whole = ai.completions.create(**asked)
     assert "four" in whole.choices[0].text and "Wednesday" in whole.choices[1].text
     assert "".join(whole.choices[0].logprobs.tokens) == whole.choices[0].text
@@ -115,7 +115,7 @@ def test_prompts_are_completed_whole_and_streamed(ai, url, model):
 
 
 def test_biases_and_penalties_change_the_text(ai, model):
-    asked = dict(model=model, prompt="one, two, three,", max_tokens=6, temperature=0)
+    asked = {"model": model, "prompt": "one, two, three,", "max_tokens": 6, "temperature": 0}
     forced = ai.completions.create(logit_bias={"1000": 100}, logprobs=0, **asked).choices[0]
     assert len(set(forced.logprobs.tokens)) == 1
     plain, penalised = (ai.completions.create(**asked | {"max_tokens": 12}, frequency_penalty=p)
@@ -127,8 +127,8 @@ def test_biases_and_penalties_change_the_text(ai, model):
 
 
 def test_a_response_streams_what_it_says_whole(ai, model):
-    asked = dict(model=model, instructions="Be brief.", input=ASK, max_output_tokens=6,
-                 temperature=0)
+    asked = {"model": model, "instructions": "Be brief.", "input": ASK, "max_output_tokens": 6,
+             "temperature": 0}
     whole = ai.responses.create(**asked)
     assert whole.output_text and whole.usage.output_tokens <= 6
     events = list(ai.responses.create(stream=True, **asked))
@@ -242,7 +242,7 @@ def test_ollama_embeds_as_openai_does(llama, ai, model_server):
 
 
 def test_cohere_reranks_in_both_versions(url, model_server):
-    asked = dict(model=model_server.names["reranker"], query=QUERY, top_n=2)
+    asked = {"model": model_server.names["reranker"], "query": QUERY, "top_n": 2}
     second = cohere.ClientV2("test", base_url=url).rerank(documents=DOCUMENTS, **asked).results
     assert [r.index for r in second] == [1, 2]
     assert 1 >= second[0].relevance_score > 0.5 > second[1].relevance_score >= 0

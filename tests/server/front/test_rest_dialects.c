@@ -10,6 +10,9 @@
 #include "base/json/json.h"
 #include "tests/server/front/rest_fixture.h"
 
+/* The lists of expected parts hold long strings, which are joined from several literals. */
+/* NOLINTBEGIN(bugprone-suspicious-missing-comma) */
+
 #define CHAT "POST /v1/chat/completions"
 #define COMPLETE "POST /v1/completions"
 #define RESPOND "POST /v1/responses"
@@ -417,6 +420,8 @@ static void test_all_dialects_draw_on_one_budget(void **state)
         assert_status(ask(f, requests[i][0], json(requests[i][1])), 429);
     }
 }
+
+/* NOLINTEND(bugprone-suspicious-missing-comma) */
 
 #define WITH(test) cmocka_unit_test_setup_teardown(test, setup, rest_teardown)
 
