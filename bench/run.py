@@ -24,6 +24,7 @@
     memory      ten minutes of writes, deletes and searches, with a plot of the memory
     answers     questions to documents: passages found, answers right, mistakes marked
     encoders    the embedder, the reranker and the reader beside ONNX Runtime
+    generators  reading prompts, writing, four clients and a long chat beside llama-server
     files       `shoal ingest` of 1,000 files beside fastembed and Chroma
 
 Other work on the machine moves absolute figures, so ratios are formed of short runs that took
@@ -71,6 +72,7 @@ PARTS = {
     "memory": ("part_memory", "run"),
     "answers": ("part_answers", "run"),
     "encoders": ("part_encoders", "run"),
+    "generators": ("part_generators", "run"),
     "files": ("part_files", "run"),
 }
 
@@ -169,6 +171,8 @@ def parse() -> argparse.Namespace:
                         help="of answers: a set of documents and questions; left out if not there")
     parser.add_argument("--answer-questions", type=int, default=50, metavar="N",
                         help="of answers: a sample of each set")
+    parser.add_argument("--generator-tokens", type=int, default=1024, metavar="N",
+                        help="of generators: the long prompt; the other lengths follow it")
     parser.add_argument("--json", type=Path, default=ROOT / "build/bench/results.json")
     args = parser.parse_args()
     unknown = set(args.only.split(",")) - set(PARTS)
