@@ -5,6 +5,7 @@ list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
 include(GNUInstallDirs)
 include(ShoalOptions)
 include(ShoalDeps)
+include(ShoalGpu)
 include(ShoalRoom)
 
 # In the order of the arrows: a room may name only rooms that stand above it in this list.

@@ -3,6 +3,7 @@
 #
 #   SHOAL_MARCH=x86-64-v3   build for other hosts than this one (default: native); see also `make portable`
 #   SHOAL_CACHE=DIR         where dependencies that must be built are kept (default: ~/.cache/shoal)
+#   GPU=vulkan|cuda|off     let the models use a GPU (docs/gpu.md); the build remembers it
 #   JOBS=N                  parallel jobs (default: one per core)
 
 SHELL := /bin/bash
@@ -11,12 +12,14 @@ JOBS ?= $(shell nproc)
 SHOAL_MARCH ?= native
 FUZZ_SECONDS ?= 60
 PREFIX ?= /usr/local
+GPU =
+export SHOAL_GPU_BACKEND = $(GPU)
 export SHOAL_MARCH JOBS
 
 configure = cmake --preset release -DSHOAL_MARCH=$(SHOAL_MARCH) --log-level=WARNING
 build = cmake --build --preset release -j $(JOBS) --target $(1)
 
-.PHONY: all deps test-deps release portable deb demo run test test-clients test-packages test-arm wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
+.PHONY: all deps test-deps release portable deb demo run test test-clients test-packages test-arm test-gpu wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -32,7 +35,8 @@ release: ## the optimised build
 portable: export SHOAL_MARCH = x86-64-v2
 portable: ## one build for every x86-64 host, as packages carry it: build/portable/{bin,lib}
 	@deps/install.sh
-	@cmake --preset portable --log-level=WARNING
+	@$(if $(filter-out off,$(GPU)),deps/gpu.sh $(GPU) build)
+	@cmake --preset portable -DSHOAL_GPU_BACKEND=$(or $(GPU),off) --log-level=WARNING
 	@cmake --build --preset portable -j $(JOBS)
 
 deb: portable ## Debian packages with it, in build/packages
@@ -58,6 +62,9 @@ test-packages: test-deps ## each kind of package, installed into an empty home d
 
 test-arm: ## the kernels for NEON against those in plain C, in an emulator
 	@scripts/test_arm.sh
+
+test-gpu: test-deps ## a build with Vulkan on Mesa's software device, against its results on the CPU
+	@scripts/test_gpu.sh
 
 asan: test-deps ## every test under AddressSanitizer and UndefinedBehaviorSanitizer
 	@scripts/test.sh asan

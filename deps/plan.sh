@@ -5,9 +5,10 @@
 # own process, share a plan by SHOAL_PLAN. A step costs what it last cost this machine, or else what
 # stands here.
 
-declare -rA STEP_COSTS=([apt-install]=20 [native]=55 [llama]=170 [raft]=30 [parquet]=66
+declare -rA STEP_COSTS=([apt-install]=20 [native]=55 [llama]=400 [raft]=30 [parquet]=66
     [encoding]=10 [pdfium]=2 [shoal]=170 [models]=10 [answer]=8
-    [native-quick]=30 [llama-quick]=105 [raft-quick]=22 [encoding-quick]=4 [shoal-quick]=65)
+    [vulkan]=420 [cuda]=3000 [llama_server]=400
+    [native-quick]=30 [llama-quick]=130 [raft-quick]=22 [encoding-quick]=4 [shoal-quick]=65)
 
 # How often a plan is told when it is written to a file or a pipe.
 PLAN_INTERVAL_S=15

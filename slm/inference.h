@@ -40,6 +40,7 @@ const char *model_kind_word(enum model_kind kind);
 bool model_kind_of(struct slice word, enum model_kind *out);
 
 #define MODEL_NAME_MAX 127
+#define MODEL_DEVICE_MAX 127
 #define MODEL_THREADS_MAX 256
 
 /* A file that was checked, by what the system changes with each write to it. Starts zeroed. */
@@ -70,6 +71,7 @@ struct model_input {
 struct model_info {
     char name[MODEL_NAME_MAX + 1]; /* general.name of the file, or its file name without .gguf */
     char arch[32];                 /* "bert", "llama" */
+    char device[MODEL_DEVICE_MAX + 1]; /* the GPUs that it is on (gpu.h); empty for the CPU */
     uint64_t parameters;
     uint64_t file_bytes;
     uint32_t dim;            /* of an embedding, or of the hidden state */

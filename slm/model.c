@@ -6,6 +6,7 @@
 #include "base/thread.h"
 #include "slm/backend/backend.h"
 #include "slm/encoder/bert.h"
+#include "slm/gpu.h"
 #include "slm/long_word.h"
 
 #include <errno.h>
@@ -208,12 +209,44 @@ static void describe(struct model *m, const char *path)
     info->top_k = (uint32_t)advised(m, LLAMA_MODEL_META_KEY_SAMPLING_TOP_K, 0);
 }
 
+/* Returns whether libllama computes this encoder as our own runtime does. libllama has no further
+ * layers, no relative positions, and no token types, which classifiers need. */
+static bool is_plain_embedder(const struct bert *b)
+{
+    return b->pooling != LLAMA_POOLING_TYPE_NONE && b->classifier.rows == NULL &&
+           b->dense_len == 0 && b->relative == NULL;
+}
+
+/* Puts as much of the model on the GPU as fits, and then libllama computes it. */
+static void use_gpu(const char *path, struct model *m, struct llama_model_params *params)
+{
+    struct model head;
+    /* Loading a file that libllama refuses gives the reason. */
+    if ((m->bert != NULL && !is_plain_embedder(m->bert)) ||
+        model__open_head(path, false, &head, NULL) != SHOAL_OK) {
+        return;
+    }
+    const uint32_t layers = (uint32_t)llama_model_n_layer(head.llama) + 1; /* The output is one. */
+    gpu__place(llama_model_size(head.llama), layers, params, m->info.device,
+               sizeof(m->info.device));
+    model__release(&head);
+    if (params->n_gpu_layers > 0) {
+        bert__close(m->bert);
+        m->bert = NULL;
+    }
+}
+
 static enum shoal_err load(const struct model_file *file, bool is_checked, FILE *stream,
                            struct model *m, struct errbuf *why)
 {
     char reason[REASON_MAX];
     struct llama_model_params params = llama_model_default_params();
+    ggml_backend_dev_t no_devices = NULL;
+    params.devices = &no_devices;
     params.n_gpu_layers = 0;
+    if (gpu_in_use()) {
+        use_gpu(file->path, m, &params);
+    }
     params.check_tensors = !is_checked;
     params.vocab_only = m->bert != NULL;
     take_reason(reason);
@@ -329,7 +362,9 @@ enum shoal_err model__context_init(const struct model *m, const struct llama_con
     /* Left to itself, libllama gives up fused attention when our backend takes it from the CPU's.
      */
     struct llama_context_params fused = *params;
-    fused.flash_attn_type = LLAMA_FLASH_ATTN_TYPE_ENABLED;
+    if (m->info.device[0] == '\0') {
+        fused.flash_attn_type = LLAMA_FLASH_ATTN_TYPE_ENABLED;
+    }
     out->ctx = llama_init_from_model(m->llama, fused);
     take_reason(reason);
     if (out->ctx == NULL) {

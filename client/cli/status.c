@@ -72,6 +72,11 @@ static void put_model(struct cli_table *t, struct json_value v)
                      provider.data, json_is_true(v, "default") ? ", the default" : "");
         return;
     }
+    const struct slice device = cli_text(v, "device", "");
+    if (device.len > 0) {
+        table_printf(t, "%.*s, on %.*s", (int)kind.len, kind.data, (int)device.len, device.data);
+        return;
+    }
     table_printf(t, "%.*s%s%s%.*s", (int)kind.len, kind.data,
                  json_is_true(v, "asleep") ? ", asleep" : "", fetch.len > 0 ? ", not here: " : "",
                  (int)fetch.len, fetch.data);

@@ -576,6 +576,9 @@ size_t model_cache_list(struct model_cache *cache, struct served_model *out)
         };
         memcpy(out[len - 1].name, m->file.name, sizeof(m->file.name));
         memcpy(out[len - 1].fetch, m->fetch, sizeof(m->fetch));
+        if (m->state == SLOT_LOADED) {
+            memcpy(out[len - 1].device, m->info.device, sizeof(m->info.device));
+        }
     }
     mutex_unlock(&cache->lock);
     return len;

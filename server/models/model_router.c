@@ -280,6 +280,9 @@ size_t model_router__list_workers(struct model_router *router, struct served_mod
                                       ? out[at].version
                                       : worker->models[k].version;
                 out[at].asleep = out[at].asleep && worker->models[k].asleep;
+                if (out[at].device[0] == '\0') {
+                    memcpy(out[at].device, worker->models[k].device, sizeof(out[at].device));
+                }
             } else if (len < max) {
                 out[len++] = worker->models[k];
             }

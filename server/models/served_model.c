@@ -26,6 +26,9 @@ void served_model_put(struct json_writer *w, const struct served_model *model)
         json_member_str(w, "query_prefix", model->prefixes.query);
         json_member_str(w, "passage_prefix", model->prefixes.passage);
     }
+    if (model->device[0] != '\0') {
+        json_member_str(w, "device", model->device);
+    }
     json_end_object(w);
 }
 
@@ -38,6 +41,7 @@ bool served_model_parse(struct json_value v, struct served_model *out)
                                   .version = json_u32_or(v, "version", 0),
                                   .asleep = json_is_true(v, "asleep") };
     (void)json_copy_string(v, "fetch", out->fetch, sizeof(out->fetch));
+    (void)json_copy_string(v, "device", out->device, sizeof(out->device));
     (void)json_copy_string(v, "provider", out->provider, sizeof(out->provider));
     out->is_default = json_is_true(v, "default");
     (void)json_copy_string(v, "query_prefix", out->prefixes.query, sizeof(out->prefixes.query));

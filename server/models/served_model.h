@@ -25,6 +25,7 @@ struct served_model {
     bool asleep;      /* It is not in memory, so the next request waits until it is loaded. */
     /* How far its download is, or "failed". Empty when the file is on the worker's machine. */
     char fetch[SERVED_MODEL_FETCH_MAX];
+    char device[MODEL_DEVICE_MAX + 1]; /* the GPUs that it is on; empty for the CPU, and asleep */
     /* The provider that runs it; empty: a worker does. A provider's model may have 0 as its
      * dimension and its context, which means that they are not known. */
     char provider[PROVIDER_NAME_MAX + 1];

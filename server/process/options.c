@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "server/front/http/http_origin.h"
 #include "slm/generator.h"
+#include "slm/gpu.h"
 #include "wire/transport.h"
 
 #include <stdio.h>
@@ -212,6 +213,13 @@ static const struct config_option table[] = {
       .help = "A server with OpenAI's API whose models may be used, such as Ollama at "
               "http://localhost:11434; may be repeated. generator=, embedder= and reranker= make a "
               "model the default; key-env= or key-file= say where its key is." },
+    { .key = "gpu",
+      .kind = CONFIG_STRING,
+      .fallback = "auto",
+      .value = "DEVICES",
+      .section = "Models",
+      .help = "The GPUs of the models, in a build that has GPU support: auto, off, or names such "
+              "as Vulkan0 or CUDA0,CUDA1." },
     { .key = "model-threads",
       .kind = CONFIG_U64,
       .fallback = "0",
@@ -509,6 +517,10 @@ static enum shoal_err check(struct options *o, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return err_prefix(why, rc, "--allow-hosts");
     }
+    rc = gpu_check(o->gpu, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     if (o->model_context != 0 && o->model_context < GENERATOR_CONTEXT_MIN) {
         return err_set(why, SHOAL_EINVAL, "--model-context: at least %d, or 0 for the model's own",
                        GENERATOR_CONTEXT_MIN);
@@ -550,6 +562,7 @@ static void take(struct options *o)
     o->models = config_string(c, "models");
     o->model = config_string(c, "model");
     o->providers = unless_off(config_string(c, "provider"));
+    o->gpu = config_string(c, "gpu");
     o->model_threads = config_u64(c, "model-threads");
     o->model_idle_ms = config_u64(c, "model-idle");
     o->model_context = config_u64(c, "model-context");

@@ -27,6 +27,7 @@ struct options {
     const char *models;    /* directory; NULL: beside the program; "off": none */
     const char *model;     /* the generator's file; NULL: as listed there */
     const char *providers; /* as provider_spec.h says; NULL: none */
+    const char *gpu;
     uint64_t model_threads;
     uint64_t model_idle_ms; /* 0: they stay in memory */
     uint64_t model_context; /* 0: the model's own */

@@ -40,6 +40,7 @@
 #include "server/process/child.h"
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
+#include "slm/gpu.h"
 #include "wire/breaker.h"
 #include "wire/streams.h"
 
@@ -165,7 +166,8 @@ static enum shoal_err open_generator(struct process *p, struct errbuf *why)
         .clock = p->clock,
         .rand = rand_system(),
     };
-    return model_worker_open(&config, &p->role, why);
+    const enum shoal_err rc = gpu_choose(o->gpu, why);
+    return rc != SHOAL_OK ? rc : model_worker_open(&config, &p->role, why);
 }
 
 /* --- a process with data, a gateway or both -------------------------------------------------- */
@@ -441,6 +443,8 @@ static enum shoal_err start_generator(struct process *p, const char *program, st
         argv[n++] = words[i];
     }
     argv[n++] = "--provider=off";
+    argv[n++] = "--gpu";
+    argv[n++] = o->gpu;
     if (o->models != NULL) {
         argv[n++] = "--models";
         argv[n++] = o->models;

@@ -40,6 +40,7 @@ static const struct json_key model_keys[] = {
       .is_there = is_embedder },
     { JSON_OUT("asleep", struct served_model, asleep) },
     { JSON_OUT("fetch", struct served_model, fetch), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("device", struct served_model, device), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("provider", struct served_model, provider), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("default", struct served_model, is_default), .if_empty = JSON_LEFT_OUT,
       .is_there = is_at_provider },
