@@ -153,9 +153,9 @@ all)
     must "Python packages" python_packages
     must "build: debug, the rest" end_beside
     begin_beside compile_asan_meanwhile
-    # Tests spend much of their time waiting, so one more runs than there are cores.
-    JOBS=$((JOBS + 1))
-    run_tests debug "^(e2e|clients)$|$PLAIN"
+    # Tests spend much of their time waiting, so two more run than there are cores.
+    JOBS=$((JOBS + 2))
+    run_tests debug "^(e2e|clients)$|$PLAIN" -C batches -LE '^batched$'
     must "build: asan, the rest" end_beside
     run_tests asan "$IN_ONE_PROCESS" -LE "$PLAIN"
     ;;
