@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "tests/index/vectors.h"
+#include "tests/support/rounds.h"
 
 static const enum index_kind kinds[] = { INDEX_FLAT, INDEX_HNSW, INDEX_IVF_FLAT };
 
@@ -307,7 +308,7 @@ static void test_equal_rows_do_not_hide_the_others(void **state)
 static void test_sums_beyond_float_break_nothing(void **state)
 {
     (void)state;
-    size_t rows = 2000;
+    size_t rows = test_rounds(500, 2000);
     size_t dim = 400;
     struct rand_seeded rand;
     rand_seeded_init(&rand, test_seed());

@@ -11,6 +11,7 @@
 #include "index/sketch/sketch_lists.h"
 #include "index/sketch/sketch_rows.h"
 #include "tests/index/vectors.h"
+#include "tests/support/rounds.h"
 
 #define LEN(a) (sizeof(a) / sizeof((a)[0]))
 
@@ -258,6 +259,9 @@ static void test_searches_find_as_much_as_without(void **state)
 {
     (void)state;
     for (size_t i = 0; i < 2 * LEN(distances); i++) {
+        if (!test_is_long() && i % 2 == i / 2 % 2) {
+            continue; /* The short form has each distance once, with and without a cone in turn. */
+        }
         /* Some models put all their vectors into a narrow cone. */
         float *vectors = flat_vectors(distances[i / 2], i % 2 == 0 ? 0 : 5);
         check_recall(distances[i / 2], vectors);

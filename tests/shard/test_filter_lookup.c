@@ -562,7 +562,7 @@ static void test_filters_without_end_stay_within_bounds(void **state)
         must(filter_parse_text(buf_slice(&text), &parsed, &filter, &why), &why);
         must(filter_look_up(filter, f->state, txn, NULL, &arena, &found, &why), &why);
         assert_true(arena.used < 128u << 20);
-        for (uint64_t id = 0; id < POINTS; id += 7) {
+        for (uint64_t id = 0; id < POINTS; id += test_rounds(29, 7)) {
             if (f->payloads[id][0] != '\0') {
                 const bool yes = matches(&found.bound, id, f->payloads[id]);
                 assert_true(!rows_has(&found.sure, f->rows[id]) || yes);

@@ -10,6 +10,7 @@
 #include "shard/store/store_doubt.h"
 #include "tests/shard/test_shard_support.h"
 #include "tests/support/clock_manual.h"
+#include "tests/support/rounds.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -269,7 +270,7 @@ static void test_a_damaged_log_crashes_once_at_most_and_never_hangs(void **state
 {
     struct log_fixture *f = *state;
     const char *given = getenv("SHOAL_TEST_DAMAGES");
-    const unsigned long damages = given == NULL ? 40 : strtoul(given, NULL, 10);
+    const unsigned long damages = given == NULL ? test_rounds(15, 40) : strtoul(given, NULL, 10);
     uint64_t terms[LAST + 1] = { 0 };
     struct rand_seeded rand;
     char *whole = NULL;

@@ -77,7 +77,8 @@ static enum shoal_err write_batch(void *arg, struct store_txn *txn, struct errbu
     struct posting_changes c;
     posting_changes_init(&c);
     for (uint32_t i = 0; i < b->changes; i++) {
-        const uint32_t row = below(f, ROWS);
+        /* A batch of as many changes as there are rows meets each once, in a scattered order. */
+        const uint32_t row = b->changes == ROWS ? i * 7919 % ROWS : below(f, ROWS);
         const bool add = below(f, 10) < b->add_of_ten;
         struct posting_change change = { .field = FIELD,
                                          .kind = POSTING_VALUE,
@@ -211,8 +212,8 @@ static void test_random_batches_leave_what_the_model_says(void **state)
     /* Few, many until nearly all rows have the value, then fewer until none has. */
     static const struct {
         uint32_t changes, add_of_ten;
-    } steps[] = { { 300, 9 },    { 5000, 9 },   { 300000, 10 }, { 20, 5 },     { 5000, 0 },
-                  { 150000, 2 }, { 400000, 0 }, { 2000, 7 },    { 1500000, 0 } };
+    } steps[] = { { 300, 9 },    { 5000, 9 },   { 300000, 10 }, { 20, 5 },  { 5000, 0 },
+                  { 150000, 2 }, { 400000, 0 }, { 2000, 7 },    { ROWS, 0 } };
     struct fixture *f = *state;
     struct errbuf why = { 0 };
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {

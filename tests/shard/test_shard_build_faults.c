@@ -3,6 +3,7 @@
 
 #include "shard/segment/segment_file.h"
 #include "shard/store/store.h"
+#include "tests/support/rounds.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -271,7 +272,7 @@ static void kill_at_random(uint64_t kill_seed)
 static void test_kills_during_builds_lose_nothing(void **state)
 {
     (void)state;
-    for (uint64_t i = 0; i < 10; i++) {
+    for (uint64_t i = 0; i < test_rounds(4, 10); i++) {
         kill_at_random(seed + i);
     }
 }

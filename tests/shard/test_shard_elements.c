@@ -3,6 +3,7 @@
 
 #include "shard/scorer.h"
 #include "shard/shard_private.h"
+#include "tests/support/rounds.h"
 
 #define K 10u
 #define QUERIES 20u
@@ -135,10 +136,15 @@ static void test_packed_vectors_live_as_floats_do(void **state)
     };
     /* Indexes find less by dot products of vectors that all lie on one side, packed or not. */
     for (int e = ELEMENT_F16; e < ELEMENTS; e++) {
-        live((enum element)e, DISTANCE_COSINE, plans[1]);
         live((enum element)e, DISTANCE_DOT, plans[3]);
         live((enum element)e, DISTANCE_EUCLID, plans[2]);
-        live((enum element)e, DISTANCE_MANHATTAN, plans[0]);
+        /* The short form gives each element one of the two graphs. */
+        if (test_is_long() || e % 2 == 0) {
+            live((enum element)e, DISTANCE_COSINE, plans[1]);
+        }
+        if (test_is_long() || e % 2 == 1) {
+            live((enum element)e, DISTANCE_MANHATTAN, plans[0]);
+        }
     }
 }
 

@@ -12,6 +12,7 @@
 #include "tests/support/rounds.h"
 #include "tests/support/seed.h"
 
+#include <malloc.h>
 #include <signal.h>
 
 #define TROUBLE_NS (15000 * MS)
@@ -466,6 +467,10 @@ static void test_a_seed_repeats_itself(void **state)
 static int open_farm(void **state)
 {
     (void)state;
+    /* Each store that is opened asks for 3 MB of zeros. Mapped anew, they cost nothing until they
+     * are used; from the heap, which by default grows and shrinks for them, a fifth of the time. */
+    (void)mallopt(M_MMAP_THRESHOLD, 1000000);
+    (void)mallopt(M_TRIM_THRESHOLD, 100000000);
     farm_open();
     return 0;
 }
