@@ -58,6 +58,16 @@ def until(has_come, nodes=(), seconds=90):
     return found
 
 
+def link_models(folder, kinds):
+    """Makes the folder a store with the default models of these kinds, and returns it."""
+    listed = [m for m in json.loads((MODELS / "models.json").read_text()) if m["kind"] in kinds]
+    folder.mkdir(parents=True)
+    (folder / "models.json").write_text(json.dumps(listed))
+    for model in listed:
+        (folder / model["file"]).symlink_to(MODELS.resolve() / model["file"])
+    return folder
+
+
 class Session:
     """What the test has written, so that it reads that through any process of its cluster: the last
     session of each thread."""
@@ -80,10 +90,12 @@ class Session:
 
 class Shoald:
     """One process. `args` are further options; `roles` and `join` as on the command line; `tls` is
-    the SSLContext that its HTTP port needs."""
+    the SSLContext that its HTTP port needs. `kinds` names the only kinds of models that it gets:
+    loading all of them takes three seconds of a core."""
 
     def __init__(self, data, *, roles="gateway,node,catalog", join=None, name=None, args=(),
-                 env=None, http="127.0.0.1:0", nng="tcp://127.0.0.1:0", stdin=None, tls=None):
+                 env=None, http="127.0.0.1:0", nng="tcp://127.0.0.1:0", stdin=None, tls=None,
+                 kinds=None):
         self.data = pathlib.Path(data)
         self.command = [str(BIN / "shoald"), "--data", str(data), "--roles", roles,
                         "--http", http, "--nng", nng]
@@ -92,6 +104,9 @@ class Shoald:
         if name:
             self.command += ["--name", name]
         self.command += [str(a) for a in args]
+        self.kinds = set(kinds or ("embedder", "generator"))
+        if kinds and MODELS.is_dir():
+            self.command += ["--models", str(link_models(self.data.with_suffix(".models"), kinds))]
         self.env = {**BESIDE_OTHERS, **os.environ, **(env or {})}
         self.stdin = stdin
         self.tls = tls
@@ -152,15 +167,15 @@ class Shoald:
             self.command[self.command.index(option) + 1] = value
 
     def wait_models(self, seconds=120):
-        """Until the generator's process has loaded an embedder and a language model. Skips the test
-        when the build has no models."""
+        """Until there are an embedder and a language model, or the models of `kinds`. Skips the
+        test when the build has no models."""
         if not MODELS.is_dir():
             pytest.skip(f"no models in {MODELS}")
 
         def loaded():
             models = self.ok("GET", "/v1/status")["models"]
             names = {m["kind"]: m["name"] for m in reversed(models)}  # the first of each kind
-            return names.keys() >= {"embedder", "generator"} and names
+            return names.keys() >= self.kinds and names
 
         return until(loaded, [self], seconds)
 

@@ -7,7 +7,7 @@ import time
 
 import numpy as np
 import pytest
-from shoald import Beside, Shoald, processes, restart, scaled
+from shoald import Beside, Shoald, processes, restart, rounds, scaled
 
 C = "/collections/c"
 DIM, POINTS, K = 12, 4500, 5
@@ -88,7 +88,7 @@ class Others(Beside):
 
     def run(self, job, *args):
         r = random.Random(6)
-        while not self.stop.is_set():
+        while not self.stop.wait(rounds(0.01, 0)):  # A pause leaves time to the builders.
             try:
                 job(r, *args)
             except Exception as e:  # noqa: BLE001

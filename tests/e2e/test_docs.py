@@ -25,6 +25,8 @@ TOP = "|".join((*PRODUCT, "python", "tests", "bench", "deps", "cmake", "scripts"
 SOURCE_PATH = re.compile(rf"(?<![\w/.-])(?:{TOP})/(?:[\w-]+/)*(?:[\w-]+\.[a-z]+\b|(?![\w<*]))")
 SOURCE_NAME = re.compile(r"(?<![\w/.*<>-])\w+\.(?:c|h|cpp|py|sh)\b")
 MAP_WORDS_MAX = 2500
+# The examples of these pages ask no questions.
+WITHOUT_ANSWERS = ("docs/collections.md", "docs/filters.md", "docs/libshoal.md", "docs/backups.md")
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.M | re.S)
 HELP = re.compile(r"^  --([\w-]+).*?  \[\w+\](?: \(default: (.*)\))?$", re.M)
 REQUEST = re.compile(r"^(GET|PUT|POST|PATCH|DELETE) (\S+)((?:\n +.*)*)", re.M)
@@ -109,7 +111,7 @@ class Reader:
 
 
 @pytest.fixture
-def reader(installed, tmp_path):
+def reader(installed, tmp_path, request):
     """The files that the pages speak of, and a database without a server."""
     for name, text in {"notes/plan.md": "# Backups\n\nBackups run at two in the morning.\n",
                        "north/office.txt": "The office in the north opens at nine.\n",
@@ -118,7 +120,9 @@ def reader(installed, tmp_path):
         (tmp_path / name).write_text(text)
     with Shoald(tmp_path / "database"):
         pass
-    with Shoald(tmp_path / "data", roles=ALL_ROLES) as server:
+    page = request.node.callspec.params["page"] if hasattr(request.node, "callspec") else None
+    kinds = ["embedder"] if page in WITHOUT_ANSWERS else None
+    with Shoald(tmp_path / "data", roles=ALL_ROLES, kinds=kinds) as server:
         server.wait_models()
         server.ok("PUT", "/collections/example", {"vectors": {"size": 4, "distance": "Dot"}})
         yield Reader(server, installed, tmp_path)

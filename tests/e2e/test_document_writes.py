@@ -13,9 +13,10 @@ POINTS = "/collections/docs/points"
 @pytest.fixture(scope="module")
 def running(tmp_path_factory):
     folder = tmp_path_factory.mktemp("document_writes")
-    with Shoald(folder / "a", roles=ALL_ROLES, name="a") as a:
+    with Shoald(folder / "a", roles=ALL_ROLES, name="a", kinds=["embedder"]) as a:
         a.wait_models()
-        with Shoald(folder / "b", roles="gateway,node", join=a.nng, name="b") as b:
+        with Shoald(folder / "b", roles="gateway,node", join=a.nng, name="b",
+                    kinds=["embedder"]) as b:
             b.wait_models()
             yield a, b
 

@@ -294,7 +294,7 @@ def test_tenants_have_documents_of_the_same_id(server):
 
 def test_a_document_whose_storing_was_broken_off_is_not_whole(tmp_path):
     """Killed at some moment of storing parts: what is there is known to its head."""
-    with Shoald(tmp_path / "data", roles=ALL_ROLES) as server:
+    with Shoald(tmp_path / "data", roles=ALL_ROLES, kinds=["embedder"]) as server:
         server.wait_models()
         server.ok("PUT", "/v1/collections/docs", {"shard_number": 2})
         put(server, part(0, "otter"))

@@ -6,11 +6,11 @@ import random
 import threading
 
 import pytest
-from shoald import Shoald
+from shoald import Shoald, rounds
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 C = "/collections/c"
-POINTS, SEARCHES = 60, 1500
+POINTS, SEARCHES = 60, rounds(600, 1500)
 
 
 def change_hands(server, stop):

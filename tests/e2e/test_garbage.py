@@ -11,9 +11,9 @@ import struct
 import threading
 
 import wire_messages
-from shoald import SLOWDOWN, Shoald, scaled
+from shoald import SLOWDOWN, Shoald, rounds, scaled
 
-ROUNDS = int(os.environ.get("SHOAL_TEST_ROUNDS", "1000"))
+ROUNDS = int(os.environ.get("SHOAL_TEST_ROUNDS", rounds(500, 1000)))
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 HOSTILE = 4
 GROWTH_MAX = (64 if SLOWDOWN == 1 else 128) << 20  # a sanitizer pads blocks and holds freed ones

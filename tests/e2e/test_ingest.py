@@ -288,7 +288,7 @@ def test_a_large_file_is_one_document_in_parts(here):
 
 
 def test_a_server_that_was_away_is_waited_for(tmp_path):
-    with Shoald(tmp_path / "data", roles=ALL_ROLES) as server:
+    with Shoald(tmp_path / "data", roles=ALL_ROLES, kinds=["embedder"]) as server:
         server.wait_models()
         here = Folder(server, tmp_path)
         for i in range(100):

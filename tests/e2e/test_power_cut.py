@@ -9,9 +9,10 @@ import random
 
 import pytest
 from durability import environment, fast_dir, recorded_run, run  # noqa: F401: a fixture
+from shoald import rounds
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
-IMAGES = int(os.environ.get("SHOAL_TEST_IMAGES", "250"))
+IMAGES = int(os.environ.get("SHOAL_TEST_IMAGES", rounds(100, 250)))
 STEPS = 250
 
 

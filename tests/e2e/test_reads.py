@@ -35,6 +35,7 @@ INDEXES = {
 }
 VECTORS = models.VectorParams(size=DIM, distance=models.Distance.COSINE)
 NAME = "read"
+FACETS = ["color", "tags", "n", "even", "nested.kind", "nested.list[].v"]
 
 
 @functools.cache
@@ -178,10 +179,11 @@ def test_orders_that_are_refused(client, read):
 # --- facets -----------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("key", ["color", "tags", "n", "even", "nested.kind", "nested.list[].v"])
+@pytest.mark.parametrize("key", FACETS)
 def test_facets(client, read, key):
     name, twin = read
-    for chosen in [None, *FILTERS.values()]:
+    step = rounds(3, 1)  # In the short form each filter still meets two of the keys.
+    for chosen in [None, *list(FILTERS.values())[FACETS.index(key) % step :: step]]:
         want = twin.facet(name, key, facet_filter=chosen, limit=2 * POINTS).hits
         for limit in (1, 3, 2 * POINTS):
             got = client.facet(name, key, facet_filter=chosen, limit=limit, exact=True)

@@ -105,7 +105,7 @@ def test_a_closed_terminal_ends_the_server(tmp_path):
 
 def test_the_process_of_the_models_survives(tmp_path):
     """A service manager may send the signal to all processes of a service."""
-    with Shoald(tmp_path / "data", roles=ALL_ROLES) as server:
+    with Shoald(tmp_path / "data", roles=ALL_ROLES, kinds=["embedder"]) as server:
         server.wait_models()
         child, = server.children()
         os.kill(child, signal.SIGHUP)

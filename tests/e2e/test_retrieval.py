@@ -33,7 +33,8 @@ OTHERS = [
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    with Shoald(tmp_path_factory.mktemp("retrieval") / "data", roles=ALL_ROLES) as s:
+    with Shoald(tmp_path_factory.mktemp("retrieval") / "data", roles=ALL_ROLES,
+                kinds=["embedder", "reranker"]) as s:
         s.wait_models()
         s.ok("PUT", "/v1/collections/docs", {"shard_number": 2})
         s.ok("PUT", "/v1/collections/docs/documents", {"documents": [*manual(), *OTHERS]},

@@ -34,7 +34,8 @@ def server(tmp_path_factory):
     program = tmp_path_factory.mktemp("sandbox") / "crashing"
     program.write_text(CRASHING)
     program.chmod(0o700)
-    with Shoald(program.with_name("data"), roles=ALL_ROLES, env={"SHOAL_EXTRACT": program}) as s:
+    with Shoald(program.with_name("data"), roles=ALL_ROLES, kinds=["embedder"],
+                env={"SHOAL_EXTRACT": program}) as s:
         s.wait_models()
         s.ok("PUT", "/v1/collections/docs", {})
         yield s

@@ -16,7 +16,8 @@ MANY = 150  # more than are embedded at a time
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    with Shoald(tmp_path_factory.mktemp("texts") / "data", roles=ALL_ROLES) as running:
+    with Shoald(tmp_path_factory.mktemp("texts") / "data", roles=ALL_ROLES,
+                kinds=["embedder"]) as running:
         running.embedder = running.wait_models()["embedder"]
         running.ok("PUT", C, {"vectors": {"": {"size": 384, "distance": "Cosine"},
                                           "small": {"size": 8, "distance": "Cosine"}}})

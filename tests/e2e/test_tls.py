@@ -13,7 +13,7 @@ import ssl
 import subprocess
 
 import pytest
-from shoald import ALL_ROLES, BIN, MODELS, Shoald, scaled
+from shoald import ALL_ROLES, BIN, MODELS, Shoald, scaled, until
 
 FILES = pathlib.Path(os.environ.get("SHOAL_TEST_FILES", "tests")) / "tls"
 CA = FILES / "ca.pem"
@@ -43,7 +43,7 @@ def trusting():
 def test_a_cluster_speaks_tls_and_lets_in_only_its_own(tmp_path, trusting):
     with contextlib.ExitStack() as running:
         a = running.enter_context(Shoald(tmp_path / "a", name="a", roles=ALL_ROLES, tls=trusting,
-                                         args=options("node")))
+                                         kinds=["embedder"], args=options("node")))
         assert a.nng.startswith("tls+tcp://")
         b = running.enter_context(Shoald(tmp_path / "b", name="b", roles="gateway,node",
                                          join=a.nng, tls=trusting, args=options("node")))
@@ -65,7 +65,7 @@ def test_a_cluster_speaks_tls_and_lets_in_only_its_own(tmp_path, trusting):
             assert advice in shoal(url, "--timeout", "3s", "status").stderr
         c = running.enter_context(Shoald(tmp_path / "c", name="c", roles="gateway", join=a.nng,
                                          http="http://127.0.0.1:0", args=options("node")))
-        assert "50 points" in shoal(f"http://{c.http}", "status").stdout
+        until(lambda: "50 points" in shoal(f"http://{c.http}", "status").stdout, [c])
         with pytest.raises(ssl.SSLError):
             ssl.create_default_context().wrap_socket(
                 socket.create_connection(b.http.split(":")), server_hostname="127.0.0.1")
