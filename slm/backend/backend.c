@@ -11,7 +11,6 @@
 #include <string.h>
 
 #define NAME "Tiles"
-#define LANES_MIN 8
 #define PHASES 2
 
 /* One for each of libllama's contexts. */
@@ -254,5 +253,5 @@ ggml_backend_reg_t backend__reg(void)
     };
     the_device.reg = &reg;
     kernels = tile_kernels();
-    return kernels->lanes >= LANES_MIN ? &reg : NULL;
+    return kernels->multiply_one != NULL ? &reg : NULL;
 }

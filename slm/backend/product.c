@@ -2,17 +2,13 @@
  * share the quantizing of the tokens, and then the matrix's rows. */
 #include "slm/backend/backend_op.h"
 
-/* One token alone is bound by the memory's speed, and ggml computes it without a tile's empty
- * lanes. */
-#define TOKENS_MIN 2
-
 static bool supports(const struct ggml_tensor *node)
 {
     const struct ggml_tensor *weights = node->src[0];
     const struct ggml_tensor *tokens = node->src[1];
     return weights->type == GGML_TYPE_Q8_0 && tokens->type == GGML_TYPE_F32 &&
            ggml_is_matrix(weights) && ggml_is_contiguous(weights) && ggml_is_contiguous(tokens) &&
-           weights->ne[1] % TILE_BLOCK == 0 && ggml_nrows(tokens) >= TOKENS_MIN;
+           weights->ne[1] % TILE_BLOCK == 0;
 }
 
 static size_t count_tiles(const struct tile_kernels *k, const struct ggml_tensor *node)
@@ -57,15 +53,20 @@ static void compute(const struct backend_work *w)
                                    .rows = (size_t)weights->ne[1],
                                    .cols = (size_t)weights->ne[0] };
     const size_t tiles = count_tiles(k, w->node);
-    const size_t panels = m.rows / TILE_BLOCK;
+    const size_t first = m.rows / TILE_BLOCK * w->thread / w->threads * TILE_BLOCK;
+    const size_t end = m.rows / TILE_BLOCK * (w->thread + 1) / w->threads * TILE_BLOCK;
+    if (ggml_nrows(w->node) == 1) {
+        const struct tile_matrix share = tile_matrix_rows(&m, first, end - first);
+        k->multiply_one(&share, w->shared, k->lanes, (float *)w->node->data + first, w->own);
+        return;
+    }
     float *sums = w->own;
-    for (size_t i = panels * w->thread / w->threads; i < panels * (w->thread + 1) / w->threads;
-         i++) {
-        const struct tile_matrix panel = tile_matrix_rows(&m, i * TILE_BLOCK, TILE_BLOCK);
+    for (size_t row = first; row < end; row += TILE_BLOCK) {
+        const struct tile_matrix panel = tile_matrix_rows(&m, row, TILE_BLOCK);
         k->multiply(&panel, w->shared, tiles, sums, TILE_BLOCK,
                     sums + tiles * TILE_BLOCK * k->lanes);
         for (size_t t = 0; t < tiles; t++) {
-            float *out = (float *)w->node->data + t * k->lanes * m.rows + i * TILE_BLOCK;
+            float *out = (float *)w->node->data + t * k->lanes * m.rows + row;
             k->to_rows(sums + t * TILE_BLOCK * k->lanes, TILE_BLOCK, out, m.rows,
                        count_tokens(w, t));
         }

@@ -88,6 +88,10 @@ struct tile_kernels {
      * `stride` features apart. */
     void (*multiply)(const struct tile_matrix *m, const void *codes, size_t len, float *out,
                      size_t stride, void *scratch);
+    /* Gives what `multiply` gives for the first lane of one tile, bit for bit, as a row of floats.
+     * It is NULL below AVX2. */
+    void (*multiply_one)(const struct tile_matrix *m, const void *codes, size_t lanes, float *out,
+                         void *scratch);
     /* Applies GELU in place. Its error is below 0.0001. */
     void (*gelu)(float *tiles, size_t features);
     /* Adds `residual` (may be NULL) to the tile, and applies layer normalization in place. */
@@ -131,5 +135,7 @@ extern const struct tile_kernels tile__ssse3;
 extern const struct tile_kernels tile__avx2;
 extern const struct tile_kernels tile__avx_vnni;
 extern const struct tile_kernels tile__avx512_vnni;
+void tile__multiply_one(const struct tile_matrix *m, const void *codes, size_t lanes, float *out,
+                        void *scratch);
 
 #endif

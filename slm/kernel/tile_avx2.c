@@ -41,5 +41,5 @@ INLINE void block_dots(const struct code_block *a, const struct panel_block *w, 
 
 #include "slm/kernel/tile_body.h"
 
-const struct tile_kernels tile__avx2 = TILE_KERNELS("v3");
+const struct tile_kernels tile__avx2 = TILE_KERNELS("v3", tile__multiply_one);
 #endif

@@ -30,5 +30,5 @@ INLINE void block_dots(const struct code_block *a, const struct panel_block *w, 
 
 #include "slm/kernel/tile_body.h"
 
-const struct tile_kernels tile__avx512_vnni = TILE_KERNELS("v4");
+const struct tile_kernels tile__avx512_vnni = TILE_KERNELS("v4", tile__multiply_one);
 #endif

@@ -61,15 +61,18 @@ INLINE void transpose(const float *from, size_t from_stride, float *to, size_t t
 TARGET static void from_rows(const float *rows, size_t stride, size_t len, size_t features,
                              float *tile)
 {
+    if (len < LANES) {
+        memset(tile, 0, features * sizeof(vec));
+    }
     size_t t = 0;
     for (; t + 4 <= len; t += 4) {
         for (size_t f = 0; f < features; f += 4) {
             transpose(rows + t * stride + f, stride, tile + f * LANES + t, LANES);
         }
     }
-    for (; t < LANES; t++) {
+    for (; t < len; t++) {
         for (size_t f = 0; f < features; f++) {
-            tile[f * LANES + t] = t < len ? rows[t * stride + f] : 0;
+            tile[f * LANES + t] = rows[t * stride + f];
         }
     }
 }
@@ -392,11 +395,12 @@ TARGET static void attend_step(const struct tile_attention_step *a)
     }
 }
 
-#define TILE_KERNELS(level)                                                             \
-    {                                                                                   \
-        .name = (level), .lanes = LANES, .from_rows = from_rows, .to_rows = to_rows,    \
-        .quantize = quantize, .multiply = multiply, .gelu = gelu, .add_norm = add_norm, \
-        .attend = attend, .attend_step = attend_step, .from_halves = from_halves        \
+#define TILE_KERNELS(level, one)                                                         \
+    {                                                                                    \
+        .name = (level), .lanes = LANES, .from_rows = from_rows, .to_rows = to_rows,     \
+        .quantize = quantize, .multiply = multiply, .multiply_one = (one), .gelu = gelu, \
+        .add_norm = add_norm, .attend = attend, .attend_step = attend_step,              \
+        .from_halves = from_halves                                                       \
     }
 
 #endif

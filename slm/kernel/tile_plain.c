@@ -6,4 +6,4 @@
 
 #include "slm/kernel/tile_body.h"
 
-const struct tile_kernels tile__plain = TILE_KERNELS("plain");
+const struct tile_kernels tile__plain = TILE_KERNELS("plain", NULL);

@@ -40,5 +40,5 @@ INLINE void block_dots(const struct code_block *a, const struct panel_block *w, 
 
 #include "slm/kernel/tile_body.h"
 
-const struct tile_kernels tile__ssse3 = TILE_KERNELS("v2");
+const struct tile_kernels tile__ssse3 = TILE_KERNELS("v2", NULL);
 #endif

@@ -79,8 +79,8 @@ static void test_products_are_those_of_ggml(void **state)
         const int64_t cols = 32 * draw(1, 5);
         struct ggml_tensor *weights = random_tensor(ctx, GGML_TYPE_Q8_0, cols, 32 * draw(1, 5), 1,
                                                     1);
-        struct ggml_tensor *tokens = random_tensor(ctx, GGML_TYPE_F32, cols, draw(2, 40),
-                                                   draw(1, 2), 1);
+        struct ggml_tensor *tokens = random_tensor(ctx, GGML_TYPE_F32, cols,
+                                                   round % 4 == 0 ? 1 : draw(2, 40), draw(1, 2), 1);
         compare(ctx, ggml_mul_mat(ctx, weights, tokens), 0.03);
         ggml_free(ctx);
     }

@@ -17,7 +17,7 @@
 
 enum { TOKENS = 48, INPUTS = 96, OUTPUTS = 64, HEAD = 24 };
 
-static const struct tile_kernels wide = TILE_KERNELS("wide");
+static const struct tile_kernels wide = TILE_KERNELS("wide", NULL);
 static struct rand_seeded seeded;
 
 static const struct tile_kernels *level_at(size_t i)
@@ -144,6 +144,34 @@ static void test_products_are_near_exact_and_alike_at_all_levels(void **state)
     }
 }
 
+static void test_a_token_alone_has_the_product_that_it_has_in_a_tile(void **state)
+{
+    (void)state;
+    static float rows[TOKENS * INPUTS];
+    static struct tile_weights weights[OUTPUTS * INPUTS / TILE_BLOCK];
+    static _Alignas(64) float tile[LANES * INPUTS];
+    static _Alignas(64) float codes[LANES * INPUTS];
+    static _Alignas(64) float scratch[INPUTS * TILE_BLOCK];
+    static _Alignas(64) float together[LANES * OUTPUTS];
+    make_hard_input(rows, weights);
+    const struct tile_matrix m = { weights, rows, OUTPUTS, INPUTS };
+    const struct tile_kernels *k = NULL;
+    for (size_t level = 0; (k = level_at(level)) != NULL; level++) {
+        k->from_rows(rows, INPUTS, k->lanes, INPUTS, tile);
+        k->quantize(tile, INPUTS, codes);
+        k->multiply(&m, codes, 1, together, OUTPUTS, scratch);
+        for (size_t t = 0; k->multiply_one != NULL && t < k->lanes; t++) {
+            float alone[OUTPUTS];
+            k->from_rows(rows + t * INPUTS, INPUTS, 1, INPUTS, tile);
+            k->quantize(tile, INPUTS, codes);
+            k->multiply_one(&m, codes, k->lanes, alone, scratch);
+            for (size_t r = 0; r < OUTPUTS; r++) {
+                assert_true(alone[r] == at(k, together, OUTPUTS, t, r));
+            }
+        }
+    }
+}
+
 static void test_gelu_is_that_of_the_error_function(void **state)
 {
     (void)state;
@@ -253,6 +281,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rows_come_back_from_a_tile_that_is_not_full),
         cmocka_unit_test(test_products_are_near_exact_and_alike_at_all_levels),
+        cmocka_unit_test(test_a_token_alone_has_the_product_that_it_has_in_a_tile),
         cmocka_unit_test(test_gelu_is_that_of_the_error_function),
         cmocka_unit_test(test_norm_has_the_residual_and_each_tokens_own_mean),
         cmocka_unit_test(test_attention_reads_and_writes_its_own_text_alone),
