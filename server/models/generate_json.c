@@ -300,6 +300,22 @@ enum shoal_err generate_json_parse(struct json_value v, struct arena *arena,
     return r.rc;
 }
 
+bool generate_json_can_resume(struct slice json)
+{
+    struct json_doc *doc = NULL;
+    struct json_value v;
+    if (json_parse(json, &doc, NULL) != SHOAL_OK) {
+        return false;
+    }
+    const struct json_value request = json_root(doc);
+    const bool may_call = json_get(request, "tools", &v) && json_len(v) > 0 &&
+                          json_u32_or(request, "tool_choice", TOOL_CHOICE_AUTO) != TOOL_CHOICE_NONE;
+    const bool can = !may_call && json_u32_or(request, "format", OUTPUT_TEXT) == OUTPUT_TEXT &&
+                     !json_get(request, "top_logprobs", &v);
+    json_free(doc);
+    return can;
+}
+
 /* --- pieces ----------------------------------------------------------------------------------- */
 
 void generate_json_put_call(struct json_writer *w, const struct tool_call_delta *delta)

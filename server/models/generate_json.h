@@ -46,6 +46,10 @@ SHOAL_MUST_CHECK enum shoal_err generate_json_parse(struct json_value v, struct 
                                                     struct generator_request *out,
                                                     struct errbuf *why);
 
+/* Returns whether another worker can go on with the answer to this request from "begun". It could
+ * not know the state of a grammar, or which logprobs have been told. */
+bool generate_json_can_resume(struct slice json);
+
 /* These put the members of a piece into an object that the writer has begun. */
 void generate_json_put_call(struct json_writer *w, const struct tool_call_delta *delta);
 void generate_json_put_logprobs(struct json_writer *w, const struct token_logprobs *token);

@@ -254,9 +254,14 @@ static enum shoal_err attempt_generate(struct model_route *route, void *arg, str
     route->is_last = s->is_canceled || s->said.failed != SHOAL_OK;
     /* OpenAI's API has no way to go on with a text, and a provider's is not that of a worker. */
     route->needs_worker = s->earlier + s->pieces > 0;
-    if (rc == SHOAL_EUNAVAILABLE && (s->request->version > 1 || s->stats->is_at_provider) &&
-        s->pieces > 0) {
+    if (rc == SHOAL_EUNAVAILABLE && s->pieces > 0 && s->stats->is_at_provider) {
         route->is_last = true;
+    } else if (rc == SHOAL_EUNAVAILABLE && s->pieces > 0 &&
+               !generate_json_can_resume(s->request->json)) {
+        route->is_last = true;
+        (void)err_prefix(why, rc,
+                         "an answer with tools, JSON or logprobs has broken off, and cannot "
+                         "go on elsewhere; repeat the request");
     }
     return rc;
 }

@@ -114,9 +114,12 @@ void schema__check_ambiguity(struct schema_compiler *c, struct schema_node *list
         for (struct schema_node *node = list; node != NULL; node = node->next) {
             const size_t width = find_width(c, node);
             if (width > WIDTH_MAX) {
-                schema__fail(c, node->kind == SCHEMA_VALUES ? "enum" : "anyOf",
-                             "over 2048 alternatives are open at once; let objects begin with a "
-                             "required constant that sets them apart");
+                const bool is_enum = node->kind == SCHEMA_VALUES;
+                schema__fail(
+                    c, is_enum ? "enum" : "anyOf",
+                    is_enum ? "it has over 2048 values"
+                            : "over 2048 alternatives are open at once; let objects begin with a "
+                              "required constant that sets them apart");
                 return;
             }
             has_grown = has_grown || width > node->width;

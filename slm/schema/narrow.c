@@ -11,6 +11,7 @@
 
 #define ITEMS_MAX 1000 /* A longer bound counts as this: llama.cpp drops those above 2000. */
 #define NAME_BYTES_MAX 256
+#define TOO_DEEP "it is nested over 100 levels deep, counting references"
 #define LEN(array) (sizeof(array) / sizeof(*(array)))
 
 struct schema_memo {
@@ -186,6 +187,20 @@ bool schema__follow(struct schema_compiler *c, struct json_value schema, struct 
     return is_found;
 }
 
+/* Returns whether the schema asks for more than its "$ref" and its "allOf" do. */
+static bool has_own_keywords(struct json_value schema)
+{
+    static const char *const others[] = { "type", "enum", "const", "anyOf", "oneOf", "not" };
+    struct json_value v;
+    for (size_t i = 0; i < LEN(others) + LEN(keywords); i++) {
+        if (json_get(schema, i < LEN(others) ? others[i] : keywords[i - LEN(others)].name, &v)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A mere reference is no part itself, so that all references to one schema share its node. */
 static void add_part(struct schema_compiler *c, struct schema_parts *parts,
                      struct json_value schema)
 {
@@ -208,7 +223,13 @@ static void add_part(struct schema_compiler *c, struct schema_parts *parts,
         schema__fail(c, NULL, "over 32 schemas apply to one value, by allOf, anyOf or $ref");
         return;
     }
-    parts->list[parts->len++] = schema;
+    if (c->nesting == SCHEMA_NESTING_MAX) {
+        schema__fail(c, NULL, TOO_DEEP);
+        return;
+    }
+    parts->list[parts->len] = schema;
+    parts->len += has_own_keywords(schema);
+    c->nesting++;
     if (schema__follow(c, schema, &v)) {
         add_part(c, parts, v);
     }
@@ -217,6 +238,7 @@ static void add_part(struct schema_compiler *c, struct schema_parts *parts,
             add_part(c, parts, v);
         }
     }
+    c->nesting--;
 }
 
 /* Returns the types that the keywords speak of. Fails for one that speaks of `types` and cannot be
@@ -600,7 +622,7 @@ static struct schema_node *make_new(struct schema_compiler *c, const struct sche
     }
     for (size_t i = 0; i < 2 * parts->len && types != 0; i++) {
         const bool is_exclusive = i % 2 == 1;
-        if ((parts->chosen[i / 2] >> (i % 2) & 1U) == 0 &&
+        if ((parts->chosen[i / 2] & (is_exclusive ? 2U : 1U)) == 0 &&
             get_keyword(c, parts->list[i / 2], is_exclusive ? "oneOf" : "anyOf", JSON_ARRAY, &v)) {
             return make_branches(c, parts, i / 2, is_exclusive, v, types);
         }
@@ -631,7 +653,7 @@ static struct schema_node *make_node(struct schema_compiler *c, const struct sch
         }
     }
     if (c->nesting == SCHEMA_NESTING_MAX) {
-        schema__fail(c, NULL, "it is nested over 100 levels deep");
+        schema__fail(c, NULL, TOO_DEEP);
     }
     struct schema_memo *memo = schema__array(c, 1, sizeof(*memo));
     struct schema_node *pending = schema__node(c, SCHEMA_PENDING, TYPE_ALL, 0);

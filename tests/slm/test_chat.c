@@ -1,6 +1,7 @@
 /* From messages and tools to a prompt, and from tokens to text and calls. */
 #include "base/json/json.h"
 #include "base/mem.h"
+#include "tests/slm/models.h"
 #include "tests/slm/scripted_model.h"
 #include "tests/support/seed.h"
 
@@ -96,6 +97,42 @@ static void test_the_template_lays_out_the_prompt(void **state)
     assert_has(o.prompt.data, "{\"const\":7}");
     assert_int_equal(o.constant_len, 0);
     assert_string_equal(o.text.data, "7");
+}
+
+/* The prompts of `ask` were tuned with these tokens. */
+static void test_the_default_model_gets_each_content_tokenized_by_itself(void **state)
+{
+    (void)state;
+    static const struct chat_message messages[] = { MESSAGE("system", "Answer briefly."),
+                                                    MESSAGE("user", "\n[1] a <b>\n\nWhy? ") };
+    static const char *const parts[] = { "<|im_start|>system\n", "Answer briefly.",
+                                         "<|im_end|>\n<|im_start|>user\n", "\n[1] a <b>\n\nWhy? ",
+                                         "<|im_end|>\n<|im_start|>assistant\n" };
+    const struct generator_request request = { MESSAGES(messages), .messages_constant = 1 };
+    struct llama_model_params params = llama_model_default_params();
+    struct test_model file;
+    struct chat_model chat;
+    struct chat_tokens prompt;
+    struct chat_plan plan;
+    llama_token expected[64];
+    int32_t len = 0;
+    params.vocab_only = true;
+    assert_true(test_model_find("generator", &file));
+    struct model model = { .llama = llama_model_load_from_file(file.path, params) };
+    model.vocab = llama_model_get_vocab(model.llama);
+    assert_int_equal(chat__open(&model, SLICE_LIT(""), &chat), SHOAL_OK);
+    assert_int_equal(chat__plan(&chat, &request, &prompt, &plan, NULL), SHOAL_OK);
+    for (size_t i = 0; i < 5; i++) {
+        assert_true(i != 3 || prompt.constant_len == (size_t)len);
+        len += llama_tokenize(model.vocab, parts[i], (int32_t)strlen(parts[i]), expected + len,
+                              64 - len, false, true);
+    }
+    assert_int_equal(prompt.len, len);
+    assert_memory_equal(prompt.tokens, expected, prompt.len * sizeof(*expected));
+    mem_free(prompt.tokens);
+    chat__release(&plan);
+    chat__close(&chat);
+    llama_model_free(model.llama);
 }
 
 static void test_no_text_of_a_user_becomes_a_control_token(void **state)
@@ -213,6 +250,31 @@ static void test_a_model_that_babbles_makes_valid_calls(void **state)
         assert_int_equal(count(o.calls.data, "get"), count(o.calls.data, "get_all"));
         assert_true(count(o.calls.data, "get") <= 1);
     }
+}
+
+static void test_strict_tools_are_generic_where_arguments_stand_between_tags(void **state)
+{
+    (void)state;
+    struct scripted_model tagged;
+    struct chat_tool strict = tools[0];
+    struct generator_request request = { MESSAGES(hello), .tools = { &strict, 1 } };
+    scripted_open(&tagged,
+                  "{% for t in tools %}{{ t.function.name }}{% endfor %}"
+                  "{% for m in messages %}<|im_start|>{{ m.role }}\n{{ m.content }}"
+                  "{% for c in m.tool_calls %}<tool_call>\n<function={{ c.function.name }}>\n"
+                  "{% for k, v in c.function.arguments | items %}<parameter={{ k }}>\n{{ v }}\n"
+                  "</parameter>\n{% endfor %}</function>\n</tool_call>{% endfor %}<|im_end|>"
+                  "{% endfor %}{% if add_generation_prompt %}<|im_start|>assistant\n{% endif %}",
+                  1);
+    scripted_run(&tagged, request,
+                 "<tool_call>\n<function=get>\n<parameter=n>\n4\n</parameter>\n</function>\n"
+                 "</tool_call>",
+                 &o);
+    assert_string_equal(o.calls.data, "get {\"n\":4}");
+    strict.is_strict = true;
+    scripted_run(&tagged, request, "<tool_call>{\"name\": \"get\", \"arguments\": {\"n\": 4}}", &o);
+    assert_string_equal(o.calls.data, "get {\"n\": 4}");
+    scripted_close(&tagged);
 }
 
 static void test_with_tools_and_a_format_it_is_a_call_or_json(void **state)
@@ -334,11 +396,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_template_lays_out_the_prompt),
+        cmocka_unit_test(test_the_default_model_gets_each_content_tokenized_by_itself),
         cmocka_unit_test(test_no_text_of_a_user_becomes_a_control_token),
         cmocka_unit_test(test_a_prompt_has_control_tokens_unless_it_is_plain),
         cmocka_unit_test(test_calls_come_in_parts_after_the_text),
         cmocka_unit_test(test_text_that_looks_like_the_beginning_of_a_call_is_kept),
         cmocka_unit_test(test_a_model_that_babbles_makes_valid_calls),
+        cmocka_unit_test(test_strict_tools_are_generic_where_arguments_stand_between_tags),
         cmocka_unit_test(test_with_tools_and_a_format_it_is_a_call_or_json),
         cmocka_unit_test(test_results_are_text_for_a_template_without_tools),
         cmocka_unit_test(test_thoughts_are_switched_off_or_left_out),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
+#include "server/models/generate_json.h"
 #include "server/models/model_router.h"
 #include "server/models/scheduler_placement.h"
 #include "tests/support/clock_manual.h"
@@ -195,6 +196,48 @@ static void test_the_default_policy_weighs_requests_then_memory_then_distance(vo
     }
 }
 
+static void test_an_earlier_generator_gets_no_request_that_it_would_misread(void **state)
+{
+    struct fixture *f = *state;
+    struct errbuf why = { 0 };
+    struct generate_stats stats;
+    struct buf json;
+    const struct chat_message message = { .role = SLICE_LIT("user"), .content = SLICE_LIT("Hi") };
+    struct generator_request chat = { .messages = &message, .messages_len = 1 };
+    assert_int_equal(generate_json_version(&chat), 1);
+    chat.sampling.presence_penalty = 1;
+    buf_init(&json, 1u << 16);
+    generate_json_print(&chat, &json);
+    assert_null(strstr(buf_cstr(&json), "\"messages\"")); /* Without them it would refuse. */
+    const struct generate_request request = { .json = buf_slice(&json),
+                                              .version = generate_json_version(&chat),
+                                              .deadline_ns = UINT64_MAX };
+    const struct generate_listener listener = { .arg = NULL };
+    assert_int_equal(register_models(f, MODEL), SHOAL_OK);
+    assert_int_equal(model_router_generate(f->model_router, &request, &listener, &stats, &why),
+                     SHOAL_EUNSUPPORTED);
+    assert_non_null(strstr(why.text, "earlier release"));
+    buf_release(&json);
+}
+
+static void test_only_plain_text_goes_on_at_another_generator(void **state)
+{
+    const struct chat_tool tool = { .name = SLICE_LIT("f") };
+    const struct generator_request requests[] = {
+        { .sampling.min_p = 0.5F }, { .tools = { &tool, 1, TOOL_CHOICE_NONE } },
+        { .tools = { &tool, 1 } },  { .format = OUTPUT_JSON_OBJECT },
+        { .wants_logprobs = true },
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(requests) / sizeof(*requests); i++) {
+        struct buf json;
+        buf_init(&json, 1u << 16);
+        generate_json_print(&requests[i], &json);
+        assert_int_equal(generate_json_can_resume(buf_slice(&json)), i < 2);
+        buf_release(&json);
+    }
+}
+
 static void test_a_silent_generator_is_not_used(void **state)
 {
     struct fixture *f = *state;
@@ -277,6 +320,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_model_that_is_awake_is_preferred, setup, teardown),
         cmocka_unit_test_setup_teardown(test_another_placement_policy_is_obeyed, setup, teardown),
         cmocka_unit_test(test_the_default_policy_weighs_requests_then_memory_then_distance),
+        cmocka_unit_test_setup_teardown(
+            test_an_earlier_generator_gets_no_request_that_it_would_misread, setup, teardown),
+        cmocka_unit_test(test_only_plain_text_goes_on_at_another_generator),
         cmocka_unit_test_setup_teardown(test_a_silent_generator_is_not_used, setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_expected_generator_is_waited_for, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_wait_ends_when_the_generator_does_not_come, setup,
