@@ -25,6 +25,7 @@
     answers     questions to documents: passages found, answers right, mistakes marked
     encoders    the embedder, the reranker and the reader beside ONNX Runtime
     generators  reading prompts, writing, four clients and a long chat beside llama-server
+    schemas     200 public JSON schemas: which are accepted, and whether the output is valid
     files       `shoal ingest` of 1,000 files beside fastembed and Chroma
 
 Other work on the machine moves absolute figures, so ratios are formed of short runs that took
@@ -73,6 +74,7 @@ PARTS = {
     "answers": ("part_answers", "run"),
     "encoders": ("part_encoders", "run"),
     "generators": ("part_generators", "run"),
+    "schemas": ("part_schemas", "run"),
     "files": ("part_files", "run"),
 }
 
@@ -173,6 +175,8 @@ def parse() -> argparse.Namespace:
                         help="of answers: a sample of each set")
     parser.add_argument("--generator-tokens", type=int, default=1024, metavar="N",
                         help="of generators: the long prompt; the other lengths follow it")
+    parser.add_argument("--schemas", type=Path, metavar="DIR",
+                        help="of schemas: the folder data of JSONSchemaBench; fetched if not named")
     parser.add_argument("--json", type=Path, default=ROOT / "build/bench/results.json")
     args = parser.parse_args()
     unknown = set(args.only.split(",")) - set(PARTS)
