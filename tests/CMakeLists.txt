@@ -55,7 +55,7 @@ add_dependencies(programs_e2e product models)
 # of the first ones, or would only slow a library down. The others repeat, over many rows and restarts, code that
 # shorter tests run under ASan.
 set(plain_tests base_mem extract_sandbox index_recall slm_embedder slm_encoder_pass slm_generator slm_model slm_reader
-    slm_reranker)
+    slm_reranker slm_serving)
 list(APPEND plain_tests index_codec shard_rlog_core shard_shard_change shard_shard_fields shard_shard_life
     shard_shard_search shard_snapshot shard_tenants)
 list(TRANSFORM plain_tests PREPEND test_)
