@@ -142,13 +142,15 @@ static bool has_native_calls(const struct planner *p)
     return p->conversation.style == STYLE_NATIVE && p->conversation.tools_len > 0;
 }
 
+/* A model whose template has no tools goes on making up calls, so it makes one at a time. */
 static struct layout_request ask_for_calls(const struct planner *p)
 {
     const struct chat_tools *tools = &p->request->tools;
     return (struct layout_request){
         .narrowed_tools = buf_slice(&p->narrowed_tools),
         .requires_call = has_native_calls(p) && p->chat->template.calls == CALLS_BARE,
-        .allows_parallel = tools->allows_parallel && tools->choice != TOOL_CHOICE_NAMED,
+        .allows_parallel = tools->allows_parallel && tools->choice != TOOL_CHOICE_NAMED &&
+                           p->chat->template.calls != CALLS_UNKNOWN,
     };
 }
 

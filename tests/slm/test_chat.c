@@ -191,8 +191,8 @@ static void test_calls_come_in_parts_after_the_text(void **state)
         assert_has(o.prompt.data, "\"minimum\":");
         assert_string_equal(o.text.data, "Wait.");
         assert_string_equal(o.logprobs.data, "Wait.");
-        assert_string_equal(o.calls.data, "get_all {}\nget {\"n\": 4}");
-        assert_true(o.deltas > 4);
+        assert_string_equal(o.calls.data, i == 0 ? "get_all {}" : "get_all {}\nget {\"n\": 4}");
+        assert_true(i == 0 || o.deltas > 4);
         assert_int_equal(o.finish, FINISH_TOOL_CALLS);
 
         request.tools.allows_parallel = false;
