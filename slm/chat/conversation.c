@@ -15,6 +15,8 @@
     "{\"name\": \"NAME\", \"arguments\": {...}}" GENERIC_CALL_END "\nWhen you have its result, " \
     "answer the user with it."
 #define RESULT_BEFORE "Result of "
+/* Without this a small model makes the same call again. */
+#define RESULTS_AFTER "\n\nIf that is all you need, tell me the answer in plain words."
 #define SCHEMA_BEFORE "Answer with JSON that fits this schema:\n"
 
 /* --- checking --------------------------------------------------------------------------------- */
@@ -299,8 +301,10 @@ static void put_generic_calls(struct turn_writer *m)
         json_writer_init(&w, &m->content);
         put_hidden(m->conversation, &w, m->caller->tool_calls[i].name, false);
         (void)buf_append_str(&m->content, ", \"arguments\": ");
-        json_writer_init(&w, &m->content);
-        put_hidden_json(m->conversation, &w, m->caller->tool_calls[i].arguments, "{}");
+        /* They stay as the model wrote them, so that the state of its last turn can be kept. */
+        const struct slice arguments = m->caller->tool_calls[i].arguments;
+        control_tokens__hide(m->conversation->control,
+                             arguments.len > 0 ? arguments : SLICE_LIT("{}"), &m->content);
         (void)buf_append_str(&m->content, "}" GENERIC_CALL_END);
     }
 }
@@ -352,6 +356,11 @@ static void put_message(struct turn_writer *m, const struct chat_message *messag
     }
     (void)buf_append_str(&m->content, varies ? VARYING_MARK : "");
     control_tokens__hide(m->conversation->control, message->content, &m->content);
+    const struct generator_request *r = m->conversation->request;
+    if (m->conversation->style != STYLE_NATIVE && slice_is(message->role, "tool") &&
+        (message + 1 == r->messages + r->messages_len || !slice_is(message[1].role, "tool"))) {
+        (void)buf_append_str(&m->content, RESULTS_AFTER);
+    }
     if (message->tool_calls_len > 0) {
         m->calls_before += m->caller == NULL ? 0 : m->caller->tool_calls_len + 1;
         m->caller = message;

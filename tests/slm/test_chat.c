@@ -301,9 +301,10 @@ static void test_results_are_text_for_a_template_without_tools(void **state)
     messages[1].tool_calls_len = 2;
     messages[2].tool_call_id = calls[1].id;
     scripted_run(&plain, (struct generator_request){ MESSAGES(messages) }, "", &o);
-    assert_has(o.prompt.data, "assistant\n<tool_call>{\"name\": \"get\", \"arguments\": {\"n\":3}}"
-                              "</tool_call><tool_call>{\"name\": \"get_all\", \"arguments\": {}}");
-    assert_has(o.prompt.data, "user\nResult of get_all: all\n\nResult of get: one«");
+    assert_has(o.prompt.data,
+               "assistant\n<tool_call>{\"name\": \"get\", \"arguments\": { \"n\": 3 }}"
+               "</tool_call><tool_call>{\"name\": \"get_all\", \"arguments\": {}}");
+    assert_has(o.prompt.data, "user\nResult of get_all: all\n\nResult of get: one\n\nIf ");
 }
 
 static void test_thoughts_are_switched_off_or_left_out(void **state)
