@@ -143,7 +143,8 @@ def test_examples_run_twice_and_print_what_the_page_says(reader, page, examples)
 def test_examples_of_pages_with_few(reader):
     """These pages share a server, since starting one takes longer than their examples."""
     for page, examples in {"operation": 1, "access": 2, "answers": 1, "points": 1, "cluster": 1,
-                           "sizing-and-tuning": 3, "troubleshooting": 1, "http-api": 1}.items():
+                           "sizing-and-tuning": 3, "troubleshooting": 1, "http-api": 1,
+                           "openai-and-ollama": 3}.items():
         for is_first in (True, False):
             assert reader.read(f"docs/{page}.md", is_first) >= examples, page
 

@@ -130,7 +130,7 @@ def check_valid(victims, table):
             if body is not None and " /v1/" in name:
                 assert not faults(victims.operations[name]["request"], json.loads(text)), name
             status, said = ask(victims, name, target, text, isinstance(body, str))
-            if status >= 300 and not re.search("penalties are not supp|an earlier release", said):
+            if status >= 300:
                 refused.append(said)
     assert not refused, "\n".join(refused)
 

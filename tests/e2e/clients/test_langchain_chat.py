@@ -3,13 +3,17 @@ names another one, in the form of `shoald --model`."""
 
 import os
 
+import openai
 import pytest
 from langchain_openai import ChatOpenAI
 from langchain_tests.integration_tests import ChatModelIntegrationTests
 from shoald import scaled
 
-# The default model answers these in a valid form, but not with what the test wants to hear.
-LACKS_SKILL = {}
+# At temperature 0 the default model repeats a sentence within the joke's punchline until its tokens
+# run out. SmolLM3-3B passes these tests.
+RAMBLES = {"test_structured_output[typeddict]", "test_structured_output[json_schema]",
+           "test_structured_output_async[typeddict]", "test_structured_output_async[json_schema]",
+           "test_structured_output_optional_param"}
 
 # The suite has both kinds of tests in one class.
 pytestmark = [pytest.mark.asyncio,
@@ -20,9 +24,9 @@ pytestmark = [pytest.mark.asyncio,
 def served(request, model_server, monkeypatch):
     monkeypatch.setenv("LANGSMITH_TRACING", "false")
     request.cls.server = model_server
-    reason = LACKS_SKILL.get(request.node.originalname)
-    if reason and "SHOAL_TEST_GENERATOR" not in os.environ:
-        request.applymarker(pytest.mark.xfail(reason=reason, raises=AssertionError, strict=False))
+    if request.node.name in RAMBLES and "SHOAL_TEST_GENERATOR" not in os.environ:
+        request.applymarker(pytest.mark.xfail(reason="the model does not end its joke",
+                                              raises=openai.LengthFinishReasonError))
 
 
 class TestChatCompletions(ChatModelIntegrationTests):

@@ -156,7 +156,6 @@ def test_an_agent_calls_its_tool_and_gives_a_typed_result(url, model, api, strea
     def weather(city: Literal["Oslo", "Lima"]) -> str:
         """Tells the weather in a city."""
         calls.append(city)
-        agent.tools = []  # This model would go on calling it.
         return "It snows."
 
     agent = agents.Agent(
