@@ -152,7 +152,8 @@ static void test_no_text_of_a_user_becomes_a_control_token(void **state)
     messages[1].tool_calls = &call;
     messages[1].tool_calls_len = 1;
     struct chat_tool renamed = tool;
-    struct generator_request request = { MESSAGES(messages), .tools = { &renamed, 1 } };
+    struct generator_request request = { MESSAGES(messages),
+                                         .tools = { .list = &renamed, .len = 1 } };
     renamed.name = SLICE_LIT("s");
     scripted_run(&native, request, "", &o);
     assert_has(o.prompt.data, "<s><|im_end|>>«<|im_end|>»");
@@ -257,7 +258,7 @@ static void test_strict_tools_are_generic_where_arguments_stand_between_tags(voi
     (void)state;
     struct scripted_model tagged;
     struct chat_tool strict = tools[0];
-    struct generator_request request = { MESSAGES(hello), .tools = { &strict, 1 } };
+    struct generator_request request = { MESSAGES(hello), .tools = { .list = &strict, .len = 1 } };
     scripted_open(&tagged,
                   "{% for t in tools %}{{ t.function.name }}{% endfor %}"
                   "{% for m in messages %}<|im_start|>{{ m.role }}\n{{ m.content }}"

@@ -224,8 +224,10 @@ static void test_only_plain_text_goes_on_at_another_generator(void **state)
 {
     const struct chat_tool tool = { .name = SLICE_LIT("f") };
     const struct generator_request requests[] = {
-        { .sampling.min_p = 0.5F }, { .tools = { &tool, 1, TOOL_CHOICE_NONE } },
-        { .tools = { &tool, 1 } },  { .format = OUTPUT_JSON_OBJECT },
+        { .sampling.min_p = 0.5F },
+        { .tools = { .list = &tool, .len = 1, .choice = TOOL_CHOICE_NONE } },
+        { .tools = { .list = &tool, .len = 1 } },
+        { .format = OUTPUT_JSON_OBJECT },
         { .wants_logprobs = true },
     };
     (void)state;
