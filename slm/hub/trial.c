@@ -1,6 +1,7 @@
 #include "slm/hub/trial.h"
 
 #include "base/mem.h"
+#include "slm/chat/template.h"
 #include "slm/embedder.h"
 #include "slm/entailment.h"
 #include "slm/generator.h"
@@ -78,9 +79,8 @@ static enum shoal_err find_kind(const struct gguf_context *head, enum model_kind
 
 enum shoal_err trial_of_template(const struct gguf_context *head, struct errbuf *why)
 {
-    (void)head;
-    (void)why;
-    return SHOAL_OK;
+    const struct slice source = slice_from_str(string_of(head, "tokenizer.chat_template"));
+    return source.len == 0 ? SHOAL_OK : chat_template_check(source, why);
 }
 
 enum shoal_err trial_of_head(const char *path, enum model_kind *kind, struct errbuf *why)

@@ -139,7 +139,7 @@ def sentence_piece(letters, merges):
                   "merges": [" ".join(pair) for pair in merges]},
     }
     config = {"bos_token": "<s>", "eos_token": "</s>", "unk_token": "<unk>", "add_bos_token": True,
-              "chat_template": "{{ '[INST] ' + message['content'] + ' [/INST]' }}"}
+              "chat_template": "{{ '[INST] ' + messages[0]['content'] + ' [/INST]' }}"}
     return tokenizer, config, len(tokens)
 
 

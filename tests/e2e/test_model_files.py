@@ -85,6 +85,7 @@ def without(model, tensor):
 @pytest.mark.parametrize("change, says", [
     (lambda m: m.rename("llama", "next-year"), "next-year"),
     (lambda m: m.put("tokenizer.ggml.pre", "next-year"), "next-year"),
+    (lambda m: m.put("tokenizer.chat_template", "{% next_year %}"), "template"),
     (lambda m: m.put("general.type", "adapter"), "adapter"),
     (lambda m: m.rename("llama", "bert"), "pooling"),
     (lambda m: without(m, "blk.1.ffn_up.weight"), "blk.1.ffn_up.weight"),
@@ -138,6 +139,7 @@ def test_smollm3_is_of_its_own_architecture(home):
     (LLAMA, "config.json", {"rope_theta": "1e5"}, "rope_theta"),
     (LLAMA, "config.json", {"sliding_window": 64}, "sliding_window"),
     (LLAMA, "config.json", {"next_years_setting": 1}, "next_years_setting"),
+    (LLAMA, "tokenizer_config.json", {"chat_template": "{% next_year %}"}, "template"),
     (LLAMA, "tokenizer.json", {"normalizer": {"type": "NFC"}}, "normalizer"),
     (BERT, "config.json", {"position_embedding_type": "relative_key"}, "relative_key"),
     (BERT, "config.json", {"architectures": ["BertForSequenceClassification"],

@@ -250,7 +250,8 @@ def test_a_chat_has_no_more_blanks_than_its_template(home, tmp_path):
 def test_thinking_is_switched_off_where_the_template_can(home, models, tmp_path):
     """Such a template ends in an empty thought then; the tokens of a prompt show it."""
     thinks = json.loads(models[LLAMA]["tokenizer_config.json"])
-    thinks["chat_template"] += "{% if enable_thinking is false %}{% endif %}"
+    thinks["chat_template"] += (
+        "{% if enable_thinking is false %}{{ '<think>\n\n</think>\n\n' }}{% endif %}")
     other = {**models[LLAMA], "tokenizer_config.json": json.dumps(thinks).encode()}
     with Hub({**models, "someone/Thinker": other}) as hub:
         assert shoal(home, "model", "pull", LLAMA, hub=hub).returncode == 0
