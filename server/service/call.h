@@ -98,8 +98,8 @@ struct call {
     /* The work sets these. */
     struct errbuf why;
     struct query_coverage coverage; /* told beside the reply if any shard was asked */
-    uint64_t truncated;     /* texts in the place of vectors that were cut; told beside the reply */
-    uint64_t retry_after_s; /* told beside a refusal that passes by itself */
+    uint64_t truncated;          /* texts that a model has not read whole; told beside the reply */
+    uint64_t retry_after_s;      /* told beside a refusal that passes by itself */
     struct limit_decision *told; /* about limits that were asked for others; may be NULL */
     uint64_t reply_bytes;
     bool is_streaming; /* Events were sent, so the call cannot be run again. */

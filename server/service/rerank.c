@@ -85,7 +85,7 @@ enum shoal_err rerank_hits(struct call *call, const struct rerank *by, struct qu
         }
     }
     rc = ranking_read(models_router(call), &call->ctx, by->question, texts, found->len, scores,
-                      &call->why);
+                      &call->truncated, &call->why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -8,10 +8,11 @@ import struct
 import subprocess
 
 import pytest
-import wire
 from hub import changed, tiny_bert, tiny_encoder, tiny_llama, with_modules
 from shoald import ALL_ROLES, BIN, Shoald, scaled
 from tiny_gguf import ARRAY, STRING, Gguf, text
+
+import wire
 
 ONE_LABEL = {"id2label": {"0": "score"}}
 DEBERTA = {"relative_attention": True, "share_att_key": True, "position_biased_input": False,
@@ -198,6 +199,17 @@ def test_texts_in_place_of_vectors_say_that_they_were_cut(server):
     assert server.call("PUT", "/collections/own/points", {"points": points})[1]["truncated"] == 2
     _, short = server.call("PUT", "/collections/own/points", {"points": points[:1]})
     assert "truncated" not in short
+
+
+def test_reranked_points_say_that_they_were_cut(server):
+    server.ok("PUT", "/collections/ranked", {"vectors": {"size": 1, "distance": "Dot"}})
+    points = [{"id": i, "vector": [1], "payload": {"text": words}}
+              for i, words in enumerate(["a", LONG, "It is short. " * 40])]
+    server.ok("PUT", "/collections/ranked/points?wait=true", {"points": points})
+    query = {"query": [1], "rerank": {"question": "q", "field": "text"}}
+    assert server.call("POST", "/collections/ranked/points/query", query)[1]["truncated"] == 2
+    batch = {"searches": [query, query]}
+    assert server.call("POST", "/collections/ranked/points/query/batch", batch)[1]["truncated"] == 4
 
 
 def test_a_chunk_is_split_until_the_embedder_reads_all_of_it(server):

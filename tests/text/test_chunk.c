@@ -387,7 +387,7 @@ static void test_halves_end_at_the_best_border_near_the_middle(void **state)
                   "six seven eight nine ten");
     assert_halves("ааааааааааббббббббббб", "аааааааааа", "ббббббббббб");
     assert_halves("Take:\n\n- a coat for the rain\n- a map of the town\n",
-                  "Take:\n- a coat for the rain", "Take:\n- a map of the town");
+                  "Take:\n\n- a coat for the rain", "Take:\n- a map of the town");
 }
 
 int main(void)

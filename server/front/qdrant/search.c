@@ -96,6 +96,7 @@ static enum shoal_err run_one(struct rest_call *call, rest_parse_query_fn *parse
 struct searched {
     struct buf text;
     struct query_coverage coverage;
+    uint64_t truncated;
     uint64_t stage_ns[STAGES_LEN];
     enum shoal_err rc;
     struct errbuf why;
@@ -127,6 +128,7 @@ static bool search_part(void *arg, size_t i, unsigned worker)
     own.base.ctx.arena = &b->scratch[worker];
     own.base.why = (struct errbuf){ 0 };
     own.base.coverage = (struct query_coverage){ 0 };
+    own.base.truncated = 0;
     own.base.lap_ns = clock_mono_ns(own.base.ctx.clock);
     memset(own.base.stage_ns, 0, sizeof(own.base.stage_ns));
     json_writer_init(&own.w, &s->text);
@@ -134,6 +136,7 @@ static bool search_part(void *arg, size_t i, unsigned worker)
     s->rc = s->rc == SHOAL_OK ? add_up(b, &s->text) : s->rc;
     s->why = own.base.why;
     s->coverage = own.base.coverage;
+    s->truncated = own.base.truncated;
     memcpy(s->stage_ns, own.base.stage_ns, sizeof(s->stage_ns));
     arena_reset(&b->scratch[worker]);
     if (own.base.options.trace) {
@@ -154,6 +157,7 @@ static enum shoal_err put_answers(struct rest_call *call, const struct search_ba
             return rest_points_at(call, s->rc, "searches", i);
         }
         call_cover(&call->base, &s->coverage);
+        call->base.truncated += s->truncated;
         for (size_t k = 0; k < STAGES_LEN; k++) {
             call->base.stage_ns[k] += s->stage_ns[k];
         }

@@ -238,7 +238,7 @@ static enum shoal_err find_sentences(const struct answer_search *s, struct slice
     if (len < 2) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = ranking_read(s->models, s->ctx, wanted, texts, len, likely, why);
+    enum shoal_err rc = ranking_read(s->models, s->ctx, wanted, texts, len, likely, NULL, why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_EUNAVAILABLE ? SHOAL_OK : rc;
     }

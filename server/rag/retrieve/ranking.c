@@ -335,17 +335,20 @@ static enum shoal_err put_windows(const struct query_context *ctx, struct slice 
 
 enum shoal_err ranking_read(struct model_router *models, const struct query_context *ctx,
                             struct slice question, const struct slice *texts, size_t len,
-                            float *likely, struct errbuf *why)
+                            float *likely, uint64_t *truncated, struct errbuf *why)
 {
     struct slice windows[RANKING_TEXTS_MAX];
+    bool is_cut[RANKING_TEXTS_MAX] = { false };
     assert(len <= RANKING_TEXTS_MAX);
     enum shoal_err rc = put_windows(ctx, question, texts, len, windows);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct rank_request request = {
-        .question = question, .texts = windows, .len = len, .within_ms = half_left_ms(ctx)
-    };
+    const struct rank_request request = { .question = question,
+                                          .texts = windows,
+                                          .len = len,
+                                          .within_ms = half_left_ms(ctx),
+                                          .truncated = is_cut };
     struct rank_stats stats;
     rc = metered_rank(models, ctx, &request, likely, &stats, why);
     if (rc != SHOAL_OK) {
@@ -353,6 +356,9 @@ enum shoal_err ranking_read(struct model_router *models, const struct query_cont
     }
     for (size_t i = 0; i < len; i++) {
         likely[i] = isnan(likely[i]) || texts[i].len == 0 ? 0 : ranking_probability(likely[i]);
+        if (truncated != NULL) {
+            *truncated += is_cut[i] || (texts[i].len > READ_BYTES && windows[i].len < texts[i].len);
+        }
     }
     return SHOAL_OK;
 }

@@ -469,6 +469,38 @@ static void test_models_are_listed_and_found(void **state)
 
 #define WITH(test) cmocka_unit_test_setup_teardown(test, setup, rest_teardown)
 
+/* No route asks for entailment yet, so the router is called as the service would. */
+static void test_the_router_brings_verdicts_of_entailment(void **state)
+{
+    struct rest_fixture *f = *state;
+    const struct slice hypotheses[] = { SLICE_LIT("a"), SLICE_LIT("b") };
+    struct worker_texts texts = { .premise = SLICE_LIT("p"),
+                                  .list = hypotheses,
+                                  .len = 2,
+                                  .wait.deadline_ns = clock_mono_ns(clock_real()) +
+                                                      UINT64_C(600000000000) };
+    struct entailment_verdict verdicts[2];
+    struct json_doc *doc = NULL;
+    char text[256];
+    (void)snprintf(text, sizeof(text),
+                   "{\"name\":\"g\",\"url\":\"%s\",\"models\":[],\"more_models\":"
+                   "[{\"name\":\"judge\",\"kind\":\"entailment\",\"version\":2}]}",
+                   transport_listener_url(f->listener));
+    assert_int_equal(json_parse(slice_from_str(text), &doc, NULL), SHOAL_OK);
+    assert_int_equal(model_router_register(f->model_router, json_root(doc), NULL), SHOAL_OK);
+    json_free(doc);
+    mutex_lock(&f->script.mutex);
+    f->script.reply = "{\"probabilities\":[[1,0,0],[0.125,0.375,0.5]],\"truncated\":[1]}";
+    mutex_unlock(&f->script.mutex);
+    assert_int_equal(model_router_entail(f->model_router, &texts, verdicts, NULL), SHOAL_OK);
+    assert_true(verdicts[0].entailment > 0.99f && !verdicts[0].input.truncated);
+    assert_float_equal(verdicts[1].neutral, 0.375f, 0);
+    assert_float_equal(verdicts[1].contradiction, 0.5f, 0);
+    assert_true(verdicts[1].input.truncated);
+    texts.len = 1;
+    assert_int_equal(model_router_entail(f->model_router, &texts, verdicts, NULL), SHOAL_EPROTO);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -494,6 +526,7 @@ int main(void)
         WITH(test_who_sends_tokens_learns_how_to_send_texts),
         WITH(test_bad_inputs_are_refused),
         WITH(test_models_are_listed_and_found),
+        WITH(test_the_router_brings_verdicts_of_entailment),
     };
     return cmocka_run_group_tests_name("rest_openai", tests, NULL, NULL);
 }

@@ -90,6 +90,43 @@ static void test_kinds_of_a_later_version_are_passed_over(void **state)
     assert_int_equal(m.read_tokens_per_s, 300);
 }
 
+/* Gateways of earlier versions would refuse all of this gateway's models for one of a later kind.
+ */
+static void test_other_gateways_get_later_kinds_in_the_second_list(void **state)
+{
+    struct fixture *f = *state;
+    struct buf text;
+    struct json_writer w;
+    assert_int_equal(
+        register_models(f, MODEL ",\"more_models\":[{\"name\":\"j\",\"kind\":\"entailment\"}]"),
+        SHOAL_OK);
+    buf_init(&text, 1u << 16);
+    json_writer_init(&w, &text);
+    model_router_print(model_router_local(f->model_router), "here", "tcp://127.0.0.1:2", &w);
+    const char *second = strstr(buf_cstr(&text), "more_models");
+    assert_non_null(second);
+    assert_true(strstr(text.data, "generator") < second &&
+                second < strstr(text.data, "entailment"));
+    buf_release(&text);
+}
+
+/* Such a worker would answer with its default model. */
+static void test_an_earlier_worker_is_not_asked_for_another_reranker(void **state)
+{
+    struct fixture *f = *state;
+    const struct slice text = SLICE_LIT("t");
+    const struct rank_request request = { .model = SLICE_LIT("b"), .texts = &text, .len = 1 };
+    struct rank_stats stats;
+    float score = 0;
+    assert_int_equal(register_models(f, "\"models\":[{\"name\":\"a\",\"kind\":\"reranker\"},"
+                                        "{\"name\":\"b\",\"kind\":\"reranker\"}]"),
+                     SHOAL_OK);
+    assert_int_equal(model_router_rank(f->model_router, &request,
+                                       (struct model_wait){ .deadline_ns = 2 * START_NS }, &score,
+                                       &stats, NULL),
+                     SHOAL_EUNSUPPORTED);
+}
+
 /* Registers one of these names at an address of its own, with the model t. */
 static void register_sleeper(struct fixture *f, const char *name, int port, bool asleep)
 {
@@ -319,6 +356,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_kinds_of_a_later_version_are_passed_over, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(test_other_gateways_get_later_kinds_in_the_second_list,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(test_an_earlier_worker_is_not_asked_for_another_reranker,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_model_that_is_awake_is_preferred, setup, teardown),
         cmocka_unit_test_setup_teardown(test_another_placement_policy_is_obeyed, setup, teardown),
         cmocka_unit_test(test_the_default_policy_weighs_requests_then_memory_then_distance),
