@@ -19,7 +19,7 @@ export SHOAL_MARCH JOBS
 configure = cmake --preset release -DSHOAL_MARCH=$(SHOAL_MARCH) --log-level=WARNING
 build = cmake --build --preset release -j $(JOBS) --target $(1)
 
-.PHONY: all deps test-deps release portable deb demo run test test-clients test-packages test-arm test-gpu wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
+.PHONY: all deps test-deps release portable deb demo run test test-clients test-packages test-publishers test-arm test-gpu wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -59,6 +59,11 @@ wheel: ## the Python package, in build/dist
 
 test-packages: test-deps ## each kind of package, installed into an empty home directory where it answers a question
 	@scripts/test_packages.sh
+
+test-publishers: test-deps release ## each family of models against transformers; MODELS="e5 deberta" for some
+	@$(configure) -DSHOAL_TESTS=ON
+	@$(call build,bench_outputs)
+	@"$$(deps/venv.sh build bench/publishers.txt)/bin/python" bench/publishers.py $(MODELS)
 
 test-arm: ## the kernels for NEON against those in plain C, in an emulator
 	@scripts/test_arm.sh

@@ -9,6 +9,8 @@ rotary positions. Models marked "saved anew" are written again by the installed 
 today's form of their settings is tried, too.
 """
 
+from __future__ import annotations
+
 import argparse
 import json
 import subprocess
@@ -141,12 +143,16 @@ def judge(kind: str, ours: list[Floats], theirs: list[Floats]) -> tuple[str, boo
 
 def run_ours(build: Path, kind: str, folder: Path, scratch: Path) -> list[dict[str, Any]]:
     store = scratch / "store"
-    pull = [build / "bin/shoal", "--models", store, "model", "pull", folder]
-    subprocess.run(pull, check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(
+        [build / "bin/shoal", "--models", store, "model", "pull", folder],
+        check=True,
+        stdout=subprocess.DEVNULL,
+    )
     (scratch / "pairs.json").write_text(json.dumps(PAIRS))
-    command = [build / "bench/bench_outputs", kind, *store.glob("*.gguf"), scratch / "pairs.json"]
-    lines = subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout.splitlines()
-    return [json.loads(line) for line in lines]
+    printed = subprocess.check_output(
+        [build / "bench/bench_outputs", kind, next(store.glob("*.gguf")), scratch / "pairs.json"]
+    )
+    return [json.loads(line) for line in printed.splitlines()]
 
 
 def compare(model: Model, build: Path, scratch: Path) -> bool:

@@ -11,7 +11,7 @@ run_logged "pip-tools" "$SCRATCH/install.log" \
     "$SCRATCH/venv/bin/pip" install --disable-pip-version-check --no-input pip-tools
 CLIENTS=tests/e2e/clients
 for name in deps/tools python/wheel scripts/linters tests/requirements \
-    bench/{requirements,optional} \
+    bench/{requirements,optional,publishers} \
     $CLIENTS/{client_1_9,client_1_20,frameworks,model_clients,js/node}; do
     (
         cd "$ROOT/$(dirname "$name")"
