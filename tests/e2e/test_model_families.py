@@ -204,7 +204,7 @@ def test_texts_in_place_of_vectors_say_that_they_were_cut(server):
 def test_reranked_points_say_that_they_were_cut(server):
     server.ok("PUT", "/collections/ranked", {"vectors": {"size": 1, "distance": "Dot"}})
     points = [{"id": i, "vector": [1], "payload": {"text": words}}
-              for i, words in enumerate(["a", LONG, "It is short. " * 40])]
+              for i, words in enumerate(["a", LONG * 2, "It is short. " * 40])]
     server.ok("PUT", "/collections/ranked/points?wait=true", {"points": points})
     query = {"query": [1], "rerank": {"question": "q", "field": "text"}}
     assert server.call("POST", "/collections/ranked/points/query", query)[1]["truncated"] == 2
