@@ -56,6 +56,14 @@ static void put_collection(struct cli_table *t, struct json_value v)
     buf_release(&text);
 }
 
+/* Appends the part after its introduction, unless the part is empty. */
+static void append_part(struct buf *text, const char *introduction, struct slice part)
+{
+    if (part.len > 0) {
+        (void)buf_printf(text, "%s%.*s", introduction, (int)part.len, part.data);
+    }
+}
+
 static void put_model(struct cli_table *t, struct json_value v)
 {
     begin_row(t, "model", v);
@@ -67,19 +75,19 @@ static void put_model(struct cli_table *t, struct json_value v)
     }
     const struct slice kind = cli_text(v, "kind", "?");
     const struct slice fetch = cli_text(v, "fetch", "");
-    if (provider.len > 0) {
-        table_printf(t, "%.*s at %.*s%s", (int)kind.len, kind.data, (int)provider.len,
-                     provider.data, json_is_true(v, "default") ? ", the default" : "");
-        return;
-    }
     const struct slice device = cli_text(v, "device", "");
-    if (device.len > 0) {
-        table_printf(t, "%.*s, on %.*s", (int)kind.len, kind.data, (int)device.len, device.data);
-        return;
+    struct buf text;
+    buf_init(&text, STATUS_BYTES_MAX);
+    (void)buf_append_slice(&text, kind);
+    append_part(&text, " at ", provider);
+    append_part(&text, ", on ", device);
+    (void)buf_append_str(&text, json_is_true(v, "asleep") ? ", asleep" : "");
+    append_part(&text, ", not here: ", fetch);
+    if (provider.len > 0 && json_is_true(v, "default")) {
+        (void)buf_append_str(&text, ", the default");
     }
-    table_printf(t, "%.*s%s%s%.*s", (int)kind.len, kind.data,
-                 json_is_true(v, "asleep") ? ", asleep" : "", fetch.len > 0 ? ", not here: " : "",
-                 (int)fetch.len, fetch.data);
+    table_put(t, buf_slice(&text));
+    buf_release(&text);
 }
 
 static void put_provider(struct cli_table *t, struct json_value v)
@@ -89,8 +97,12 @@ static void put_provider(struct cli_table *t, struct json_value v)
     const struct slice gateway = cli_text(v, "gateway", "");
     begin_row(t, "provider", v);
     table_put(t, json_is_true(v, "up") ? SLICE_LIT("up") : SLICE_LIT("down"));
-    table_printf(t, "%.*s%s%.*s", (int)shown.len, shown.data, gateway.len > 0 ? ", through " : "",
-                 (int)gateway.len, gateway.data);
+    struct buf text;
+    buf_init(&text, STATUS_BYTES_MAX);
+    (void)buf_append_slice(&text, shown);
+    append_part(&text, ", through ", gateway);
+    table_put(t, buf_slice(&text));
+    buf_release(&text);
 }
 
 static size_t put_each(struct cli_table *t, struct json_value result, const char *key,

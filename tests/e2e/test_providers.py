@@ -132,6 +132,14 @@ def test_its_models_are_listed(gateway, provider):
     refused(chat(gateway, model="nobody"), 404, "does not exist")
 
 
+def test_the_status_shows_a_long_line_whole(tmp_path):
+    with (
+        Provider() as provider,
+        Shoald(tmp_path / "a", args=["--provider", f"{provider.url}/{'far/' * 20}v1"]) as server,
+    ):
+        until(lambda: "far/" * 20 in shoal(server, "status"), [server], seconds=30)
+
+
 def test_texts_are_embedded_in_batches_in_order_and_to_unit_length(gateway, provider):
     embed(gateway, ["the dimension is known from now on"])
     provider.requests.clear()
