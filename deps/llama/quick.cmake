@@ -65,12 +65,12 @@ target_compile_options(ggml-base PRIVATE -O0)
 target_compile_options(ggml-cpu PRIVATE -O0)
 quickly(-O1 ggml.c ggml-alloc.c ggml-quants.c ggml-cpu/ops.cpp ggml-cpu/unary-ops.cpp
     ggml-cpu/binary-ops.cpp)
-quickly(-O3 ggml-cpu/ggml-cpu.c ggml-cpu/vec.cpp ggml-cpu/arch/x86/quants.c
-    ggml-cpu/llamafile/sgemm.cpp)
+quickly(-O3 ggml-cpu/ggml-cpu.c ggml-cpu/vec.cpp ggml-cpu/arch/x86/quants.c)
 
-# The default models have no weights that would be repacked, and llama.sh switches AMX off.
+# The default models have no weights that would be repacked, slm/backend/ multiplies their matrices
+# in place of llamafile, and llama.sh switches AMX off.
 get_target_property(sources ggml-cpu SOURCES)
 get_target_property(definitions ggml-cpu COMPILE_DEFINITIONS)
-list(FILTER sources EXCLUDE REGEX "/repack\\.cpp$|/amx/")
-list(REMOVE_ITEM definitions GGML_USE_CPU_REPACK)
+list(FILTER sources EXCLUDE REGEX "/repack\\.cpp$|/amx/|/llamafile/")
+list(REMOVE_ITEM definitions GGML_USE_CPU_REPACK GGML_USE_LLAMAFILE)
 set_target_properties(ggml-cpu PROPERTIES SOURCES "${sources}" COMPILE_DEFINITIONS "${definitions}")
