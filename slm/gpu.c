@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "slm/model.h"
 
+#include <assert.h>
 #include <ggml-backend.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@ static ggml_backend_reg_t (*const open_backend)(void) = NULL;
 
 #define DEVICES_MAX 16 /* libllama takes no more. */
 #define LIST_MAX 256
+#define SHARE_MAX 40
 
 struct devices {
     ggml_backend_dev_t all[DEVICES_MAX + 1]; /* NULL ends them. */
@@ -168,10 +170,13 @@ void gpu__place(uint64_t model_bytes, uint32_t layers, struct llama_model_params
     }
     params->devices = chosen.all;
     params->n_gpu_layers = (int32_t)fitting;
-    text[0] = '\0';
+    char share[SHARE_MAX] = "";
     if (fitting < layers) {
-        (void)snprintf(text, text_size, "%" PRIu32 " of %" PRIu32 " layers: ", fitting, layers);
+        (void)snprintf(share, sizeof(share), ", %" PRIu32 " of %" PRIu32 " layers", fitting,
+                       layers);
     }
-    const size_t len = strlen(text);
-    print_list(&chosen, text + len, text_size - len);
+    const size_t share_size = strlen(share) + 1;
+    assert(text_size > share_size);
+    print_list(&chosen, text, text_size - share_size);
+    memcpy(text + strlen(text), share, share_size);
 }
