@@ -17,6 +17,8 @@
 #define RESULT_BEFORE "Result of "
 /* Without this a small model makes the same call again. */
 #define RESULTS_AFTER "\n\nIf that is all you need, tell me the answer in plain words."
+#define RESULTS_AFTER_FOR_JSON \
+    "\n\nIf that is all you need, write the JSON of the answer, beginning with {."
 #define SCHEMA_BEFORE "Answer with JSON that fits this schema:\n"
 
 /* --- checking --------------------------------------------------------------------------------- */
@@ -359,7 +361,8 @@ static void put_message(struct turn_writer *m, const struct chat_message *messag
     const struct generator_request *r = m->conversation->request;
     if (m->conversation->style != STYLE_NATIVE && slice_is(message->role, "tool") &&
         (message + 1 == r->messages + r->messages_len || !slice_is(message[1].role, "tool"))) {
-        (void)buf_append_str(&m->content, RESULTS_AFTER);
+        (void)buf_append_str(&m->content,
+                             r->format == OUTPUT_TEXT ? RESULTS_AFTER : RESULTS_AFTER_FOR_JSON);
     }
     if (message->tool_calls_len > 0) {
         m->calls_before += m->caller == NULL ? 0 : m->caller->tool_calls_len + 1;

@@ -9,8 +9,8 @@ from langchain_openai import ChatOpenAI
 from langchain_tests.integration_tests import ChatModelIntegrationTests
 from shoald import scaled
 
-# At temperature 0 the default model repeats a sentence within the joke's punchline until its tokens
-# run out. SmolLM3-3B passes these tests.
+# At temperature 0 the default model may repeat a sentence of its joke until its tokens run out.
+# Rounding decides in which of these tests it does. SmolLM3-3B passes them all.
 RAMBLES = {"test_structured_output[typeddict]", "test_structured_output[json_schema]",
            "test_structured_output_async[typeddict]", "test_structured_output_async[json_schema]",
            "test_structured_output_optional_param"}

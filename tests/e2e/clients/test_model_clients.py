@@ -1,7 +1,7 @@
 """The clients of OpenAI, OpenAI's agents, Ollama and Cohere, unmodified, on the default models.
 
-The default language model is too small to choose a tool well. So these tests force the calls, and
-leave it only choices that a schema allows."""
+The default language model is too small to choose a tool well. So these tests force the calls where
+the API can, and leave it only choices that a schema allows."""
 
 import asyncio
 import json
@@ -158,18 +158,20 @@ def test_an_agent_calls_its_tool_and_gives_a_typed_result(url, model, api, strea
         calls.append(city)
         return "It snows."
 
+    client = openai_at(url, openai.AsyncOpenAI)
     agent = agents.Agent(
         name="forecaster", instructions="Be brief.", tools=[weather], output_type=Place,
-        model=api(model, openai_at(url, openai.AsyncOpenAI)),
+        model=api(model, client),
         model_settings=agents.ModelSettings(tool_choice="required", parallel_tool_calls=False,
                                             temperature=0))
 
     async def run():
-        if not streams:
-            return await agents.Runner.run(agent, ASK)
-        result = agents.Runner.run_streamed(agent, ASK)
-        assert [event async for event in result.stream_events()]
-        return result
+        async with client:
+            if not streams:
+                return await agents.Runner.run(agent, ASK, max_turns=2)
+            result = agents.Runner.run_streamed(agent, ASK, max_turns=2)
+            assert [event async for event in result.stream_events()]
+            return result
 
     result = asyncio.run(run())
     assert len(calls) == 1 and calls[0] in CITIES
@@ -214,18 +216,15 @@ def test_ollama_gets_json_by_a_schema(llama, model):
 
 
 @pytest.mark.parametrize("stream", [False, True])
-def test_ollama_gets_a_call_like_the_one_before(llama, model, stream):
-    """Ollama's API cannot force a call, so the model is shown one."""
-    call = {"function": {"name": "weather", "arguments": {"city": "Lima"}}}
-    before = [{"role": "user", "content": "What is the weather in Lima?"},
-              {"role": "assistant", "tool_calls": [call]},
-              {"role": "tool", "tool_name": "weather", "content": "It is warm."},
-              {"role": "assistant", "content": "It is warm."}]
-    answer = llama.chat(model, [*before, ASKED[1]], tools=TOOLS, stream=stream,
-                        options={"temperature": 0, "num_predict": 48})
-    calls = [c.function for line in (answer if stream else [answer])
-             for c in line.message.tool_calls or ()]
-    assert calls and calls[0].name == "weather" and calls[0].arguments["city"] in CITIES
+def test_ollama_gets_a_call_and_answers_with_its_result(llama, model, stream):
+    asked = {"model": model, "tools": TOOLS, "options": {"temperature": 0, "num_predict": 48}}
+    messages = [ASKED[1]]
+    answer = llama.chat(messages=messages, stream=stream, **asked)
+    (said,) = [line.message for line in (answer if stream else [answer]) if line.message.tool_calls]
+    (call,) = said.tool_calls
+    assert call.function.name == "weather" and call.function.arguments["city"] in CITIES
+    messages += [said, {"role": "tool", "tool_name": "weather", "content": "It snows."}]
+    assert "snow" in llama.chat(messages=messages, **asked).message.content
 
 
 def test_ollama_embeds_as_openai_does(llama, ai, model_server):
