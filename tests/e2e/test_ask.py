@@ -320,7 +320,7 @@ def test_limits_hold_requests_and_tokens(tmp_path):
     rules = "req=requests:6/h; gen=generated_tokens:40/h"
     with Shoald(tmp_path / "data", roles=ALL_ROLES, args=["--limits", rules]) as server:
         server.wait_models()
-        say = {"messages": [{"role": "user", "content": "Count to ten."}], "max_tokens": 30,
+        say = {"messages": [{"role": "user", "content": "Count to ten."}], "max_tokens": 20,
                "temperature": 0}
         host, port = server.http.rsplit(":", 1)
 
