@@ -7,6 +7,7 @@
 #include "base/thread.h"
 
 #include <assert.h>
+#include <string.h>
 
 /* How often the thread looks while anything is parked. */
 #define SWEEP_MS 100
@@ -26,10 +27,12 @@ struct stream {
     struct streams *owner;
     uint64_t id;
     uint64_t flow;    /* 0: no tenant's */
-    struct buf bytes; /* all pieces, one after the other */
-    uint32_t *ends;   /* piece i ends at ends[i] */
+    struct buf bytes; /* the pieces that are kept, one after the other */
+    uint32_t *ends;   /* piece dropped + i ends at ends[i] */
     size_t ends_cap;
-    uint32_t len;
+    uint32_t len;     /* of ends */
+    uint32_t dropped; /* pieces before those that are kept */
+    uint32_t wanted;  /* the piece that was last asked for */
     bool done;
     bool canceled;
     bool producing;    /* between stream_open and stream_finish */
@@ -61,6 +64,10 @@ struct stream_answer {
 static enum shoal_err encode(const struct stream *st, uint32_t from, uint64_t trace_id,
                              struct buf *out)
 {
+    if (from < st->dropped) {
+        return SHOAL_ENOTFOUND;
+    }
+    from -= st->dropped;
     uint32_t n = from < st->len ? st->len - from : 0;
     struct slice *pieces = n == 0 ? NULL : mem_array(n, sizeof(*pieces));
     if (n > 0 && pieces == NULL) {
@@ -82,7 +89,7 @@ static enum shoal_err encode(const struct stream *st, uint32_t from, uint64_t tr
 static bool take_answer(struct stream *st, bool now, struct stream_answer *a)
 {
     struct parked *p = &st->parked;
-    bool ready = p->from < st->len || st->done || st->canceled || now;
+    bool ready = p->from < st->dropped + st->len || st->done || st->canceled || now;
     if (p->exchange == NULL || !ready) {
         return false;
     }
@@ -271,8 +278,29 @@ enum shoal_err stream_claim(struct stream *st, uint64_t flow)
     return fits ? SHOAL_OK : SHOAL_EBUSY;
 }
 
+/* Drops the pieces that the consumer has, which are those before the one that it last asked for. */
+static void drop_received(struct stream *st)
+{
+    uint32_t n = st->wanted > st->dropped ? st->wanted - st->dropped : 0;
+    n = n < st->len ? n : st->len;
+    if (n == 0) {
+        return;
+    }
+    const uint32_t bytes = st->ends[n - 1];
+    st->bytes.len -= bytes;
+    memmove(st->bytes.data, st->bytes.data + bytes, st->bytes.len);
+    st->dropped += n;
+    st->len -= n;
+    for (uint32_t i = 0; i < st->len; i++) {
+        st->ends[i] = st->ends[n + i] - bytes;
+    }
+}
+
 static bool append(struct stream *st, struct slice json)
 {
+    if (st->bytes.len + json.len >= STREAM_BYTES_MAX) {
+        drop_received(st);
+    }
     if (st->len == st->ends_cap) {
         size_t cap = st->ends_cap == 0 ? 64 : 2 * st->ends_cap;
         uint32_t *ends = mem_realloc(st->ends, cap * sizeof(*ends));
@@ -363,6 +391,7 @@ void streams_next(struct streams *s, struct transport_exchange *x, const struct 
     if (st != NULL) {
         (void)take_answer(st, true, &earlier); /* one consumer: an earlier request is stale */
         st->asked_ns = clock_mono_ns(s->clock);
+        st->wanted = ref->from;
         st->parked = (struct parked){
             .exchange = x,
             .trace_id = f->trace_id,

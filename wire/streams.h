@@ -2,9 +2,10 @@
  *
  * A producer opens a stream, pushes JSON pieces and finishes it. A consumer names the stream and
  * the first piece it wants; its request is answered as soon as there is one, or parked until there
- * is. Pieces are kept until the stream is dropped, so a consumer that lost a reply asks again. A
- * stream that nobody asked about for STREAMS_IDLE_MS is cancelled: its producer learns so at its
- * next push, and a model does not talk to an empty room.
+ * is. Pieces are kept, so a consumer that lost a reply asks again; only a stream that is full drops
+ * those before the one that was last asked for. A stream that nobody asked about for
+ * STREAMS_IDLE_MS is cancelled: its producer learns so at its next push, and a model does not talk
+ * to an empty room.
  *
  * Threads: any. Nothing here blocks. */
 #ifndef SHOAL_WIRE_STREAMS_H
@@ -20,8 +21,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Streams open at once, of which those heard to their end make room for others, and bytes of one
- * stream's pieces. */
+/* Streams open at once, of which those heard to their end make room for others, and bytes of the
+ * pieces that one stream keeps. */
 #define STREAMS_MAX 1024
 #define STREAM_BYTES_MAX (4u << 20)
 #define STREAMS_IDLE_MS 20000

@@ -29,11 +29,14 @@ static void put_node(struct cli_table *t, struct json_value v)
     const struct slice state = cli_text(v, "state", "up"); /* a server of before tells none */
     const struct slice url = cli_text(v, "url", "");
     table_printf(t, "%.0f shards", cli_number(v, "shards"));
-    if (slice_is(state, "up")) {
-        table_put(t, url);
-    } else {
-        table_printf(t, "%.*s: %.*s", (int)state.len, state.data, (int)url.len, url.data);
+    struct buf text;
+    buf_init(&text, STATUS_BYTES_MAX);
+    if (!slice_is(state, "up")) {
+        (void)buf_printf(&text, "%.*s: ", (int)state.len, state.data);
     }
+    (void)buf_append_slice(&text, url);
+    table_put(t, buf_slice(&text));
+    buf_release(&text);
 }
 
 static void put_collection(struct cli_table *t, struct json_value v)

@@ -171,7 +171,10 @@ static enum shoal_err fetch_pieces(struct generation_stream *s, struct model_rou
         s->pieces++;
     }
     if (rc == SHOAL_OK && got.done && !s->has_ended && !s->is_canceled) {
-        return err_set(why, SHOAL_EUNAVAILABLE, "generator %s gave the answer up", route->worker);
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "generator %s gave the answer up: it is stopping, or the answer was read "
+                       "too slowly",
+                       route->worker);
     }
     return rc;
 }

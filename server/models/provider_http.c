@@ -358,6 +358,18 @@ static enum shoal_err code_of(long status)
     }
 }
 
+/* OpenAI and Shoal tell a prompt that is too long by a code, llama-server by a type, and vLLM only
+ * in words. */
+static bool is_too_long(struct json_value reply, struct slice message)
+{
+    static const char words[] = "maximum context length";
+    struct json_value error;
+    return memmem(message.data, message.len, words, strlen(words)) != NULL ||
+           (json_get(reply, "error", &error) &&
+            (json_has_string(error, "code", "context_length_exceeded") ||
+             json_has_string(error, "type", "exceed_context_size_error")));
+}
+
 /* The body of a refused key is left out, because clouds show a part of the key in it. */
 static enum shoal_err tell_refusal(const struct provider_transfer *t, struct errbuf *why)
 {
@@ -366,6 +378,7 @@ static enum shoal_err tell_refusal(const struct provider_transfer *t, struct err
     struct slice message = buf_slice(&t->refusal);
     char quote[QUOTE_MAX + 1];
     char retry[48] = "";
+    enum shoal_err rc = code_of(status);
     if (status == 401 || status == 403) {
         message = t->key[0] != '\0' ? SLICE_LIT("it does not accept Shoal's key for this")
                                     : SLICE_LIT("it wants a key; name one by key-env or key-file");
@@ -373,6 +386,7 @@ static enum shoal_err tell_refusal(const struct provider_transfer *t, struct err
         message = SLICE_LIT("redirects are not followed; give the final URL");
     } else if (json_parse(message, &doc, NULL) == SHOAL_OK) {
         (void)find_message(json_root(doc), &message);
+        rc = rc == SHOAL_EINVAL && is_too_long(json_root(doc), message) ? SHOAL_ETOOBIG : rc;
     }
     redact(t->provider, t->key, message, quote);
     json_free(doc);
@@ -380,8 +394,8 @@ static enum shoal_err tell_refusal(const struct provider_transfer *t, struct err
         (void)snprintf(retry, sizeof(retry), RETRY_WORDS "%" PRIu64 " s",
                        t->retry_after_s > 0 ? t->retry_after_s : 1);
     }
-    return err_set(why, code_of(status), "provider %s answers %ld%s%s%s", t->provider->spec.name,
-                   status, quote[0] != '\0' ? ": " : "", quote, retry);
+    return err_set(why, rc, "provider %s answers %ld%s%s%s", t->provider->spec.name, status,
+                   quote[0] != '\0' ? ": " : "", quote, retry);
 }
 
 static enum shoal_err tell_outcome(struct provider_transfer *t, CURLcode code, struct errbuf *why)

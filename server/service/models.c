@@ -1,5 +1,7 @@
 #include "server/service/models.h"
 
+#include "server/models/provider.h"
+
 /* An error's text repeats at most so many bytes of a name. */
 #define QUOTE_MAX 200
 
@@ -66,7 +68,8 @@ static enum shoal_err list_served(struct call *call, size_t more, struct model_l
             if (served[i].kind == kinds[k]) {
                 out->entries[out->len++] = (struct model_entry){ served[i].name,
                                                                  model_kind_word(kinds[k]),
-                                                                 &served[i], served[i].provider };
+                                                                 &served[i], served[i].provider,
+                                                                 served[i].context };
             }
         }
     }
@@ -95,7 +98,7 @@ enum shoal_err models_list(struct call *call, struct model_list *out)
     for (size_t i = 0; i < map->collections_len; i++) {
         const struct catalog_collection *c = map->collections[i];
         if (!catalog_is_pending(c) && has_documents(call, c->name)) {
-            out->entries[out->len++] = (struct model_entry){ c->name, "collection", NULL, "" };
+            out->entries[out->len++] = (struct model_entry){ c->name, "collection", NULL, "", 0 };
         }
     }
     return SHOAL_OK;
@@ -117,6 +120,36 @@ bool models_is_served(struct call *call, struct slice name)
     return list_served(call, 0, &served) == SHOAL_OK && find_entry(&served, name) != NULL;
 }
 
+/* The order is the router's: a provider's default, a model of the cluster, the providers' only one.
+ */
+static const struct model_entry *find_default(const struct model_list *list)
+{
+    const struct model_entry *local = NULL;
+    size_t len = 0;
+    for (; len < list->len && list->entries[len].served->kind == MODEL_GENERATOR; len++) {
+        const struct model_entry *e = &list->entries[len];
+        if (e->provider[0] != '\0' && e->served->is_default) {
+            return e;
+        }
+        local = local == NULL && e->provider[0] == '\0' ? e : local;
+    }
+    return local == NULL && len == 1 ? list->entries : local;
+}
+
+static const struct model_entry *find_by_other_name(const struct model_list *list,
+                                                    struct slice name)
+{
+    if (slice_is(name, "default")) {
+        return find_default(list);
+    }
+    for (size_t i = 0; i < list->len; i++) {
+        if (provider_model_is_named(list->entries[i].name, name)) {
+            return &list->entries[i];
+        }
+    }
+    return NULL;
+}
+
 enum shoal_err models_get(struct call *call, struct slice name, struct model_entry *out)
 {
     struct model_list served;
@@ -124,14 +157,16 @@ enum shoal_err models_get(struct call *call, struct slice name, struct model_ent
         return SHOAL_ENOMEM;
     }
     const struct model_entry *found = find_entry(&served, name);
-    if (found != NULL) {
-        *out = *found;
+    if (found == NULL &&
+        caller_collection(call->caller, call->gateway, name, &call->collection, NULL) == SHOAL_OK) {
+        *out = (struct model_entry){ call->collection->name, "collection", NULL, "", 0 };
         return SHOAL_OK;
     }
-    if (caller_collection(call->caller, call->gateway, name, &call->collection, NULL) != SHOAL_OK) {
+    found = found != NULL ? found : find_by_other_name(&served, name);
+    if (found == NULL) {
         return err_set(&call->why, SHOAL_ENOTFOUND, "The model `%.*s` does not exist here",
                        quoted(name), name.data);
     }
-    *out = (struct model_entry){ call->collection->name, "collection", NULL, "" };
+    *out = *found;
     return SHOAL_OK;
 }

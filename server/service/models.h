@@ -13,6 +13,7 @@ struct model_entry {
     const char *kind;                  /* a model_kind_word, or "collection" */
     const struct served_model *served; /* NULL for a collection */
     const char *provider;              /* empty: none runs it */
+    uint32_t context;                  /* tokens; 0: not known */
 };
 
 struct model_list {
@@ -23,7 +24,8 @@ struct model_list {
 /* Lists the served models, and then the caller's collections of documents. Chat models come first,
  * because many programs chat with the first entry. */
 SHOAL_MUST_CHECK enum shoal_err models_list(struct call *call, struct model_list *out);
-/* Finds the model or the collection that has exactly this name. SHOAL_ENOTFOUND. */
+/* Finds the model or the collection that has exactly this name. Otherwise "default" means the
+ * default language model, and case and ":latest" do not matter. It never waits. SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err models_get(struct call *call, struct slice name,
                                            struct model_entry *out);
 /* Returns whether a served model has exactly this name. */

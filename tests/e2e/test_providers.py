@@ -4,6 +4,7 @@ import http.client
 import json
 import os
 import subprocess
+import threading
 
 import pytest
 from provider import DIM, Provider, chunk, silence, stream, whole
@@ -130,6 +131,27 @@ def test_its_models_are_listed(gateway, provider):
     shown = " ".join(shoal(gateway, "status").split())
     assert "provider mock up" in shown and "big-chat 4000 tokens generator at mock" in shown
     refused(chat(gateway, model="nobody"), 404, "does not exist")
+
+
+def test_a_model_is_shown_by_the_names_that_a_chat_takes(tmp_path):
+    with Provider(["one:latest", "two:latest"]) as provider:
+        args = ["--provider", f"{provider.url},generator=two"]
+        with Shoald(tmp_path / "data", args=args) as server:
+            until(lambda: len(status_of(server)["models"]) == 2, [server])
+            for name, found in ("One", "one:latest"), ("default", "two:latest"):
+                assert server.ok("GET", f"/v1/models/{name}")["id"] == found
+                assert "tools" in server.ok("POST", "/api/show", {"model": name})["capabilities"]
+            refused(server.call("GET", "/v1/models/on"), 404, "does not exist")
+
+
+def test_the_status_shows_the_long_address_of_a_node_that_is_down():
+    """The mock stands in for a server here."""
+    url = "tcp://shoal-0.shoal-nodes.a-long-namespace.svc.cluster.invalid:6334"
+    with Provider() as mock:
+        mock.plan("status", whole(200, {"result": {"nodes": [{"state": "down", "url": url}]}}))
+        command = [BIN / "shoal", "--url", mock.url, "status"]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert f"down: {url}" in done.stdout, done.stderr
 
 
 def test_the_status_shows_a_long_line_whole(tmp_path):
@@ -322,7 +344,42 @@ def test_pieces_come_at_once_and_a_client_that_leaves_ends_the_request(gateway, 
     until(lambda: provider.hang_ups > before, [gateway])
 
 
+def test_a_relayed_answer_may_be_larger_than_what_a_stream_keeps(running, provider):
+    """The provider writes each piece when the client has the one before, as a slow model does."""
+    texts = [letter * 500_000 for letter in "abcdefghijk"]
+    received = threading.Semaphore(0)
+    parts = []
+    for text in texts:
+        parts += [chunk(content=text), lambda _: received.acquire(timeout=60)]
+    provider.plan(CHAT, stream(*parts, chunk("stop"), DONE))
+    client = http.client.HTTPConnection(running[2].http, timeout=60)
+    client.request("POST", "/v1/" + CHAT, json.dumps({**HELLO, "stream": True}))
+    got = []
+    with client.getresponse() as response:
+        for line in response:
+            assert b'"error"' not in line, line
+            if len(line) > len(texts[0]):
+                got.append(json.loads(line[len("data: ") :])["choices"][0]["delta"]["content"])
+                received.release()
+    client.close()
+    assert got == texts
+
+
 # --- failures -------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("error", "code"),
+    [
+        ({"message": "Too long", "code": "context_length_exceeded"}, "context_length_exceeded"),
+        ({"message": "Too long", "type": "exceed_context_size_error"}, "context_length_exceeded"),
+        ({"message": "The maximum context length is 8"}, "context_length_exceeded"),
+        ({"message": "Too warm"}, "invalid_argument"),
+    ],
+)
+def test_a_prompt_that_is_too_long_has_the_code_that_clients_know(gateway, provider, error, code):
+    provider.plan(CHAT, whole(400, {"error": error}))
+    refused(chat(gateway), 400, error["message"], f'"code": "{code}"')
 
 
 def test_429_is_waited_for_within_the_deadline_and_else_passed_on(gateway, provider):

@@ -308,6 +308,7 @@ static void test_ollama_lists_shows_and_embeds(void **state)
     HAS(answer(f, "GET /api/version", ""), "{'version':'0.", "'shoal':'1.2.3'}");
     HAS(answer(f, "POST /api/show", "{'model':'talker:latest','name':''}"),
         "'shoal.context_length':2048", "'capabilities':['completion','tools']");
+    HAS(answer(f, "POST /api/show", "{'model':'default'}"), "'shoal.context_length':2048");
     HAS(answer(f, "POST /api/show", "{'name':'mapper'}"), "'shoal.embedding_length':3",
         "'capabilities':['embedding']");
     HAS(answer(f, "POST /api/embed", "{'model':'mapper:latest','input':['a','b']}"),

@@ -458,10 +458,12 @@ static void test_models_are_listed_and_found(void **state)
     assert_status(r, 200);
     assert_string_equal(r.body,
                         "{\"object\":\"list\",\"data\":[{\"id\":\"talker\",\"object\":\"model\","
-                        "\"created\":0,\"owned_by\":\"shoal\",\"kind\":\"generator\"},"
+                        "\"created\":0,\"owned_by\":\"shoal\",\"kind\":\"generator\","
+                        "\"context_length\":2048},"
                         "{\"id\":\"mapper\",\"object\":\"model\",\"created\":0,"
-                        "\"owned_by\":\"shoal\",\"kind\":\"embedder\"}]}");
+                        "\"owned_by\":\"shoal\",\"kind\":\"embedder\",\"context_length\":512}]}");
     assert_status(ask(f, "GET /v1/models/mapper", ""), 200);
+    assert_has(ask(f, "GET /v1/models/default", ""), "\"id\":\"talker\"");
     r = ask(f, "GET /v1/models/nobody", "");
     assert_status(r, 404);
     assert_has(r, "\"code\":\"model_not_found\"");
