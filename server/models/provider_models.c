@@ -188,6 +188,7 @@ static void take_listed(struct json_value entry, struct provider_model *m)
                                             "max_context_length" };
     struct json_value meta;
     m->created = json_u64_or(entry, "created", 0);
+    m->served.parameters = json_u64_or(entry, "parameter_count", 0);
     for (size_t i = 0; i < LEN(contexts); i++) {
         (void)json_get_u32(entry, contexts[i], &m->served.context);
     }

@@ -66,10 +66,10 @@ static enum shoal_err list_served(struct call *call, size_t more, struct model_l
     for (size_t k = 0; k < KINDS_LEN; k++) {
         for (size_t i = 0; i < len; i++) {
             if (served[i].kind == kinds[k]) {
-                out->entries[out->len++] = (struct model_entry){ served[i].name,
-                                                                 model_kind_word(kinds[k]),
-                                                                 &served[i], served[i].provider,
-                                                                 served[i].context };
+                out->entries[out->len++] = (struct model_entry){
+                    served[i].name,     model_kind_word(kinds[k]), &served[i],
+                    served[i].provider, served[i].context,         served[i].parameters
+                };
             }
         }
     }
@@ -98,7 +98,8 @@ enum shoal_err models_list(struct call *call, struct model_list *out)
     for (size_t i = 0; i < map->collections_len; i++) {
         const struct catalog_collection *c = map->collections[i];
         if (!catalog_is_pending(c) && has_documents(call, c->name)) {
-            out->entries[out->len++] = (struct model_entry){ c->name, "collection", NULL, "", 0 };
+            out->entries[out->len++] =
+                (struct model_entry){ c->name, "collection", NULL, "", 0, 0 };
         }
     }
     return SHOAL_OK;
@@ -159,7 +160,7 @@ enum shoal_err models_get(struct call *call, struct slice name, struct model_ent
     const struct model_entry *found = find_entry(&served, name);
     if (found == NULL &&
         caller_collection(call->caller, call->gateway, name, &call->collection, NULL) == SHOAL_OK) {
-        *out = (struct model_entry){ call->collection->name, "collection", NULL, "", 0 };
+        *out = (struct model_entry){ call->collection->name, "collection", NULL, "", 0, 0 };
         return SHOAL_OK;
     }
     found = found != NULL ? found : find_by_other_name(&served, name);

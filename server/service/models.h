@@ -14,6 +14,7 @@ struct model_entry {
     const struct served_model *served; /* NULL for a collection */
     const char *provider;              /* empty: none runs it */
     uint32_t context;                  /* tokens; 0: not known */
+    uint64_t parameters;               /* 0: not known */
 };
 
 struct model_list {

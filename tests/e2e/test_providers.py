@@ -144,6 +144,15 @@ def test_a_model_is_shown_by_the_names_that_a_chat_takes(tmp_path):
             refused(server.call("GET", "/v1/models/on"), 404, "does not exist")
 
 
+def test_the_context_and_size_that_another_shoal_lists_are_taken(tmp_path):
+    told = {"id": "big-chat", "kind": "generator", "context_length": 512, "parameter_count": 7}
+    with Provider() as provider:
+        provider.plan("models", *[whole(200, {"data": [{**told, "owned_by": "shoal"}]})] * 50)
+        with Shoald(tmp_path / "data", args=["--provider", provider.url]) as server:
+            until(lambda: status_of(server)["models"], [server])
+            assert told.items() <= server.ok("GET", "/v1/models/big-chat").items()
+
+
 def test_the_status_shows_the_long_address_of_a_node_that_is_down():
     """The mock stands in for a server here."""
     url = "tcp://shoal-0.shoal-nodes.a-long-namespace.svc.cluster.invalid:6334"

@@ -16,6 +16,7 @@ static const struct json_key model_keys[] = {
     { JSON_OUT("kind", struct model_entry, kind) },
     { JSON_OUT("provider", struct model_entry, provider), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("context_length", struct model_entry, context), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("parameter_count", struct model_entry, parameters), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type model_type = { JSON_OBJECT_TYPE(struct model_entry, model_keys) };
 

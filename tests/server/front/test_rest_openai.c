@@ -459,7 +459,7 @@ static void test_models_are_listed_and_found(void **state)
     assert_string_equal(r.body,
                         "{\"object\":\"list\",\"data\":[{\"id\":\"talker\",\"object\":\"model\","
                         "\"created\":0,\"owned_by\":\"shoal\",\"kind\":\"generator\","
-                        "\"context_length\":2048},"
+                        "\"context_length\":2048,\"parameter_count\":1000},"
                         "{\"id\":\"mapper\",\"object\":\"model\",\"created\":0,"
                         "\"owned_by\":\"shoal\",\"kind\":\"embedder\",\"context_length\":512}]}");
     assert_status(ask(f, "GET /v1/models/mapper", ""), 200);
