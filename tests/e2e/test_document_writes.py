@@ -4,7 +4,7 @@ import concurrent.futures
 import random
 
 import pytest
-from shoald import ALL_ROLES, Shoald
+from shoald import ALL_ROLES, Shoald, until
 
 API = "/v1/collections/docs/documents"
 POINTS = "/collections/docs/points"
@@ -63,6 +63,8 @@ def is_one_version(found):
 def test_every_state_between_writes_of_two_gateways_is_one_version(gateways, owner):
     """So it is also where a gateway dies, at whatever moment."""
     headers = tenant(gateways[0], owner) if owner else {}
+    # A new key takes a moment to reach the other gateway.
+    until(lambda: gateways[1].call("GET", API, headers=headers)[0] == 200, gateways)
 
     def write(n):
         r = random.Random(n)
