@@ -400,11 +400,12 @@ static enum shoal_err refuse(const struct placement_request *wanted, bool is_sta
                        "keeps them");
     }
     return err_set(why, SHOAL_EUNAVAILABLE,
-                   "no generator with %s%s%.*s is running; start one with "
+                   "no generator with %s%s%.*s is running; %sstart one with "
                    "`shoald --roles generator --join URL`, or give shoald a model directory "
                    "(--models)",
                    kinds[wanted->kind], name.len > 0 ? " " : "", (int)name.len,
-                   name.data == NULL ? "" : name.data);
+                   name.data == NULL ? "" : name.data,
+                   name.len > 0 ? "check the name with `shoal status`, or " : "");
 }
 
 /* Chooses a worker and counts the request there, after waiting for an expected worker if need be.
