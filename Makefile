@@ -19,7 +19,7 @@ export SHOAL_MARCH JOBS
 configure = cmake --preset release -DSHOAL_MARCH=$(SHOAL_MARCH) --log-level=WARNING
 build = cmake --build --preset release -j $(JOBS) --target $(1)
 
-.PHONY: all deps test-deps release portable deb demo run test test-clients test-packages test-publishers test-arm test-gpu wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
+.PHONY: all deps test-deps release portable deb demo run test test-sanitized test-clients test-packages test-publishers test-arm test-gpu wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -50,6 +50,9 @@ run: ## the demo's cluster, kept running until Ctrl-C
 
 test: test-deps ## every check and test; CI runs it
 	@scripts/test.sh
+
+test-sanitized: test-deps ## the unit tests again, under AddressSanitizer and UndefinedBehaviorSanitizer; CI runs it
+	@scripts/test.sh sanitized
 
 test-clients: test-deps ## the official clients and the frameworks' stores, from their registries, against a server
 	@scripts/test.sh clients

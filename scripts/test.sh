@@ -2,8 +2,9 @@
 # Checks, builds and tests. It ends with the time of each phase, and with one line
 # "N passed, N failed" over everything that it ran.
 #
-#   test.sh                       the checks; tests of real processes in the debug build, and those
-#                                 that run in one process under ASan + UBSan
+#   test.sh                       the checks, and every test in the debug build
+#   test.sh sanitized             those that run in one process, but for the longest, under
+#                                 ASan + UBSan
 #   test.sh asan                  every test under ASan + UBSan
 #   test.sh ubsan | tsan          those that run in one process, under UBSan alone or under TSan
 #   test.sh clients               the clients that people have, fetched from their registries
@@ -108,13 +109,7 @@ must() {
 }
 
 compile_debug_meanwhile() {
-    compile debug programs_e2e benches
-}
-
-# At the lowest priority it takes only the processor time that tests leave unused.
-compile_asan_meanwhile() {
-    renice -n 19 -p "$BASHPID" >/dev/null
-    compile asan programs_unit
+    compile debug programs_e2e programs_unit benches
 }
 
 # run_tests <preset> <label pattern> [ctest option]...
@@ -152,11 +147,12 @@ all)
     check answers bench/test_answers.py
     must "Python packages" python_packages
     must "build: debug, the rest" end_beside
-    begin_beside compile_asan_meanwhile
     # Tests spend much of their time waiting, so two more run than there are cores.
     JOBS=$((JOBS + 2))
-    run_tests debug "^(e2e|clients)$|$PLAIN" -C batches -LE '^batched$'
-    must "build: asan, the rest" end_beside
+    run_tests debug "^(e2e|clients)$|$IN_ONE_PROCESS" -C batches -LE '^batched$'
+    ;;
+sanitized)
+    must "build: asan" compile asan programs_unit
     run_tests asan "$IN_ONE_PROCESS" -LE "$PLAIN"
     ;;
 asan)
@@ -177,7 +173,7 @@ clients)
     run_tests debug '^clients$' -C clients
     ;;
 *)
-    echo "usage: test.sh [asan | ubsan | tsan | clients]" >&2
+    echo "usage: test.sh [sanitized | asan | ubsan | tsan | clients]" >&2
     exit 2
     ;;
 esac

@@ -46,12 +46,12 @@ set(SHOAL_TEST_ENVIRONMENT
     "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp:second_deadlock_stack=1:exitcode=99"
     "UBSAN_OPTIONS=print_stacktrace=1:abort_on_error=1")
 
-# `make test` builds only what it runs: programs_e2e without a sanitizer, and programs_unit with one.
+# A run builds only what it needs. `make test` takes both of these, and `make test-sanitized` the first.
 add_custom_target(programs_unit)
 add_custom_target(programs_e2e)
 add_dependencies(programs_e2e product models)
 
-# `make test` runs the tests with the label plain without a sanitizer, and `make asan` with one. It is in the way
+# `make test-sanitized` leaves out the tests with the label plain, which `make asan` has. A sanitizer is in the way
 # of the first ones, or would only slow a library down. The others repeat, over many rows and restarts, code that
 # shorter tests run under ASan.
 set(plain_tests base_mem extract_sandbox index_recall slm_embedder slm_encoder_pass slm_generator slm_model slm_reader
