@@ -59,7 +59,7 @@ static struct devices find_devices(void)
 {
     struct devices found = { .len = 0 };
     model__set_up();
-    ggml_backend_reg_t backend = open_backend();
+    ggml_backend_reg_t backend = open_backend == NULL ? NULL : open_backend();
     if (backend == NULL) { /* The machine has no driver. */
         return found;
     }
