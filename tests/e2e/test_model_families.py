@@ -212,7 +212,7 @@ def test_reranked_points_say_that_they_were_cut(server):
     assert server.call("POST", "/collections/ranked/points/query/batch", batch)[1]["truncated"] == 4
 
 
-def test_a_chunk_is_split_until_the_embedder_reads_all_of_it(server):
+def test_all_of_a_long_chunk_is_in_its_vector(server):
     sentences = [f"The {word} is here, and so it will stay"
                  for word in ("cat", "dog", "hen", "cow", "fox")]
     whole = ". ".join(sentences) + "."
@@ -220,11 +220,15 @@ def test_a_chunk_is_split_until_the_embedder_reads_all_of_it(server):
     for _ in range(2):
         stored = server.ok("PUT", "/v1/collections/split/documents",
                            {"documents": [{"id": "a", "text": whole}]})
-        assert stored["documents"] == [{"id": "a", "chunks": 5}]
-    assert stored["tokens"] == 0  # The halves have kept their ids, and so their vectors.
-    chunks = [point["payload"] for point in stored_points(server, "split")]
-    assert [c["text"] for c in chunks] == [f"{s}." for s in sentences]
-    assert all(whole[c["begin"]:c["end"]] == c["text"] for c in chunks)
+        assert stored["documents"] == [{"id": "a", "chunks": 1}]
+    assert stored["tokens"] == 0  # The chunk has kept its vector.
+    [point] = stored_points(server, "split")
+    assert point["payload"]["text"] == whole
+    parts = [f"{s}." for s in sentences]
+    _, each = server.call("POST", "/v1/embeddings", {"model": "roberta", "input": parts})
+    mean = [sum(column) for column in zip(*(e["embedding"] for e in each["data"]))]
+    length = sum(x * x for x in mean) ** 0.5
+    assert point["vector"] == pytest.approx([x / length for x in mean], abs=1e-3)
 
 
 def test_what_cannot_be_split_is_told(server, tmp_path):

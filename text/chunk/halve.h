@@ -1,4 +1,4 @@
-/* Halve: makes two chunks of one that has more tokens than an embedder reads.
+/* Halve: makes two parts of a chunk that has more tokens than an embedder reads.
  *
  * The budget of chunk.h counts words, and a word of German or Russian is several tokens for most
  * models. The cut lies between sentences, items or rows if there is such a place near the middle,

@@ -8,7 +8,6 @@
 #include "server/rag/ingest/documents_embed.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_parts.h"
-#include "server/rag/ingest/documents_split.h"
 #include "server/rag/ingest/documents_store.h"
 #include "server/rag/retrieve/passages.h"
 #include "server/rag/retrieve/word_index.h"
@@ -141,10 +140,6 @@ enum shoal_err documents_put(struct gateway *g, struct document_progress *progre
         return rc;
     }
     rc = collection_check_key(b.collection, r.why); /* at once, not after minutes of embedding */
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_split(&b, r.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

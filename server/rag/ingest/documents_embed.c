@@ -2,7 +2,9 @@
 
 #include "server/models/metered.h"
 #include "server/rag/ingest/documents_head.h"
+#include "server/rag/ingest/documents_split.h"
 
+#include <math.h>
 #include <string.h>
 
 /* Texts of one call to the embedder. */
@@ -82,45 +84,81 @@ static enum shoal_err find_vectors(struct documents_batch *b, struct errbuf *why
 
 /* --- what is not ---------------------------------------------------------------------------- */
 
-/* What is to be embedded, and where the vectors go. */
-struct embedding_list {
-    struct slice *texts;
-    const float ***places;
-    struct document_in **documents;
-    size_t len;
-};
-
-static enum shoal_err list_texts(struct documents_batch *b, struct document_in *d,
-                                 struct embedding_list *w)
+/* Lists the chunks that have no vector yet. */
+static enum shoal_err list_new(struct documents_batch *b, struct chunk_part **out)
 {
-    for (size_t k = 0; k < d->chunks_len; k++) {
-        if (d->vectors[k] != NULL || d->chunks[k].text.len == 0) {
-            continue;
+    *out = NULL;
+    for (struct document_in *d = b->in.list; d < b->in.list + b->in.len; d++) {
+        for (size_t k = 0; !d->is_stored && k < d->chunks_len; k++) {
+            if (d->vectors[k] != NULL || d->chunks[k].text.len == 0) {
+                continue;
+            }
+            *out = arena_alloc(b->ctx->arena, sizeof(**out));
+            if (*out == NULL) {
+                return SHOAL_ENOMEM;
+            }
+            **out = (struct chunk_part){ .chunk = d->chunks[k], .document = d, .whole = k };
+            out = &(*out)->next;
         }
-        struct buf text;
-        buf_init(&text, EMBED_TEXT_MAX);
-        (void)chunk_put_embedded(&d->chunks[k], d->title, &text);
-        enum shoal_err rc = buf_keep(&text, b->ctx->arena, &w->texts[w->len]);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        w->documents[w->len] = d;
-        w->places[w->len++] = &d->vectors[k];
     }
     return SHOAL_OK;
 }
 
-static enum shoal_err embed_some(struct documents_batch *b, const struct embedding_list *w,
-                                 size_t first, size_t len, struct errbuf *why)
+/* The chunk whose parts are being added up. */
+struct chunk_sum {
+    float *vector; /* NULL: the next part is the first of its chunk */
+    bool is_truncated;
+};
+
+/* The vector of a chunk with several parts is the mean of theirs, weighted by their lengths. */
+static enum shoal_err take_vector(struct documents_batch *b, const struct chunk_part *part,
+                                  const float *vector, struct chunk_sum *sum)
 {
-    const struct metered_texts texts = { .collection = b->collection,
-                                         .use = TEXT_PASSAGE,
-                                         .model = b->embedder,
-                                         .list = w->texts + first,
-                                         .len = len };
+    struct document_in *d = part->document;
+    const bool is_last = part->next == NULL || part->next->document != d ||
+                         part->next->whole != part->whole;
+    if (sum->vector == NULL && !is_last) {
+        sum->vector = arena_array(b->ctx->arena, b->dim, sizeof(*sum->vector));
+        if (sum->vector == NULL) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    float square = 0;
+    for (size_t i = 0; sum->vector != NULL && i < b->dim; i++) {
+        sum->vector[i] += vector[i] * (float)part->chunk.text.len;
+        square += sum->vector[i] * sum->vector[i];
+    }
+    if (is_last) {
+        for (size_t i = 0; square > 0 && i < b->dim; i++) {
+            sum->vector[i] /= sqrtf(square);
+        }
+        d->vectors[part->whole] = square > 0 ? sum->vector : vector;
+        d->chunks_truncated += sum->is_truncated;
+        *sum = (struct chunk_sum){ .vector = NULL };
+    }
+    return SHOAL_OK;
+}
+
+/* Embeds the next parts, and moves *next behind them. */
+static enum shoal_err embed_some(struct documents_batch *b, const struct chunk_part **next,
+                                 struct chunk_sum *sum, struct errbuf *why)
+{
+    struct slice list[EMBED_BATCH];
+    struct metered_texts texts = {
+        .collection = b->collection, .use = TEXT_PASSAGE, .model = b->embedder, .list = list
+    };
+    const struct chunk_part *part = *next;
+    for (; *next != NULL && texts.len < EMBED_BATCH; *next = (*next)->next) {
+        struct buf text;
+        buf_init(&text, EMBED_TEXT_MAX);
+        (void)chunk_put_embedded(&(*next)->chunk, (*next)->document->title, &text);
+        const enum shoal_err rc = buf_keep(&text, b->ctx->arena, &list[texts.len++]);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
     struct embed_result got;
-    const enum shoal_err rc = metered_embed(gateway_model_router(b->gateway), b->ctx, &texts, &got,
-                                            why);
+    enum shoal_err rc = metered_embed(gateway_model_router(b->gateway), b->ctx, &texts, &got, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -130,39 +168,28 @@ static enum shoal_err embed_some(struct documents_batch *b, const struct embeddi
                        "collection for documents",
                        b->dim, got.dim);
     }
-    for (size_t i = 0; i < len; i++) {
-        *w->places[first + i] = got.vectors + i * got.dim;
-        w->documents[first + i]->chunks_truncated += embed_result_is_truncated(&got, i);
-    }
     b->tokens += got.tokens;
-    return SHOAL_OK;
+    for (size_t i = 0; rc == SHOAL_OK && part != *next; i++, part = part->next) {
+        sum->is_truncated |= embed_result_is_truncated(&got, i);
+        rc = take_vector(b, part, got.vectors + i * got.dim, sum);
+    }
+    return rc;
 }
 
-static enum shoal_err embed_new(struct documents_batch *b, struct errbuf *why)
+static enum shoal_err embed_new(struct documents_batch *b, const struct served_model *model,
+                                struct errbuf *why)
 {
-    struct embedding_list w = {
-        .texts = arena_array(b->ctx->arena, b->in.chunks_len, sizeof(*w.texts)),
-        .places = arena_array(b->ctx->arena, b->in.chunks_len, sizeof(*w.places)),
-        .documents = arena_array(b->ctx->arena, b->in.chunks_len, sizeof(struct document_in *)),
-    };
-    if (w.texts == NULL || w.places == NULL || w.documents == NULL) {
-        return SHOAL_ENOMEM;
+    struct chunk_part *parts = NULL;
+    enum shoal_err rc = list_new(b, &parts);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    for (size_t i = 0; i < b->in.len; i++) {
-        struct document_in *d = &b->in.list[i];
-        enum shoal_err rc = d->is_stored ? SHOAL_OK : list_texts(b, d, &w);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+    rc = documents_split(b, model, parts, why);
+    struct chunk_sum sum = { .vector = NULL };
+    for (const struct chunk_part *next = parts; rc == SHOAL_OK && next != NULL;) {
+        rc = embed_some(b, &next, &sum, why);
     }
-    for (size_t at = 0; at < w.len; at += EMBED_BATCH) {
-        const size_t len = w.len - at < EMBED_BATCH ? w.len - at : EMBED_BATCH;
-        enum shoal_err rc = embed_some(b, &w, at, len, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    return SHOAL_OK;
+    return rc;
 }
 
 enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
@@ -183,5 +210,5 @@ enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
         return SHOAL_ENOMEM;
     }
     rc = find_vectors(b, why);
-    return rc == SHOAL_OK ? embed_new(b, why) : rc;
+    return rc == SHOAL_OK ? embed_new(b, &model, why) : rc;
 }

@@ -21,9 +21,6 @@ static void hash_part(struct document_in *d)
         hash64_update(&h, texts[i].data, texts[i].len);
     }
     hash64_update(&h, begin, sizeof(begin));
-    if (d->chunks_split > 0) { /* An earlier version has stored other chunks of the same text. */
-        hash64_update(&h, &d->chunks_split, sizeof(d->chunks_split));
-    }
     snprintf(d->part_hash, sizeof(d->part_hash), "%016" PRIx64, hash64_value(&h));
 }
 

@@ -40,7 +40,6 @@ struct document_in {
     bool has_hash; /* The caller gave one. */
     struct text_chunk *chunks;
     size_t chunks_len;
-    size_t chunks_split;     /* So many of them come from halving (documents_split.h). */
     size_t chunks_truncated; /* The embedder has cut so many. */
     size_t text_len;         /* of the plain text that the chunks lie in */
     struct slice key;        /* see documents_head.h */

@@ -3,45 +3,37 @@
 #include "server/rag/ingest/documents_split.h"
 
 #include "server/models/model_router.h"
-#include "shard/state/op.h"
 #include "text/chunk/halve.h"
 
 #define COUNTED_BYTES_MAX (4u << 20) /* of one call */
 #define TEXT_BYTES_MAX (1u << 20)
 
-/* The chunks of all documents form one list, in their order. */
-struct split_chunk {
-    struct text_chunk chunk;
-    struct document_in *document;
-    bool is_settled;
-    struct split_chunk *next;
-};
-
 struct splitter {
     struct documents_batch *batch;
     struct model_router *router;
-    struct served_model model;
     struct buf texts; /* of the chunks that wait to be counted, one behind the other */
     struct slice list[WORKER_TEXTS_MAX];
-    struct split_chunk *waiting[WORKER_TEXTS_MAX];
+    struct chunk_part *waiting[WORKER_TEXTS_MAX];
     size_t len;
     bool has_halved; /* in this round */
 };
 
-static enum shoal_err halve(struct splitter *s, struct split_chunk *c)
+static enum shoal_err halve(struct splitter *s, struct chunk_part *c)
 {
     struct documents_batch *b = s->batch;
     struct text_chunk halves[2];
-    struct split_chunk *second = arena_array(b->ctx->arena, 1, sizeof(*second));
+    struct chunk_part *second = arena_array(b->ctx->arena, 1, sizeof(*second));
     const enum shoal_err rc = second == NULL ? SHOAL_ENOMEM
                                              : chunk_halve(&c->chunk, b->ctx->arena, halves);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    *second = (struct split_chunk){ .chunk = halves[1], .document = c->document, .next = c->next };
-    *c = (struct split_chunk){ .chunk = halves[0], .document = c->document, .next = second };
-    c->document->chunks_split++;
-    b->in.chunks_len++;
+    *second = (struct chunk_part){
+        .chunk = halves[1], .document = c->document, .whole = c->whole, .next = c->next
+    };
+    c->chunk = halves[0];
+    c->is_settled = false;
+    c->next = second;
     s->has_halved = true;
     return SHOAL_OK;
 }
@@ -51,7 +43,7 @@ static enum shoal_err count_waiting(struct splitter *s, struct errbuf *why)
     const struct documents_batch *b = s->batch;
     uint32_t tokens[WORKER_TEXTS_MAX];
     uint32_t tokens_max = 0;
-    const struct worker_texts texts = { .model = slice_from_str(s->model.name),
+    const struct worker_texts texts = { .model = b->embedder,
                                         .list = s->list,
                                         .len = s->len,
                                         .wait = { b->ctx->deadline_ns, b->ctx->flow } };
@@ -60,7 +52,7 @@ static enum shoal_err count_waiting(struct splitter *s, struct errbuf *why)
     }
     enum shoal_err rc = model_router_count(s->router, &texts, tokens, &tokens_max, why);
     for (size_t i = 0; rc == SHOAL_OK && i < s->len; i++) {
-        if (tokens[i] > tokens_max && b->in.chunks_len < OP_POINTS_MAX) {
+        if (tokens[i] > tokens_max) {
             rc = halve(s, s->waiting[i]);
         }
     }
@@ -70,7 +62,7 @@ static enum shoal_err count_waiting(struct splitter *s, struct errbuf *why)
 }
 
 /* Halving helps only while the chunk's own text is a good part of what is embedded. */
-static enum shoal_err add_waiting(struct splitter *s, struct split_chunk *c)
+static enum shoal_err add_waiting(struct splitter *s, struct chunk_part *c)
 {
     const size_t before = s->texts.len;
     const size_t own = c->chunk.end - c->chunk.begin;
@@ -85,12 +77,12 @@ static enum shoal_err add_waiting(struct splitter *s, struct split_chunk *c)
     return s->texts.failed;
 }
 
-static enum shoal_err run_rounds(struct splitter *s, struct split_chunk *first, struct errbuf *why)
+static enum shoal_err run_rounds(struct splitter *s, struct chunk_part *first, struct errbuf *why)
 {
     enum shoal_err rc = SHOAL_OK;
     do {
         s->has_halved = false;
-        for (struct split_chunk *c = first; rc == SHOAL_OK && c != NULL; c = c->next) {
+        for (struct chunk_part *c = first; rc == SHOAL_OK && c != NULL; c = c->next) {
             rc = c->is_settled ? SHOAL_OK : add_waiting(s, c);
             if (rc == SHOAL_OK &&
                 (s->len == WORKER_TEXTS_MAX || s->texts.len > COUNTED_BYTES_MAX)) {
@@ -102,57 +94,21 @@ static enum shoal_err run_rounds(struct splitter *s, struct split_chunk *first, 
     return rc;
 }
 
-/* Gives each document its chunks back. Its first point stays its head. */
-static enum shoal_err take_back(struct documents_batch *b, const struct split_chunk *c)
+enum shoal_err documents_split(struct documents_batch *b, const struct served_model *embedder,
+                               struct chunk_part *first, struct errbuf *why)
 {
-    for (struct document_in *d = b->in.list; d < b->in.list + b->in.len; d++) {
-        const struct point_id *former = d->points;
-        d->chunks_len += d->chunks_split;
-        if (d->chunks_split > 0) {
-            d->chunks = arena_array(b->ctx->arena, d->chunks_len, sizeof(*d->chunks));
-            d->points = arena_array(b->ctx->arena, d->chunks_len, sizeof(*d->points));
-            if (d->chunks == NULL || d->points == NULL) {
-                return SHOAL_ENOMEM;
-            }
-        }
-        for (size_t i = 0; c != NULL && c->document == d; i++, c = c->next) {
-            d->chunks[i] = c->chunk;
-            d->points[i] = i == 0 ? former[0] : documents_chunk_id(c->chunk.id);
-        }
+    if (first == NULL || !served_model_knows_calls(embedder)) {
+        return SHOAL_OK;
     }
-    return SHOAL_OK;
-}
-
-enum shoal_err documents_split(struct documents_batch *b, struct errbuf *why)
-{
     struct splitter s = {
         .batch = b, .router = model_router_for(gateway_model_router(b->gateway), b->collection)
     };
-    if (b->in.chunks_len == 0) {
-        return SHOAL_OK;
-    }
-    enum shoal_err rc = model_router_find(s.router, MODEL_EMBEDDER,
-                                          slice_from_str(b->collection->embedder), &s.model, why);
-    if (rc != SHOAL_OK || !served_model_knows_calls(&s.model)) {
-        return rc;
-    }
-    struct split_chunk *all = arena_array(b->ctx->arena, b->in.chunks_len, sizeof(*all));
-    if (all == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    struct split_chunk *c = all;
-    for (struct document_in *d = b->in.list; d < b->in.list + b->in.len; d++) {
-        for (size_t i = 0; i < d->chunks_len; i++, c++) {
-            *c = (struct split_chunk){ .chunk = d->chunks[i], .document = d, .next = c + 1 };
-        }
-    }
-    all[b->in.chunks_len - 1].next = NULL;
     buf_init(&s.texts, COUNTED_BYTES_MAX + TEXT_BYTES_MAX);
-    rc = run_rounds(&s, all, why);
+    const enum shoal_err rc = run_rounds(&s, first, why);
     buf_release(&s.texts);
     if (rc == SHOAL_EUNSUPPORTED) { /* A worker of an earlier version has had its turn. */
         err_clear(why);
-        rc = SHOAL_OK;
+        return SHOAL_OK;
     }
-    return rc == SHOAL_OK ? take_back(b, all) : rc;
+    return rc;
 }

@@ -1,18 +1,30 @@
 /* Documents split: a chunk that has more tokens than the collection's embedder reads is halved
- * until it fits, so that all its text is in a vector.
+ * until its parts fit, so that all its text is in its vector. The parts are only embedded. Stored
+ * as chunks of their own, they were found less often than the whole.
  *
  * Only a worker can count tokens, so the chunks for a provider's embedder stay as they are. So does
- * one whose title and headings take most of the room, and all that would take the request over its
- * limit of chunks. The embedder then cuts them, and the reply says so.
+ * one whose title and headings take most of the room. The embedder then cuts them, and the reply
+ * says so.
  *
  * Private to documents*.c. Threads: as the request; blocks while the embedder is loaded. */
 #ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_SPLIT_H
 #define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_SPLIT_H
 
+#include "server/models/served_model.h"
 #include "server/rag/ingest/documents_store.h"
 
-/* Changes the chunks and points of a batch that is prepared. Errors are those of model_router_find
- * and model_router_count. */
-SHOAL_MUST_CHECK enum shoal_err documents_split(struct documents_batch *b, struct errbuf *why);
+/* A chunk that is to be embedded, or a part of one. The parts of a chunk follow each other. */
+struct chunk_part {
+    struct text_chunk chunk;
+    struct document_in *document;
+    size_t whole;    /* the chunk's place in its document */
+    bool is_settled; /* It fits, or halving would not help. */
+    struct chunk_part *next;
+};
+
+/* Halves the parts of the list in place. Errors are those of model_router_count. */
+SHOAL_MUST_CHECK enum shoal_err documents_split(struct documents_batch *b,
+                                                const struct served_model *embedder,
+                                                struct chunk_part *first, struct errbuf *why);
 
 #endif
