@@ -373,7 +373,6 @@ static void assert_halves(const char *markdown, const char *first, const char *s
         assert_string_equal(arena_strndup(&c.arena, h->text.data, h->text.len),
                             i == 0 ? first : second);
         assert_memory_equal(h->text.data + h->text.len - own, c.document.text.data + h->begin, own);
-        assert_memory_not_equal(h->id, halves[1 - i].id, sizeof(h->id));
     }
     release(&c);
 }

@@ -1,6 +1,5 @@
 #include "text/chunk/halve.h"
 
-#include "base/hash.h"
 #include "text/chunk/unit.h"
 #include "text/parts.h"
 
@@ -134,8 +133,6 @@ enum shoal_err chunk_halve(const struct text_chunk *chunk, struct arena *arena,
     }
     for (size_t half = 0; half < 2; half++) {
         out[half].words = unit__words(unit__measure(out[half].text));
-        out[half].id[0] = hash64_seeded(chunk->id, sizeof(chunk->id), 2 * half);
-        out[half].id[1] = hash64_seeded(chunk->id, sizeof(chunk->id), 2 * half + 1);
     }
     return SHOAL_OK;
 }

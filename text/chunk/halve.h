@@ -14,8 +14,8 @@
 /* A chunk with fewer bytes of its own is not halved. */
 #define CHUNK_HALVE_BYTES_MIN 32
 
-/* The halves lie in the chunk's text or in the arena. Their ids follow from the chunk's, and they
- * keep its page and line. SHOAL_EINVAL: it is too short; SHOAL_ENOMEM. */
+/* The halves lie in the chunk's text or in the arena. They keep its id, page and line.
+ * SHOAL_EINVAL: it is too short; SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err chunk_halve(const struct text_chunk *chunk, struct arena *arena,
                                             struct text_chunk out[2]);
 
