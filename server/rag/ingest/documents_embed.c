@@ -129,7 +129,7 @@ static enum shoal_err take_vector(struct documents_batch *b, const struct chunk_
         square += sum->vector[i] * sum->vector[i];
     }
     if (is_last) {
-        for (size_t i = 0; square > 0 && i < b->dim; i++) {
+        for (size_t i = 0; sum->vector != NULL && square > 0 && i < b->dim; i++) {
             sum->vector[i] /= sqrtf(square);
         }
         d->vectors[part->whole] = square > 0 ? sum->vector : vector;
