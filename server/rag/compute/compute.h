@@ -1,0 +1,43 @@
+/* Compute: answers that are looked up or calculated in a table, and not read from prose.
+ *
+ * The tables among the passages are read back into rows and columns. The question becomes a typed
+ * query on one of them, which runs over all its rows, also those in chunks that the search has not
+ * found. A language model may choose the query, but it never does the arithmetic.
+ *
+ * Threads: any; blocks. Results lie in ctx->arena. */
+#ifndef SHOAL_SERVER_RAG_COMPUTE_COMPUTE_H
+#define SHOAL_SERVER_RAG_COMPUTE_COMPUTE_H
+
+#include "base/err.h"
+#include "query/query.h"
+#include "server/gateway/gateway.h"
+#include "server/models/model_router.h"
+#include "server/rag/retrieve/passages.h"
+
+struct compute_request {
+    struct gateway *gateway;
+    struct model_router *models; /* the view for the collection */
+    const struct collection *collection;
+    const struct query_context *ctx;
+    const struct filter *filter; /* NULL: none */
+    struct slice question;
+    bool may_generate; /* A language model may be asked to choose the query. */
+};
+
+struct computation {
+    struct slice text;  /* the answer with its calculation, and [n] for the cited passages */
+    size_t cited_len;   /* The first so many of found->list are cited. */
+    struct slice quote; /* the rows or cells that were used */
+    struct slice query; /* for the trace */
+    float confidence;   /* 0..1 */
+};
+
+/* Answers from the tables among `found`, and moves the passages that it cites to the front of that
+ * list, adding them if need be. An empty out->text means that no table answers; `found` is then
+ * unchanged. Without a table among the passages, it only scans their text. Errors are those of
+ * query_fetch() and metered_chat(). */
+SHOAL_MUST_CHECK enum shoal_err compute_answer(const struct compute_request *r,
+                                               struct passages *found, struct computation *out,
+                                               struct errbuf *why);
+
+#endif
