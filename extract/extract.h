@@ -29,6 +29,10 @@
 /* No part is longer, whatever one block holds. */
 #define EXTRACT_PART_BYTES_MAX (8u << 20)
 
+/* So many warnings has a file at most, each of so many bytes with its newline. */
+#define EXTRACT_WARNINGS_MAX 32
+#define EXTRACT_WARNING_BYTES_MAX 1024
+
 struct extract_source {
     int fd;           /* of a regular file or a memfd, open for reading; stays the caller's */
     const char *name; /* its path or file name, whose ending helps to tell the kind; may be NULL */
@@ -42,6 +46,9 @@ struct extract_part {
     uint32_t line;     /* of the file, with which plain text and Markdown begin, from 1; 0 in HTML,
                           which says itself where it stands (markup.h) */
     bool is_last;
+    /* The last part tells what was not read of the file: a line for each warning, which ends in a
+     * newline. UTF-8 without other control characters, borrowed during the call. */
+    struct slice warnings;
 };
 
 /* Hands out the parts in order, at least one unless it fails. What `take` returns other than

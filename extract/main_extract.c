@@ -8,6 +8,7 @@
  * The file is mapped, not read: that needs no memory of our own, however large it is, and leaves no
  * descriptor of it. Then all rights go, and only then somebody looks at its bytes. */
 #include "base/err.h"
+#include "base/scan.h"
 #include "base/slice.h"
 #include "extract/extract.h"
 #include "extract/kind.h"
@@ -53,6 +54,9 @@ static enum shoal_err take(void *arg, const struct extract_part *part)
     }
     job->text_bytes_left -= part->text.len;
     if (job->for_people) {
+        for (struct text_lines l = lines_of(part->warnings); lines_next(&l);) {
+            fprintf(stderr, "%s: warning: %.*s\n", job->name, (int)l.line.len, l.line.data);
+        }
         return pipe__write_bytes(STDOUT_FILENO, part->text, &job->why);
     }
     const struct pipe_head head = { .kind = PIPE_PART,

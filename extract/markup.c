@@ -7,10 +7,13 @@
 #include "extract/part_writer.h"
 #include "extract/prose.h"
 #include "extract/text_parts.h"
+#include "extract/warnings.h"
 
 #include <assert.h>
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #define LEVELS 6
@@ -29,6 +32,7 @@ struct markup {
     unsigned inner;                          /* how many these are */
     struct part_writer parts;
     struct text_parts lines; /* of plain text and Markdown */
+    struct warnings warnings;
 
     /* What every part begins with. */
     struct buf head;             /* <title> and <meta> */
@@ -87,6 +91,26 @@ const char *markup_name(const struct markup *m)
 bool markup_is_wanted(const struct markup *m)
 {
     return m->parts.failed == SHOAL_OK;
+}
+
+void markup_warn_page(struct markup *m, uint32_t page, const char *text)
+{
+    const char *name = markup_name(m);
+    warnings__add(&m->warnings,
+                  m->inner == 0     ? ""
+                  : name[0] != '\0' ? name
+                                    : "an attachment",
+                  page, text);
+}
+
+void markup_warn(struct markup *m, const char *format, ...)
+{
+    char text[EXTRACT_WARNING_BYTES_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    markup_warn_page(m, 0, text);
 }
 
 /* --- text within elements --------------------------------------------------------------------- */
@@ -219,6 +243,7 @@ enum shoal_err markup_end(struct markup *m, struct errbuf *why)
     if (m->parts.type == html_type) {
         close_lists(m, 0);
     }
+    warnings__print(&m->warnings, &m->parts.warnings);
     part_writer__cut(&m->parts, true);
     enum shoal_err rc = m->parts.failed;
     return rc == SHOAL_OK ? rc : err_set(why, rc, "the text cannot be taken: %s", err_text(rc));

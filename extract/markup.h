@@ -90,6 +90,16 @@ void markup_markdown(struct markup *m, struct slice text);
 SHOAL_MUST_CHECK bool markup_inner_begin(struct markup *m, const char *name);
 void markup_inner_end(struct markup *m);
 
+/* --- what is not read ------------------------------------------------------------------------- */
+
+/* Tells the user that something of the file is left out or may be wrong, at any time before
+ * markup_end(). The text begins in lower case, has no full stop, and names a remedy if there is
+ * one: "its XFA form is not read: print it to a new PDF file". It may quote any bytes of the file.
+ * Within an inner document it gets that one's name before it. The same warning is told once. */
+void markup_warn(struct markup *m, const char *format, ...) SHOAL_PRINTF(2, 3);
+/* Warns of a page, from 1. Pages with the same text are told together: "pages 2-4, 9: damaged". */
+void markup_warn_page(struct markup *m, uint32_t page, const char *text);
+
 /* False once nothing more is wanted: a converter with much to go may then stop. */
 bool markup_is_wanted(const struct markup *m);
 

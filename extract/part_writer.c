@@ -8,11 +8,13 @@ void part_writer__init(struct part_writer *p, markup_take *take, void *arg)
 {
     *p = (struct part_writer){ .take = take, .arg = arg, .line = 1 };
     buf_init(&p->text, EXTRACT_PART_BYTES_MAX);
+    buf_init(&p->warnings, EXTRACT_WARNINGS_MAX * EXTRACT_WARNING_BYTES_MAX);
 }
 
 void part_writer__release(struct part_writer *p)
 {
     buf_release(&p->text);
+    buf_release(&p->warnings);
 }
 
 bool part_writer__is_full(const struct part_writer *p)
@@ -26,7 +28,7 @@ void part_writer__cut(struct part_writer *p, bool is_last)
     if (p->failed != SHOAL_OK) {
         return;
     }
-    p->failed = p->text.failed;
+    p->failed = p->text.failed != SHOAL_OK ? p->text.failed : p->warnings.failed;
     if (p->failed != SHOAL_OK) {
         return;
     }
@@ -36,6 +38,7 @@ void part_writer__cut(struct part_writer *p, bool is_last)
         .number = p->number,
         .line = p->line,
         .is_last = is_last,
+        .warnings = buf_slice(&p->warnings),
     };
     p->failed = p->take(p->arg, &part);
     p->number++;

@@ -20,6 +20,7 @@ struct part_writer {
     markup_take *take;
     void *arg;
     struct buf text;       /* of the part under way */
+    struct buf warnings;   /* for the last part */
     const char *type;      /* NULL until it is known */
     uint32_t number;       /* of the part under way */
     uint32_t line;         /* see struct extract_part */

@@ -21,6 +21,7 @@ struct converted {
     const char *type;
     uint32_t parts;
     bool had_last;
+    char warnings[4096]; /* their lines, as far as they fit */
     struct errbuf why;
 };
 
@@ -34,6 +35,11 @@ static inline enum shoal_err take_part(void *arg, const struct extract_part *par
     assert_true(c->type == NULL || strcmp(c->type, part->type) == 0);
     c->type = part->type;
     c->had_last = part->is_last;
+    assert_true(part->is_last || part->warnings.len == 0);
+    if (part->warnings.len > 0) {
+        snprintf(c->warnings, sizeof(c->warnings), "%.*s", (int)part->warnings.len,
+                 part->warnings.data);
+    }
     if (c->parts++ > 0) {
         buf_printf(&c->text, "\n=== %u\n", part->number);
     }

@@ -297,6 +297,45 @@ static void test_document_within_the_document(void **state)
     buf_release(&c.text);
 }
 
+static void test_warnings_are_told_once_with_their_place(void **state)
+{
+    (void)state;
+    struct converted c;
+    struct markup *m = begin(&c);
+    static const uint32_t pages[] = { 2, 3, 3, 4, 9 };
+    markup_warn(m, "the file %s is not read", "a\n\x1B[1m\xFF");
+    for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
+        markup_warn_page(m, pages[i], "no text");
+        markup_warn(m, "again");
+    }
+    assert_true(markup_inner_begin(m, "scan.pdf"));
+    markup_warn_page(m, 1, "no text");
+    markup_inner_end(m);
+    end(&c, m);
+    assert_string_equal(c.warnings, "the file a  [1m\xEF\xBF\xBD is not read\n"
+                                    "pages 2-4, 9: no text\n"
+                                    "again\n"
+                                    "scan.pdf: page 1: no text\n");
+    buf_release(&c.text);
+}
+
+static void test_warnings_beyond_the_bound_are_counted(void **state)
+{
+    (void)state;
+    struct converted c;
+    struct markup *m = begin(&c);
+    markup_warn(m, "%2000s", "long");
+    for (uint32_t i = 1; i <= 100; i++) {
+        markup_warn_page(m, 2 * i, "even");
+        markup_warn(m, "number %u", i);
+    }
+    end(&c, m);
+    assert_non_null(strstr(c.warnings, "  ...\npages 2, 4, "));
+    assert_non_null(strstr(c.warnings, " 22, 24 and 88 more: even\n"));
+    assert_non_null(strstr(c.warnings, "number 29\nand 71 more like these\n"));
+    buf_release(&c.text);
+}
+
 static enum shoal_err refuse(void *arg, const struct extract_part *part)
 {
     (void)part;
@@ -360,6 +399,8 @@ int main(void)
         cmocka_unit_test(test_grid_without_memory_ends),
         cmocka_unit_test(test_plain_text_counts_lines_across_parts),
         cmocka_unit_test(test_document_within_the_document),
+        cmocka_unit_test(test_warnings_are_told_once_with_their_place),
+        cmocka_unit_test(test_warnings_beyond_the_bound_are_counted),
         cmocka_unit_test(test_refused_part_ends_it),
         cmocka_unit_test(test_survives_each_failed_allocation),
     };

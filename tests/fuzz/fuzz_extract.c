@@ -32,6 +32,7 @@ static enum shoal_err take(void *arg, const struct extract_part *part)
     struct seen *seen = arg;
     require(!seen->had_last && part->number == seen->parts);
     require(part->text.len <= EXTRACT_PART_BYTES_MAX && utf8_valid(part->text));
+    require(utf8_valid(part->warnings));
     require(seen->type == NULL || strcmp(seen->type, part->type) == 0);
     seen->type = part->type;
     seen->had_last = part->is_last;
