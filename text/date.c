@@ -1,0 +1,326 @@
+/* A text is read as fields, which are runs of digits or of letters. Each field gets a letter for
+ * what it may be, and a date is a sequence of such letters from the list of shapes. */
+#include "text/date.h"
+
+#include "base/scan.h"
+#include "text/utf8.h"
+
+#include <string.h>
+
+#define FIELDS_MAX 3
+#define GAP_BYTES_MAX 3 /* between two fields of a date */
+#define WORD_BYTES_MAX 12
+#define VERSION_PARTS 4
+
+enum field_kind {
+    FIELD_YEAR = 'Y',
+    FIELD_SMALL = 'N', /* one or two digits */
+    FIELD_MONTH = 'M',
+    FIELD_QUARTER = 'Q',
+    FIELD_COMPACT = 'C', /* eight digits */
+    FIELD_OTHER = '?',
+};
+
+struct date_field {
+    size_t begin, end;
+    enum field_kind kind;
+    unsigned value;
+};
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+/* Returns the length of the Latin letter at `at`, or 0. */
+static size_t letter_len(struct slice text, size_t at)
+{
+    if (at >= text.len) {
+        return 0;
+    }
+    const struct utf8_step step = utf8_step(text.data + at, text.len - at);
+    const uint32_t folded = step.kind == UTF8_CHAR ? utf8_fold(step.code) : 0;
+    return folded >= 'a' && folded <= 'z' ? step.len : 0;
+}
+
+/* Returns the word in lower case without accents, or an empty one if it is too long. */
+static struct slice fold_word(struct slice word, char room[WORD_BYTES_MAX])
+{
+    size_t len = 0;
+    for (size_t at = 0; at < word.len;) {
+        const size_t step = letter_len(word, at);
+        if (step == 0 || len == WORD_BYTES_MAX) {
+            return slice_make(room, 0);
+        }
+        room[len++] = (char)utf8_fold(utf8_step(word.data + at, step).code);
+        at += step;
+    }
+    return slice_make(room, len);
+}
+
+unsigned date_month(struct slice word)
+{
+    static const char *const names[] = {
+        "january jan januar janvier janv enero ene",
+        "february feb februar fevrier fevr febrero",
+        "march mar marz maerz mrz mars marzo",
+        "april apr avril avr abril abr",
+        "may mai mayo",
+        "june jun juni juin junio",
+        "july jul juli juillet juil julio",
+        "august aug aout agosto",
+        "september sep sept septembre septiembre",
+        "october oct oktober okt octobre octubre",
+        "november nov novembre noviembre",
+        "december dec dezember dez decembre diciembre dic",
+    };
+    char room[WORD_BYTES_MAX];
+    const struct slice folded = fold_word(word, room);
+    for (unsigned i = 0; folded.len >= 3 && i < 12; i++) {
+        if (line_is_one_of(folded, names[i])) {
+            return i + 1;
+        }
+    }
+    return 0;
+}
+
+/* --- fields --------------------------------------------------------------------------------- */
+
+/* Reads the digits at `at`, and returns where they end. Nine digits or more give UINT32_MAX. */
+static size_t read_digits(struct slice text, size_t at, unsigned *value)
+{
+    const size_t begin = at;
+    *value = 0;
+    for (; at < text.len && is_digit(text.data[at]); at++) {
+        *value = at - begin < 8 ? *value * 10 + (unsigned)(text.data[at] - '0') : UINT32_MAX;
+    }
+    return at;
+}
+
+static bool is_year(unsigned value)
+{
+    return value >= 1900 && value <= 2099;
+}
+
+static size_t word_end(struct slice text, size_t at)
+{
+    for (size_t step; (step = letter_len(text, at)) > 0;) {
+        at += step;
+    }
+    return at;
+}
+
+static struct date_field read_number(struct slice text, size_t at)
+{
+    static const char *const ordinals[] = { "st", "nd", "rd", "th", "er" };
+    struct date_field f = { .begin = at, .kind = FIELD_OTHER };
+    f.end = read_digits(text, at, &f.value);
+    const size_t digits = f.end - at;
+    if (digits <= 2) {
+        const struct slice ending = slice_make(text.data + f.end, word_end(text, f.end) - f.end);
+        f.end += WORD_IS_AMONG(ending, ordinals) ? ending.len : 0;
+        f.kind = FIELD_SMALL;
+    } else if (digits == 4 && is_year(f.value)) {
+        f.kind = FIELD_YEAR;
+    } else if (digits == 8 && is_year(f.value / 10000)) {
+        f.kind = FIELD_COMPACT;
+    }
+    return f;
+}
+
+static struct date_field read_word(struct slice text, size_t at)
+{
+    struct date_field f = { .begin = at, .end = word_end(text, at), .kind = FIELD_OTHER };
+    const struct slice word = slice_make(text.data + at, f.end - at);
+    const bool is_fiscal = word.len == 2 && line_begins(word, "fy");
+    const size_t digits_begin = f.end + (is_fiscal && f.end < text.len && text.data[f.end] == ' ');
+    unsigned number = 0;
+    const size_t digits = read_digits(text, digits_begin, &number) - digits_begin;
+    if (word.len == 1 && line_begins(word, "q") && digits == 1 && number >= 1 && number <= 4) {
+        return (struct date_field){ at, f.end + 1, FIELD_QUARTER, 3 * number - 2 };
+    }
+    if (is_fiscal && (digits == 2 || (digits == 4 && is_year(number)))) {
+        return (struct date_field){ at, digits_begin + digits, FIELD_YEAR,
+                                    digits == 2 ? 2000 + number : number };
+    }
+    f.value = date_month(word);
+    f.kind = f.value > 0 ? FIELD_MONTH : FIELD_OTHER;
+    return f;
+}
+
+static bool next_field(struct slice text, size_t at, struct date_field *out)
+{
+    while (at < text.len && !is_digit(text.data[at]) && letter_len(text, at) == 0) {
+        at += utf8_step(text.data + at, text.len - at).len;
+    }
+    if (at >= text.len) {
+        return false;
+    }
+    *out = is_digit(text.data[at]) ? read_number(text, at) : read_word(text, at);
+    return true;
+}
+
+/* Reads the fields that follow fields[0] closely, and spells the kinds of all into `shape`. */
+static void read_shape(struct slice text, struct date_field *fields, char shape[FIELDS_MAX + 1])
+{
+    static const char *const fillers[] = { "de", "del", "of" };
+    size_t len = 1;
+    size_t at = fields[0].end;
+    struct date_field f;
+    shape[0] = (char)fields[0].kind;
+    while (len < FIELDS_MAX && next_field(text, at, &f) && f.begin - at <= GAP_BYTES_MAX) {
+        if (!WORD_IS_AMONG(slice_make(text.data + f.begin, f.end - f.begin), fillers)) {
+            shape[len] = (char)f.kind;
+            fields[len++] = f;
+        }
+        at = f.end;
+    }
+    shape[len] = '\0';
+}
+
+/* --- dates ---------------------------------------------------------------------------------- */
+
+/* Returns the one sign that joins two numbers of a date, or NUL. Chinese and Japanese join them by
+ * a character of three bytes. */
+static char joint(struct slice text, const struct date_field *f)
+{
+    const size_t len = f[1].begin - f[0].end;
+    const char sign = text.data[f[0].end];
+    if (len == 3 && utf8_is_ideograph(utf8_step(text.data + f[0].end, len).code)) {
+        return '-';
+    }
+    return len == 1 && (sign == '-' || sign == '_' || sign == '.' || sign == '/') ? sign : '\0';
+}
+
+/* Without the name of a month, numbers are a date only if they are joined as those of dates are. */
+static bool is_joined(struct slice text, const struct date_field *f, const char *shape)
+{
+    if (shape[1] == '\0' || strpbrk(shape, "MQ") != NULL) {
+        return true;
+    }
+    const char sign = joint(text, f);
+    if (shape[2] != '\0') {
+        return sign != '\0' && sign == joint(text, f + 1);
+    }
+    const struct date_field *month = &f[shape[0] == FIELD_YEAR];
+    const bool is_ideograph = f[1].begin - f[0].end == 3;
+    return sign != '\0' && sign != '.' && (month->end - month->begin == 2 || is_ideograph);
+}
+
+static bool is_valid(const struct date *d)
+{
+    return d->month >= 1 && d->month <= 12 && d->day <= 31;
+}
+
+static bool read_date(struct slice text, struct date_field first, struct date *out)
+{
+    /* The places of year, month and day among the fields; FIELDS_MAX: there is none. */
+    static const struct {
+        const char *shape;
+        unsigned char year, month, day;
+    } shapes[] = {
+        { "YNN", 0, 1, 2 }, { "NNY", 2, 1, 0 }, { "NNY", 2, 0, 1 }, { "NMY", 2, 1, 0 },
+        { "MNY", 2, 0, 1 }, { "YMN", 0, 1, 2 }, { "MY", 1, 0, 3 },  { "YM", 0, 1, 3 },
+        { "QY", 1, 0, 3 },  { "YQ", 0, 1, 3 },  { "YN", 0, 1, 3 },  { "NY", 1, 0, 3 },
+    };
+    struct date_field f[FIELDS_MAX + 1] = { first };
+    char shape[FIELDS_MAX + 1];
+    read_shape(text, f, shape);
+    for (size_t i = 0; i < sizeof(shapes) / sizeof(*shapes); i++) {
+        const char *wanted = shapes[i].shape;
+        const size_t len = strlen(wanted);
+        *out = (struct date){ .year = f[shapes[i].year].value,
+                              .month = f[shapes[i].month].value,
+                              .day = f[shapes[i].day].value,
+                              .is_quarter = strchr(wanted, FIELD_QUARTER) != NULL,
+                              .begin = first.begin,
+                              .end = f[len - 1].end };
+        if (strncmp(shape, wanted, len) == 0 && is_valid(out) && is_joined(text, f, wanted)) {
+            out->is_ambiguous = strcmp(wanted, "NNY") == 0 && joint(text, f) != '.' &&
+                                out->day >= 1 && out->day <= 12;
+            out->is_month_first = strcmp(wanted, "NNY") == 0 && out->day > 12 && shapes[i].day == 1;
+            return true;
+        }
+    }
+    *out = (struct date){ .year = first.value, .begin = first.begin, .end = first.end };
+    if (first.kind != FIELD_COMPACT) {
+        return first.kind == FIELD_YEAR;
+    }
+    out->year = first.value / 10000;
+    out->month = first.value / 100 % 100;
+    out->day = first.value % 100;
+    return is_valid(out) && out->day > 0;
+}
+
+bool date_next(struct slice text, size_t from, struct date *out)
+{
+    for (struct date_field f; next_field(text, from, &f); from = f.end) {
+        if (f.kind != FIELD_OTHER && read_date(text, f, out)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int precision(const struct date *d)
+{
+    return (d->year > 0) + (d->month > 0) + (d->day > 0);
+}
+
+bool date_find(struct slice text, struct date *out)
+{
+    *out = (struct date){ .year = 0 };
+    for (struct date d = { .end = 0 }; date_next(text, d.end, &d);) {
+        if (precision(&d) >= precision(out)) {
+            *out = d;
+        }
+    }
+    return out->year > 0;
+}
+
+/* --- versions ------------------------------------------------------------------------------- */
+
+/* Reads numbers with points between them, and returns how many they are. */
+static size_t read_version(struct slice text, size_t at, struct version_number *out)
+{
+    size_t parts = 0;
+    out->key = 0;
+    do {
+        unsigned value = 0;
+        out->end = read_digits(text, at, &value);
+        parts++;
+        out->key |= (uint64_t)(value < UINT16_MAX ? value : UINT16_MAX)
+                    << (16 * (VERSION_PARTS - parts));
+        at = out->end + 1;
+    } while (parts < VERSION_PARTS && at < text.len && text.data[at - 1] == '.' &&
+             is_digit(text.data[at]));
+    return parts;
+}
+
+bool version_find(struct slice text, struct version_number *out)
+{
+    static const char *const words[] = { "v",       "ver",     "version", "rev",    "revision",
+                                         "edition", "release", "ausgabe", "fassung" };
+    struct date_field before = { .end = 0 };
+    struct date_field f;
+    bool is_found = false;
+    for (; next_field(text, before.end, &f); before = f) {
+        struct date date;
+        if (!is_digit(text.data[f.begin])) {
+            continue;
+        }
+        if (read_date(text, f, &date)) {
+            f.end = date.end;
+            continue;
+        }
+        const struct slice word = slice_make(text.data + before.begin, before.end - before.begin);
+        const bool is_named = WORD_IS_AMONG(word, words) && f.begin - before.end <= 2;
+        struct version_number found = { .begin = is_named ? before.begin : f.begin };
+        if (read_version(text, f.begin, &found) > 1 || is_named) {
+            *out = found;
+            is_found = true;
+        }
+        f.end = found.end;
+    }
+    return is_found;
+}
