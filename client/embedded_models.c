@@ -6,9 +6,11 @@
 #include "base/thread.h"
 #include "server/models/provider_registry.h"
 #include "server/process/child.h"
+#include "server/process/options.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /* The generator's registrations, and the caller's questions. */
 #define FRONT_THREADS 2
@@ -76,6 +78,14 @@ static enum shoal_err start_generator(struct embedded_models *m, struct errbuf *
         GENERATOR_NAME,   "--advertise", "off",       "--log-level", "warn",
         "--provider=off", NULL,
     };
+    /* The process would end over a wrong variable, and requests would wait for it in vain. */
+    struct options options;
+    rc = options_read((int)(sizeof(argv) / sizeof(*argv)) - 1, (char *const *)argv, environ,
+                      &options, why);
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, SHOAL_EINVAL, "the SHOALD_ variables keep the models from starting");
+    }
+    options_release(&options);
     model_router_expect(m->config.model_router, GENERATOR_NAME);
     return child_start("generator", program, argv, m->config.clock, &m->child, why);
 }

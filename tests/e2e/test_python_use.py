@@ -258,6 +258,16 @@ def test_what_the_embedder_cuts_gets_a_warning(shoal, tmp_path):
             db.search(long)
 
 
+def test_a_wrong_option_of_the_models_is_named(shoal, monkeypatch):
+    for value, said in (("many", "SHOALD_MODEL_CONTEXT"), ("7", "model-context: at least 256")):
+        monkeypatch.setenv("SHOALD_MODEL_CONTEXT", value)
+        with shoal.open("options") as db:
+            with pytest.raises(shoal.InvalidRequest, match=said):
+                db.add("A text.")
+            with pytest.raises(shoal.InvalidRequest, match=said):
+                db.ask("Which text?")
+
+
 def fetched(folder):
     return sorted(path.name for path in (folder / "shoal/models").iterdir())
 
