@@ -153,8 +153,7 @@ static enum shoal_err attempt_rank(struct model_route *route, void *arg, struct 
     const uint64_t before = call->stats->tokens;
     const enum shoal_err rc = route->provider == NULL
                                   ? rank_at_worker(route, call, why)
-                                  : provider_rank(route->provider, r->question, r->texts, r->len,
-                                                  call->scores, why);
+                                  : provider_rank(route->provider, r, call->scores, why);
     call->stats->tokens += route->provider == NULL ? 0 : route->provider->tokens;
     if (rc == SHOAL_OK) {
         model_meter_texts(&route->meter, r->len, call->stats->tokens - before);

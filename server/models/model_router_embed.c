@@ -53,11 +53,9 @@ static enum shoal_err embed_on(struct model_route *route, const struct embed_req
     struct provider_call *call = route->provider;
     enum shoal_err rc = SHOAL_OK;
     if (call != NULL) {
-        out->truncated = slice_make(NULL, 0);
         call->tokens = 0;
         call->deadline_ns = route->deadline_ns;
-        rc = provider_embed(call, r->texts, r->len, arena, &out->vectors, why);
-        out->dim = call->model->served.dim;
+        rc = provider_embed(call, r->texts, r->len, arena, out, why);
         out->tokens += call->tokens;
     } else {
         rc = embed_at_worker(route, r, arena, out, why);

@@ -80,14 +80,16 @@ struct provider_call {
     uint64_t tokens;
 };
 
-/* *vectors gets len x model->served.dim floats in the arena; each vector has unit length. */
+/* Sets the vectors, their dimension and `truncated` in *out. They are in the arena, and each vector
+ * has unit length. `truncated` stays empty unless the provider says that it has cut a text. */
 SHOAL_MUST_CHECK enum shoal_err provider_embed(struct provider_call *call,
                                                const struct slice *texts, size_t len,
-                                               struct arena *arena, const float **vectors,
+                                               struct arena *arena, struct embed_result *out,
                                                struct errbuf *why);
-/* Gives a logit for each text, also where the provider tells probabilities. */
-SHOAL_MUST_CHECK enum shoal_err provider_rank(struct provider_call *call, struct slice question,
-                                              const struct slice *texts, size_t len, float *scores,
+/* Gives a logit for each text, also where the provider tells probabilities. It reads the request's
+ * question and texts, and sets the flags of the texts that the provider says it has cut. */
+SHOAL_MUST_CHECK enum shoal_err provider_rank(struct provider_call *call,
+                                              const struct rank_request *request, float *scores,
                                               struct errbuf *why);
 /* Hands the answer to the listener, and sets the tokens and the finish in *stats. The request's
  * callbacks, deadline and `begun` are not read. */

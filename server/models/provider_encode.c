@@ -1,4 +1,5 @@
-/* The calls of a provider that have one reply: embed and rank. Both send their texts in batches. */
+/* The calls of a provider that have one reply: embed and rank. Both send their texts in batches.
+ * OpenAI's API has no word for a text that was cut, but another Shoal marks it as "truncated". */
 #include "base/json/json_members.h"
 #include "server/models/provider_private.h"
 
@@ -12,6 +13,7 @@ struct text_batch {
     struct slice question; /* It has no data when the texts are to be embedded. */
     const struct slice *texts;
     size_t len;
+    bool *truncated; /* a flag for each text that is ranked, or NULL */
     bool is_probe;
     long status;
 };
@@ -106,7 +108,8 @@ static uint32_t dim_of(struct json_value reply)
 }
 
 /* Vectors may come in any order. A row that is not filled yet begins with NaN. */
-static bool take_vectors(struct json_value reply, size_t len, size_t dim, float *rows)
+static bool take_vectors(struct json_value reply, size_t len, size_t dim, float *rows,
+                         char *truncated)
 {
     struct json_value list;
     struct json_value item;
@@ -124,13 +127,18 @@ static bool take_vectors(struct json_value reply, size_t len, size_t dim, float 
             !json_floats(v, rows + at * dim, dim) || !normalize(rows + at * dim, dim)) {
             return false;
         }
+        truncated[at] = json_is_true(item, "truncated") ? 1 : 0;
     }
     return true;
 }
 
 enum shoal_err provider_embed(struct provider_call *call, const struct slice *texts, size_t len,
-                              struct arena *arena, const float **vectors, struct errbuf *why)
+                              struct arena *arena, struct embed_result *out, struct errbuf *why)
 {
+    char *truncated = arena_alloc(arena, len);
+    if (truncated == NULL) {
+        return SHOAL_ENOMEM;
+    }
     float *rows = NULL;
     uint32_t dim = 0;
     for (size_t at = 0; at < len;) {
@@ -145,7 +153,8 @@ enum shoal_err provider_embed(struct provider_call *call, const struct slice *te
             rows = arena_array(arena, len * dim + 1, sizeof(*rows));
         }
         const bool is_whole = rows != NULL && dim > 0 &&
-                              take_vectors(json_root(reply), b.len, dim, rows + at * dim);
+                              take_vectors(json_root(reply), b.len, dim, rows + at * dim,
+                                           truncated + at);
         json_free(reply);
         if (!is_whole) {
             return rows == NULL ? SHOAL_ENOMEM
@@ -157,7 +166,9 @@ enum shoal_err provider_embed(struct provider_call *call, const struct slice *te
         at += b.len;
     }
     call->model->served.dim = dim;
-    *vectors = rows;
+    out->dim = dim;
+    out->vectors = rows;
+    out->truncated = slice_make(truncated, memchr(truncated, 1, len) != NULL ? len : 0);
     return SHOAL_OK;
 }
 
@@ -179,8 +190,9 @@ enum shoal_err provider__probe_embedder(struct provider_call *call, long *status
 
 /* --- rank ------------------------------------------------------------------------------------- */
 
-static bool take_scores(struct json_value reply, size_t len, double *scores)
+static bool take_scores(struct json_value reply, const struct text_batch *b, double *scores)
 {
+    const size_t len = b->len;
     struct json_value list = reply;
     struct json_value item;
     if (!json_get(reply, "results", &list)) {
@@ -196,6 +208,9 @@ static bool take_scores(struct json_value reply, size_t len, double *scores)
               json_get_f64(item, "score", &scores[at]))) {
             return false;
         }
+        if (b->truncated != NULL) {
+            b->truncated[at] = json_is_true(item, "truncated");
+        }
     }
     return json_len(list) == len;
 }
@@ -208,7 +223,7 @@ static enum shoal_err rank_batch(struct provider_call *call, struct text_batch *
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const bool is_whole = take_scores(json_root(reply), b->len, scores);
+    const bool is_whole = take_scores(json_root(reply), b, scores);
     json_free(reply);
     return is_whole ? SHOAL_OK
                     : provider__broken(call->provider, "not one score for each text", why);
@@ -253,18 +268,20 @@ static float logit_of(double score, enum provider_scores scale)
     return (float)log(p / (1 - p));
 }
 
-enum shoal_err provider_rank(struct provider_call *call, struct slice question,
-                             const struct slice *texts, size_t len, float *scores,
-                             struct errbuf *why)
+enum shoal_err provider_rank(struct provider_call *call, const struct rank_request *request,
+                             float *scores, struct errbuf *why)
 {
     struct text_batch b = { .len = 0 };
     double told[PROVIDER_BATCH_LEN_MAX];
     enum shoal_err rc = call->model->scores == SCORES_UNKNOWN ? learn_scale(call, &b, why)
                                                               : SHOAL_OK;
-    for (size_t at = 0; rc == SHOAL_OK && at < len; at += b.len) {
-        b = (struct text_batch){ .question = question.len > 0 ? question : SLICE_LIT(" "),
-                                 .texts = texts + at,
-                                 .len = batch_len(call, len - at) };
+    for (size_t at = 0; rc == SHOAL_OK && at < request->len; at += b.len) {
+        b = (struct text_batch){
+            .question = request->question.len > 0 ? request->question : SLICE_LIT(" "),
+            .texts = request->texts + at,
+            .len = batch_len(call, request->len - at),
+            .truncated = request->truncated == NULL ? NULL : request->truncated + at,
+        };
         rc = rank_batch(call, &b, told, why);
         for (size_t i = 0; rc == SHOAL_OK && i < b.len; i++) {
             scores[at + i] = logit_of(told[i], call->model->scores);

@@ -25,6 +25,11 @@ def vector_of(text, weights):
     return vector
 
 
+def cut(text):
+    """What another Shoal adds to the vector or score of a text that was too long."""
+    return {"truncated": True} if text.startswith("endless") else {}
+
+
 def chunk(finish=None, **delta):
     return {"choices": [{"index": 0, "delta": delta, "finish_reason": finish}]}
 
@@ -164,7 +169,7 @@ class Provider:
 
     def embeddings(self, body):
         data = [
-            {"index": i, "embedding": vector_of(text, self.weights)}
+            {"index": i, "embedding": vector_of(text, self.weights), **cut(text)}
             for i, text in enumerate(body["input"])
         ]
         return whole(200, {"data": data[::-1], **self.usage(prompt_tokens=7 * len(data))})
@@ -175,6 +180,7 @@ class Provider:
             {"index": i, "relevance_score": 0.999 if len(asked & set(words_of(text))) > 1 else 0}
             for i, text in enumerate(body["documents"])
         ]
+        results = [{**r, **cut(text)} for r, text in zip(results, body["documents"])]
         return whole(200, {"results": results[::-1], **self.usage(total_tokens=1000)})
 
     def completions(self, body):

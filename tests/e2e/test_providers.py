@@ -210,6 +210,15 @@ def test_a_client_reranks_at_the_provider(gateway, provider):
     assert [len(body["documents"]) for body in provider.sent("rerank")][-2:] == [4, 2]
 
 
+def test_a_text_that_the_provider_has_cut_is_marked(gateway, provider):
+    texts = ["apple", "pear", "plum", "fig", "lime", "endless cherries"]
+    vectors = embed(gateway, texts)[1]["data"]
+    body = {"model": "word-rerank", "query": "which fruit", "documents": texts}
+    scores = gateway.ok("POST", "/v1/rerank", body)["results"]
+    for rows in (vectors, scores):
+        assert [row["index"] for row in rows if row.get("truncated")] == [5]
+
+
 def test_its_models_are_counted_once_by_the_gateway_that_was_asked(running, gateway, provider):
     series = {
         'input_tokens_total{model="word-embed",kind="embedder"}': 14,
