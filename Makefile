@@ -19,7 +19,7 @@ export SHOAL_MARCH JOBS
 configure = cmake --preset release -DSHOAL_MARCH=$(SHOAL_MARCH) --log-level=WARNING
 build = cmake --build --preset release -j $(JOBS) --target $(1)
 
-.PHONY: all deps test-deps release portable deb demo run test test-sanitized test-clients test-packages test-publishers test-arm test-gpu wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
+.PHONY: all deps test-deps release portable deb demo run test test-sanitized test-clients test-packages test-publishers test-arm test-vnni test-gpu wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -70,6 +70,9 @@ test-publishers: test-deps release ## each family of models against transformers
 
 test-arm: ## the kernels for NEON against those in plain C, in an emulator
 	@scripts/test_arm.sh
+
+test-vnni: test-deps ## the models' kernels for AVX-VNNI and AVX-512, with emulated instructions
+	@scripts/test_vnni.sh
 
 test-gpu: test-deps ## a build with Vulkan on Mesa's software device, against its results on the CPU
 	@scripts/test_gpu.sh

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Runs tests/slm/test_tile.c with the kernels for AVX-VNNI and AVX-512 on a CPU that has only AVX2.
+# SIMDe emulates their intrinsics, and UBSan checks the alignment of each register's load and store.
+# That says whether the kernels are right, and nothing of their speed.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+deps/apt.sh apt_vnni.txt
+mkdir -p build/vnni
+compile() {
+    cc -std=c17 -O2 -D_GNU_SOURCE -I. -Wno-psabi -ffunction-sections -fsanitize=alignment \
+        -fno-sanitize-recover=all "$@"
+}
+# SIMDe writes a fused multiply-add as a product and a sum, which the compiler must fuse again.
+for name in tile tile_avx_vnni tile_avx512_vnni; do
+    compile -mfma -ffp-contract=fast -Itests/vnni -c "slm/kernel/$name.c" -o "build/vnni/$name.o"
+done
+compile -Wl,--gc-sections tests/slm/test_tile.c tests/support/seed.c build/vnni/*.o \
+    slm/kernel/tile_{plain,ssse3,avx2,one_avx2}.c base/point/element.c base/rand.c -lcmocka -lm \
+    -o build/vnni/test_tile
+exec build/vnni/test_tile
