@@ -1,4 +1,4 @@
-/* How fast an embedder, a reranker or a reader is by itself.
+/* How fast an embedder, a reranker, a reader or a model of entailment is by itself.
  *
  *     bench_encoder KIND MODEL TEXTS OUT THREADS
  *
@@ -10,6 +10,7 @@
 #include "base/disk.h"
 #include "base/mem.h"
 #include "slm/embedder.h"
+#include "slm/entailment.h"
 #include "slm/reader.h"
 #include "slm/reranker.h"
 
@@ -30,6 +31,7 @@ struct encoder_bench {
     struct embedder *embedder;
     struct reranker *reranker;
     struct reader *reader;
+    struct entailment *entailment;
     struct errbuf why;
 };
 
@@ -73,6 +75,11 @@ static void open_model(struct encoder_bench *b, enum model_kind kind, const char
                                            .clock = clock_real(),
                                            .threads = threads };
         must(b, reranker_open(&c, &b->reranker, &b->why));
+    } else if (kind == MODEL_ENTAILMENT) {
+        const struct entailment_config c = { .model = file,
+                                             .clock = clock_real(),
+                                             .threads = threads };
+        must(b, entailment_open(&c, &b->entailment, &b->why));
     } else {
         const struct reader_config c = { .model = file, .clock = clock_real(), .threads = threads };
         must(b, reader_open(&c, &b->reader, &b->why));
@@ -93,6 +100,11 @@ static size_t compute(struct encoder_bench *b, size_t i, float *out)
         }
         must(b, reranker_score(b->reranker, b->questions[i], b->texts + i, len, UINT64_MAX, out,
                                NULL, &b->why));
+    } else if (b->entailment != NULL) {
+        struct entailment_verdict verdict;
+        must(b, entailment_judge(b->entailment, b->texts[i], b->questions + i, 1, UINT64_MAX,
+                                 &verdict, &b->why));
+        *out = verdict.entailment;
     } else {
         struct reader_answer found;
         must(b, reader_find(b->reader, b->questions[i], b->texts[i], UINT64_MAX, &found, &b->why));
@@ -140,6 +152,7 @@ int main(int argc, char **argv)
     embedder_close(b.embedder);
     reranker_close(b.reranker);
     reader_close(b.reader);
+    entailment_close(b.entailment);
     mem_free(results);
     buf_release(&file);
     return 0;
