@@ -4,7 +4,7 @@
     base <- index <- shard <- query <- server;  wire, limit, text stand on base;
     slm and extract stand on text, whose parse/ runs in the sandbox alone;
     sync (of folders) stands on extract and slm, and knows neither server nor client: both use it;
-    client stands on wire, sync and slm, and in its embedded*.c on server as well
+    client stands on wire, sync, slm and text, and in its embedded*.c on server as well
 
 Within server/ and shard/ the directories are ordered in the same way. A third-party header belongs
 to one room, which wraps it for the others. A function named <noun>__<verb> belongs to its room
@@ -30,7 +30,7 @@ ALLOWED = {
     "sync": {"extract", "slm", "base"},
     "server": {"query", "limit", "slm", "text", "extract", "sync", "shard", "index", "wire",
                "base"},
-    "client": {"wire", "extract", "sync", "slm", "base"},
+    "client": {"wire", "extract", "sync", "slm", "text", "base"},
 }
 # The directories of a room; each may see those before it. "" is the room's own.
 DIRECTORIES = {

@@ -1,23 +1,29 @@
 /* shoal ask */
+#include "client/cli/ask.h"
+
 #include "client/cli/cite.h"
-#include "client/cli/cli.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #define BODY_MAX (1u << 20)
 
-/* {"question": "<text>", "limit": n, "shard_key"?: key} */
-static enum shoal_err print_body(const struct cli *cli, struct buf *out)
+enum shoal_err ask_send(const struct cli *cli, struct json_writer *request,
+                        bool (*event)(void *arg, const char *json), void *arg, struct errbuf *why)
 {
-    struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_str(&w, "question", cli->words[1]);
-    json_member_u64(&w, "limit", config_u64(cli->options, "limit"));
-    cli_put_shard_key(&w, cli);
-    json_end_object(&w);
-    return buf_cstr(out) == NULL ? out->failed : SHOAL_OK;
+    json_member_u64(request, "limit", config_u64(cli->options, "limit"));
+    if (config_is_set(cli->options, "effort")) { /* An earlier server would refuse it. */
+        json_member_str(request, "effort", config_string(cli->options, "effort"));
+    }
+    cli_put_shard_key(request, cli);
+    json_end_object(request);
+    const char *body = buf_cstr(request->out);
+    if (body == NULL) {
+        return request->out->failed;
+    }
+    char text[SHOAL_WHY_MAX];
+    const int status = shoal_ask(cli->db, cli->words[0], body, event, arg, text);
+    return status == SHOAL_E_OK ? SHOAL_OK : err_set(why, (enum shoal_err)status, "%s", text);
 }
 
 /* The title once: where it is also the first heading, the section's path begins with it. */
@@ -155,23 +161,19 @@ static bool on_event(void *arg, const char *json)
 
 static int run_ask(struct cli *cli)
 {
-    char why[SHOAL_WHY_MAX];
     if (cli->words_len != 2) {
         return cli_usage("ask NAME QUESTION");
     }
+    struct errbuf why = { 0 };
+    struct json_writer w;
     struct buf body;
     struct printed_answer a = { .json = config_bool(cli->options, "json") };
-    buf_init(&body, BODY_MAX);
-    enum shoal_err rc = print_body(cli, &body);
-    int code = CLI_OK;
-    if (rc != SHOAL_OK) {
-        code = cli_fail(err_text(rc));
-    } else if (shoal_ask(cli->db, cli->words[0], body.data, on_event, &a, why) != SHOAL_E_OK) {
-        end_line(&a);
-        code = cli_fail(why);
-    }
+    json_begin_body(&w, &body, BODY_MAX);
+    json_member_str(&w, "question", cli->words[1]);
+    const enum shoal_err rc = ask_send(cli, &w, on_event, &a, &why);
     buf_release(&body);
-    return code;
+    end_line(&a);
+    return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
 }
 
 static const struct command_usage usages[] = {

@@ -44,13 +44,18 @@ static const struct config_option table[] = {
       .help =
           "search: has a model read the ten best passages, or none; where in doubt unless given." },
     { OPTION("consistency", CONFIG_STRING, "NAME", "one"),
-      .help = "search, ask: one takes the answer of any replica; majority and leader have it show "
+      .help = "search, ask, eval: one takes the answer of any replica; majority and leader have it "
+              "show "
               "all that anybody was told is written." },
     { FLAG("json"), .help = "Prints answers as JSON." },
     { FLAG("dry-run"), .help = "cluster: shows what would happen, and changes nothing." },
     { FLAG("yes"), .help = "cluster recover: does not ask first." },
     { OPTION("limit", CONFIG_U64, "N", "5"), .min = 1, .max = 1000,
-      .help = "search, ask: how many results or passages." },
+      .help = "search, ask, eval: how many results or passages." },
+    { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
+      .help = "ask, eval: quick, auto or thorough; how much work an answer may take." },
+    { OPTION("save", CONFIG_STRING, "FILE", NULL),
+      .help = "eval: appends each response and its judgement to this file, as a line of JSON." },
     { OPTION("shards", CONFIG_U64, "N", "1"), .min = 1, .max = 256,
       .help = "collection create, ingest, import: shards of a new collection." },
     { OPTION("dim", CONFIG_U64, "N", "0"),
@@ -72,7 +77,8 @@ static const struct config_option table[] = {
     { OPTION("skip", CONFIG_U64, "N", "0"),
       .help = "import: begins behind so many lines or rows." },
     { OPTION("shard-key", CONFIG_STRING, "KEY", NULL),
-      .help = "ingest, search, ask: only the documents of this shard key, as of one tenant, region "
+      .help = "ingest, search, ask, eval: only the documents of this shard key, as of one tenant, "
+              "region "
               "or month. ingest makes it when it is not there, in a collection that has such keys "
               "(\"sharding_method\": \"custom\") or is new." },
     { FLAG("sync"),
@@ -114,15 +120,15 @@ static const struct config_option table[] = {
 };
 
 extern const struct cli_command cli_collection_command, cli_ingest_command, cli_documents_command,
-    cli_export_command, cli_import_command, cli_search_command, cli_ask_command,
+    cli_export_command, cli_import_command, cli_search_command, cli_ask_command, cli_eval_command,
     cli_snapshot_command, cli_model_command, cli_status_command, cli_cluster_command,
     cli_limits_command, cli_tenant_command, cli_key_command;
 
 const struct cli_command *const cli_commands[] = {
     &cli_collection_command, &cli_ingest_command, &cli_documents_command, &cli_export_command,
-    &cli_import_command,     &cli_search_command, &cli_ask_command,       &cli_snapshot_command,
-    &cli_model_command,      &cli_status_command, &cli_cluster_command,   &cli_limits_command,
-    &cli_tenant_command,     &cli_key_command,
+    &cli_import_command,     &cli_search_command, &cli_ask_command,       &cli_eval_command,
+    &cli_snapshot_command,   &cli_model_command,  &cli_status_command,    &cli_cluster_command,
+    &cli_limits_command,     &cli_tenant_command, &cli_key_command,
 };
 const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 

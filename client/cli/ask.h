@@ -1,0 +1,13 @@
+/* What `shoal ask` and `shoal eval` share. Threads: one. */
+#ifndef SHOAL_CLIENT_CLI_ASK_H
+#define SHOAL_CLIENT_CLI_ASK_H
+
+#include "client/cli/cli.h"
+
+/* Adds the command line's options to a request that json_begin_body has begun, ends it, and sends
+ * it to the command's collection. `event` is as for shoal_ask. */
+SHOAL_MUST_CHECK enum shoal_err ask_send(const struct cli *cli, struct json_writer *request,
+                                         bool (*event)(void *arg, const char *json), void *arg,
+                                         struct errbuf *why);
+
+#endif

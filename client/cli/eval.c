@@ -1,0 +1,250 @@
+/* shoal eval: asks questions whose answers are known, one after the other, and judges each answer.
+ */
+#include "client/cli/eval.h"
+
+#include "base/mem.h"
+#include "client/cli/ask.h"
+#include "client/cli/progress.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#define RESPONSE_BYTES_MAX (64u << 20)
+#define TIMEOUT_MS 600000
+
+/* --- asking ----------------------------------------------------------------------------------- */
+
+/* The events of an answer, put together into the object that a request without a stream gets. */
+struct eval_response {
+    const struct clock *clock;
+    uint64_t first_words_ns; /* 0 until they have come */
+    struct buf json;
+    struct json_writer writer;
+};
+
+static bool collect_event(void *arg, const char *json)
+{
+    struct eval_response *r = arg;
+    struct json_doc *doc = NULL;
+    const enum shoal_err rc = json_parse(slice_from_str(json), &doc, NULL);
+    if (rc != SHOAL_OK) {
+        r->json.failed = rc;
+        return false;
+    }
+    const bool is_token = json_has_string(json_root(doc), "type", "token");
+    if (r->first_words_ns == 0 && (is_token || json_has_string(json_root(doc), "type", "done"))) {
+        r->first_words_ns = clock_mono_ns(r->clock);
+    }
+    struct slice key;
+    struct json_value v;
+    for (struct json_iter it = json_iter(json_root(doc)); !is_token && json_next(&it, &key, &v);) {
+        if (!slice_is(key, "type")) {
+            json_key_slice(&r->writer, key);
+            json_put_value(&r->writer, v);
+        }
+    }
+    json_free(doc);
+    return r->json.failed == SHOAL_OK;
+}
+
+static enum shoal_err ask(const struct cli *cli, struct eval_question *q,
+                          struct json_doc **response, struct errbuf *why)
+{
+    struct json_writer w;
+    struct buf request;
+    json_begin_body(&w, &request, RESPONSE_BYTES_MAX);
+    if (q->messages.len > 0) {
+        json_member_raw(&w, "messages", q->messages);
+    } else {
+        json_member_string(&w, "question", q->key.question);
+    }
+    json_member_u64(&w, "temperature", 0); /* Two runs are to differ only by what was changed. */
+    struct eval_response r = { .clock = cli->clock };
+    json_begin_body(&r.writer, &r.json, RESPONSE_BYTES_MAX);
+    const uint64_t begun_ns = clock_mono_ns(cli->clock);
+    enum shoal_err rc = ask_send(cli, &w, collect_event, &r, why);
+    json_end_object(&r.writer);
+    if (r.json.failed != SHOAL_OK) {
+        rc = err_set(why, r.json.failed, "the response: %s", err_text(r.json.failed));
+    } else if (rc == SHOAL_OK) {
+        q->first_words_s = (double)(r.first_words_ns - begun_ns) / 1e9;
+        rc = json_parse(buf_slice(&r.json), response, why);
+    }
+    buf_release(&request);
+    buf_release(&r.json);
+    return rc;
+}
+
+/* --- judging ---------------------------------------------------------------------------------- */
+
+/* The id of a file is its whole path, and a question may name the end of that. */
+static bool has_document(struct json_value passages, struct slice name)
+{
+    struct json_value passage;
+    for (struct json_iter it = json_iter(passages); json_next(&it, NULL, &passage);) {
+        const struct slice id = cli_text(passage, "document", "");
+        if (slice_equal(id, name) ||
+            (id.len > name.len && id.data[id.len - name.len - 1] == '/' &&
+             slice_equal(slice_make(id.data + id.len - name.len, name.len), name))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Sets *is_missing if it is known that the passages lack what the answer needs. No passage need
+ * state a computed number or a "yes", so only the documents can tell that for these. */
+static enum shoal_err find_evidence(const struct eval_question *q, struct json_value response,
+                                    bool *is_missing)
+{
+    struct json_value passages;
+    struct json_value passage;
+    *is_missing = true;
+    if (!json_get(response, "passages", &passages) || json_len(passages) == 0) {
+        return SHOAL_OK;
+    }
+    size_t found = 0;
+    for (size_t i = 0; i < q->documents_len; i++) {
+        found += has_document(passages, q->documents[i]);
+    }
+    const bool is_stated = q->key.rule != MATCH_NUMBER && q->key.rule != MATCH_YES_NO;
+    bool has_it = q->documents_len == 0 ? !is_stated
+                                        : found >= (q->needs_all_documents ? q->documents_len : 1);
+    struct answer_key key = q->key;
+    key.rule = key.rule == MATCH_ALL ? MATCH_ANY : key.rule; /* They may be in several passages. */
+    enum shoal_err rc = SHOAL_OK;
+    for (struct json_iter it = json_iter(passages);
+         rc == SHOAL_OK && is_stated && !has_it && json_next(&it, NULL, &passage);) {
+        rc = answer_match(&key, cli_text(passage, "text", ""), &has_it);
+    }
+    *is_missing = !has_it;
+    return rc;
+}
+
+/* *step is borrowed from the response. It is empty if nothing has failed. */
+static enum shoal_err find_failed_step(const struct eval_question *q, struct json_value response,
+                                       struct slice *step)
+{
+    const struct slice giver = cli_text(response, "step", "answer");
+    if (q->key.accepted_len == 0) {
+        *step = q->abstained ? SLICE_LIT("") : giver;
+        return SHOAL_OK;
+    }
+    bool is_right = false;
+    enum shoal_err rc = q->abstained ? SHOAL_OK : answer_match(&q->key, q->answer, &is_right);
+    if (rc != SHOAL_OK || is_right) {
+        *step = SLICE_LIT("");
+        return rc;
+    }
+    /* These two steps read more than the passages. */
+    const bool rests_on_passages = q->abstained ||
+                                   !(slice_is(giver, "files") || slice_is(giver, "compute"));
+    bool is_missing = false;
+    rc = rests_on_passages ? find_evidence(q, response, &is_missing) : SHOAL_OK;
+    *step = is_missing ? SLICE_LIT("retrieve") : q->abstained ? SLICE_LIT("verify") : giver;
+    return rc;
+}
+
+static enum shoal_err judge(struct eval *e, struct eval_question *q, struct json_value response)
+{
+    struct slice step;
+    q->answer = cli_text(response, "answer", "");
+    q->abstained = json_is_true(response, "abstained");
+    q->is_verified = json_has_string(response, "verdict", "verified");
+    const enum shoal_err rc = find_failed_step(q, response, &step);
+    q->answer.data = arena_strndup(&e->arena, q->answer.data, q->answer.len);
+    q->failed_step = slice_make(arena_strndup(&e->arena, step.data, step.len), step.len);
+    return q->answer.data == NULL || q->failed_step.data == NULL ? SHOAL_ENOMEM : rc;
+}
+
+/* --- the command ------------------------------------------------------------------------------ */
+
+static enum shoal_err save(FILE *file, const struct eval *e, const struct eval_question *q,
+                           struct json_value response, struct errbuf *why)
+{
+    struct json_writer w;
+    struct buf line;
+    json_begin_body(&w, &line, 2 * (size_t)RESPONSE_BYTES_MAX);
+    eval_put_outcome(&w, e, q);
+    json_member_value(&w, "response", response);
+    json_end_object(&w);
+    enum shoal_err rc = buf_append_char(&line, '\n');
+    if (rc == SHOAL_OK && (fwrite(line.data, 1, line.len, file) != line.len || fflush(file) != 0)) {
+        rc = err_errno(why, errno, "saving the response");
+    }
+    buf_release(&line);
+    return rc;
+}
+
+/* A request that fails ends the run, since no figure should count it as an answer or a refusal. */
+static int ask_all(const struct cli *cli, struct eval *e, FILE *saved)
+{
+    struct progress progress;
+    progress_begin(&progress, cli->clock);
+    while (e->asked_len < e->questions_len) {
+        struct eval_question *q = &e->questions[e->asked_len];
+        struct errbuf why = { 0 };
+        struct json_doc *response = NULL;
+        enum shoal_err rc = ask(cli, q, &response, &why);
+        rc = rc == SHOAL_OK ? judge(e, q, json_root(response)) : rc;
+        if (rc == SHOAL_OK && saved != NULL) {
+            rc = save(saved, e, q, json_root(response), &why);
+        }
+        json_free(response);
+        if (rc != SHOAL_OK) {
+            return cli_fail(err_why(&why, err_prefix(&why, rc, "line %" PRIu64, q->line)));
+        }
+        e->asked_len++;
+        progress_show(&progress, e->asked_len, e->questions_len, e->asked_len == e->questions_len,
+                      "%zu of %zu questions", e->asked_len, e->questions_len);
+    }
+    return CLI_OK;
+}
+
+static int evaluate(const struct cli *cli, struct eval *e)
+{
+    struct errbuf why = { 0 };
+    const char *path = config_string(cli->options, "save");
+    FILE *saved = path == NULL ? NULL : fopen(path, "abe");
+    if (path != NULL && saved == NULL) {
+        return cli_fail(err_why(&why, err_errno(&why, errno, "opening %s", path)));
+    }
+    int code = ask_all(cli, e, saved);
+    if (saved != NULL && fclose(saved) != 0 && code == CLI_OK) {
+        code = cli_fail(err_why(&why, err_errno(&why, errno, "closing %s", path)));
+    }
+    const int printed = e->asked_len > 0 ? eval_print_report(e, config_bool(cli->options, "json"))
+                                         : CLI_OK;
+    return code != CLI_OK ? code : printed;
+}
+
+static int run_eval(struct cli *cli)
+{
+    if (cli->words_len != 2) {
+        return cli_usage("eval NAME FILE");
+    }
+    struct eval e = { .questions = NULL };
+    arena_init(&e.arena, EVAL_BYTES_MAX);
+    int code = eval_read_questions(&e, cli->words[1]);
+    if (code == CLI_OK) {
+        code = evaluate(cli, &e);
+    }
+    mem_free(e.questions);
+    arena_release(&e.arena);
+    return code;
+}
+
+static const struct command_usage usages[] = {
+    { "eval NAME FILE",
+      "measures the answers to questions whose answers you know; each line of the file is like "
+      "{\"question\": \"..\", \"answers\": [\"..\"]}" },
+};
+
+const struct cli_command cli_eval_command = {
+    .name = "eval",
+    .run = run_eval,
+    COMMAND_USAGES(usages),
+    .timeout_ms = TIMEOUT_MS,
+    .name_at = 1,
+};
