@@ -290,12 +290,13 @@ enum shoal_ingest_kind {
     SHOAL_INGEST_FAILED,   /* `path` is not stored, and `text` says why */
     SHOAL_INGEST_LEFT_OUT, /* the same of a file that only lay in a folder */
     SHOAL_INGEST_GONE,     /* `path` is the id of a document whose file is gone */
-    SHOAL_INGEST_NOTE      /* anything else worth knowing; `path` may be NULL */
+    SHOAL_INGEST_NOTE      /* anything else worth knowing; `path` may be NULL. A `text` that begins
+ with "warning: " tells what was not read of the file */
 };
 
 struct shoal_ingest_event {
     enum shoal_ingest_kind kind;
-    const char *path;
+    const char *path; /* with SHOAL_INGEST_PROGRESS: the file of which OCR begins a page, or NULL */
     const char *text; /* NULL with SHOAL_INGEST_PROGRESS */
     /* With SHOAL_INGEST_PROGRESS: files that are settled, of those that are new or have changed;
      * bytes of text embedded, and about how many are still to come. */

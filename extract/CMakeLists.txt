@@ -4,7 +4,7 @@
 #
 # So no bug of a converter or its libraries is ever in the process that asks.
 
-set(caller child.c extract.c pipe.c)
+set(caller child.c extract.c pipe.c reader.c)
 file(GLOB pool parser/batch.c parser/pool.c)
 file(GLOB_RECURSE converters CONFIGURE_DEPENDS *.c)
 list(TRANSFORM caller PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/")
@@ -20,6 +20,7 @@ target_link_libraries(shoal_extract_pool PRIVATE shoal_flags PUBLIC shoal_extrac
 add_library(shoal_extract_kinds STATIC ${converters})
 target_link_libraries(shoal_extract_kinds
     PRIVATE shoal_flags Shoal::encoding_face Shoal::deflate Shoal::expat Shoal::minizip Shoal::pdfium
+        ${CMAKE_DL_LIBS}
     PUBLIC shoal_extract_pool shoal_text_parse)
 
 shoal_program(shoal-extract

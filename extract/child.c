@@ -18,11 +18,11 @@
 
 #define ENVIRONMENT_MAX 8
 
-/* What the loader and the sanitizers need; nothing else is the child's business. */
+/* What the loader, Tesseract and the sanitizers need; nothing else is the child's business. */
 static void choose_environment(char *out[ENVIRONMENT_MAX + 1])
 {
-    static const char *const wanted[] = { "LD_LIBRARY_PATH=", "ASAN_OPTIONS=", "UBSAN_OPTIONS=",
-                                          "LSAN_OPTIONS=", "TSAN_OPTIONS=" };
+    static const char *const wanted[] = { "LD_LIBRARY_PATH=", "TESSDATA_PREFIX=", "ASAN_OPTIONS=",
+                                          "UBSAN_OPTIONS=",   "LSAN_OPTIONS=",    "TSAN_OPTIONS=" };
     size_t len = 0;
     for (char **entry = environ; entry != NULL && *entry != NULL; entry++) {
         for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]) && len < ENVIRONMENT_MAX; i++) {
@@ -98,7 +98,7 @@ enum shoal_err child__start(const char *mode, const struct extract_source *sourc
                             struct extract_child *out, struct errbuf *why)
 {
     char program[PATH_MAX];
-    char *arguments[] = { program, (char *)mode, NULL, NULL, NULL };
+    char *arguments[] = { program, (char *)mode, NULL, NULL, NULL, NULL };
     int ends[2];
     enum shoal_err rc = sibling_find(&shoal_extract, program, sizeof(program), why);
     if (rc != SHOAL_OK) {
@@ -107,6 +107,7 @@ enum shoal_err child__start(const char *mode, const struct extract_source *sourc
     if (source != NULL) {
         arguments[2] = (char *)(source->name != NULL ? source->name : "");
         arguments[3] = (char *)(source->type != NULL ? source->type : "");
+        arguments[4] = (char *)extract_ocr(source->ocr);
     }
     /* Writing to a socket, unlike to a pipe, can be done without the risk of SIGPIPE. */
     if ((source != NULL ? pipe2(ends, O_CLOEXEC)

@@ -3,56 +3,155 @@
 #include "extract/extract.h"
 
 #include "base/buf.h"
+#include "base/scan.h"
 #include "extract/child.h"
 #include "extract/pipe.h"
+#include "extract/reader.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
-static enum shoal_err take_parts(struct extract_child *child, const struct clock *clock,
-                                 uint64_t deadline_ns,
-                                 enum shoal_err (*take)(void *arg, const struct extract_part *part,
-                                                        struct errbuf *why),
-                                 void *arg, struct buf *bytes, struct errbuf *why)
+#define LANGUAGES_NS (60 * UINT64_C(1000000000))
+
+struct extraction {
+    const struct extract_source *source;
+    const struct clock *clock;
+    uint64_t deadline_ns;
+    uint64_t allowed_ns; /* from the beginning up to the deadline */
+    enum shoal_err (*take)(void *arg, const struct extract_part *part, struct errbuf *why);
+    void *arg;
+
+    struct buf bytes; /* of the last message */
+    struct buf warnings;
+    struct buf reader;
+    uint32_t received; /* parts of the present child */
+    uint32_t taken;    /* parts that the caller has, also those of an earlier child */
+    bool is_complete;
+    bool needs_ocr;
+};
+
+/* --- messages --------------------------------------------------------------------------------- */
+
+static enum shoal_err refuse_message(struct errbuf *why)
 {
-    struct pipe_head head = { .flag = 0 };
-    bool is_complete = false;
-    for (uint32_t number = 0;; number++) {
-        enum shoal_err rc = pipe__read(child->pipe, clock, deadline_ns, &head, bytes, why);
+    return err_set(why, SHOAL_EPROTO, "the reader of the file sent no valid message");
+}
+
+static uint64_t later_ns(uint64_t time_ns, uint64_t by_ns)
+{
+    return by_ns < UINT64_MAX - time_ns ? time_ns + by_ns : UINT64_MAX;
+}
+
+/* The lines go to terminals and into JSON, so they must be as extract.h promises. */
+static enum shoal_err keep_lines(struct slice text, struct buf *out, struct errbuf *why)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if ((unsigned char)text.data[i] < ' ' && text.data[i] != '\n') {
+            return refuse_message(why);
+        }
+    }
+    for (struct text_lines l = lines_of(text); lines_next(&l);) {
+        if (l.number > EXTRACT_WARNINGS_MAX || l.line.len >= EXTRACT_WARNING_BYTES_MAX) {
+            return refuse_message(why);
+        }
+    }
+    if (text.len > out->max || !json_is_utf8(text)) {
+        return refuse_message(why);
+    }
+    buf_reset(out);
+    return buf_append_slice(out, text);
+}
+
+static enum shoal_err take_part(struct extraction *e, const struct pipe_head *head,
+                                struct errbuf *why)
+{
+    if (e->is_complete) {
+        return err_set(why, SHOAL_EPROTO, "a part came behind the last one");
+    }
+    if (e->received++ < e->taken) {
+        return SHOAL_OK;
+    }
+    e->is_complete = head->flag;
+    struct extract_part part = { .type = pipe__type(head->code),
+                                 .text = buf_slice(&e->bytes),
+                                 .number = e->taken++,
+                                 .line = head->line,
+                                 .is_last = e->is_complete };
+    if (part.is_last) {
+        part.warnings = buf_slice(&e->warnings);
+        part.reader = buf_slice(&e->reader);
+    }
+    const uint64_t begin_ns = clock_mono_ns(e->clock);
+    const enum shoal_err rc = e->take(e->arg, &part, why);
+    e->deadline_ns = later_ns(e->deadline_ns, clock_mono_ns(e->clock) - begin_ns);
+    return rc;
+}
+
+static enum shoal_err take_scan(struct extraction *e, const struct pipe_head *head)
+{
+    if (e->source->on_scan == NULL) {
+        return SHOAL_OK;
+    }
+    const bool goes_on = e->source->on_scan(e->arg, head->code, head->line);
+    e->deadline_ns = later_ns(clock_mono_ns(e->clock), e->allowed_ns);
+    return goes_on ? SHOAL_OK : SHOAL_ECANCELED;
+}
+
+static enum shoal_err take_end(const struct extraction *e, const struct pipe_head *head,
+                               struct errbuf *why)
+{
+    if (!head->flag) {
+        child__warn_unconfined();
+    }
+    const enum shoal_err rc = err_from_number(head->code);
+    if (rc != SHOAL_OK) {
+        return err_set(why, rc, "%.*s", (int)e->bytes.len, e->bytes.data);
+    }
+    return e->is_complete ? SHOAL_OK : err_set(why, SHOAL_EPROTO, "the last part is missing");
+}
+
+static enum shoal_err take_messages(struct extraction *e, struct extract_child *child,
+                                    struct errbuf *why)
+{
+    enum shoal_err rc = SHOAL_OK;
+    while (rc == SHOAL_OK) {
+        struct pipe_head head;
+        rc = pipe__read(child->pipe, e->clock, e->deadline_ns, &head, &e->bytes, why);
         if (rc != SHOAL_OK) {
             child->is_gone = rc == SHOAL_EUNAVAILABLE;
             return rc;
         }
-        if (head.kind == PIPE_END) {
-            break;
+        switch (head.kind) {
+        case PIPE_PART: rc = take_part(e, &head, why); break;
+        case PIPE_WARNINGS: rc = keep_lines(buf_slice(&e->bytes), &e->warnings, why); break;
+        case PIPE_READER: rc = keep_lines(buf_slice(&e->bytes), &e->reader, why); break;
+        case PIPE_SCAN: rc = take_scan(e, &head); break;
+        case PIPE_END: return take_end(e, &head, why);
+        case PIPE_NEEDS_OCR:
+            if (e->needs_ocr || e->is_complete) {
+                return refuse_message(why);
+            }
+            e->needs_ocr = true;
+            return SHOAL_OK;
+        default: return refuse_message(why);
         }
-        if (head.kind != PIPE_PART) {
-            return err_set(why, SHOAL_EPROTO, "the reader of the file sent no valid message");
-        }
-        if (is_complete) {
-            return err_set(why, SHOAL_EPROTO, "a part came behind the last one");
-        }
-        is_complete = head.flag;
-        const struct extract_part part = { .type = pipe__type(head.code),
-                                           .text = buf_slice(bytes),
-                                           .number = number,
-                                           .line = head.line,
-                                           .is_last = is_complete };
-        uint64_t begin_ns = clock_mono_ns(clock);
-        rc = take(arg, &part, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        uint64_t took_ns = clock_mono_ns(clock) - begin_ns;
-        deadline_ns = took_ns < UINT64_MAX - deadline_ns ? deadline_ns + took_ns : UINT64_MAX;
     }
-    if (!head.flag) {
-        child__warn_unconfined();
-    }
-    enum shoal_err rc = err_from_number(head.code);
+    return rc;
+}
+
+/* --- files ------------------------------------------------------------------------------------ */
+
+static enum shoal_err run_child(struct extraction *e, const char *mode, struct errbuf *why)
+{
+    struct extract_child child = { .pipe = -1 };
+    enum shoal_err rc = child__start(mode, e->source, &child, why);
     if (rc != SHOAL_OK) {
-        return err_set(why, rc, "%.*s", (int)bytes->len, bytes->data);
+        return rc;
     }
-    return is_complete ? SHOAL_OK : err_set(why, SHOAL_EPROTO, "the last part is missing");
+    e->received = 0;
+    rc = take_messages(e, &child, why);
+    const int status = child__end(&child);
+    return child.is_gone ? child__explain_death(status, why) : rc;
 }
 
 enum shoal_err extract_file(const struct extract_source *source, const struct clock *clock,
@@ -62,15 +161,69 @@ enum shoal_err extract_file(const struct extract_source *source, const struct cl
                             void *arg, struct errbuf *why)
 {
     assert(source->fd >= 0 && take != NULL);
-    struct extract_child child = { .pipe = -1 };
-    enum shoal_err rc = child__start(PIPE_VERSION, source, &child, why);
+    enum shoal_err rc = extract_check_ocr(extract_ocr(source->ocr), why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct buf bytes;
-    buf_init(&bytes, EXTRACT_PART_BYTES_MAX);
-    rc = take_parts(&child, clock, deadline_ns, take, arg, &bytes, why);
-    buf_release(&bytes);
-    int status = child__end(&child);
-    return child.is_gone ? child__explain_death(status, why) : rc;
+    const uint64_t now_ns = clock_mono_ns(clock);
+    struct extraction e = { .source = source,
+                            .clock = clock,
+                            .deadline_ns = deadline_ns,
+                            .allowed_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0,
+                            .take = take,
+                            .arg = arg };
+    buf_init(&e.bytes, EXTRACT_PART_BYTES_MAX);
+    buf_init(&e.warnings, EXTRACT_WARNINGS_MAX * EXTRACT_WARNING_BYTES_MAX);
+    buf_init(&e.reader, READER_BYTES_MAX);
+    rc = run_child(&e, PIPE_VERSION, why);
+    if (rc == SHOAL_OK && e.needs_ocr) {
+        rc = run_child(&e, PIPE_VERSION_OCR, why);
+    }
+    buf_release(&e.bytes);
+    buf_release(&e.warnings);
+    buf_release(&e.reader);
+    return rc;
+}
+
+void extract_put_warnings(struct json_writer *w, struct slice warnings)
+{
+    json_begin_array(w);
+    for (struct text_lines l = lines_of(warnings); lines_next(&l);) {
+        json_put_string(w, l.line);
+    }
+    json_end_array(w);
+}
+
+/* --- OCR -------------------------------------------------------------------------------------- */
+
+const char *extract_ocr(const char *ocr)
+{
+    ocr = ocr != NULL ? ocr : getenv(EXTRACT_OCR_VARIABLE);
+    return ocr != NULL && ocr[0] != '\0' ? ocr : EXTRACT_OCR_AUTO;
+}
+
+/* The names become those of files, so they have no dot and no slash. */
+enum shoal_err extract_check_ocr(const char *ocr, struct errbuf *why)
+{
+    const size_t len = strlen(ocr);
+    if (len > 0 && len <= EXTRACT_OCR_BYTES_MAX && ocr[0] != '+' && ocr[len - 1] != '+' &&
+        strstr(ocr, "++") == NULL &&
+        strspn(ocr, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_+") == len) {
+        return SHOAL_OK;
+    }
+    return err_set(why, SHOAL_EINVAL,
+                   "the setting of OCR must be auto, off, or languages such as deu+eng");
+}
+
+enum shoal_err extract_languages(const struct clock *clock, struct buf *out, struct errbuf *why)
+{
+    struct extract_child child = { .pipe = -1 };
+    struct pipe_head head;
+    enum shoal_err rc = child__start(PIPE_VERSION_LANGUAGES, NULL, &child, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = pipe__read(child.pipe, clock, clock_mono_ns(clock) + LANGUAGES_NS, &head, out, why);
+    const int status = child__end(&child);
+    return rc == SHOAL_EUNAVAILABLE ? child__explain_death(status, why) : rc;
 }

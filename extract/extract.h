@@ -10,12 +10,17 @@
  * the headings and the column names that hold where the part before ended. Nobody ever has the
  * whole in memory.
  *
+ * Scans and pictures are read by OCR (ocr/ocr.h). A process in the sandbox cannot load Tesseract,
+ * and most files do not need it. So the child ends at the first scan, and one with Tesseract starts
+ * anew; the caller gets each part once.
+ *
  * Threads: any; blocks. */
 #ifndef SHOAL_EXTRACT_EXTRACT_H
 #define SHOAL_EXTRACT_EXTRACT_H
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json/json.h"
 #include "base/slice.h"
 
 #include <stdbool.h>
@@ -23,6 +28,12 @@
 
 /* Where the program shoal-extract is, when it lies nowhere near. */
 #define EXTRACT_VARIABLE "SHOAL_EXTRACT"
+
+/* The setting of OCR where a source has none. */
+#define EXTRACT_OCR_VARIABLE "SHOAL_OCR"
+#define EXTRACT_OCR_AUTO "auto"
+#define EXTRACT_OCR_OFF "off"
+#define EXTRACT_OCR_BYTES_MAX 63
 
 /* A part ends at the first place between two blocks behind so many bytes. */
 #define EXTRACT_PART_BYTES (1u << 20)
@@ -37,6 +48,12 @@ struct extract_source {
     int fd;           /* of a regular file or a memfd, open for reading; stays the caller's */
     const char *name; /* its path or file name, whose ending helps to tell the kind; may be NULL */
     const char *type; /* media type, when somebody declared one; NULL: not known */
+    const char
+        *ocr; /* "auto", "off", or languages as Tesseract names them: "deu+eng"; may be NULL */
+    /* Is told before OCR reads its `page`th page of at most `pages`, with the `arg` of
+     * extract_file(). It may be NULL. False cancels. With it the time up to the deadline begins
+     * anew at each such page. */
+    bool (*on_scan)(void *arg, uint32_t page, uint32_t pages);
 };
 
 struct extract_part {
@@ -49,6 +66,7 @@ struct extract_part {
     /* The last part tells what was not read of the file: a line for each warning, which ends in a
      * newline. UTF-8 without other control characters, borrowed during the call. */
     struct slice warnings;
+    struct slice reader; /* in the last part from extract_file(): how it was read (reader.h) */
 };
 
 /* Hands out the parts in order, at least one unless it fails. What `take` returns other than
@@ -58,12 +76,24 @@ struct extract_part {
  * SHOAL_EUNSUPPORTED this is no document (`why` names what the file seems to be, and what is
  * taken); SHOAL_EPARSE it is one that cannot be read: damaged, a scan without text, of an old
  * program; SHOAL_EDENIED needs a password; SHOAL_ETOOBIG over a bound; SHOAL_ETIMEOUT;
- * SHOAL_EUNAVAILABLE the program shoal-extract is missing; SHOAL_EIO, SHOAL_ENOMEM. After a failure
- * some parts may have been handed out. */
+ * SHOAL_EUNAVAILABLE the program shoal-extract is missing; SHOAL_EINVAL the setting of OCR;
+ * SHOAL_EIO, SHOAL_ENOMEM. After a failure some parts may have been handed out. */
 SHOAL_MUST_CHECK enum shoal_err extract_file(
     const struct extract_source *source, const struct clock *clock, uint64_t deadline_ns,
     enum shoal_err (*take)(void *arg, const struct extract_part *part, struct errbuf *why),
     void *arg, struct errbuf *why);
+
+/* Writes the warnings of a part as an array of strings. */
+void extract_put_warnings(struct json_writer *w, struct slice warnings);
+
+/* Returns the setting of OCR that holds: `ocr`, or the variable's, or "auto". */
+const char *extract_ocr(const char *ocr);
+/* SHOAL_EINVAL: it is no setting of OCR. */
+SHOAL_MUST_CHECK enum shoal_err extract_check_ocr(const char *ocr, struct errbuf *why);
+/* Asks which languages OCR has, "deu+eng"; none without Tesseract. They replace what `out` held.
+ * The errors are those of extract_file(). */
+SHOAL_MUST_CHECK enum shoal_err extract_languages(const struct clock *clock, struct buf *out,
+                                                  struct errbuf *why);
 
 /* Looks for the program without starting it. SHOAL_EUNAVAILABLE: it is missing. */
 SHOAL_MUST_CHECK enum shoal_err extract_check(struct errbuf *why);

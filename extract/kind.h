@@ -34,6 +34,8 @@ struct file_kind {
 kind_is_it kind__is_pdf, kind__is_docx, kind__is_xlsx, kind__is_pptx, kind__is_odf, kind__is_epub;
 kind_is_it kind__is_rtf;
 kind_convert_to kind__pdf, kind__docx, kind__xlsx, kind__pptx, kind__odf, kind__epub, kind__rtf;
+kind_is_it kind__is_picture;
+kind_convert_to kind__picture;
 kind_is_it kind__is_html, kind__is_mail;
 kind_convert_to kind__mail;
 kind_convert_to kind__html, kind__markdown, kind__plain, kind__csv;
@@ -46,12 +48,14 @@ kind_convert_to kind__man, kind__gzip, kind__latex, kind__svg;
 /* In the order in which they are tried: first those that want no text, by is_it alone; then the
  * declared type, the ending, and is_it of the others. What no kind claims is plain text, the last.
  *
- * Long lists of endings are in kind.c.
+ * Long lists of endings are in endings.h.
  *
  * A list, so that the names can be read without linking the converters:
  *     #define KIND_NAME(name, ...) ", " name
  *     static const char names[] = KIND_LIST(KIND_NAME); */
 #define KIND_FILES(X)                                                                             \
+    X("pictures of text", ".png .jpg .jpeg .tif .tiff .webp .gif .bmp .jp2",                      \
+      "image/png image/jpeg image/tiff", kind__is_picture, kind__picture, false)                  \
     X("PDF", ".pdf", "application/pdf", kind__is_pdf, kind__pdf, false)                           \
     X("OpenDocument (.odt, .ods, .odp)", ".odt .ods .odp .ott .ots .otp",                         \
       "application/vnd.oasis.opendocument.text application/vnd.oasis.opendocument.spreadsheet "   \

@@ -1,18 +1,22 @@
 /* shoal-extract: the text of one file, read by a process without rights.
  *
- *     shoal-extract FILE                   prints it, for people
- *     shoal-extract --parts=1 NAME TYPE    for extract_file(): the file is the standard input, and
- *                                          the messages of pipe.h are the standard output
- *     shoal-extract --parse=1              for parser/pool.h: parses and chunks batches of texts
+ *     shoal-extract FILE           prints it, for people
+ *     --parts=2 NAME TYPE OCR      for extract_file(): the file is the standard input, and the
+ *                                  messages of pipe.h are the standard output
+ *     --parts-by-ocr=2 ..          the same with Tesseract
+ *     --languages=1                for extract_languages()
+ *     --parse=2                    for parser/pool.h: parses and chunks batches of texts
  *
  * The file is mapped, not read: that needs no memory of our own, however large it is, and leaves no
  * descriptor of it. Then all rights go, and only then somebody looks at its bytes. */
 #include "base/err.h"
 #include "base/scan.h"
 #include "base/slice.h"
+#include "extract/child.h"
 #include "extract/extract.h"
 #include "extract/kind.h"
 #include "extract/markup.h"
+#include "extract/ocr/ocr.h"
 #include "extract/parser/worker.h"
 #include "extract/pipe.h"
 #include "extract/sandbox.h"
@@ -26,25 +30,58 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 /* Bounds that no real document comes near; a file that was made to hurt meets them soon. */
 #define MEMORY_BYTES_MAX (1ull << 30)
 #define CPU_S 60
 #define CPU_S_PER_MIB 10
+#define CPU_S_PER_MIB_OCR 1000 /* A page needs 2 s, and may have as little as 3 KiB. */
 #define TEXT_BYTES (256ull << 20)
 #define TEXT_BYTES_PER_BYTE 32
 
+#define LANGUAGES_BYTES_MAX (64u << 10)
+
 #define USAGE_EXIT_CODE 2
+#define NEEDS_OCR_EXIT_CODE 3
 
 struct extract_job {
     const char *name;
     const char *type;
+    const char *ocr; /* its setting */
+    bool loads_ocr;
     bool for_people;
+    uint32_t *printed; /* for people: the parts so far, also those of an earlier process */
     int fd;
     uint64_t text_bytes_left;
     struct errbuf why;
 };
+
+static enum shoal_err print_part(struct extract_job *job, const struct extract_part *part)
+{
+    if (part->number < *job->printed) {
+        return SHOAL_OK;
+    }
+    ++*job->printed;
+    const enum shoal_err rc = pipe__write_bytes(STDOUT_FILENO, part->text, &job->why);
+    for (struct text_lines l = lines_of(part->warnings); lines_next(&l);) {
+        fprintf(stderr, "%s: warning: %.*s\n", job->name, (int)l.line.len, l.line.data);
+    }
+    return rc;
+}
+
+static enum shoal_err send_reading(struct extract_job *job, struct slice warnings)
+{
+    char reader[READER_BYTES_MAX];
+    ocr_print_reader(reader);
+    const enum shoal_err rc = pipe__write(STDOUT_FILENO, (struct pipe_head){ .kind = PIPE_READER },
+                                          slice_from_str(reader), &job->why);
+    return rc != SHOAL_OK || warnings.len == 0
+               ? rc
+               : pipe__write(STDOUT_FILENO, (struct pipe_head){ .kind = PIPE_WARNINGS }, warnings,
+                             &job->why);
+}
 
 static enum shoal_err take(void *arg, const struct extract_part *part)
 {
@@ -54,16 +91,39 @@ static enum shoal_err take(void *arg, const struct extract_part *part)
     }
     job->text_bytes_left -= part->text.len;
     if (job->for_people) {
-        for (struct text_lines l = lines_of(part->warnings); lines_next(&l);) {
-            fprintf(stderr, "%s: warning: %.*s\n", job->name, (int)l.line.len, l.line.data);
-        }
-        return pipe__write_bytes(STDOUT_FILENO, part->text, &job->why);
+        return print_part(job, part);
     }
     const struct pipe_head head = { .kind = PIPE_PART,
                                     .code = pipe__type_number(part->type),
                                     .flag = part->is_last,
                                     .line = part->line };
-    return pipe__write(STDOUT_FILENO, head, part->text, &job->why);
+    const enum shoal_err rc = part->is_last ? send_reading(job, part->warnings) : SHOAL_OK;
+    return rc == SHOAL_OK ? pipe__write(STDOUT_FILENO, head, part->text, &job->why) : rc;
+}
+
+/* Ends the process if nobody listens any more. */
+static void send_head(struct pipe_head head)
+{
+    if (pipe__write(STDOUT_FILENO, head, SLICE_LIT(""), NULL) != SHOAL_OK) {
+        _exit(EXIT_FAILURE);
+    }
+}
+
+static void ask_for_ocr(void *arg)
+{
+    const struct extract_job *job = arg;
+    if (!job->for_people) {
+        send_head((struct pipe_head){ .kind = PIPE_NEEDS_OCR });
+    }
+    _exit(NEEDS_OCR_EXIT_CODE);
+}
+
+static void tell_of_scan(void *arg, uint32_t page, uint32_t pages)
+{
+    const struct extract_job *job = arg;
+    if (!job->for_people) {
+        send_head((struct pipe_head){ .kind = PIPE_SCAN, .code = page, .line = pages });
+    }
 }
 
 static enum shoal_err map_file(struct extract_job *job, struct slice *out)
@@ -111,27 +171,64 @@ static enum shoal_err convert_file(struct extract_job *job, bool *is_complete_ou
     if (rc != SHOAL_OK) {
         return rc;
     }
-    uint64_t mib = bytes.len >> 20;
+    ocr_setup(&(struct ocr_setup){
+        .setting = job->ocr, .on_need = ask_for_ocr, .on_page = tell_of_scan, .arg = job });
+    rc = job->loads_ocr ? ocr_load(&job->why) : SHOAL_OK;
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    const uint64_t cpu_s_per_mib = job->loads_ocr ? CPU_S_PER_MIB_OCR : CPU_S_PER_MIB;
     job->text_bytes_left = TEXT_BYTES + TEXT_BYTES_PER_BYTE * (uint64_t)bytes.len;
     const struct sandbox sandbox = { .keeps_stderr = job->for_people,
                                      .memory_bytes = MEMORY_BYTES_MAX,
-                                     .cpu_s = CPU_S + CPU_S_PER_MIB * mib };
+                                     .cpu_s = CPU_S + (cpu_s_per_mib * bytes.len >> 20) };
     rc = sandbox_enter(&sandbox, is_complete_out, &job->why);
-    return rc != SHOAL_OK ? rc : convert(job, bytes);
+    rc = rc != SHOAL_OK ? rc : convert(job, bytes);
+done:
+    ocr_unload();
+    return rc;
 }
 
-static int run_for_people(const char *path)
+static int complain(const struct extract_job *job, enum shoal_err rc)
+{
+    fprintf(stderr, "%s: %s\n", job->name, err_why(&job->why, rc));
+    return EXIT_FAILURE;
+}
+
+static int print_file(struct extract_job *job)
 {
     bool is_complete = true;
-    struct extract_job job = { .name = path, .type = "", .for_people = true };
-    job.fd = open(path, O_RDONLY | O_CLOEXEC);
-    enum shoal_err rc = job.fd < 0 ? err_errno(&job.why, errno, "cannot open it")
-                                   : convert_file(&job, &is_complete);
-    if (rc == SHOAL_OK) {
-        return EXIT_SUCCESS;
+    job->fd = open(job->name, O_RDONLY | O_CLOEXEC);
+    enum shoal_err rc = job->fd < 0 ? err_errno(&job->why, errno, "cannot open it")
+                                    : convert_file(job, &is_complete);
+    return rc == SHOAL_OK ? EXIT_SUCCESS : complain(job, rc);
+}
+
+/* A child reads the file. If it needs OCR, this process still has the rights to load that. */
+static int run_for_people(const char *path)
+{
+    int status = 0;
+    struct extract_job job = {
+        .name = path, .type = "", .ocr = extract_ocr(NULL), .for_people = true
+    };
+    if (extract_check_ocr(job.ocr, &job.why) != SHOAL_OK) {
+        return complain(&job, SHOAL_EINVAL);
     }
-    fprintf(stderr, "%s: %s\n", path, err_why(&job.why, rc));
-    return EXIT_FAILURE;
+    job.printed = mmap(NULL, sizeof(*job.printed), PROT_READ | PROT_WRITE,
+                       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    const pid_t child = job.printed == MAP_FAILED ? -1 : fork();
+    if (child == 0) {
+        return prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 ? print_file(&job) : EXIT_FAILURE;
+    }
+    if (child < 0 || waitpid(child, &status, 0) < 0) {
+        return complain(&job, err_errno(&job.why, errno, "cannot start its reader"));
+    }
+    if (WIFSIGNALED(status)) {
+        return WTERMSIG(status) == SIGPIPE ? EXIT_FAILURE
+                                           : complain(&job, child__explain_death(status, &job.why));
+    }
+    job.loads_ocr = WEXITSTATUS(status) == NEEDS_OCR_EXIT_CODE;
+    return job.loads_ocr ? print_file(&job) : WEXITSTATUS(status);
 }
 
 /* Dies with its parent. The parent may have died before the call; then nobody reads the pipe. */
@@ -141,10 +238,14 @@ static bool follow_parent(void)
     return prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && poll(&reader, 1, 0) == 0;
 }
 
-static int run_for_parent(const char *name, const char *type)
+static int run_for_parent(char **argv)
 {
     bool is_complete = true;
-    struct extract_job job = { .name = name, .type = type, .fd = STDIN_FILENO };
+    struct extract_job job = { .name = argv[2],
+                               .type = argv[3],
+                               .ocr = argv[4],
+                               .loads_ocr = strcmp(argv[1], PIPE_VERSION_OCR) == 0,
+                               .fd = STDIN_FILENO };
     if (!follow_parent()) {
         return EXIT_FAILURE;
     }
@@ -154,10 +255,30 @@ static int run_for_parent(const char *name, const char *type)
     return pipe__write(STDOUT_FILENO, end, text, NULL) == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+static int send_languages(void)
+{
+    struct buf names;
+    buf_init(&names, LANGUAGES_BYTES_MAX);
+    ocr_setup(&(struct ocr_setup){ .setting = EXTRACT_OCR_AUTO });
+    enum shoal_err rc = ocr_load(NULL);
+    ocr_print_languages(&names);
+    if (rc == SHOAL_OK) {
+        rc = pipe__write(STDOUT_FILENO, (struct pipe_head){ .kind = PIPE_END }, buf_slice(&names),
+                         NULL);
+    }
+    buf_release(&names);
+    ocr_unload();
+    return rc == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 int main(int argc, char **argv)
 {
-    if (argc == 4 && strcmp(argv[1], PIPE_VERSION) == 0) {
-        return run_for_parent(argv[2], argv[3]);
+    if (argc == 5 &&
+        (strcmp(argv[1], PIPE_VERSION) == 0 || strcmp(argv[1], PIPE_VERSION_OCR) == 0)) {
+        return run_for_parent(argv);
+    }
+    if (argc == 2 && strcmp(argv[1], PIPE_VERSION_LANGUAGES) == 0) {
+        return send_languages();
     }
     if (argc == 2 && strcmp(argv[1], PIPE_VERSION_WORKER) == 0) {
         return parser_worker__run() == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE;

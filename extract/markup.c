@@ -17,7 +17,8 @@
 #include <string.h>
 
 #define LEVELS 6
-#define LISTS_MAX 8 /* deeper items stand in the innermost of these */
+#define LISTS_MAX 8  /* deeper items stand in the innermost of these */
+#define OCR_PAGES 64 /* that a reader may be ahead of its blocks */
 #define HEAD_BYTES_MAX (64u << 10)
 
 static const char html_type[] = "text/html";
@@ -43,7 +44,8 @@ struct markup {
     size_t lists_len;
     bool is_in_table;
 
-    uint32_t page; /* 0: not known */
+    uint32_t page;                 /* 0: not known */
+    uint32_t ocr_pages[OCR_PAGES]; /* each at its number modulo OCR_PAGES */
     uint32_t line;
     bool is_place_new; /* the next element says page and line... */
     bool had_page;     /* ...even that they are not known, if they were */
@@ -174,6 +176,9 @@ static void open_tag(struct markup *m, const char *tag)
     if (m->is_place_new && (m->page != 0 || m->had_page)) {
         buf_printf(out, " data-page=\"%" PRIu32 "\"", m->page);
         m->had_page = m->page != 0;
+        if (m->page != 0 && m->ocr_pages[m->page % OCR_PAGES] == m->page) {
+            buf_append_str(out, " data-ocr=\"1\"");
+        }
     }
     if (m->is_place_new && (m->line != 0 || m->had_line)) {
         buf_printf(out, " data-line=\"%" PRIu32 "\"", m->line);
@@ -294,6 +299,11 @@ void markup_page(struct markup *m, uint32_t number)
 {
     m->is_place_new = m->is_place_new || m->page != number;
     m->page = number;
+}
+
+void markup_ocr_page(struct markup *m, uint32_t number)
+{
+    m->ocr_pages[number % OCR_PAGES] = number;
 }
 
 void markup_line(struct markup *m, uint32_t number)
@@ -588,6 +598,7 @@ bool markup_inner_begin(struct markup *m, const char *name)
     }
     markup_heading(m, 1, has_name ? slice_from_str(name) : SLICE_LIT("Attachment"));
     m->names[++m->inner] = name;
+    memset(m->ocr_pages, 0, sizeof(m->ocr_pages));
     return true;
 }
 
@@ -598,6 +609,7 @@ void markup_inner_end(struct markup *m)
         markup_table_end(m);
     }
     m->inner--;
+    memset(m->ocr_pages, 0, sizeof(m->ocr_pages));
     markup_page(m, 0);
     markup_line(m, 0);
 }

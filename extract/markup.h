@@ -55,6 +55,8 @@ void markup_meta(struct markup *m, const char *name, struct slice text);
 /* --- where in the file the next block stands -------------------------------------------------- */
 
 void markup_page(struct markup *m, uint32_t number); /* from 1: a page, a slide */
+/* Says that OCR has read this page, a little before its blocks come. They get data-ocr="1". */
+void markup_ocr_page(struct markup *m, uint32_t number);
 void markup_line(struct markup *m, uint32_t number); /* from 1 */
 
 /* --- blocks ----------------------------------------------------------------------------------- */

@@ -123,7 +123,7 @@ enum shoal_err pipe__read(int fd, const struct clock *clock, uint64_t deadline_n
         return rc;
     }
     bool is_message = head->kind == PIPE_PART ? pipe__type(head->code) != NULL
-                                              : head->kind == PIPE_END || head->kind == PIPE_BATCH;
+                                              : head->kind >= PIPE_END && head->kind <= PIPE_SCAN;
     if (!is_message || head->flag > 1 || head->len > bytes->max) {
         return err_set(why, SHOAL_EPROTO, "the reader of the file sent no valid message");
     }

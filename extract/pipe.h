@@ -17,13 +17,19 @@
 #include <stdint.h>
 
 /* The first argument of shoal-extract; another number for other messages. */
-#define PIPE_VERSION "--parts=1"
-#define PIPE_VERSION_WORKER "--parse=1"
+#define PIPE_VERSION "--parts=2"
+#define PIPE_VERSION_OCR "--parts-by-ocr=2"
+#define PIPE_VERSION_LANGUAGES "--languages=1"
+#define PIPE_VERSION_WORKER "--parse=2"
 
 enum pipe_kind {
-    PIPE_PART = 1,  /* `code` is the number of its type, `flag` says whether it is the last */
-    PIPE_END = 2,   /* `code` is an enum shoal_err, `flag` says whether the guard was complete */
-    PIPE_BATCH = 3, /* `code` counts its texts; `flag` of an answer is as with PIPE_END */
+    PIPE_PART = 1,     /* `code` is the number of its type, `flag` says whether it is the last */
+    PIPE_END = 2,      /* `code` is an enum shoal_err, `flag` says whether the guard was complete */
+    PIPE_BATCH = 3,    /* `code` counts its texts; `flag` of an answer is as with PIPE_END */
+    PIPE_WARNINGS = 4, /* comes before the last part, and has the member of struct extract_part */
+    PIPE_READER = 5,   /* likewise */
+    PIPE_NEEDS_OCR = 6, /* in the place of the end: the file has to be read with PIPE_VERSION_OCR */
+    PIPE_SCAN = 7,      /* `code` and `line` are for on_scan() of struct extract_source */
 };
 
 struct pipe_head {

@@ -1,6 +1,8 @@
 #include "sync/ingest.h"
 
 #include "base/mem.h"
+#include "extract/extract.h"
+#include "extract/reader.h"
 #include "sync/address.h"
 #include "sync/read.h"
 #include "sync/shard_key.h"
@@ -10,6 +12,7 @@
 /* Documents of one request. */
 #define REMOVE_AT_ONCE 500
 #define BODY_MAX (8u << 20)
+#define LANGUAGES_BYTES_MAX (64u << 10)
 
 /* --- finding -------------------------------------------------------------------------------- */
 
@@ -64,6 +67,22 @@ static bool choose_id(const struct ingest *in, struct ingest_file *file)
     return file->id != NULL;
 }
 
+static bool is_read_better(struct ingest *in, const struct stored_document *d,
+                           const struct ingest_file *file)
+{
+    const char *ocr = extract_ocr(in->ocr);
+    if (reader_is_outdated(d->reader, file->path, ocr)) {
+        return true;
+    }
+    if (!reader_lacks_language(d->reader) || strcmp(ocr, EXTRACT_OCR_OFF) == 0) {
+        return false;
+    }
+    /* If nobody can tell the languages, reading the file tells what is wrong. */
+    in->knows_languages = in->knows_languages ||
+                          extract_languages(in->store->clock, &in->languages, NULL) == SHOAL_OK;
+    return !in->knows_languages || reader_gains(d->reader, buf_slice(&in->languages));
+}
+
 /* Whether nothing is left to do for the file: the collection has it as it is, or it cannot even be
  * compared, which was told. */
 static bool is_done(struct ingest *in, struct ingest_file *file)
@@ -81,6 +100,10 @@ static bool is_done(struct ingest *in, struct ingest_file *file)
         return false;
     }
     if (strcmp(d->hash, file->hash) != 0) {
+        return false;
+    }
+    if (is_read_better(in, d, file)) {
+        report_outdated(&in->report);
         return false;
     }
     report_unchanged(&in->report);
@@ -130,7 +153,7 @@ static enum shoal_err store(struct ingest *in, struct errbuf *why)
     bool goes_on = true;
     for (size_t i = 0; i < in->files.len && goes_on; i++) {
         goes_on = !report_is_canceled(&in->report) &&
-                  (in->files.list[i].is_settled || read_and_send(s, &in->files.list[i]));
+                  (in->files.list[i].is_settled || read_and_send(s, &in->files.list[i], in->ocr));
     }
     rc = sender_end(s, why);
 done:
@@ -212,6 +235,7 @@ void ingest_init(struct ingest *in, const struct document_store *store,
     *in = (struct ingest){ .what = what, .store = store };
     report_init(&in->report, event, arg);
     in->files.report = &in->report;
+    buf_init(&in->languages, LANGUAGES_BYTES_MAX);
 }
 
 void ingest_release(struct ingest *in)
@@ -220,12 +244,18 @@ void ingest_release(struct ingest *in)
     files_release(&in->before);
     stored_release(&in->stored);
     report_release(&in->report);
+    buf_release(&in->languages);
 }
 
 enum shoal_err ingest_pass(struct ingest *in, struct errbuf *why)
 {
     size_t changed = 0;
-    enum shoal_err rc = find_files(in);
+    in->knows_languages = false;
+    enum shoal_err rc = extract_check_ocr(extract_ocr(in->ocr), why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = find_files(in);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -3,7 +3,8 @@
  * A pass over the files has four steps:
  *     find     the files below the paths, and what is stored of them and their folders
  *     compare  by a hash of their bytes, which of them are as they were stored; they are skipped,
- *              so that a second run, or one after a break, goes on where it is needed
+ *              so that a second run, or one after a break, goes on where it is needed. A file that
+ *              is read better now than when it was stored is not skipped
  *     store    the others; what is wrong with one is told, and costs no other
  *     compare  the other way: what is stored, and has no file any more, is named or removed
  *
@@ -28,12 +29,15 @@ struct ingest_paths {
 struct ingest {
     const struct ingest_paths *what; /* borrowed */
     const char *input_name;          /* of standard input, which "-" means; NULL: "-" is a path */
+    const char *ocr;                 /* as in struct extract_source */
     const struct document_store *store;
     struct ingest_report report;
     struct ingest_files files;
     struct ingest_files before; /* of the pass before */
     struct stored stored;
     bool has_collection;
+    bool knows_languages; /* This pass has asked which OCR has. */
+    struct buf languages;
 };
 
 /* `store` and `what` outlive it. `event` may be NULL; it is called from any thread, one call at a

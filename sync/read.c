@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #define BLOCK_BYTES (256u << 10)
-/* For reading one file. */
+/* For reading one file, and anew for each page that OCR reads. */
 #define EXTRACT_NS (600 * UINT64_C(1000000000))
 /* The hash of what changed until the end: the next run takes the file anew. */
 #define HASH_CHANGING "changing"
@@ -65,6 +65,7 @@ bool read_hash(struct ingest_file *file, struct ingest_report *report)
 struct file_reading {
     struct sender *sender;
     struct ingest_file *file;
+    const char *ocr;
     const struct stat *before;
     int fd;
     uint32_t part; /* number of the next one */
@@ -112,8 +113,15 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
                                     .part = r->part,
                                     .is_last = part->is_last };
     r->has_sent = true;
-    r->is_stopped = !sender_add(r->sender, &text, part->text);
+    r->is_stopped = !sender_add(r->sender, &text, part);
     return r->is_stopped ? SHOAL_ECANCELED : SHOAL_OK;
+}
+
+static bool on_scan(void *arg, uint32_t page, uint32_t pages)
+{
+    struct file_reading *r = arg;
+    r->is_stopped = !sender_scan(r->sender, r->file, page, pages);
+    return !r->is_stopped;
 }
 
 static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
@@ -121,7 +129,9 @@ static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
     const struct clock *clock = r->sender->to->clock;
     const char *slash = strrchr(r->file->path, '/');
     const struct extract_source source = { .fd = r->fd,
-                                           .name = slash == NULL ? r->file->path : slash + 1 };
+                                           .name = slash == NULL ? r->file->path : slash + 1,
+                                           .ocr = r->ocr,
+                                           .on_scan = on_scan };
     enum shoal_err rc = SHOAL_OK;
     const bool is_older = r->file->copy == NULL &&
                           r->file->changed_ns != files_changed_ns(r->before);
@@ -150,11 +160,13 @@ static void tell(struct file_reading *r, enum shoal_err rc, const struct errbuf 
     sender_skip(r->sender, r->file);
 }
 
-bool read_and_send(struct sender *s, struct ingest_file *file)
+bool read_and_send(struct sender *s, struct ingest_file *file, const char *ocr)
 {
     struct errbuf why = { 0 };
     struct stat before;
-    struct file_reading r = { .sender = s, .file = file, .before = &before, .fd = open_file(file) };
+    struct file_reading r = {
+        .sender = s, .file = file, .ocr = ocr, .before = &before, .fd = open_file(file)
+    };
     enum shoal_err rc = r.fd < 0 || fstat(r.fd, &before) != 0
                             ? err_errno(&why, errno, "cannot read it")
                             : send_file(&r, &why);

@@ -1,6 +1,10 @@
 #include "sync/report.h"
 
+#include "base/scan.h"
+#include "extract/extract.h"
+
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 void report_init(struct ingest_report *r,
@@ -102,6 +106,21 @@ void report_gone(struct ingest_report *r, const char *id)
 void report_note(struct ingest_report *r, const char *path, const char *text)
 {
     tell_of(r, INGEST_NOTE, path, text);
+}
+
+void report_warnings(struct ingest_report *r, const char *path, struct slice warnings)
+{
+    count(r, &r->sums.warned, warnings.len > 0);
+    for (struct text_lines l = lines_of(warnings); lines_next(&l);) {
+        char text[sizeof("warning: ") + EXTRACT_WARNING_BYTES_MAX];
+        (void)snprintf(text, sizeof(text), "warning: %.*s", (int)l.line.len, l.line.data);
+        report_note(r, path, text);
+    }
+}
+
+void report_outdated(struct ingest_report *r)
+{
+    count(r, &r->sums.outdated, 1);
 }
 
 void report_progress(struct ingest_report *r, struct ingest_event *event)

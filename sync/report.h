@@ -4,6 +4,7 @@
 #ifndef SHOAL_SYNC_REPORT_H
 #define SHOAL_SYNC_REPORT_H
 
+#include "base/slice.h"
 #include "base/thread.h"
 
 #include <stdbool.h>
@@ -13,6 +14,8 @@
 /* client/shoal.h explains these three under their public names. */
 struct ingest_sums {
     uint64_t stored, chunks, unchanged, empty, left_out, failed, gone, removed;
+    uint64_t warned;   /* files of which something was not read */
+    uint64_t outdated; /* files that have not changed, and are read again by a better reader */
 };
 
 enum ingest_event_kind {
@@ -28,6 +31,7 @@ struct ingest_event {
     const char *path;
     const char *text;
     uint64_t files_done, files_total, text_done, text_left;
+    uint32_t page, pages; /* of `path`, while OCR reads it; else 0 */
     struct ingest_sums so_far;
 };
 
@@ -57,6 +61,9 @@ void report_left_out(struct ingest_report *r, const char *path, const char *why)
 void report_gone(struct ingest_report *r, const char *id);
 /* Anything else; `path` may be NULL. */
 void report_note(struct ingest_report *r, const char *path, const char *text);
+/* The warnings of a file's reader, a line each. They become notes that begin with "warning: ". */
+void report_warnings(struct ingest_report *r, const char *path, struct slice warnings);
+void report_outdated(struct ingest_report *r);
 void report_stored(struct ingest_report *r, size_t chunks);
 void report_unchanged(struct ingest_report *r);
 void report_removed(struct ingest_report *r, size_t len);

@@ -68,7 +68,7 @@ void sender_skip(struct sender *s, struct ingest_file *file)
 
 /* --- one request ---------------------------------------------------------------------------- */
 
-static void put_document(struct json_writer *w, const struct send_text *t)
+static void put_document(const struct sender *s, struct json_writer *w, const struct send_text *t)
 {
     json_begin_object(w);
     json_member_str(w, "id", t->file->id);
@@ -85,6 +85,13 @@ static void put_document(struct json_writer *w, const struct send_text *t)
         json_member_u64(w, "part", t->part);
         json_member_bool(w, "last", t->is_last);
     }
+    if (t->reader.len > 0 && !s->is_old_server) {
+        json_member_string(w, "reader", buf_slice(&t->reader));
+    }
+    if (t->warnings.len > 0 && !s->is_old_server) {
+        json_key(w, "warnings");
+        extract_put_warnings(w, buf_slice(&t->warnings));
+    }
     json_member_string(w, "text", buf_slice(&t->text));
     json_end_object(w);
 }
@@ -97,7 +104,7 @@ static void print_body(struct sender *s, const struct send_text *texts, size_t l
     json_begin_object(&w);
     json_open_array(&w, "documents");
     for (size_t i = 0; i < len; i++) {
-        put_document(&w, &texts[i]);
+        put_document(s, &w, &texts[i]);
         files += texts[i].is_last;
     }
     json_end_array(&w);
@@ -134,10 +141,30 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
     }
     file->chunks += chunks;
     if (t->is_last && !file->is_refused) {
+        report_warnings(s->report, file->path, buf_slice(&t->warnings));
+        if (file->chunks == 0 && file->bytes > 0 && t->warnings.len == 0) {
+            report_note(s->report, file->path, "it has no text");
+        }
         report_stored(s->report, file->chunks);
         file->is_settled = true;
     }
     advance(s, file, t->text.len, t->is_last || file->is_refused);
+}
+
+/* Versions up to commit 60f6744 refuse each document that names its reader. */
+static bool is_of_old_server(struct json_value reply)
+{
+    struct json_value list;
+    struct json_value v;
+    if (!json_get(reply, "documents", &list)) {
+        return false;
+    }
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        if (slice_is(json_string_or(v, "error", ""), "unknown key \"reader\"")) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* The answer has the documents in the order in which they were sent. */
@@ -177,22 +204,38 @@ static bool is_lasting(const char *why)
     return strstr(why, PULL_FAILED) != NULL || strstr(why, " cannot be loaded: ") != NULL;
 }
 
+static enum shoal_err call(struct sender *s, const struct send_text *texts, size_t len,
+                           struct errbuf *why)
+{
+    struct buf body;
+    struct json_doc *doc = NULL;
+    struct json_value reply;
+    buf_init(&body, BODY_MAX);
+    print_body(s, texts, len, &body);
+    err_clear(why);
+    enum shoal_err rc = s->to->call(s->to, STORE_PUT, &body, &doc, &reply, why);
+    buf_release(&body);
+    if (rc == SHOAL_OK && !s->is_old_server && is_of_old_server(reply)) {
+        report_note(s->report, NULL,
+                    "this server is too old to keep warnings and the version of the reader, so "
+                    "each run reads most kinds of files again");
+        s->is_old_server = true;
+        rc = call(s, texts, len, why);
+    } else if (rc == SHOAL_OK) {
+        rc = take_answer(s, texts, len, reply, why);
+    }
+    json_free(doc);
+    return rc;
+}
+
 static enum shoal_err put(struct sender *s, const struct send_text *texts, size_t len,
                           struct errbuf *why)
 {
     struct patience patience = { .clock = s->to->clock };
-    struct buf body;
     char told[ERRBUF_TEXT_MAX] = "";
     enum shoal_err rc = SHOAL_OK;
-    buf_init(&body, BODY_MAX);
-    print_body(s, texts, len, &body);
     for (bool again = true; again;) {
-        struct json_doc *doc = NULL;
-        struct json_value reply;
-        err_clear(why);
-        rc = s->to->call(s->to, STORE_PUT, &body, &doc, &reply, why);
-        rc = rc == SHOAL_OK ? take_answer(s, texts, len, reply, why) : rc;
-        json_free(doc);
+        rc = call(s, texts, len, why);
         again = rc != SHOAL_ETIMEOUT && patience_helps((int)rc) && !is_lasting(err_why(why, rc)) &&
                 !report_is_canceled(s->report);
         if (again) {
@@ -200,7 +243,6 @@ static enum shoal_err put(struct sender *s, const struct send_text *texts, size_
         }
         again = again && patience_again(&patience, (int)rc);
     }
-    buf_release(&body);
     return rc;
 }
 
@@ -243,10 +285,17 @@ static enum shoal_err send(struct sender *s, const struct send_text *texts, size
     return s->has_stored || s->refused < REFUSED_MAX ? SHOAL_OK : rc;
 }
 
+static void release_text(struct send_text *t)
+{
+    buf_release(&t->text);
+    buf_release(&t->warnings);
+    buf_release(&t->reader);
+}
+
 static void clear(struct send_batch *b)
 {
     for (size_t i = 0; i < b->len; i++) {
-        buf_release(&b->texts[i].text);
+        release_text(&b->texts[i]);
     }
     b->len = 0;
     b->bytes = 0;
@@ -361,20 +410,37 @@ static bool hand_over(struct sender *s)
     return true;
 }
 
-bool sender_add(struct sender *s, const struct send_text *text, struct slice bytes)
+static bool copy(struct slice bytes, struct buf *out)
+{
+    buf_init(out, bytes.len + 1);
+    return buf_append_slice(out, bytes) == SHOAL_OK;
+}
+
+bool sender_add(struct sender *s, const struct send_text *text, const struct extract_part *part)
 {
     struct send_batch *b = s->filling;
     assert(b->len < SEND_TEXTS_MAX && text->file->id != NULL);
     struct send_text *t = &b->texts[b->len];
     *t = *text;
-    buf_init(&t->text, bytes.len + 1);
-    if (buf_append_slice(&t->text, bytes) != SHOAL_OK) {
+    if (!copy(part->text, &t->text) || !copy(part->warnings, &t->warnings) ||
+        !copy(part->reader, &t->reader)) {
+        release_text(t);
         report_failed(s->report, text->file->path, "out of memory");
         return false;
     }
     b->len++;
-    b->bytes += bytes.len;
+    b->bytes += part->text.len;
     return b->len < SEND_TEXTS_MAX && b->bytes < SEND_BYTES_MAX ? true : hand_over(s);
+}
+
+bool sender_scan(struct sender *s, const struct ingest_file *file, uint32_t page, uint32_t pages)
+{
+    struct ingest_event now = look(s);
+    now.path = file->path;
+    now.page = page;
+    now.pages = pages;
+    report_progress(s->report, &now);
+    return !report_is_canceled(s->report) && (s->filling->len == 0 || hand_over(s));
 }
 
 bool sender_flush(struct sender *s)

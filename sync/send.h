@@ -10,6 +10,7 @@
 #ifndef SHOAL_SYNC_SEND_H
 #define SHOAL_SYNC_SEND_H
 
+#include "extract/extract.h"
 #include "sync/estimate.h"
 #include "sync/files.h"
 #include "sync/store.h"
@@ -27,6 +28,8 @@ struct send_text {
     struct ingest_file *file; /* outlives the sender, which tells there how it went */
     const char *type;         /* static */
     struct buf text;
+    struct buf warnings; /* these two as in struct extract_part */
+    struct buf reader;
     uint32_t line; /* of the file, with which it begins; 0: not known */
     bool is_part;
     uint32_t part;
@@ -60,15 +63,19 @@ struct sender {
     /* the thread's */
     bool has_collection;
     bool has_stored;
-    unsigned refused; /* documents, before the first that was stored */
+    bool is_old_server; /* It keeps neither the reader nor the warnings. */
+    unsigned refused;   /* documents, before the first that was stored */
 };
 
 /* The store outlives it. Of the files those will be sent that are not settled.
  * SHOAL_ENOMEM, SHOAL_EBUSY no thread. */
 SHOAL_MUST_CHECK enum shoal_err sender_start(struct sender *s, const struct document_store *to,
                                              const struct ingest_files *files, struct errbuf *why);
-/* Copies the text. `text->text` is not looked at. False: nothing can be stored any more. */
-bool sender_add(struct sender *s, const struct send_text *text, struct slice bytes);
+/* Fills the buffers of `text` from the part. False: nothing can be stored any more. */
+bool sender_add(struct sender *s, const struct send_text *text, const struct extract_part *part);
+/* Tells that OCR begins a page. That is slow, so what was added before is sent meanwhile. False:
+ * nothing can be stored any more. */
+bool sender_scan(struct sender *s, const struct ingest_file *file, uint32_t page, uint32_t pages);
 /* Waits until all that was added is stored or refused. False: nothing can be stored any more. */
 bool sender_flush(struct sender *s);
 /* A file of which nothing more will be sent. */

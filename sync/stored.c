@@ -108,7 +108,8 @@ static bool keep(struct stored *s, const struct ingest_files *files, struct json
     const struct slice source = json_string_or(v, "source", "");
     *d = (struct stored_document){ .id = copy(json_string_or(v, "id", "")),
                                    .address = copy(source),
-                                   .hash = copy(json_string_or(v, "hash", "")) };
+                                   .hash = copy(json_string_or(v, "hash", "")),
+                                   .reader = copy(json_string_or(v, "reader", "")) };
     for (size_t i = 0; i < files->folders_len; i++) {
         const struct ingest_folder *folder = &files->folders[i];
         const size_t len = strlen(folder->path);
@@ -117,7 +118,7 @@ static bool keep(struct stored *s, const struct ingest_files *files, struct json
                                : d->id != NULL && strncmp(d->id, folder->path, len) == 0 &&
                                      d->id[len] == '/';
     }
-    return d->id != NULL && d->address != NULL && d->hash != NULL;
+    return d->id != NULL && d->address != NULL && d->hash != NULL && d->reader != NULL;
 }
 
 static void print_body(const struct stored_request *r, const char *offset, struct buf *out)
@@ -197,6 +198,7 @@ static void free_document(struct stored_document *d)
     mem_free(d->id);
     mem_free(d->address);
     mem_free(d->hash);
+    mem_free(d->reader);
 }
 
 /* Each once, in order. SHOAL_ENOMEM. */

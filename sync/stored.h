@@ -18,6 +18,7 @@ struct stored_document {
     char *id;
     char *address;     /* empty: none */
     char *hash;        /* empty: it is not whole */
+    char *reader;      /* extract/reader.h; empty: not known */
     bool has_file;     /* one of the files at hand */
     bool is_in_folder; /* of those that were given */
     bool is_copied;    /* a new file has the same bytes: it may have been moved */

@@ -37,10 +37,11 @@ enum shoal_err document_format_parse(struct slice word, enum document_format *ou
 
 /* --- places --------------------------------------------------------------------------------- */
 
-struct place document_place(const struct document *document, size_t offset)
+/* Returns the first mark behind the offset. */
+static size_t mark_after(const struct document *document, size_t offset)
 {
     const struct place_mark *marks = document->places;
-    size_t after = 0; /* the first mark behind the offset */
+    size_t after = 0;
     for (size_t end = document->places_len; after < end;) {
         size_t middle = after + (end - after) / 2;
         if (marks[middle].begin <= offset) {
@@ -49,6 +50,25 @@ struct place document_place(const struct document *document, size_t offset)
             end = middle;
         }
     }
+    return after;
+}
+
+bool document_has_ocr(const struct document *document, size_t begin, size_t end)
+{
+    const size_t after = mark_after(document, begin);
+    for (size_t i = after - (after > 0);
+         i < document->places_len && document->places[i].begin < end; i++) {
+        if (document->places[i].place.is_ocr) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct place document_place(const struct document *document, size_t offset)
+{
+    const struct place_mark *marks = document->places;
+    const size_t after = mark_after(document, offset);
     if (after == 0) {
         return (struct place){ .page = 0 };
     }

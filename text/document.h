@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -30,6 +31,7 @@ struct section {
 struct place {
     uint32_t page; /* from 1; 0: unknown, or the file has no pages */
     uint32_t line; /* from 1; 0: unknown */
+    bool is_ocr;   /* OCR has read the page. */
 };
 
 /* From byte `begin` of the text on, up to the next mark. Each newline of the text is one of the
@@ -70,5 +72,7 @@ SHOAL_MUST_CHECK enum shoal_err document_format_parse(struct slice word, enum do
 
 /* Where the byte at `offset` of document.text stands in the source. O(log n). */
 struct place document_place(const struct document *document, size_t offset);
+/* Whether OCR has read any of document.text[begin..end). */
+bool document_has_ocr(const struct document *document, size_t begin, size_t end);
 
 #endif

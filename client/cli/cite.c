@@ -23,7 +23,8 @@ static void find_place(struct json_value passage, struct cited_place *out)
     bool is_plain = source.len > 0 && source.len < ADDRESS_MAX - sizeof(behind);
     out->text[0] = '\0';
     if (page > 0) {
-        (void)snprintf(out->text, sizeof(out->text), ", page %" PRIu64, page);
+        (void)snprintf(out->text, sizeof(out->text), ", page %" PRIu64 "%s", page,
+                       json_is_true(passage, "ocr") ? " (OCR)" : "");
         (void)snprintf(behind, sizeof(behind), "#page=%" PRIu64, page);
     } else if (line > 0) {
         (void)snprintf(out->text, sizeof(out->text), ", line %" PRIu64, line);

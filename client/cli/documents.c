@@ -141,6 +141,24 @@ static bool is_whole(struct json_value document)
     return !json_get(document, "whole", &v) || !json_bool(v, &whole) || whole;
 }
 
+/* Prints each warning of the document behind the name. */
+static void print_warnings(struct slice name, struct json_value document)
+{
+    struct json_value list;
+    struct json_value v;
+    struct slice text;
+    if (!json_get(document, "warnings", &list) || json_kind(list) != JSON_ARRAY) {
+        return;
+    }
+    for (struct json_iter it = json_iter(list);
+         json_next(&it, NULL, &v) && json_string(v, &text);) {
+        cli_put_line(name);
+        printf("%swarning: ", name.len > 0 ? ": " : "");
+        cli_put_line(text);
+        printf("\n");
+    }
+}
+
 static int print_table(const struct document_list *l)
 {
     static const struct table_column columns[] = {
@@ -163,7 +181,11 @@ static int print_table(const struct document_list *l)
         table_put(&t, is_whole(d) ? cli_text(d, "stored", "")
                                   : SLICE_LIT("not whole; ingest it again"));
     }
-    return table_print(&t);
+    const int code = table_print(&t);
+    for (size_t i = 0; i < l->len; i++) {
+        print_warnings(cli_text(l->documents[i], "id", ""), l->documents[i]);
+    }
+    return code;
 }
 
 static int print_json(const struct document_list *l)
@@ -302,6 +324,7 @@ static void print_part(struct shown *s, struct json_value result, bool is_first)
         print_line("title", cli_text(result, "title", ""));
         print_line("source", cli_text(result, "source", ""));
         print_line("stored", cli_text(result, "stored", ""));
+        print_warnings(SLICE_LIT(""), result);
     }
     if (json_get(result, "passages", &list)) {
         for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {

@@ -7,6 +7,7 @@
 #include "client/cli/ingest_watch.h"
 #include "client/cli/progress.h"
 #include "client/ingest/collection_store.h"
+#include "extract/extract.h"
 #include "sync/address.h"
 
 #include <inttypes.h>
@@ -43,6 +44,12 @@ static void show(struct said *said, const struct ingest_event *e)
 {
     char left[32] = "";
     const bool last = e->files_done == e->files_total;
+    if (e->page > 0) {
+        progress_show(&said->progress, e->files_done, e->files_total, false,
+                      "%" PRIu64 "/%" PRIu64 " files, OCR of %" PRIu32 "/%" PRIu32 " pages",
+                      e->files_done, e->files_total, e->page, e->pages);
+        return;
+    }
     if (e->files_done == 0 && e->text_done == 0) {
         progress_begin(&said->progress, said->clock);
         return;
@@ -60,7 +67,7 @@ static void show(struct said *said, const struct ingest_event *e)
 /* The first `len` bytes of the text. */
 static void tell(const char *path, const char *text, size_t len)
 {
-    char line[ERRBUF_TEXT_MAX + 4200];
+    char line[EXTRACT_WARNING_BYTES_MAX + 4200];
     (void)snprintf(line, sizeof(line), "%s%s%.*s", path == NULL ? "" : path,
                    path == NULL ? "" : ": ", (int)len, text);
     (void)cli_fail(line);
@@ -114,6 +121,8 @@ static int tell_sums(const struct said *said, const struct ingest_sums *sums)
         uint64_t n;
         const char *what;
     } more[] = { { sums->empty, "without text" },
+                 { sums->warned, "with warnings" },
+                 { sums->outdated, "read again by a better reader" },
                  { sums->removed, "removed" },
                  { sums->failed, "failed" } };
     for (size_t i = 0; i < sizeof(more) / sizeof(more[0]); i++) {
@@ -241,6 +250,7 @@ static int run_ingest(struct cli *cli)
     struct said said = { .clock = cli->clock };
     ingest_init(&in, &to.store, &what, on_event, &said);
     in.input_name = config_string(cli->options, "name");
+    in.ocr = config_string(cli->options, "ocr");
     const int code = watches ? follow(&in, &said) : run(&in, &said);
     ingest_release(&in);
     return code;

@@ -86,6 +86,9 @@ static const struct config_option table[] = {
           "ingest: removes the documents whose files are gone from the folders that are named." },
     { FLAG("watch"),
       .help = "ingest: goes on, as with --sync, whenever something in the folders changes." },
+    { OPTION("ocr", CONFIG_STRING, "LANGUAGES", NULL),
+      .help = "ingest: the languages of scans and pictures as Tesseract names them (deu+eng), auto "
+              "to find them, or off. Without it SHOAL_OCR counts, and then auto." },
     { OPTION("name", CONFIG_STRING, "NAME", "stdin"),
       .help = "ingest: the id of a document that comes from standard input (\"-\")." },
     { OPTION("datatype", CONFIG_STRING, "NAME", "float32"),

@@ -50,8 +50,9 @@ void batch__put_result(const struct parser_job *job, struct buf *out)
     put_number(out, job->chunks_len);
     for (size_t i = 0; i < job->chunks_len && job->chunks_len <= PARSER_CHUNKS_MAX; i++) {
         const struct text_chunk *c = &job->chunks[i];
-        const uint32_t numbers[] = { (uint32_t)c->begin, (uint32_t)c->end, c->words, c->page,
-                                     c->line };
+        const uint32_t numbers[] = {
+            (uint32_t)c->begin, (uint32_t)c->end, c->words, c->page, c->line, c->is_ocr
+        };
         put_string(out, c->heading);
         put_string(out, c->text);
         (void)buf_append(out, numbers, sizeof(numbers));
@@ -109,6 +110,7 @@ static void take_chunk(struct batch_reader *r, size_t text_len, struct text_chun
     c->words = take_number(r, CHUNK_WORDS_DEFAULT);
     c->page = take_number(r, UINT32_MAX);
     c->line = take_number(r, UINT32_MAX);
+    c->is_ocr = take_number(r, 1);
     r->is_bad |= c->begin >= c->end || c->end - c->begin > c->text.len;
 }
 

@@ -12,6 +12,7 @@
 #include "extract/about.h"
 #include "extract/kind.h"
 #include "extract/letter.h"
+#include "extract/ocr/scan.h"
 #include "extract/pdf/pdf_layout.h"
 #include "extract/pdf/pdf_margin.h"
 
@@ -31,8 +32,8 @@ struct pdf {
     struct pdf_file file;
     struct pdf_page *window[WINDOW]; /* the page that is read is in the middle */
     uint32_t damaged;
-    uint32_t pictures;   /* pages of them without text */
-    uint32_t unreadable; /* pages whose fonts do not tell their letters */
+    struct scan *scan;
+    bool was_ocr; /* the page before */
     bool has_text;
 };
 
@@ -42,13 +43,18 @@ bool kind__is_pdf(struct slice bytes)
     return len > 0 && memmem(bytes.data, len, "%PDF-", 5) != NULL;
 }
 
-static enum shoal_err open_document(struct slice bytes, FPDF_DOCUMENT *out, struct errbuf *why)
+void pdf__start(void)
 {
     static bool is_ready;
     if (!is_ready) {
         FPDF_InitLibrary();
         is_ready = true;
     }
+}
+
+static enum shoal_err open_document(struct slice bytes, FPDF_DOCUMENT *out, struct errbuf *why)
+{
+    pdf__start();
     *out = FPDF_LoadMemDocument64(bytes.data, bytes.len, NULL);
     if (*out != NULL) {
         return SHOAL_OK;
@@ -90,7 +96,7 @@ static enum shoal_err read_page(const struct pdf *pdf, uint32_t number, struct p
     if (number > pdf->file.pages) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = pdf_page__read(pdf->document, number, out, why);
+    enum shoal_err rc = pdf_page__read(pdf->document, number, pdf->scan, out, why);
     return rc == SHOAL_EPARSE ? SHOAL_OK : rc;
 }
 
@@ -113,17 +119,26 @@ static enum shoal_err look_at_pages(struct pdf *pdf, struct errbuf *why)
     return SHOAL_OK;
 }
 
-static enum shoal_err write_page(struct pdf *pdf, struct pdf_layout *layout)
+static enum shoal_err write_page(struct pdf *pdf, uint32_t number, struct pdf_layout *layout)
 {
     struct pdf_page *page = pdf->window[PDF_MARGIN_PAGES];
     if (page == NULL) {
         pdf->damaged++;
+        markup_warn_page(pdf->out, number, "it is damaged, and is not read");
         return SHOAL_OK;
     }
-    pdf->pictures += page->has_picture;
+    if (page->warning != NULL) {
+        markup_warn_page(pdf->out, number, page->warning);
+    }
     if (!page->is_readable) {
-        pdf->unreadable++;
         return SHOAL_OK;
+    }
+    if (page->is_ocr != pdf->was_ocr) { /* A block has one mark. */
+        pdf_flow__end_block(layout->flow);
+    }
+    pdf->was_ocr = page->is_ocr;
+    if (page->is_ocr) {
+        markup_ocr_page(pdf->out, number);
     }
     pdf->has_text = pdf->has_text || page->rows_len > 0;
     pdf_margin__find(pdf->window, WINDOW, PDF_MARGIN_PAGES);
@@ -145,7 +160,7 @@ static enum shoal_err write_pages(struct pdf *pdf, struct errbuf *why)
             pdf_vocabulary__add(&pdf->file.vocabulary, pdf->window[WINDOW - 1]);
         }
         if (rc == SHOAL_OK && next > PDF_MARGIN_PAGES) {
-            rc = write_page(pdf, &layout);
+            rc = write_page(pdf, next - PDF_MARGIN_PAGES, &layout);
         }
         if (rc != SHOAL_OK || !markup_is_wanted(pdf->out)) {
             break;
@@ -162,15 +177,8 @@ static enum shoal_err name_lack_of_text(const struct pdf *pdf, struct errbuf *wh
     if (pdf->file.pages == 0 || pdf->damaged == pdf->file.pages) {
         return err_set(why, SHOAL_EPARSE, "damaged: none of its pages can be read");
     }
-    if (pdf->unreadable > 0) {
-        return err_set(why, SHOAL_EPARSE,
-                       "its fonts do not tell which letters they draw: run text recognition (OCR) "
-                       "over it first");
-    }
-    if (pdf->pictures > 0) {
-        return err_set(why, SHOAL_EPARSE,
-                       "%u %s of pictures without text: run text recognition (OCR) over it first",
-                       pdf->pictures, pdf->pictures == 1 ? "page" : "pages");
+    if (pdf->scan->last_warning.code != SHOAL_OK) {
+        return err_pass(why, &pdf->scan->last_warning);
     }
     return err_set(why, SHOAL_EPARSE, "its pages are empty");
 }
@@ -179,7 +187,9 @@ static enum shoal_err convert(struct pdf *pdf, struct errbuf *why)
 {
     tell_about(pdf, "Title", about__title);
     tell_about(pdf, "Author", about__author);
-    tell_about(pdf, "CreationDate", about__date);
+    if (pdf->scan->picture == NULL) { /* The document of a picture was made just now. */
+        tell_about(pdf, "CreationDate", about__date);
+    }
     tell_about(pdf, "Keywords", about__keywords);
     enum shoal_err rc = look_at_pages(pdf, why);
     if (rc != SHOAL_OK) {
@@ -196,27 +206,39 @@ static enum shoal_err convert(struct pdf *pdf, struct errbuf *why)
     return pdf->has_text ? SHOAL_OK : name_lack_of_text(pdf, why);
 }
 
-enum shoal_err kind__pdf(struct slice bytes, struct markup *out, struct errbuf *why)
+enum shoal_err pdf__convert(FPDF_DOCUMENT document, struct scan *scan, struct markup *out,
+                            struct errbuf *why)
 {
     struct pdf *pdf = mem_calloc(1, sizeof(*pdf));
     if (pdf == NULL) {
         return SHOAL_ENOMEM;
     }
     arena_init(&pdf->arena, ARENA_BYTES_MAX);
+    pdf->document = document;
+    pdf->scan = scan;
     pdf->out = out;
-    enum shoal_err rc = open_document(bytes, &pdf->document, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    int pages = FPDF_GetPageCount(pdf->document);
-    pdf->file.pages = pages > 0 ? (uint32_t)pages : 0;
-    rc = convert(pdf, why);
+    pdf->file.pages = scan->document.pages;
+    enum shoal_err rc = convert(pdf, why);
     for (size_t i = 0; i < WINDOW; i++) {
         pdf_page__free(pdf->window[i]);
     }
-    FPDF_CloseDocument(pdf->document);
-done:
     arena_release(&pdf->arena);
     mem_free(pdf);
+    return rc;
+}
+
+enum shoal_err kind__pdf(struct slice bytes, struct markup *out, struct errbuf *why)
+{
+    FPDF_DOCUMENT document;
+    struct scan scan;
+    enum shoal_err rc = open_document(bytes, &document, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    int pages = FPDF_GetPageCount(document);
+    scan__init(&scan, pages > 0 ? (uint32_t)pages : 0);
+    rc = pdf__convert(document, &scan, out, why);
+    scan__release(&scan);
+    FPDF_CloseDocument(document);
     return rc;
 }

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "extract/letter.h"
+#include "extract/ocr/scan.h"
 #include "extract/pdf/pdf_link.h"
 #include "extract/pdf/pdf_word.h"
 
@@ -303,38 +304,28 @@ static bool is_readable(const struct pdf_words_of_page *words)
     return 100 * usual >= 45 * letters;
 }
 
-static enum shoal_err read_text(struct pdf_page *page, FPDF_TEXTPAGE pdfium,
-                                const struct pdf_links *links, struct errbuf *why)
+static enum shoal_err read_text(struct pdf_page *page, FPDF_TEXTPAGE pdfium, struct scan *scan,
+                                FPDF_PAGE drawn, const struct pdf_links *links, struct errbuf *why)
 {
     int letters = FPDFText_CountChars(pdfium);
     if (letters > LETTERS_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "page %u has %d letters; %d are read", page->number,
                        letters, LETTERS_MAX);
     }
-    if (letters <= 0) {
-        return SHOAL_OK;
-    }
     struct pdf_reading r = { .page = page, .links = *links };
-    enum shoal_err rc = pdf_word__read(pdfium, letters, &page->arena, &r.words);
+    enum shoal_err rc = letters <= 0 ? SHOAL_OK
+                                     : pdf_word__read(pdfium, letters, &page->arena, &r.words);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    page->is_readable = is_readable(&r.words);
+    rc = scan__read(scan, drawn, page, &r.words, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     page->letters = r.words.letters;
-    page->is_readable = is_readable(&r.words);
     place_links(&r);
     return r.words.len > 0 ? arrange(&r) : SHOAL_OK;
-}
-
-static bool has_picture(FPDF_PAGE pdfium)
-{
-    int len = FPDFPage_CountObjects(pdfium);
-    for (int i = 0; i < len; i++) {
-        int type = FPDFPageObj_GetType(FPDFPage_GetObject(pdfium, i));
-        if (type == FPDF_PAGEOBJ_IMAGE || type == FPDF_PAGEOBJ_FORM) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* What people wrote into a form's fields is drawn beside the page; this makes it a part of it. */
@@ -354,8 +345,8 @@ static FPDF_PAGE load_page(FPDF_DOCUMENT document, int index)
     return page;
 }
 
-enum shoal_err pdf_page__read(FPDF_DOCUMENT document, uint32_t number, struct pdf_page **out,
-                              struct errbuf *why)
+enum shoal_err pdf_page__read(FPDF_DOCUMENT document, uint32_t number, struct scan *scan,
+                              struct pdf_page **out, struct errbuf *why)
 {
     *out = NULL;
     struct pdf_page *page = mem_calloc(1, sizeof(*page));
@@ -370,10 +361,7 @@ enum shoal_err pdf_page__read(FPDF_DOCUMENT document, uint32_t number, struct pd
     struct pdf_links links;
     enum shoal_err rc = text == NULL ? err_set(why, SHOAL_EPARSE, "page %u is damaged", number)
                                      : pdf_links__read(document, pdfium, &page->arena, &links);
-    rc = rc == SHOAL_OK ? read_text(page, text, &links, why) : rc;
-    if (rc == SHOAL_OK && page->letters == 0) {
-        page->has_picture = has_picture(pdfium);
-    }
+    rc = rc == SHOAL_OK ? read_text(page, text, scan, pdfium, &links, why) : rc;
     if (text != NULL) {
         FPDFText_ClosePage(text);
     }

@@ -43,14 +43,18 @@ struct pdf_page {
     size_t body_begin;
     size_t body_end;
     size_t letters;
-    bool is_readable; /* false when its fonts do not tell which letters they draw */
-    bool has_picture; /* looked up only if the page has no letters */
+    bool is_readable;    /* false when its fonts do not tell which letters they draw */
+    bool is_ocr;         /* OCR has read some of its words. */
+    const char *warning; /* why text may be missing; may be NULL */
 };
+
+struct scan; /* extract/ocr/scan.h */
 
 /* *out ends with pdf_page__free(). SHOAL_EPARSE for a page that PDFium cannot read; SHOAL_ETOOBIG,
  * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err pdf_page__read(FPDF_DOCUMENT document, uint32_t number,
-                                               struct pdf_page **out, struct errbuf *why);
+                                               struct scan *scan, struct pdf_page **out,
+                                               struct errbuf *why);
 void pdf_page__free(struct pdf_page *page);
 
 #endif

@@ -13,6 +13,7 @@ typedef struct fpdf_textpage_t__ *FPDF_TEXTPAGE;
 typedef struct fpdf_pageobject_t__ *FPDF_PAGEOBJECT;
 typedef struct fpdf_annotation_t__ *FPDF_ANNOTATION;
 typedef struct fpdf_bookmark_t__ *FPDF_BOOKMARK;
+typedef struct fpdf_bitmap_t__ *FPDF_BITMAP;
 typedef struct fpdf_dest_t__ *FPDF_DEST;
 typedef struct fpdf_link_t__ *FPDF_LINK;
 typedef struct fpdf_action_t__ *FPDF_ACTION;
@@ -31,6 +32,26 @@ typedef struct {
 #define PDFACTION_URI 3
 #define FLAT_NORMALDISPLAY 0
 #define FLATTEN_SUCCESS 1
+
+/* For extract/ocr/. */
+#define FPDF_PAGEOBJ_TEXT 1
+#define FPDF_TEXTRENDERMODE_INVISIBLE 3
+#define FPDFBitmap_Gray 1
+FPDF_DOCUMENT FPDF_CreateNewDocument(void);
+FPDF_PAGE FPDFPage_New(FPDF_DOCUMENT document, int index, double width, double height);
+float FPDF_GetPageWidthF(FPDF_PAGE page);
+float FPDF_GetPageHeightF(FPDF_PAGE page);
+int FPDF_GetPageBoundingBox(FPDF_PAGE page, FS_RECTF *out);
+int FPDFPage_GetRotation(FPDF_PAGE page);
+int FPDFPageObj_GetBounds(FPDF_PAGEOBJECT object, float *left, float *bottom, float *right,
+                          float *top);
+int FPDFFormObj_CountObjects(FPDF_PAGEOBJECT form);
+FPDF_PAGEOBJECT FPDFFormObj_GetObject(FPDF_PAGEOBJECT form, unsigned long index);
+int FPDFTextObj_SetTextRenderMode(FPDF_PAGEOBJECT text, int mode);
+FPDF_BITMAP FPDFBitmap_CreateEx(int width, int height, int format, void *pixels, int stride);
+void FPDFBitmap_Destroy(FPDF_BITMAP bitmap);
+void FPDF_RenderPageBitmap(FPDF_BITMAP bitmap, FPDF_PAGE page, int x, int y, int width, int height,
+                           int rotate, int flags);
 
 void FPDF_InitLibrary(void);
 FPDF_DOCUMENT FPDF_LoadMemDocument64(const void *bytes, size_t len, const char *password);

@@ -30,7 +30,7 @@ C library with the engine.")
         "$ENV{SHOAL_ROOT}/usr/lib")
     set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
     set(CPACK_DEBIAN_PACKAGE_DEPENDS adduser)
-    set(CPACK_DEBIAN_PACKAGE_RECOMMENDS shoal-models)
+    set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "shoal-models, tesseract-ocr (>= 5.1)")
     set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA "${files}/postinst" "${files}/prerm" "${files}/postrm"
         "${files}/conffiles" "${files}/triggers")
 elseif("$ENV{SHOAL_PACKAGE}" STREQUAL "shoal-models")

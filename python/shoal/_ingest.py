@@ -20,6 +20,8 @@ from .results import Ingested
 PROGRESS, FAILED = 0, 1
 #: A note about a file begins with this if the embedder has cut its passages (sync/send.c).
 CUT = "the embedder has cut "
+#: It begins with this if the reader has left something out (shoal.h).
+WARNING = "warning: "
 
 
 def ingest(
@@ -50,11 +52,16 @@ def ingest(
 
     events: Events[_Told] = Events(run)
     problems: dict[str, str] = {}
+    unread: dict[str, list[str]] = {}
     try:
         with _bar(progress) as bar, _download.Progress() as download:
             for event in events:
                 if event.kind == FAILED:
                     problems[event.path] = event.text
+                elif event.text.startswith(WARNING):
+                    text = event.text[len(WARNING) :]
+                    unread.setdefault(event.path, []).append(text)
+                    warnings.warn(f"{event.path}: {text}", stacklevel=3)
                 elif event.text.startswith(CUT):
                     warnings.warn(f"{event.path}: {event.text}", stacklevel=3)
                 elif event.kind == PROGRESS and bar is not None:
@@ -70,7 +77,9 @@ def ingest(
     for why in missing:
         warnings.warn(why, stacklevel=3)
     return Ingested(
-        **{name: getattr(sums, name) for name, *_ in _library.Ingested._fields_}, problems=problems
+        **{name: getattr(sums, name) for name, *_ in _library.Ingested._fields_},
+        problems=problems,
+        warnings=unread,
     )
 
 
@@ -93,6 +102,8 @@ class _Told:
         self.text = (event.text or b"").decode(errors="replace")
         self.done, self.left = int(event.text_done), int(event.text_left)
         self.files = f"{event.files_done}/{event.files_total} files"
+        if self.kind == PROGRESS and self.path:
+            self.files += f", OCR of {os.path.basename(self.path)}"
 
     def show(self, bar: Any) -> None:
         bar.total = self.done + self.left

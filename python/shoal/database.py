@@ -150,7 +150,8 @@ class Collection:
 
         Files that have not changed are skipped. A file that cannot be stored is named in
         ``problems`` of the result, and all others are stored. A path that does not exist also
-        gets a warning; if none exists, that is :class:`NotFound`.
+        gets a warning; if none exists, that is :class:`NotFound`. So does a file of which something
+        is not read; ``warnings`` of the result has those.
 
         :param sync: also removes documents whose files are gone from the folders.
         :param shards: of the collection, if it is made.

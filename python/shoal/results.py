@@ -113,12 +113,14 @@ class Passage:
     id: str = ""
     #: The cosine of its vector and the question's.
     score: float = 0.0
+    #: OCR has read it from a picture, so letters may be wrong.
+    ocr: bool = False
 
     @property
     def place(self) -> str:
         """``notes/rules.pdf, page 3``"""
         if self.page is not None:
-            return f"{self.document}, page {self.page}"
+            return f"{self.document}, page {self.page}" + (" (OCR)" if self.ocr else "")
         return self.document if self.line is None else f"{self.document}, line {self.line}"
 
     def __str__(self) -> str:
@@ -206,9 +208,11 @@ class Document:
     stored: str | None = None
     source: str | None = None
     metadata: Mapping[str, Any] | None = None
+    #: What was not read of its file.
+    warnings: Sequence[str] = ()
 
     def __str__(self) -> str:
-        return f"{self.id}  {self.title}"
+        return "\n    warning: ".join([f"{self.id}  {self.title}", *self.warnings])
 
 
 class Documents(Table[Document]):
@@ -236,6 +240,8 @@ class Ingested:
     removed: int
     #: Why files are not stored: their paths with the reasons.
     problems: Mapping[str, str] = field(default_factory=dict)
+    #: What was not read of files that are stored: their paths with the warnings.
+    warnings: Mapping[str, Sequence[str]] = field(default_factory=dict)
 
     def __str__(self) -> str:
         more = ("empty", "left_out", "failed", "gone", "removed")
@@ -249,7 +255,9 @@ class Ingested:
             f"{self.unchanged} unchanged",
             *told,
         ]
-        return "\n".join([", ".join(said), *(f"{p}: {why}" for p, why in self.problems.items())])
+        problems = [f"{p}: {why}" for p, why in self.problems.items()]
+        warned = [f"{p}: warning: {w}" for p, texts in self.warnings.items() for w in texts]
+        return "\n".join([", ".join(said), *problems, *warned])
 
 
 @dataclass(frozen=True)

@@ -282,7 +282,7 @@ static bool add_places(struct chat_run *run, const struct answer *a)
         (void)buf_printf(&places, "\n\n[%" PRIu64 "] ", p->number);
         (void)buf_append_slice(&places, p->document);
         if (p->page > 0) {
-            (void)buf_printf(&places, ", page %" PRIu64, p->page);
+            (void)buf_printf(&places, ", page %" PRIu64 "%s", p->page, p->is_ocr ? " (OCR)" : "");
         }
         if (p->section.len > 0) {
             (void)buf_append_str(&places, ": ");

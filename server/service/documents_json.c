@@ -1,5 +1,6 @@
 /* The JSON of the operations on documents. */
 #include "base/base64.h"
+#include "extract/extract.h"
 #include "server/rag/retrieve/passages.h"
 #include "server/service/documents.h"
 #include "server/service/request.h"
@@ -18,7 +19,13 @@ static void write_kept(struct json_writer *w, const void *json)
     .size = sizeof(struct slice), .schema = "{\"type\":\"" kind "\"}", .write = write_kept
 static const struct json_type kept_text = { KEPT_TYPE("string") };
 static const struct json_type kept_number = { KEPT_TYPE("integer") };
+static const struct json_type kept_flag = { KEPT_TYPE("boolean") };
 static const struct json_type kept_object = { KEPT_TYPE("object") };
+static const struct json_type kept_texts = {
+    .size = sizeof(struct slice),
+    .schema = "{\"type\":\"array\",\"items\":{\"type\":\"string\"}}",
+    .write = write_kept,
+};
 
 /* --- one document of a request ---------------------------------------------------------------- */
 
@@ -44,6 +51,29 @@ static enum shoal_err take_metadata(struct json_reader *r, struct json_value v, 
 static enum shoal_err take_original(struct json_reader *r, struct json_value v, void *slice_out)
 {
     return take_object(r, v, ORIGINAL_MAX, slice_out);
+}
+
+static enum shoal_err take_warnings(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct json_value one;
+    struct slice line;
+    struct buf text;
+    if (json_kind(v) != JSON_ARRAY) {
+        return json_wrong(r, v, "an array");
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &one);) {
+        if (json_len(v) > EXTRACT_WARNINGS_MAX || !json_string(one, &line) ||
+            line.len > EXTRACT_WARNING_BYTES_MAX) {
+            return err_set(r->why, SHOAL_EINVAL, "must be at most %d strings of at most %d bytes",
+                           EXTRACT_WARNINGS_MAX, EXTRACT_WARNING_BYTES_MAX);
+        }
+    }
+    if (json_len(v) == 0) {
+        return SHOAL_OK;
+    }
+    buf_init(&text, METADATA_MAX);
+    (void)json_print(v, &text);
+    return buf_keep(&text, r->arena, slice_out);
 }
 
 static enum shoal_err take_data(struct json_reader *r, struct json_value v, void *slice_out)
@@ -97,6 +127,10 @@ static const struct json_key document_keys[] = {
       .type = &kept_object },
     { JSON_TO(struct slice, "original", struct document_in, original, take_original),
       .type = &kept_object },
+    { JSON_TO_TEXT("ocr", struct document_in, ocr) },
+    { JSON_TO_TEXT("reader", struct document_in, reader) },
+    { JSON_TO(struct slice, "warnings", struct document_in, warnings, take_warnings),
+      .type = &kept_texts },
     { JSON_BY("part", take_part), .max = DOCUMENT_PARTS_MAX },
     { JSON_TO_BOOL("last", struct document_in, is_last) },
     { JSON_TO(uint64_t, "size", struct document_in, size, take_size), .type = &json_u64_type },
@@ -278,6 +312,8 @@ static const struct json_key outcome_keys[] = {
     { JSON_OUT("chunks", struct document_outcome, chunks), .if_empty = JSON_LEFT_OUT,
       .is_there = is_stored },
     { JSON_OUT("truncated", struct document_outcome, truncated), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_AS("warnings", struct document_outcome, warnings, kept_texts),
+      .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("error", struct document_outcome, error), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("code", struct document_outcome, code), .if_empty = JSON_LEFT_OUT },
 };
@@ -313,6 +349,8 @@ static const struct json_key info_keys[] = {
     { KEPT(struct document_info, source, kept_text) },
     { KEPT(struct document_info, metadata, kept_object) },
     { KEPT(struct document_info, chunks, kept_number) },
+    { KEPT(struct document_info, reader, kept_text) },
+    { KEPT(struct document_info, warnings, kept_texts) },
     { JSON_OUT("whole", struct document_info, is_whole) },
     { KEPT(struct document_info, original, kept_object) },
 };
@@ -336,6 +374,7 @@ static const struct json_key chunk_keys[] = {
     { KEPT(struct document_chunk, text, kept_text) },
     { KEPT(struct document_chunk, page, kept_number) },
     { KEPT(struct document_chunk, line, kept_number) },
+    { KEPT(struct document_chunk, ocr, kept_flag) },
     { KEPT(struct document_chunk, begin, kept_number) },
     { KEPT(struct document_chunk, end, kept_number) },
 };

@@ -1,5 +1,6 @@
 """shoal ingest and shoal documents: each file has its result; what is stored follows the folder."""
 
+import base64
 import json
 import os
 import signal
@@ -9,6 +10,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+import scans
 from shoald import ALL_ROLES, BIN, Shoald, scaled
 
 
@@ -89,6 +91,53 @@ def test_what_is_not_stored_is_named(here):
     _, err = here.ingest("d/photo.jpg", "nothing.txt", code=1)  # these were asked for
     assert "d/photo.jpg: " in err and "nothing.txt: cannot find it" in err
     assert list(here.stored()) == ["d/a.txt"]
+
+
+def test_a_scan_warns_until_ocr_has_read_it_and_then_is_marked(here):
+    (here.path / "lease.pdf").write_bytes(scans.letter_with_scan())
+    warning = "lease.pdf: warning: page 2: it has only pictures, and OCR is turned off"
+    out, err = here.ingest("lease.pdf", "--ocr", "off")
+    assert warning in err and "1 with warnings" in out
+    assert warning in here.shoal("documents", "c")[0]
+    assert "warning: page 2" in here.shoal("documents", "c", "show", "lease.pdf")[0]
+    assert "1 unchanged" in here.ingest("lease.pdf", "--ocr", "off")[0]
+    assert "(OCR)" not in here.shoal("search", "c", "lease")[0]
+    assert "1 read again" in here.ingest("lease.pdf")[0]
+    assert scans.PICTURE_SAYS in here.stored()["lease.pdf"]
+    assert "warning" not in here.shoal("documents", "c")[0]
+    assert "(OCR)" in here.shoal("ask", "c", "How much is the rent?")[0]
+    assert "1 unchanged" in here.ingest("lease.pdf")[0]
+    assert "tesseract-ocr-zzz" in here.ingest("lease.pdf", "--ocr", "zzz", code=1)[1]
+    assert "deu+eng" in here.ingest("lease.pdf", "--ocr", "../eng", code=1)[1]
+
+
+def test_files_over_http_have_warnings_and_marks(here):
+    api = "/v1/collections/c"
+    files = [{"id": "lease", "data": base64.b64encode(scans.letter_with_scan()).decode(),
+              "ocr": "off"},
+             {"id": "photo", "data": base64.b64encode(scans.PICTURE).decode(), "ocr": "eng"}]
+    here.server.ok("PUT", api, {})
+    lease, photo = here.server.ok("PUT", f"{api}/documents", {"documents": files})["documents"]
+    assert lease["warnings"][0].startswith("page 2: ") and "warnings" not in photo
+    assert here.server.ok("GET", f"{api}/documents/lease")["warnings"] == lease["warnings"]
+    assert here.server.ok("GET", f"{api}/documents/photo")["passages"][0]["ocr"]
+    found = here.server.ok("POST", f"{api}/search", {"text": "rent"})["passages"]
+    assert {p["document"]: p.get("ocr") for p in found} == {"photo": True, "lease": None}
+    for warnings in (["stale"], []):  # The first part stays as it is.
+        for part in ({"part": 0}, {"part": 1, "last": True, "warnings": warnings}):
+            document = {"id": "big", "text": "Some text.", "hash": str(warnings), **part}
+            here.server.ok("PUT", f"{api}/documents", {"documents": [document]})
+        assert here.server.ok("GET", f"{api}/documents/big").get("warnings") == (warnings or None)
+
+
+def test_what_an_earlier_reader_has_read_is_read_again_if_that_is_better(here):
+    here.write(d__a_txt="Apples are red.", d__b_csv="fruit,price\npear,3\n", d__c_md=" \n")
+    assert "d/c.md: it has no text" in here.ingest("d")[1]
+    here.server.ok("POST", "/collections/c/points/payload/delete?wait=true",
+                   {"keys": ["reader"], "filter": {}})
+    out, _ = here.ingest("d")
+    assert out.startswith("1 documents stored") and "1 unchanged" in out and "1 read again" in out
+    assert "2 unchanged" in here.ingest("d")[0]
 
 
 def test_nothing_to_store_makes_no_collection(here):

@@ -9,6 +9,7 @@ import sys
 
 import numpy as np
 import pytest
+import scans
 from provider import Provider
 from python_package import ROOT, Home, build_wheel
 from shoald import ALL_ROLES, SLOWDOWN, Shoald
@@ -157,6 +158,19 @@ def test_a_server_does_the_same(shoal, home, server):
         assert [d.id for d in db.documents(filter=by_ann)] == ["x"]
         assert [p.document for p in db.search("bread", filter=by_ann)] == ["x"]
         assert db.remove("x", "y") == 1 and len(db.documents()) == 2
+
+
+def test_scans_warn_and_are_marked(shoal, server, tmp_path, monkeypatch):
+    lease = tmp_path / "lease.pdf"
+    lease.write_bytes(scans.letter_with_scan())
+    with shoal.open(server.nng.replace("tcp", "shoal")) as db:
+        monkeypatch.setenv("SHOAL_OCR", "off")
+        with pytest.warns(UserWarning, match="lease.pdf: page 2: it has only pictures"):
+            made = db["scans"].ingest(lease)
+        assert made.warnings == {str(lease): db["scans"].documents()[0].warnings}
+        monkeypatch.delenv("SHOAL_OCR")
+        assert db["scans"].ingest(lease).warnings == {}
+        assert db["scans"].search("rent")[0].place.endswith("(OCR)")
 
 
 def test_the_event_loop_goes_on(shoal, home, server):

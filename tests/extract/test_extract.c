@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "extract/extract.h"
+#include "extract/pipe.h"
 #include "tests/support/clock_manual.h"
 
 #include <fcntl.h>
@@ -205,7 +206,7 @@ static void test_missing_program_is_named(void **state)
 }
 
 /* A program in shoal-extract's place that does what a converter taken over by a file might do. */
-static enum shoal_err extract_with(const char *script, struct errbuf *why)
+static enum shoal_err take_from(const char *script, struct taken *t, struct errbuf *why)
 {
     char path[] = "/tmp/shoal-extract-XXXXXX";
     int fd = mkstemp(path);
@@ -213,13 +214,36 @@ static enum shoal_err extract_with(const char *script, struct errbuf *why)
     assert_true(dprintf(fd, "#!/bin/sh\n%s\n", script) > 0);
     assert_int_equal(fchmod(fd, 0700), 0);
     close(fd);
-    struct taken t = { .parts = 0 };
     setenv(EXTRACT_VARIABLE, path, 1);
-    enum shoal_err rc = extract(make_file("text", 4), NULL, &t, why);
+    enum shoal_err rc = extract(make_file("text", 4), NULL, t, why);
     unsetenv(EXTRACT_VARIABLE);
     unlink(path);
+    return rc;
+}
+
+static enum shoal_err extract_with(const char *script, struct errbuf *why)
+{
+    struct taken t = { .parts = 0 };
+    enum shoal_err rc = take_from(script, &t, why);
     buf_release(&t.text);
     return rc;
+}
+
+/* Prints a message with one byte of text. Its kind, its flag and the byte are in octal. */
+#define MESSAGE(kind, flag, byte)                                                                  \
+    "printf '\\" #kind "\\0\\0\\0\\0\\0\\0\\0\\" #flag "\\0\\0\\0\\0\\0\\0\\0\\1\\0\\0\\0\\" #byte \
+    "'\n"
+
+static void test_parts_come_once_if_the_reader_starts_anew_for_ocr(void **state)
+{
+    (void)state;
+    struct errbuf why = { 0 };
+    const char *script = MESSAGE(1, 0, 141) "if [ $1 = " PIPE_VERSION " ]; then\n" MESSAGE(
+        6, 0, 0) "else\n" MESSAGE(1, 1, 142) MESSAGE(2, 1, 0) "fi";
+    struct taken t = { .parts = 0 };
+    assert_int_equal(take_from(script, &t, &why), SHOAL_OK);
+    assert_string_equal(buf_cstr(&t.text), "ab");
+    buf_release(&t.text);
 }
 
 static void test_hostile_child_is_an_error(void **state)
@@ -234,6 +258,8 @@ static void test_hostile_child_is_an_error(void **state)
         { "kill -XCPU $$", SHOAL_ETOOBIG, "too much work" },
         { "exit 127", SHOAL_EUNAVAILABLE, "exit code 127" },
         { "yes nonsense", SHOAL_EPROTO, "no valid message" },
+        { MESSAGE(4, 0, 33), SHOAL_EPROTO, "no valid message" }, /* an escape in a warning */
+        { MESSAGE(6, 0, 0), SHOAL_EPROTO, "no valid message" },  /* OCR is needed again and again */
         /* A part of 4 GiB. */
         { "printf '\\1\\0\\0\\0\\0\\0\\0\\0\\0\\0\\0\\0\\0\\0\\0\\0\\377\\377\\377\\377'",
           SHOAL_EPROTO, "no valid message" },
@@ -273,6 +299,7 @@ int main(void)
         cmocka_unit_test(test_time_of_the_caller_does_not_count),
         cmocka_unit_test(test_what_is_no_file_is_refused),
         cmocka_unit_test(test_missing_program_is_named),
+        cmocka_unit_test(test_parts_come_once_if_the_reader_starts_anew_for_ocr),
         cmocka_unit_test(test_hostile_child_is_an_error),
         cmocka_unit_test(test_secrets_stay_here),
     };

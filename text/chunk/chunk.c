@@ -75,6 +75,7 @@ static void put_chunk(struct cutter *c, struct slice heading, size_t begin, size
         .end = end,
         .page = place.page,
         .line = place.line,
+        .is_ocr = document_has_ocr(c->document, begin, end),
     };
     if (context != NULL && context->len > 0) {
         made.text = with_context(c, context, made.text);

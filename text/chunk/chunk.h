@@ -45,6 +45,7 @@ struct text_chunk {
     size_t begin;         /* of its own text, which is the last end - begin bytes of `text` */
     size_t end;
     uint32_t words; /* by the budget's measure */
+    bool is_ocr;    /* OCR has read some of its own text. */
     uint32_t page;  /* of the source, from 1, where its own text begins; 0: unknown */
     uint32_t line;
 };

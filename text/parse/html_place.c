@@ -1,6 +1,6 @@
 /* Converters write where in a file their HTML comes from: data-page="3", data-line="120", and for
  * Markdown data-sourcepos="12:1-14:20". It holds from there on. Without any of these the position
- * in the HTML itself counts. */
+ * in the HTML itself counts. data-ocr="1" beside a page says that OCR has read it. */
 #include "text/parse/html.h"
 
 #include <stdlib.h>
@@ -80,6 +80,7 @@ void html__place(struct html_walk *w, const GumboNode *node)
     uint32_t number;
     if (read_number(node, "data-page", &number)) {
         w->place = (struct place){ .page = number };
+        w->place.is_ocr = read_number(node, "data-ocr", &number) && number > 0;
     }
     if (read_number(node, "data-line", &number)) {
         w->place.line = number;

@@ -98,6 +98,7 @@ static void put_place(struct outline *o, size_t begin, struct place place)
     size_t len = o->places.len / sizeof(*marks);
     bool is_known = len == 0 ? place.page == 0 && place.line == 0
                              : place.page == o->last.page && place.line == o->line &&
+                                   place.is_ocr == o->last.is_ocr &&
                                    begin - marks[len - 1].begin < MARK_BYTES_MAX;
     if (!is_known) {
         put_mark(o, begin, place);
@@ -115,7 +116,8 @@ static void pass_text(struct outline *o, size_t begin, size_t end)
         }
         if (stop < end) {
             struct place given = o->last;
-            put_mark(o, stop, (struct place){ .page = given.page, .line = o->line });
+            put_mark(o, stop,
+                     (struct place){ .page = given.page, .line = o->line, .is_ocr = given.is_ocr });
             o->last = given;
         }
         begin = stop;

@@ -97,7 +97,8 @@ static enum shoal_err list_outcomes(const struct documents_batch *b, struct docu
     for (const struct document_in *d = in->list; d < in->list + in->len; d++) {
         out->list[d->place] = (struct document_outcome){ .id = d->id,
                                                          .chunks = d->chunks_len,
-                                                         .truncated = d->chunks_truncated };
+                                                         .truncated = d->chunks_truncated,
+                                                         .warnings = d->warnings };
     }
     for (const struct document_refused *d = in->refused; d < in->refused + in->refused_len; d++) {
         out->list[d->place] =

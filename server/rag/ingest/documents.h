@@ -2,7 +2,8 @@
  * listed, shown and deleted.
  *
  *     payload: {"document", "title", "section", "text", "chunk", "chunks", "begin", "end",
- *               "page"?, "line"?, "source"?, "metadata"?, and in heads what documents_head.h lists}
+ *               "page"?, "line"?, "ocr"?, "source"?, "metadata"?, and in heads what
+ * documents_head.h lists}
  *
  * "begin" and "end" are offsets in the document's plain text. "chunks" counts those of the
  * document; in one that came in parts, it counts up to the end of the chunk's part.
@@ -29,6 +30,7 @@ struct document_outcome {
     struct slice id; /* empty: a skipped document had none */
     uint64_t chunks;
     uint64_t truncated;       /* chunks whose end the embedder has not read */
+    struct slice warnings;    /* a JSON array; empty: none */
     const char *error, *code; /* why it was skipped; NULL: it is stored */
 };
 
@@ -74,13 +76,13 @@ SHOAL_MUST_CHECK enum shoal_err documents_check(struct strict_request r,
  * member that the payload lacks is empty. */
 struct document_info {
     struct slice id; /* the text itself, not JSON */
-    struct slice title, pages, size, stored, hash, source, metadata, chunks;
+    struct slice title, pages, size, stored, hash, source, metadata, chunks, reader, warnings;
     bool is_whole;         /* All its parts have come. */
     struct slice original; /* only documents_show() sets it */
 };
 
 struct document_chunk {
-    struct slice chunk, section, text, page, line, begin, end;
+    struct slice chunk, section, text, page, line, ocr, begin, end;
 };
 
 #define DOCUMENTS_LIST_DEFAULT 100

@@ -137,6 +137,25 @@ struct file_cutting {
     struct document_in *document;
 };
 
+static enum shoal_err keep_reading(struct document_in *d, const struct extract_part *last,
+                                   struct arena *arena)
+{
+    struct buf text;
+    struct json_writer w;
+    d->reader = slice_make(arena_strndup(arena, last->reader.data, last->reader.len),
+                           last->reader.len);
+    if (d->reader.data == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    if (last->warnings.len == 0) {
+        return SHOAL_OK;
+    }
+    buf_init(&text, METADATA_MAX);
+    json_writer_init(&w, &text);
+    extract_put_warnings(&w, last->warnings);
+    return buf_keep(&text, arena, &d->warnings);
+}
+
 static enum shoal_err on_part(void *arg, const struct extract_part *part, struct errbuf *why)
 {
     const struct file_cutting *f = arg;
@@ -146,6 +165,9 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
         return rc;
     }
     rc = parse(f->cutter, &job, 1, why);
+    if (rc == SHOAL_OK && part->is_last) {
+        rc = keep_reading(f->document, part, f->cutter->ctx->arena);
+    }
     return rc == SHOAL_OK
                ? add_text(f->document, &job, part->number, part->line, f->cutter->ctx->arena, why)
                : rc;
@@ -180,8 +202,9 @@ static enum shoal_err cut_file(const struct documents_cutter *cutter, struct doc
     }
     char *name = arena_strndup(arena, d->name.data, d->name.len);
     char *type = d->type.len == 0 ? NULL : arena_strndup(arena, d->type.data, d->type.len);
-    const struct extract_source source = { .fd = fd, .name = name, .type = type };
-    rc = name == NULL || (d->type.len > 0 && type == NULL)
+    char *ocr = d->ocr.len == 0 ? NULL : arena_strndup(arena, d->ocr.data, d->ocr.len);
+    const struct extract_source source = { .fd = fd, .name = name, .type = type, .ocr = ocr };
+    rc = name == NULL || (d->type.len > 0 && type == NULL) || (d->ocr.len > 0 && ocr == NULL)
              ? SHOAL_ENOMEM
              : extract_file(&source, ctx->clock, ctx->deadline_ns, on_part, &c, why);
 done:

@@ -8,6 +8,8 @@
  *     "stored"     when it became whole
  *     "size"       bytes of the file
  *     "pages"      of the file, where it has pages
+ *     "reader"     how the file was read (extract/reader.h)
+ *     "warnings"   what was not read of it
  *     "embedder"   the model that made the vectors
  *     "original"   the object that the client gave under this name, if any
  *     "revision"   names the write that has begun to replace or delete the document and has more to

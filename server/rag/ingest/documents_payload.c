@@ -70,6 +70,13 @@ void documents_put_whole(struct json_writer *w, const struct documents_batch *b,
         json_member_u64(w, "pages", d->chunks[d->chunks_len - 1].page);
     }
     json_member_str(w, "stored", stored);
+    /* The head of a document in parts may still have those of the former version. */
+    if (d->reader.len > 0 || d->is_part) {
+        json_member_string(w, "reader", d->reader);
+    }
+    if (d->warnings.len > 0 || d->is_part) {
+        json_member_raw(w, "warnings", d->warnings.len > 0 ? d->warnings : SLICE_LIT("[]"));
+    }
 }
 
 static void put_head(struct json_writer *w, const struct documents_batch *b,
@@ -129,6 +136,9 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
     }
     if (c->line > 0) {
         json_member_u64(&w, "line", c->line);
+    }
+    if (c->is_ocr) {
+        json_member_bool(&w, "ocr", true);
     }
     if (d->source.len > 0) {
         json_member_string(&w, "source", d->source);

@@ -1,6 +1,7 @@
 #include "server/rag/ingest/documents_prepare.h"
 
 #include "base/hash.h"
+#include "extract/reader.h"
 #include "server/rag/ingest/documents_cut.h"
 #include "server/rag/ingest/documents_head.h"
 #include "shard/state/op.h"
@@ -25,6 +26,10 @@ enum shoal_err document_check_lengths(const struct document_in *d, struct errbuf
     if (d->hash.len > DOCUMENT_HASH_MAX) {
         return err_at(why, err_set(why, rc, "must have at most %d bytes", DOCUMENT_HASH_MAX),
                       "hash");
+    }
+    if (d->reader.len > READER_BYTES_MAX) {
+        return err_at(why, err_set(why, rc, "must have at most %d bytes", READER_BYTES_MAX),
+                      "reader");
     }
     return SHOAL_OK;
 }

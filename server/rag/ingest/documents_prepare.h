@@ -28,6 +28,10 @@ struct document_in {
     struct slice metadata; /* a JSON object; empty: none */
     struct slice original; /* a JSON object that the head keeps for the client; empty: none */
     struct slice source;   /* the file's address; empty: none */
+    struct slice ocr;      /* the setting of OCR for `data`; empty: the server's */
+    /* These two count in the last part. With `data` the server sets them. */
+    struct slice reader;   /* how the file was read (extract/reader.h); empty: not known */
+    struct slice warnings; /* a JSON array of what was not read; empty: none */
     uint64_t size;         /* the file's bytes; 0: those of the text are taken */
     uint32_t line;         /* the line of the file with which the text begins; 0: not known */
     bool is_part;
@@ -77,7 +81,7 @@ struct documents_in {
     size_t refused_len;
 };
 
-/* Checks the lengths of the id, the source and the hash. SHOAL_EVALIDATION. */
+/* Checks the lengths of the id, the source, the hash and the reader. SHOAL_EVALIDATION. */
 SHOAL_MUST_CHECK enum shoal_err document_check_lengths(const struct document_in *d,
                                                        struct errbuf *why);
 /* Prepares documents to be stored. SHOAL_EINVAL (members that do not fit together, an id twice),

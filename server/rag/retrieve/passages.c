@@ -39,6 +39,7 @@ static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
     (void)json_get_u64(payload, "end", &out->end);
     (void)json_get_u64(payload, "page", &out->page);
     (void)json_get_u64(payload, "line", &out->line);
+    out->is_ocr = json_is_true(payload, "ocr");
     static const char *const keys[] = { "document", "title", "section", "text", "source" };
     struct slice *const texts[] = { &out->document, &out->title, &out->section, &out->text,
                                     &out->source };
@@ -258,6 +259,7 @@ static const struct json_key place_keys[] = {
     { JSON_OUT("source", struct passage, source), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("page", struct passage, page), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("line", struct passage, line), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("ocr", struct passage, is_ocr), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type place_type = { JSON_OBJECT_TYPE(struct passage, place_keys) };
 

@@ -30,6 +30,7 @@ struct passage {
     struct slice source;  /* the document's address; empty: not known */
     uint64_t begin, end;  /* of the text, without its context, in the document's plain text */
     uint64_t page, line;  /* of the source, from 1, where it begins; 0: not known */
+    bool is_ocr;          /* OCR has read it from a picture, so letters may be wrong. */
     struct snippet snippet; /* the part of the text that answers best; empty: it was not read */
     struct slice quote;     /* of the text, what the question is about; empty: not looked for */
 };

@@ -70,17 +70,17 @@ static void test_long_values_of_yaml(void **state)
                     "<title>a.yml</title>\n<pre data-line=\"1\">\n- a: 1\n- b</pre>\n");
 }
 
-/* A picture is no document; one with the name of a text is a text that cannot be read. */
+/* A program is no document; one with the name of a text is a text that cannot be read. */
 static void test_what_is_no_text(void **state)
 {
     (void)state;
-    static const char png[] = "\x89PNG\r\n\x1A\n\0\0\0\rIHDR\0\0\1\0\0\0\1\0\x08\6\0\0\0";
+    static const char wasm[] = "\0asm\1\0\0\0\1\4\1\x60\0\0\3\2\1\0";
     struct converted c;
-    assert_int_equal(convert(&c, "a.png", NULL, SLICE_LIT(png)), SHOAL_EUNSUPPORTED);
-    assert_non_null(strstr(c.why.text, "this is a PNG image; Shoal reads PDF"));
+    assert_int_equal(convert(&c, "a.wasm", NULL, SLICE_LIT(wasm)), SHOAL_EUNSUPPORTED);
+    assert_non_null(strstr(c.why.text, "this is a WebAssembly program; Shoal reads"));
     buf_release(&c.text);
-    assert_int_equal(convert(&c, "a.txt", NULL, SLICE_LIT(png)), SHOAL_EPARSE);
-    assert_string_equal(c.why.text, "this is a PNG image, whatever its name says");
+    assert_int_equal(convert(&c, "a.txt", NULL, SLICE_LIT(wasm)), SHOAL_EPARSE);
+    assert_string_equal(c.why.text, "this is a WebAssembly program, whatever its name says");
     buf_release(&c.text);
 }
 

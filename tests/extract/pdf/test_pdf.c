@@ -162,7 +162,7 @@ static void test_what_has_no_text_is_refused_by_name(void **state)
     struct buf bytes;
     struct pdf_file file = PDF(scan);
     pdf_write(&bytes, &file);
-    check_refused(buf_slice(&bytes), SHOAL_EPARSE, "2 pages of pictures without text");
+    check_refused(buf_slice(&bytes), SHOAL_EPARSE, "it has only pictures, and OCR is turned off");
     buf_release(&bytes);
     file = PDF(text);
 #define KEY "(0123456789abcdef0123456789abcdef)"

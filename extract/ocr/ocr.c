@@ -1,0 +1,276 @@
+#include "extract/ocr/ocr.h"
+
+#include "extract/extract.h"
+#include "extract/ocr/cleanup.h"
+#include "extract/ocr/engine.h"
+#include "extract/ocr/language.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+/* Tesseract's confidence is about 95 for clean print, and below 50 for text that is upside down or
+ * in another script. */
+#define CONFIDENCE_GOOD 80.0f
+#define CONFIDENCE_POOR 65.0f
+#define CONFIDENCE_NONSENSE 45.0f
+#define LANGUAGES_TRIED_MAX 3 /* of one script */
+#define LACKS_BYTES 64
+#define WARNING_BYTES 256
+
+static struct {
+    struct ocr_setup setup;
+    bool is_loaded;
+    struct errbuf obstacle; /* of loading */
+    bool was_needed;
+    char lacks[LACKS_BYTES]; /* as in reader.h */
+} ocr;
+
+/* --- the process ------------------------------------------------------------------------------ */
+
+static bool is_off(void)
+{
+    return ocr.setup.setting == NULL || strcmp(ocr.setup.setting, EXTRACT_OCR_OFF) == 0;
+}
+
+static const char *given_languages(void)
+{
+    return strcmp(ocr.setup.setting, EXTRACT_OCR_AUTO) == 0 ? NULL : ocr.setup.setting;
+}
+
+void ocr_setup(const struct ocr_setup *setup)
+{
+    ocr.setup = *setup;
+}
+
+enum shoal_err ocr_load(struct errbuf *why)
+{
+    if (is_off()) {
+        return SHOAL_OK;
+    }
+    ocr.is_loaded = true;
+    const enum shoal_err rc = engine__load(given_languages(), &ocr.obstacle);
+    return rc == SHOAL_EINVAL ? err_pass(why, &ocr.obstacle) : SHOAL_OK;
+}
+
+void ocr_unload(void)
+{
+    engine__unload();
+    memset(&ocr, 0, sizeof(ocr));
+}
+
+void ocr_print_languages(struct buf *out)
+{
+    for (size_t i = 0; engine__language(i) != NULL; i++) {
+        buf_printf(out, "%s%s", i == 0 ? "" : "+", engine__language(i));
+    }
+}
+
+void ocr_print_reader(char out[READER_BYTES_MAX])
+{
+    reader_print(ocr.was_needed ? ocr.setup.setting : NULL, ocr.lacks, out);
+}
+
+static void note_lack(const char *language)
+{
+    const size_t len = strlen(ocr.lacks);
+    if (strstr(ocr.lacks, language) == NULL && len + 1 + strlen(language) < LACKS_BYTES) {
+        (void)snprintf(ocr.lacks + len, LACKS_BYTES - len, "%s%s", len == 0 ? "" : "+", language);
+    }
+}
+
+const char *ocr_obstacle(void)
+{
+    if (!is_off() && !ocr.is_loaded && ocr.setup.on_need != NULL) {
+        ocr.setup.on_need(ocr.setup.arg);
+    }
+    ocr.was_needed = true;
+    if (ocr.is_loaded && ocr.obstacle.code == SHOAL_OK) {
+        return NULL;
+    }
+    note_lack(READER_LACKS_ANY);
+    return ocr.is_loaded ? ocr.obstacle.text : "OCR is turned off";
+}
+
+/* --- the best reading of a page --------------------------------------------------------------- */
+
+struct page_search {
+    struct clean_picture picture;
+    struct arena *arena;
+    struct errbuf *why;
+    struct ocr_page best;
+    const char *language;               /* of the best */
+    const struct ocr_language *missing; /* would be better, and is not installed; may be NULL */
+};
+
+/* Reads the cleaned picture after a further turn. Keeps the result if its confidence is above the
+ * best one's, less `head_start`. */
+static enum shoal_err try_reading(struct page_search *s, const char *language, unsigned turn,
+                                  float head_start)
+{
+    struct ocr_page page;
+    if (s->language != NULL && strcmp(language, s->language) == 0 && turn == s->best.turn) {
+        return SHOAL_OK;
+    }
+    PIX *turned = tess.pixRotateOrth(s->picture.gray, (int)turn);
+    if (turned == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = engine__read(language, turned, s->picture.dpi, s->arena, &page,
+                                           s->why);
+    tess.pixDestroy(&turned);
+    if (rc == SHOAL_OK &&
+        (s->language == NULL || page.confidence + head_start > s->best.confidence)) {
+        s->best = page;
+        s->best.turn = turn;
+        s->language = language;
+    }
+    return rc;
+}
+
+static enum shoal_err try_script(struct page_search *s, const struct ocr_orientation *found)
+{
+    const struct ocr_language *first = language__of_script(found->script, NULL);
+    enum shoal_err rc = SHOAL_OK;
+    unsigned tried = 0;
+    for (const struct ocr_language *l = first;
+         l != NULL && rc == SHOAL_OK && tried < LANGUAGES_TRIED_MAX &&
+         s->best.confidence < CONFIDENCE_GOOD;
+         l = language__of_script(found->script, l)) {
+        if (engine__has(l->code)) {
+            rc = try_reading(s, l->code, found->turn, 0);
+            /* Words tell the languages of an alphabet apart, for much less than another reading. */
+            tried += l->words[0] != '\0' ? LANGUAGES_TRIED_MAX : 1;
+        }
+    }
+    s->missing = tried == 0 ? first : NULL;
+    return rc;
+}
+
+/* The page may be turned, or in another script. */
+static enum shoal_err try_others(struct page_search *s)
+{
+    struct ocr_orientation found;
+    const char *language = s->language;
+    const unsigned flipped = (s->best.turn + 2) % 4;
+    enum shoal_err rc = SHOAL_OK;
+    if (engine__orient(s->picture.gray, s->picture.dpi, &found)) {
+        rc = given_languages() == NULL ? try_script(s, &found)
+                                       : try_reading(s, language, found.turn, 0);
+        if (s->missing == NULL && found.turn == flipped) {
+            return rc;
+        }
+    }
+    if (rc == SHOAL_OK && s->best.confidence < CONFIDENCE_POOR) {
+        rc = try_reading(s, language, flipped, 0);
+    }
+    s->missing = s->best.confidence < CONFIDENCE_POOR ? s->missing : NULL;
+    return rc;
+}
+
+/* A neighbouring language reads a page with nearly the same confidence, and wrong accents. */
+static enum shoal_err try_language_of_words(struct page_search *s)
+{
+    const struct ocr_language *l = language__of_words(&s->best);
+    if (l == NULL) {
+        return SHOAL_OK;
+    }
+    s->missing = engine__has(l->code) ? NULL : l;
+    return s->missing == NULL ? try_reading(s, l->code, s->best.turn, 1) : SHOAL_OK;
+}
+
+static const char *first_language(const struct ocr_document *d)
+{
+    if (d->language != NULL || given_languages() != NULL) {
+        return d->language != NULL ? d->language : given_languages();
+    }
+    return engine__has("eng") ? "eng" : engine__language(0);
+}
+
+static enum shoal_err search(struct page_search *s, const struct ocr_document *d)
+{
+    enum shoal_err rc = try_reading(s, first_language(d), d->is_upside_down ? 2 : 0, 0);
+    if (rc == SHOAL_OK && s->best.confidence < CONFIDENCE_GOOD) {
+        rc = try_others(s);
+    }
+    if (rc == SHOAL_OK && given_languages() == NULL && s->missing == NULL) {
+        rc = try_language_of_words(s);
+    }
+    return rc;
+}
+
+/* --- the result ------------------------------------------------------------------------------- */
+
+/* Tesseract also reads letters into photos, stamps and handwriting. */
+static void drop_nonsense(struct ocr_page *page)
+{
+    size_t kept = 0;
+    for (size_t begin = 0, end = 0; begin < page->len; begin = end) {
+        float above = 0;
+        for (; end < page->len && page->words[end].line == page->words[begin].line; end++) {
+            const struct ocr_word *w = &page->words[end];
+            above += (w->confidence - CONFIDENCE_NONSENSE) * (float)w->text.len;
+        }
+        if (above >= 0) {
+            memmove(page->words + kept, page->words + begin, (end - begin) * sizeof(*page->words));
+            kept += end - begin;
+        }
+    }
+    page->len = kept;
+}
+
+static enum shoal_err warn(struct page_search *s)
+{
+    char text[WARNING_BYTES];
+    char package[OCR_PACKAGE_BYTES];
+    const bool is_poor = s->best.confidence < CONFIDENCE_POOR;
+    if (s->missing == NULL) {
+        s->best.warning =
+            is_poor && s->best.len > 0
+                ? "OCR reads it poorly: it may be blurred, handwritten or in another language"
+                : NULL;
+        return SHOAL_OK;
+    }
+    note_lack(s->missing->code);
+    engine__package(slice_from_str(s->missing->code), package, sizeof(package));
+    (void)snprintf(
+        text, sizeof(text), "it seems to be in %s, %s: install the package %s", s->missing->name,
+        is_poor ? "which OCR cannot read yet" : "of which OCR gets some letters wrong", package);
+    s->best.len = is_poor ? 0 : s->best.len;
+    s->best.warning = arena_strndup(s->arena, text, strlen(text));
+    return s->best.warning == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+enum shoal_err ocr_read(struct ocr_document *document, PIX *gray, struct arena *arena,
+                        struct ocr_page *out, struct errbuf *why)
+{
+    assert(ocr.is_loaded && ocr.obstacle.code == SHOAL_OK);
+    struct page_search s = { .arena = arena, .why = why };
+    *out = (struct ocr_page){ .len = 0 };
+    if (ocr.setup.on_page != NULL) {
+        ocr.setup.on_page(ocr.setup.arg, ++document->pages_read, document->pages);
+    }
+    enum shoal_err rc = cleanup__run(gray, &s.picture);
+    if (rc != SHOAL_OK || s.picture.gray == NULL) {
+        return rc;
+    }
+    rc = search(&s, document);
+    tess.pixDestroy(&s.picture.gray);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (s.best.confidence >= CONFIDENCE_POOR) {
+        document->language = s.language;
+        document->is_upside_down = s.best.turn == 2;
+    }
+    rc = warn(&s);
+    drop_nonsense(&s.best);
+    *out = s.best;
+    out->turn = (s.picture.turn + s.best.turn) % 4;
+    for (struct ocr_word *w = out->words; w < out->words + out->len; w++) {
+        w->x0 /= s.picture.scale;
+        w->x1 /= s.picture.scale;
+        w->y /= s.picture.scale;
+        w->size /= s.picture.scale;
+    }
+    return rc;
+}

@@ -1,0 +1,318 @@
+#include "extract/ocr/scan.h"
+
+#include "extract/letter.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#define ARENA_BYTES_MAX (256u << 20)
+#define TYPED_LETTERS_MAX 400 /* of a scan: a stamp, a number, the line of a fax */
+#define COVERED_MIN 0.4f      /* of a scan's area, by pictures */
+#define FORMS_DEPTH_MAX 8
+
+#define DPI 300.0f
+#define LONG_SIDE_MIN 2000.0f /* pixels; some programs give a page any size */
+#define LONG_SIDE_MAX 5000.0f
+
+/* Tesseract measures a line from the top of "l" to the bottom of "p", which is less than the font's
+ * size. It errs by a fifth, and such a line must not become a heading. */
+#define SIZE_OF_LINE 1.1f
+#define SIZE_ERROR 0.22f
+#define SIZES 128
+
+void scan__init(struct scan *scan, uint32_t pages)
+{
+    *scan = (struct scan){ .document = { .pages = pages } };
+    arena_init(&scan->arena, ARENA_BYTES_MAX);
+}
+
+void scan__release(struct scan *scan)
+{
+    arena_release(&scan->arena);
+}
+
+/* --- which pages ------------------------------------------------------------------------------ */
+
+static bool has_picture(FPDF_PAGEOBJECT object, unsigned depth)
+{
+    const int type = FPDFPageObj_GetType(object);
+    const int len = type == FPDF_PAGEOBJ_FORM && depth < FORMS_DEPTH_MAX
+                        ? FPDFFormObj_CountObjects(object)
+                        : 0;
+    for (int i = 0; i < len; i++) {
+        if (has_picture(FPDFFormObj_GetObject(object, (unsigned long)i), depth + 1)) {
+            return true;
+        }
+    }
+    return type == FPDF_PAGEOBJ_IMAGE;
+}
+
+static bool is_scan(FPDF_PAGE pdfium, const struct pdf_page *page,
+                    const struct pdf_words_of_page *words)
+{
+    if (!page->is_readable || words->letters > TYPED_LETTERS_MAX) {
+        return !page->is_readable;
+    }
+    const int len = FPDFPage_CountObjects(pdfium);
+    float covered = 0;
+    for (int i = 0; i < len; i++) {
+        FPDF_PAGEOBJECT object = FPDFPage_GetObject(pdfium, i);
+        FS_RECTF r;
+        if (words->len == 0 && FPDFPageObj_GetType(object) != FPDF_PAGEOBJ_TEXT) {
+            return true; /* Letters may also be drawn as outlines. */
+        }
+        if (has_picture(object, 0) &&
+            FPDFPageObj_GetBounds(object, &r.left, &r.bottom, &r.right, &r.top)) {
+            covered += (r.right - r.left) * (r.top - r.bottom);
+        }
+    }
+    return covered > COVERED_MIN * FPDF_GetPageWidthF(pdfium) * FPDF_GetPageHeightF(pdfium);
+}
+
+/* --- the picture ------------------------------------------------------------------------------ */
+
+static void hide_text(FPDF_PAGEOBJECT object, unsigned depth)
+{
+    const int type = FPDFPageObj_GetType(object);
+    const int len = type == FPDF_PAGEOBJ_FORM && depth < FORMS_DEPTH_MAX
+                        ? FPDFFormObj_CountObjects(object)
+                        : 0;
+    for (int i = 0; i < len; i++) {
+        hide_text(FPDFFormObj_GetObject(object, (unsigned long)i), depth + 1);
+    }
+    if (type == FPDF_PAGEOBJ_TEXT) {
+        (void)FPDFTextObj_SetTextRenderMode(object, FPDF_TEXTRENDERMODE_INVISIBLE);
+    }
+}
+
+static enum shoal_err render(FPDF_PAGE pdfium, bool hides_text, PIX **out)
+{
+    const float long_side = fmaxf(FPDF_GetPageWidthF(pdfium), FPDF_GetPageHeightF(pdfium));
+    const float scale = fminf(fmaxf(long_side * DPI / 72, LONG_SIDE_MIN), LONG_SIDE_MAX) /
+                        long_side;
+    const int width = (int)fminf(fmaxf(FPDF_GetPageWidthF(pdfium) * scale, 1), LONG_SIDE_MAX);
+    const int height = (int)fminf(fmaxf(FPDF_GetPageHeightF(pdfium) * scale, 1), LONG_SIDE_MAX);
+    for (int i = 0; hides_text && i < FPDFPage_CountObjects(pdfium); i++) {
+        hide_text(FPDFPage_GetObject(pdfium, i), 0);
+    }
+    *out = tess.pixCreate(width, height, 8);
+    if (*out == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const int stride = 4 * tess.pixGetWpl(*out);
+    memset(tess.pixGetData(*out), 0xFF, (size_t)stride * (size_t)height);
+    FPDF_BITMAP bitmap = FPDFBitmap_CreateEx(width, height, FPDFBitmap_Gray, tess.pixGetData(*out),
+                                             stride);
+    if (bitmap == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    FPDF_RenderPageBitmap(bitmap, pdfium, 0, 0, width, height, 0, 0);
+    FPDFBitmap_Destroy(bitmap);
+    (void)tess.pixEndianByteSwap(*out); /* Leptonica keeps four pixels as one number. */
+    return SHOAL_OK;
+}
+
+/* --- the words of OCR ------------------------------------------------------------------------- */
+
+static bool is_near(float size, float usual)
+{
+    return fabsf(size - usual) <= SIZE_ERROR * usual;
+}
+
+/* Gives all lines of about the size that most have one and the same, also from page to page. */
+static void even_sizes(struct scan *scan, struct ocr_page *read)
+{
+    size_t bytes[SIZES] = { 0 };
+    size_t all = 0;
+    for (const struct ocr_word *w = read->words; w < read->words + read->len; w++) {
+        bytes[(size_t)fminf(2 * w->size + 0.5f, SIZES - 1)] += w->text.len;
+        all += w->text.len;
+    }
+    size_t median = 0;
+    for (size_t seen = bytes[0]; 2 * seen < all;) {
+        seen += bytes[++median];
+    }
+    const float own = (float)median / 2;
+    const bool is_as_before = is_near(own, scan->usual_size);
+    scan->usual_size = is_as_before ? scan->usual_size : own;
+    for (struct ocr_word *w = read->words; w < read->words + read->len; w++) {
+        w->size = is_near(w->size, own) || is_near(w->size, scan->usual_size) ? scan->usual_size
+                                                                              : w->size;
+    }
+}
+
+static enum shoal_err recognise(struct scan *scan, FPDF_PAGE pdfium, const struct pdf_page *page,
+                                struct arena *arena, struct ocr_page *out, struct errbuf *why)
+{
+    PIX *gray = NULL;
+    *out = (struct ocr_page){ .len = 0 };
+    enum shoal_err rc = scan->picture != NULL
+                            ? scan->picture(scan->picture_arg, page->number, &gray, why)
+                            : render(pdfium, page->is_readable, &gray);
+    rc = rc == SHOAL_OK ? ocr_read(&scan->document, gray, arena, out, why) : rc;
+    if (rc == SHOAL_OK && out->len > 0) {
+        const float points = FPDF_GetPageWidthF(pdfium) / (float)tess.pixGetWidth(gray);
+        for (struct ocr_word *w = out->words; w < out->words + out->len; w++) {
+            w->x0 *= points;
+            w->x1 *= points;
+            w->y *= points;
+            w->size *= points * SIZE_OF_LINE;
+        }
+        even_sizes(scan, out);
+    }
+    tess.pixDestroy(&gray);
+    if (rc == SHOAL_EPARSE) { /* The other pages may be fine. */
+        out->warning = arena_strndup(arena, why->text, strlen(why->text));
+        rc = out->warning == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    }
+    return rc;
+}
+
+static enum shoal_err recognise_once(struct scan *scan, FPDF_PAGE pdfium, struct pdf_page *page,
+                                     struct ocr_page *out, struct errbuf *why)
+{
+    for (size_t i = 0; i < scan->kept_len; i++) {
+        if (scan->kept[i].number == page->number) {
+            *out = scan->kept[i].read;
+            return SHOAL_OK;
+        }
+    }
+    const bool keeps = scan->kept_len < SCAN_KEPT_PAGES;
+    const enum shoal_err rc = recognise(scan, pdfium, page, keeps ? &scan->arena : &page->arena,
+                                        out, why);
+    if (rc == SHOAL_OK && keeps) {
+        scan->kept[scan->kept_len++] = (struct scanned_page){ page->number, *out };
+    }
+    return rc;
+}
+
+/* --- as words of the page --------------------------------------------------------------------- */
+
+/* Returns a word without text at the upper left corner of the upright page (pdf_word.h). */
+static struct pdf_word find_corner(FPDF_PAGE pdfium, unsigned turn_of_picture)
+{
+    FS_RECTF box = { 0 };
+    (void)FPDF_GetPageBoundingBox(pdfium, &box);
+    const float corners[4][2] = { { box.left, -box.top },
+                                  { box.bottom, box.left },
+                                  { -box.right, box.bottom },
+                                  { -box.top, -box.right } };
+    const unsigned turn = ((unsigned)FPDFPage_GetRotation(pdfium) + turn_of_picture) % 4;
+    return (struct pdf_word){ .turn = turn, .x0 = corners[turn][0], .y = corners[turn][1] };
+}
+
+/* Appends the word and a blank. `next` is the word behind it in its line, or NULL. */
+static void put_word(const struct ocr_word *from, const struct ocr_word *next, char *text,
+                     struct pdf_word *w)
+{
+    struct slice rest = from->text;
+    memcpy(text + w->end, rest.data, rest.len);
+    w->end += rest.len;
+    if (next == NULL && rest.len > 1 && text[w->end - 1] == '-') {
+        w->end += letter__put(text + w->end - 1, LETTER_SOFT_HYPHEN) - 1;
+    }
+    text[w->end] = ' ';
+    while (rest.len > 0) {
+        w->is_right_to_left |= letter__is_right_to_left(letter__take(&rest));
+        w->letters++;
+    }
+}
+
+/* Tesseract also divides Chinese and Japanese into words. */
+static bool goes_on(const struct ocr_word *w, const struct ocr_word *next)
+{
+    struct slice rest = next->text;
+    return letter__is_unspaced(letter__last(w->text)) && letter__is_unspaced(letter__take(&rest)) &&
+           next->x0 - w->x1 < 2 * w->size;
+}
+
+static enum shoal_err add_words(const struct ocr_page *read, struct pdf_word corner,
+                                struct arena *arena, struct pdf_words_of_page *to)
+{
+    size_t at = to->len == 0 ? 0 : to->words[to->len - 1].end + 1;
+    size_t bytes = at;
+    for (size_t i = 0; i < read->len; i++) {
+        bytes += read->words[i].text.len + LETTER_BYTES_MAX;
+    }
+    char *text = arena_alloc(arena, bytes);
+    struct pdf_word *words = arena_array(arena, to->len + read->len, sizeof(*words));
+    if (text == NULL || words == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    if (to->len > 0) {
+        memcpy(text, to->text, at - 1);
+        text[at - 1] = ' ';
+        memcpy(words, to->words, to->len * sizeof(*words));
+    }
+    to->text = text;
+    to->words = words;
+    for (size_t i = 0; i < read->len; i++) {
+        const struct ocr_word *from = &read->words[i];
+        const struct ocr_word *next = i + 1 < read->len && from[1].line == from->line ? from + 1
+                                                                                      : NULL;
+        if (i == 0 || from[-1].line != from->line || !goes_on(from - 1, from)) {
+            words[to->len++] = (struct pdf_word){ .begin = at,
+                                                  .end = at,
+                                                  .turn = corner.turn,
+                                                  .x0 = corner.x0 + from->x0,
+                                                  .y = corner.y + from->y,
+                                                  .size = from->size };
+        }
+        struct pdf_word *w = &words[to->len - 1];
+        to->letters -= w->letters;
+        put_word(from, next, text, w);
+        to->letters += w->letters;
+        w->x1 = corner.x0 + from->x1;
+        at = w->end + 1;
+    }
+    return SHOAL_OK;
+}
+
+/* --- all -------------------------------------------------------------------------------------- */
+
+static enum shoal_err warn(struct scan *scan, struct pdf_page *page, const char *what,
+                           const char *obstacle)
+{
+    const char *text = scan->last_warning.text;
+    (void)err_set(&scan->last_warning, SHOAL_EPARSE, "%s%s%s", what,
+                  obstacle == NULL ? "" : ", and ", obstacle == NULL ? "" : obstacle);
+    page->warning = arena_strndup(&page->arena, text, strlen(text));
+    return page->warning == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+enum shoal_err scan__read(struct scan *scan, FPDF_PAGE pdfium, struct pdf_page *page,
+                          struct pdf_words_of_page *words, struct errbuf *why)
+{
+    static const char unreadable[] = "its fonts do not tell which letters they draw";
+    struct ocr_page read;
+    struct errbuf problem = { 0 };
+    if (scan->picture == NULL && !is_scan(pdfium, page, words)) {
+        return SHOAL_OK;
+    }
+    const char *obstacle = ocr_obstacle();
+    if (obstacle != NULL) {
+        return warn(scan, page,
+                    !page->is_readable ? unreadable
+                    : words->len > 0   ? "it has a large picture that may hold text"
+                                       : "it has only pictures",
+                    obstacle);
+    }
+    enum shoal_err rc = recognise_once(scan, pdfium, page, &read, &problem);
+    if (rc != SHOAL_OK) {
+        return err_set(why, rc, "page %u: %s", page->number, err_why(&problem, rc));
+    }
+    if (read.warning == NULL && read.len == 0 && (!page->is_readable || words->len == 0)) {
+        read.warning = page->is_readable ? "OCR finds no text in it" : unreadable;
+    }
+    rc = read.warning == NULL ? SHOAL_OK : warn(scan, page, read.warning, NULL);
+    if (rc != SHOAL_OK || read.len == 0) {
+        return rc;
+    }
+    if (!page->is_readable) {
+        *words = (struct pdf_words_of_page){ .len = 0 };
+    }
+    page->is_readable = true;
+    page->is_ocr = true;
+    return add_words(&read, find_corner(pdfium, read.turn), &page->arena, words);
+}

@@ -1,0 +1,98 @@
+/* What Shoal calls of Tesseract 5 and of Leptonica, its library of pictures, as in their headers
+ * capi.h and allheaders.h. They are loaded at run time, so Shoal builds and runs without them.
+ *
+ * Private to extract/ocr/. Threads: one in the whole process. */
+#ifndef SHOAL_EXTRACT_OCR_TESSERACT_H
+#define SHOAL_EXTRACT_OCR_TESSERACT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+typedef struct tess_api TessBaseAPI;
+typedef struct tess_iterator TessIterator; /* a TessResultIterator, which is a TessPageIterator */
+typedef struct leptonica_pix PIX;
+typedef struct leptonica_boxa BOXA;
+
+enum { OEM_DEFAULT = 3 };
+enum { PSM_OSD_ONLY = 0, PSM_AUTO = 3 };
+enum { RIL_TEXTLINE = 2, RIL_WORD = 3 };
+enum { L_SEVERITY_NONE = 6, L_ROTATE_AREA_MAP = 1, L_BRING_IN_WHITE = 1 };
+
+/* What each returns, its name, and its parameters. */
+#define TESSERACT_FUNCTIONS(X)                                                                    \
+    X(TessBaseAPI *, TessBaseAPICreate, void)                                                     \
+    X(void, TessBaseAPIDelete, TessBaseAPI *)                                                     \
+    X(int, TessBaseAPISetVariable, TessBaseAPI *, const char *name, const char *value)            \
+    X(int, TessBaseAPIInit3, TessBaseAPI *, const char *directory, const char *languages)         \
+    X(int, TessBaseAPIInit5, TessBaseAPI *, const char *data, int len, const char *language,      \
+      int engine_mode, char **configs, int configs_len, char **names, char **values,              \
+      size_t values_len, int only_non_debug)                                                      \
+    X(const char *, TessBaseAPIGetDatapath, TessBaseAPI *)                                        \
+    X(void, TessBaseAPISetPageSegMode, TessBaseAPI *, int mode)                                   \
+    X(void, TessBaseAPISetImage2, TessBaseAPI *, PIX *)                                           \
+    X(void, TessBaseAPISetSourceResolution, TessBaseAPI *, int dpi)                               \
+    X(int, TessBaseAPIRecognize, TessBaseAPI *, void *monitor)                                    \
+    X(int, TessBaseAPIDetectOrientationScript, TessBaseAPI *, int *degrees, float *confidence,    \
+      const char **script, float *script_confidence)                                              \
+    X(void, TessBaseAPIClear, TessBaseAPI *)                                                      \
+    X(TessIterator *, TessBaseAPIGetIterator, TessBaseAPI *)                                      \
+    X(void, TessResultIteratorDelete, TessIterator *)                                             \
+    X(int, TessResultIteratorNext, TessIterator *, int level)                                     \
+    X(char *, TessResultIteratorGetUTF8Text, const TessIterator *, int level)                     \
+    X(float, TessResultIteratorConfidence, const TessIterator *, int level)                       \
+    X(const char *, TessResultIteratorWordFontAttributes, const TessIterator *, int *is_bold,     \
+      int *is_italic, int *is_underlined, int *is_monospace, int *is_serif, int *is_smallcaps,    \
+      int *points, int *font)                                                                     \
+    X(int, TessPageIteratorIsAtBeginningOf, const TessIterator *, int level)                      \
+    X(int, TessPageIteratorBoundingBox, const TessIterator *, int level, int *left, int *top,     \
+      int *right, int *bottom)                                                                    \
+    X(int, TessPageIteratorBaseline, const TessIterator *, int level, int *x0, int *y0, int *x1,  \
+      int *y1)                                                                                    \
+    X(void, TessDeleteText, const char *)                                                         \
+    X(int, setMsgSeverity, int)                                                                   \
+    X(int, pixReadHeaderMem, const uint8_t *, size_t, int *format, int *width, int *height,       \
+      int *bits, int *samples, int *has_palette)                                                  \
+    X(int, readHeaderMemTiff, const uint8_t *, size_t, int index, int *width, int *height,        \
+      int *bits, int *samples, int *dpi, int *has_palette, int *format)                           \
+    X(PIX *, pixReadMem, const uint8_t *, size_t)                                                 \
+    X(PIX *, pixReadMemTiff, const uint8_t *, size_t, int index)                                  \
+    X(PIX *, pixCreate, int width, int height, int depth)                                         \
+    X(PIX *, pixClone, PIX *)                                                                     \
+    X(void, pixDestroy, PIX **)                                                                   \
+    X(int, pixGetWidth, const PIX *)                                                              \
+    X(int, pixGetHeight, const PIX *)                                                             \
+    X(int, pixGetWpl, const PIX *)                                                                \
+    X(uint32_t *, pixGetData, PIX *)                                                              \
+    X(int, pixGetResolution, const PIX *, int *x_dpi, int *y_dpi)                                 \
+    X(int, pixGetRankValue, PIX *, int step, float rank, uint32_t *value)                         \
+    X(int, pixEndianByteSwap, PIX *)                                                              \
+    X(PIX *, pixRemoveAlpha, PIX *)                                                               \
+    X(PIX *, pixConvertTo8, PIX *, int keeps_palette)                                             \
+    X(PIX *, pixInvert, PIX *into, PIX *)                                                         \
+    X(PIX *, pixBackgroundNormSimple, PIX *, PIX *mask, PIX *gray)                                \
+    X(PIX *, pixThresholdToBinary, PIX *, int threshold)                                          \
+    X(PIX *, pixScaleGeneral, PIX *, float x, float y, float sharpening, int sharpening_width)    \
+    X(PIX *, pixRotateOrth, PIX *, int quarters_clockwise)                                        \
+    X(PIX *, pixRotate, PIX *, float radians_clockwise, int how, int fill, int width, int height) \
+    X(int, pixFindSkewSweepAndSearch, PIX *, float *degrees, float *confidence,                   \
+      int sweep_reduction, int search_reduction, float range, float step, float precision)        \
+    X(BOXA *, pixConnCompBB, PIX *, int connectivity)                                             \
+    X(int, boxaGetCount, BOXA *)                                                                  \
+    X(int, boxaGetBoxGeometry, BOXA *, int index, int *x, int *y, int *width, int *height)        \
+    X(void, boxaDestroy, BOXA **)
+
+struct tesseract {
+#define TESSERACT_MEMBER(result, name, ...) result (*(name))(__VA_ARGS__);
+    TESSERACT_FUNCTIONS(TESSERACT_MEMBER)
+#undef TESSERACT_MEMBER
+};
+
+/* It is valid after tesseract__load() has succeeded. */
+extern struct tesseract tess;
+
+/* It must be called before the sandbox is entered. False: no Tesseract 5.1 or later is installed.
+ */
+bool tesseract__load(void);
+
+#endif
