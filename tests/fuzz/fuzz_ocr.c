@@ -25,12 +25,8 @@ static enum shoal_err take(void *arg, const struct extract_part *part)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-    static bool is_loaded;
-    if (!is_loaded) {
-        ocr_setup(&(struct ocr_setup){ .setting = EXTRACT_OCR_AUTO });
-        require(ocr_load(NULL) == SHOAL_OK && ocr_obstacle() == NULL && atexit(ocr_unload) == 0);
-        is_loaded = true;
-    }
+    ocr_setup(&(struct ocr_setup){ .setting = EXTRACT_OCR_AUTO });
+    require(ocr_load(NULL) == SHOAL_OK && ocr_obstacle() == NULL);
     struct errbuf why = { .code = SHOAL_OK };
     struct markup *markup = markup_new("fuzz", take, NULL);
     require(markup != NULL);
@@ -39,5 +35,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         require(rc == SHOAL_OK || rc == SHOAL_ETOOBIG);
     }
     markup_free(markup);
+    ocr_unload();
     return 0;
 }
