@@ -31,6 +31,7 @@ static void parse(void *arg)
     options.max_errors = 0;
     job->output = gumbo_parse_with_options(&options, job->source.data, job->source.len);
     html__flatten(job->heap, job->output->root);
+    html__unfold(job->heap, job->output->root);
 }
 
 /* What one look through the tree finds. */

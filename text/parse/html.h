@@ -2,8 +2,10 @@
  *
  *   html.c          parses, and finds where the content is
  *   html_flatten.c  bounds the depth of the tree
+ *   html_fold.c     unfolds what a click would show
  *   html_walk.c     goes through the content and puts blocks together
- *   html_inline.c   links, pictures, raised text, words in angle brackets
+ *   html_inline.c   links, pictures, raised and struck text, words in angle brackets
+ *   html_form.c     ticks and values of forms
  *   html_formula.c  formulas
  *   html_table.c    tables: rows of cells, or a page's layout
  *   html_place.c    where in the source a node stands
@@ -51,6 +53,7 @@ struct html_walk {
     unsigned breaks;  /* <br> since the last text */
     unsigned names;   /* > 0: the text becomes a name (heading, term, column): words alone */
     unsigned links;   /* that the text lies in */
+    unsigned style;   /* of the text (styled.h); `raw` is resolved before it is cleaned */
     size_t blocks;    /* ended so far */
     const struct html_hosts *hosts;
     struct slice host;      /* of the page's own address; empty: unknown */
@@ -86,6 +89,12 @@ void html__link(struct html_walk *w, const GumboNode *node);
 void html__image(struct html_walk *w, const GumboNode *node);
 void html__figure(struct html_walk *w, const GumboNode *node);
 void html__raised(struct html_walk *w, const GumboNode *node);
+/* Returns the style that the element adds to the text in it (styled.h). */
+unsigned html__style(const GumboNode *element);
+/* Puts the tick or the value of an <input>, a <select> or a <textarea>. */
+void html__field(struct html_walk *w, const GumboNode *node);
+/* Has somebody typed into a field within the node, or ticked one? */
+bool html__is_filled_in(const GumboNode *node);
 /* Is it no element of HTML but a word in angle brackets, as manuals have them for what the reader
  * is to fill in? */
 bool html__is_placeholder(const struct html_walk *w, const GumboNode *node);
@@ -108,6 +117,10 @@ void html__place(struct html_walk *w, const GumboNode *node);
 /* Takes what is nested deeper than DOCUMENT_DEPTH_MAX out of what it lies in, so that all that
  * comes later may recurse. Within parse_heap__run(). */
 void html__flatten(struct parse_heap *heap, GumboNode *root);
+
+/* Makes the panels of accordions and tabs visible, with their labels. Within parse_heap__run(),
+ * after html__flatten(). */
+void html__unfold(struct parse_heap *heap, GumboNode *root);
 
 /* Are there paragraphs, headings or code in it? */
 bool html__has_prose(const GumboNode *node);

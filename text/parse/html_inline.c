@@ -1,5 +1,5 @@
 /* What a page shows without saying it in words: where a link leads, what a picture shows, that a
- * number stands raised.
+ * number stands raised or a word is struck out.
  *
  * The target of a link is kept behind its text when the text does not say it: an address elsewhere,
  * a file, or any when the text is only "here". Links within a site lead to other pages of it, which
@@ -11,6 +11,7 @@
 
 #include "base/scan.h"
 #include "text/clean.h"
+#include "text/styled.h"
 
 #include <string.h>
 #include <strings.h>
@@ -259,34 +260,44 @@ static bool has_link(const GumboNode *node)
     return false;
 }
 
-/* "10" and "6" are 10^6, "x" and "n" are x^n; "1" and "st" are 1st. */
-static bool is_power(char before, struct slice raised)
-{
-    bool after_digit = before >= '0' && before <= '9';
-    bool after_letter = ((before | 0x20) >= 'a' && (before | 0x20) <= 'z') || before == ')';
-    char first = raised.len == 0 ? '\0' : raised.data[0];
-    bool number = (first >= '0' && first <= '9') || first == '-' || first == '+' ||
-                  (raised.len > 3 && memcmp(raised.data, "\xE2\x88\x92", 3) == 0) /* minus */;
-    bool variable = raised.len == 1 && strchr(after_digit ? "nxkm" : "nxkmijtT", first) != NULL;
-    return (after_digit || after_letter) && (number || variable);
-}
-
 void html__raised(struct html_walk *w, const GumboNode *node)
 {
     size_t begin = w->raw.len;
     size_t block = w->blocks;
-    char before = begin == 0 ? '\0' : w->raw.data[begin - 1];
     html__walk_children(w, node);
-    if (w->blocks != block || w->raw.failed != SHOAL_OK) {
+    if (w->blocks != block || (w->links == 0 && !has_link(node))) {
         return;
     }
-    struct slice raised = text_since(w, begin);
-    if (raised.len <= MARK_BYTES_MAX && (w->links > 0 || has_link(node))) {
-        w->raw.len = begin; /* a footnote's mark */
-    } else if (is_power(before, raised) && buf_append_char(&w->raw, ' ') == SHOAL_OK) {
-        memmove(w->raw.data + begin + 1, w->raw.data + begin, w->raw.len - begin - 1);
-        w->raw.data[begin] = '^';
+    size_t len = 0;
+    for (size_t i = begin; i < w->raw.len; i++) {
+        len += (unsigned char)w->raw.data[i] >= ' ';
     }
+    if (len <= MARK_BYTES_MAX) {
+        w->raw.len = begin; /* a footnote's mark */
+    }
+}
+
+static bool has_property(const char *style, const char *name, const char *value)
+{
+    const char *at = strcasestr(style, name);
+    return at != NULL && memmem(at, strcspn(at, ";"), value, strlen(value)) != NULL;
+}
+
+unsigned html__style(const GumboNode *element)
+{
+    const GumboTag tag = element->v.element.tag;
+    const char *style = html__attribute(element, "style");
+    if (tag == GUMBO_TAG_DEL || tag == GUMBO_TAG_S || tag == GUMBO_TAG_STRIKE ||
+        has_property(style, "text-decoration", "line-through")) {
+        return STYLED_STRUCK;
+    }
+    const bool is_span = tag == GUMBO_TAG_SPAN;
+    if (tag == GUMBO_TAG_SUP || (is_span && has_property(style, "vertical-align", "super"))) {
+        return STYLED_RAISED;
+    }
+    return tag == GUMBO_TAG_SUB || (is_span && has_property(style, "vertical-align", "sub"))
+               ? STYLED_LOWERED
+               : 0;
 }
 
 /* --- words in angle brackets ---------------------------------------------------------------- */

@@ -116,8 +116,6 @@ static bool tag_leaves_out(const GumboNode *element)
     case GUMBO_TAG_NAV:      /* fall through */
     case GUMBO_TAG_FOOTER:   /* fall through */
     case GUMBO_TAG_BUTTON:   /* fall through */
-    case GUMBO_TAG_SELECT:   /* fall through */
-    case GUMBO_TAG_TEXTAREA: /* fall through */
     case GUMBO_TAG_DATALIST: /* fall through */
     case GUMBO_TAG_IFRAME:   /* fall through */
     case GUMBO_TAG_OBJECT:   /* fall through */
@@ -126,7 +124,7 @@ static bool tag_leaves_out(const GumboNode *element)
     case GUMBO_TAG_CANVAS:   /* fall through */
     case GUMBO_TAG_SVG: return true;
     /* Some servers wrap the whole page in a form. */
-    case GUMBO_TAG_FORM: return !html__has_prose(element);
+    case GUMBO_TAG_FORM: return !html__has_prose(element) && !html__is_filled_in(element);
     default: return false;
     }
 }

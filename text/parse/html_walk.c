@@ -7,6 +7,7 @@
 #include "base/scan.h"
 #include "text/clean.h"
 #include "text/lines.h"
+#include "text/styled.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -119,6 +120,7 @@ void html__flush(struct html_walk *w)
         return;
     }
     w->blocks++;
+    styled_resolve(&w->raw, 0);
     if (w->raw.len > 0) {
         if (w->pre > 0) {
             flush_lines(w);
@@ -136,6 +138,7 @@ void html__flat(struct html_walk *w, const GumboNode *node, struct buf *out)
     html__walk_children(w, node);
     w->flat--;
     assert(w->raw.len >= begin); /* within a line nothing is flushed */
+    styled_resolve(&w->raw, begin);
     if (w->raw.len > begin) {
         clean_line(slice_make(w->raw.data + begin, w->raw.len - begin), out);
     }
@@ -152,6 +155,7 @@ void html__cell(struct html_walk *w, const GumboNode *cell, struct buf *out)
     w->cells--;
     w->flat--;
     assert(w->raw.len >= begin);
+    styled_resolve(&w->raw, begin);
     if (w->raw.len == begin) {
         return;
     }
@@ -354,6 +358,9 @@ static void walk_element(struct html_walk *w, const GumboNode *node)
     case GUMBO_TAG_A: html__link(w, node); break;
     case GUMBO_TAG_IMG: html__image(w, node); break;
     case GUMBO_TAG_SUP: html__raised(w, node); break;
+    case GUMBO_TAG_INPUT:  /* fall through */
+    case GUMBO_TAG_SELECT: /* fall through */
+    case GUMBO_TAG_TEXTAREA: html__field(w, node); break;
     case GUMBO_TAG_FIGURE:
         html__flush(w);
         html__figure(w, node);
@@ -379,7 +386,7 @@ void html__walk(struct html_walk *w, const GumboNode *node)
         if (w->raw.len == 0 && w->flat == 0) {
             html__place(w, node);
         }
-        buf_append_str(&w->raw, node->v.text.text);
+        styled_append(&w->raw, w->style, slice_from_str(node->v.text.text));
         break;
     case GUMBO_NODE_WHITESPACE:
         if (w->raw.len > 0) {
@@ -391,7 +398,12 @@ void html__walk(struct html_walk *w, const GumboNode *node)
             if (w->is_placed) {
                 html__place(w, node);
             }
+            const unsigned outer = w->style;
+            /* An unclosed <s> in a manual is a word to fill in, and strikes nothing. */
+            const bool is_closed = node->v.element.original_end_tag.length > 0;
+            w->style |= is_closed || !html__is(node, GUMBO_TAG_S) ? html__style(node) : 0;
             walk_element(w, node);
+            w->style = outer;
         }
         break;
     default: break; /* comments, templates */

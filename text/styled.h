@@ -1,0 +1,29 @@
+/* Styled text: formatting that changes what a text says, written out in plain characters.
+ *
+ *     raised    10^5, m^2, and 250^1 for a footnote mark; 1st stays
+ *     lowered   101_2 behind a digit; H2O stays
+ *     struck    "Pets are allowed. [struck out: not]": the text reads as it holds now, and the
+ *               struck words follow it
+ *
+ * What a piece becomes depends on its neighbours. So a reader appends pieces with their styles,
+ * which puts control characters around them, and resolves the paragraph when it is whole.
+ *
+ * Errors stay in buf.failed. Threads: any. */
+#ifndef SHOAL_TEXT_STYLED_H
+#define SHOAL_TEXT_STYLED_H
+
+#include "base/buf.h"
+#include "base/slice.h"
+
+#include <stddef.h>
+
+/* Bits of a style; 0 is plain text. */
+#define STYLED_RAISED 1u
+#define STYLED_LOWERED 2u
+#define STYLED_STRUCK 4u
+
+void styled_append(struct buf *to, unsigned style, struct slice text);
+/* Rewrites the text from the offset `begin` on. */
+void styled_resolve(struct buf *text, size_t begin);
+
+#endif
