@@ -159,7 +159,8 @@ static enum shoal_err assign(struct config *c, size_t at, const char *text, bool
     if (v.text == NULL) {
         return SHOAL_ENOMEM;
     }
-    (void)snprintf(v.text, size, "%s%s%s", adds ? before->text : "", adds ? " " : "", text);
+    const char *joint = c->options[at].in_lines ? "\n" : " ";
+    (void)snprintf(v.text, size, "%s%s%s", adds ? before->text : "", adds ? joint : "", text);
     mem_free(c->values[at].text);
     c->values[at] = v;
     return SHOAL_OK;

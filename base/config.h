@@ -36,6 +36,7 @@ struct config_option {
     uint64_t min, max;    /* for U64, BYTES and DURATION_MS; max 0: no bound */
     /* A string that may be given several times. The values from one source are joined by spaces. */
     bool repeats;
+    bool in_lines; /* they are joined by newlines instead, since one may have a space */
 };
 
 struct config;

@@ -317,6 +317,19 @@ int shoal_ingest(struct shoal *db, const char *collection, const struct shoal_in
                  bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
                  struct shoal_ingested *out, char *why);
 
+/* Patterns for what lies in the folders of an ingest, as lines of a .gitignore; NULL: none. */
+struct shoal_patterns {
+    const char *include; /* only what matches is stored, even if an ignore file names it */
+    const char *exclude; /* what matches is left out */
+};
+
+/* shoal_ingest() with patterns. Both honour .gitignore and .shoalignore, and say what they have
+ * left out in events of the kind SHOAL_INGEST_NOTE. */
+int shoal_ingest_matching(struct shoal *db, const char *collection, const struct shoal_ingest *what,
+                          const struct shoal_patterns *patterns,
+                          bool (*event)(void *arg, const struct shoal_ingest_event *event),
+                          void *arg, struct shoal_ingested *out, char *why);
+
 #ifdef __cplusplus
 }
 #endif

@@ -137,15 +137,15 @@ static bool on_name(void *arg, const char *name)
     struct ingest_files *f = l->files;
     char path[DISK_PATH_MAX];
     struct stat st;
-    if (name[0] == '.') {
-        return true; /* hidden */
-    }
     if (disk_join(path, sizeof(path), l->dir, name) != SHOAL_OK) {
         report_failed(f->report, name, "its path is too long");
         return true;
     }
     if (lstat(path, &st) != 0) {
         return true; /* it went just now */
+    }
+    if (!selection_takes(f->selection, without_dots(path), S_ISDIR(st.st_mode))) {
+        return true;
     }
     if (S_ISLNK(st.st_mode)) {
         if (stat(path, &st) != 0) {
@@ -174,9 +174,13 @@ static bool add_dir(struct ingest_files *f, const char *path)
     if (f->on_folder != NULL) {
         f->on_folder(f->on_folder_arg, path);
     }
+    if (!selection_enter(f->selection, path)) {
+        return true;
+    }
     f->depth++;
     enum shoal_err rc = disk->list_dir(disk->arg, path, on_name, &l, &why);
     f->depth--;
+    selection_leave(f->selection);
     if (rc != SHOAL_OK) {
         report_failed(f->report, path, err_why(&why, rc));
     }

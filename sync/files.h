@@ -1,6 +1,6 @@
 /* Ingest files: what an ingest is to read, found from the paths that were given.
  *
- * A folder is read with all that is in it, but for hidden files. In a folder a link to another one
+ * A folder is read with all in it that selection.h takes. In a folder a link to another one
  * is not followed: it may lead round in circles, or to all of the disk. One that was given is.
  * A file that several paths or links lead to is one file.
  *
@@ -9,6 +9,7 @@
 #define SHOAL_SYNC_FILES_H
 
 #include "sync/report.h"
+#include "sync/selection.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -38,7 +39,8 @@ struct ingest_folder {
 };
 
 struct ingest_files {
-    struct ingest_report *report; /* borrowed; is told what cannot be read */
+    struct ingest_report *report;     /* borrowed; is told what cannot be read */
+    struct file_selection *selection; /* borrowed; set before the first folder is added */
     /* Is told of each folder before it is read; NULL: nobody is. */
     void (*on_folder)(void *arg, const char *path);
     void *on_folder_arg;

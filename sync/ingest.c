@@ -18,6 +18,14 @@
 
 static enum shoal_err find_files(struct ingest *in)
 {
+    const enum shoal_err rc = in->selection != NULL
+                                  ? SHOAL_OK
+                                  : selection_new(in->what->include, in->what->exclude, &in->report,
+                                                  &in->selection);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    in->files.selection = in->selection;
     for (size_t i = 0; i < in->what->paths_len; i++) {
         const char *path = in->what->paths[i];
         const bool is_input = in->input_name != NULL && strcmp(path, "-") == 0;
@@ -27,6 +35,7 @@ static enum shoal_err find_files(struct ingest *in)
         }
     }
     files_settle(&in->files);
+    selection_report(in->selection);
     return SHOAL_OK;
 }
 
@@ -243,6 +252,7 @@ void ingest_release(struct ingest *in)
     files_release(&in->files);
     files_release(&in->before);
     stored_release(&in->stored);
+    selection_free(in->selection);
     report_release(&in->report);
     buf_release(&in->languages);
 }

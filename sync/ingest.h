@@ -24,6 +24,9 @@ struct ingest_paths {
     const char *const *paths; /* files and folders; also FIFOs */
     size_t paths_len;
     bool sync; /* removes the documents whose files are gone from the folders */
+    /* Patterns for what lies in the folders, one a line (selection.h); NULL: none. */
+    const char *include;
+    const char *exclude;
 };
 
 struct ingest {
@@ -32,6 +35,7 @@ struct ingest {
     const char *ocr;                 /* as in struct extract_source */
     const struct document_store *store;
     struct ingest_report report;
+    struct file_selection *selection; /* NULL before the first pass */
     struct ingest_files files;
     struct ingest_files before; /* of the pass before */
     struct stored stored;

@@ -6,7 +6,7 @@
 #                                      fuzz-smoke
 # tests/support/*.c is linked into all of them.
 
-set(SHOAL_ROOMS client server slm text extract_kinds extract query shard limit wire index base)
+set(SHOAL_ROOMS client server sync slm text extract_kinds extract query shard limit wire index base)
 
 file(GLOB support CONFIGURE_DEPENDS support/*.c)
 set(SHOAL_TEST_SUPPORT)

@@ -241,6 +241,8 @@ static int run_ingest(struct cli *cli)
         .paths = cli->words + 1,
         .paths_len = cli->words_len - 1,
         .sync = watches || config_bool(cli->options, "sync"),
+        .include = config_string(cli->options, "include"),
+        .exclude = config_string(cli->options, "exclude"),
     };
     const struct collection_store to = collection_store_of(
         cli->db, cli->words[0],

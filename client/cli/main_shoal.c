@@ -89,6 +89,12 @@ static const struct config_option table[] = {
     { OPTION("ocr", CONFIG_STRING, "LANGUAGES", NULL),
       .help = "ingest: the languages of scans and pictures as Tesseract names them (deu+eng), auto "
               "to find them, or off. Without it SHOAL_OCR counts, and then auto." },
+    { OPTION("include", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
+      .help = "ingest: of a folder only what matches, even if .gitignore names it: '*.pdf'. May be "
+              "given several times." },
+    { OPTION("exclude", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
+      .help = "ingest: leaves out what matches, as a line of .gitignore does: 'drafts/'. May be "
+              "given several times." },
     { OPTION("name", CONFIG_STRING, "NAME", "stdin"),
       .help = "ingest: the id of a document that comes from standard input (\"-\")." },
     { OPTION("datatype", CONFIG_STRING, "NAME", "float32"),

@@ -22,6 +22,8 @@ PROGRESS, FAILED = 0, 1
 CUT = "the embedder has cut "
 #: It begins with this if the reader has left something out (shoal.h).
 WARNING = "warning: "
+#: A note about what patterns have left out of the folders begins with this (sync/selection.c).
+IGNORED = "left out "
 
 
 def ingest(
@@ -32,6 +34,8 @@ def ingest(
     shard_key: int | str | None,
     shards: int,
     progress: bool | None,
+    include: str | Sequence[str],
+    exclude: str | Sequence[str],
 ) -> Ingested:
     names = [os.fsencode(os.path.expanduser(path)) for path in paths]
     what = _library.Ingest(
@@ -42,17 +46,23 @@ def ingest(
         shards=shards,
     )
 
+    patterns = _library.Patterns(_lines(include), _lines(exclude))
+
     def run(tell: Callable[[_Told], bool]) -> _library.Ingested:
         on_event = _library.OnIngest(lambda _, event: tell(_Told(event.contents)))
         sums, why = _library.Ingested(), Why()
         with connection as handle:
             name = collection.encode()
-            check(lib.shoal_ingest(handle, name, what, on_event, None, byref(sums), why), why)
+            status = lib.shoal_ingest_matching(
+                handle, name, what, patterns, on_event, None, byref(sums), why
+            )
+            check(status, why)
         return sums
 
     events: Events[_Told] = Events(run)
     problems: dict[str, str] = {}
     unread: dict[str, list[str]] = {}
+    ignored: list[str] = []
     try:
         with _bar(progress) as bar, _download.Progress() as download:
             for event in events:
@@ -64,6 +74,8 @@ def ingest(
                     warnings.warn(f"{event.path}: {text}", stacklevel=3)
                 elif event.text.startswith(CUT):
                     warnings.warn(f"{event.path}: {event.text}", stacklevel=3)
+                elif not event.path and event.text.startswith(IGNORED):
+                    ignored.append(event.text.replace("; --include ", "; include="))
                 elif event.kind == PROGRESS and bar is not None:
                     event.show(bar)
                 elif progress is not False:
@@ -80,7 +92,12 @@ def ingest(
         **{name: getattr(sums, name) for name, *_ in _library.Ingested._fields_},
         problems=problems,
         warnings=unread,
+        ignored=tuple(ignored),
     )
+
+
+def _lines(patterns: str | Sequence[str]) -> bytes:
+    return os.fsencode(patterns if isinstance(patterns, str) else "\n".join(patterns))
 
 
 def _not_there(path: str) -> str:

@@ -106,6 +106,10 @@ class Ingest(ctypes.Structure):
     ]
 
 
+class Patterns(ctypes.Structure):
+    _fields_ = [("include", c_char_p), ("exclude", c_char_p)]
+
+
 class Ingested(ctypes.Structure):
     _fields_ = [
         (name, c_uint64)
@@ -166,9 +170,18 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     ),
     "shoal_hits_free": (None, [POINTER(Hits)]),
     "shoal_ask": (c_int, [Handle, c_char_p, c_char_p, OnAnswer, c_void_p, Why]),
-    "shoal_ingest": (
+    "shoal_ingest_matching": (
         c_int,
-        [Handle, c_char_p, POINTER(Ingest), OnIngest, c_void_p, POINTER(Ingested), Why],
+        [
+            Handle,
+            c_char_p,
+            POINTER(Ingest),
+            POINTER(Patterns),
+            OnIngest,
+            c_void_p,
+            POINTER(Ingested),
+            Why,
+        ],
     ),
 }
 

@@ -145,6 +145,8 @@ class Collection:
         shard_key: ShardKey | None = None,
         shards: int = 1,
         progress: bool | None = None,
+        include: str | Sequence[str] = (),
+        exclude: str | Sequence[str] = (),
     ) -> Ingested:
         """Stores files and folders: PDF, Office, mail, web pages, Markdown, text and many more.
 
@@ -157,8 +159,13 @@ class Collection:
         :param shards: of the collection, if it is made.
         :param progress: a progress bar. By default there is one if tqdm is installed and somebody
             looks on: in a notebook or on a terminal.
+        :param include: patterns as in a ``.gitignore``. Of a folder only what matches is stored,
+            even if its ``.gitignore`` or ``.shoalignore`` names it.
+        :param exclude: patterns of what is left out. ``ignored`` of the result says what was.
         """
-        return _ingest.ingest(self._connection, self.name, paths, sync, shard_key, shards, progress)
+        return _ingest.ingest(
+            self._connection, self.name, paths, sync, shard_key, shards, progress, include, exclude
+        )
 
     def add(
         self,

@@ -242,6 +242,8 @@ class Ingested:
     problems: Mapping[str, str] = field(default_factory=dict)
     #: What was not read of files that are stored: their paths with the warnings.
     warnings: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    #: What patterns have left out of the folders: a line for each ignore file's name or option.
+    ignored: tuple[str, ...] = ()
 
     def __str__(self) -> str:
         more = ("empty", "left_out", "failed", "gone", "removed")
@@ -257,7 +259,7 @@ class Ingested:
         ]
         problems = [f"{p}: {why}" for p, why in self.problems.items()]
         warned = [f"{p}: warning: {w}" for p, texts in self.warnings.items() for w in texts]
-        return "\n".join([", ".join(said), *problems, *warned])
+        return "\n".join([", ".join(said), *problems, *warned, *self.ignored])
 
 
 @dataclass(frozen=True)

@@ -264,6 +264,17 @@ def test_hidden_files_are_left_out_unless_they_are_named(here):
     assert set(here.stored()) == {"d/a.txt", "d/.hidden.txt"}
 
 
+def test_ignore_files_and_patterns_choose_the_files(here):
+    here.write(shop__a_md="The basket.", shop__dist__b_txt="A build.", shop__c_txt="A price.")
+    (here.path / "shop/old notes.txt").write_text("A draft.")
+    here.ingest("shop", "--include", "*.md", "--include", "dist", "--exclude", "old notes.*")
+    assert set(here.stored()) == {"shop/a.md", "shop/dist/b.txt"}
+    here.write(shop___gitignore="/dist\n", shop__dist__d_txt="Another build.")
+    _, err = here.ingest("shop", "--sync", "--exclude", "old notes.*", "--exclude", "a.md")
+    assert "left out by .gitignore: shop/dist/; --include PATTERN takes them in" in err
+    assert set(here.stored()) == {"shop/a.md", "shop/dist/b.txt", "shop/c.txt"}
+
+
 def test_a_file_that_changes_while_it_is_read_is_read_again(here):
     here.write(log_txt="The otter was seen." + "\n" * 10_000_000)  # which takes a moment
     done = threading.Event()

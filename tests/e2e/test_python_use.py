@@ -243,6 +243,17 @@ def test_a_mistyped_path_or_collection_is_named(shoal):
             db["boks"].nearest([1, 2])
 
 
+def test_patterns_choose_the_files_of_a_folder(shoal, tmp_path):
+    folder = tmp_path / "some"
+    folder.mkdir()
+    for name in ("a.md", "b c.md", "d.txt"):
+        (folder / name).write_text("Short.")
+    with shoal.open("chosen") as db:
+        made = db.ingest(folder, include="*.md", exclude=["b c.*"])
+    assert made.stored == 1
+    assert made.ignored[0] == f"left out by --exclude: {folder}/b c.md"
+
+
 # --- the first download ---
 
 

@@ -1,0 +1,143 @@
+/* What patterns match, and what is taken of a folder. */
+#include "base/disk.h"
+#include "sync/files.h"
+#include "sync/ignore.h"
+#include "tests/support/dir.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+static void test_patterns_match_as_in_git(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *lines;
+        const char *path;
+        bool is_folder;
+        enum ignore_verdict verdict;
+    } rows[] = {
+        { "*.o", "a/b.o", false, IGNORE_MATCHED },
+        { "# b\n\nb  \r\n", "a/b", false, IGNORE_MATCHED },
+        { "\\#b", "#b", false, IGNORE_MATCHED },
+        { "b\\ ", "b ", false, IGNORE_MATCHED },
+        { "b/", "a/b", true, IGNORE_MATCHED },
+        { "b/", "a/b", false, IGNORE_UNMATCHED },
+        { "/b", "a/b", false, IGNORE_UNMATCHED },
+        { "/b", "b", false, IGNORE_MATCHED },
+        { "a/*.c", "a/b/c.c", false, IGNORE_UNMATCHED },
+        { "a/b", "x/a/b", false, IGNORE_UNMATCHED },
+        { "**/a/b", "x/a/a/b", false, IGNORE_MATCHED },
+        { "a/**/b", "a/b", false, IGNORE_MATCHED },
+        { "a/**/b", "a/b/x/b", false, IGNORE_MATCHED },
+        { "a/**/b", "a/b/x", false, IGNORE_UNMATCHED },
+        { "a/**", "a", true, IGNORE_UNMATCHED },
+        { "a/**", "a/b/c", false, IGNORE_MATCHED },
+        { "[a-c]?", "b1", false, IGNORE_MATCHED },
+        { "*.log\n!keep.log", "keep.log", false, IGNORE_NEGATED },
+        { "!keep.log\n*.log", "keep.log", false, IGNORE_MATCHED },
+        { "!\n/\n//", "a", true, IGNORE_UNMATCHED },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct ignore_list list;
+        ignore_init(&list);
+        assert_int_equal(ignore_add(&list, slice_from_str(rows[i].lines)), SHOAL_OK);
+        if (ignore_match(&list, rows[i].path, rows[i].is_folder) != rows[i].verdict) {
+            fail_msg("%s on %s", rows[i].lines, rows[i].path);
+        }
+        ignore_release(&list);
+    }
+}
+
+static bool keep_note(void *arg, const struct ingest_event *event)
+{
+    buf_printf(arg, "%s\n", event->text);
+    return true;
+}
+
+static void check_taken(const char *folder, const char *include, const char *exclude,
+                        const char *expected, const char *note)
+{
+    struct buf taken;
+    struct buf notes;
+    struct ingest_report report;
+    struct ingest_files files = { .report = &report };
+    buf_init(&taken, 4096);
+    buf_init(&notes, 4096);
+    report_init(&report, keep_note, &notes);
+    assert_int_equal(selection_new(include, exclude, &report, &files.selection), SHOAL_OK);
+    assert_true(files_add(&files, folder));
+    files_settle(&files);
+    selection_report(files.selection);
+    for (size_t i = 0; i < files.len; i++) {
+        buf_printf(&taken, "%s ", strrchr(files.list[i].path, '/') + 1);
+    }
+    assert_string_equal(buf_cstr(&taken), expected);
+    assert_non_null(strstr(buf_cstr(&notes), note));
+    const size_t told = notes.len;
+    assert_true(files_add(&files, folder));
+    selection_report(files.selection);
+    assert_int_equal(notes.len, told); /* a second pass does not repeat the lines */
+    selection_free(files.selection);
+    files_release(&files);
+    report_release(&report);
+    buf_release(&taken);
+    buf_release(&notes);
+}
+
+static void test_rules_decide_in_their_order(void **state)
+{
+    (void)state;
+    static const char *const folders[] = { "p", "p/.git", "p/dist", "p/src" };
+    static const char *const files[][2] = {
+        { "p/.gitignore", "/dist\n*.log\n!.env\n" },
+        { "p/.shoalignore", "!kept.log\n!.plan\nsecret.md\n" },
+        { "p/src/.gitignore", "!own.log\n" },
+        { "p/.env", "" },
+        { "p/.plan", "" },
+        { "p/a.md", "" },
+        { "p/a.md~", "" },
+        { "p/a.md.bak", "" },
+        { "p/b.bak", "" },
+        { "p/kept.log", "" },
+        { "p/secret.md", "" },
+        { "p/dist/d.js", "" },
+        { "p/dist/d.md", "" },
+        { "p/src/other.log", "" },
+        { "p/src/own.log", "" },
+    };
+    char dir[DISK_PATH_MAX];
+    assert_int_equal(test_dir_make(dir, sizeof(dir)), 0);
+    assert_int_equal(chdir(dir), 0);
+    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {
+        assert_int_equal(mkdir(folders[i], 0700), 0);
+    }
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        FILE *file = fopen(files[i][0], "w");
+        assert_true(file != NULL && fputs(files[i][1], file) >= 0 && fclose(file) == 0);
+    }
+    check_taken("p", NULL, NULL, ".plan a.md b.bak kept.log own.log ",
+                "as editors' copies: p/a.md");
+    check_taken("p/src", NULL, NULL, "own.log ", "by .gitignore: p/src/other.log; --include");
+    check_taken("p/dist", NULL, NULL, "d.js d.md ", "");
+    check_taken("p", "*.md", NULL, "a.md secret.md ", "for not matching --include");
+    check_taken("p", "dist", "*.js", "d.md ", "by --exclude: p/dist/d.js\n");
+    check_taken("p", "dist/d.js\nsrc/", NULL, "d.js own.log ", "by .shoalignore: p/secret.md;");
+    check_taken("./p", "*.log", "p/src", "kept.log ", "by --exclude: p/src/\n");
+    assert_int_equal(chdir("/"), 0);
+    test_dir_remove(dir);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_patterns_match_as_in_git),
+        cmocka_unit_test(test_rules_decide_in_their_order),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
