@@ -4,7 +4,8 @@
  *
  * Each line of the file TEXTS has a question, a tab and a text; an embedder reads only the text.
  * The floats in the file OUT are a vector for each line, or a score. One line is printed:
- * `encoder key=value ...`. Its times include tokenizing, but not loading the model. */
+ * `encoder key=value ...`. Its times include tokenizing, but not loading the model. The first
+ * line is computed once beforehand, so that the model's pages are mapped, as in a server. */
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/disk.h"
@@ -135,6 +136,11 @@ int main(int argc, char **argv)
     open_model(&b, kind, argv[2], (uint32_t)strtoul(argv[5], NULL, 10));
     float *results = mem_array(b.len, b.dim * sizeof(*results));
     must(&b, results == NULL ? SHOAL_ENOMEM : SHOAL_OK);
+
+    const size_t len = b.len;
+    b.len = 1;
+    (void)compute(&b, 0, results);
+    b.len = len;
 
     const double wall = seconds(CLOCK_MONOTONIC);
     const double cpu = seconds(CLOCK_PROCESS_CPUTIME_ID);
