@@ -72,14 +72,15 @@ static size_t smaller(size_t a, size_t b)
 static bool scratch_init(struct bert_scratch *s, const struct bert *b, size_t tokens)
 {
     const size_t tiles = GROUP_TOKENS_MAX / b->kernels->lanes;
+    const size_t scores_bytes = TILE_QUERIES_MAX * tokens * b->kernels->lanes * sizeof(float);
     s->tiles = mem_aligned(GROUP_TOKENS_MAX * b->dim * sizeof(float));
     s->strip = mem_aligned(GROUP_TOKENS_MAX * STRIP_FEATURES * sizeof(float));
     s->codes = mem_aligned(tiles * tile_codes_bytes(b->kernels, b->dim));
     s->inner_codes = mem_aligned(tiles * tile_codes_bytes(b->kernels, b->inner));
-    s->scores = mem_aligned(tokens * b->kernels->lanes * sizeof(float));
+    s->scores = mem_aligned(scores_bytes);
     s->panel = mem_aligned(tile_scratch_bytes(b->dim + b->inner));
     if (b->relative != NULL) {
-        s->bias = mem_aligned(tokens * b->kernels->lanes * sizeof(float));
+        s->bias = mem_aligned(scores_bytes);
     }
     return (b->relative == NULL || s->bias != NULL) && s->tiles != NULL && s->strip != NULL &&
            s->codes != NULL && s->inner_codes != NULL && s->scores != NULL && s->panel != NULL;
@@ -244,7 +245,8 @@ static void attend_head(const struct bert_pass *p, const struct bert_scratch *s,
     const size_t head_dim = b->dim / b->heads;
     const size_t at = head * head_dim * lanes;
     const size_t terms = p->products != NULL ? RELATIVE_TERMS : 1;
-    struct tile_attention a = { .keys = p->keys + at,
+    struct tile_attention a = { .queries_stride = b->dim,
+                                .keys = p->keys + at,
                                 .values = p->values + at,
                                 .stride = p->stride,
                                 .head_dim = head_dim,
@@ -254,7 +256,10 @@ static void attend_head(const struct bert_pass *p, const struct bert_scratch *s,
                                 .bias = s->bias,
                                 .scores = s->scores };
     const size_t first = begin / lanes > g.first ? begin / lanes : g.first;
-    for (size_t tile = first; tile < smaller(divide_up(end, lanes), g.first + g.len); tile++) {
+    const size_t last = smaller(divide_up(end, lanes), g.first + g.len);
+    for (size_t tile = first; tile < last; tile += a.tiles) {
+        /* The shares are equal, since a tile alone is slow: four tiles become two and two. */
+        a.tiles = divide_up(last - tile, divide_up(last - tile, TILE_QUERIES_MAX));
         a.first = tile * lanes;
         a.queries = p->queries + a.first * b->dim + at;
         a.out = s->tiles + a.first * b->dim - g.offset + at;

@@ -6,6 +6,7 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* A token's query meets the keys of distances, and its key meets their queries. */
 enum relative_side { SIDE_QUERY, SIDE_KEY, SIDES };
@@ -137,14 +138,59 @@ size_t relative__products_len(const struct bert *b, size_t tokens)
     return tokens * features_of(b);
 }
 
-void relative__multiply(const struct bert *b, const struct relative_tiles *tiles, float *products)
+/* Returns the bucket of query minus key. */
+static size_t bucket_between(const struct relative *r, size_t query, size_t key)
+{
+    const size_t at = query + r->reach < key ? 0 : query + r->reach - key;
+    return r->bucket_of[at < 2 * r->reach ? at : 2 * r->reach];
+}
+
+/* Returns whether a token of the tile has a distance in the TILE_BLOCK buckets from `bucket` on to
+ * any token of the batch. */
+static bool reaches(const struct bert *b, size_t side, size_t tile, size_t tokens, size_t bucket)
 {
     const struct relative *r = b->relative;
+    const size_t first = tile * b->kernels->lanes;
+    const size_t last = first + b->kernels->lanes - 1;
+    const size_t low = side == SIDE_QUERY ? bucket_between(r, first, tokens - 1)
+                                          : bucket_between(r, 0, last);
+    const size_t high = side == SIDE_QUERY ? bucket_between(r, last, 0)
+                                           : bucket_between(r, tokens - 1, first);
+    return low < bucket + TILE_BLOCK && high >= bucket;
+}
+
+/* Multiplies one head and side, whose codes are there. The tiles that reach a block of buckets are
+ * neighbours, and they are about half of all. */
+static void multiply_side(const struct bert *b, const struct relative_tiles *tiles, size_t head,
+                          size_t side, float *products)
+{
+    const struct tile_kernels *k = b->kernels;
+    const struct tile_matrix all = { .blocks = blocks_of(b, b->relative, tiles->layer, head, side),
+                                     .rows = b->relative->buckets,
+                                     .cols = b->dim / b->heads };
+    for (size_t bucket = 0; bucket < all.rows; bucket += TILE_BLOCK) {
+        size_t first = tiles->first;
+        size_t end = first + tiles->len;
+        while (first < end && !reaches(b, side, first, tiles->tokens, bucket)) {
+            first++;
+        }
+        while (first < end && !reaches(b, side, end - 1, tiles->tokens, bucket)) {
+            end--;
+        }
+        if (first < end) {
+            const struct tile_matrix part = tile_matrix_rows(&all, bucket, TILE_BLOCK);
+            const size_t at = first * features_of(b) + (head * SIDES + side) * all.rows + bucket;
+            k->multiply(&part,
+                        tiles->codes + tile_codes_bytes(k, (first - tiles->first) * all.cols),
+                        end - first, products + at * k->lanes, features_of(b), tiles->panel);
+        }
+    }
+}
+
+void relative__multiply(const struct bert *b, const struct relative_tiles *tiles, float *products)
+{
     const struct tile_kernels *k = b->kernels;
     const size_t head_dim = b->dim / b->heads;
-    const size_t reach = tiles->tokens - 1 < r->reach ? tiles->tokens - 1 : r->reach;
-    const size_t first = (size_t)r->bucket_of[r->reach - reach] / TILE_BLOCK * TILE_BLOCK;
-    const size_t end = ((size_t)r->bucket_of[r->reach + reach] / TILE_BLOCK + 1) * TILE_BLOCK;
     for (size_t i = 0; i < b->heads * SIDES; i++) {
         const size_t head = i / SIDES;
         const bool is_query = i % SIDES == SIDE_QUERY;
@@ -154,13 +200,7 @@ void relative__multiply(const struct bert *b, const struct relative_tiles *tiles
             k->quantize(from + ((tiles->first + t) * stride + head * head_dim) * k->lanes, head_dim,
                         tiles->codes + tile_codes_bytes(k, t * head_dim));
         }
-        const struct tile_matrix all = { .blocks = blocks_of(b, r, tiles->layer, head, i % SIDES),
-                                         .rows = r->buckets,
-                                         .cols = head_dim };
-        const struct tile_matrix near = tile_matrix_rows(&all, first, end - first);
-        const size_t at = tiles->first * features_of(b) + i * r->buckets + first;
-        k->multiply(&near, tiles->codes, tiles->len, products + at * k->lanes, features_of(b),
-                    tiles->panel);
+        multiply_side(b, tiles, head, i % SIDES, products);
     }
 }
 
@@ -169,17 +209,24 @@ void relative__bias(const struct bert *b, const float *products, size_t head,
 {
     const struct relative *r = b->relative;
     const size_t lanes = b->kernels->lanes;
+    const size_t features = features_of(b);
     const float *of_head = products + head * SIDES * r->buckets * lanes;
-    const float *of_queries = of_head + a->first * features_of(b);
-    for (size_t key = a->begin; key < a->end; key++, bias += lanes) {
-        const size_t lane_of_key = key % lanes;
-        const float *of_key = of_head + (key - lane_of_key) * features_of(b) + r->buckets * lanes +
-                              lane_of_key;
-        for (size_t lane = 0; lane < lanes; lane++) {
-            const size_t query = a->first + lane;
-            bias[lane] = 0;
-            if (query >= a->begin && query < a->end) {
-                const size_t at = r->bucket_of[r->reach + query - key] * lanes;
+    for (size_t first = a->first; first < a->first + a->tiles * lanes; first += lanes) {
+        /* These lanes have the queries of the text. */
+        const size_t from = first < a->begin ? a->begin - first : 0;
+        const size_t to = a->end - first < lanes ? a->end - first : lanes;
+        if (to - from < lanes) {
+            memset(bias, 0, (a->end - a->begin) * lanes * sizeof(*bias));
+        }
+        const float *of_queries = of_head + first * features;
+        for (size_t key = a->begin; key < a->end; key++, bias += lanes) {
+            const size_t lane_of_key = key & (lanes - 1);
+            const float *of_key = of_head + (key - lane_of_key) * features + r->buckets * lanes +
+                                  lane_of_key;
+            const uint32_t *buckets = r->bucket_of + (r->reach + first + from - key);
+#pragma GCC unroll 4
+            for (size_t lane = from; lane < to; lane++) {
+                const size_t at = *buckets++ * lanes;
                 bias[lane] = of_queries[at + lane] + of_key[at];
             }
         }

@@ -47,9 +47,9 @@ struct relative_tiles {
     void *panel;
 };
 
-/* Multiplies the tiles' queries and keys with all distances that the batch can have. */
+/* Multiplies the tiles' queries and keys with the distances that they have in the batch. */
 void relative__multiply(const struct bert *b, const struct relative_tiles *tiles, float *products);
-/* Sums the last two terms for the queries and keys of `a`: a register for each key of the text. */
+/* Sums the last two terms for the queries and keys of `a`, as its `bias` wants them. */
 void relative__bias(const struct bert *b, const float *products, size_t head,
                     const struct tile_attention *a, float *bias);
 

@@ -21,6 +21,7 @@
 #define TILE_BLOCK 32          /* Features that share a scale. All sizes are multiples of it. */
 #define TILE_HEAD_STEP 8       /* The size of an attention head is a multiple of this. */
 #define TILE_CODE_REGISTERS 12 /* A quantized block of a tile takes so many registers. */
+#define TILE_QUERIES_MAX 3     /* Tiles of queries that share one reading of keys and values. */
 
 /* One block of Q8_0. */
 struct tile_weights {
@@ -43,21 +44,27 @@ struct tile_norm {
     float epsilon;
 };
 
-/* One head of attention, for the tokens of one text that lie in one tile. Each pointer is to the
- * head's first feature. Tokens are counted from the first tile of `keys` and `values`. */
+/* One head of attention, for the tokens of one text that lie in up to TILE_QUERIES_MAX neighbouring
+ * tiles. Each pointer is to the head's first feature. Tokens are counted from the first tile of
+ * `keys` and `values`. */
 struct tile_attention {
-    const float *queries; /* the tile */
-    const float *keys;    /* all tiles */
+    const float *queries; /* the first of the tiles */
+    size_t tiles;
+    size_t queries_stride; /* the features from one tile of `queries` or `out` to the next */
+    const float *keys;     /* all tiles */
     const float *values;
     size_t stride; /* the features from one of their tiles to the next */
     size_t head_dim;
-    size_t first; /* the token in the tile's first lane */
+    size_t first; /* the token in the first lane of `queries` */
     size_t begin; /* The text has the tokens from here to before `end`. */
     size_t end;
-    float scale;       /* of a query's product with a key */
-    const float *bias; /* for each key from `begin` on, a register to add before scaling; or NULL */
-    float *scores;     /* scratch: a register for each token of the tiles that the text touches */
-    float *out;        /* a tile, in which only the lanes of the text are written */
+    float scale; /* of a query's product with a key */
+    /* For each tile, and in it for each key of the text, a register to add before scaling; or NULL.
+     */
+    const float *bias;
+    float
+        *scores; /* scratch: `tiles` registers for each token of the tiles that the text touches */
+    float *out;  /* tiles, in which only the lanes of the text are written */
 };
 
 /* A step of attention over a cache, as in FlashAttention (Dao and others, 2022): a tile of queries
@@ -77,7 +84,7 @@ struct tile_attention_step {
 
 struct tile_kernels {
     const char *name; /* as SHOAL_CPU names the level */
-    size_t lanes;
+    size_t lanes;     /* a power of two */
     /* Makes a tile of `len` rows of floats that lie `stride` apart. Other lanes become zero. */
     void (*from_rows)(const float *rows, size_t stride, size_t len, size_t features, float *tile);
     /* Writes the first `len` lanes of a tile as such rows. */

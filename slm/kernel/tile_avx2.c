@@ -12,6 +12,7 @@
 #define vec_all _mm256_set1_ps
 #define vec_fma _mm256_fmadd_ps
 #define vec_max _mm256_max_ps
+#define vec_pin(x) __asm__("" : "+x"(x))
 #define float_of_half _cvtsh_ss
 #define vec_of_halves(p) _mm256_cvtph_ps(_mm_loadu_si128(p))
 

@@ -3,6 +3,7 @@
  *     vec_all(x)           x in every lane
  *     vec_fma(a, b, c)     a * b + c
  *     vec_max(a, b)
+ *     vec_pin(x)           may be left out; keeps the compiler from reading x from memory again
  *     float_of_half(h)
  *     vec_of_halves(p)     may be left out
  *     block_dots(a, w, dots)   for ROWS rows, the sums of a block's 32 products in each lane
@@ -15,6 +16,10 @@
 
 #include <assert.h>
 #include <math.h>
+
+#ifndef vec_pin
+#define vec_pin(x) (void)(x)
+#endif
 
 /* Adding this rounds a float to a whole number, which then stands in its lowest bits. */
 #define ROUNDER 12582912.0f
@@ -183,15 +188,20 @@ INLINE void panel_fill(const struct tile_weights *rows, size_t blocks, struct pa
     }
 }
 
+INLINE void prefetch(uintptr_t address, size_t bytes)
+{
+    for (size_t i = 0; i < bytes; i += 64) {
+        __builtin_prefetch((const void *)(address + i), 0, 2);
+    }
+}
+
 /* Adds the products of the panel's 32 rows with one tile to `sums`. */
 INLINE void panel_apply(const struct panel_block *restrict panel,
                         const struct code_block *restrict codes, size_t blocks, vec *restrict sums,
                         uintptr_t ahead, size_t ahead_step)
 {
     for (size_t b = 0; b < blocks; b++, panel += TILE_BLOCK) {
-        for (size_t i = 0; i < ahead_step; i += 64) {
-            __builtin_prefetch((const void *)(ahead + b * ahead_step + i), 0, 2);
-        }
+        prefetch(ahead + b * ahead_step, ahead_step);
         for (size_t first = 0; first < TILE_BLOCK; first += ROWS) {
             const struct code_block *a = &codes[b];
             __asm__("" : "+r"(a)); /* The block is read anew, since the sums need the registers. */
@@ -210,10 +220,12 @@ INLINE void panel_apply(const struct panel_block *restrict panel,
 TARGET static void multiply(const struct tile_matrix *m, const void *codes, size_t len, float *out,
                             size_t stride, void *scratch)
 {
+    static const float no_bias[TILE_BLOCK];
     assert(m->rows % TILE_BLOCK == 0 && m->cols % TILE_BLOCK == 0 && len > 0);
     const size_t blocks = m->cols / TILE_BLOCK;
     for (size_t row = 0; row < m->rows; row += TILE_BLOCK) {
         const struct tile_weights *rows = m->blocks + row * blocks;
+        const float *bias = m->bias == NULL ? no_bias : m->bias + row;
         panel_fill(rows, blocks, scratch);
         /* The next rows are fetched from memory meanwhile, a share with each block of each tile.
          * Behind the last rows lie those of the caller's next call, or nothing, which is harmless.
@@ -222,8 +234,9 @@ TARGET static void multiply(const struct tile_matrix *m, const void *codes, size
         const size_t share = TILE_BLOCK * sizeof(*rows) / len;
         for (size_t t = 0; t < len; t++) {
             vec *sums = (vec *)(void *)out + t * stride + row;
+#pragma GCC unroll 8
             for (size_t r = 0; r < TILE_BLOCK; r++) {
-                sums[r] = vec_all(m->bias == NULL ? 0 : m->bias[row + r]);
+                sums[r] = vec_all(bias[r]);
             }
             panel_apply(scratch, (const struct code_block *)codes + t * blocks, blocks, sums,
                         next + t * blocks * share, share);
@@ -296,67 +309,134 @@ INLINE vec vec_weight(vec x)
     return (vec)((ivec)vec_exp2(vec_max(power, vec_all(-60))) & ~(power < -60));
 }
 
-/* Multiplies the queries by each key of a tile. */
-INLINE void score_keys(const struct tile_attention *a, const float *keys, vec *scores)
+/* In `attend`, each tile of queries meets so many keys, or features of values, at a time. With
+ * TILE_QUERIES_MAX tiles, the sums and their factors then fill the 16 registers of AVX2. */
+#define ATTEND_WIDTH 4
+
+/* Adds x[t * x_across] times numbers[i * across] to each sums[i][t]. */
+INLINE void add_tile_products(vec sums[ATTEND_WIDTH][TILE_QUERIES_MAX], size_t tiles, const vec *x,
+                              size_t x_across, const float *numbers, size_t across)
 {
-    const vec *queries = (const void *)a->queries;
-    vec sums[LANES] = { 0 };
-    for (size_t f = 0; f < a->head_dim; f++) {
-#pragma GCC unroll 16
-        for (size_t t = 0; t < LANES; t++) {
-            sums[t] = vec_fma(queries[f], vec_all(keys[f * LANES + t]), sums[t]);
-        }
+    vec factors[TILE_QUERIES_MAX];
+#pragma GCC unroll 4
+    for (size_t t = 0; t < tiles; t++) {
+        vec factor = x[t * x_across];
+        vec_pin(factor);
+        factors[t] = factor;
     }
-#pragma GCC unroll 16
-    for (size_t t = 0; t < LANES; t++) {
-        scores[t] = sums[t];
+#pragma GCC unroll 4
+    for (size_t i = 0; i < ATTEND_WIDTH; i++) {
+        const vec number = vec_all(numbers[i * across]);
+#pragma GCC unroll 4
+        for (size_t t = 0; t < tiles; t++) {
+            vec sum = vec_fma(factors[t], number, sums[i][t]);
+            vec_pin(sum);
+            sums[i][t] = sum;
+        }
     }
 }
 
-/* Turns scores into weights, and returns the factor that makes their sum 1. */
-INLINE vec softmax(vec *scores, size_t len, float scale)
+/* Multiplies the queries by ATTEND_WIDTH keys. The scores lie key by key, and tile by tile in each.
+ */
+INLINE void score_keys(const struct tile_attention *a, size_t tiles, const float *keys, vec *scores)
+{
+    const vec *queries = (const void *)a->queries;
+    vec sums[ATTEND_WIDTH][TILE_QUERIES_MAX] = { 0 };
+    for (size_t f = 0; f < a->head_dim; f += 4) {
+#pragma GCC unroll 4
+        for (size_t i = 0; i < 4; i++) {
+            add_tile_products(sums, tiles, queries + f + i, a->queries_stride,
+                              keys + (f + i) * LANES, 1);
+        }
+    }
+#pragma GCC unroll 16
+    for (size_t i = 0; i < ATTEND_WIDTH * tiles; i++) {
+        scores[i] = sums[i / tiles][i % tiles];
+    }
+}
+
+/* Turns scores that lie `step` apart into weights, and returns the factor that makes their sum 1.
+ */
+INLINE vec softmax(vec *scores, size_t step, size_t len, float scale)
 {
     vec top = scores[0];
-    for (size_t i = 1; i < len; i++) {
+    for (size_t i = step; i < len * step; i += step) {
         top = vec_max(top, scores[i]);
     }
     vec sum = vec_all(0);
-    for (size_t i = 0; i < len; i++) {
+    for (size_t i = 0; i < len * step; i += step) {
         scores[i] = vec_weight((scores[i] - top) * scale);
         sum += scores[i];
     }
     return 1 / sum;
 }
 
+/* Sums ATTEND_WIDTH features of the text's values, from feature f on, by their weights. */
+INLINE void weigh_values(const struct tile_attention *a, size_t tiles, const vec *weights, size_t f,
+                         vec sums[ATTEND_WIDTH][TILE_QUERIES_MAX])
+{
+    for (size_t key = a->begin; key < a->end;) {
+        const size_t lane = key % LANES;
+        const float *values = a->values + (key - lane) * a->stride + f * LANES + lane;
+        if (lane == 0 && key + LANES <= a->end) {
+            /* The tiles lie too far apart for the CPU to foresee the next one. */
+            prefetch((uintptr_t)values + a->stride * sizeof(vec), ATTEND_WIDTH * sizeof(vec));
+#pragma GCC unroll 16
+            for (size_t i = 0; i < LANES; i++, key++, weights += tiles) {
+                add_tile_products(sums, tiles, weights, 1, values + i, LANES);
+            }
+        } else {
+            add_tile_products(sums, tiles, weights, 1, values, LANES);
+            key++;
+            weights += tiles;
+        }
+    }
+}
+
+/* `tiles` is a->tiles as a constant. */
+INLINE void attend_tiles(const struct tile_attention *a, size_t tiles)
+{
+    const size_t len = a->end - a->begin;
+    const size_t base = a->begin - a->begin % ATTEND_WIDTH;
+    vec *scores = (void *)a->scores;
+    for (size_t key = base; key < a->end; key += ATTEND_WIDTH) {
+        score_keys(a, tiles, a->keys + (key - key % LANES) * a->stride + key % LANES,
+                   scores + (key - base) * tiles);
+    }
+    scores += (a->begin - base) * tiles;
+    vec factors[TILE_QUERIES_MAX];
+    ivec is_own[TILE_QUERIES_MAX];
+    for (size_t t = 0; t < tiles; t++) {
+        for (size_t i = 0; a->bias != NULL && i < len; i++) {
+            scores[i * tiles + t] += ((const vec *)(const void *)a->bias)[t * len + i];
+        }
+        factors[t] = softmax(scores + t, tiles, len, a->scale);
+        for (size_t lane = 0; lane < LANES; lane++) {
+            const size_t token = a->first + t * LANES + lane;
+            is_own[t][lane] = token >= a->begin && token < a->end ? -1 : 0;
+        }
+    }
+    for (size_t f = 0; f < a->head_dim; f += ATTEND_WIDTH) {
+        vec sums[ATTEND_WIDTH][TILE_QUERIES_MAX] = { 0 };
+        weigh_values(a, tiles, scores, f, sums);
+#pragma GCC unroll 16
+        for (size_t i = 0; i < ATTEND_WIDTH * tiles; i++) {
+            const size_t t = i % tiles;
+            ivec *out = (ivec *)(void *)a->out + t * a->queries_stride + f + i / tiles;
+            *out = ((ivec)(sums[i / tiles][t] * factors[t]) & is_own[t]) | (*out & ~is_own[t]);
+        }
+    }
+}
+
 TARGET static void attend(const struct tile_attention *a)
 {
     assert(a->begin < a->end && a->head_dim % TILE_HEAD_STEP == 0);
-    const size_t base = a->begin - a->begin % LANES;
-    vec *scores = (void *)a->scores;
-    for (size_t t = base; t < a->end; t += LANES) {
-        score_keys(a, a->keys + t * a->stride, scores + (t - base));
-    }
-    for (size_t t = a->begin; a->bias != NULL && t < a->end; t++) {
-        scores[t - base] += ((const vec *)(const void *)a->bias)[t - a->begin];
-    }
-    const vec factor = softmax(scores + (a->begin - base), a->end - a->begin, a->scale);
-    ivec is_own = { 0 };
-    for (size_t t = 0; t < LANES; t++) {
-        is_own[t] = a->first + t >= a->begin && a->first + t < a->end ? -1 : 0;
-    }
-    ivec *out = (void *)a->out;
-    for (size_t f = 0; f < a->head_dim; f += TILE_HEAD_STEP) {
-        vec sums[TILE_HEAD_STEP] = { 0 };
-        for (size_t first = base; first < a->end; first += LANES) {
-            const size_t skip = first < a->begin ? a->begin - first : 0;
-            const size_t len = a->end - first < LANES ? a->end - first : LANES;
-            add_products(sums, scores + (first - base + skip), len - skip,
-                         a->values + first * a->stride + f * LANES + skip, LANES, 1);
-        }
-#pragma GCC unroll 16
-        for (size_t i = 0; i < TILE_HEAD_STEP; i++) {
-            out[f + i] = ((ivec)(sums[i] * factor) & is_own) | (out[f + i] & ~is_own);
-        }
+    assert(a->tiles > 0 && a->tiles <= TILE_QUERIES_MAX);
+    _Static_assert(TILE_QUERIES_MAX == 3, "each number of tiles has its case");
+    switch (a->tiles) {
+    case 1: attend_tiles(a, 1); break;
+    case 2: attend_tiles(a, 2); break;
+    default: attend_tiles(a, 3); break;
     }
 }
 

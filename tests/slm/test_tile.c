@@ -243,18 +243,22 @@ static void test_attention_reads_and_writes_its_own_text_alone(void **state)
     (void)state;
     static float rows[3][TOKENS * HEAD];
     static _Alignas(64) float tiles[3][TOKENS * HEAD];
-    _Alignas(64) float scores[TOKENS * LANES];
+    _Alignas(64) float scores[TILE_QUERIES_MAX * TOKENS * LANES];
     const struct tile_kernels *k = NULL;
     for (size_t round = 0; (k = level_at(round / 20)) != NULL; round++) {
         for (size_t i = 0; i < 3; i++) {
             draw_all(rows[i], TOKENS * HEAD, 4);
             make_tiles(k, rows[i], HEAD, tiles[i]);
         }
-        _Alignas(64) float out[LANES * HEAD] = { 0 };
+        _Alignas(64) float out[TOKENS * HEAD] = { 0 };
         const size_t begin = rand_below(&seeded.source, TOKENS);
         const size_t end = begin + 1 + rand_below(&seeded.source, TOKENS - begin);
         const size_t first = (round % 2 == 0 ? begin : end - 1) / k->lanes * k->lanes;
+        size_t len = 1 + round % TILE_QUERIES_MAX;
+        len = first + len * k->lanes <= TOKENS ? len : (TOKENS - first) / k->lanes;
         k->attend(&(struct tile_attention){ .queries = tiles[0] + first * HEAD,
+                                            .tiles = len,
+                                            .queries_stride = HEAD,
                                             .keys = tiles[1],
                                             .values = tiles[2],
                                             .stride = HEAD,
@@ -265,13 +269,12 @@ static void test_attention_reads_and_writes_its_own_text_alone(void **state)
                                             .scale = 0.5f,
                                             .scores = scores,
                                             .out = out });
-        for (size_t i = 0; i < k->lanes * HEAD; i++) {
-            const size_t t = first + i % k->lanes;
-            const double exact = t < begin || t >= end
-                                     ? 0
-                                     : attended(rows[0] + t * HEAD, rows[1], rows[2], begin, end,
-                                                i / k->lanes);
-            assert_true(fabs(out[i] - exact) < 1e-3);
+        for (size_t i = 0; i < len * k->lanes * HEAD; i++) {
+            const size_t t = first + i / HEAD;
+            const double exact = t < begin || t >= end ? 0
+                                                       : attended(rows[0] + t * HEAD, rows[1],
+                                                                  rows[2], begin, end, i % HEAD);
+            assert_true(fabs(at(k, out, HEAD, t - first, i % HEAD) - exact) < 1e-3);
         }
     }
 }
