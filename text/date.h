@@ -38,6 +38,12 @@ static inline uint32_t date_key(const struct date *d)
     return d->year * 10000 + d->month * 100 + d->day;
 }
 
+/* Returns a key that no day of the date's year, quarter or month exceeds. */
+static inline uint32_t date_last_key(const struct date *d)
+{
+    return date_key(d) + (d->day != 0 ? 0 : d->is_quarter ? 299 : d->month != 0 ? 99 : 9999);
+}
+
 /* Returns 1..12 for the name of a month, and 0 for any other word. */
 unsigned date_month(struct slice word);
 

@@ -67,6 +67,53 @@ static void test_markdown_is_read_alike(void **state)
     CHECK(DOCUMENT_MARKDOWN, rows);
 }
 
+static void test_heads_of_several_rows_keep_years_and_units(void **state)
+{
+    (void)state;
+    static const struct row markdown[] = {
+        { "| | | Year ended 31 March | |\n|-|-|-|-|\n| | 2026 | 2025 | 2024 |\n| Rent | 418 | 395 "
+          "| "
+          "371 |",
+          "[]Year ended 31 March\n\nRent | 2026: 418 | 2025: 395 | 2024: 371" },
+        { "| | 2026 | | 2025 | |\n|-|-|-|-|-|\n| Item | Plan | Real | Plan | Real |\n| Rent | 1 | "
+          "2 "
+          "| 3 | 4 |",
+          "[]Item: Rent | 2026 Plan: 1 | 2026 Real: 2 | 2025 Plan: 3 | 2025 Real: 4" },
+        { "| | 2026 | 2025 |\n|-|-|-|\n| | £000 | £000 |\n| Rent | 1 | 2 |",
+          "[]Rent | 2026 £000: 1 | 2025 £000: 2" },
+        { "| | | June | |\n|-|-|-|-|\n| | 2026 | 2025 | Change |\n| Rent | 3 | 2 | 1 |",
+          "[]Rent | June 2026: 3 | June 2025: 2 | Change: 1" },
+        /* Records stay records, also with years or without a number. */
+        { "| Item | Stock | Price |\n|-|-|-|\n| Bolt | 2000 | 1999 |\n| Nut | 5 | 7 |",
+          "[]Item: Bolt | Stock: 2000 | Price: 1999\nItem: Nut | Stock: 5 | Price: 7" },
+        { "| Name | Age |\n|-|-|\n| Ann | n/a |\n| Bo | 5 |\n| Cy | 6 |",
+          "[]Name: Ann | Age: n/a\nName: Bo | Age: 5\nName: Cy | Age: 6" },
+    };
+    static const struct row html[] = {
+        { "<table><tr><td><td colspan=2>Year<tr><td><td>2026<td>2025<tr><td>Rent<td>4<td>3</table>",
+          "[]Rent | Year 2026: 4 | Year 2025: 3" },
+        { "<table><tr><td colspan=3>Stock<tr><td>Wood<td>In<td>Out<tr><td>Oak<td>4<td>3</table>",
+          "[]Stock\n\nWood: Oak | In: 4 | Out: 3" },
+        { "<table><tr><td>Name<td>Ann<tr><td>Age<td>31</table>", "[]Name | Ann\nAge | 31" },
+    };
+    CHECK(DOCUMENT_MARKDOWN, markdown);
+    CHECK(DOCUMENT_HTML, html);
+}
+
+static void test_a_row_that_names_a_group_qualifies_those_under_it(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "| | Plan |\n|-|-|\n| Home: | |\n| Tea | 1 |\n| Abroad | |\n| Tea | 2 |\n| Total | 3 |",
+          "[]Home | Tea | Plan: 1\nAbroad | Tea | Plan: 2\nTotal | Plan: 3" },
+        { "| | Plan |\n|-|-|\n| Home | |\n| Tea | 1 |\n| Total | 1 |\n| Tax | 2 |",
+          "[]Home | Tea | Plan: 1\nHome | Total | Plan: 1\nTax | Plan: 2" },
+        { "| Name | Score |\n|-|-|\n| Ann | 1 |\n| Bo | |\n| Cy | 2 |",
+          "[]Name: Ann | Score: 1\nName: Bo\nName: Cy | Score: 2" },
+    };
+    CHECK(DOCUMENT_MARKDOWN, rows);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -74,6 +121,8 @@ int main(void)
         cmocka_unit_test(test_rows_carry_column_names),
         cmocka_unit_test(test_merged_cells_are_repeated),
         cmocka_unit_test(test_markdown_is_read_alike),
+        cmocka_unit_test(test_heads_of_several_rows_keep_years_and_units),
+        cmocka_unit_test(test_a_row_that_names_a_group_qualifies_those_under_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -110,6 +110,20 @@ static void add_first(struct context *to, struct slice line, uint32_t words_max)
     to->words += words;
 }
 
+/* The captions of a table have its period and its unit. They are kept even if the sentence before
+ * them does not fit. */
+static void add_intro(struct unit_cutter *c, const struct group *group)
+{
+    struct slice intro = part(c, group->intro_begin, group->intro_end);
+    const size_t before = c->context.len;
+    add_first(&c->context, intro, c->words_max);
+    for (const char *gap; group->kind == GROUP_TABLE && c->context.len == before &&
+                          (gap = memmem(intro.data, intro.len, "\n\n", 2)) != NULL;) {
+        intro = slice_make(gap + 2, (size_t)(intro.data + intro.len - gap) - 2);
+        add_first(&c->context, intro, c->words_max);
+    }
+}
+
 /* What introduces the group, and those around it, in the same section. */
 static const struct context *group_context(struct unit_cutter *c, const struct section *section,
                                            size_t group)
@@ -124,7 +138,7 @@ static const struct context *group_context(struct unit_cutter *c, const struct s
     for (size_t i = group; i != NONE && groups[i].intro_begin >= section->begin &&
                            c->context.len + 1 < CONTEXT_LINES_MAX;
          i = groups[i].outer) {
-        add_first(&c->context, part(c, groups[i].intro_begin, groups[i].intro_end), c->words_max);
+        add_intro(c, &groups[i]);
     }
     return &c->context;
 }

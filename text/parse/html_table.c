@@ -6,11 +6,15 @@
  * Data becomes lines. A row below column names carries them ("App: Mail | Size: 17 MB"), so that it
  * makes sense wherever it is cut out; without names the cells stand between bars. A cell that
  * stands for several rows is repeated in each. A row of one cell across all columns is about the
- * rows below it ("Fruits"): they begin with it, and above the column names it is a caption. */
+ * rows below it ("Fruits"): they begin with it, and above the column names it is a caption. In a
+ * table of numbers, a row that has only its first cell names such a group too. Rows of the head
+ * that the source does not mark are found by table_head.h. */
 #include "text/parse/html.h"
 
 #include "base/mem.h"
 #include "text/clean.h"
+#include "text/number.h"
+#include "text/parse/table_head.h"
 #include "text/utf8.h"
 
 #include <assert.h>
@@ -122,6 +126,13 @@ struct html_grid {
     size_t rows;          /* put since the names came */
     bool has_names;
     bool is_about_put;
+    bool follows_gap;    /* The row before was empty. */
+    size_t groups;       /* that rows have named so far */
+    size_t group_totals; /* rows that have summed up one of them */
+    size_t visited;      /* rows of the source */
+    struct table_head head;
+    struct table_sample sample;
+    struct stretch sampled[TABLE_SAMPLE_ROWS][TABLE_SAMPLE_COLUMNS];
     struct grid_column columns[COLUMNS_MAX];
 };
 
@@ -242,14 +253,19 @@ static bool is_names(const struct html_grid *g, const GumboNode *row)
     return all_headings || all_bold;
 }
 
-static struct stretch name_from(const struct html_grid *g, struct stretch cell)
+static struct stretch without_colon(const struct html_grid *g, struct stretch cell)
 {
-    cell.len = utf8_cut(text_of(g, cell), NAME_BYTES_MAX);
     while (cell.len > 0 && (g->texts.data[cell.begin + cell.len - 1] == ':' ||
                             g->texts.data[cell.begin + cell.len - 1] == ' ')) {
         cell.len--;
     }
     return cell;
+}
+
+static struct stretch name_from(const struct html_grid *g, struct stretch cell)
+{
+    cell.len = utf8_cut(text_of(g, cell), NAME_BYTES_MAX);
+    return without_colon(g, cell);
 }
 
 /* Two rows of names make one: "Size" over "Full" is "Size Full". */
@@ -357,13 +373,73 @@ static void put_unused_names(struct html_walk *w, struct html_grid *g)
     put_line(w, g);
 }
 
+/* Takes a row of a head that table_head.h has found. */
+static void put_head_row(struct html_walk *w, struct html_grid *g, size_t row)
+{
+    struct stretch cells[TABLE_SAMPLE_COLUMNS] = { { 0 } };
+    const bool is_title = is_about_others(g) || (count_cells(g) == 1 && g->columns[0].cell.len > 0);
+    const bool is_caption = is_title || g->head.row[row].is_caption;
+    assert(g->len <= g->sample.width && g->sample.width <= TABLE_SAMPLE_COLUMNS);
+    for (size_t i = 0; i < g->len; i++) {
+        cells[i] = g->columns[i].cell;
+        if (is_caption && g->line.len == 0 && (i > 0 || is_title)) {
+            buf_append_slice(&g->line, text_of(g, cells[i]));
+        }
+    }
+    if (is_caption) {
+        put_line(w, g);
+        outline__group_intro(w->outline);
+    }
+    if (!is_title) {
+        g->len = g->width = g->sample.width;
+        for (size_t i = 1; i < g->len; i++) {
+            g->columns[i].cell = is_caption ? (struct stretch){ 0 }
+                                            : cells[g->head.row[row].source[i]];
+        }
+        take_names(g);
+    }
+}
+
+/* A record may lack its numbers too, so something else must show that the row names a group. */
+static bool names_group(const struct html_grid *g, const GumboNode *row)
+{
+    const struct slice label = text_of(g, g->columns[0].cell);
+    if (!g->head.has_numbers || label.len == 0 || count_cells(g) > 1) {
+        return false;
+    }
+    return g->columns[0].name.len == 0 || g->head.has_periods || g->rows == 0 || g->groups > 0 ||
+           g->follows_gap || label.data[label.len - 1] == ':' || is_bold(row);
+}
+
+/* A total ends its group. If the groups before had none, it is the total of them all. */
+static void put_grouped_row(struct html_walk *w, struct html_grid *g)
+{
+    const struct slice label = text_of(g, g->columns[0].cell);
+    const bool is_total = g->is_about_put && g->head.has_numbers &&
+                          (label.len == 0 || number_names_total(label));
+    if (is_total && g->groups > 1 && g->group_totals == 0) {
+        put_about(w, g);
+    }
+    put_named_row(w, g);
+    g->rows++;
+    if (is_total) {
+        g->group_totals += g->about.len > 0;
+        put_about(w, g);
+    }
+}
+
 static void put_data_row(struct html_walk *w, const GumboNode *row, void *arg)
 {
     struct html_grid *g = arg;
+    const size_t number = g->visited++;
     html__place(w, row);
     take_row(w, g, row);
-    size_t cells = count_cells(g);
-    if (cells == 0) {
+    if (count_cells(g) == 0) {
+        g->follows_gap = true;
+        return;
+    }
+    if (number < g->head.rows) {
+        put_head_row(w, g, number);
         return;
     }
     if (is_names(g, row)) {
@@ -371,13 +447,17 @@ static void put_data_row(struct html_walk *w, const GumboNode *row, void *arg)
         take_names(g);
         return;
     }
-    bool is_about = g->width > 1 && is_about_others(g);
-    if (is_about && g->has_names && g->columns[0].cell.len <= REPEAT_BYTES_MAX) {
+    if (g->follows_gap && g->is_about_put) {
         put_about(w, g);
-        g->about = g->columns[0].cell;
+    }
+    bool is_about = g->width > 1 && (is_about_others(g) || (g->has_names && names_group(g, row)));
+    g->follows_gap = false;
+    if (is_about && g->has_names && g->columns[0].cell.len <= REPEAT_BYTES_MAX) {
+        g->groups += g->about.len == 0 || g->is_about_put;
+        put_about(w, g);
+        g->about = without_colon(g, g->columns[0].cell);
     } else if (g->has_names) {
-        put_named_row(w, g);
-        g->rows++;
+        put_grouped_row(w, g);
     } else {
         put_bare_row(w, g);
         if (is_about && g->rows == 0) {
@@ -388,8 +468,50 @@ static void put_data_row(struct html_walk *w, const GumboNode *row, void *arg)
     }
 }
 
+static void sample_row(struct html_walk *w, const GumboNode *row, void *arg)
+{
+    struct html_grid *g = arg;
+    const size_t number = g->sample.rows;
+    if (number == TABLE_SAMPLE_ROWS) {
+        return;
+    }
+    take_row(w, g, row);
+    for (size_t i = 0; i < TABLE_SAMPLE_COLUMNS; i++) {
+        const bool is_said = i < g->len && (i == 0 || !is_about_others(g));
+        g->sampled[number][i] = is_said ? g->columns[i].cell : (struct stretch){ 0 };
+    }
+    g->sample.rows++;
+    /* Titles and empty rows may stand above the rows that are marked. */
+    if (!g->has_names && count_cells(g) > 0 && is_names(g, row)) {
+        g->sample.marked = g->sample.rows;
+    } else if (count_cells(g) > 1) {
+        g->has_names = true;
+    }
+}
+
+/* Reads the first rows ahead, and leaves the grid as it was. */
+static void find_head(struct html_walk *w, const GumboNode *table, struct html_grid *g)
+{
+    g->sample.rows = g->sample.marked = 0;
+    g->head = (struct table_head){ .rows = 0 };
+    each_row(w, table, sample_row, g);
+    g->sample.width = g->width;
+    if (g->width > 1 && g->width <= TABLE_SAMPLE_COLUMNS && g->texts.failed == SHOAL_OK) {
+        for (size_t r = 0; r < g->sample.rows; r++) {
+            for (size_t i = 0; i < g->width; i++) {
+                g->sample.cells[r][i] = text_of(g, g->sampled[r][i]);
+            }
+        }
+        table_head__find(&g->sample, &g->head);
+    }
+    memset(g->columns, 0, g->width * sizeof(g->columns[0]));
+    g->texts.len = g->len = g->width = 0;
+    g->has_names = false;
+}
+
 static void put_data(struct html_walk *w, const GumboNode *table, struct html_grid *g)
 {
+    find_head(w, table, g);
     each_row(w, table, put_data_row, g);
     put_about(w, g);
     put_unused_names(w, g);
@@ -413,8 +535,8 @@ static struct html_grid *empty_grid(struct html_walk *w)
     memset(g->columns, 0, g->width * sizeof(g->columns[0]));
     g->texts.len = g->line.len = 0;
     g->about = (struct stretch){ 0 };
-    g->len = g->width = g->rows = 0;
-    g->has_names = g->is_about_put = false;
+    g->len = g->width = g->rows = g->groups = g->group_totals = g->visited = 0;
+    g->has_names = g->is_about_put = g->follows_gap = false;
     return g;
 }
 
