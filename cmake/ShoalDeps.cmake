@@ -49,7 +49,8 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
         INTERFACE_INCLUDE_DIRECTORIES "${PROJECT_SOURCE_DIR}/cmake/omp")
 endif()
 set(_libraries Lmdb OpenBlas Microhttpd Gnutls Deflate Zstd Simdjson Mpack Roaring Xxhash Utf8proc
-    Stemmer CmarkExtensions Cmark Gumbo Nettle Curl Hiredis Expat Minizip Pdfium Faiss Nng Llama)
+    Stemmer Sqlite CmarkExtensions Cmark Gumbo Nettle Curl Hiredis Expat Minizip Pdfium Faiss Nng
+    Llama)
 if(SHOAL_TESTS)
     list(APPEND _libraries Cmocka)
 endif()

@@ -68,6 +68,7 @@ THIRD_PARTY = {
     "gnutls/": "server",
     "libdeflate.h": ("server", "extract"),
     "zstd.h": "server",
+    "sqlite3.h": "server",
     "cmark": "text",
     "gumbo": "text",
     "expat.h": "extract",

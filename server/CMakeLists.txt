@@ -1,6 +1,6 @@
 shoal_room(server
     DEPENDS query limit slm text extract_pool sync shard wire index base
-    LINKS Shoal::microhttpd Shoal::gnutls Shoal::curl Shoal::deflate Shoal::zstd)
+    LINKS Shoal::microhttpd Shoal::gnutls Shoal::curl Shoal::deflate Shoal::zstd Shoal::sqlite)
 
 if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/process/main_shoald.c")
     shoal_program(shoald

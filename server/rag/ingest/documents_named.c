@@ -218,3 +218,42 @@ enum shoal_err documents_sample(const struct collection *c, const struct query_c
     }
     return SHOAL_OK;
 }
+
+enum shoal_err documents_points(const struct collection *c, const struct query_context *ctx,
+                                struct slice document, struct document_points *out,
+                                struct errbuf *why)
+{
+    struct documents_head first = { .parts = 1 };
+    enum shoal_err rc = documents_head_fetch(c, ctx, &document, 1, &first, why);
+    *out = (struct document_points){ .is_whole = first.hash.len > 0 && first.revision.len == 0,
+                                     .is_cut = first.parts > DOCUMENT_POINTS_PARTS_MAX };
+    if (rc != SHOAL_OK || first.parts <= 1) {
+        out->ids = first.points;
+        out->len = first.points_len;
+        return rc;
+    }
+    const size_t parts = out->is_cut ? DOCUMENT_POINTS_PARTS_MAX : first.parts;
+    struct slice keys[DOCUMENT_POINTS_PARTS_MAX];
+    struct documents_head *heads = arena_array(ctx->arena, parts, sizeof(*heads));
+    for (size_t i = 0; i < parts; i++) {
+        keys[i] = documents_key(document, (uint32_t)i, ctx->arena);
+        if (heads == NULL || keys[i].data == NULL) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    rc = documents_head_fetch(c, ctx, keys, parts, heads, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    size_t len = 0;
+    for (size_t i = 0; i < parts; i++) {
+        len += heads[i].points_len;
+    }
+    out->ids = arena_array(ctx->arena, len, sizeof(*out->ids));
+    for (size_t i = 0; i < parts && out->ids != NULL; i++) {
+        for (size_t k = 0; k < heads[i].points_len; k++) {
+            out->ids[out->len++] = heads[i].points[k];
+        }
+    }
+    return out->ids == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}

@@ -1,0 +1,244 @@
+#!/usr/bin/env python3
+"""Measures answers from tables without a server or a model, and fits their confidence.
+
+    cmake --build --preset debug --target bench_tables
+    bench/tables.py judge --reports FILE     on the questions that nothing was tuned with
+    bench/tables.py tune --reports FILE      on the others; --show wrong or --show missed lists them
+    bench/tables.py fit --reports FILE       prints the weights for server/rag/compute/doubts.c
+
+FILE is a set of TAT-QA with its answers (Zhu and others, 2021; CC BY 4.0), such as
+dataset_raw/tatqa_dataset_test_gold.json of github.com/NExTplusplus/TAT-QA. Every third report is
+kept to judge by. The sheets are those of answers/sheets.txt. Each question about a report is also
+put to another report with like words, which must not answer it.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import math
+import random
+import re
+import sqlite3
+import subprocess
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from datetime import date, timedelta
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+HERE = Path(__file__).resolve().parent
+SURE = 0.8
+PRIOR_STRENGTH = 1.0  # pulls each weight towards PRIOR, so that a rare doubt keeps some weight
+PRIOR = 1.5
+
+
+@dataclass
+class Question:
+    text: str
+    kind: str
+    expected: str
+    is_right: Callable[[str], bool]
+    answer: str = ""
+    confidence: float = 0
+    doubts: dict[str, float] = field(default_factory=dict)
+
+
+@dataclass
+class Document:
+    name: str
+    markdown: str
+    is_for_judging: bool
+    questions: list[Question]
+
+
+def markdown_table(rows: list[list[Any]]) -> str:
+    lines = ["| " + " | ".join(" ".join(str(c).split()) for c in row) + " |" for row in rows]
+    return "\n".join([lines[0], "|" + "---|" * len(rows[0]), *lines[1:]])
+
+
+def words(text: str) -> list[str]:
+    return re.findall(r"\d+(?:\.\d+)?|[^\W\d]+", re.sub(r"(?<=\d),(?=\d{3})", "", text.lower()))
+
+
+def contains(text: str, part: str) -> bool:
+    return f" {' '.join(words(part))} " in f" {' '.join(words(text))} "
+
+
+def has_result(text: str, wanted: float) -> bool:
+    """Looks at what stands behind the calculation. Signs are not compared."""
+    results = [re.split(r" = |: ", line)[-1] for line in text.split("\n")]
+    numbers = [float(w) for w in words(" ".join(results)) if w[0].isdigit()]
+    wanted = abs(wanted)
+    return any(abs(n - wanted) < 0.011 or (wanted < 1 and abs(n - 100 * wanted) < 0.6)
+               for n in numbers)
+
+
+def never(_answer: str) -> bool:
+    return False
+
+
+# --- reports -------------------------------------------------------------------------------------
+
+
+def report_is_right(q: dict[str, Any], answer: str) -> bool:
+    lines = answer.split("\n")
+    if q["answer_type"] in ("arithmetic", "count"):
+        return len(lines) == 1 and has_result(answer, float(q["answer"]))
+    spans = [re.sub(r"\b(million|thousand|billion)s?\b", "", span) for span in q["answer"]]
+    return len(lines) <= max(len(spans), 3) and all(contains(answer, span) for span in spans)
+
+
+def read_reports(path: Path) -> list[Document]:
+    documents = []
+    for i, report in enumerate(json.loads(path.read_text())):
+        texts = [p["text"] for p in report["paragraphs"]]
+        # The set does not say where the table stood. It goes behind the text that announces it.
+        at = next((k for k, text in enumerate(texts) if re.search(r"follow|below|:$", text)), 0) + 1
+        markdown = "\n\n".join([*texts[:at], markdown_table(report["table"]["table"]), *texts[at:]])
+        questions = []
+        for q in report["questions"]:
+            kind = "prose" if q["answer_from"] == "text" else \
+                "cells" if "span" in q["answer_type"] else "arithmetic"
+            questions.append(Question(q["question"], f"reports: {kind}",
+                                      f"{q['answer']} {q['derivation']}",
+                                      partial(report_is_right, q)))
+        documents.append(Document("report", markdown, i % 3 == 1, questions))
+    add_strangers(documents)
+    return documents
+
+
+def add_strangers(documents: list[Document]) -> None:
+    """Puts each question to the most alike report that lacks one of its longer words."""
+    known = [{w[:5] for w in words(d.markdown)} for d in documents]
+    for own, q in [(i, q) for i, d in enumerate(documents) for q in d.questions]:
+        asked = {w[:5] for w in words(q.text) if len(w) > 3} & known[own] - {
+            "what", "which", "chang", "avera", "perce", "betwe", "from", "total", "year", "years",
+            "amoun", "value", "diffe", "fisca", "respe", "were", "many", "much", "incre", "decre"}
+        others = [i for i, d in enumerate(documents)
+                  if d.is_for_judging == documents[own].is_for_judging and asked - known[i]]
+        if others:
+            other = max(others, key=[len(asked & k) for k in known].__getitem__)
+            documents[other].questions.append(Question(q.text, "another report", "-", never))
+
+
+# --- sheets --------------------------------------------------------------------------------------
+
+
+def draw(spec: str, row: int, rand: random.Random) -> str | int:
+    if spec == "dates":
+        return str(date(2024, 1, 1) + timedelta(rand.randrange(730)))
+    if match := re.fullmatch(r"(\d+)\.\.(\d*)", spec):
+        return rand.randint(int(match[1]), int(match[2])) if match[2] else int(match[1]) + row
+    return spec[2:].split(", ")[row] if spec[0] == "!" else rand.choice(spec.split(", "))
+
+
+def sheet_is_right(wanted: list[Any], is_list: bool, answer: str) -> bool:
+    if is_list and wanted and answer.count("\n") + 1 != len(wanted):
+        return False
+    if not wanted:
+        return bool(re.match(r"None|Keine|Aucun|Ninguno", answer))
+    return all(contains(answer, str(w)) if is_list else has_result(answer, w) for w in wanted)
+
+
+def sheet_question(db: sqlite3.Connection, line: str) -> Question:
+    text, sql = line.split(" => ")
+    if sql == "-":
+        return Question(text, "sheets: no answer", "-", never)
+    columns, *rest = re.split(r" (?=where|group by|order by)", sql, maxsplit=1)
+    wanted = [row[0] or 0 for row in db.execute(f"select {columns} from t {' '.join(rest)}")]
+    is_list = not re.match(r"sum|avg|count|abs|100", columns)
+    return Question(text, "sheets", str(wanted), partial(sheet_is_right, wanted, is_list))
+
+
+def read_sheets() -> Iterator[Document]:
+    for section in (HERE / "answers/sheets.txt").read_text().split("\n== ")[1:]:
+        head, *lines = section.strip().split("\n")
+        name, half, count = head.split()
+        specs = dict(line.split(" = ") for line in lines if " => " not in line)
+        rand = random.Random(name)
+        rows = [[draw(spec, i, rand) for spec in specs.values()] for i in range(int(count))]
+        db = sqlite3.connect(":memory:")
+        db.execute(f"create table t ([{'], ['.join(specs)}])")
+        db.executemany(f"insert into t values ({', '.join('?' * len(specs))})", rows)
+        yield Document(name, markdown_table([list(specs), *rows]), half == "judge",
+                       [sheet_question(db, line) for line in lines if " => " in line])
+
+
+# --- measuring and fitting -----------------------------------------------------------------------
+
+
+def ask(program: Path, documents: list[Document]) -> list[Question]:
+    lines = [json.dumps({"name": d.name, "markdown": d.markdown,
+                         "questions": [q.text for q in d.questions]}) for d in documents]
+    output = subprocess.run([program], input="\n".join(lines), stdout=subprocess.PIPE, text=True,
+                            check=True).stdout
+    questions = [q for d in documents for q in d.questions]
+    for q, reply in zip(questions, map(json.loads, output.strip().split("\n")), strict=True):
+        q.answer, q.confidence, q.doubts = reply["answer"], reply["confidence"], reply["doubts"]
+    return questions
+
+
+def print_table(questions: list[Question]) -> None:
+    print(f"| questions | asked | confidence {SURE} or more | of them right | 0.5 to {SURE} | "
+          "of them right |\n|---|---|---|---|---|---|")
+    for kind in [*sorted({q.kind for q in questions}), "all"]:
+        these = [q for q in questions if kind in (q.kind, "all")]
+        cells = [len(these)]
+        for low, high in ((SURE, 2), (0.5, SURE)):
+            given = [q for q in these if low <= q.confidence < high]
+            cells += [len(given), sum(q.is_right(q.answer) for q in given)]
+        print(f"| {kind} | {' | '.join(map(str, cells))} |")
+
+
+def print_weights(questions: list[Question]) -> None:
+    """Logistic regression by coordinate descent. No doubt may raise the confidence."""
+    given = [q for q in questions if q.answer]
+    labels = [float(q.is_right(q.answer)) for q in given]
+    features = {"bias": [1.0] * len(given),
+                **{name: [-q.doubts[name] for q in given] for name in given[0].doubts}}
+    weights = dict.fromkeys(features, 0.0)
+    logits = [0.0] * len(given)
+    for _ in range(150):
+        for name, xs in features.items():
+            pull = 0 if name == "bias" else PRIOR_STRENGTH
+            rows = [(x, 1 / (1 + math.exp(-z)), y)
+                    for x, z, y in zip(xs, logits, labels, strict=True) if x]
+            slope = sum(x * (y - p) for x, p, y in rows) - pull * (weights[name] - PRIOR)
+            curve = sum(x * x * p * (1 - p) for x, p, _ in rows) + PRIOR_STRENGTH
+            step = max(max(-1, min(1, slope / curve)), -weights[name])
+            weights[name] += step
+            logits = [z + step * x for x, z in zip(xs, logits, strict=True)]
+    print(f"static const float bias = {weights.pop('bias'):.2f}f;")
+    for name, weight in weights.items():
+        print(f'    [DOUBT_{name.upper()}] = {{ "{name}", {weight:.2f}f }},')
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("action", choices=["judge", "tune", "fit"])
+    parser.add_argument("--reports", type=Path)
+    parser.add_argument("--program", type=Path,
+                        default=HERE.parent / "build/debug/bench/bench_tables")
+    parser.add_argument("--show", choices=["wrong", "missed"])
+    args = parser.parse_args()
+    documents = [*read_sheets(), *(read_reports(args.reports) if args.reports else [])]
+    questions = ask(args.program,
+                    [d for d in documents if d.is_for_judging == (args.action == "judge")])
+    if args.action == "fit":
+        print_weights(questions)
+        return
+    for q in questions if args.show else []:
+        is_wrong = q.confidence >= SURE and not q.is_right(q.answer)
+        is_missed = q.confidence < SURE and q.expected != "-" and "prose" not in q.kind
+        if is_wrong if args.show == "wrong" else is_missed:
+            doubts = " ".join(f"{name}={n:.2g}" for name, n in q.doubts.items() if n)
+            print(f"[{q.kind}] {q.text} => {q.expected[:80]}\n"
+                  f"    {q.confidence:.2f} {q.answer[:200]!r} {doubts}")
+    print_table(questions)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,28 @@
+#include "server/rag/compute/citing.h"
+
+#include <assert.h>
+
+size_t compute__cite(struct passages *found, struct computation *c, const struct passage *p,
+                     struct slice quote)
+{
+    size_t at = 0;
+    assert(c->cited_len <= found->len);
+    while (at < found->len && point_id_compare(&found->list[at].id, &p->id) != 0) {
+        at++;
+    }
+    if (at < c->cited_len || c->cited_len == PASSAGES_MAX) {
+        return at < c->cited_len ? at + 1 : 0;
+    }
+    const struct passage cited = at < found->len ? found->list[at] : *p;
+    at -= at == PASSAGES_MAX; /* The last one gives way. */
+    found->len += at == found->len;
+    memmove(&found->list[c->cited_len + 1], &found->list[c->cited_len],
+            (at - c->cited_len) * sizeof(cited));
+    found->list[c->cited_len] = cited;
+    found->list[c->cited_len].quote = quote;
+    c->cited_len++;
+    for (size_t i = 0; i < found->len; i++) {
+        found->list[i].number = i + 1;
+    }
+    return c->cited_len;
+}

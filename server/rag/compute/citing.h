@@ -1,0 +1,13 @@
+/* Citing: puts the passages that a computed answer rests on at the front of those that were found.
+ *
+ * Private to this directory. Pure. Threads: any. */
+#ifndef SHOAL_SERVER_RAG_COMPUTE_CITING_H
+#define SHOAL_SERVER_RAG_COMPUTE_CITING_H
+
+#include "server/rag/compute/compute.h"
+
+/* Returns the number by which the text cites the passage, or 0 if the list has no room for it. */
+size_t compute__cite(struct passages *found, struct computation *c, const struct passage *p,
+                     struct slice quote);
+
+#endif

@@ -1,0 +1,327 @@
+#include "server/rag/compute/compute.h"
+
+#include "base/scan.h"
+#include "server/rag/compute/citing.h"
+#include "server/rag/compute/model_query.h"
+#include "server/rag/compute/table_source.h"
+#include "server/rag/compute/table_wording.h"
+
+#define SOURCES_MAX 5 /* the first passages with rows, whose tables are asked */
+#define CANDIDATES_MAX 12
+#define RIVALS_MAX 3 /* answers that are shown side by side */
+#define MARKS_MAX 4  /* citations behind one calculation */
+#define TEXT_BYTES_MAX (1u << 20)
+#define PROSE_BYTES_MAX \
+    (16u << 10) /* A longer source is a sheet, whose rows need not be scanned. */
+
+/* Below this an answer is wrong more often than right, and none is given. */
+#define CONFIDENCE_MIN 0.5f
+#define CONFIDENCE_SURE 0.8f
+/* Answers whose confidence differs by less are rivals. */
+#define CONFIDENCE_MARGIN 0.02f
+/* The search has found another document to fit the question better. */
+#define OTHER_DOCUMENT_FACTOR 0.9f
+
+struct table_candidate {
+    const struct table_source *source;
+    struct table table;
+    struct table_answer answer;
+    float confidence; /* that of the answer, by the rank of its document */
+};
+
+struct table_search {
+    const struct compute_request *request;
+    struct arena *arena;
+    struct passages *found;
+    struct question_terms terms;
+    struct table_source sources[SOURCES_MAX];
+    size_t sources_len;
+    struct table_candidate *candidates[CANDIDATES_MAX]; /* in the order of the passages */
+    size_t len;
+    struct errbuf *why;
+};
+
+/* --- asking the tables ---------------------------------------------------------------------- */
+
+static enum shoal_err read_context(const struct table_search *s, const struct table_source *source,
+                                   struct table_context *out)
+{
+    const struct passage *p = &source->passage;
+    struct buf text;
+    struct slice own;
+    buf_init(&text, s->arena->max);
+    (void)buf_printf(&text, "%.*s\n%.*s\n%.*s\n", (int)p->document.len, p->document.data,
+                     (int)p->title.len, p->title.data, (int)p->section.len, p->section.data);
+    (void)buf_append_slice(&text, p->context);
+    const enum shoal_err rc = buf_keep(&text, s->arena, &out->place);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const bool is_short = source->text.len <= PROSE_BYTES_MAX;
+    buf_init(&text, s->arena->max);
+    (void)buf_append_slice(&text, is_short ? source->text : SLICE_LIT(""));
+    for (size_t i = 0; i < s->found->len; i++) {
+        const struct passage *other = &s->found->list[i];
+        if (slice_equal(other->document, p->document) &&
+            !(is_short && table_source_has(source, other, &own))) {
+            (void)buf_append_str(&text, "\n\n");
+            (void)buf_append_slice(&text, other->text);
+        }
+    }
+    return buf_keep(&text, s->arena, &out->prose);
+}
+
+static bool is_among_passages(const struct table_search *s, const struct table_source *source,
+                              struct slice rows)
+{
+    for (size_t i = 0; i < s->found->len; i++) {
+        struct slice own;
+        if (table_source_has(source, &s->found->list[i], &own) && own.data < rows.data + rows.len &&
+            rows.data < own.data + own.len) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Adds a candidate for each table of the source that a passage shows a part of. */
+static enum shoal_err ask_tables(struct table_search *s, const struct table_source *source)
+{
+    struct table_context context;
+    struct table_extent extent;
+    const bool is_first = slice_equal(source->passage.document, s->found->list[0].document);
+    enum shoal_err rc = read_context(s, source, &context);
+    for (size_t at = 0;
+         rc == SHOAL_OK && s->len < CANDIDATES_MAX && table_find(source->text, at, &extent);) {
+        at = (size_t)(extent.rows.data - source->text.data) + extent.rows.len;
+        if (!is_among_passages(s, source, extent.rows)) {
+            continue;
+        }
+        struct table_candidate *c = arena_array(s->arena, 1, sizeof(*c));
+        rc = c == NULL ? SHOAL_ENOMEM : table_read(&extent, s->arena, &c->table);
+        rc = rc != SHOAL_OK ? rc
+                            : table_answer_find(&c->table, &s->terms, &context, &c->answer, s->why);
+        if (rc == SHOAL_OK) {
+            c->source = source;
+            c->confidence = c->answer.confidence * (is_first ? 1 : OTHER_DOCUMENT_FACTOR);
+            s->candidates[s->len++] = c;
+        }
+    }
+    return rc;
+}
+
+/* Asks the rows of the passage first. Only if they have to do with the question are the others
+ * fetched. Of a table that is too large, the answer from the passage's rows is kept. */
+static enum shoal_err ask_passage(struct table_search *s, const struct passage *p)
+{
+    struct table_source *source = &s->sources[s->sources_len++];
+    const size_t before = s->len;
+    bool is_worth = false;
+    enum shoal_err rc = table_source_of(p, s->arena, source);
+    rc = rc != SHOAL_OK ? rc : ask_tables(s, source);
+    for (size_t i = before; i < s->len; i++) {
+        const struct table_answer *a = &s->candidates[i]->answer;
+        is_worth = is_worth || a->is_linked || a->confidence >= CONFIDENCE_MIN;
+    }
+    s->len = before;
+    if (rc != SHOAL_OK || !is_worth) {
+        return rc == SHOAL_ETOOBIG ? SHOAL_OK : rc;
+    }
+    rc = table_source_fetch(s->request, p, source, s->why);
+    rc = rc != SHOAL_OK ? rc : ask_tables(s, source);
+    if (rc != SHOAL_ETOOBIG) {
+        return rc;
+    }
+    s->len = before;
+    err_clear(s->why);
+    rc = table_source_of(p, s->arena, source);
+    source->state = SOURCE_TOO_LARGE;
+    return rc != SHOAL_OK ? rc : ask_tables(s, source);
+}
+
+static enum shoal_err ask_passages(struct table_search *s)
+{
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < s->found->len && s->sources_len < SOURCES_MAX && rc == SHOAL_OK; i++) {
+        const struct passage *p = &s->found->list[i];
+        struct slice own;
+        bool is_new = table_is_in(p->text);
+        for (size_t k = 0; k < s->sources_len && is_new; k++) {
+            is_new = !table_source_has(&s->sources[k], p, &own);
+        }
+        rc = is_new ? ask_passage(s, p) : SHOAL_OK;
+    }
+    return rc;
+}
+
+/* --- the answer ----------------------------------------------------------------------------- */
+
+struct answer_texts {
+    struct buf text, quote, query;
+};
+
+/* A look-up needs only its rows. Any other result is wrong if rows are missing. */
+static bool needs_all_rows(const struct table_candidate *c)
+{
+    const struct table_query *q = &c->answer.query;
+    return q->aggregate != AGGREGATE_NONE || q->order != ORDER_AS_WRITTEN ||
+           q->first.columns_len == 0;
+}
+
+static void put_cited(struct table_search *s, const struct table_candidate *c,
+                      const struct table_wording *w, struct answer_texts *t,
+                      struct computation *out)
+{
+    size_t said = 0;
+    size_t marks[MARKS_MAX] = { 0 };
+    size_t marks_len = 0;
+    for (size_t i = 0; i < w->sources_len; i++) {
+        const struct slice line = c->table.lines[w->sources[i].row];
+        marks_len = w->sources[i].end == said ? marks_len : 0;
+        (void)buf_append_slice(&t->text, buf_part(&w->text, said, w->sources[i].end - said));
+        said = w->sources[i].end;
+        if (i == 0 || w->sources[i].row != w->sources[i - 1].row) {
+            (void)buf_append_str(&t->quote, t->quote.len > 0 ? "\n" : "");
+            (void)buf_append_slice(&t->quote, line);
+        }
+        if (marks_len == MARKS_MAX) {
+            continue;
+        }
+        const struct passage p = table_source_passage(c->source, line);
+        const char *in_chunk = memmem(p.text.data, p.text.len, line.data, line.len);
+        const size_t number = compute__cite(
+            s->found, out, &p, in_chunk == NULL ? p.text : slice_make(in_chunk, line.len));
+        bool is_new = number > 0;
+        for (size_t k = 0; k < marks_len; k++) {
+            is_new = is_new && marks[k] != number;
+        }
+        if (is_new) {
+            (void)buf_printf(&t->text, marks_len == 0 ? " [%zu]" : "[%zu]", number);
+            marks[marks_len++] = number;
+        }
+    }
+    (void)buf_append_slice(&t->text, buf_part(&w->text, said, w->text.len - said));
+}
+
+static void put_candidate(struct table_search *s, const struct table_candidate *c,
+                          const struct table_wording *w, struct answer_texts *t,
+                          struct computation *out)
+{
+    (void)buf_append_str(&t->query, t->query.len > 0 ? "; " : "");
+    table_wording_put_query(&c->table, &c->answer.query, &t->query);
+    if (c->source->state == SOURCE_TOO_LARGE && needs_all_rows(c)) {
+        const struct passage *p = &c->source->passage;
+        (void)buf_printf(
+            &t->text,
+            "The table is too large to calculate with: it has more than %d MiB of text "
+            "or %d cells. Split it into several files. [%zu]",
+            TABLE_SOURCE_MIB_MAX, TABLE_CELLS_MAX, compute__cite(s->found, out, p, p->text));
+        return;
+    }
+    put_cited(s, c, w, t, out);
+    if (c->source->state == SOURCE_PARTIAL && needs_all_rows(c)) {
+        (void)buf_printf(&t->text,
+                         "\n(Only %zu rows of the table could be read; it may have more.)",
+                         c->table.rows_len);
+    }
+}
+
+/* Tables that answer equally well, but differently, are all shown under their names. */
+static enum shoal_err put_answers(struct table_search *s, float best, struct answer_texts *t,
+                                  struct computation *out)
+{
+    struct table_wording *wordings = arena_array(s->arena, RIVALS_MAX, sizeof(*wordings));
+    const struct table_candidate *chosen[RIVALS_MAX];
+    enum shoal_err rc = wordings == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    size_t len = 0;
+    for (size_t i = 0; i < s->len && len < RIVALS_MAX && rc == SHOAL_OK; i++) {
+        const struct table_candidate *c = s->candidates[i];
+        bool is_new = c->answer.confidence >= best - CONFIDENCE_MARGIN;
+        if (!is_new) {
+            continue;
+        }
+        buf_init(&wordings[len].text, TEXT_BYTES_MAX);
+        table_wording_put(&c->table, &c->answer.query, &c->answer.result, s->terms.language,
+                          &wordings[len]);
+        rc = wordings[len].text.failed;
+        for (size_t k = 0; k < len; k++) {
+            is_new = is_new &&
+                     !slice_equal(buf_slice(&wordings[k].text), buf_slice(&wordings[len].text));
+        }
+        if (is_new) {
+            chosen[len++] = c;
+        } else {
+            buf_release(&wordings[len].text);
+        }
+    }
+    for (size_t i = 0; i < len; i++) {
+        const struct passage *p = &chosen[i]->source->passage;
+        if (len > 1) {
+            (void)buf_printf(&t->text, "%s%.*s%s%.*s:\n", i == 0 ? "" : "\n\n",
+                             (int)p->document.len, p->document.data, p->section.len > 0 ? ", " : "",
+                             (int)p->section.len, p->section.data);
+        }
+        if (rc == SHOAL_OK) {
+            put_candidate(s, chosen[i], &wordings[i], t, out);
+        }
+        buf_release(&wordings[i].text);
+    }
+    return rc;
+}
+
+static enum shoal_err put_computation(struct table_search *s, const struct table_candidate *best,
+                                      struct computation *out)
+{
+    struct answer_texts t;
+    buf_init(&t.text, TEXT_BYTES_MAX);
+    buf_init(&t.quote, s->arena->max);
+    buf_init(&t.query, TEXT_BYTES_MAX);
+    const enum shoal_err put = put_answers(s, best->answer.confidence, &t, out);
+    const enum shoal_err text = buf_keep(&t.text, s->arena, &out->text);
+    const enum shoal_err quote = buf_keep(&t.quote, s->arena, &out->quote);
+    const enum shoal_err query = buf_keep(&t.query, s->arena, &out->query);
+    out->confidence = best->confidence;
+    return put != SHOAL_OK ? put : text != SHOAL_OK ? text : quote != SHOAL_OK ? quote : query;
+}
+
+static struct table_candidate *find_best(const struct table_search *s)
+{
+    struct table_candidate *best = NULL;
+    for (size_t i = 0; i < s->len; i++) {
+        struct table_candidate *c = s->candidates[i];
+        if ((c->answer.is_linked || c->confidence > 0) &&
+            (best == NULL || c->confidence > best->confidence)) {
+            best = c;
+        }
+    }
+    return best;
+}
+
+enum shoal_err compute_answer(const struct compute_request *r, struct passages *found,
+                              struct computation *out, struct errbuf *why)
+{
+    bool has_rows = false;
+    *out = (struct computation){ .confidence = 0 };
+    for (size_t i = 0; i < found->len && !has_rows; i++) {
+        has_rows = table_is_in(found->list[i].text);
+    }
+    struct table_search *s = has_rows ? arena_array(r->ctx->arena, 1, sizeof(*s)) : NULL;
+    if (s == NULL) {
+        return has_rows ? SHOAL_ENOMEM : SHOAL_OK;
+    }
+    *s = (struct table_search){ .request = r, .arena = r->ctx->arena, .found = found, .why = why };
+    if (!terms_read(r->question, &s->terms) || s->terms.is_yes_no) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = ask_passages(s);
+    struct table_candidate *best = find_best(s);
+    if (rc != SHOAL_OK || best == NULL) {
+        return rc;
+    }
+    if (best->confidence < CONFIDENCE_SURE && r->may_generate && best->answer.is_linked &&
+        slice_equal(best->source->passage.document, found->list[0].document)) {
+        rc = model_query_answer(r, &best->table, &s->terms, &best->answer, why);
+        best->confidence = best->answer.confidence;
+    }
+    return rc != SHOAL_OK || best->confidence < CONFIDENCE_MIN ? rc : put_computation(s, best, out);
+}

@@ -1,0 +1,422 @@
+#include "server/rag/compute/linking.h"
+
+#include "base/scan.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#define LABEL_WORDS_MAX 24
+#define LABEL_BYTES_MAX 200 /* A longer cell is prose, and names nothing. */
+#define ASIDE_WEIGHT 0.15f  /* of a word that people leave out when they name the label */
+#define MISSING_MAX 0.76f
+
+/* A name or a value, as the words that count. */
+struct label_words {
+    term_set matches[LABEL_WORDS_MAX];
+    float weights[LABEL_WORDS_MAX];
+    size_t len;
+    term_set typos, negated;
+    term_set acronym; /* the term that matches one in brackets, which stands for the whole label */
+    bool lacks_percent; /* The name is "% of revenue", and the question asks for no percentage. */
+};
+
+struct linker {
+    const struct table *table;
+    const struct question_terms *question;
+    term_set matchable;
+    term_set years;
+    term_set operators;
+    term_set content;
+};
+
+static struct linker linker_of(const struct table *t, const struct question_terms *q)
+{
+    struct linker l = { .table = t,
+                        .question = q,
+                        .matchable = (term_bit(q->len) - 1) & ~terms_where(q, role_joins),
+                        .operators = terms_where(q, role_operates),
+                        .content = terms_with(q, ROLE_CONTENT) };
+    for (size_t i = 0; i < q->dates_len; i++) {
+        l.years |= q->dates[i].year;
+    }
+    for (size_t i = 0; i < q->len; i++) {
+        l.operators |= role_compares(q->roles[i]) ? term_bit(terms_operand(q, i)) : 0;
+    }
+    return l;
+}
+
+/* --- the words of a label ------------------------------------------------------------------- */
+
+static bool is_negation(const struct question_terms *q, const struct word_token *term,
+                        const struct word_token *word)
+{
+    const size_t prefix = term->len - word->len;
+    return term->len > word->len && word->len > 3 && strcmp(term->text + prefix, word->text) == 0 &&
+           lexicon_place(q->language, LIST_NEGATING_PREFIXES, slice_make(term->text, prefix)) > 0;
+}
+
+static term_set match_word(const struct linker *l, const struct word_token *word,
+                           struct label_words *label)
+{
+    term_set matches = 0;
+    for (term_set rest = l->matchable; rest != 0; rest &= rest - 1) {
+        const size_t i = terms_first(rest);
+        const struct word_token *term = &l->question->tokens[i];
+        if (term->text[0] != word->text[0]) {
+            const bool negates = !l->table->is_report && is_negation(l->question, term, word);
+            label->negated |= negates ? term_bit(i) : 0;
+            matches |= negates ? term_bit(i) : 0;
+        } else if (token_is_alike(term, word)) {
+            matches |= term_bit(i);
+        } else if (token_is_typo(term, word)) {
+            matches |= term_bit(i);
+            label->typos |= term_bit(i);
+        }
+    }
+    return matches;
+}
+
+static term_set match_text(const struct linker *l, struct slice text)
+{
+    struct label_words ignored = { .len = 0 };
+    struct word_token word;
+    term_set matches = 0;
+    for (struct tokenizer it = { .text = text }; token_next(&it, &word);) {
+        matches |= match_word(l, &word, &ignored);
+    }
+    return matches;
+}
+
+static bool joins(const struct linker *l, const struct word_token *word)
+{
+    const enum lexicon_language language = l->question->language;
+    if (word->is_sign || word->is_number || word->len > 6 || (word->is_upper && word->begin > 0)) {
+        return word->is_sign;
+    }
+    return lexicon_has(language, ROLE_STOP, word) || lexicon_has(language, ROLE_AND, word) ||
+           lexicon_has(language, ROLE_TO, word) || lexicon_has(language, ROLE_EACH, word);
+}
+
+/* Returns whether several columns of numbers all have the word, so that it tells none apart. */
+static bool is_in_all_names(const struct table *t, const struct word_token *word)
+{
+    size_t count = 0;
+    for (size_t c = 0; c < t->columns_len; c++) {
+        if (t->columns[c].kind == COLUMN_NUMBER) {
+            if (!token_is_in(word, t->columns[c].name)) {
+                return false;
+            }
+            count++;
+        }
+    }
+    return count > 1;
+}
+
+/* Dates are compared as dates. So the date in the name of a column is no word of it, and neither is
+ * the year in a value, unless that is all of the value. */
+static void read_label(const struct linker *l, struct slice text, size_t column, bool is_name,
+                       struct label_words *out)
+{
+    const struct typed_column *c = &l->table->columns[column];
+    const bool is_measure = is_name && c->kind == COLUMN_NUMBER;
+    struct date date = { .end = 0 };
+    struct word_token word;
+    float weight = 1;
+    out->len = out->typos = out->negated = out->acronym = 0;
+    out->lacks_percent = false;
+    if ((is_name ? c->date != 0 : c->has_dates) && text.len > (is_name ? 0 : 4)) {
+        (void)date_find(text, &date);
+    }
+    for (struct tokenizer it = { .text = text };
+         out->len < LABEL_WORDS_MAX && token_next(&it, &word);) {
+        const bool is_in_date = word.begin < date.end && word.end > date.begin;
+        if (is_in_date && (is_name || (word.is_number && word.len == 4))) {
+            continue;
+        }
+        const term_set matches = match_word(l, &word, out);
+        weight = word.is_sign && out->len > 0 ? 0.5f : weight; /* as in "Receivables, net" */
+        if ((matches == 0 && joins(l, &word)) || (is_measure && is_in_all_names(l->table, &word))) {
+            continue;
+        }
+        const bool is_period = is_name && lexicon_has(l->question->language, ROLE_YEAR, &word);
+        const bool is_aside = word.is_aside || is_in_date || (is_measure && is_period);
+        out->matches[out->len] = c->kind == COLUMN_TEXT && text.len == word.end - word.begin
+                                     ? matches
+                                     : matches & ~(l->table->is_report ? l->years : 0);
+        out->weights[out->len++] = is_aside ? ASIDE_WEIGHT : weight;
+        out->acronym |= word.is_aside && word.is_upper && word.len > 2 && !is_name ? matches : 0;
+        out->lacks_percent |= is_measure && !word.is_aside && matches == 0 && it.at < text.len &&
+                              lexicon_has(l->question->language, ROLE_PERCENT, &word);
+    }
+}
+
+float linking_name_weight(const struct table *t, const struct question_terms *q, size_t column)
+{
+    const struct linker l = linker_of(t, q);
+    struct label_words label;
+    float weight = 0;
+    read_label(&l, t->columns[column].name, column, true, &label);
+    for (size_t i = 0; i < label.len; i++) {
+        weight += label.weights[i];
+    }
+    return weight;
+}
+
+/* --- candidates ----------------------------------------------------------------------------- */
+
+static size_t nearest(term_set set, size_t to)
+{
+    const term_set from = set & ~(term_bit(to) - 1);
+    const term_set before = set & ~from;
+    if (from == 0 || before == 0) {
+        return from == 0 ? terms_last(before) : terms_first(from);
+    }
+    return terms_first(from) - to <= to - terms_last(before) ? terms_first(from)
+                                                             : terms_last(before);
+}
+
+/* Gives each word of the label the nearest term that it matches, beginning at term `anchor`. */
+static struct link_candidate align(const struct linker *l, const struct label_words *label,
+                                   size_t anchor)
+{
+    struct link_candidate c = { .terms = 0 };
+    float whole = 0;
+    size_t at = anchor;
+    for (size_t i = 0; i < label->len; i++) {
+        const term_set open = label->matches[i] & ~c.terms;
+        whole += label->weights[i];
+        if (open == 0) {
+            c.missing += label->matches[i] == 0 ? label->weights[i] : 0;
+            continue;
+        }
+        const size_t term = nearest(open, at);
+        c.disorder += c.terms != 0 && term < at ? 0.25f : 0;
+        c.terms |= term_bit(term);
+        at = term;
+    }
+    const term_set inside = terms_between(terms_first(c.terms), terms_last(c.terms));
+    c.missing = (c.terms & label->acronym) != 0 ? fminf(c.missing / whole, ASIDE_WEIGHT)
+                                                : c.missing / whole;
+    c.negated = label->negated & c.terms;
+    c.disorder += (float)terms_count((inside & l->matchable & ~c.terms) | (label->typos & c.terms));
+    return c;
+}
+
+/* Words that a better link has taken count little, so that "basic and diluted earnings" names two
+ * rows. */
+static float gain(const struct link_candidate *c, term_set taken)
+{
+    const float words = (float)terms_count(c->terms & ~taken) +
+                        0.1f * (float)terms_count(c->terms & taken);
+    return words * (1 - 0.7f * c->missing) - 0.3f * fminf(c->disorder, 4) - (c->negated ? 0.1f : 0);
+}
+
+/* Many values may share a word. They give way to each other, and not to other labels. */
+static void keep(struct link_candidates *all, struct link_candidate c)
+{
+    size_t alike = 0;
+    size_t weakest_alike = 0;
+    size_t at = all->len;
+    for (size_t i = 0; i < all->len; i++) {
+        const struct link_candidate *other = &all->list[i];
+        if (other->terms != c.terms || other->column != c.column) {
+            continue;
+        }
+        if (other->value == c.value) {
+            return;
+        }
+        if (alike++ == 0 || other->missing > all->list[weakest_alike].missing) {
+            weakest_alike = i;
+        }
+    }
+    if (alike > LINK_MEMBERS_MAX) {
+        at = weakest_alike;
+    } else if (all->len == LINK_CANDIDATES_MAX) {
+        for (size_t i = at = 0; i < all->len; i++) {
+            at = gain(&all->list[i], 0) < gain(&all->list[at], 0) ? i : at;
+        }
+    }
+    if (at == all->len) {
+        all->list[all->len++] = c;
+    } else if (gain(&all->list[at], 0) < gain(&c, 0)) {
+        all->list[at] = c;
+    }
+}
+
+/* In "the percentage change in revenue", the first word is no part of the name "% of revenue". */
+static bool has_distant_operator(const struct linker *l, term_set terms)
+{
+    for (term_set rest = terms_count(terms) > 1 ? terms & l->operators : 0; rest != 0;
+         rest &= rest - 1) {
+        const size_t term = terms_first(rest);
+        const term_set before = l->matchable & (term_bit(term) - 1);
+        const term_set behind = l->matchable & ~before & ~term_bit(term);
+        const term_set beside = (before == 0 ? 0 : term_bit(terms_last(before))) |
+                                (behind == 0 ? 0 : term_bit(terms_first(behind)));
+        if ((beside & terms) == 0 && l->question->roles[term] != ROLE_SUM) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_candidates(const struct linker *l, struct slice text, size_t column, size_t value,
+                           struct link_candidates *out)
+{
+    struct label_words label;
+    term_set anchors = 0;
+    read_label(l, text, column, value == 0, &label);
+    for (size_t i = 0; i < label.len; i++) {
+        anchors |= label.matches[i];
+    }
+    for (; anchors != 0; anchors &= anchors - 1) {
+        struct link_candidate c = align(l, &label, terms_first(anchors));
+        /* Numbers and light words alone name a label only if they are all it says. */
+        const term_set telling = value != 0 && !l->table->is_report
+                                     ? l->content
+                                     : l->content | l->operators |
+                                           terms_with(l->question, ROLE_MONEY);
+        bool is_telling = false;
+        for (term_set rest = c.terms & telling; rest != 0; rest &= rest - 1) {
+            is_telling = is_telling || !l->question->tokens[terms_first(rest)].is_number;
+        }
+        c.column = (uint32_t)column;
+        c.value = (uint32_t)value;
+        if (c.missing < (is_telling ? MISSING_MAX : 0.2f) && !label.lacks_percent &&
+            !(value == 0 && has_distant_operator(l, c.terms))) {
+            keep(out, c);
+        }
+    }
+}
+
+void linking_find(const struct table *t, const struct question_terms *q,
+                  struct link_candidates *out)
+{
+    const struct linker l = linker_of(t, q);
+    out->len = out->in_names = out->in_values = 0;
+    for (size_t c = 0; c < t->columns_len; c++) {
+        out->in_names |= match_text(&l, t->columns[c].name);
+        add_candidates(&l, t->columns[c].name, c, 0, out);
+    }
+    for (size_t c = 0; c < t->columns_len; c++) {
+        const struct typed_column *column = &t->columns[c];
+        for (size_t v = 1; column->kind == COLUMN_TEXT && v < column->values_len; v++) {
+            const struct slice text = column->values[v].text;
+            const term_set matches = match_text(&l, text);
+            out->in_values |= matches;
+            if (matches != 0 && text.len <= LABEL_BYTES_MAX) {
+                add_candidates(&l, text, c, v, out);
+            }
+        }
+    }
+}
+
+/* --- choosing ------------------------------------------------------------------------------- */
+
+static bool is_allowed(const struct linker *l, const struct link_candidate *c,
+                       enum operator_reading reading)
+{
+    if ((c->terms & l->operators) == 0 || reading == OPERATORS_IN_ANY_LABEL) {
+        return true;
+    }
+    return reading == OPERATORS_IN_LONG_LABELS && (c->terms & ~l->operators) != 0 &&
+           c->disorder < 1;
+}
+
+/* Without its operators, a candidate is what its other words make it. */
+static struct link_candidate as_read(const struct linker *l, struct link_candidate c,
+                                     enum operator_reading reading)
+{
+    if (!is_allowed(l, &c, reading)) {
+        const bool needs_operator = c.value == 0 &&
+                                    (c.terms & terms_with(l->question, ROLE_PERCENT)) != 0;
+        const float kept = needs_operator ? 0
+                                          : (float)terms_count(c.terms & ~l->operators) /
+                                                (float)terms_count(c.terms);
+        c.missing = 1 - (1 - c.missing) * kept;
+        c.terms = c.missing < MISSING_MAX ? c.terms & ~l->operators : 0;
+        c.disorder = terms_count(c.terms) > 1 ? c.disorder : 0;
+    }
+    return c;
+}
+
+static int compare_members(const void *a, const void *b)
+{
+    const struct link_candidate *x = a;
+    const struct link_candidate *y = b;
+    if (x->missing != y->missing) {
+        return x->missing < y->missing ? -1 : 1;
+    }
+    return x->column != y->column ? (x->column > y->column) - (x->column < y->column)
+                                  : (x->value > y->value) - (x->value < y->value);
+}
+
+static int compare_places(const void *a, const void *b)
+{
+    const size_t x = terms_first(((const struct table_link *)a)->own);
+    const size_t y = terms_first(((const struct table_link *)b)->own);
+    return (x > y) - (x < y);
+}
+
+/* Gathers the candidates that have the same words as the best one. Returns false if the words fit
+ * too many of them equally well. */
+static bool gather(const struct link_candidate *list, size_t len, const struct link_candidate *best,
+                   struct table_link *out)
+{
+    struct link_candidate alike[LINK_CANDIDATES_MAX];
+    size_t alike_len = 0;
+    for (size_t i = 0; i < len; i++) {
+        const struct link_candidate *c = &list[i];
+        if (c->terms == best->terms && (c->value == 0) == (best->value == 0) &&
+            (c->value == 0 || c->column == best->column)) {
+            alike[alike_len++] = *c;
+        }
+    }
+    qsort(alike, alike_len, sizeof(*alike), compare_members);
+    out->members_len = alike_len < LINK_MEMBERS_MAX ? alike_len : LINK_MEMBERS_MAX;
+    memcpy(out->members, alike, out->members_len * sizeof(*alike));
+    out->names_columns = best->value == 0;
+    out->column = best->column;
+    out->terms = best->terms;
+    return alike_len <= LINK_MEMBERS_MAX || alike[LINK_MEMBERS_MAX].missing > best->missing;
+}
+
+/* Of two candidates with the same words, a name goes before a value, and a row before its group. */
+static float preference(const struct table *t, const struct link_candidate *c)
+{
+    return c->value == 0              ? 0.02f
+           : c->column == t->key      ? 0.01f
+           : c->column == TABLE_GROUP ? -0.01f
+                                      : 0;
+}
+
+void linking_choose(const struct table *t, const struct question_terms *q,
+                    const struct link_candidates *candidates, enum operator_reading reading,
+                    struct table_links *out)
+{
+    const struct linker l = linker_of(t, q);
+    struct link_candidate list[LINK_CANDIDATES_MAX];
+    term_set taken = 0;
+    for (size_t i = 0; i < candidates->len; i++) {
+        list[i] = as_read(&l, candidates->list[i], reading);
+    }
+    for (out->len = 0; out->len < LINKS_MAX;) {
+        const struct link_candidate *best = NULL;
+        float most = 0;
+        for (size_t i = 0; i < candidates->len; i++) {
+            const float gained = gain(&list[i], taken) + preference(t, &list[i]);
+            if ((list[i].terms & ~taken) != 0 && gained > most) {
+                best = &list[i];
+                most = gained;
+            }
+        }
+        if (best == NULL) {
+            break;
+        }
+        struct table_link *link = &out->list[out->len];
+        link->own = best->terms & ~taken;
+        out->len += gather(list, candidates->len, best, link);
+        taken |= best->terms;
+    }
+    qsort(out->list, out->len, sizeof(*out->list), compare_places);
+}

@@ -1,0 +1,68 @@
+/* Linking: which words of a question name which columns and values of a table. The field calls it
+ * schema linking.
+ *
+ * Each name and each value that shares a word with the question is a candidate. Candidates are then
+ * chosen greedily, by how many words they explain and how little of them is missing.
+ *
+ * Pure. Threads: any. */
+#ifndef SHOAL_SERVER_RAG_COMPUTE_LINKING_H
+#define SHOAL_SERVER_RAG_COMPUTE_LINKING_H
+
+#include "server/rag/compute/table.h"
+#include "server/rag/compute/terms.h"
+
+#define LINK_CANDIDATES_MAX 192 /* The best ones are kept. */
+#define LINKS_MAX 12
+#define LINK_MEMBERS_MAX 32
+
+struct link_candidate {
+    uint32_t column;
+    uint32_t value; /* 0: the name of the column */
+    term_set terms;
+    term_set negated; /* terms that match without their prefix, as "unpaid" matches "paid" */
+    float missing;    /* the share of its words that the question lacks */
+    float disorder;   /* words that stand in between, or have a typing error */
+};
+
+struct link_candidates {
+    struct link_candidate list[LINK_CANDIDATES_MAX];
+    size_t len;
+    term_set in_names;  /* terms that the name of any column has */
+    term_set in_values; /* terms that any value has */
+};
+
+/* Words of the question, and the values of one column or the columns that they name alike. */
+struct table_link {
+    bool names_columns;
+    size_t column; /* of the values, or the first of the columns */
+    struct link_candidate members[LINK_MEMBERS_MAX]; /* best first */
+    size_t members_len;
+    term_set terms;
+    term_set own; /* those that no better link has */
+};
+
+struct table_links {
+    struct table_link list[LINKS_MAX]; /* in the order of the question */
+    size_t len;
+};
+
+/* "Total", "change" and "average" may be operators, or words of a label. */
+enum operator_reading {
+    OPERATORS_IN_ANY_LABEL,
+    OPERATORS_IN_LONG_LABELS,
+    OPERATORS_IN_NO_LABEL,
+    OPERATOR_READINGS
+};
+
+/* Takes time in proportion to the text of the table's values. */
+void linking_find(const struct table *t, const struct question_terms *q,
+                  struct link_candidates *out);
+void linking_choose(const struct table *t, const struct question_terms *q,
+                    const struct link_candidates *candidates, enum operator_reading reading,
+                    struct table_links *out);
+
+/* Returns the weight of the words by which a column's name differs from those of the other columns
+ * of numbers, its date aside. It is 0 for "2019" and for "Year ended 2019" beside its like. */
+float linking_name_weight(const struct table *t, const struct question_terms *q, size_t column);
+
+#endif

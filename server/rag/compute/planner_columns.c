@@ -1,0 +1,244 @@
+/* The columns that a query reads. A column of a report has a name and a period, as "2019 Assets"
+ * has, and a question may give either of them, both, or none. */
+#include "server/rag/compute/planner_state.h"
+
+#include <math.h>
+
+bool planner__is_in_period(const struct typed_column *column, const struct asked_period *period)
+{
+    /* They are compared as far as the name is precise. */
+    const uint32_t unit = column->date % 10000 == 0 ? 10000 : 100;
+    return column->date != 0 && column->date / unit >= period->low / unit &&
+           column->date / unit <= period->high / unit;
+}
+
+static bool is_money(const struct query_planner *p, const struct typed_column *column)
+{
+    struct word_token word;
+    for (struct tokenizer it = { .text = column->name }; token_next(&it, &word);) {
+        if (lexicon_has(p->question->language, ROLE_MONEY, &word) ||
+            lexicon_place(p->question->language, LIST_MONEY_NAMES, token_slice(&word)) > 0) {
+            return true;
+        }
+    }
+    return number_has_currency(column->name) || number_has_currency(column->values[1].text);
+}
+
+static bool is_total(const struct query_planner *p, const struct typed_column *column)
+{
+    (void)p;
+    struct date d = { .end = 0 };
+    const bool has_date = date_find(column->name, &d) && d.begin == 0;
+    return number_names_total(slice_make(column->name.data + (has_date ? d.end : 0),
+                                         column->name.len - (has_date ? d.end : 0)));
+}
+
+/* Returns the only column of numbers that passes the test, or TABLE_NONE. */
+static size_t only_measure(const struct query_planner *p,
+                           bool (*test)(const struct query_planner *, const struct typed_column *))
+{
+    size_t found = TABLE_NONE;
+    for (size_t c = 0; c < p->table->columns_len; c++) {
+        const struct typed_column *column = &p->table->columns[c];
+        if (column->kind == COLUMN_NUMBER && (test == NULL || test(p, column))) {
+            if (found != TABLE_NONE) {
+                return TABLE_NONE;
+            }
+            found = c;
+        }
+    }
+    return found;
+}
+
+size_t planner__implied_measure(struct query_planner *p)
+{
+    const struct question_terms *q = p->question;
+    bool asks_money = number_has_currency(q->text);
+    for (size_t i = 0; i < q->len; i++) {
+        asks_money = asks_money || q->roles[i] == ROLE_MONEY ||
+                     lexicon_place(q->language, LIST_BY_PRICE, token_slice(&q->tokens[i])) > 0;
+    }
+    const size_t money = only_measure(p, is_money);
+    const size_t only = only_measure(p, NULL);
+    if (money != TABLE_NONE && asks_money) {
+        return money;
+    }
+    if (only != TABLE_NONE) {
+        planner__doubt(p, DOUBT_GUESSED_COLUMN, p->table->is_report ? 0 : asks_money ? 1 : 0.3f);
+        return only;
+    }
+    const size_t total = only_measure(p, is_total);
+    planner__doubt(p, DOUBT_GUESSED_COLUMN, total != TABLE_NONE ? 0.5f : 1);
+    return total != TABLE_NONE || p->table->is_report ? total : money;
+}
+
+size_t planner__date_column(struct query_planner *p, bool with_text)
+{
+    size_t first = TABLE_NONE;
+    for (size_t i = 0; i < p->links_len; i++) {
+        if (planner__names(p, i, COLUMN_DATE)) {
+            p->uses[i] = LINK_QUALIFIES;
+            return p->links[i].column;
+        }
+    }
+    for (size_t c = 0; c < p->table->columns_len; c++) {
+        if (p->table->columns[c].kind == COLUMN_DATE) {
+            planner__doubt(p, DOUBT_GUESSED_PERIOD, first != TABLE_NONE ? 1 : 0);
+            first = first == TABLE_NONE ? c : first;
+        }
+    }
+    if (first != TABLE_NONE || !with_text) {
+        return first;
+    }
+    if (p->table->columns[TABLE_GROUP].has_dates) {
+        return TABLE_GROUP;
+    }
+    return p->table->key != TABLE_NONE && p->table->columns[p->table->key].has_dates ? p->table->key
+                                                                                     : TABLE_NONE;
+}
+
+static bool add_column(struct table_selection *s, size_t column)
+{
+    for (size_t i = 0; i < s->columns_len; i++) {
+        if (s->columns[i] == column) {
+            return true;
+        }
+    }
+    if (s->columns_len == SELECTION_COLUMNS_MAX) {
+        return false;
+    }
+    s->columns[s->columns_len++] = column;
+    return true;
+}
+
+/* Returns whether the column has changes or shares, which are derived from other columns. */
+static bool is_derived(const struct query_planner *p, const struct typed_column *column)
+{
+    struct word_token word;
+    for (struct tokenizer it = { .text = column->name }; token_next(&it, &word);) {
+        if (lexicon_has(p->question->language, ROLE_CHANGE, &word) ||
+            (lexicon_has(p->question->language, ROLE_PERCENT, &word) && !word.is_aside &&
+             !p->out->wants_percent)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns how badly the column fits a link and a period, of which either may be NULL. INFINITY: it
+ * does not fit. Without a link, the column whose name says least beside its period fits best. */
+static float misfit(const struct query_planner *p, size_t c, const struct table_link *link,
+                    const struct asked_period *period)
+{
+    const struct typed_column *column = &p->table->columns[c];
+    if (column->kind != COLUMN_NUMBER ||
+        (period != NULL && !planner__is_in_period(column, period))) {
+        return INFINITY;
+    }
+    if (link == NULL) {
+        const float weight = linking_name_weight(p->table, p->question, c);
+        const float rank = weight < 0.5f ? 0 : is_total(p, column) ? 1 : 2;
+        return column->date == 0 ? INFINITY : rank + (is_derived(p, column) ? 3.0f : 0);
+    }
+    for (size_t i = 0; i < link->members_len; i++) {
+        if (link->members[i].column == c) {
+            return link->members[i].missing + (is_derived(p, column) ? 0.01f : 0);
+        }
+    }
+    return INFINITY;
+}
+
+static bool add_best(struct query_planner *p, const struct table_link *link,
+                     const struct asked_period *period, struct table_selection *out)
+{
+    float misfits[TABLE_COLUMNS_MAX];
+    float least = INFINITY;
+    for (size_t c = 0; c < p->table->columns_len; c++) {
+        misfits[c] = misfit(p, c, link, period);
+        least = fminf(least, misfits[c]);
+    }
+    if (isinf(least)) {
+        return false;
+    }
+    planner__doubt(p, link == NULL ? DOUBT_GUESSED_COLUMN : DOUBT_MISSING_WORDS,
+                   link == NULL ? fminf(least, 1) / 2 : least);
+    for (size_t c = 0; c < p->table->columns_len; c++) {
+        if (misfits[c] <= least && !add_column(out, c)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* An average from 2017 to 2019 cannot be had from a table that begins with 2018. */
+static bool has_both_ends(const struct query_planner *p, const struct asked_period *period)
+{
+    bool has_low = period->low == 1 || period->high == DATE_KEY_MAX;
+    bool has_high = has_low;
+    for (size_t c = 0; c < p->table->columns_len; c++) {
+        has_low = has_low || p->table->columns[c].date / 10000 == period->low / 10000;
+        has_high = has_high || p->table->columns[c].date / 10000 == period->high / 10000;
+    }
+    return has_low && has_high;
+}
+
+/* Adds the columns of one link, or of none, for each period. */
+static bool add_periods(struct query_planner *p, const struct table_link *link, unsigned without,
+                        struct table_selection *out)
+{
+    size_t periods = 0;
+    for (size_t i = 0; i < p->periods_len; i++) {
+        const struct asked_period *period = &p->periods[i];
+        if (period->column != TABLE_NONE || (without >> i & 1) != 0) {
+            continue;
+        }
+        if (!add_best(p, link, period, out) || !has_both_ends(p, period)) {
+            return false;
+        }
+        p->out->columns_named += period->is_range ? SELECTION_COLUMNS_MAX : 1;
+        periods++;
+    }
+    p->out->columns_named += periods == 0;
+    return periods > 0 || add_best(p, link, NULL, out);
+}
+
+bool planner__select_measures(struct query_planner *p, struct left_out without,
+                              struct table_selection *out)
+{
+    size_t compared = LINK_NONE;
+    size_t links = 0;
+    p->out->columns_named = 0;
+    for (size_t i = 0; i < p->links_len; i++) {
+        if (!planner__names(p, i, COLUMN_NUMBER) || (without.links >> i & 1) != 0) {
+            continue;
+        }
+        if (p->uses[i] == LINK_QUALIFIES) {
+            compared = i;
+        } else if (add_periods(p, &p->links[i], without.periods, out)) {
+            links++;
+        } else {
+            return false;
+        }
+    }
+    if (links > 0) {
+        return true;
+    }
+    if (add_periods(p, compared == LINK_NONE ? NULL : &p->links[compared], without.periods, out)) {
+        return true;
+    }
+    for (size_t i = 0; i < p->periods_len; i++) {
+        if (p->periods[i].column == TABLE_NONE) {
+            return false;
+        }
+    }
+    const size_t implied = planner__implied_measure(p);
+    if (implied != TABLE_NONE) {
+        return add_column(out, implied);
+    }
+    for (size_t c = 0; c < p->table->columns_len; c++) {
+        if (p->table->columns[c].kind == COLUMN_NUMBER && !add_column(out, c)) {
+            return false;
+        }
+    }
+    return out->columns_len > 0;
+}

@@ -1,0 +1,602 @@
+/* The conditions of a query: named values, comparisons, periods, and their negations. */
+#include "base/scan.h"
+#include "server/rag/compute/planner_state.h"
+
+#include <math.h>
+
+static struct table_condition *add_condition(struct table_selection *s, size_t column,
+                                             enum table_test test, bool is_negated)
+{
+    if (s->conditions_len == CONDITIONS_MAX) {
+        return NULL;
+    }
+    struct table_condition *c = &s->conditions[s->conditions_len++];
+    c->column = column;
+    c->test = test;
+    c->is_negated = is_negated;
+    return c;
+}
+
+static bool add_value(struct table_condition *c, uint32_t value)
+{
+    if (c == NULL || c->values_len == CONDITION_VALUES_MAX) {
+        return false;
+    }
+    c->values[c->values_len++] = value;
+    return true;
+}
+
+/* Returns the condition of this kind that the selection has, or a new one. */
+static struct table_condition *condition_for(struct table_selection *s, size_t column,
+                                             enum table_test test, bool is_negated)
+{
+    for (size_t i = 0; i < s->conditions_len; i++) {
+        struct table_condition *c = &s->conditions[i];
+        if (c->column == column && c->test == test && c->is_negated == is_negated) {
+            return c;
+        }
+    }
+    return add_condition(s, column, test, is_negated);
+}
+
+/* Uses a "not" before the term, if only small words and names of columns stand between. */
+static bool take_negation(struct query_planner *p, size_t term)
+{
+    term_set names = 0;
+    for (size_t i = 0; i < p->links_len; i++) {
+        names |= p->links[i].names_columns ? p->links[i].terms : 0;
+    }
+    while (term-- > 0) {
+        const enum word_role role = p->question->roles[term];
+        const term_set phrase = p->question->phrases[term];
+        if (role == ROLE_NOT && (phrase & (p->linked | p->out->used)) == 0) {
+            p->out->used |= phrase;
+            return true;
+        }
+        if ((phrase & names) == 0 && (role == ROLE_CONTENT || role_operates(role))) {
+            break;
+        }
+    }
+    return false;
+}
+
+/* --- values --------------------------------------------------------------------------------- */
+
+static bool are_joined(const struct query_planner *p, const struct table_link *a,
+                       const struct table_link *b)
+{
+    const term_set between = terms_between(terms_first(a->own), terms_last(b->own)) &
+                             ~terms_between(terms_first(a->own), terms_last(a->own)) &
+                             ~terms_between(terms_first(b->own), terms_last(b->own));
+    return (between & (terms_with(p->question, ROLE_AND) | terms_with(p->question, ROLE_NOT))) != 0;
+}
+
+static float strength(const struct table_link *link)
+{
+    return (float)terms_count(link->own) * (1 - link->members[0].missing);
+}
+
+static void drop(struct query_planner *p, size_t link)
+{
+    p->uses[link] = LINK_DROPPED;
+    p->linked &= ~p->links[link].own;
+}
+
+/* Returns whether two links name values of one column, or both name columns of numbers. */
+static bool are_rivals(const struct query_planner *p, size_t a, size_t b)
+{
+    if (a == b || p->uses[a] != LINK_OPEN || p->uses[b] != LINK_OPEN) {
+        return false;
+    }
+    return (planner__names(p, a, COLUMN_NUMBER) && planner__names(p, b, COLUMN_NUMBER)) ||
+           (planner__has_values(p, a) && planner__has_values(p, b) &&
+            p->links[a].column == p->links[b].column);
+}
+
+void planner__drop_rivals(struct query_planner *p, bool keeps_pair)
+{
+    for (size_t i = 0; i < p->links_len; i++) {
+        if (p->in->ignores_groups && planner__has_values(p, i) &&
+            p->links[i].column == TABLE_GROUP) {
+            drop(p, i);
+        }
+    }
+    for (size_t b = 1; b < p->links_len; b++) {
+        size_t others = 0;
+        size_t a = LINK_NONE;
+        for (size_t i = 0; i < p->links_len; i++) {
+            if (are_rivals(p, i, b)) {
+                a = i < b ? i : a;
+                others++;
+            }
+        }
+        const bool is_weak = a != LINK_NONE &&
+                             fminf(strength(&p->links[a]), strength(&p->links[b])) < 0.51f;
+        if (a == LINK_NONE ||
+            (keeps_pair && others == 1 && !(is_weak && p->links[b].names_columns)) ||
+            are_joined(p, &p->links[a], &p->links[b])) {
+            continue;
+        }
+        const size_t weaker = strength(&p->links[a]) < strength(&p->links[b]) ? a : b;
+        const float whole = 1 - p->links[weaker].members[0].missing;
+        planner__doubt(p, DOUBT_RIVAL_LABEL, whole * whole);
+        drop(p, weaker);
+    }
+}
+
+bool planner__names_row(const struct query_planner *p)
+{
+    for (size_t i = 0; i < p->links_len; i++) {
+        const size_t c = p->links[i].column;
+        if (planner__has_values(p, i) && !p->is_negated[i] &&
+            (p->table->is_report ? c == p->table->key : table_is_unique(p->table, c))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_among(struct slice text, enum lexicon_list list)
+{
+    struct word_token word;
+    struct tokenizer it = { .text = text };
+    bool is_there = false;
+    if (!token_next(&it, &word) || word.end != text.len) {
+        return false;
+    }
+    for (enum lexicon_language l = IN_ENGLISH; l < LEXICON_LANGUAGES; l++) {
+        is_there = is_there || lexicon_place(l, list, token_slice(&word)) > 0;
+    }
+    return is_there;
+}
+
+/* Returns the value that says yes, if the column has only that and one that says no; else 0. */
+static uint32_t find_yes(const struct typed_column *column)
+{
+    uint32_t yes = 0;
+    for (uint32_t v = 1; v < column->values_len; v++) {
+        if (yes == 0 && is_among(column->values[v].text, LIST_YES)) {
+            yes = v;
+        } else if (!is_among(column->values[v].text, LIST_NO)) {
+            return 0;
+        }
+    }
+    return yes;
+}
+
+/* "Paid" may name a column of yes and no, and "without a phone" asks for an empty cell. */
+static bool read_named_condition(struct query_planner *p, size_t link, size_t subject)
+{
+    const struct table_link *l = &p->links[link];
+    for (size_t i = 0; i < p->links_len; i++) {
+        if (planner__has_values(p, i) && p->links[i].column == l->column) {
+            p->uses[link] = LINK_QUALIFIES;
+            return true;
+        }
+    }
+    const uint32_t yes = find_yes(&p->table->columns[l->column]);
+    if ((link == subject && yes == 0) || planner__names_row(p)) {
+        return true;
+    }
+    const bool is_negated = take_negation(p, terms_first(l->own)) != (l->members[0].negated != 0);
+    if (yes == 0 && !is_negated) {
+        return true;
+    }
+    p->uses[link] = LINK_QUALIFIES;
+    return add_value(add_condition(&p->shared, l->column, TEST_IN, yes != 0 && is_negated), yes);
+}
+
+bool planner__read_negations(struct query_planner *p, size_t subject)
+{
+    size_t before = LINK_NONE;
+    for (size_t i = 0; i < p->links_len; i++) {
+        const struct table_link *l = &p->links[i];
+        if (!planner__has_values(p, i)) {
+            continue;
+        }
+        const bool inherits = before != LINK_NONE && p->is_negated[before] &&
+                              p->links[before].members[0].negated == 0 &&
+                              p->links[before].column == l->column;
+        p->is_negated[i] = (take_negation(p, terms_first(l->own)) || inherits) !=
+                           (l->members[0].negated != 0);
+        before = i;
+    }
+    for (size_t i = 0; i < p->links_len; i++) {
+        if (planner__names(p, i, COLUMN_TEXT) && p->uses[i] == LINK_OPEN &&
+            !read_named_condition(p, i, subject)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* --- comparisons ---------------------------------------------------------------------------- */
+
+static double scale_of(enum word_role role)
+{
+    return role == ROLE_THOUSAND  ? 1e3
+           : role == ROLE_MILLION ? 1e6
+           : role == ROLE_BILLION ? 1e9
+                                  : 1;
+}
+
+/* Returns 1000 if the text says "in thousands", and so on; else 1. */
+static double stated_scale(const struct query_planner *p, struct slice text)
+{
+    struct word_token word;
+    for (struct tokenizer it = { .text = text }; token_next(&it, &word);) {
+        for (enum word_role role = ROLE_THOUSAND; role <= ROLE_BILLION; role++) {
+            if (lexicon_has(p->question->language, role, &word)) {
+                return scale_of(role);
+            }
+        }
+    }
+    return 1;
+}
+
+/* Uses the number at `term`, with the scale or unit behind it. */
+static bool take_number(struct query_planner *p, size_t term, size_t column, double *out)
+{
+    const struct question_terms *q = p->question;
+    const struct word_token *t = &q->tokens[term];
+    struct quantity n;
+    if (!number_parse(token_slice(t), terms_decimal_mark(q), &n)) {
+        return false;
+    }
+    const struct slice before = line_strip(slice_make(q->text.data, t->begin), "$");
+    const bool has_minus = before.len > 1 && memcmp(before.data + before.len - 2, " -", 2) == 0;
+    *out = has_minus ? -n.value : n.value;
+    p->out->used |= term_bit(term);
+    if (term + 1 == q->len) {
+        return true;
+    }
+    const struct typed_column *c =
+        &p->table->columns[column == TABLE_EACH_CELL ? p->table->columns_len - 1 : column];
+    const double scale = scale_of(q->roles[term + 1]);
+    const bool is_in_cells = c->values_len > 1 && token_is_in(t + 1, c->values[1].text);
+    if (scale > 1 && !is_in_cells) {
+        const double stated = fmax(stated_scale(p, c->name), stated_scale(p, p->in->caption));
+        /* A report that does not state its scale mostly has that of the question. */
+        const bool is_guessed = stated == 1 && p->table->is_report;
+        *out *= is_guessed ? 1 : scale / stated;
+        planner__doubt(p, DOUBT_GUESSED_OPERATION, is_guessed ? 0.5f : 0);
+    }
+    if (scale > 1 || is_in_cells || q->roles[term + 1] == ROLE_PERCENT) {
+        p->out->used |= q->phrases[term + 1];
+    }
+    return true;
+}
+
+/* Returns the column that a comparison is about: the one that is named right behind its number, or
+ * else last before it. */
+static size_t compared_column(struct query_planner *p, size_t operator, size_t number)
+{
+    size_t link = planner__link_after(p, number);
+    if (!planner__names(p, link, COLUMN_NUMBER) || terms_first(p->links[link].own) > number + 2) {
+        link = LINK_NONE;
+        for (size_t i = 0; i < p->links_len; i++) {
+            const bool is_before = terms_first(p->links[i].own) < operator;
+            link = planner__names(p, i, COLUMN_NUMBER) && is_before ? i : link;
+        }
+    }
+    if (p->table->is_report) {
+        return TABLE_EACH_CELL;
+    }
+    if (link == LINK_NONE) {
+        return planner__implied_measure(p);
+    }
+    const struct table_link *l = &p->links[link];
+    p->uses[link] = LINK_QUALIFIES;
+    return l->members_len > 1 && l->members[1].missing == l->members[0].missing ? TABLE_NONE
+                                                                                : l->column;
+}
+
+/* `number` is TERM_NONE for a comparison with 0. */
+static bool add_comparison(struct query_planner *p, size_t operator, size_t number,
+                           enum table_test test)
+{
+    const size_t column = compared_column(p, operator, number == TERM_NONE ? operator : number);
+    if (column == TABLE_NONE ||
+        (column != TABLE_EACH_CELL && p->table->columns[column].has_mixed_units)) {
+        return false;
+    }
+    struct table_condition *c = add_condition(&p->shared, column, test, take_negation(p, operator));
+    p->out->used |= p->question->phrases[operator];
+    return c != NULL && (number == TERM_NONE || take_number(p, number, column, &c->number));
+}
+
+/* In "the average over 2018 and 2019" the number is a year. */
+static bool is_threshold(const struct query_planner *p, size_t term)
+{
+    if (term == TERM_NONE || (term_bit(term) & (p->linked | p->out->used)) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < p->question->dates_len; i++) {
+        const struct term_date *d = &p->question->dates[i];
+        if ((d->all & term_bit(term)) != 0 && (d->date.month != 0 || p->table->is_report)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool read_between(struct query_planner *p, size_t term)
+{
+    const size_t low = terms_operand(p->question, term);
+    size_t joint = low == TERM_NONE ? p->question->len : low + 1;
+    while (joint < p->question->len && joint < low + 3 && p->question->roles[joint] != ROLE_AND) {
+        joint++;
+    }
+    const size_t high = joint < p->question->len ? terms_operand(p->question, joint) : TERM_NONE;
+    const bool are_years = p->question->dates_len > 1 &&
+                           planner__date_column(p, false) != TABLE_NONE;
+    if (!is_threshold(p, low) || !is_threshold(p, high) || are_years) {
+        return true;
+    }
+    return add_comparison(p, term, low, TEST_AT_LEAST) &&
+           add_comparison(p, term, high, TEST_AT_MOST) &&
+           !p->shared.conditions[p->shared.conditions_len - 2].is_negated;
+}
+
+bool planner__read_comparisons(struct query_planner *p)
+{
+    const struct question_terms *q = p->question;
+    static const enum table_test tests[WORD_ROLES] = { [ROLE_MORE] = TEST_MORE,
+                                                       [ROLE_LESS] = TEST_LESS,
+                                                       [ROLE_AT_LEAST] = TEST_AT_LEAST,
+                                                       [ROLE_AT_MOST] = TEST_AT_MOST };
+    bool is_valid = true;
+    for (size_t i = 0; i < q->len && is_valid; i++) {
+        const enum word_role role = q->roles[i];
+        if ((q->phrases[i] & (p->linked | p->out->used)) != 0) {
+            continue;
+        }
+        if (role == ROLE_BETWEEN) {
+            is_valid = read_between(p, i);
+        } else if (role == ROLE_NEGATIVE) {
+            is_valid = add_comparison(p, i, TERM_NONE, TEST_LESS);
+        } else if (tests[role] != TEST_IN && is_threshold(p, terms_operand(q, i))) {
+            is_valid = add_comparison(p, i, terms_operand(q, i), tests[role]);
+        }
+    }
+    /* A number right behind the name of a column is its value, as in "on floor 3". */
+    for (size_t i = 0; i < p->links_len && is_valid && !p->table->is_report; i++) {
+        const size_t last = terms_last(p->links[i].terms);
+        const size_t number = terms_operand(q, last);
+        if (planner__names(p, i, COLUMN_NUMBER) && is_threshold(p, number) &&
+            (q->dates_len == 0 || number == last + 1)) {
+            is_valid = add_comparison(p, number, number, TEST_EQUAL);
+        }
+    }
+    return is_valid;
+}
+
+/* --- periods -------------------------------------------------------------------------------- */
+
+static struct asked_period period_of(const struct term_date *d)
+{
+    return (struct asked_period){ .low = date_key(&d->date),
+                                  .high = date_last_key(&d->date),
+                                  .terms = d->all };
+}
+
+/* Returns the term before a period that says how it is meant, such as "since", or TERM_NONE. */
+static size_t term_before(const struct query_planner *p, term_set period)
+{
+    for (size_t i = terms_first(period); i-- > 0;) {
+        const enum word_role role = p->question->roles[i];
+        if (role != ROLE_STOP && role != ROLE_YEAR && role != ROLE_LIGHT) {
+            return i;
+        }
+    }
+    return TERM_NONE;
+}
+
+static void open_period(struct query_planner *p, struct asked_period *period, size_t term)
+{
+    const enum word_role role = term == TERM_NONE ? ROLE_CONTENT : p->question->roles[term];
+    if (role == ROLE_MORE) {
+        p->out->used |= p->question->phrases[term]; /* as in "2019 over 2018" */
+    }
+    if (role < ROLE_AFTER || role > ROLE_UNTIL || (term_bit(term) & p->linked) != 0) {
+        return;
+    }
+    const struct asked_period was = *period;
+    period->low = role == ROLE_AFTER ? was.high + 1 : role == ROLE_SINCE ? was.low : 1;
+    period->high = role == ROLE_BEFORE ? was.low - 1 : role == ROLE_UNTIL ? was.high : DATE_KEY_MAX;
+    period->is_range = true;
+    p->out->used |= p->question->phrases[term];
+}
+
+/* "From 2017 to 2019", "2017-2019" and "between 2017 and 2019" also mean 2018. */
+static bool is_range(const struct query_planner *p)
+{
+    const struct question_terms *q = p->question;
+    if (p->periods_len != 2) {
+        return false;
+    }
+    const size_t first = term_before(p, p->periods[0].terms);
+    const size_t joint = term_before(p, p->periods[1].terms);
+    const size_t gap = q->tokens[terms_last(p->periods[0].terms)].end;
+    return q->roles[joint] == ROLE_TO || q->roles[joint] == ROLE_UNTIL ||
+           (first != TERM_NONE && q->roles[first] == ROLE_BETWEEN) ||
+           ((term_bit(joint) & p->periods[0].terms) != 0 &&
+            (line_begins(line_trim(line_from(q->text, gap)), "-") ||
+             line_begins(line_trim(line_from(q->text, gap)), "–")));
+}
+
+static bool has_year(struct slice text, uint32_t year)
+{
+    for (struct date d = { .end = 0 }; date_next(text, d.end, &d);) {
+        if (d.year == year) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static size_t count_dated_columns(const struct table *t)
+{
+    size_t count = 0;
+    for (size_t c = 0; c < t->columns_len; c++) {
+        count += t->columns[c].kind == COLUMN_NUMBER && t->columns[c].date != 0;
+    }
+    return count;
+}
+
+/* Finds out whether the period names columns or rows. If it names neither, the text around the
+ * table must have it, and *is_needed is false. */
+static bool place_period(struct query_planner *p, struct asked_period *period, bool *is_needed)
+{
+    const bool has_dated_names = count_dated_columns(p->table) > 0;
+    *is_needed = true;
+    period->column = TABLE_NONE;
+    for (size_t c = 0; c < p->table->columns_len; c++) {
+        const struct typed_column *column = &p->table->columns[c];
+        if (column->kind == COLUMN_NUMBER && planner__is_in_period(column, period)) {
+            const bool is_part = period->high - period->low == 299 && column->date % 10000 == 0;
+            planner__doubt(p, DOUBT_GUESSED_PERIOD, is_part ? 1 : 0);
+            return true;
+        }
+    }
+    period->column = planner__date_column(p, true);
+    if (period->column != TABLE_NONE) {
+        if (p->table->columns[period->column].kind == COLUMN_TEXT) {
+            period->low -= period->low % 10000; /* The words of the label have the day. */
+            period->high += 9999 - period->high % 10000;
+        }
+        return !has_dated_names;
+    }
+    const uint32_t year = period->low / 10000;
+    const bool is_in_caption = has_year(p->in->caption, year);
+    *is_needed = false;
+    planner__doubt(p, DOUBT_UNUSED_PERIOD, is_in_caption ? 0.3f : 1);
+    return !has_dated_names && p->periods_len == 1 && !period->is_range &&
+           (is_in_caption || has_year(p->in->prose, year));
+}
+
+/* Reads months that stand without a year, as in "the orders of March". */
+static bool read_months(struct query_planner *p)
+{
+    for (size_t i = 0; i < p->question->len; i++) {
+        const struct word_token *t = &p->question->tokens[i];
+        const bool is_open = (term_bit(i) & (p->linked | p->out->used)) == 0;
+        const unsigned month = is_open && (t->has_capital || t->len > 3 ||
+                                           p->question->language != IN_ENGLISH)
+                                   ? date_month(token_slice(t))
+                                   : 0;
+        const size_t column = month == 0 ? TABLE_NONE : planner__date_column(p, false);
+        if (column == TABLE_NONE) {
+            continue;
+        }
+        p->out->used |= term_bit(i);
+        if (!add_value(condition_for(&p->shared, column, TEST_MONTH, take_negation(p, i)), month)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool planner__read_periods(struct query_planner *p, bool joins_ranges)
+{
+    for (size_t i = 0; i < p->question->dates_len; i++) {
+        const struct term_date *d = &p->question->dates[i];
+        const struct asked_period period = period_of(d);
+        if ((d->year & (p->linked | p->out->used)) != 0) {
+            continue;
+        }
+        p->out->used |= d->all;
+        if (p->periods_len == 0 || p->periods[p->periods_len - 1].low != period.low) {
+            p->periods[p->periods_len++] = period;
+        }
+    }
+    if (joins_ranges && is_range(p)) {
+        struct asked_period *a = &p->periods[0];
+        a->low = a->low < a[1].low ? a->low : a[1].low;
+        a->high = a->high > a[1].high ? a->high : a[1].high;
+        a->is_range = true;
+        p->periods_len = 1;
+        (void)planner__take(p, ROLE_UNTIL);
+        (void)planner__take(p, ROLE_SINCE);
+    }
+    for (size_t i = 0; i < p->periods_len; i++) {
+        bool is_needed = true;
+        open_period(p, &p->periods[i], term_before(p, p->periods[i].terms));
+        if (!place_period(p, &p->periods[i], &is_needed)) {
+            return false;
+        }
+        p->periods_len -= !is_needed;
+    }
+    /* "For the 3 years" means all that the table has. */
+    for (size_t i = 0; i + 1 < p->question->len && p->periods_len == 0; i++) {
+        const struct word_token *t = &p->question->tokens[i];
+        const size_t place = lexicon_place(p->question->language, LIST_NUMBERS, token_slice(t));
+        const size_t count = place > 0                     ? place + 1
+                             : t->len == 1 && t->is_number ? (size_t)(t->text[0] - '0')
+                                                           : 0;
+        if (p->question->roles[i + 1] == ROLE_YEAR && count > 0 &&
+            count == count_dated_columns(p->table)) {
+            p->out->used |= term_bit(i);
+        }
+    }
+    return read_months(p);
+}
+
+/* --- all conditions ------------------------------------------------------------------------- */
+
+static bool add_link(struct query_planner *p, size_t link, struct table_selection *out)
+{
+    const struct table_link *l = &p->links[link];
+    struct table_condition *c = condition_for(out, l->column, TEST_IN, p->is_negated[link]);
+    for (size_t i = 0; i < l->members_len && l->members[i].missing <= l->members[0].missing; i++) {
+        if (!add_value(c, l->members[i].value)) {
+            return false;
+        }
+        planner__doubt(p, DOUBT_GUESSED_ROW,
+                       i > 0 && l->members[i].missing > 0 && !p->table->is_report ? 1 : 0);
+    }
+    return true;
+}
+
+bool planner__select_rows(struct query_planner *p, struct left_out without,
+                          struct table_selection *out)
+{
+    size_t named = 0;
+    size_t dated = 0;
+    bool has_group = false;
+    bool has_range = false;
+    *out = p->shared;
+    for (size_t i = 0; i < p->links_len; i++) {
+        if (!planner__has_values(p, i) || (without.links >> i & 1) != 0) {
+            continue;
+        }
+        if (!add_link(p, i, out)) {
+            return false;
+        }
+        has_group = has_group || p->links[i].column == TABLE_GROUP;
+        named += p->links[i].column != TABLE_GROUP && !p->is_negated[i];
+    }
+    for (size_t i = 0; i < p->periods_len; i++) {
+        const struct asked_period *period = &p->periods[i];
+        if (period->column == TABLE_NONE || (without.periods >> i & 1) != 0) {
+            continue;
+        }
+        struct table_condition *c = condition_for(out, period->column, TEST_DURING, false);
+        if (!add_value(c, period->low) || !add_value(c, period->high)) {
+            return false;
+        }
+        dated++;
+        has_range = has_range || period->is_range;
+    }
+    const bool may_name_total = named + dated > 0 &&
+                                (p->table->is_report || out->conditions_len == 1);
+    out->totals = may_name_total || p->table->rows_len == 1 ? TOTALS_INCLUDED : TOTALS_LEFT_OUT;
+    if (out->totals == TOTALS_LEFT_OUT && p->in->takes_stated &&
+        (p->table->is_report || (p->table->ends_with_total && out->conditions_len == 0))) {
+        const bool is_asked = has_group || terms_with(p->question, ROLE_SUM) != 0;
+        out->totals = TOTALS_ONLY;
+        planner__doubt(p, DOUBT_GUESSED_ROW, is_asked ? 0.3f : 1);
+    }
+    p->out->rows_named = has_range ? 0 : (named > 0 ? named : 1) * (dated > 0 ? dated : 1);
+    return true;
+}

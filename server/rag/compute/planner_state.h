@@ -1,0 +1,93 @@
+/* Planner state: a query while it is planned. planner.c chooses the operation, planner_rows.c the
+ * conditions, and planner_columns.c the columns.
+ *
+ * Private to these three files. Threads: one. */
+#ifndef SHOAL_SERVER_RAG_COMPUTE_PLANNER_STATE_H
+#define SHOAL_SERVER_RAG_COMPUTE_PLANNER_STATE_H
+
+#include "server/rag/compute/planner.h"
+
+#define LINK_NONE SIZE_MAX
+
+enum link_use {
+    LINK_OPEN,      /* Its values are a condition, or its columns are read. */
+    LINK_QUALIFIES, /* It only says which column a condition or a grouping is about. */
+    LINK_DROPPED,
+};
+
+struct asked_period {
+    uint32_t low, high; /* as date_key() */
+    term_set terms;
+    size_t column; /* whose cells have it; TABLE_NONE: the names of columns have it */
+    bool is_range;
+};
+
+/* What one operand of a calculation leaves to the other: links and periods, a bit for each. */
+struct left_out {
+    unsigned links, periods;
+};
+
+struct query_planner {
+    const struct planner_input *in;
+    const struct table *table;
+    const struct question_terms *question;
+    const struct table_link *links;
+    size_t links_len;
+    enum link_use uses[LINKS_MAX];
+    bool is_negated[LINKS_MAX];
+    term_set linked;
+    struct table_selection shared; /* conditions that do not come from links or periods */
+    struct asked_period periods[TERMS_DATES_MAX];
+    size_t periods_len;
+    struct planned_query *out;
+};
+
+/* Returns the first term of this role that is neither linked nor used, or TERM_NONE. */
+size_t planner__find(const struct query_planner *p, enum word_role role);
+/* Uses all such terms, and returns whether there was one. */
+bool planner__take(struct query_planner *p, enum word_role role);
+/* Returns the link that follows the term with only joining or light words between, or LINK_NONE. */
+size_t planner__link_after(const struct query_planner *p, size_t term);
+
+static inline void planner__doubt(struct query_planner *p, enum doubt doubt, float amount)
+{
+    float *d = &p->out->doubts.of[doubt];
+    *d = amount > *d ? amount : *d;
+}
+
+static inline bool planner__names(const struct query_planner *p, size_t link, enum column_kind kind)
+{
+    return link != LINK_NONE && p->links[link].names_columns && p->uses[link] != LINK_DROPPED &&
+           p->table->columns[p->links[link].column].kind == kind;
+}
+
+static inline bool planner__has_values(const struct query_planner *p, size_t link)
+{
+    return link != LINK_NONE && !p->links[link].names_columns && p->uses[link] == LINK_OPEN;
+}
+
+/* --- planner_rows.c; each returns false if the question cannot be planned ------------------- */
+
+/* Of values in one column, keeps those that the question joins, or else the best. With
+ * `keeps_pair`, two stay in any case. */
+void planner__drop_rivals(struct query_planner *p, bool keeps_pair);
+bool planner__read_comparisons(struct query_planner *p);
+bool planner__read_periods(struct query_planner *p, bool joins_ranges);
+bool planner__read_negations(struct query_planner *p, size_t subject);
+bool planner__select_rows(struct query_planner *p, struct left_out without,
+                          struct table_selection *out);
+/* Returns whether a value of a column without repeats is named, so that it picks one row. */
+bool planner__names_row(const struct query_planner *p);
+
+/* --- planner_columns.c ---------------------------------------------------------------------- */
+
+bool planner__is_in_period(const struct typed_column *column, const struct asked_period *period);
+/* Returns the column of numbers that a question means which names none, or TABLE_NONE. */
+size_t planner__implied_measure(struct query_planner *p);
+/* Returns the column of dates that the question names, or else the first one, or TABLE_NONE. */
+size_t planner__date_column(struct query_planner *p, bool with_text);
+/* Adds the columns of numbers that are meant. Returns false if there are none. */
+bool planner__select_measures(struct query_planner *p, struct left_out without,
+                              struct table_selection *out);
+
+#endif

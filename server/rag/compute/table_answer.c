@@ -1,0 +1,383 @@
+#include "server/rag/compute/table_answer.h"
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/scan.h"
+#include "server/rag/compute/planner.h"
+#include "text/parts.h"
+#include "text/sentence.h"
+
+#include <math.h>
+
+#define READINGS ((size_t)OPERATOR_READINGS * 4)
+#define CAPTION_BYTES_MAX (1u << 20)
+
+struct table_solver {
+    const struct table *table;
+    const struct question_terms *question;
+    struct slice caption, prose;
+    struct link_candidates candidates;
+    struct table_links links;
+    term_set in_caption, in_prose;
+    bool has_sentence;
+    struct planned_query plans[READINGS];
+    struct table_result results[READINGS];
+    size_t len;
+};
+
+/* --- the text around the table -------------------------------------------------------------- */
+
+static term_set terms_in(const struct question_terms *q, struct slice text)
+{
+    struct word_token word;
+    term_set found = 0;
+    for (struct tokenizer it = { .text = text }; token_next(&it, &word);) {
+        for (size_t i = 0; i < q->len; i++) {
+            const struct word_token *t = &q->tokens[i];
+            if (t->text[0] == word.text[0] &&
+                (token_is_alike(t, &word) || token_is_typo(t, &word))) {
+                found |= term_bit(i);
+            }
+        }
+    }
+    return found;
+}
+
+/* Returns whether the sentence has an amount, and not only dates. */
+static bool has_amount(struct slice sentence)
+{
+    struct word_token word;
+    struct date d = { .end = 0 };
+    bool has_date = date_next(sentence, 0, &d);
+    for (struct tokenizer it = { .text = sentence }; token_next(&it, &word);) {
+        while (has_date && d.end <= word.begin) {
+            has_date = date_next(sentence, d.end, &d);
+        }
+        if (word.is_number && (!word.is_aside || word.len > 1) &&
+            (!has_date || word.end <= d.begin)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void read_prose(struct table_solver *s)
+{
+    const term_set content = terms_with(s->question, ROLE_CONTENT);
+    struct sentence found;
+    for (struct sentence_iter it = sentence_iter(s->prose); sentence_next(&it, &found);) {
+        const struct slice sentence = slice_make(s->prose.data + found.begin,
+                                                 found.end - found.begin);
+        const term_set terms = parts_is_row(sentence) ? 0 : terms_in(s->question, sentence);
+        s->in_prose |= terms;
+        s->has_sentence = s->has_sentence ||
+                          (content != 0 && (content & ~terms) == 0 && has_amount(sentence));
+    }
+}
+
+/* The last sentences before a table introduce it, and the first column's name often has its unit.
+ */
+static void put_caption(const struct table *t, struct slice place, struct buf *out)
+{
+    struct sentence found;
+    size_t begin = 0;
+    for (struct sentence_iter it = sentence_iter(t->caption); sentence_next(&it, &found);) {
+        const char last = t->caption.data[found.end - 1];
+        begin = last == '.' || last == ':' ? found.begin : begin;
+    }
+    (void)buf_append_slice(out, line_from(t->caption, begin));
+    (void)buf_append_char(out, '\n');
+    (void)buf_append_slice(out, place);
+    if (t->key != TABLE_NONE) {
+        (void)buf_append_char(out, '\n');
+        (void)buf_append_slice(out, t->columns[t->key].name);
+    }
+}
+
+/* --- judging a result ----------------------------------------------------------------------- */
+
+static bool is_calculated(const struct table_query *q)
+{
+    return q->arithmetic != ARITHMETIC_NONE || q->order != ORDER_AS_WRITTEN ||
+           q->aggregate == AGGREGATE_SUM || q->aggregate == AGGREGATE_AVERAGE;
+}
+
+bool table_answer_is_sound(const struct table_query *q, const struct table_result *r)
+{
+    if (q->aggregate == AGGREGATE_COUNT) {
+        return q->arithmetic < ARITHMETIC_PERCENT_CHANGE || r->second.value != 0;
+    }
+    if (!is_calculated(q)) {
+        return r->first.count > 0 || q->first.columns_len == 0;
+    }
+    if (r->first.numbers == 0 || r->first.has_mixed_units) {
+        return false;
+    }
+    return q->arithmetic == ARITHMETIC_NONE ||
+           (r->second.numbers > 0 && !r->second.has_mixed_units &&
+            (q->arithmetic < ARITHMETIC_PERCENT_CHANGE || r->second.value != 0));
+}
+
+static bool is_percentage(const struct table *t, const struct selected *s)
+{
+    static const struct word_token percent = { .text = "percent", .len = 7 };
+    if (s->items_len == 0 || s->items[0].column == TABLE_NONE) {
+        return false;
+    }
+    const struct typed_column *column = &t->columns[s->items[0].column];
+    const struct slice cell = table_cell(t, s->items[0].row, s->items[0].column)->text;
+    /* Reports often give the sign only in the first row. */
+    return token_is_in(&percent, cell) || token_is_in(&percent, column->name) ||
+           (!column->has_mixed_units && token_is_in(&percent, column->values[1].text) &&
+            !number_has_currency(cell));
+}
+
+/* Returns the terms that the selected rows and columns have, although no link says so. */
+static term_set terms_in_result(const struct table_solver *s, const struct selected *part)
+{
+    term_set found = 0;
+    if (part->items_len == 0) {
+        return 0;
+    }
+    found = ~found;
+    for (size_t i = 0; i < part->items_len && i < 4; i++) {
+        const struct selected_item *item = &part->items[i];
+        term_set own = item->column == TABLE_NONE
+                           ? 0
+                           : terms_in(s->question, s->table->columns[item->column].name);
+        for (size_t c = 0; c < s->table->columns_len && part->rows <= 4; c++) {
+            if (s->table->columns[c].kind == COLUMN_TEXT) {
+                own |= terms_in(s->question, table_cell(s->table, item->row, c)->text);
+            }
+        }
+        found &= own;
+    }
+    return found;
+}
+
+static void doubt_words(const struct table_solver *s, const struct planned_query *plan,
+                        const struct table_result *r, struct doubts *d)
+{
+    const struct question_terms *q = s->question;
+    const term_set in_result = terms_in_result(s, &r->first) | terms_in_result(s, &r->second);
+    const term_set in_table = s->candidates.in_names | s->candidates.in_values;
+    for (size_t i = 0; i < q->len; i++) {
+        const term_set bit = term_bit(i);
+        const struct word_token *t = &q->tokens[i];
+        if ((bit & (plan->used | in_result)) != 0 || (q->phrases[i] & plan->used) != 0) {
+            continue;
+        }
+        const bool is_content = q->roles[i] == ROLE_CONTENT ||
+                                (q->roles[i] == ROLE_MONEY && s->table->is_report &&
+                                 lexicon_place(q->language, LIST_ANY_AMOUNT, token_slice(t)) == 0);
+        if (role_operates(q->roles[i]) && q->roles[i] != ROLE_NUMBER_OF) {
+            /* It may be a word of the caption, as in "due but not impaired". */
+            const term_set with_next = bit | term_bit(i + 1);
+            d->of[DOUBT_STRAY_OPERATOR] += (with_next & ~s->in_caption) == 0 && s->table->is_report
+                                               ? 0.2f
+                                               : 1;
+        }
+        if (!is_content) {
+            continue;
+        }
+        d->of[DOUBT_MODIFIER] += (bit & s->in_caption) == 0 && (term_bit(i + 1) & plan->labels) != 0
+                                     ? 1
+                                     : 0;
+        if ((bit & s->in_caption) != 0) {
+            d->of[DOUBT_CAPTION_WORD] += 1;
+        } else if ((bit & (in_table | s->in_prose)) != 0) {
+            d->of[(bit & in_table) != 0 ? DOUBT_OTHER_CELL : DOUBT_PROSE_WORD] += 1;
+        } else {
+            const bool is_name = t->is_number ||
+                                 (t->has_capital && i > 0 && q->language != IN_GERMAN);
+            d->of[DOUBT_UNKNOWN_WORD] += 1;
+            d->of[DOUBT_UNKNOWN_NAME] += is_name ? 1 : 0;
+            d->of[DOUBT_LOST_FILTER] = s->table->is_report ? 0 : 1;
+        }
+    }
+    const float unused = d->of[DOUBT_OTHER_CELL] + d->of[DOUBT_PROSE_WORD] +
+                         d->of[DOUBT_LOST_FILTER];
+    const bool reads_all = plan->rows_named == 0 || d->of[DOUBT_GUESSED_COLUMN] > 0;
+    d->of[DOUBT_LOST_FILTER] = !s->table->is_report && reads_all && unused > 0 ? 1 : 0;
+}
+
+static bool have_one_number(const struct selected *s)
+{
+    for (size_t i = 1; i < s->items_len; i++) {
+        if (s->items[i].number != s->items[0].number) {
+            return false;
+        }
+    }
+    return s->count == s->items_len;
+}
+
+/* Of rows that a report names alike, the first is taken. Any other operand of several cells must be
+ * a sum of records. */
+static bool settle_operand(const struct table *t, const struct table_query *q, struct selected *s,
+                           struct doubts *d)
+{
+    if (q->aggregate != AGGREGATE_NONE || s->cells == 1) {
+        return q->aggregate == AGGREGATE_COUNT || s->columns == 1;
+    }
+    if (t->is_report && s->columns == 1 && s->numbers == s->cells &&
+        (s->cells <= 3 || have_one_number(s))) {
+        d->of[DOUBT_MORE_ROWS] = have_one_number(s) ? d->of[DOUBT_MORE_ROWS] : 1;
+        s->value = s->items[0].number;
+        s->count = s->cells = s->numbers = s->rows = s->items_len = 1;
+        return true;
+    }
+    d->of[DOUBT_GUESSED_OPERATION] += 0.5f;
+    return !t->is_report && s->columns == 1;
+}
+
+static bool judge_arithmetic(const struct table *t, struct table_answer *a)
+{
+    struct table_result *r = &a->result;
+    if (!settle_operand(t, &a->query, &r->first, &a->doubts) ||
+        !settle_operand(t, &a->query, &r->second, &a->doubts)) {
+        return false;
+    }
+    if (a->query.aggregate == AGGREGATE_NONE && r->first.cells == 1 && r->second.cells == 1 &&
+        r->first.items[0].row == r->second.items[0].row &&
+        r->first.items[0].column == r->second.items[0].column) {
+        return false;
+    }
+    if (a->query.arithmetic != ARITHMETIC_SHARE) {
+        return true;
+    }
+    /* The part and the whole are named in either order. */
+    if (fabs(r->first.value) > fabs(r->second.value)) {
+        const struct selected whole = r->first;
+        const struct table_selection selection = a->query.first;
+        r->first = r->second;
+        r->second = whole;
+        a->query.first = a->query.second;
+        a->query.second = selection;
+    }
+    return !is_percentage(t, &r->first);
+}
+
+/* Compares the shape of a result with what was asked for. Returns false if it is no answer. */
+static bool judge_shape(const struct table *t, const struct planned_query *plan,
+                        struct table_answer *a)
+{
+    struct table_query *q = &a->query;
+    const struct selected *s = &a->result.first;
+    if (!table_answer_is_sound(q, &a->result) || (plan->wants_percent && !is_percentage(t, s))) {
+        return false;
+    }
+    if (q->arithmetic != ARITHMETIC_NONE) {
+        return judge_arithmetic(t, a);
+    }
+    if (s->cells == 1 && t->is_report &&
+        (q->order != ORDER_AS_WRITTEN || q->aggregate == AGGREGATE_AVERAGE)) {
+        return false;
+    }
+    if (s->cells == 1 && q->aggregate == AGGREGATE_SUM && q->group_by == TABLE_NONE) {
+        q->aggregate = AGGREGATE_NONE;
+        a->doubts.of[DOUBT_GUESSED_ROW] += t->is_report && !t->is_total[s->items[0].row] ? 0.5f : 0;
+    }
+    /* The larger loss is the smaller number. */
+    if (q->order != ORDER_AS_WRITTEN && s->items[0].number <= 0 && s->value < 0) {
+        a->doubts.of[DOUBT_GUESSED_OPERATION] += 1;
+    }
+    /* To show more cells than were asked for does less harm than to calculate with them. */
+    const float harm = is_calculated(q) ? 2 : 1;
+    const bool has_more_rows = plan->rows_named > 0 && s->rows > plan->rows_named;
+    const bool has_fewer = t->is_report && q->first.conditions_len > 0 && s->cells > 0 &&
+                           s->rows < plan->rows_named && q->aggregate != AGGREGATE_COUNT;
+    a->doubts.of[DOUBT_MORE_ROWS] = has_more_rows && !have_one_number(s) ? harm : has_fewer ? 1 : 0;
+    a->doubts.of[DOUBT_MORE_COLUMNS] = plan->columns_named > 0 && s->columns > plan->columns_named
+                                           ? harm
+                                           : 0;
+    a->doubts.of[DOUBT_NO_ROWS] = s->cells > 0 ? 0 : t->is_report || plan->rows_named > 0 ? 3 : 1;
+    return !(has_more_rows && is_calculated(q) && t->is_report);
+}
+
+/* --- the whole ------------------------------------------------------------------------------ */
+
+/* Plans one reading, and keeps its answer if that is the best so far. */
+static enum shoal_err try_reading(struct table_solver *s, const struct planner_input *in,
+                                  struct table_answer *best, struct errbuf *why)
+{
+    struct planned_query *plan = &s->plans[s->len];
+    struct table_result *result = &s->results[s->len];
+    if (!planner_make(in, plan)) {
+        return SHOAL_OK;
+    }
+    size_t same = 0;
+    while (!table_query_is_equal(&s->plans[same].query, &plan->query)) {
+        same++;
+    }
+    if (same == s->len) {
+        const enum shoal_err rc = table_query_run(s->table, &plan->query, result, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        s->len++;
+    }
+    struct table_answer a = { .query = plan->query,
+                              .result = s->results[same],
+                              .doubts = plan->doubts,
+                              .is_linked = best->is_linked };
+    if (!judge_shape(s->table, plan, &a)) {
+        return SHOAL_OK;
+    }
+    doubt_words(s, plan, &a.result, &a.doubts);
+    a.doubts.of[DOUBT_SENTENCE] = s->has_sentence && !is_calculated(&a.query) ? 1 : 0;
+    a.confidence = doubts_confidence(&a.doubts);
+    if (a.confidence > best->confidence) {
+        *best = a;
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err try_readings(struct table_solver *s, struct table_answer *best,
+                                   struct errbuf *why)
+{
+    const unsigned variants = s->table->columns[TABLE_GROUP].filled > 0 ? 4 : 2;
+    struct planner_input in = { .table = s->table,
+                                .question = s->question,
+                                .links = &s->links,
+                                .caption = s->caption,
+                                .prose = s->prose };
+    enum shoal_err rc = SHOAL_OK;
+    for (enum operator_reading r = 0; r < OPERATOR_READINGS && rc == SHOAL_OK; r++) {
+        linking_choose(s->table, s->question, &s->candidates, r, &s->links);
+        best->is_linked = best->is_linked || s->links.len > 0;
+        for (unsigned v = 0; v < variants && rc == SHOAL_OK; v++) {
+            in.takes_stated = ((v & 1) == 0) == s->table->is_report;
+            in.ignores_groups = (v & 2) != 0;
+            rc = try_reading(s, &in, best, why);
+        }
+    }
+    return rc;
+}
+
+enum shoal_err table_answer_find(const struct table *t, const struct question_terms *question,
+                                 const struct table_context *context, struct table_answer *out,
+                                 struct errbuf *why)
+{
+    struct buf caption;
+    memset(out, 0, sizeof(*out));
+    if (t->rows_len == 0) {
+        return SHOAL_OK;
+    }
+    buf_init(&caption, CAPTION_BYTES_MAX);
+    put_caption(t, context->place, &caption);
+    struct table_solver *s = mem_calloc(1, sizeof(*s));
+    enum shoal_err rc = s == NULL || caption.failed != SHOAL_OK ? SHOAL_ENOMEM : SHOAL_OK;
+    if (rc == SHOAL_OK) {
+        s->table = t;
+        s->question = question;
+        s->caption = buf_slice(&caption);
+        s->prose = context->prose;
+        s->in_caption = terms_in(question, s->caption);
+        read_prose(s);
+        linking_find(t, question, &s->candidates);
+        rc = try_readings(s, out, why);
+    }
+    mem_free(s);
+    buf_release(&caption);
+    return rc;
+}

@@ -1,0 +1,102 @@
+/* Table query: a typed query on one table, and its result. SQLite runs it.
+ *
+ * A query refers to columns and values by their numbers, so no text of a user or a model becomes
+ * SQL.
+ *
+ * Threads: any. It uses no file. */
+#ifndef SHOAL_SERVER_RAG_COMPUTE_TABLE_QUERY_H
+#define SHOAL_SERVER_RAG_COMPUTE_TABLE_QUERY_H
+
+#include "server/rag/compute/table.h"
+
+#define CONDITIONS_MAX 8
+#define CONDITION_VALUES_MAX 64
+#define SELECTION_COLUMNS_MAX 24
+#define SELECTED_ITEMS_MAX 40  /* that a result lists; it counts and sums all */
+#define DATE_KEY_MAX 99999999u /* ends a period that is open; 1 begins one */
+/* In place of a condition's column: each of the selected cells. */
+#define TABLE_EACH_CELL (SIZE_MAX - 1)
+
+enum table_test {
+    TEST_IN,     /* the cell is one of `values`, of which 0 is the empty one */
+    TEST_DURING, /* its date lies between values[0] and values[1], or those of a further pair */
+    TEST_MONTH,  /* its date has one of `values` as its month */
+    TEST_EQUAL,  /* These compare its number with `number`. */
+    TEST_LESS,
+    TEST_AT_MOST,
+    TEST_MORE,
+    TEST_AT_LEAST,
+};
+
+struct table_condition {
+    size_t column;
+    enum table_test test;
+    bool is_negated;
+    double number;
+    uint32_t values[CONDITION_VALUES_MAX];
+    size_t values_len;
+};
+
+enum total_rows { TOTALS_LEFT_OUT, TOTALS_INCLUDED, TOTALS_ONLY };
+
+/* The cells of some columns, in the rows that meet all conditions. */
+struct table_selection {
+    struct table_condition conditions[CONDITIONS_MAX];
+    size_t conditions_len;
+    size_t columns[SELECTION_COLUMNS_MAX]; /* none: each row counts as one cell */
+    size_t columns_len;
+    enum total_rows totals;
+};
+
+enum table_aggregate { AGGREGATE_NONE, AGGREGATE_COUNT, AGGREGATE_SUM, AGGREGATE_AVERAGE };
+enum table_order { ORDER_AS_WRITTEN, ORDER_LARGEST, ORDER_SMALLEST };
+enum table_arithmetic {
+    ARITHMETIC_NONE,
+    ARITHMETIC_DIFFERENCE, /* first - second */
+    ARITHMETIC_CHANGE,     /* the same, and in per cent of the second */
+    ARITHMETIC_PERCENT_CHANGE,
+    ARITHMETIC_RATIO, /* first / second */
+    ARITHMETIC_SHARE, /* the same in per cent */
+};
+
+struct table_query {
+    struct table_selection first;
+    struct table_selection second;  /* only for arithmetic */
+    enum table_aggregate aggregate; /* of each selection, or of each group */
+    enum table_arithmetic arithmetic;
+    size_t group_by;    /* a column; TABLE_NONE: the cells are not grouped */
+    bool counts_groups; /* The answer is their number. */
+    enum table_order order;
+    size_t limit; /* of an ordered result; items that tie with the last one are kept too */
+};
+
+/* A cell, or a group with the row of its first cell. */
+struct selected_item {
+    size_t row;
+    size_t column; /* TABLE_NONE: the whole row */
+    double number; /* NaN: it has none */
+};
+
+struct selected {
+    struct selected_item items[SELECTED_ITEMS_MAX];
+    size_t items_len;
+    size_t count;         /* of all items */
+    size_t cells;         /* of all selected cells */
+    size_t numbers;       /* cells that have one */
+    size_t rows, columns; /* that have a selected cell */
+    double value;         /* the aggregate, or else the sum */
+    bool has_mixed_units;
+};
+
+struct table_result {
+    struct selected first, second;
+};
+
+bool table_query_is_equal(const struct table_query *a, const struct table_query *b);
+
+/* Empty cells are not selected. A dash counts as 0 in a report, and elsewhere as no number.
+ * SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err table_query_run(const struct table *t, const struct table_query *q,
+                                                struct table_result *out, struct errbuf *why);
+
+#endif

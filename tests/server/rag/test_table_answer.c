@@ -1,0 +1,269 @@
+/* Questions to tables, from the text of their rows to the words of the answer. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/json/json.h"
+#include "server/rag/compute/model_query.h"
+#include "server/rag/compute/table_wording.h"
+
+#define SURE 0.8f
+#define ARENA_MAX (256u << 20)
+
+static const char orders[] =
+    "Order: 1001 | Day: 2024-11-03 | Customer: Birch Cafe | Amount: 120 | Status: paid\n"
+    "Order: 1002 | Day: 2024-12-24 | Customer: Harbour Inn | Amount: 45 | Status: open\n"
+    "Order: 1003 | Day: 2025-01-09 | Customer: Birch Cafe | Amount: 30 | Status: paid\n"
+    "Order: 1004 | Day: 2025-03-15 | Customer: Mill Bakery | Amount: 260 | Status: overdue\n"
+    "Order: 1005 | Day: 2025-03-20 | Customer: Birch Cafe | Amount: 65 | Status: open\n"
+    "Order: Total | Amount: 520";
+
+static const char report[] = "Our costs were as follows, in thousands of euros:\n\n"
+                             "Year ended 31 March\n\n"
+                             "Home | Rent of premises | 2026: 1,418 | 2025: 1,395\n"
+                             "Home | Insurance | 2026: 64 | 2025: 58\n"
+                             "Abroad | Insurance | 2026: 12 | 2025: —\n"
+                             "Less: refunds | 2026: (94) | 2025: (53)\n"
+                             "Total | 2026: 1,400 | 2025: 1,400";
+
+struct table_case {
+    const char *question;
+    const char *answer; /* NULL: the table must not answer surely */
+};
+
+static void read_table(struct slice text, struct arena *arena, struct table *out)
+{
+    struct table_extent extent;
+    arena_init(arena, ARENA_MAX);
+    assert_true(table_find(text, 0, &extent));
+    assert_int_equal(table_read(&extent, arena, out), SHOAL_OK);
+}
+
+static void check(struct slice text, const struct table_case *cases, size_t len)
+{
+    const struct table_context context = { .prose = text.len < 4096 ? text : SLICE_LIT("") };
+    struct arena arena;
+    struct table table;
+    size_t failed = 0;
+    read_table(text, &arena, &table);
+    for (const struct table_case *c = cases; c < cases + len; c++) {
+        struct question_terms terms;
+        struct table_answer a;
+        struct table_wording w = { .sources_len = 0 };
+        assert_true(terms_read(slice_from_str(c->question), &terms));
+        assert_int_equal(table_answer_find(&table, &terms, &context, &a, NULL), SHOAL_OK);
+        buf_init(&w.text, 1u << 20);
+        if (a.confidence > 0) {
+            table_wording_put(&table, &a.query, &a.result, terms.language, &w);
+            assert_true(w.sources_len > 0);
+        }
+        if (c->answer == NULL ? a.confidence >= SURE
+                              : a.confidence < SURE || !slice_is(buf_slice(&w.text), c->answer)) {
+            print_error("%s\n  %.2f %s\n", c->question, (double)a.confidence, buf_cstr(&w.text));
+            failed++;
+        }
+        buf_release(&w.text);
+    }
+    arena_release(&arena);
+    assert_int_equal(failed, 0);
+}
+
+#define CHECK(text, cases) check(slice_from_str(text), cases, sizeof(cases) / sizeof((cases)[0]))
+
+static void test_records_are_filtered_counted_and_summed(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "What is the amount of order 1004?", "Order 1004, Amount: 260" },
+        { "What is the total amount for Birch Cafe?",
+          "Sum (Amount; Customer: Birch Cafe): 120 + 30 + 65 = 215" },
+        { "What is the average amount?", "Average (Amount): (120 + 45 + 30 + 260 + 65) / 5 = 104" },
+        { "How many orders are there?", "Count (rows): 5 (1001, 1002, 1003, 1004, 1005)" },
+        { "How many orders are not paid?", "Count (Status: not paid): 3 (1002, 1004, 1005)" },
+        { "How many unpaid orders are over 50?",
+          "Count (Amount > 50; Status: not paid): 2 (1004, 1005)" },
+        { "How many customers are there?",
+          "Count (Customer): 3 (Birch Cafe, Harbour Inn, Mill Bakery)" },
+        { "How many orders were there in March 2025?", "Count (Day: 2025-03): 2 (1004, 1005)" },
+        { "How many orders were there before 2025?", "Count (Day: ≤ 2024): 2 (1001, 1002)" },
+        { "Which orders are over 900?", NULL },
+        { "Which order has the highest amount?",
+          "Order: 1004 | Day: 2025-03-15 | Customer: Mill Bakery | Amount: 260 | Status: overdue" },
+        { "Which customer has the most orders?", "Count (rows): Birch Cafe: 3" },
+        { "What is the total amount per status except paid?",
+          "Sum (Amount; Status: not paid):\n- open: 110\n- overdue: 260" },
+        { "What percentage of the orders is paid?",
+          "Count (Status: paid) / Count (rows): 2 / 5 = 40%" },
+    };
+    CHECK(orders, cases);
+}
+
+static void test_reports_are_read_by_row_and_year(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "What was the rent of premises in 2025?",
+          "Home, Rent of premises, 2025: 1,395 (in thousands of euros)" },
+        { "What did insurance cost abroad in 2026?",
+          "Abroad, Insurance, 2026: 12 (in thousands of euros)" },
+        { "What was the change in insurance abroad from 2025 to 2026?",
+          "Abroad, Insurance, 2025 → 2026: 12 - 0 = 12 (in thousands of euros)" },
+        { "What was the percentage change in the rent of premises between 2026 and 2025?",
+          "Home, Rent of premises, 2025 → 2026: (1,418 - 1,395) / 1,395 = 1.65%" },
+        { "What is the ratio of the rent of premises to the total in 2026?",
+          "Home, Rent of premises, 2026 / Total, 2026: 1,418 / 1,400 = 1.01" },
+        { "In which year was the rent of premises higher?",
+          "Home, Rent of premises, 2026: 1,418 (in thousands of euros)" },
+    };
+    CHECK(report, cases);
+}
+
+static void test_what_a_table_does_not_say_is_not_answered(void **state)
+{
+    (void)state;
+    static const struct table_case of_records[] = {
+        { "How many orders were cancelled?", NULL },
+        { "What is the total amount for Rose Garden?", NULL },
+        { "Why is order 1004 overdue?", NULL },
+        { "Is order 1004 paid?", NULL },
+        { "What is the median amount?", NULL },
+        { "Where is Harbour Inn?", NULL },
+    };
+    static const struct table_case of_reports[] = {
+        { "What was the rent of premises in 2019?", NULL },
+        { "What was the average rent of premises from 2024 to 2026?", NULL },
+        { "What was the rent of machines in 2025?", NULL },
+        { "What is insurance?", NULL },
+    };
+    static const struct table_case of_mixed_units[] = {
+        { "What is the total size?", NULL },
+        { "Which app has a size over 10?", NULL },
+        { "What is the size of Maps?", "Maps, Size: 1.2 GB" },
+    };
+    CHECK(orders, of_records);
+    CHECK(report, of_reports);
+    CHECK("App: Mail | Size: 17.8 MB\nApp: Maps | Size: 1.2 GB", of_mixed_units);
+}
+
+static void test_other_languages_have_their_words_and_numbers(void **state)
+{
+    (void)state;
+    static const struct table_case german[] = {
+        { "Wie hoch ist der Gesamtbetrag ohne Vogt?",
+          "Summe (Betrag; Kunde: nicht Vogt): 1.200,00 + 0,50 = 1.200,50 €" },
+    };
+    static const struct table_case french[] = {
+        { "Combien de ventes ne sont pas livrées ?", "Nombre (État: pas livrée): 1 (2)" },
+    };
+    static const struct table_case spanish[] = {
+        { "¿Cuál es el importe medio?", "Promedio (Importe): (10 + 15) / 2 = 12.5" },
+    };
+    CHECK("Kunde: Vogt | Betrag: 9,90 €\nKunde: Adler | Betrag: 1.200 €\nKunde: Roth | Betrag: "
+          "0,50 €",
+          german);
+    CHECK("Vente: 1 | État: livrée\nVente: 2 | État: annulée", french);
+    CHECK("Cliente: Sol | Importe: 10\nCliente: Luna | Importe: 15", spanish);
+}
+
+/* Earlier releases took only the first row of a head for names, or none without <th>. */
+static void test_rows_of_earlier_releases_find_their_years(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "What was the rent in 2025?", "Rent, 2025: 395" },
+        { "What was the fuel in 2024?", "Fuel, 2024: 129" },
+    };
+    CHECK("2026 | Year ended 31 March: 2025 | 2024\nRent | 418 | Year ended 31 March: 395 | 371\n"
+          "Fuel | 152 | Year ended 31 March: 187 | 129",
+          cases);
+    CHECK("| 2026 | 2025 | 2024\nRent | 418 | 395 | 371\nFuel | 152 | 187 | 129", cases);
+}
+
+static void test_all_rows_count_also_behind_a_repeated_caption(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "What is the total amount for shop 7?",
+          "Sum (Amount; Shop: Shop 7): 250.00 (1000 rows)" },
+        { "What is the amount of sale 99999?", "Sale 99999, Amount: 0.25" },
+    };
+    struct buf text;
+    buf_init(&text, ARENA_MAX);
+    for (int i = 0; i < 100000; i++) {
+        (void)buf_append_str(&text, i == 0 ? "Sales\n\n" : i % 30000 == 0 ? "\nSales\n\n" : "");
+        (void)buf_printf(&text, "Sale: %d | Shop: Shop %d | Amount: 0.25\n", i + 1, i % 100);
+    }
+    CHECK(buf_cstr(&text), cases);
+    buf_release(&text);
+}
+
+static void test_a_table_with_too_many_columns_is_refused(void **state)
+{
+    (void)state;
+    struct buf text;
+    struct arena arena;
+    struct table_extent extent;
+    struct table table;
+    buf_init(&text, ARENA_MAX);
+    arena_init(&arena, ARENA_MAX);
+    for (int i = 0; i < TABLE_COLUMNS_MAX; i++) {
+        (void)buf_printf(&text, "%sC%d: 1", i == 0 ? "" : " | ", i);
+    }
+    assert_true(table_find(buf_slice(&text), 0, &extent));
+    assert_int_equal(table_read(&extent, &arena, &table), SHOAL_ETOOBIG);
+    arena_release(&arena);
+    buf_release(&text);
+}
+
+static bool reads_query(const struct table *t, const char *where, struct table_query *out)
+{
+    struct question_terms terms;
+    struct json_doc *doc = NULL;
+    struct buf json;
+    buf_init(&json, 1024);
+    (void)buf_printf(&json, "{\"operation\":\"sum\",\"column\":\"Amount\",\"where\":[%s]}", where);
+    assert_true(terms_read(SLICE_LIT("What came in from sales over 100?"), &terms));
+    assert_int_equal(json_parse(buf_slice(&json), &doc, NULL), SHOAL_OK);
+    const bool is_read = model_query_read(t, &terms, json_root(doc), out);
+    json_free(doc);
+    buf_release(&json);
+    return is_read;
+}
+
+static void test_a_model_may_only_name_what_table_and_question_have(void **state)
+{
+    (void)state;
+    struct arena arena;
+    struct table t;
+    struct table_query q;
+    struct table_result r;
+    read_table(SLICE_LIT(orders), &arena, &t);
+    assert_true(reads_query(&t,
+                            "{\"column\":\"Amount\",\"is\":\">\",\"value\":\"100\"},"
+                            "{\"column\":\"Status\",\"is\":\"!=\",\"value\":\"Paid\"}",
+                            &q));
+    assert_int_equal(table_query_run(&t, &q, &r, NULL), SHOAL_OK);
+    assert_true(r.first.value == 260);
+    assert_false(reads_query(&t, "{\"column\":\"Amount\",\"is\":\">\",\"value\":\"110\"}", &q));
+    assert_false(reads_query(&t, "{\"column\":\"Status\",\"is\":\"=\",\"value\":\"lost\"}", &q));
+    assert_false(reads_query(&t, "{\"column\":\"Town\",\"is\":\"=\",\"value\":\"paid\"}", &q));
+    arena_release(&arena);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_records_are_filtered_counted_and_summed),
+        cmocka_unit_test(test_reports_are_read_by_row_and_year),
+        cmocka_unit_test(test_what_a_table_does_not_say_is_not_answered),
+        cmocka_unit_test(test_other_languages_have_their_words_and_numbers),
+        cmocka_unit_test(test_rows_of_earlier_releases_find_their_years),
+        cmocka_unit_test(test_all_rows_count_also_behind_a_repeated_caption),
+        cmocka_unit_test(test_a_table_with_too_many_columns_is_refused),
+        cmocka_unit_test(test_a_model_may_only_name_what_table_and_question_have),
+    };
+    return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
+}
