@@ -1,5 +1,6 @@
 #include "text/document.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -63,6 +64,46 @@ bool document_has_ocr(const struct document *document, size_t begin, size_t end)
         }
     }
     return false;
+}
+
+bool page_box_is_valid(struct page_box b)
+{
+    return b.page > 0 && b.left <= b.right && b.right <= PAGE_BOX_UNITS && b.top <= b.bottom &&
+           b.bottom <= PAGE_BOX_UNITS;
+}
+
+static size_t add_box(struct page_box *boxes, size_t len, struct page_box b)
+{
+    const int near = PAGE_BOX_UNITS / 40;
+    struct page_box *last = len > 0 && boxes[len - 1].page == b.page ? &boxes[len - 1] : NULL;
+    const bool is_below = last != NULL && b.top >= last->top && b.top <= last->bottom + near &&
+                          abs(b.left - last->left) <= 2 * near;
+    if (is_below || (last != NULL && len == DOCUMENT_BOXES_MAX)) {
+        last->left = b.left < last->left ? b.left : last->left;
+        last->top = b.top < last->top ? b.top : last->top;
+        last->right = b.right > last->right ? b.right : last->right;
+        last->bottom = b.bottom > last->bottom ? b.bottom : last->bottom;
+    } else if (len < DOCUMENT_BOXES_MAX) {
+        boxes[len++] = b;
+    }
+    return len;
+}
+
+size_t document_boxes(const struct document *document, size_t begin, size_t end,
+                      struct page_box out[DOCUMENT_BOXES_MAX])
+{
+    const size_t after = mark_after(document, begin);
+    size_t len = 0;
+    uint32_t done = 0; /* A long block has several marks. */
+    for (size_t i = after - (after > 0);
+         i < document->places_len && document->places[i].begin < end; i++) {
+        const struct place place = document->places[i].place;
+        for (uint32_t k = 0; k < place.boxes_len && place.first_box >= done; k++) {
+            len = add_box(out, len, document->boxes[place.first_box + k]);
+        }
+        done = place.boxes_len > 0 ? place.first_box + place.boxes_len : done;
+    }
+    return len;
 }
 
 struct place document_place(const struct document *document, size_t offset)

@@ -27,11 +27,24 @@ struct section {
     size_t end;
 };
 
+#define PAGE_BOX_UNITS 10000 /* in the width, and in the height, of a page */
+
+/* A rectangle on a page as a viewer shows it, from the upper left corner. */
+struct page_box {
+    uint32_t page; /* from 1 */
+    uint16_t left;
+    uint16_t top;
+    uint16_t right;
+    uint16_t bottom;
+};
+
 /* Where in the source file something stands. */
 struct place {
-    uint32_t page; /* from 1; 0: unknown, or the file has no pages */
-    uint32_t line; /* from 1; 0: unknown */
-    bool is_ocr;   /* OCR has read the page. */
+    uint32_t page;      /* from 1; 0: unknown, or the file has no pages */
+    uint32_t line;      /* from 1; 0: unknown */
+    bool is_ocr;        /* OCR has read the page. */
+    uint32_t first_box; /* The block fills these of document.boxes. */
+    uint32_t boxes_len;
 };
 
 /* From byte `begin` of the text on, up to the next mark. Each newline of the text is one of the
@@ -61,7 +74,8 @@ struct document {
     size_t sections_len;
     struct place_mark *places; /* in order; ask document_place() */
     size_t places_len;
-    struct group *groups; /* by begin */
+    struct page_box *boxes; /* ask document_boxes() */
+    struct group *groups;   /* by begin */
     size_t groups_len;
 };
 
@@ -74,5 +88,14 @@ SHOAL_MUST_CHECK enum shoal_err document_format_parse(struct slice word, enum do
 struct place document_place(const struct document *document, size_t offset);
 /* Whether OCR has read any of document.text[begin..end). */
 bool document_has_ocr(const struct document *document, size_t begin, size_t end);
+
+#define DOCUMENT_BOXES_MAX 64
+
+/* Writes the rectangles of the blocks that document.text[begin..end) has a part of, and returns
+ * their number. Blocks below one another share one. Those beyond the limit widen the last one if
+ * they are on its page, and else are left out. */
+size_t document_boxes(const struct document *document, size_t begin, size_t end,
+                      struct page_box out[DOCUMENT_BOXES_MAX]);
+bool page_box_is_valid(struct page_box box);
 
 #endif

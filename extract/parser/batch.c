@@ -56,6 +56,7 @@ void batch__put_result(const struct parser_job *job, struct buf *out)
         put_string(out, c->heading);
         put_string(out, c->text);
         (void)buf_append(out, numbers, sizeof(numbers));
+        put_string(out, slice_make(c->boxes, c->boxes_len * sizeof(*c->boxes)));
     }
 }
 
@@ -114,6 +115,26 @@ static void take_chunk(struct batch_reader *r, size_t text_len, struct text_chun
     r->is_bad |= c->begin >= c->end || c->end - c->begin > c->text.len;
 }
 
+static enum shoal_err take_boxes(struct batch_reader *r, struct arena *arena, struct text_chunk *c)
+{
+    const size_t size = sizeof(*c->boxes);
+    const struct slice bytes = take_bytes(r, take_number(r, DOCUMENT_BOXES_MAX * size));
+    r->is_bad |= bytes.len % size != 0;
+    if (bytes.len == 0 || r->is_bad) {
+        return SHOAL_OK;
+    }
+    void *boxes = arena_alloc(arena, bytes.len);
+    if (boxes == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    c->boxes = memcpy(boxes, bytes.data, bytes.len);
+    c->boxes_len = bytes.len / size;
+    for (size_t i = 0; i < c->boxes_len; i++) {
+        r->is_bad |= !page_box_is_valid(c->boxes[i]);
+    }
+    return SHOAL_OK;
+}
+
 /* The metadata goes into payloads as it is, so it must be one JSON object and nothing more. */
 static enum shoal_err check_metadata(struct slice metadata)
 {
@@ -146,6 +167,9 @@ static enum shoal_err take_result(struct batch_reader *r, struct arena *arena,
         }
         for (size_t i = 0; i < job->chunks_len; i++) {
             take_chunk(r, job->text_len, &job->chunks[i]);
+            if (take_boxes(r, arena, &job->chunks[i]) != SHOAL_OK) {
+                return SHOAL_ENOMEM;
+            }
         }
     }
     return job->metadata.len == 0 ? SHOAL_OK : check_metadata(job->metadata);

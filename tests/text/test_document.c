@@ -172,6 +172,42 @@ static void test_places(void **state)
                  DOCUMENT_HTML);
 }
 
+static void check_boxes(const struct document *d, const char *part, const char *expected)
+{
+    struct page_box boxes[DOCUMENT_BOXES_MAX];
+    char got[256] = "";
+    const char *at = memmem(d->text.data, d->text.len, part, strlen(part));
+    assert_non_null(at);
+    const size_t begin = (size_t)(at - d->text.data);
+    const size_t len = document_boxes(d, begin, begin + strlen(part), boxes);
+    for (const struct page_box *b = boxes; b < boxes + len; b++) {
+        snprintf(got + strlen(got), sizeof(got) - strlen(got), "%u %u %u %u %u,", b->page, b->left,
+                 b->top, b->right, b->bottom);
+    }
+    assert_string_equal(got, expected);
+}
+
+static void test_boxes(void **state)
+{
+    (void)state;
+    static const char source[] =
+        "<p data-page=1 data-boxes='1 100 100 900 200'>One.</p>"
+        "<p data-boxes='1 100 250 950 300,2 100 100 900 150'>Two.</p>"
+        "<table data-page=2><tr data-boxes='2 100 5000 900 5100'><td>Three<td>3"
+        "<tr data-boxes='2 100 5100 900 5200'><td>Four<td>4</table>"
+        "<p data-boxes='2 100 100 10001 200'>Five.</p><p data-page=3>Six.</p>";
+    struct arena arena;
+    struct document d;
+    arena_init(&arena, ARENA_MAX);
+    assert_int_equal(document_parse(slice_from_str(source), DOCUMENT_HTML, &arena, &d, NULL),
+                     SHOAL_OK);
+    check_boxes(&d, "One.", "1 100 100 900 200,");
+    check_boxes(&d, "One.\n\nTwo.", "1 100 100 950 300,2 100 100 900 150,");
+    check_boxes(&d, "Four", "2 100 5100 900 5200,");
+    check_boxes(&d, "Five.\n\nSix.", "");
+    arena_release(&arena);
+}
+
 static void test_metadata(void **state)
 {
     (void)state;
@@ -338,6 +374,7 @@ int main(void)
         cmocka_unit_test(test_plain_text),
         cmocka_unit_test(test_titles),
         cmocka_unit_test(test_places),
+        cmocka_unit_test(test_boxes),
         cmocka_unit_test(test_metadata),
         cmocka_unit_test(test_bounds),
         cmocka_unit_test(test_lists_that_are_never_closed),

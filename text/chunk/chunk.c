@@ -77,6 +77,16 @@ static void put_chunk(struct cutter *c, struct slice heading, size_t begin, size
         .line = place.line,
         .is_ocr = document_has_ocr(c->document, begin, end),
     };
+    struct page_box boxes[DOCUMENT_BOXES_MAX];
+    made.boxes_len = document_boxes(c->document, begin, end, boxes);
+    if (made.boxes_len > 0) {
+        void *kept = arena_array(c->arena, made.boxes_len, sizeof(boxes[0]));
+        if (kept == NULL) {
+            c->chunks.failed = SHOAL_ENOMEM;
+            return;
+        }
+        made.boxes = memcpy(kept, boxes, made.boxes_len * sizeof(boxes[0]));
+    }
     if (context != NULL && context->len > 0) {
         made.text = with_context(c, context, made.text);
         if (made.text.data == NULL) {

@@ -1,6 +1,7 @@
 /* Converters write where in a file their HTML comes from: data-page="3", data-line="120", and for
  * Markdown data-sourcepos="12:1-14:20". It holds from there on. Without any of these the position
- * in the HTML itself counts. data-ocr="1" beside a page says that OCR has read it. */
+ * in the HTML itself counts. data-ocr="1" beside a page says that OCR has read it, and
+ * data-boxes="3 1176 905 8824 1432,4 ..." lists the rectangles of a block (struct page_box). */
 #include "text/parse/html.h"
 
 #include <stdlib.h>
@@ -65,6 +66,29 @@ static uint32_t fences_before(const GumboNode *node)
     return strtoul(dash + 1, NULL, 10) - strtoul(a->value, NULL, 10) > count_lines(node);
 }
 
+/* Reads them up to the first one that is not valid. */
+static void read_boxes(struct html_walk *w, const char *text)
+{
+    w->place.boxes_len = 0;
+    while (w->place.boxes_len < DOCUMENT_BOXES_MAX) {
+        unsigned long n[5];
+        for (size_t i = 0; i < 5; i++) {
+            char *end;
+            n[i] = strtoul(text, &end, 10);
+            if (end == text || n[i] > (i == 0 ? UINT32_MAX : PAGE_BOX_UNITS)) {
+                return;
+            }
+            text = end + (*end == ',');
+        }
+        const struct page_box box = { (uint32_t)n[0], (uint16_t)n[1], (uint16_t)n[2],
+                                      (uint16_t)n[3], (uint16_t)n[4] };
+        if (!page_box_is_valid(box)) {
+            return;
+        }
+        outline__box(w->outline, box, &w->place);
+    }
+}
+
 void html__place(struct html_walk *w, const GumboNode *node)
 {
     if (node->type != GUMBO_NODE_ELEMENT) {
@@ -81,6 +105,10 @@ void html__place(struct html_walk *w, const GumboNode *node)
     if (read_number(node, "data-page", &number)) {
         w->place = (struct place){ .page = number };
         w->place.is_ocr = read_number(node, "data-ocr", &number) && number > 0;
+    }
+    const GumboAttribute *boxes = gumbo_get_attribute(&node->v.element.attributes, "data-boxes");
+    if (boxes != NULL) {
+        read_boxes(w, boxes->value);
     }
     if (read_number(node, "data-line", &number)) {
         w->place.line = number;

@@ -32,6 +32,7 @@ void outline__init(struct outline *o, size_t text_max)
     buf_init(&o->title, TITLE_BYTES_MAX);
     buf_init(&o->path, (size_t)OUTLINE_LEVELS * (DOCUMENT_HEADING_BYTES_MAX + 3));
     buf_init(&o->places, SIZE_MAX / 2);
+    buf_init(&o->boxes, UINT32_MAX);
     buf_init(&o->coming, SIZE_MAX / 2);
     buf_init(&o->groups, SIZE_MAX / 2);
     metadata__init(&o->metadata);
@@ -45,6 +46,7 @@ void outline__release(struct outline *o)
     buf_release(&o->title);
     buf_release(&o->path);
     buf_release(&o->places);
+    buf_release(&o->boxes);
     buf_release(&o->coming);
     buf_release(&o->groups);
     metadata__release(&o->metadata);
@@ -83,6 +85,15 @@ void outline__place(struct outline *o, size_t offset, struct place place)
     keep_error(o, buf_append(&o->coming, &mark, sizeof(mark)));
 }
 
+void outline__box(struct outline *o, struct page_box box, struct place *place)
+{
+    if (place->boxes_len == 0) {
+        place->first_box = (uint32_t)(o->boxes.len / sizeof(box));
+    }
+    keep_error(o, buf_append(&o->boxes, &box, sizeof(box)));
+    place->boxes_len += o->failed == SHOAL_OK;
+}
+
 static void put_mark(struct outline *o, size_t begin, struct place place)
 {
     struct place_mark mark = { .begin = begin, .place = place };
@@ -99,6 +110,8 @@ static void put_place(struct outline *o, size_t begin, struct place place)
     bool is_known = len == 0 ? place.page == 0 && place.line == 0
                              : place.page == o->last.page && place.line == o->line &&
                                    place.is_ocr == o->last.is_ocr &&
+                                   place.first_box == o->last.first_box &&
+                                   place.boxes_len == o->last.boxes_len &&
                                    begin - marks[len - 1].begin < MARK_BYTES_MAX;
     if (!is_known) {
         put_mark(o, begin, place);
@@ -116,8 +129,9 @@ static void pass_text(struct outline *o, size_t begin, size_t end)
         }
         if (stop < end) {
             struct place given = o->last;
-            put_mark(o, stop,
-                     (struct place){ .page = given.page, .line = o->line, .is_ocr = given.is_ocr });
+            struct place here = given;
+            here.line = o->line;
+            put_mark(o, stop, here);
             o->last = given;
         }
         begin = stop;
@@ -386,16 +400,19 @@ static enum shoal_err copy_sections(const struct outline *o, struct arena *arena
 static enum shoal_err copy_all(struct outline *o, struct arena *arena, struct document *out)
 {
     void *places = NULL;
+    void *boxes = NULL;
     void *groups = NULL;
     enum shoal_err rc = copy(arena, &o->title, &out->title);
     if (rc != SHOAL_OK || (rc = copy(arena, &o->text, &out->text)) != SHOAL_OK ||
         (rc = copy_sections(o, arena, out)) != SHOAL_OK ||
         (rc = copy_array(arena, &o->places, &places)) != SHOAL_OK ||
+        (rc = copy_array(arena, &o->boxes, &boxes)) != SHOAL_OK ||
         (rc = copy_array(arena, &o->groups, &groups)) != SHOAL_OK) {
         return rc;
     }
     out->places = places;
     out->places_len = o->places.len / sizeof(*out->places);
+    out->boxes = boxes;
     out->groups = groups;
     out->groups_len = o->groups.len / sizeof(*out->groups);
     return metadata__finish(&o->metadata, arena, &out->metadata);

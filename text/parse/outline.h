@@ -38,6 +38,7 @@ struct outline {
     bool was_tight;      /* the last block may have the next one on the next line */
 
     uint32_t lines_before; /* the source that outline__place() speaks of; front matter */
+    struct buf boxes;      /* array of struct page_box */
     struct buf places;     /* array of struct place_mark */
     struct buf coming;     /* the same for the next block, from its begin on */
     struct place last;     /* given for the last block */
@@ -58,6 +59,8 @@ void outline__title(struct outline *o, struct slice text);
 /* Where the byte at `offset` of the next heading or block stands in the source, and what follows.
  * Offsets ascend. Without a call the next block stands where the last one did. */
 void outline__place(struct outline *o, size_t offset, struct place place);
+/* Adds a rectangle to a place. It has none yet, or got the last one. */
+void outline__box(struct outline *o, struct page_box box, struct place *place);
 /* level: 1..OUTLINE_LEVELS. Empty ones are left out. The text is clean and one line. */
 void outline__heading(struct outline *o, unsigned level, struct slice text);
 /* A paragraph, an item, a row, or preformatted lines; clean. Between two tight ones there is no
