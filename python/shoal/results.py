@@ -115,6 +115,9 @@ class Passage:
     score: float = 0.0
     #: OCR has read it from a picture, so letters may be wrong.
     ocr: bool = False
+    #: Where it stands in a PDF file: ``page``, and ``left``, ``top``, ``right`` and ``bottom``
+    #: from 0 to 1.
+    boxes: Sequence[Mapping[str, float]] = field(default=(), hash=False, repr=False)
 
     @property
     def place(self) -> str:

@@ -2,8 +2,8 @@
  * listed, shown and deleted.
  *
  *     payload: {"document", "title", "section", "text", "chunk", "chunks", "begin", "end",
- *               "page"?, "line"?, "ocr"?, "source"?, "metadata"?, and in heads what
- * documents_head.h lists}
+ *               "page"?, "line"?, "boxes"?, "ocr"?, "source"?, "metadata"?, and in heads
+ *               what documents_head.h lists}
  *
  * "begin" and "end" are offsets in the document's plain text. "chunks" counts those of the
  * document; in one that came in parts, it counts up to the end of the chunk's part.

@@ -113,6 +113,25 @@ static void put_head(struct json_writer *w, const struct documents_batch *b,
     }
 }
 
+static void put_boxes(struct json_writer *w, const struct text_chunk *c)
+{
+    if (c->boxes_len == 0) {
+        return;
+    }
+    json_key(w, "boxes");
+    json_begin_array(w);
+    for (const struct page_box *b = c->boxes; b < c->boxes + c->boxes_len; b++) {
+        json_begin_object(w);
+        json_member_u64(w, "page", b->page);
+        json_member_f64(w, "left", (double)b->left / PAGE_BOX_UNITS);
+        json_member_f64(w, "top", (double)b->top / PAGE_BOX_UNITS);
+        json_member_f64(w, "right", (double)b->right / PAGE_BOX_UNITS);
+        json_member_f64(w, "bottom", (double)b->bottom / PAGE_BOX_UNITS);
+        json_end_object(w);
+    }
+    json_end_array(w);
+}
+
 enum shoal_err documents_payload(const struct documents_batch *b, const struct document_in *d,
                                  size_t chunk, const struct head_state *head, struct arena *arena,
                                  struct slice *out)
@@ -137,6 +156,7 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
     if (c->line > 0) {
         json_member_u64(&w, "line", c->line);
     }
+    put_boxes(&w, c);
     if (c->is_ocr) {
         json_member_bool(&w, "ocr", true);
     }

@@ -4,6 +4,7 @@
 #include "server/models/metered.h"
 #include "server/rag/retrieve/ranking.h"
 #include "server/rag/retrieve/word_index.h"
+#include "text/document.h"
 
 #include <string.h>
 
@@ -18,6 +19,37 @@ enum shoal_err passage_keep_text(struct json_value payload, const char *key, str
     (void)json_get_string(payload, key, &text);
     *out = slice_make(arena_strndup(arena, text.data, text.len), text.len);
     return out->data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+static bool get_f64(struct json_value object, const char *key, double *out)
+{
+    struct json_value member;
+    return json_get(object, key, &member) && json_f64(member, out);
+}
+
+/* Anybody may have written the payload, so what is no box is passed over. */
+static enum shoal_err read_boxes(struct json_value payload, struct arena *arena,
+                                 struct passage *out)
+{
+    struct json_value list;
+    struct json_value item;
+    if (!json_get(payload, "boxes", &list) || json_kind(list) != JSON_ARRAY) {
+        return SHOAL_OK;
+    }
+    const size_t max = json_len(list) < DOCUMENT_BOXES_MAX ? json_len(list) : DOCUMENT_BOXES_MAX;
+    struct passage_box *boxes = arena_array(arena, max, sizeof(*boxes));
+    if (boxes == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (struct json_iter it = json_iter(list);
+         out->boxes_len < max && json_next(&it, NULL, &item);) {
+        struct passage_box *b = &boxes[out->boxes_len];
+        out->boxes_len += json_get_u64(item, "page", &b->page) && get_f64(item, "left", &b->left) &&
+                          get_f64(item, "top", &b->top) && get_f64(item, "right", &b->right) &&
+                          get_f64(item, "bottom", &b->bottom);
+    }
+    out->boxes = boxes;
+    return SHOAL_OK;
 }
 
 /* False when the hit is no chunk of a document. */
@@ -40,6 +72,7 @@ static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
     (void)json_get_u64(payload, "page", &out->page);
     (void)json_get_u64(payload, "line", &out->line);
     out->is_ocr = json_is_true(payload, "ocr");
+    rc = read_boxes(payload, arena, out);
     static const char *const keys[] = { "document", "title", "section", "text", "source" };
     struct slice *const texts[] = { &out->document, &out->title, &out->section, &out->text,
                                     &out->source };
@@ -246,6 +279,15 @@ static void write_id(struct json_writer *w, const void *id)
 static const struct json_type id_text_type = { .schema = "{\"type\":\"string\"}",
                                                .write = write_id };
 
+static const struct json_key box_keys[] = {
+    { JSON_OUT("page", struct passage_box, page) },
+    { JSON_OUT("left", struct passage_box, left) },
+    { JSON_OUT("top", struct passage_box, top) },
+    { JSON_OUT("right", struct passage_box, right) },
+    { JSON_OUT("bottom", struct passage_box, bottom) },
+};
+static const struct json_type box_type = { JSON_OBJECT_TYPE(struct passage_box, box_keys) };
+
 static const struct json_key place_keys[] = {
     { JSON_OUT("number", struct passage, number) },
     { JSON_OUT("document", struct passage, document) },
@@ -259,6 +301,8 @@ static const struct json_key place_keys[] = {
     { JSON_OUT("source", struct passage, source), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("page", struct passage, page), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("line", struct passage, line), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_LIST("boxes", struct passage, boxes, boxes_len, box_type),
+      .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("ocr", struct passage, is_ocr), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type place_type = { JSON_OBJECT_TYPE(struct passage, place_keys) };

@@ -17,6 +17,13 @@
 #define PASSAGES_MAX 64
 #define PASSAGES_DEFAULT 5
 
+/* A rectangle on a page as a viewer shows it, in parts of its width and height from the upper left
+ * corner. */
+struct passage_box {
+    uint64_t page; /* from 1 */
+    double left, top, right, bottom;
+};
+
 struct passage {
     uint64_t number; /* its place in the list that shows it, from 1 */
     struct point_id id;
@@ -31,6 +38,8 @@ struct passage {
     uint64_t begin, end;  /* of the text, without its context, in the document's plain text */
     uint64_t page, line;  /* of the source, from 1, where it begins; 0: not known */
     bool is_ocr;          /* OCR has read it from a picture, so letters may be wrong. */
+    const struct passage_box *boxes; /* of the paragraphs and rows that it has text of */
+    size_t boxes_len;
     struct snippet snippet; /* the part of the text that answers best; empty: it was not read */
     struct slice quote;     /* of the text, what the question is about; empty: not looked for */
 };
