@@ -17,8 +17,9 @@
 #include <string.h>
 
 #define LEVELS 6
-#define LISTS_MAX 8  /* deeper items stand in the innermost of these */
-#define OCR_PAGES 64 /* that a reader may be ahead of its blocks */
+#define LISTS_MAX 8           /* deeper items stand in the innermost of these */
+#define OCR_PAGES 64          /* that a reader may be ahead of its blocks */
+#define BOXES_BYTES_MAX 2048u /* about 80; a longer block names its first ones */
 #define HEAD_BYTES_MAX (64u << 10)
 
 static const char html_type[] = "text/html";
@@ -50,6 +51,7 @@ struct markup {
     bool is_place_new; /* the next element says page and line... */
     bool had_page;     /* ...even that they are not known, if they were */
     bool had_line;
+    struct buf boxes; /* of the next block, as its attribute has them */
 };
 
 struct markup *markup_new(const char *name, markup_take *take, void *arg)
@@ -62,6 +64,7 @@ struct markup *markup_new(const char *name, markup_take *take, void *arg)
     part_writer__init(&m->parts, take, arg);
     text_parts__init(&m->lines);
     buf_init(&m->head, HEAD_BYTES_MAX);
+    buf_init(&m->boxes, 2 * BOXES_BYTES_MAX);
     buf_init(&m->columns, MARKUP_COLUMNS_BYTES_MAX);
     for (size_t i = 0; i < LEVELS; i++) {
         buf_init(&m->headings[i], 5 * MARKUP_HEADING_BYTES_MAX);
@@ -77,6 +80,7 @@ void markup_free(struct markup *m)
     part_writer__release(&m->parts);
     text_parts__release(&m->lines);
     buf_release(&m->head);
+    buf_release(&m->boxes);
     buf_release(&m->columns);
     for (size_t i = 0; i < LEVELS; i++) {
         buf_release(&m->headings[i]);
@@ -188,9 +192,20 @@ static void open_tag(struct markup *m, const char *tag)
     buf_append_char(out, '>');
 }
 
+static void open_block(struct markup *m, const char *tag)
+{
+    struct buf *out = &m->parts.text;
+    open_tag(m, tag);
+    if (m->boxes.len > 0 && out->failed == SHOAL_OK) {
+        out->len--;
+        buf_printf(out, " data-boxes=\"%.*s\">", (int)m->boxes.len, m->boxes.data);
+    }
+    buf_reset(&m->boxes);
+}
+
 static void put_element(struct markup *m, const char *tag, struct slice text, const char *end)
 {
-    open_tag(m, tag);
+    open_block(m, tag);
     put_escaped(&m->parts.text, line_trim(text), "<br>");
     buf_append_str(&m->parts.text, end);
 }
@@ -312,6 +327,20 @@ void markup_line(struct markup *m, uint32_t number)
     m->line = number;
 }
 
+static unsigned ten_thousandths(float part)
+{
+    return part > 1 ? 10000 : part > 0 ? (unsigned)(10000 * part + 0.5f) : 0;
+}
+
+void markup_box(struct markup *m, struct markup_box box)
+{
+    if (m->boxes.len < BOXES_BYTES_MAX) {
+        buf_printf(&m->boxes, "%s%" PRIu32 " %u %u %u %u", m->boxes.len > 0 ? "," : "", box.page,
+                   ten_thousandths(box.left), ten_thousandths(box.top), ten_thousandths(box.right),
+                   ten_thousandths(box.bottom));
+    }
+}
+
 /* --- blocks ----------------------------------------------------------------------------------- */
 
 void markup_heading(struct markup *m, unsigned level, struct slice text)
@@ -329,7 +358,7 @@ void markup_heading(struct markup *m, unsigned level, struct slice text)
     struct buf *heading = &m->headings[level - 1];
     const char tag[] = { 'h', (char)('0' + level), '\0' };
     put_escaped(heading, as_heading(text), " ");
-    open_tag(m, tag);
+    open_block(m, tag);
     buf_append_slice(&m->parts.text, buf_slice(heading));
     buf_printf(&m->parts.text, "</%s>\n", tag);
 }
@@ -398,7 +427,7 @@ void markup_item(struct markup *m, unsigned depth, struct slice marker, struct s
     begin_block(m);
     find_list(m, depth < LISTS_MAX ? depth : LISTS_MAX, number);
     m->lists[m->lists_len - 1].next++;
-    open_tag(m, "li");
+    open_block(m, "li");
     if (number == 0 && marker.len > 0) { /* "a)", "2.1": no list of HTML counts like that */
         put_escaped(&m->parts.text, as_heading(marker), " ");
         buf_append_char(&m->parts.text, ' ');
@@ -417,7 +446,7 @@ void markup_lines(struct markup *m, struct slice text)
         struct slice piece = part_writer__piece(&text, PARTS_PIECE_BYTES);
         begin_block(m);
         close_lists(m, 0);
-        open_tag(m, "pre");
+        open_block(m, "pre");
         buf_append_char(&m->parts.text, '\n'); /* the first one within <pre> does not count */
         put_escaped(&m->parts.text, piece, "\n");
         buf_append_str(&m->parts.text, "</pre>\n");
@@ -549,7 +578,7 @@ void markup_row(struct markup *m, const struct slice *cells, size_t len)
         part_writer__cut(&m->parts, false);
         begin_part(m);
     }
-    open_tag(m, "tr");
+    open_block(m, "tr");
     for (size_t i = 0; i < len; i++) {
         buf_append_str(&m->parts.text, "<td>");
         put_escaped(&m->parts.text, line_trim(cells[i]), "<br>");

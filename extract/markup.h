@@ -7,6 +7,8 @@
  *     data-page="3", data-line="120" on any element: where in the file it stands, from there on;
  *     0: that is not known from there on. The first element of each part says one of them, by which
  *     the reader knows this HTML from a page of the web, with its menus and frames
+ *     data-boxes="3 1176 905 8824 1432,4 ..." on a block: the rectangles that it fills, each as its
+ *     page and its left, top, right and bottom in ten-thousandths of the page
  *
  * A part begins with the title, the headings and the column names that hold at its beginning.
  *
@@ -58,6 +60,19 @@ void markup_page(struct markup *m, uint32_t number); /* from 1: a page, a slide 
 /* Says that OCR has read this page, a little before its blocks come. They get data-ocr="1". */
 void markup_ocr_page(struct markup *m, uint32_t number);
 void markup_line(struct markup *m, uint32_t number); /* from 1 */
+
+/* A rectangle on a page as a viewer shows it, in parts of its width and height from the upper left
+ * corner. */
+struct markup_box {
+    uint32_t page;
+    float left;
+    float top;
+    float right;
+    float bottom;
+};
+
+/* Adds a rectangle that the next heading, paragraph, item, listing or row fills. */
+void markup_box(struct markup *m, struct markup_box box);
 
 /* --- blocks ----------------------------------------------------------------------------------- */
 

@@ -61,7 +61,7 @@ THIRD_PARTY = {
     "common/": "slm",
     "ggml": "slm",
     "gguf": "slm",
-    "utf8proc.h": ("shard", "text", "slm"),
+    "utf8proc.h": ("shard", "text", "slm", "extract"),
     "libstemmer.h": ("shard", "text"),
     "curl/": ("limit", "slm", "client", "server"),
     "microhttpd.h": "server",

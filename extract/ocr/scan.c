@@ -48,10 +48,9 @@ static bool has_picture(FPDF_PAGEOBJECT object, unsigned depth)
     return type == FPDF_PAGEOBJ_IMAGE;
 }
 
-static bool is_scan(FPDF_PAGE pdfium, const struct pdf_page *page,
-                    const struct pdf_words_of_page *words)
+static bool is_scan(FPDF_PAGE pdfium, const struct pdf_page *page, size_t letters)
 {
-    if (!page->is_readable || words->letters > TYPED_LETTERS_MAX) {
+    if (!page->is_readable || letters > TYPED_LETTERS_MAX) {
         return !page->is_readable;
     }
     const int len = FPDFPage_CountObjects(pdfium);
@@ -59,7 +58,7 @@ static bool is_scan(FPDF_PAGE pdfium, const struct pdf_page *page,
     for (int i = 0; i < len; i++) {
         FPDF_PAGEOBJECT object = FPDFPage_GetObject(pdfium, i);
         FS_RECTF r;
-        if (words->len == 0 && FPDFPageObj_GetType(object) != FPDF_PAGEOBJ_TEXT) {
+        if (letters == 0 && FPDFPageObj_GetType(object) != FPDF_PAGEOBJ_TEXT) {
             return true; /* Letters may also be drawn as outlines. */
         }
         if (has_picture(object, 0) &&
@@ -189,84 +188,43 @@ static enum shoal_err recognise_once(struct scan *scan, FPDF_PAGE pdfium, struct
 
 /* --- as words of the page --------------------------------------------------------------------- */
 
-/* Returns a word without text at the upper left corner of the upright page (pdf_word.h). */
-static struct pdf_word find_corner(FPDF_PAGE pdfium, unsigned turn_of_picture)
+/* Copies the text of a word. A hyphen at the end of a line becomes a soft one. */
+static struct slice copy_text(struct slice text, bool ends_line, struct arena *arena)
 {
-    FS_RECTF box = { 0 };
-    (void)FPDF_GetPageBoundingBox(pdfium, &box);
-    const float corners[4][2] = { { box.left, -box.top },
-                                  { box.bottom, box.left },
-                                  { -box.right, box.bottom },
-                                  { -box.top, -box.right } };
-    const unsigned turn = ((unsigned)FPDFPage_GetRotation(pdfium) + turn_of_picture) % 4;
-    return (struct pdf_word){ .turn = turn, .x0 = corners[turn][0], .y = corners[turn][1] };
+    char *copy = arena_alloc(arena, text.len + LETTER_BYTES_MAX);
+    if (copy == NULL) {
+        return slice_make(NULL, 0);
+    }
+    memcpy(copy, text.data, text.len);
+    if (ends_line && text.len > 1 && copy[text.len - 1] == '-') {
+        text.len += letter__put(copy + text.len - 1, LETTER_SOFT_HYPHEN) - 1;
+    }
+    return slice_make(copy, text.len);
 }
 
-/* Appends the word and a blank. `next` is the word behind it in its line, or NULL. */
-static void put_word(const struct ocr_word *from, const struct ocr_word *next, char *text,
-                     struct pdf_word *w)
+static enum shoal_err add_words(const struct ocr_page *read, struct pdf_page *page, struct buf *to)
 {
-    struct slice rest = from->text;
-    memcpy(text + w->end, rest.data, rest.len);
-    w->end += rest.len;
-    if (next == NULL && rest.len > 1 && text[w->end - 1] == '-') {
-        w->end += letter__put(text + w->end - 1, LETTER_SOFT_HYPHEN) - 1;
-    }
-    text[w->end] = ' ';
-    while (rest.len > 0) {
-        w->is_right_to_left |= letter__is_right_to_left(letter__take(&rest));
-        w->letters++;
-    }
-}
-
-/* Tesseract also divides Chinese and Japanese into words. */
-static bool goes_on(const struct ocr_word *w, const struct ocr_word *next)
-{
-    struct slice rest = next->text;
-    return letter__is_unspaced(letter__last(w->text)) && letter__is_unspaced(letter__take(&rest)) &&
-           next->x0 - w->x1 < 2 * w->size;
-}
-
-static enum shoal_err add_words(const struct ocr_page *read, struct pdf_word corner,
-                                struct arena *arena, struct pdf_words_of_page *to)
-{
-    size_t at = to->len == 0 ? 0 : to->words[to->len - 1].end + 1;
-    size_t bytes = at;
-    for (size_t i = 0; i < read->len; i++) {
-        bytes += read->words[i].text.len + LETTER_BYTES_MAX;
-    }
-    char *text = arena_alloc(arena, bytes);
-    struct pdf_word *words = arena_array(arena, to->len + read->len, sizeof(*words));
-    if (text == NULL || words == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    if (to->len > 0) {
-        memcpy(text, to->text, at - 1);
-        text[at - 1] = ' ';
-        memcpy(words, to->words, to->len * sizeof(*words));
-    }
-    to->text = text;
-    to->words = words;
+    const unsigned turn = (page->shown_turn + read->turn) % PDF_TURNS;
+    const struct pdf_box upright = pdf_box__turn(page->box, 0, turn);
     for (size_t i = 0; i < read->len; i++) {
         const struct ocr_word *from = &read->words[i];
-        const struct ocr_word *next = i + 1 < read->len && from[1].line == from->line ? from + 1
-                                                                                      : NULL;
-        if (i == 0 || from[-1].line != from->line || !goes_on(from - 1, from)) {
-            words[to->len++] = (struct pdf_word){ .begin = at,
-                                                  .end = at,
-                                                  .turn = corner.turn,
-                                                  .x0 = corner.x0 + from->x0,
-                                                  .y = corner.y + from->y,
-                                                  .size = from->size };
+        const bool ends_line = i + 1 == read->len || from[1].line != from->line;
+        struct pdf_word w = { .text = copy_text(from->text, ends_line, &page->arena),
+                              .order = (uint32_t)i,
+                              .turn = turn,
+                              .x0 = upright.x0 + from->x0,
+                              .x1 = upright.x0 + from->x1,
+                              .y = upright.y0 + from->y,
+                              .size = from->size };
+        if (w.text.len == 0) {
+            return SHOAL_ENOMEM;
         }
-        struct pdf_word *w = &words[to->len - 1];
-        to->letters -= w->letters;
-        put_word(from, next, text, w);
-        to->letters += w->letters;
-        w->x1 = corner.x0 + from->x1;
-        at = w->end + 1;
+        for (struct slice rest = w.text; rest.len > 0; w.letters++) {
+            w.is_right_to_left |= letter__is_right_to_left(letter__take(&rest));
+        }
+        buf_append(to, &w, sizeof(w));
     }
-    return SHOAL_OK;
+    return to->failed;
 }
 
 /* --- all -------------------------------------------------------------------------------------- */
@@ -282,12 +240,12 @@ static enum shoal_err warn(struct scan *scan, struct pdf_page *page, const char 
 }
 
 enum shoal_err scan__read(struct scan *scan, FPDF_PAGE pdfium, struct pdf_page *page,
-                          struct pdf_words_of_page *words, struct errbuf *why)
+                          size_t letters, struct buf *words, struct errbuf *why)
 {
     static const char unreadable[] = "its fonts do not tell which letters they draw";
     struct ocr_page read;
     struct errbuf problem = { 0 };
-    if (scan->picture == NULL && !is_scan(pdfium, page, words)) {
+    if (scan->picture == NULL && !is_scan(pdfium, page, letters)) {
         return SHOAL_OK;
     }
     const char *obstacle = ocr_obstacle();
@@ -310,9 +268,9 @@ enum shoal_err scan__read(struct scan *scan, FPDF_PAGE pdfium, struct pdf_page *
         return rc;
     }
     if (!page->is_readable) {
-        *words = (struct pdf_words_of_page){ .len = 0 };
+        buf_reset(words);
     }
     page->is_readable = true;
     page->is_ocr = true;
-    return add_words(&read, find_corner(pdfium, read.turn), &page->arena, words);
+    return add_words(&read, page, words);
 }

@@ -38,11 +38,11 @@ struct scan {
 
 void scan__init(struct scan *scan, uint32_t pages);
 void scan__release(struct scan *scan);
-/* If the page is a scan, adds the words of OCR to the typed ones, and sets is_ocr, is_readable and
- * the warning of the page. `pdfium` is changed, and must not be read for its text afterwards.
- * SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+/* If the page is a scan, adds the words of OCR to the typed ones (struct pdf_word, of `letters`
+ * letters in all), and sets is_ocr, is_readable and the warning of the page. `pdfium` is changed,
+ * and must not be read for its text afterwards. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err scan__read(struct scan *scan, FPDF_PAGE pdfium,
-                                           struct pdf_page *page, struct pdf_words_of_page *words,
+                                           struct pdf_page *page, size_t letters, struct buf *words,
                                            struct errbuf *why);
 
 /* extract/pdf/pdf.c has these two for picture.c. They start PDFium, and write what a document says.

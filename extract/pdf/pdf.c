@@ -1,18 +1,22 @@
-/* PDF. The work is divided so:
- *     pdf_word.c     letters at places become words,
- *     pdf_page.c     words become rows, with the addresses of their links
- *     pdf_margin.c   headers and footers are told from the text
- *     pdf_layout.c   columns and tables, so the order of reading
- *     pdf_flow.c     lines become paragraphs, headings and lists,
- *     pdf_font.c     with the sizes of the fonts
- *     pdf_outline.c  the outline
- *     pdf_vocabulary.c and the words of the file
- * Five pages are in memory at a time, whatever the file's length. */
+/* PDF. A file draws letters and lines at places, in any order. The work is divided so:
+ *     pdf_page.c     reads a page:
+ *       pdf_drawing.c  its lines and areas, and which text is hidden
+ *       pdf_glyph.c    its letters, with pdf_script.c, pdf_strike.c and pdf_tag.c
+ *       pdf_word.c     letters become words; pdf_form.c adds what was filled in
+ *       pdf_row.c      words become rows
+ *     table/         finds tables and their cells
+ *     pdf_margin.c   tells headers and footers from the text
+ *     pdf_layout.c   finds the order of reading, with pdf_column.c and pdf_contents.c
+ *     pdf_flow.c     makes paragraphs, headings and lists of the lines, with the sizes of the fonts
+ *                    (pdf_font.c), the outline (pdf_outline.c) and the file's words
+ *                    (pdf_vocabulary.c)
+ * At most 25 pages are in memory at a time, whatever the file's length. */
 #include "base/mem.h"
 #include "extract/about.h"
 #include "extract/kind.h"
 #include "extract/letter.h"
 #include "extract/ocr/scan.h"
+#include "extract/pdf/pdf_attachment.h"
 #include "extract/pdf/pdf_layout.h"
 #include "extract/pdf/pdf_margin.h"
 
@@ -20,17 +24,20 @@
 
 /* Readers accept some bytes before the file's mark; so did Acrobat. */
 #define MARK_WITHIN_BYTES 1024
-#define FIRST_LOOK_PAGES 20 /* for the sizes of the fonts */
+#define FIRST_LOOK_PAGES 20            /* for the sizes of the fonts */
+#define KEPT_PAGE_BYTES_MAX (2u << 20) /* a larger one of them is read twice */
 #define WINDOW (2 * PDF_MARGIN_PAGES + 1)
 #define ABOUT_BYTES_MAX 8192
 #define ARENA_BYTES_MAX (64u << 20)
 
 struct pdf {
-    FPDF_DOCUMENT document;
+    struct pdf_source source;
+    FPDF_FORMFILLINFO form_info;
     struct markup *out;
     struct arena arena;
     struct pdf_file file;
-    struct pdf_page *window[WINDOW]; /* the page that is read is in the middle */
+    struct pdf_page *window[WINDOW];         /* the page that is read is in the middle */
+    struct pdf_page *kept[FIRST_LOOK_PAGES]; /* from the first look, until their turn */
     uint32_t damaged;
     struct scan *scan;
     bool was_ocr; /* the page before */
@@ -40,7 +47,13 @@ struct pdf {
 bool kind__is_pdf(struct slice bytes)
 {
     size_t len = bytes.len < MARK_WITHIN_BYTES ? bytes.len : MARK_WITHIN_BYTES;
-    return len > 0 && memmem(bytes.data, len, "%PDF-", 5) != NULL;
+    const char *mark = len == 0 ? NULL : memmem(bytes.data, len, "%PDF-", 5);
+    if (mark == NULL || mark == bytes.data) {
+        return mark != NULL;
+    }
+    /* A text may speak of the mark. In a PDF file an object follows it. */
+    len = bytes.len - (size_t)(mark - bytes.data);
+    return memmem(mark, len < MARK_WITHIN_BYTES ? len : MARK_WITHIN_BYTES, " 0 obj", 6) != NULL;
 }
 
 void pdf__start(void)
@@ -77,7 +90,7 @@ static void tell_about(struct pdf *pdf, const char *tag,
                        void (*tell)(struct markup *out, struct slice text))
 {
     char utf16[ABOUT_BYTES_MAX] = { 0 };
-    unsigned long need = FPDF_GetMetaText(pdf->document, tag, utf16, sizeof(utf16));
+    unsigned long need = FPDF_GetMetaText(pdf->source.document, tag, utf16, sizeof(utf16));
     if (need <= 2 || need > sizeof(utf16)) {
         return;
     }
@@ -89,14 +102,21 @@ static void tell_about(struct pdf *pdf, const char *tag,
 }
 
 /* NULL in *out for a page that is damaged: the others may be fine. */
-static enum shoal_err read_page(const struct pdf *pdf, uint32_t number, struct pdf_page **out,
+static enum shoal_err read_page(struct pdf *pdf, uint32_t number, struct pdf_page **out,
                                 struct errbuf *why)
 {
     *out = NULL;
     if (number > pdf->file.pages) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = pdf_page__read(pdf->document, number, pdf->scan, out, why);
+    for (size_t i = 0; i < FIRST_LOOK_PAGES; i++) {
+        if (pdf->kept[i] != NULL && pdf->kept[i]->number == number) {
+            *out = pdf->kept[i];
+            pdf->kept[i] = NULL;
+            return SHOAL_OK;
+        }
+    }
+    enum shoal_err rc = pdf_page__read(&pdf->source, number, pdf->scan, out, why);
     return rc == SHOAL_EPARSE ? SHOAL_OK : rc;
 }
 
@@ -113,7 +133,11 @@ static enum shoal_err look_at_pages(struct pdf *pdf, struct errbuf *why)
             pdf_fonts__add(&pdf->file.fonts, page);
             pdf_vocabulary__add(&pdf->file.vocabulary, page);
         }
-        pdf_page__free(page);
+        if (page != NULL && page->arena.used <= KEPT_PAGE_BYTES_MAX) {
+            pdf->kept[(number - 1) / step] = page;
+        } else {
+            pdf_page__free(page);
+        }
     }
     pdf_fonts__finish(&pdf->file.fonts);
     return SHOAL_OK;
@@ -130,8 +154,16 @@ static enum shoal_err write_page(struct pdf *pdf, uint32_t number, struct pdf_la
     if (page->warning != NULL) {
         markup_warn_page(pdf->out, number, page->warning);
     }
+    if (page->has_attachment) {
+        markup_warn_page(pdf->out, number,
+                         "an attached file is not read: save it, and ingest it itself");
+    }
     if (!page->is_readable) {
         return SHOAL_OK;
+    }
+    if (page->lacks_letters) {
+        markup_warn_page(pdf->out, number,
+                         "a font does not tell which letters it draws, so they are left out");
     }
     if (page->is_ocr != pdf->was_ocr) { /* A block has one mark. */
         pdf_flow__end_block(layout->flow);
@@ -140,8 +172,11 @@ static enum shoal_err write_page(struct pdf *pdf, uint32_t number, struct pdf_la
     if (page->is_ocr) {
         markup_ocr_page(pdf->out, number);
     }
-    pdf->has_text = pdf->has_text || page->rows_len > 0;
-    pdf_margin__find(pdf->window, WINDOW, PDF_MARGIN_PAGES);
+    if (page->has_hidden_text) {
+        markup_warn_page(pdf->out, number, "text that a viewer does not show is left out");
+    }
+    pdf->has_text = pdf->has_text || page->turns[page->turn].len > 0 || page->askew.len > 0;
+    pdf_margin__find(pdf->window, WINDOW, PDF_MARGIN_PAGES, pdf->file.fonts.size);
     return pdf_layout__read(layout, page);
 }
 
@@ -166,10 +201,10 @@ static enum shoal_err write_pages(struct pdf *pdf, struct errbuf *why)
             break;
         }
     }
-    enum shoal_err ended = pdf_layout__end(&layout);
+    pdf_layout__end(&layout);
     pdf_layout__release(&layout);
     pdf_flow__release(&flow);
-    return rc != SHOAL_OK ? rc : ended;
+    return rc;
 }
 
 static enum shoal_err name_lack_of_text(const struct pdf *pdf, struct errbuf *why)
@@ -191,11 +226,15 @@ static enum shoal_err convert(struct pdf *pdf, struct errbuf *why)
         tell_about(pdf, "CreationDate", about__date);
     }
     tell_about(pdf, "Keywords", about__keywords);
+    pdf_attachment__warn(pdf->source.document, pdf->out);
+    if (FPDF_GetFormType(pdf->source.document) == FORMTYPE_XFA_FULL) {
+        markup_warn(pdf->out, "its XFA form is not read: print it to a new PDF file");
+    }
     enum shoal_err rc = look_at_pages(pdf, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = pdf_outline__read(pdf->document, &pdf->arena, &pdf->file.outline);
+    rc = pdf_outline__read(pdf->source.document, &pdf->arena, &pdf->file.outline);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -214,11 +253,19 @@ enum shoal_err pdf__convert(FPDF_DOCUMENT document, struct scan *scan, struct ma
         return SHOAL_ENOMEM;
     }
     arena_init(&pdf->arena, ARENA_BYTES_MAX);
-    pdf->document = document;
+    pdf->source.document = document;
     pdf->scan = scan;
     pdf->out = out;
     pdf->file.pages = scan->document.pages;
+    if (FPDF_GetFormType(document) != FORMTYPE_NONE) {
+        pdf->form_info.version = 1;
+        pdf->source.form = FPDFDOC_InitFormFillEnvironment(document, &pdf->form_info);
+    }
     enum shoal_err rc = convert(pdf, why);
+    FPDFDOC_ExitFormFillEnvironment(pdf->source.form);
+    for (size_t i = 0; i < FIRST_LOOK_PAGES; i++) {
+        pdf_page__free(pdf->kept[i]);
+    }
     for (size_t i = 0; i < WINDOW; i++) {
         pdf_page__free(pdf->window[i]);
     }

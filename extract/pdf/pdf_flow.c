@@ -1,6 +1,7 @@
 #include "extract/pdf/pdf_flow.h"
 
 #include "extract/letter.h"
+#include "text/styled.h"
 
 #include <assert.h>
 #include <math.h>
@@ -12,18 +13,19 @@
 #define HEADING_BYTES_MAX 250 /* in a larger font */
 #define BOLD_HEADING_BYTES_MAX 120
 #define LOWER_HEADING_BYTES_MAX 30 /* that begins with a small letter: "set terminal" */
-#define DOTS_OF_CONTENTS 4
 
 void pdf_flow__init(struct pdf_flow *flow, struct markup *out, const struct pdf_file *file)
 {
     *flow = (struct pdf_flow){ .out = out, .file = file };
     buf_init(&flow->text, TEXT_BYTES_MAX);
+    buf_init(&flow->boxes, TEXT_BYTES_MAX);
     buf_init(&flow->heading, TEXT_BYTES_MAX);
 }
 
 void pdf_flow__release(struct pdf_flow *flow)
 {
     buf_release(&flow->text);
+    buf_release(&flow->boxes);
     buf_release(&flow->heading);
 }
 
@@ -41,21 +43,6 @@ static bool ends_sentence(struct slice text)
     }
     return last == '.' || last == '!' || last == '?' || last == ':' || last == ';' ||
            last == 0x3002 || last == 0xFF1F || last == 0xFF01;
-}
-
-bool pdf_flow__is_of_contents(struct slice text)
-{
-    size_t end = text.len;
-    while (end > 0 && (letter__is_digit((unsigned char)text.data[end - 1]) ||
-                       strchr("ivxlc", text.data[end - 1]) != NULL)) {
-        end--;
-    }
-    bool has_number = end < text.len; /* else it is a line of a form */
-    size_t dots = 0;
-    while (end > 0 && (text.data[end - 1] == '.' || text.data[end - 1] == ' ')) {
-        dots += text.data[--end] == '.';
-    }
-    return has_number && dots >= DOTS_OF_CONTENTS;
 }
 
 /* Bytes of "- ", "12. ", "b) ", "(iv) " at the beginning; 0: there is no marker. */
@@ -118,7 +105,7 @@ static unsigned numbered_level(struct slice text)
 
 static unsigned heading_level(const struct pdf_flow *f, struct slice text)
 {
-    if (text.len > HEADING_BYTES_MAX || f->lines > 4) {
+    if (text.len > HEADING_BYTES_MAX || f->lines > 4 || f->has_no_headings) {
         return 0;
     }
     unsigned level = pdf_outline__level(&f->file->outline, f->text_page, text);
@@ -200,18 +187,17 @@ static void write_code(struct pdf_flow *f)
     buf_release(&out);
 }
 
-static void tell_page(struct pdf_flow *f, uint32_t page)
+static struct markup_box box_around(struct markup_box a, struct markup_box b)
 {
-    if (page != f->page_told) {
-        markup_page(f->out, page);
-        f->page_told = page;
-    }
+    return (struct markup_box){ a.page, pdf_min(a.left, b.left), pdf_min(a.top, b.top),
+                                pdf_max(a.right, b.right), pdf_max(a.bottom, b.bottom) };
 }
 
 static void write_heading(struct pdf_flow *f)
 {
     if (f->heading_level > 0) {
-        tell_page(f, f->heading_page);
+        markup_page(f->out, f->heading_page);
+        markup_box(f->out, f->heading_box);
         markup_heading(f->out, f->heading_level < 6 ? f->heading_level : 6, buf_slice(&f->heading));
         f->heading_level = 0;
         buf_reset(&f->heading);
@@ -221,9 +207,12 @@ static void write_heading(struct pdf_flow *f)
 /* Keeps the heading until the next block: "Chapter 3" is one with the larger "Storage" below it. */
 static void keep_heading(struct pdf_flow *f, unsigned level, struct slice text)
 {
+    const struct markup_box box = *(const struct markup_box *)(const void *)f->boxes.data;
     if (f->heading_level <= level || f->heading_page != f->text_page) {
         write_heading(f);
+        f->heading_box = box;
     } else {
+        f->heading_box = box_around(f->heading_box, box);
         buf_append_char(&f->heading, ' ');
     }
     for (size_t i = 0; i < text.len; i++) {
@@ -234,20 +223,31 @@ static void keep_heading(struct pdf_flow *f, unsigned level, struct slice text)
     f->depths_len = 0;
 }
 
+void pdf_flow__end_text(struct buf *text, size_t begin)
+{
+    if (letter__last(buf_part(text, begin, text->len - begin)) == LETTER_SOFT_HYPHEN) {
+        text->len -= 2;
+        buf_append_char(text, '-');
+    }
+    styled_resolve(text, begin);
+}
+
 static void write_block(struct pdf_flow *f)
 {
-    if (letter__last(buf_slice(&f->text)) == LETTER_SOFT_HYPHEN) {
-        f->text.len -= 2;
-        buf_append_char(&f->text, '-');
-    }
+    pdf_flow__end_text(&f->text, 0);
     struct slice text = buf_slice(&f->text);
-    unsigned level = f->last.advance > 0 ? 0 : heading_level(f, text);
+    const struct markup_box *boxes = (const void *)f->boxes.data;
+    const size_t boxes_len = f->boxes.len / sizeof(*boxes);
+    unsigned level = f->last.advance > 0 || boxes_len == 0 ? 0 : heading_level(f, text);
     if (level > 0) {
         keep_heading(f, level, text);
         return;
     }
     write_heading(f);
-    tell_page(f, f->text_page);
+    markup_page(f->out, f->text_page);
+    for (size_t i = 0; i < boxes_len; i++) {
+        markup_box(f->out, boxes[i]);
+    }
     if (f->last.advance > 0) {
         write_code(f);
     } else if (f->marker_len > 0 && text.len > f->marker_len) {
@@ -262,6 +262,7 @@ static void close_block(struct pdf_flow *f)
     if (f->lines > 0) {
         write_block(f);
         buf_reset(&f->text);
+        buf_reset(&f->boxes);
         f->lines = 0;
     }
 }
@@ -275,7 +276,15 @@ void pdf_flow__end_block(struct pdf_flow *f)
 void pdf_flow__begin_table(struct pdf_flow *f)
 {
     pdf_flow__end_block(f);
-    tell_page(f, f->page);
+    markup_page(f->out, f->page->number);
+}
+
+bool pdf_flow__may_go_on(const struct pdf_flow *f)
+{
+    const struct pdf_line *last = &f->last;
+    return f->lines > 0 && !ends_sentence(buf_slice(&f->text)) && !last->is_bold &&
+           last->x1 - last->x0 >
+               pdf_max(0.8f * (last->column_right - last->column_left), 15 * last->size);
 }
 
 /* --- lines to blocks -------------------------------------------------------------------------- */
@@ -332,7 +341,8 @@ static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *li
         return false;
     }
     bool is_centered = fabsf(line->x0 + line->x1 - last->x0 - last->x1) < line->size;
-    if (f->lines > 1 && line->x0 > last->x0 + INDENT * line->size && !is_centered) {
+    const float indent = line->is_right_to_left ? last->x1 - line->x1 : line->x0 - last->x0;
+    if (f->lines > 1 && indent > INDENT * line->size && !is_centered) {
         return false;
     }
     return !(ends_sentence(before) && is_broken);
@@ -351,22 +361,40 @@ static void append_code(struct pdf_flow *f, const struct pdf_line *line)
     buf_append_slice(&f->text, line->text);
 }
 
-static void append_text(struct pdf_flow *f, const struct pdf_line *line)
+void pdf_flow__append_line(struct buf *text, size_t begin, struct slice line, char between,
+                           const struct pdf_vocabulary *vocabulary)
 {
-    struct slice text = line->text;
-    uint32_t last = letter__last(buf_slice(&f->text));
-    uint32_t first = letter__take(&text);
+    struct slice rest = line;
+    uint32_t last = letter__last(buf_part(text, begin, text->len - begin));
+    uint32_t first = letter__take(&rest);
+    const bool is_range = last == '-' && letter__is_digit(first) && text->len > begin + 1 &&
+                          text->data[text->len - 2] != ' ';
     if (last == LETTER_SOFT_HYPHEN) {
-        f->text.len -= 2;
+        text->len -= 2;
         if (!letter__is_lower(first) || /* "US-ASCII", "2019-2023" */
-            pdf_vocabulary__keeps_hyphen(&f->file->vocabulary, buf_slice(&f->text), line->text)) {
-            buf_append_char(&f->text, '-');
+            pdf_vocabulary__keeps_hyphen(vocabulary, buf_part(text, begin, text->len - begin),
+                                         line)) {
+            buf_append_char(text, '-');
         }
-    } else if (f->lines > 0 && last != '/' &&
+    } else if (last != 0 && last != '/' && !is_range &&
                !(letter__is_unspaced(last) && letter__is_unspaced(first))) {
-        buf_append_char(&f->text, is_broken_by_hand(&f->last, line) ? '\n' : ' ');
+        buf_append_char(text, between);
     }
-    buf_append_slice(&f->text, line->text);
+    buf_append_slice(text, line);
+}
+
+/* A line under the last one widens that one's box. */
+static void add_box(struct pdf_flow *f, const struct pdf_line *line)
+{
+    const struct markup_box box = pdf_page__shown(
+        f->page, f->turn, pdf_box__of_text(line->x0, line->x1, line->y, line->size));
+    struct markup_box *boxes = (void *)f->boxes.data;
+    const size_t len = f->boxes.len / sizeof(box);
+    if (len > 0 && boxes[len - 1].page == box.page && line->y > f->last.y) {
+        boxes[len - 1] = box_around(boxes[len - 1], box);
+    } else {
+        buf_append(&f->boxes, &box, sizeof(box));
+    }
 }
 
 void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
@@ -381,15 +409,17 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
     }
     if (f->lines == 0) {
         bool is_number;
-        f->text_page = f->page;
+        f->text_page = f->page->number;
         f->marker_len = line.advance > 0 ? 0 : find_marker(line.text, &is_number);
         f->item_x = line.x0;
     }
     if (line.advance > 0) {
         append_code(f, &line);
     } else {
-        append_text(f, &line);
+        const char between = f->lines > 0 && is_broken_by_hand(&f->last, &line) ? '\n' : ' ';
+        pdf_flow__append_line(&f->text, 0, line.text, between, &f->file->vocabulary);
     }
+    add_box(f, &line);
     f->is_bold = line.is_bold && (f->lines == 0 || f->is_bold);
     f->lines++;
     f->last = line;

@@ -43,10 +43,12 @@ struct pdf_file {
 struct pdf_flow {
     struct markup *out;
     const struct pdf_file *file;
-    uint32_t page;      /* of the lines that come */
-    uint32_t page_told; /* to `out` */
+    const struct pdf_page *page; /* of the lines that come */
+    unsigned turn;               /* and their frame */
+    bool has_no_headings;
     /* The block under way. */
     struct buf text;
+    struct buf boxes;   /* struct markup_box: one for each column that it stands in */
     uint32_t text_page; /* on which it began */
     size_t lines;       /* 0: there is none */
     bool is_bold;       /* all of them */
@@ -57,18 +59,26 @@ struct pdf_flow {
     size_t depths_len;
     /* A heading that may be the first line of the next one: "Chapter 3". */
     struct buf heading;
+    struct markup_box heading_box;
     unsigned heading_level; /* 0: there is none */
     uint32_t heading_page;
 };
 
 void pdf_flow__init(struct pdf_flow *flow, struct markup *out, const struct pdf_file *file);
 void pdf_flow__release(struct pdf_flow *flow);
-/* "2.1 Scope . . . . . . 12" */
-bool pdf_flow__is_of_contents(struct slice text);
 void pdf_flow__line(struct pdf_flow *flow, const struct pdf_line *next);
+/* Does the block under way break off in the middle of a sentence? */
+bool pdf_flow__may_go_on(const struct pdf_flow *flow);
 /* Writes the block under way: at the end. */
 void pdf_flow__end_block(struct pdf_flow *flow);
 /* The same, and tells the page, for a block that the caller writes itself. */
 void pdf_flow__begin_table(struct pdf_flow *flow);
+
+/* Appends a line to the text that begins at the offset `begin`. `between` parts them, unless the
+ * line break divided a word or the script has no blanks. */
+void pdf_flow__append_line(struct buf *text, size_t begin, struct slice line, char between,
+                           const struct pdf_vocabulary *vocabulary);
+/* After the last line: resolves a hyphen at the end, and struck words. */
+void pdf_flow__end_text(struct buf *text, size_t begin);
 
 #endif

@@ -17,18 +17,21 @@ static size_t bucket(float value, float step, size_t len)
 
 void pdf_fonts__add(struct pdf_fonts *fonts, const struct pdf_page *page)
 {
-    for (size_t i = 0; i < page->rows_len; i++) {
-        const struct pdf_row *row = &page->rows[i];
+    const struct pdf_rows *rows = &page->turns[page->turn];
+    for (size_t i = 0; i < rows->len; i++) {
+        const struct pdf_row *row = &rows->list[i];
         for (size_t k = 0; k < row->len; k++) {
             const struct pdf_piece *p = &row->pieces[k];
-            fonts->letters[bucket(p->size, 0.25f, PDF_FONT_SIZES)] += p->text.len;
+            /* Tables are often set smaller than the text around them. */
+            const size_t weight = p->table == NULL ? 8 * p->text.len : p->text.len;
+            fonts->letters[bucket(p->size, 0.25f, PDF_FONT_SIZES)] += weight;
         }
-        if (i + 1 == page->rows_len) {
+        if (i + 1 == rows->len) {
             return;
         }
         const struct pdf_piece *p = &row->pieces[0];
         const struct pdf_piece *next = &row[1].pieces[0];
-        if (fabsf(next->x0 - p->x0) < p->size && next->size == p->size) {
+        if (fabsf(next->x0 - p->x0) < p->size && next->size == p->size && p->table == NULL) {
             float pitch = (next->y - p->y) / p->size;
             fonts->pitches[bucket(pitch, 0.05f, PDF_FONT_PITCHES)] += p->text.len;
         }

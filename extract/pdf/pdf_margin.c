@@ -1,11 +1,17 @@
 #include "extract/pdf/pdf_margin.h"
 
+#include "base/hash.h"
 #include "extract/letter.h"
+#include "extract/pdf/table/table.h"
 
 #include <assert.h>
-#include <math.h>
+#include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
 
-#define ROWS_MAX 4         /* of a header */
+#define ROWS_MAX PDF_MARGIN_ROWS_MAX
+#define HEADING 1.25f      /* times the size of the text */
+#define FRONT_PAGES_MAX 50 /* by which the number of a page differs from its place in the file */
 #define SAME_PLACE_PT 1.5f /* places are rounded */
 #define COLUMNS_MAX 3      /* a row of more pieces is one of a table that goes on */
 #define APART 1.8f         /* sizes to the next row, where only a part of a header is the same */
@@ -73,10 +79,11 @@ static bool is_same_text(struct slice a, struct slice b, long pages)
 
 static const struct pdf_row *edge_row(const struct pdf_page *page, bool is_top, size_t index)
 {
-    if (page == NULL || index >= page->rows_len) {
+    const struct pdf_rows *rows = page == NULL ? NULL : &page->turns[page->turn];
+    if (rows == NULL || index >= rows->len) {
         return NULL;
     }
-    return &page->rows[is_top ? index : page->rows_len - 1 - index];
+    return &rows->list[is_top ? index : rows->len - 1 - index];
 }
 
 /* Is the row set apart from those farther inside? */
@@ -142,13 +149,29 @@ static bool stands_at_header(struct pdf_page *const *pages, size_t len, size_t a
     return false;
 }
 
+static bool is_margin(struct pdf_page *const *pages, size_t len, size_t at, bool is_top,
+                      size_t index, float text_size)
+{
+    const struct pdf_row *row = edge_row(pages[at], is_top, index);
+    if (row == NULL) {
+        return false;
+    }
+    const struct pdf_piece *p = row->pieces;
+    if (p->table != NULL) { /* A header may be a small table, with the title and the revision. */
+        return p->table->rows <= ROWS_MAX && is_repeated(pages, len, at, is_top, index);
+    }
+    return (p->size < HEADING * text_size || !is_top || p->text.len <= 4) &&
+           (is_repeated(pages, len, at, is_top, index) ||
+            stands_at_header(pages, len, at, is_top, index));
+}
+
 /* A row of several pieces that touches the text is no header: a table that fills the pages has the
  * names of its columns at the top of each. */
-static size_t count_rows(struct pdf_page *const *pages, size_t len, size_t at, bool is_top)
+static size_t count_rows(struct pdf_page *const *pages, size_t len, size_t at, bool is_top,
+                         float text_size)
 {
     size_t rows = 0;
-    while (rows < ROWS_MAX && (is_repeated(pages, len, at, is_top, rows) ||
-                               stands_at_header(pages, len, at, is_top, rows))) {
+    while (rows < ROWS_MAX && is_margin(pages, len, at, is_top, rows, text_size)) {
         rows++;
     }
     while (rows > 0 && edge_row(pages[at], is_top, rows - 1)->len > 1 &&
@@ -158,14 +181,94 @@ static size_t count_rows(struct pdf_page *const *pages, size_t len, size_t at, b
     return rows;
 }
 
-void pdf_margin__find(struct pdf_page *const *pages, size_t len, size_t at)
+void pdf_margin__find(struct pdf_page *const *pages, size_t len, size_t at, float text_size)
 {
     struct pdf_page *page = pages[at];
-    page->body_begin = count_rows(pages, len, at, true);
-    size_t footer = count_rows(pages, len, at, false);
-    assert(page->body_begin <= page->rows_len && footer <= page->rows_len);
-    page->body_end = page->rows_len - footer;
+    const size_t rows = page->turns[page->turn].len;
+    page->body_begin = count_rows(pages, len, at, true, text_size);
+    size_t footer = count_rows(pages, len, at, false, text_size);
+    assert(page->body_begin <= rows && footer <= rows);
+    page->body_end = rows - footer;
     if (page->body_end < page->body_begin) {
         page->body_end = page->body_begin;
     }
+}
+
+/* --- what a margin says ----------------------------------------------------------------------- */
+
+static bool is_page_word(struct slice word)
+{
+    static const char *const words[] = { "page", "of", "seite",  "von",    "sur", "de",
+                                         "p",    "pg", "pagina", "página", "di",  "van" };
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (word.len == strlen(words[i]) && strncasecmp(word.data, words[i], word.len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Takes the next number or word from the text. It is empty at the end. */
+static struct slice take_token(struct slice *text)
+{
+    size_t begin = 0;
+    while (begin < text->len && isascii(text->data[begin]) && !isalnum(text->data[begin])) {
+        begin++;
+    }
+    size_t end = begin;
+    while (end < text->len && (!isascii(text->data[end]) || isalnum(text->data[end])) &&
+           letter__is_digit((unsigned char)text->data[end]) ==
+               letter__is_digit((unsigned char)text->data[begin])) {
+        end++;
+    }
+    const struct slice token = slice_make(end > begin ? text->data + begin : NULL, end - begin);
+    *text = end < text->len ? slice_make(text->data + end, text->len - end) : slice_make(NULL, 0);
+    return token;
+}
+
+/* Hashes a text without what may count the pages. Returns 0 for "Page 3 of 10" and "- iv -". */
+static uint64_t hash_without_number(struct slice text, uint32_t page)
+{
+    const bool is_short = text.len <= 9;
+    uint64_t hash = 0;
+    bool follows_page_word = false;
+    for (struct slice token = take_token(&text); token.len > 0; token = take_token(&text)) {
+        struct slice rest = token;
+        long number = 0;
+        const bool is_roman = is_short && take_roman(&rest, &number);
+        const bool is_page = take_digits(&rest, &number) &&
+                             (follows_page_word || (is_short && hash == 0 && number < 1000) ||
+                              labs(number - (long)page) <= FRONT_PAGES_MAX);
+        const bool is_dash = token.len == 3 && memcmp(token.data, "\xE2\x80", 2) == 0;
+        follows_page_word = is_page_word(token);
+        if (!is_roman && !is_page && !is_dash && !follows_page_word) {
+            hash = 31 * hash + hash64(token.data, token.len);
+        }
+    }
+    return hash;
+}
+
+struct pdf_row pdf_margin__without_number(const struct pdf_row *row, uint32_t page)
+{
+    struct pdf_row rest = *row;
+    rest.len -= hash_without_number(rest.pieces[rest.len - 1].text, page) == 0;
+    if (rest.len > 0 && hash_without_number(rest.pieces->text, page) == 0) {
+        rest.pieces++;
+        rest.len--;
+    }
+    return rest;
+}
+
+bool pdf_margin__is_new(struct pdf_margin_texts *texts, const struct pdf_row *row, uint32_t page)
+{
+    bool is_new = false;
+    for (size_t i = 0; i < row->len; i++) {
+        const uint64_t hash = hash_without_number(row->pieces[i].text, page);
+        uint64_t *slot = &texts->hashes[hash % PDF_MARGIN_TEXTS];
+        if (hash != 0 && *slot != hash) {
+            *slot = hash;
+            is_new = true;
+        }
+    }
+    return is_new;
 }

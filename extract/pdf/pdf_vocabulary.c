@@ -64,9 +64,10 @@ static void add_words(struct pdf_vocabulary *words, struct slice text)
 
 void pdf_vocabulary__add(struct pdf_vocabulary *words, const struct pdf_page *page)
 {
-    for (size_t i = 0; i < page->rows_len; i++) {
-        for (size_t k = 0; k < page->rows[i].len; k++) {
-            add_words(words, page->rows[i].pieces[k].text);
+    const struct pdf_rows *rows = &page->turns[page->turn];
+    for (size_t i = 0; i < rows->len; i++) {
+        for (size_t k = 0; k < rows->list[i].len; k++) {
+            add_words(words, rows->list[i].pieces[k].text);
         }
     }
 }

@@ -2,109 +2,15 @@
 
 #include "extract/letter.h"
 #include "extract/pdf/pdf_accent.h"
+#include "extract/pdf/pdf_script.h"
+#include "text/styled.h"
 
-#include <assert.h>
-#include <math.h>
 #include <string.h>
 
-#define BOLD_WEIGHT 600
-
-struct letter {
-    uint32_t unicode;
-    unsigned turn;
-    float x0;
-    float x1;
-    float y;
-    float size;
-    bool is_picture;
-};
-
-struct pdf_words {
-    FPDF_TEXTPAGE pdfium;
-    struct pdf_words_of_page *out;
-    size_t text_len;
-    bool in_word;
-    uint32_t accent; /* the last letter, if it may be one */
-};
-
-/* --- letters ---------------------------------------------------------------------------------- */
-
-/* A place on the page as it is when the text is turned upright. */
-static void turn_place(unsigned turn, float x, float y, float *x_out, float *y_out)
-{
-    switch (turn) {
-    case 0: *x_out = x, *y_out = -y; break;
-    case 1: *x_out = y, *y_out = x; break;
-    case 2: *x_out = -x, *y_out = y; break;
-    default: *x_out = -y, *y_out = -x; break;
-    }
-}
-
-/* False for text that is askew. A scanned page may be so by a few degrees. */
-static bool find_turn(const FS_MATRIX *m, unsigned *out)
-{
-    if (fabsf(m->b) < 0.1f * fabsf(m->a)) {
-        *out = m->a > 0 ? 0 : 2;
-        return true;
-    }
-    *out = m->b > 0 ? 1 : 3;
-    return fabsf(m->a) < 0.1f * fabsf(m->b);
-}
-
-static bool read_letter(const struct pdf_words *r, int index, uint32_t unicode, struct letter *out)
-{
-    FS_RECTF box;
-    FS_MATRIX matrix;
-    double x;
-    double y;
-    if (!FPDFText_GetLooseCharBox(r->pdfium, index, &box) ||
-        !FPDFText_GetMatrix(r->pdfium, index, &matrix) ||
-        !FPDFText_GetCharOrigin(r->pdfium, index, &x, &y) || !find_turn(&matrix, &out->turn)) {
-        return false;
-    }
-    float scale = hypotf(matrix.c, matrix.d);
-    float x0;
-    float x1;
-    float y0;
-    float y1;
-    float unused;
-    out->unicode = unicode;
-    out->size = (float)FPDFText_GetFontSize(r->pdfium, index) * scale;
-    turn_place(out->turn, box.left, box.bottom, &x0, &y0);
-    turn_place(out->turn, box.right, box.top, &x1, &y1);
-    out->is_picture = 2 * out->size < fabsf(y1 - y0);
-    if (out->is_picture) { /* brackets are higher than letters */
-        bool is_bracket = unicode < 0x80 && strchr("()[]{}|/", (char)unicode) != NULL;
-        out->size = fabsf(y1 - y0) * (is_bracket ? 0.75f : 1);
-    }
-    out->x0 = fminf(x0, x1);
-    out->x1 = fmaxf(x0, x1);
-    turn_place(out->turn, (float)x, (float)y, &unused, &out->y);
-    return out->size > 0 && isfinite(out->size) && isfinite(out->x0) && isfinite(out->x1) &&
-           isfinite(out->y);
-}
-
-/* What symbol fonts and typesetters put in place of ordinary characters. 0: nothing to read. */
-static uint32_t plain_letter(uint32_t unicode)
-{
-    switch (unicode) {
-    case 0x02: return LETTER_SOFT_HYPHEN; /* PDFium's sign for a hyphen at the end of a line */
-    case 0x2010:                          /* fall through */
-    case 0x2011: return '-';
-    case 0x88:   /* of TeX's symbols */
-    case 0xF0B7: /* fall through */
-    case 0xF0A7: /* fall through */
-    case 0xF0A8: /* fall through */
-    case 0xF0D8: /* fall through */
-    case 0xF0FC: return LETTER_BULLET;
-    default: break;
-    }
-    bool is_private = (unicode >= 0xE000 && unicode < 0xF900) || unicode >= 0xF0000;
-    bool is_control = unicode >= 0x7F && unicode < 0xA0;
-    return is_private || is_control || unicode == LETTER_UNKNOWN || unicode == 0xFFFE ? 0 : unicode;
-}
-
-/* --- words ------------------------------------------------------------------------------------ */
+#define LEADER_DOTS 5
+#define RULE_DASHES 6
+#define SMALLER 0.85f /* than its word: a raised or lowered letter */
+#define WORD_BYTES_MAX (16u << 20)
 
 void pdf_word__vote(struct pdf_vote *v, struct pdf_vote more)
 {
@@ -117,159 +23,193 @@ void pdf_word__vote(struct pdf_vote *v, struct pdf_vote more)
     }
 }
 
-static bool is_bold(const struct pdf_words *r, int index)
+/* --- rows of dots and dashes ------------------------------------------------------------------ */
+
+static bool is_dot(uint32_t c)
 {
-    static const char *const names[] = { "bold", "black", "heavy", "cmbx" };
-    char name[128] = "";
-    int flags = 0;
-    if (FPDFText_GetFontWeight(r->pdfium, index) >= BOLD_WEIGHT) {
-        return true;
+    return c == '.' || c == 0x2026 || c == 0xB7 || c == 0x2024 || c == 0x30FB;
+}
+
+static bool is_dash(uint32_t c)
+{
+    return c == '-' || c == '_' || c == '=' || c == 0x2014 || c == 0x2500 || c == 0x2550;
+}
+
+/* Counts the glyphs of one kind from the first on, which are at most `gap` sizes apart. */
+static size_t count_run(const struct pdf_glyph *g, size_t len, bool (*is_of_kind)(uint32_t),
+                        float gap)
+{
+    size_t n = 0;
+    while (n < len && is_of_kind(g[n].unicode) &&
+           (n == 0 || (g[n].turn == g->turn && fabsf(g[n].y - g->y) < 0.2f * g->size &&
+                       g[n].x0 - g[n - 1].x1 < gap * g->size))) {
+        n++;
     }
-    (void)FPDFText_GetFontInfo(r->pdfium, index, name, sizeof(name) - 1, &flags);
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (strcasestr(name, names[i]) != NULL) {
-            return true;
+    return n;
+}
+
+/* Returns the glyphs of a dot leader from the first on, or 0. */
+static size_t count_leader(const struct pdf_glyph *g, size_t len)
+{
+    const size_t n = count_run(g, len, is_dot, 0.9f);
+    return n >= LEADER_DOTS || (n >= 3 && g[1].unicode == 0x2026) ? n : 0;
+}
+
+void pdf_word__add_typed_rules(const struct pdf_glyphs *glyphs, struct pdf_drawing *drawing)
+{
+    for (size_t i = 0; i < glyphs->len; i++) {
+        const struct pdf_glyph *g = &glyphs->list[i];
+        const size_t n = count_run(g, glyphs->len - i, is_dash, 0.2f);
+        if (n >= RULE_DASHES) {
+            /* It is put above the height at which a line would strike the dashes. */
+            const float y = g->unicode == '_' ? g->y + 0.3f * g->size : g->y - 0.55f * g->size;
+            const struct pdf_box line = { g->x0, y, g[n - 1].x1, y };
+            pdf_drawing__add_line(drawing, pdf_box__turn(line, g->turn, 0));
+            i += n - 1;
         }
     }
-    return false;
 }
 
-float pdf_word__gap(bool is_right_to_left, float x0, float x1, float next_x0, float next_x1)
-{
-    return is_right_to_left ? x0 - next_x1 : next_x0 - x1;
-}
+/* --- one word --------------------------------------------------------------------------------- */
 
-static bool belongs_to_word(const struct pdf_word *w, const struct letter *l)
+static bool belongs_to_word(const struct pdf_word *w, const struct pdf_glyph *g,
+                            const struct pdf_rules *rules)
 {
-    float size = fmaxf(w->size, l->size);
-    float gap = pdf_word__gap(w->is_right_to_left, w->x0, w->x1, l->x0, l->x1);
-    return w->turn == l->turn && fabsf(w->y - l->y) < PDF_SAME_LINE * size &&
-           gap < PDF_WORD_GAP * size && gap > -size;
-}
-
-static void end_word(struct pdf_words *r)
-{
-    if (r->in_word) {
-        r->out->words[r->out->len++].end = r->text_len;
-        r->out->text[r->text_len++] = ' ';
-        r->in_word = false;
+    const float size = pdf_max(w->size, g->size);
+    const float gap = g->x0 - w->x1;
+    if (g->follows_blank || g[-1].unicode == LETTER_SOFT_HYPHEN || w->turn != g->turn ||
+        w->tag.cell != g->tag.cell || fabsf(w->y - g->y) >= PDF_SAME_LINE * size ||
+        gap >= PDF_WORD_GAP * size || (gap <= -size && g->x0 != g[-1].x0)) {
+        return false;
     }
+    const bool may_part = g->begins_object || gap > 0.1f * size;
+    return !may_part || !pdf_rules__part(&rules[g->turn], w->x1 - 0.5f, g->x0 + 0.5f, g->y, size);
 }
 
-/* An exponent or the number of a footnote: "10" and a raised "2" are not 102. */
-static bool is_raised(const struct pdf_word *w, const struct letter *l)
+/* Fills in all but the text, and returns the number of glyphs. */
+static size_t measure_word(const struct pdf_glyph *g, size_t len, const struct pdf_rules *rules,
+                           struct pdf_word *w)
 {
-    return l->size < 0.85f * w->size && w->y - l->y > 0.15f * w->size;
-}
-
-static void begin_word(struct pdf_words *r, const struct letter *l, int index)
-{
-    assert(!r->in_word);
-    const struct pdf_word *before = r->out->len > 0 ? &r->out->words[r->out->len - 1] : NULL;
-    r->out->words[r->out->len] = (struct pdf_word){
-        .begin = r->text_len,
-        .turn = l->turn,
-        .x0 = l->x0,
-        .x1 = l->x1,
-        .y = l->y,
-        .size = l->size,
-        .is_bold = is_bold(r, index),
-        .is_picture = l->is_picture,
-        .is_raised = before != NULL && before->turn == l->turn && is_raised(before, l) &&
-                     before->y - l->y < PDF_SAME_LINE * before->size &&
-                     l->x0 - before->x1 < PDF_PIECE_GAP * before->size,
-        .is_right_to_left = letter__is_right_to_left(l->unicode),
-    };
-    r->in_word = true;
-}
-
-static void add_letter(struct pdf_words *r, const struct letter *l)
-{
-    assert(r->in_word);
-    static const char *const joined[] = { "ff", "fi", "fl", "ffi", "ffl", "st", "st" };
-    static const uint32_t raised[] = { 0x2070, 0xB9,   0xB2,   0xB3,   0x2074,
-                                       0x2075, 0x2076, 0x2077, 0x2078, 0x2079 };
-    struct pdf_word *w = &r->out->words[r->out->len];
-    uint32_t unicode = l->unicode;
-    if (letter__is_digit(unicode) && (w->is_raised || is_raised(w, l))) {
-        unicode = raised[unicode - '0'];
-    }
-    uint32_t joined_accent = l->x0 < w->x1 ? pdf_accent__join(r->accent, unicode) : 0;
-    if (joined_accent != 0 && w->letters > 0) {
-        char accent[LETTER_BYTES_MAX];
-        r->text_len -= letter__put(accent, r->accent);
-        unicode = joined_accent;
-    }
-    r->accent = unicode;
-    if (unicode >= 0xFB00 && unicode <= 0xFB06) {
-        const char *letters = joined[unicode - 0xFB00];
-        memcpy(r->out->text + r->text_len, letters, strlen(letters));
-        r->text_len += strlen(letters);
-    } else {
-        r->text_len += letter__put(r->out->text + r->text_len, unicode);
-    }
-    pdf_word__vote(&w->advance, (struct pdf_vote){ (l->x1 - l->x0) / l->size, 1 });
-    w->x0 = fminf(w->x0, l->x0);
-    w->x1 = fmaxf(w->x1, l->x1);
-    w->letters++;
-    if (l->size > w->size) { /* it began with a raised letter */
-        w->size = l->size;
-        w->y = l->y;
-    }
-}
-
-static void read_words(struct pdf_words *r, int letters)
-{
-    for (int i = 0; i < letters; i++) {
-        struct letter letter;
-        uint32_t unicode = FPDFText_GetUnicode(r->pdfium, i);
-        bool is_doubtful = FPDFText_HasUnicodeMapError(r->pdfium, i) == 1;
-        if (is_doubtful && unicode >= 0x0B && unicode <= 0x0F) {
-            unicode += 0xFB00 - 0x0B; /* where TeX's own fonts have "ff", "fi" and so on */
+    *w = (struct pdf_word){ .order = g->order,
+                            .turn = g->turn,
+                            .x0 = g->x0,
+                            .x1 = g->x1,
+                            .tag = g->tag,
+                            .is_bold = g->is_bold,
+                            .is_picture = g->is_picture };
+    size_t n = 0;
+    do {
+        pdf_word__vote(&w->advance, (struct pdf_vote){ (g[n].x1 - g[n].x0) / g[n].size, 1 });
+        w->x0 = pdf_min(w->x0, g[n].x0);
+        w->x1 = pdf_max(w->x1, g[n].x1);
+        if (g[n].size > w->size) {
+            w->size = g[n].size;
+            w->y = g[n].y;
         }
-        if (unicode == ' ' || unicode == 0xA0 || unicode == '\r' || unicode == '\n' ||
-            unicode == '\t' || (unicode >= 0x2000 && unicode < 0x200C) || unicode == 0x3000) {
-            end_word(r);
+        n++;
+    } while (n < len && belongs_to_word(w, &g[n], rules) && count_leader(g + n, len - n) == 0);
+    w->letters = (uint32_t)n;
+    w->is_rule = n >= RULE_DASHES && count_run(g, n, is_dash, PDF_WORD_GAP) == n;
+    return n;
+}
+
+static unsigned find_style(const struct pdf_word *line, const struct pdf_glyph *g)
+{
+    const float height = (line->y - g->y) / line->size;
+    const bool is_smaller = g->size < SMALLER * line->size;
+    return (g->is_struck ? STYLED_STRUCK : 0) | (is_smaller && height > 0.15f ? STYLED_RAISED : 0) |
+           (is_smaller && height < -0.08f && !g->is_picture ? STYLED_LOWERED : 0);
+}
+
+static void append_letters(struct buf *out, const struct pdf_glyph *g, size_t len)
+{
+    static const char *const ligatures[] = { "ff", "fi", "fl", "ffi", "ffl", "st", "st" };
+    for (size_t i = 0; i < len; i++) {
+        char bytes[LETTER_BYTES_MAX];
+        uint32_t c = g[i].unicode;
+        const bool is_overlaid = i + 1 < len && g[i + 1].x0 < (g[i].x0 + g[i].x1) / 2;
+        const uint32_t accented = is_overlaid ? pdf_accent__join(c, g[i + 1].unicode) : 0;
+        if (accented != 0) {
+            c = accented;
+            i++;
+        }
+        if (c < 0x80) {
+            buf_append_char(out, (char)c);
+        } else if (c >= 0xFB00 && c <= 0xFB06) {
+            buf_append_str(out, ligatures[c - 0xFB00]);
+        } else {
+            buf_append(out, bytes, letter__put(bytes, c));
+        }
+    }
+}
+
+/* Writes the text of a word. `line` is the word whose baseline tells what is raised. Raised and
+ * lowered letters are resolved here, and struck ones once their paragraph is whole. */
+static void spell(struct buf *out, const struct pdf_glyph *g, size_t len,
+                  const struct pdf_word *line)
+{
+    bool is_struck = false;
+    for (size_t i = 0; i < len;) {
+        const unsigned style = find_style(line, &g[i]);
+        size_t end = i + 1;
+        while (end < len && find_style(line, &g[end]) == style) {
+            end++;
+        }
+        if (style != 0) {
+            buf_append_char(out, (char)style);
+        }
+        append_letters(out, g + i, end - i);
+        if (style != 0) {
+            buf_append_char(out, (char)style);
+        }
+        is_struck = is_struck || g[i].is_struck;
+        i = end;
+    }
+    if (!is_struck) {
+        styled_resolve(out, 0);
+    }
+}
+
+/* --- all words -------------------------------------------------------------------------------- */
+
+static bool is_beside(const struct pdf_word *before, float x0, float y, unsigned turn)
+{
+    return before != NULL && before->turn == turn && x0 > before->x0 &&
+           fabsf(before->y - y) < PDF_SAME_LINE * before->size;
+}
+
+enum shoal_err pdf_word__read(struct pdf_glyphs *glyphs, const struct pdf_rules *rules,
+                              struct arena *arena, struct buf *words)
+{
+    struct buf text;
+    buf_init(&text, WORD_BYTES_MAX);
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < glyphs->len && rc == SHOAL_OK;) {
+        struct pdf_glyph *g = &glyphs->list[i];
+        struct pdf_word *list = (void *)words->data;
+        struct pdf_word *before = words->len == 0 ? NULL : &list[words->len / sizeof(*list) - 1];
+        before = is_beside(before, g->x0, g->y, g->turn) ? before : NULL;
+        const size_t dots = count_leader(g, glyphs->len - i);
+        if (dots > 0) {
+            if (before != NULL) {
+                before->has_leader = true;
+            }
+            i += dots;
             continue;
         }
-        r->out->letters++;
-        unicode = plain_letter(unicode);
-        if (unicode < ' ') {
-            r->out->unreadable++;
-            continue;
-        }
-        r->out->doubtful += is_doubtful;
-        if (!read_letter(r, i, unicode, &letter)) {
-            continue;
-        }
-        if (r->in_word && !belongs_to_word(&r->out->words[r->out->len], &letter)) {
-            end_word(r);
-        }
-        if (!r->in_word) {
-            begin_word(r, &letter, i);
-        }
-        add_letter(r, &letter);
-        if (unicode == LETTER_SOFT_HYPHEN) {
-            end_word(r); /* the next letter stands on the next line */
-        }
+        struct pdf_word w;
+        const size_t len = measure_word(g, glyphs->len - i, rules, &w);
+        const bool is_attached = before != NULL && w.size < SMALLER * before->size &&
+                                 w.x0 - before->x1 < 0.6f * before->size;
+        w.is_right_to_left = pdf_script__reverse_word(g, len);
+        buf_reset(&text);
+        spell(&text, g, len, is_attached ? before : &w);
+        w.text = slice_make(arena_strndup(arena, text.data, text.len), text.len);
+        rc = text.failed != SHOAL_OK ? text.failed
+             : w.text.data == NULL   ? SHOAL_ENOMEM
+                                     : buf_append(words, &w, sizeof(w));
+        i += len;
     }
-    end_word(r);
-}
-
-/* --- all -------------------------------------------------------------------------------------- */
-
-enum shoal_err pdf_word__read(FPDF_TEXTPAGE pdfium, int letters, struct arena *arena,
-                              struct pdf_words_of_page *out)
-{
-    struct pdf_words r = { .pdfium = pdfium, .out = out };
-    *out = (struct pdf_words_of_page){ .len = 0 };
-    /* Each letter may be a word, which has a blank behind it. */
-    out->text = arena_alloc(arena, (size_t)letters * (LETTER_BYTES_MAX + 1));
-    out->words = arena_array(arena, (size_t)letters, sizeof(*out->words));
-    if (out->text == NULL || out->words == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    read_words(&r, letters);
-    assert(out->len <= (size_t)letters && r.text_len <= (size_t)letters * (LETTER_BYTES_MAX + 1));
-    return SHOAL_OK;
+    buf_release(&text);
+    return rc;
 }

@@ -1,19 +1,13 @@
-/* The words of a PDF file's page: letters that stand close together.
+/* The words of a PDF file's page: glyphs that stand close together.
  *
- * PDFium tells each letter and its place. Text that runs up or down the page is turned upright;
- * what is askew, as a watermark is, is left out.
- *
- * Private to kind_pdf*.c. */
+ * Private to extract/pdf. */
 #ifndef SHOAL_EXTRACT_PDF_PDF_WORD_H
 #define SHOAL_EXTRACT_PDF_PDF_WORD_H
 
 #include "base/arena.h"
-#include "base/err.h"
-#include "extract/pdf/pdfium.h"
-
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "base/slice.h"
+#include "extract/pdf/pdf_glyph.h"
+#include "extract/pdf/pdf_rule.h"
 
 /* Parts of the font's size. */
 #define PDF_WORD_GAP 0.3f  /* between two words, at least */
@@ -27,38 +21,33 @@ struct pdf_vote {
     size_t count; /* more for it than against it */
 };
 
-/* x grows to the right and y downwards, when the word is upright. */
+/* Its place is in the frame of its turn. */
 struct pdf_word {
-    size_t begin; /* in the text */
-    size_t end;
-    size_t letters;
-    unsigned turn; /* quarters of a circle, against the clock */
+    struct slice text; /* in the order of reading; struck parts have the marks of text/styled.h */
+    uint32_t letters;
+    uint32_t order; /* in which it is drawn */
+    unsigned turn;
     float x0;
     float x1;
-    float y; /* of the line that the letters stand on */
+    float y; /* of the baseline */
     float size;
     struct pdf_vote advance; /* sizes from letter to letter */
-    const char *link;        /* for the reader of the words; NULL */
+    const char *link;        /* the address that it leads to; NULL: none */
+    struct pdf_tag tag;
     bool is_bold;
-    bool is_picture; /* as the letters of old TeX files are; `size` is their height alone */
-    bool is_raised;
+    bool is_picture; /* see struct pdf_glyph */
     bool is_right_to_left;
+    bool has_leader; /* a row of dots follows it, which is no word */
+    bool is_rule;    /* it is a typed line: "--------" */
 };
 
-struct pdf_words_of_page {
-    char *text; /* the words one behind the other, a blank after each */
-    struct pdf_word *words;
-    size_t len;
-    size_t letters;
-    size_t unreadable; /* letters whose font does not tell which they are */
-    size_t doubtful;   /* letters of which PDFium guesses that */
-};
-
-/* letters: as many as PDFium counts, above 0. All lies in the arena. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err pdf_word__read(FPDF_TEXTPAGE pdfium, int letters,
-                                               struct arena *arena, struct pdf_words_of_page *out);
-/* The blank between what ends at one place and begins at the next, in the direction of reading. */
-float pdf_word__gap(bool is_right_to_left, float x0, float x1, float next_x0, float next_x1);
+/* Adds the lines that are typed as dashes or underscores. */
+void pdf_word__add_typed_rules(const struct pdf_glyphs *glyphs, struct pdf_drawing *drawing);
+/* Appends struct pdf_word to `words`; their texts lie in the arena. `rules` has those of each turn.
+ * The glyphs are reordered. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err pdf_word__read(struct pdf_glyphs *glyphs,
+                                               const struct pdf_rules *rules, struct arena *arena,
+                                               struct buf *words);
 void pdf_word__vote(struct pdf_vote *vote, struct pdf_vote more);
 
 #endif

@@ -93,6 +93,19 @@ def test_what_is_not_stored_is_named(here):
     assert list(here.stored()) == ["d/a.txt"]
 
 
+def test_passages_and_citations_of_a_pdf_file_have_their_boxes(here):
+    (here.path / "lease.pdf").write_bytes(scans.letter_with_scan())
+    here.ingest("lease.pdf")
+    # The typed line has 12 points and begins at (10, 15) of a page of 280 x 40.
+    box = {"page": 1, "left": 10 / 280, "top": 15.4 / 40, "right": 0.51, "bottom": 27.4 / 40}
+    found = here.server.call("POST", "/v1/collections/c/search", {"text": "lease"})[1]["result"]
+    typed, scanned = found["passages"][0]["boxes"]
+    assert typed == pytest.approx(box, abs=0.01) and scanned["page"] == 2
+    question = {"question": "How much is the rent?"}
+    answer = here.server.call("POST", "/v1/collections/c/ask", question)[1]["result"]
+    assert answer["citations"][0]["boxes"] == [typed, scanned]
+
+
 def test_a_scan_warns_until_ocr_has_read_it_and_then_is_marked(here):
     (here.path / "lease.pdf").write_bytes(scans.letter_with_scan())
     warning = "lease.pdf: warning: page 2: it has only pictures, and OCR is turned off"

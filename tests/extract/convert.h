@@ -63,11 +63,23 @@ static inline enum shoal_err convert(struct converted *c, const char *name, cons
     return rc;
 }
 
-/* Without the first "the line is not known", which says that the HTML is ours. */
+static inline void drop_boxes(char *text)
+{
+    for (char *at = strstr(text, " data-boxes=\""); at != NULL; at = strstr(at, " data-boxes=\"")) {
+        const char *rest = strchr(at, '>');
+        memmove(at, rest, strlen(rest) + 1);
+    }
+}
+
+/* Without the boxes of blocks, and the first "the line is not known", which says that the HTML is
+ * ours. */
 static inline const char *without_mark(struct buf *text)
 {
     static const char *const marks[] = { "<div data-line=\"0\"></div>", " data-line=\"0\"" };
     char *at = (char *)buf_cstr(text);
+    if (text->len > 0 && at != NULL) {
+        drop_boxes(at);
+    }
     for (size_t i = 0; at != NULL && i < 2; i++) {
         char *found = strstr(at, marks[i]);
         if (found != NULL) {

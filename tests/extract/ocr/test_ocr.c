@@ -173,7 +173,7 @@ static void test_each_page_of_a_tiff_file_is_read_in_its_language(void **state)
     write_tiff(pages, 3, SHEET_PIXELS, &file);
     assert_int_equal(convert(&c, "fax.tif", NULL, buf_slice(&file)), SHOAL_OK);
     check_has(buf_cstr(&c.text), "Die Gebühr für den Schlüssel");
-    check_has(buf_cstr(&c.text), "data-page=\"3\" data-ocr=\"1\">The tenant");
+    check_has(without_mark(&c.text), "data-page=\"3\" data-ocr=\"1\">The tenant");
     assert_int_equal(count_words(&c, "<meta"), 0);
     assert_string_equal(c.warnings, "page 2: OCR finds no text in it\n");
     for (size_t i = 0; i < 3; i++) {

@@ -124,18 +124,20 @@ static void test_table_goes_on_on_the_next_page(void **state)
                  "<p>All of them without tax.</p>\n");
 }
 
-static void test_headers_and_footers_are_left_out(void **state)
+static void test_each_text_of_a_margin_is_kept_once(void **state)
 {
     (void)state;
     static const struct pdf_text texts[] = {
         { 1, 72, 760, 9, "Trees of the Alps" }, { 1, 500, 760, 9, "1.1 Larches" },
-        { 1, 72, 700, 10, "One: " LINE },       { 1, 300, 40, 9, "11" },
+        { 1, 72, 700, 10, "One: " LINE "." },   { 1, 300, 40, 9, "11" },
         { 2, 72, 760, 9, "Trees of the Alps" }, { 2, 500, 760, 9, "1.2 Pines" },
-        { 2, 72, 700, 10, "Two: " LINE },       { 2, 300, 40, 9, "12" },
+        { 2, 72, 700, 10, "Two: " LINE "." },   { 2, 300, 40, 9, "12" },
+        { 3, 72, 760, 9, "Trees of the Alps" }, { 3, 500, 760, 9, "1.2 Pines" },
         { 3, 72, 700, 10, "Three: " LINE },     { 3, 300, 40, 9, "13" },
     };
     struct pdf_file file = PDF(texts);
-    check(&file, "<p data-page=\"1\">One: " LINE "</p>\n<p data-page=\"2\">Two: " LINE "</p>\n"
+    check(&file, "<p data-page=\"1\">Trees of the Alps 1.1 Larches</p>\n<p>One: " LINE ".</p>\n"
+                 "<p data-page=\"2\">Trees of the Alps 1.2 Pines</p>\n<p>Two: " LINE ".</p>\n"
                  "<p data-page=\"3\">Three: " LINE "</p>\n");
 }
 
@@ -192,6 +194,56 @@ static void test_wrong_places_are_found_anew(void **state)
     buf_release(&bytes);
 }
 
+static void test_numbers_of_invoices_are_no_numbers_of_pages(void **state)
+{
+    (void)state;
+    static const struct pdf_text texts[] = {
+        { 1, 72, 760, 10, "Invoice 7301" },   { 1, 72, 700, 10, "Due: 912 euros" },
+        { 1, 300, 40, 9, "Page 1 of 2" },     { 2, 72, 760, 10, "Invoice 7302" },
+        { 2, 72, 690, 10, "Due: 148 euros" }, { 2, 300, 40, 9, "Page 2 of 2" },
+    };
+    check(&PDF(texts), "<p data-page=\"1\">Invoice 7301</p>\n<p>Due: 912 euros</p>\n"
+                       "<p data-page=\"2\">Invoice 7302</p>\n<p>Due: 148 euros</p>\n");
+}
+
+#define DOTS " .................... "
+
+static void test_a_list_of_prices_is_no_table_of_contents(void **state)
+{
+    (void)state;
+    struct pdf_text texts[] = {
+        { 1, 72, 700, 10, "Larches" DOTS "2" },
+        { 1, 72, 686, 10, "Spruces" DOTS "3" },
+        { 1, 72, 672, 10, "Poplars" DOTS "4" },
+        { 1, 72, 658, 10, "Willows" DOTS "5" },
+        { 2, 72, 600, 10, "Two." },
+        { 3, 72, 500, 10, "Three." },
+        { 4, 72, 400, 10, "Four." },
+        { 5, 72, 300, 10, "Five." },
+    };
+    struct buf bytes;
+    struct converted c;
+    pdf_write(&bytes, &PDF(texts));
+    assert_int_equal(convert(&c, "test.pdf", NULL, buf_slice(&bytes)), SHOAL_OK);
+    assert_int_equal(count_words(&c, "Spruces"), 0);
+    assert_non_null(strstr(c.warnings, "page 1: what looks like a table of contents"));
+    buf_release(&c.text);
+    buf_release(&bytes);
+    texts[1].text = "Spruces" DOTS "24";
+    pdf_write(&bytes, &PDF(texts));
+    assert_int_equal(convert(&c, "test.pdf", NULL, buf_slice(&bytes)), SHOAL_OK);
+    assert_int_equal(count_words(&c, "<td>Spruces<td>24"), 1);
+    buf_release(&c.text);
+    buf_release(&bytes);
+}
+
+static void test_a_text_may_speak_of_the_mark(void **state)
+{
+    (void)state;
+    check_converted("notes.md", SLICE_LIT("Each begins with %PDF-1.4.\n"),
+                    "Each begins with %PDF-1.4.\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -199,10 +251,13 @@ int main(void)
         cmocka_unit_test(test_columns_are_read_one_after_the_other),
         cmocka_unit_test(test_table_has_rows_and_column_names),
         cmocka_unit_test(test_table_goes_on_on_the_next_page),
-        cmocka_unit_test(test_headers_and_footers_are_left_out),
+        cmocka_unit_test(test_each_text_of_a_margin_is_kept_once),
         cmocka_unit_test(test_accents_and_links_are_joined_with_their_text),
         cmocka_unit_test(test_what_has_no_text_is_refused_by_name),
         cmocka_unit_test(test_wrong_places_are_found_anew),
+        cmocka_unit_test(test_numbers_of_invoices_are_no_numbers_of_pages),
+        cmocka_unit_test(test_a_list_of_prices_is_no_table_of_contents),
+        cmocka_unit_test(test_a_text_may_speak_of_the_mark),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,30 @@
+/* What a PDF file's page paints besides letters: lines, filled areas and pictures. They show where
+ * the cells of a table are, and which text nobody can see.
+ *
+ * All boxes are in the frame of turn 0. Private to extract/pdf. */
+#ifndef SHOAL_EXTRACT_PDF_PDF_DRAWING_H
+#define SHOAL_EXTRACT_PDF_PDF_DRAWING_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "extract/pdf/pdf_box.h"
+
+/* A page with more is a map or a plot. Further lines are ignored, and the text stays whole. */
+#define PDF_DRAWING_LINES_MAX 50000
+
+struct pdf_drawing {
+    struct buf lines;  /* thin boxes: straight strokes, and visible edges of filled rectangles */
+    struct buf hidden; /* text objects, sorted by their address */
+};
+
+/* Call it before FPDFText_LoadPage(): it mends text objects that PDFium would skip. *out ends with
+ * pdf_drawing__release(), also after a failure. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err pdf_drawing__read(FPDF_PAGE page, struct pdf_box visible,
+                                                  struct pdf_drawing *out);
+void pdf_drawing__release(struct pdf_drawing *drawing);
+void pdf_drawing__add_line(struct pdf_drawing *drawing, struct pdf_box line);
+/* Text is hidden if it is off the page, clipped away, covered, not painted, or in the colour of its
+ * background. Unpainted text on a picture is the recognised text of a scan, and is not hidden. */
+bool pdf_drawing__hides(const struct pdf_drawing *drawing, FPDF_PAGEOBJECT text);
+
+#endif

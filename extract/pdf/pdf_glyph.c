@@ -1,0 +1,238 @@
+#include "extract/pdf/pdf_glyph.h"
+
+#include "base/mem.h"
+#include "extract/letter.h"
+#include "extract/pdf/pdf_script.h"
+
+#include <string.h>
+
+#define BOLD_WEIGHT 600
+#define FONT_NAME_BYTES 128
+#define LOOK_BACK 200 /* glyphs of a line */
+#define ASKEW PDF_TURNS
+#define ASKEW_BYTES_MAX (16u << 20)
+
+/* What the glyphs of one text object share. */
+struct text_object {
+    FPDF_PAGEOBJECT handle;
+    char font[FONT_NAME_BYTES];
+    unsigned turn;
+    float size;
+    struct pdf_tag tag;
+    bool is_bold;
+    bool is_hidden;
+};
+
+struct glyph_reader {
+    FPDF_TEXTPAGE text;
+    const struct pdf_drawing *drawing;
+    const struct pdf_tags *tags;
+    struct pdf_glyphs *out;
+    struct text_object object;
+    bool is_new_object;
+    bool follows_blank;
+};
+
+/* A scanned page may be askew by a few degrees. */
+static unsigned find_turn(float a, float b)
+{
+    if (fabsf(b) < 0.1f * fabsf(a)) {
+        return a > 0 ? 0 : 2;
+    }
+    return fabsf(a) >= 0.1f * fabsf(b) ? ASKEW : b > 0 ? 1 : 3;
+}
+
+static bool has_bold_name(const char *font)
+{
+    static const char *const names[] = { "bold", "black", "heavy", "cmbx" };
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (strcasestr(font, names[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void enter_object(struct glyph_reader *r, int index)
+{
+    FPDF_PAGEOBJECT handle = FPDFText_GetTextObject(r->text, index);
+    struct text_object *o = &r->object;
+    if (handle == o->handle) {
+        return;
+    }
+    FS_MATRIX m = { 1, 0, 0, 1, 0, 0 };
+    int flags = 0;
+    const float size = (float)FPDFText_GetFontSize(r->text, index);
+    (void)FPDFText_GetMatrix(r->text, index, &m);
+    o->font[0] = '\0';
+    (void)FPDFText_GetFontInfo(r->text, index, o->font, sizeof(o->font), &flags);
+    o->handle = handle;
+    o->turn = size < 0 ? find_turn(-m.a, -m.b) : find_turn(m.a, m.b);
+    o->size = fabsf(size) * hypotf(m.c, m.d);
+    o->tag = pdf_tags__of(r->tags, handle);
+    o->is_bold = FPDFText_GetFontWeight(r->text, index) >= BOLD_WEIGHT || has_bold_name(o->font);
+    o->is_hidden = pdf_drawing__hides(r->drawing, handle);
+    r->is_new_object = true;
+}
+
+static bool is_blank(uint32_t c)
+{
+    return c == ' ' || c == 0xA0 || c == '\r' || c == '\n' || c == '\t' ||
+           (c >= 0x2000 && c < 0x200C) || c == 0x202F || c == 0x3000 || c == 0xF020;
+}
+
+/* Returns what symbol fonts and typesetters mean by a character, or 0 if nobody can tell. */
+static uint32_t plain_letter(uint32_t c, const char *font)
+{
+    (void)font;
+    switch (c) {
+    case 0x02: return LETTER_SOFT_HYPHEN; /* PDFium's sign for a hyphen at the end of a line */
+    case 0x2010:                          /* fall through */
+    case 0x2011: return '-';
+    case 0x88:   /* of TeX's symbols */
+    case 0xF0B7: /* fall through */
+    case 0xF0A7: /* fall through */
+    case 0xF0A8: /* fall through */
+    case 0xF0D8: /* fall through */
+    case 0xF0FC: return LETTER_BULLET;
+    default: break;
+    }
+    const bool is_private = (c >= 0xE000 && c < 0xF900) || c >= 0xF0000;
+    const bool is_control = c < ' ' || (c >= 0x7F && c < 0xA0);
+    return is_private || is_control || c == LETTER_UNKNOWN || c == 0xFFFE
+               ? 0
+               : pdf_script__ideograph(c);
+}
+
+/* Printer drivers draw a letter again for each stripe of the page that it reaches into, and some
+ * draw the "." of "1.9" after both digits. */
+static void insert(struct pdf_glyphs *out, struct pdf_glyph g)
+{
+    struct pdf_glyph *end = out->list + out->len;
+    const float near = 0.1f * g.size;
+    for (struct pdf_glyph *p = end; p > out->list && end - p < LOOK_BACK; p--) {
+        const struct pdf_glyph *left = p - 1;
+        if (left->turn != g.turn || fabsf(left->y - g.y) > near) {
+            break;
+        }
+        const bool is_ligature = left->order + 1 == g.order && !g.begins_object;
+        if (left->unicode == g.unicode && fabsf(left->x0 - g.x0) < near && !is_ligature) {
+            return;
+        }
+        if (left->x1 > g.x0 + near) {
+            continue;
+        }
+        if (p == end || g.x1 > p->x0 + near || p->x0 - left->x1 > g.size) {
+            break;
+        }
+        memmove(p + 1, p, (size_t)(end - p) * sizeof(*p));
+        g.follows_blank = g.x0 - left->x1 > 1.5f * near;
+        p[1].follows_blank = p[1].x0 - g.x1 > 1.5f * near;
+        *p = g;
+        out->len++;
+        return;
+    }
+    out->list[out->len++] = g;
+}
+
+static void add_glyph(struct glyph_reader *r, int index, uint32_t unicode)
+{
+    const struct text_object *o = &r->object;
+    FS_RECTF loose;
+    double x;
+    double y;
+    if (!FPDFText_GetLooseCharBox(r->text, index, &loose) ||
+        !FPDFText_GetCharOrigin(r->text, index, &x, &y)) {
+        return;
+    }
+    const FS_RECTF origin = { (float)x, (float)y, (float)x, (float)y };
+    const struct pdf_box box = pdf_box__turn(pdf_box__of(loose), 0, o->turn);
+    struct pdf_glyph g = { .unicode = unicode,
+                           .order = (uint32_t)index,
+                           .turn = o->turn,
+                           .x0 = box.x0,
+                           .x1 = box.x1,
+                           .y = pdf_box__turn(pdf_box__of(origin), 0, o->turn).y0,
+                           .size = o->size,
+                           .tag = o->tag,
+                           .follows_blank = r->follows_blank,
+                           .begins_object = r->is_new_object,
+                           .is_bold = o->is_bold,
+                           .is_picture = 2 * o->size < box.y1 - box.y0 };
+    if (g.is_picture) { /* Brackets are higher than letters. */
+        const bool is_bracket = unicode < 0x80 && strchr("()[]{}|/", (char)unicode) != NULL;
+        g.size = (box.y1 - box.y0) * (is_bracket ? 0.75f : 1);
+    }
+    if (g.size > 0 && isfinite(g.size) && pdf_box__is_finite(box) && isfinite(g.y)) {
+        insert(r->out, g);
+        r->follows_blank = false;
+        r->is_new_object = false;
+    }
+}
+
+static void add_askew(struct glyph_reader *r, uint32_t unicode)
+{
+    char bytes[LETTER_BYTES_MAX];
+    if (r->follows_blank && r->out->askew.len > 0) {
+        buf_append_char(&r->out->askew, ' ');
+    }
+    buf_append(&r->out->askew, bytes, letter__put(bytes, unicode));
+    r->follows_blank = false;
+}
+
+static void read_character(struct glyph_reader *r, int index, uint32_t unicode)
+{
+    const bool is_doubtful = FPDFText_HasUnicodeMapError(r->text, index) == 1;
+    if (is_doubtful && unicode >= 0x0B && unicode <= 0x0F) {
+        unicode += 0xFB00 - 0x0B; /* TeX's own fonts have "ff", "fi" and so on there. */
+    }
+    if (is_blank(unicode)) {
+        r->follows_blank = true;
+        return;
+    }
+    enter_object(r, index);
+    if (r->object.is_hidden) {
+        r->out->hidden++;
+        return;
+    }
+    r->out->letters++;
+    unicode = plain_letter(unicode, r->object.font);
+    r->out->unreadable += unicode == 0;
+    r->out->doubtful += unicode != 0 && is_doubtful;
+    if (unicode != 0 && r->object.turn == ASKEW) {
+        add_askew(r, unicode);
+    } else if (unicode != 0) {
+        add_glyph(r, index, unicode);
+    }
+}
+
+enum shoal_err pdf_glyphs__read(FPDF_TEXTPAGE text, const struct pdf_drawing *drawing,
+                                const struct pdf_tags *tags, struct pdf_glyphs *out)
+{
+    struct glyph_reader r = { .text = text, .drawing = drawing, .tags = tags, .out = out };
+    const int len = FPDFText_CountChars(text);
+    *out = (struct pdf_glyphs){ .list = mem_calloc(len > 0 ? (size_t)len : 1, sizeof(*out->list)) };
+    buf_init(&out->askew, ASKEW_BYTES_MAX);
+    if (out->list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (int i = 0; i < len; i++) {
+        const uint32_t unicode = FPDFText_GetUnicode(text, i);
+        const bool is_high = unicode >= 0xD800 && unicode < 0xDC00 && i + 1 < len;
+        const uint32_t low = is_high ? FPDFText_GetUnicode(text, i + 1) : 0;
+        if (low >= 0xDC00 && low < 0xE000) { /* PDFium gives the halves of a UTF-16 pair. */
+            read_character(&r, i++, 0x10000 + ((unicode - 0xD800) << 10) + (low - 0xDC00));
+        } else {
+            read_character(&r, i, unicode);
+        }
+    }
+    pdf_script__turn_vertical(out->list, out->len);
+    pdf_script__sort_right_to_left(out->list, out->len);
+    return out->askew.failed;
+}
+
+void pdf_glyphs__release(struct pdf_glyphs *glyphs)
+{
+    mem_free(glyphs->list);
+    buf_release(&glyphs->askew);
+}

@@ -1,0 +1,31 @@
+/* The tags of a PDF file's page, as far as they say which text is which cell of a table.
+ *
+ * Private to extract/pdf. */
+#ifndef SHOAL_EXTRACT_PDF_PDF_TAG_H
+#define SHOAL_EXTRACT_PDF_PDF_TAG_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "extract/pdf/pdfium.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Each number counts through the page from 1. All are 0 for text outside of tables. */
+struct pdf_tag {
+    uint32_t table;
+    uint32_t row;
+    uint32_t cell;
+    bool is_head;
+};
+
+struct pdf_tags {
+    struct buf contents; /* marked contents with their tags, sorted by their ids */
+};
+
+/* *out ends with pdf_tags__release(), also after a failure. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err pdf_tags__read(FPDF_PAGE page, struct pdf_tags *out);
+void pdf_tags__release(struct pdf_tags *tags);
+struct pdf_tag pdf_tags__of(const struct pdf_tags *tags, FPDF_PAGEOBJECT text);
+
+#endif

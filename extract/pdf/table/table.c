@@ -1,0 +1,295 @@
+#include "extract/letter.h"
+#include "extract/pdf/table/draft.h"
+#include "text/styled.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define CELL_BYTES_MAX (64u << 20)
+#define PROSE_LINES_MIN 8
+#define UNALIGNED_LINES_MIN 12
+#define PROSE_WORDS 5     /* in a line, on average */
+#define WRAPPED_MAX 1.75f /* sizes between the lines of one cell */
+
+/* --- what is no table ------------------------------------------------------------------------- */
+
+static bool is_prose(const struct table_line *lines, size_t len, size_t column)
+{
+    size_t count = 0;
+    size_t words = 0;
+    size_t lower = 0;
+    for (size_t i = 0; i < len; i++) {
+        const struct table_phrase *p = table_line__at(&lines[i], column);
+        count += p != NULL;
+        words += p == NULL ? 0 : p->piece.words_len;
+        lower += p != NULL && table_phrase__begins_lower(p->piece.text);
+    }
+    return count >= PROSE_LINES_MIN && words >= PROSE_WORDS * count && 5 * lower >= 2 * count;
+}
+
+/* Rules also frame pages and part their columns. Then one band has most of the lines. */
+static bool frames_prose(const struct table_draft *d)
+{
+    for (size_t i = 0, end = 1; i < d->lines_len; i = end++) {
+        while (end < d->lines_len && d->lines[end].ruled < d->columns_len) {
+            end++;
+        }
+        size_t numbers = 0;
+        size_t full = 0;
+        for (size_t k = i; k < end; k++) {
+            numbers += table_line__count(&d->lines[k], PHRASE_NUMBER) > 0;
+            full += d->lines[k].len > 1;
+        }
+        if (end - i >= UNALIGNED_LINES_MIN && 2 * (end - i) > d->lines_len &&
+            5 * numbers < end - i && i == 0 && 2 * full < end - i) {
+            return true;
+        }
+        size_t prose = 0;
+        for (size_t c = 0; c < d->columns_len && 3 * (end - i) > 2 * d->lines_len; c++) {
+            const bool is_first = c == 0 && 5 * numbers < end - i;
+            prose += is_prose(d->lines + i, end - i, c) ? 1u + is_first : 0;
+        }
+        if (prose > 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_table_lines(const struct table_draft *d)
+{
+    size_t full = 0;
+    size_t crossing = 0;
+    size_t markers = 0;
+    size_t code = 0;
+    size_t numbers = 0;
+    size_t phrases = 0;
+    for (const struct table_line *l = d->lines; l < d->lines + d->lines_len; l++) {
+        const struct table_phrase *last = &l->phrases[l->len - 1];
+        full += last->first > l->phrases->first;
+        crossing += l >= d->lines + d->head_len && l->phrases->first < l->phrases->last;
+        markers += l->len > 1 && table_phrase__is_marker(l->phrases->piece.text) &&
+                   last->kind == PHRASE_TEXT;
+        for (size_t i = 0; i < l->len; i++) {
+            code += l->phrases[i].piece.advance > 0;
+        }
+        numbers += table_line__count(l, PHRASE_NUMBER);
+        phrases += l->len;
+    }
+    if (d->evidence <= PDF_BY_TAGS) {
+        return true;
+    }
+    const bool is_list = d->columns_len == 2 && 2 * markers > full;
+    const bool is_code = d->evidence == PDF_BY_ALIGNMENT && 4 * code > phrases &&
+                         4 * numbers < phrases;
+    /* Two lines of text may have a wide blank at the same place by chance. */
+    const bool is_chance = d->evidence == PDF_BY_ALIGNMENT && full == 2 && 4 * numbers < phrases &&
+                           (crossing > 0 ||
+                            d->columns[1].x0 - d->columns[0].x1 < 2 * d->lines->size);
+    return full >= 2 && !is_chance && (4 * numbers < phrases ? 3 : 1) * crossing < full &&
+           !is_list && !is_code;
+}
+
+/* The grid of a chart has few labels, and they stand anywhere. */
+static bool has_table_cells(const struct pdf_table *t)
+{
+    size_t full_rows = 0;
+    size_t cells = 0;
+    for (size_t r = 0; r < t->rows; r++) {
+        size_t filled = 0;
+        for (size_t c = 0; c < t->columns; c++) {
+            filled += t->cells[r * t->columns + c].len > 0;
+        }
+        full_rows += filled > 1;
+        cells += filled;
+    }
+    const bool is_dense = 3 * cells > t->rows * t->columns;
+    return full_rows >= 2 && (is_dense ? 4 : 2) * full_rows > t->rows;
+}
+
+/* --- cells ------------------------------------------------------------------------------------ */
+
+/* Puts the text that the lines have in a column into `text`. A name counts in all its columns. */
+static void gather(const struct table_draft *d, size_t begin, size_t end, size_t column,
+                   struct buf *text)
+{
+    buf_reset(text);
+    for (size_t i = begin; i < end; i++) {
+        const struct table_line *line = &d->lines[i];
+        const bool is_reversed = line->phrases->piece.is_right_to_left;
+        char between = i < d->head_len && i > 0 && table_draft__is_ruled(d, i, column) ? ' ' : '\n';
+        for (size_t k = 0; k < line->len; k++) {
+            const struct table_phrase *p = &line->phrases[is_reversed ? line->len - 1 - k : k];
+            if (column < p->first || column > (i < d->head_len ? p->last : p->first)) {
+                continue;
+            }
+            if (text->len > 0) {
+                buf_append_char(text, between);
+            }
+            buf_append_slice(text, p->piece.text);
+            between = ' ';
+        }
+    }
+}
+
+/* Do the lines have one text in this column, rather than one for each of their rows? */
+static bool has_one_text(const struct table_draft *d, size_t begin, size_t end, size_t column)
+{
+    const struct table_phrase *last = NULL;
+    size_t last_row = 0;
+    size_t row = 0;
+    for (size_t i = begin; i < end; i++) {
+        const struct table_line *line = &d->lines[i];
+        const struct table_phrase *p = table_line__at(line, column);
+        row += line->begins_row;
+        if (p == NULL) {
+            continue;
+        }
+        const bool is_own = p->kind != PHRASE_TEXT || (line->begins_row && line->ruled == 0) ||
+                            (line->len > 1 && !table_phrase__begins_lower(p->piece.text));
+        if (last != NULL && row != last_row &&
+            (is_own || p->piece.y - last->piece.y > WRAPPED_MAX * p->piece.size)) {
+            return false;
+        }
+        last = p;
+        last_row = row;
+    }
+    return last != NULL;
+}
+
+/* Returns the line behind the cell that begins at a line. A cell goes on over several rows where
+ * the rules between them leave its column out. */
+static size_t cell_end(const struct table_draft *d, size_t begin, size_t column)
+{
+    size_t row_end = begin + 1;
+    while (row_end < d->lines_len && !d->lines[row_end].begins_row) {
+        row_end++;
+    }
+    if (begin < d->head_len || (begin > 0 && !table_draft__is_ruled(d, begin, column))) {
+        return row_end;
+    }
+    size_t end = row_end;
+    size_t unruled = 0;
+    for (; end < d->lines_len && !table_draft__is_ruled(d, end, column); end++) {
+        unruled += d->lines[end].begins_row && d->lines[end].ruled == 0;
+    }
+    /* Without rules between its rows, only a group of named rows has a name for all of them. */
+    const struct table_phrase *last = d->lines[end - 1].phrases;
+    const bool is_group = column == 0 && d->columns_len > 2 && last->kind == PHRASE_TEXT &&
+                          d->lines[end - 1].len > 1;
+    return (unruled == 0 || is_group) && has_one_text(d, begin, end, column) ? end : row_end;
+}
+
+static enum shoal_err fill_column(const struct table_draft *d, size_t column, struct buf *text,
+                                  struct pdf_table *t)
+{
+    struct slice *cell = &t->cells[column];
+    for (size_t i = 0; i < d->lines_len;) {
+        const size_t end = cell_end(d, i, column);
+        gather(d, i, end, column, text);
+        const char *copy = text->len == 0 ? "" : arena_strndup(d->arena, text->data, text->len);
+        if (copy == NULL || text->failed != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+        for (; i < end; i++) {
+            if (d->lines[i].begins_row) {
+                *cell = slice_make(copy, text->len);
+                cell += t->columns;
+            }
+        }
+    }
+    t->spans[column] = (struct pdf_span){ d->columns[column].x0, d->columns[column].x1 };
+    return SHOAL_OK;
+}
+
+/* A title within the table goes into the first of its columns, and a number that sticks out of its
+ * column stays in that one. */
+static void settle(struct table_draft *d, struct table_line *line)
+{
+    const struct table_line *above = line > d->lines ? line - 1 : NULL;
+    if (line->len == 1 && line->phrases->kind == PHRASE_TEXT && d->evidence == PDF_BY_GRID &&
+        d->columns[line->phrases->first].is_ruled && line->begins_row && above != NULL &&
+        line->ruled == d->columns_len) {
+        (void)table_draft__widen(d, line, line->phrases);
+    }
+    for (struct table_phrase *p = line->phrases; p < line->phrases + line->len; p++) {
+        if (p->kind != PHRASE_TEXT && p->first + 1 == p->last &&
+            (p->piece.x0 + p->piece.x1) / 2 > d->columns[p->last].left) {
+            p->first = p->last;
+        }
+    }
+}
+
+static enum shoal_err fill(struct table_draft *d, struct pdf_table *t)
+{
+    size_t right_to_left = 0;
+    size_t left_to_right = 0;
+    for (size_t i = 0; i < d->lines_len; i++) {
+        t->rows += d->lines[i].begins_row;
+    }
+    t->cells = arena_array(d->arena, t->rows * t->columns, sizeof(*t->cells));
+    t->boxes = arena_array(d->arena, t->rows, sizeof(*t->boxes));
+    t->spans = arena_array(d->arena, t->columns, sizeof(*t->spans));
+    if (t->cells == NULL || t->boxes == NULL || t->spans == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    assert(d->lines[0].begins_row);
+    for (size_t i = 0, rows = 0; i < d->lines_len; i++) {
+        struct table_line *line = &d->lines[i];
+        const struct pdf_box box = pdf_box__of_text(d->box.x0, d->box.x1, line->y, line->size);
+        rows += line->begins_row;
+        t->boxes[rows - 1] = line->begins_row ? box : pdf_box__union(t->boxes[rows - 1], box);
+        for (const struct table_phrase *p = line->phrases; p < line->phrases + line->len; p++) {
+            right_to_left += p->piece.is_right_to_left;
+            left_to_right += !p->piece.is_right_to_left && p->kind == PHRASE_TEXT;
+        }
+        if (i >= d->head_len) {
+            settle(d, line);
+        }
+    }
+    t->is_right_to_left = right_to_left > left_to_right;
+    struct buf text;
+    buf_init(&text, CELL_BYTES_MAX);
+    for (const struct table_line *line = d->lines - d->title_len; line < d->lines; line++) {
+        for (size_t i = 0; i < line->len; i++) {
+            buf_append_str(&text, text.len > 0 ? " " : "");
+            buf_append_slice(&text, line->phrases[i].piece.text);
+        }
+    }
+    styled_resolve(&text, 0);
+    enum shoal_err rc = buf_keep(&text, d->arena, &t->title);
+    buf_init(&text, CELL_BYTES_MAX);
+    for (size_t c = 0; c < t->columns && rc == SHOAL_OK; c++) {
+        rc = fill_column(d, c, &text, t);
+    }
+    buf_release(&text);
+    return rc;
+}
+
+enum shoal_err pdf_table__make(const struct pdf_piece *pieces, size_t len,
+                               const struct pdf_rules *rules, enum pdf_evidence evidence,
+                               struct arena *arena, struct pdf_table **out)
+{
+    struct table_draft d = { .arena = arena, .rules = rules, .evidence = evidence };
+    *out = NULL;
+    enum shoal_err rc = table_draft__read(&d, pieces, len);
+    if (rc != SHOAL_OK || d.lines_len < 2) {
+        return rc;
+    }
+    rc = table_draft__find_columns(&d);
+    if (rc != SHOAL_OK || d.columns_len < 2 || (evidence != PDF_BY_ALIGNMENT && frames_prose(&d))) {
+        return rc;
+    }
+    table_draft__find_head(&d);
+    if (!has_table_lines(&d)) {
+        return SHOAL_OK;
+    }
+    struct pdf_table *t = arena_alloc(arena, sizeof(*t));
+    if (t == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *t = (struct pdf_table){ .columns = d.columns_len, .head = d.head, .box = d.box };
+    rc = fill(&d, t);
+    *out = rc == SHOAL_OK && has_table_cells(t) ? t : NULL;
+    return rc;
+}

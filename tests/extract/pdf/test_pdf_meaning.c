@@ -1,0 +1,179 @@
+/* PDF files: what changes the meaning of a text stays, and what is hidden stays out. */
+#include "tests/extract/pdf/drawn_page.h"
+
+/* clang-format off */
+
+static void test_raised_and_lowered_digits_stay_apart(void **state)
+{
+    (void)state;
+    check_content(
+        "BT /F 10 Tf 50 700 Td (The fee is 250) Tj /F 6 Tf 4 Ts (1) Tj /F 10 Tf 0 Ts ( for 10) Tj "
+        "/F 6 Tf 4 Ts (-3) Tj /F 10 Tf 0 Ts ( of 101) Tj /F 6 Tf -2 Ts (2) Tj ET",
+        "<p>The fee is 250^1 for 10^-3 of 101_2</p>\n");
+}
+
+static void test_struck_words_are_marked(void **state)
+{
+    (void)state;
+    static const char text[] = T(50, 700, "Pets are") T(90, 700, "not") T(107, 700, "allowed.");
+    static const char struck[] = "<p>Pets are allowed. [struck out: not]</p>\n";
+    char content[256];
+    snprintf(content, sizeof(content), "%s90 702.7 14 0.6 re f", text);
+    check_content(content, struck);
+    check_page((struct drawn_page){
+                   .content = text,
+                   .page = "/Annots[<</Subtype/StrikeOut/Rect[90 697 104 709]"
+                           "/QuadPoints[90 709 104 709 90 697 104 697]>>]" },
+               struck, "");
+    /* An underline, and the line of a chart behind the text. */
+    snprintf(content, sizeof(content), "%s" ACROSS(698.5, 90, 104) ACROSS(703, 20, 500), text);
+    check_content(content, "<p>Pets are not allowed.</p>\n");
+}
+
+static void test_hidden_text_stays_out(void **state)
+{
+    (void)state;
+    const struct drawn_page page = {
+        .content = T(50, 700, "Black on white.")
+                   "q 1 g " T(50, 650, "White on white.") "Q\n"
+                   "q 3 Tr " T(50, 600, "Not painted.") "Q\n"
+                   T(700, 550, "Off the page.")
+                   "q 0 0 10 10 re W n " T(50, 500, "Clipped away.") "Q\n"
+                   T(50, 450, "Covered.") "q 1 g 40 440 100 30 re f Q\n"
+                   "q 40 390 100 30 re f 1 g " T(50, 400, "White on black.") "Q\n"
+                   "q 200 0 0 40 40 340 cm BI /W 1 /H 1 /CS /G /BPC 8 ID 0 EI Q\n"
+                   "3 Tr " T(50, 350, "Recognised in a scan."),
+    };
+    check_page(page,
+               "<p>Black on white.</p>\n<p>White on black.</p>\n<p>Recognised in a scan.</p>\n",
+               "page 1: text that a viewer does not show is left out\n");
+}
+
+static void test_forms_say_what_was_filled_in(void **state)
+{
+    (void)state;
+    const struct drawn_page page = {
+        .content = T(80, 740, "Vegetarian") T(80, 700, "Fish") T(60, 660, "Allergies:")
+                   T(60, 600, "Drink:"),
+        .page = "/Annots[6 0 R 7 0 R 8 0 R 9 0 R 10 0 R"
+                "<</Subtype/FreeText/Rect[60 500 300 514]/Contents(Typed by hand.)>>]",
+        .catalog = "/AcroForm<</Fields[6 0 R 7 0 R 8 0 R 9 0 R 10 0 R]>>",
+        .objects =
+            "6 0 obj <</Subtype/Widget/FT/Btn/T(a)/Rect[60 738 72 750]/V/Yes/AS/Yes"
+            "/AP<</N<</Yes 11 0 R/Off 11 0 R>>>>>> endobj\n"
+            "7 0 obj <</Subtype/Widget/FT/Btn/T(b)/Rect[60 698 72 710]/V/Off/AS/Off"
+            "/AP<</N<</Yes 11 0 R/Off 11 0 R>>>>>> endobj\n"
+            "8 0 obj <</Subtype/Widget/FT/Tx/T(c)/Rect[106 656 300 672]/V(Walnuts)>> endobj\n"
+            "9 0 obj <</Subtype/Widget/FT/Ch/Ff 131072/T(d)/Rect[90 596 300 612]/V(2)"
+            "/Opt[[(1)(Tea)][(2)(Cider)]]>> endobj\n"
+            "10 0 obj <</Subtype/Widget/FT/Tx/T(e)/F 2/Rect[60 556 300 572]/V(Hidden)>> endobj\n"
+            "11 0 obj <</Subtype/Form/BBox[0 0 12 12]/Length 0>> stream\n\nendstream endobj\n",
+    };
+    check_page(page, "<p>☒ Vegetarian</p>\n<p>☐ Fish</p>\n<p>Allergies: Walnuts</p>\n"
+                     "<p>Drink: Cider</p>\n<p>Typed by hand.</p>\n", "");
+}
+
+static void test_attachments_and_xfa_are_named(void **state)
+{
+    (void)state;
+    const struct drawn_page page = {
+        .content = T(50, 700, "Please wait."),
+        .page = "/Annots[<</Subtype/FileAttachment/Rect[0 0 9 9]>>]",
+        .catalog = "/Names<</EmbeddedFiles<</Names[(a)<</Type/Filespec/F(prices.xlsx)>>]>>>>"
+                   "/NeedsRendering true/AcroForm<</Fields[]/XFA[]>>",
+    };
+    check_page(page, "<p>Please wait.</p>\n",
+               "the attached file \"prices.xlsx\" is not read: save it, and ingest it itself\n"
+               "its XFA form is not read: print it to a new PDF file\n"
+               "page 1: an attached file is not read: save it, and ingest it itself\n");
+}
+
+/* A font whose letters "a", "b" and so on stand for these UTF-16 texts. */
+#define FONT_OF(name, last, texts) \
+    "5 0 obj <</Type/Font/Subtype/Type1/BaseFont/" name "/ToUnicode 6 0 R>> endobj\n" \
+    "6 0 obj <<>> stream\n1 begincodespacerange <00> <ff> endcodespacerange\n" \
+    "1 beginbfrange <61> <" last "> [" texts "] endbfrange\nendstream endobj\n"
+
+static void test_arabic_is_read_from_right_to_left(void **state)
+{
+    (void)state;
+    const struct drawn_page page = {
+        .content = "BT /X 10 Tf 50 700 Td (dcba) Tj /F 10 Tf ( New York 2024 ) Tj "
+                   "/X 10 Tf (dcba) Tj ET",
+        .objects = FONT_OF("Helvetica", "64", "<0637> <06440627> <0628> <0643>"),
+    };
+    check_page(page, "<p>طلابك New York 2024 طلابك</p>\n", "");
+}
+
+static void test_radicals_and_pairs_become_their_characters(void **state)
+{
+    (void)state;
+    const struct drawn_page page = {
+        .content = TEXT_IN(X, 10, 50, 700, "(abc)"),
+        .objects = FONT_OF("Helvetica", "63", "<2F24> <2ED4> <D842DFB7>"),
+    };
+    check_page(page, "<p>大门𠮷</p>\n", "");
+}
+
+#define UNEMBEDDED(encoding) \
+    "5 0 obj <</Type/Font/Subtype/Type0/BaseFont/SimSun/Encoding/" encoding "/DescendantFonts[" \
+    "<</Type/Font/Subtype/CIDFontType2/BaseFont/SimSun/DW 1000/CIDSystemInfo<</Registry(Adobe)" \
+    "/Ordering(GB1)/Supplement 2>>/FontDescriptor<</FontName/SimSun/Flags 6/Ascent 859" \
+    "/Descent -141/FontBBox[0 -141 1000 859]>>>>]>> endobj\n"
+
+static void test_chinese_of_a_missing_font_is_read_in_both_directions(void **state)
+{
+    (void)state;
+    check_page((struct drawn_page){
+                   .content = TEXT_IN(X, 12, 60, 700, "<cdbc>") TEXT_IN(X, 12, 72, 700, "<cae9>")
+                              TEXT_IN(X, 12, 84, 700, "<b9dd>"),
+                   .objects = UNEMBEDDED("GBK-EUC-H") },
+               "<p>图书馆</p>\n", "");
+    check_page((struct drawn_page){
+                   .content = TEXT_IN(X, 12, 300, 700, "<cdbccae9b9ddc3bfccec>")
+                              TEXT_IN(X, 12, 284, 700, "<bec5b5e3bfaac3c5>"),
+                   .objects = UNEMBEDDED("GBK-EUC-V") },
+               "<p>图书馆每天九点开门</p>\n", "");
+}
+
+static void test_askew_text_and_letters_drawn_late_stay(void **state)
+{
+    (void)state;
+    check_content(
+        "BT /F 10 Tf 50 700 Td [(1) -278 (9)] TJ ET " T(55.56, 700, ".") T(50, 700, "1")
+        "BT /F 40 Tf 0.7 0.7 -0.7 0.7 200 300 Tm (NOT VALID) Tj ET",
+        "<p>1.9</p>\n<p>NOT VALID</p>\n");
+}
+
+static void test_blocks_have_their_boxes_as_a_viewer_shows_them(void **state)
+{
+    (void)state;
+    struct converted c;
+    struct drawn_page page = { .content = TEXT_IN(M, 10, 60, 712, "(0123456789)") };
+    convert_page(&c, page);
+    assert_int_equal(count_words(&c, "data-boxes=\"1 1000 1000 2000 1125\""), 1);
+    buf_release(&c.text);
+    page.page = "/Rotate 90/CropBox[0 400 600 800]";
+    convert_page(&c, page);
+    assert_int_equal(count_words(&c, "data-boxes=\"1 7750 1000 8000 2000\""), 1);
+    buf_release(&c.text);
+}
+
+/* clang-format on */
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_raised_and_lowered_digits_stay_apart),
+        cmocka_unit_test(test_struck_words_are_marked),
+        cmocka_unit_test(test_hidden_text_stays_out),
+        cmocka_unit_test(test_forms_say_what_was_filled_in),
+        cmocka_unit_test(test_attachments_and_xfa_are_named),
+        cmocka_unit_test(test_arabic_is_read_from_right_to_left),
+        cmocka_unit_test(test_radicals_and_pairs_become_their_characters),
+        cmocka_unit_test(test_chinese_of_a_missing_font_is_read_in_both_directions),
+        cmocka_unit_test(test_askew_text_and_letters_drawn_late_stay),
+        cmocka_unit_test(test_blocks_have_their_boxes_as_a_viewer_shows_them),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
