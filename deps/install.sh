@@ -14,7 +14,8 @@
 # A step is missing when the directory that it fills is, or when there is no compiler yet to name
 # it. Those that take longest begin first.
 missing() {
-    local step steps=(llama "face raft" native "face parquet" "face encoding" pdfium)
+    local step steps=(llama "face raft" native "face parquet" "face encoding" "face compound"
+        pdfium)
     [ "${SHOAL_PARQUET:-ON}" = ON ] || unset 'steps[3]'
     [ -z "$("$DEPS_DIR/apt.sh" missing)" ] || echo apt-install
     for step in "${steps[@]}"; do

@@ -20,7 +20,7 @@ target_link_libraries(shoal_extract_pool PRIVATE shoal_flags PUBLIC shoal_extrac
 add_library(shoal_extract_kinds STATIC ${converters})
 target_link_libraries(shoal_extract_kinds
     PRIVATE shoal_flags Shoal::encoding_face Shoal::deflate Shoal::expat Shoal::minizip Shoal::pdfium
-        Shoal::utf8proc ${CMAKE_DL_LIBS}
+        Shoal::compound_face Shoal::utf8proc ${CMAKE_DL_LIBS}
     PUBLIC shoal_extract_pool shoal_text_parse)
 
 shoal_program(shoal-extract

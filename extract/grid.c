@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #define TEXT_BYTES_MAX (256u << 20)
+#define HEADER_ROWS_MAX 4
 #define NAME_BYTES_MAX 100 /* longer than the name of a column is */
 
 struct cell {
@@ -176,6 +177,25 @@ static size_t count_merged(const struct grid *g, size_t row)
     return merged;
 }
 
+/* Quarters under merged years go on with the names, and so do units: "(kg)" above numbers. */
+static bool has_more_names(const struct grid *g, size_t row, size_t columns)
+{
+    size_t parts = 0;
+    size_t units = 0;
+    for (size_t i = 1; i < columns; i++) {
+        const struct slice text = text_at(g, row, i, false);
+        const struct cell *above = cell_at(g, row - 1, i);
+        if (is_number(text) && !is_year(text)) {
+            return false;
+        }
+        parts += text.len > 0 && above != NULL && above->is_left;
+        units += text.len > 0 && !is_number(text) && is_number(text_at(g, row + 1, i, false));
+    }
+    const struct slice label = text_at(g, row, 0, false);
+    return parts > 0 ||
+           (units > 0 && (label.len == 0 || slice_equal(label, text_at(g, row - 1, 0, false))));
+}
+
 /* --- writing ---------------------------------------------------------------------------------- */
 
 static void tell_page(const struct grid *g, struct markup *out, size_t row)
@@ -266,11 +286,14 @@ static enum shoal_err write(const struct grid *g, struct markup *out, struct sli
     /* One cell over all columns is the table's title. */
     size_t first = rows_len(g) > 2 && count_merged(g, 0) + 1 == columns;
     name = first == 1 ? text_at(g, 0, 0, false) : name;
+    const bool may_grow = header_rows == GRID_LOOK || header_rows == 1;
     if (header_rows == GRID_LOOK) {
         header_rows = looks_like_header(g, first, columns);
     }
-    if (header_rows == 1 && rows_len(g) > first + 2 && count_merged(g, first) > 0) {
-        header_rows = 2;
+    while (may_grow && header_rows > 0 && header_rows < HEADER_ROWS_MAX &&
+           rows_len(g) > first + header_rows + 1 &&
+           has_more_names(g, first + header_rows, columns)) {
+        header_rows++;
     }
     header_rows = header_rows < rows_len(g) - first ? header_rows : 1;
     enum shoal_err rc = begin_table(g, out, name, first, header_rows, columns);

@@ -36,6 +36,8 @@ kind_is_it kind__is_rtf;
 kind_convert_to kind__pdf, kind__docx, kind__xlsx, kind__pptx, kind__odf, kind__epub, kind__rtf;
 kind_is_it kind__is_picture;
 kind_convert_to kind__picture;
+kind_is_it kind__is_xlsb, kind__is_compound, kind__is_zip;
+kind_convert_to kind__xlsb, kind__compound, kind__zip;
 kind_is_it kind__is_html, kind__is_mail;
 kind_convert_to kind__mail;
 kind_convert_to kind__html, kind__markdown, kind__plain, kind__csv;
@@ -48,6 +50,8 @@ kind_convert_to kind__man, kind__gzip, kind__latex, kind__svg;
 /* In the order in which they are tried: first those that want no text, by is_it alone; then the
  * declared type, the ending, and is_it of the others. What no kind claims is plain text, the last.
  *
+ * The mark of PDF need not begin its file, so archives, which may hold one, come before it.
+ *
  * Long lists of endings are in endings.h.
  *
  * A list, so that the names can be read without linking the converters:
@@ -56,7 +60,6 @@ kind_convert_to kind__man, kind__gzip, kind__latex, kind__svg;
 #define KIND_FILES(X)                                                                             \
     X("pictures of text", ".png .jpg .jpeg .tif .tiff .webp .gif .bmp .jp2",                      \
       "image/png image/jpeg image/tiff", kind__is_picture, kind__picture, false)                  \
-    X("PDF", ".pdf", "application/pdf", kind__is_pdf, kind__pdf, false)                           \
     X("OpenDocument (.odt, .ods, .odp)", ".odt .ods .odp .ott .ots .otp",                         \
       "application/vnd.oasis.opendocument.text application/vnd.oasis.opendocument.spreadsheet "   \
       "application/vnd.oasis.opendocument.presentation",                                          \
@@ -64,6 +67,8 @@ kind_convert_to kind__man, kind__gzip, kind__latex, kind__svg;
     X("PowerPoint (.pptx)", ".pptx .pptm .ppsx .potx",                                            \
       "application/vnd.openxmlformats-officedocument.presentationml.presentation", kind__is_pptx, \
       kind__pptx, false)                                                                          \
+    X("Excel (.xlsb)", ".xlsb", "application/vnd.ms-excel.sheet.binary.macroEnabled.12",          \
+      kind__is_xlsb, kind__xlsb, false)                                                           \
     X("Excel (.xlsx)", ".xlsx .xlsm .xltx",                                                       \
       "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet", kind__is_xlsx,         \
       kind__xlsx, false)                                                                          \
@@ -71,6 +76,12 @@ kind_convert_to kind__man, kind__gzip, kind__latex, kind__svg;
       "application/vnd.openxmlformats-officedocument.wordprocessingml.document", kind__is_docx,   \
       kind__docx, false)                                                                          \
     X("EPUB", ".epub", "application/epub+zip", kind__is_epub, kind__epub, false)                  \
+    X(".doc, .xls, .ppt, .msg", ".doc .dot .xls .xlt .ppt .pps .pot .msg",                        \
+      "application/msword application/vnd.ms-excel application/vnd.ms-powerpoint "                \
+      "application/vnd.ms-outlook",                                                               \
+      kind__is_compound, kind__compound, false)                                                   \
+    X("ZIP", ".zip", "application/zip", kind__is_zip, kind__zip, false)                           \
+    X("PDF", ".pdf", "application/pdf", kind__is_pdf, kind__pdf, false)                           \
     X("RTF", ".rtf", "application/rtf text/rtf", kind__is_rtf, kind__rtf, false)
 #define KIND_TEXTS(X)                                                                            \
     X("any of these in .gz", ".gz", "application/gzip", kind__is_gzip, kind__gzip, false)        \

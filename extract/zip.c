@@ -16,6 +16,7 @@
 struct member {
     const char *name;
     unz64_file_pos place;
+    uint64_t size;
 };
 
 struct zip {
@@ -111,8 +112,9 @@ static enum shoal_err list_members(struct zip *zip, struct errbuf *why)
     int rc = unzGoToFirstFile(zip->file);
     while (rc == UNZ_OK && zip->members_len < info.number_entry) {
         char name[NAME_BYTES_MAX] = "";
+        unz_file_info64 file;
         struct member *m = &zip->members[zip->members_len];
-        if (unzGetCurrentFileInfo64(zip->file, NULL, name, sizeof(name) - 1, NULL, 0, NULL, 0) !=
+        if (unzGetCurrentFileInfo64(zip->file, &file, name, sizeof(name) - 1, NULL, 0, NULL, 0) !=
                 UNZ_OK ||
             unzGetFilePos64(zip->file, &m->place) != UNZ_OK) {
             return damaged(why);
@@ -124,6 +126,7 @@ static enum shoal_err list_members(struct zip *zip, struct errbuf *why)
         if (m->name == NULL) {
             return SHOAL_ENOMEM;
         }
+        m->size = file.uncompressed_size;
         zip->members_len++;
         rc = unzGoToNextFile(zip->file);
     }
@@ -191,6 +194,16 @@ static const struct member *find(const struct zip *zip, const char *name)
     return bsearch(&wanted, zip->members, zip->members_len, sizeof(wanted), compare_names);
 }
 
+const char *zip__name(const struct zip *zip, size_t number)
+{
+    return number < zip->members_len ? zip->members[number].name : NULL;
+}
+
+uint64_t zip__size(const struct zip *zip, size_t number)
+{
+    return number < zip->members_len ? zip->members[number].size : 0;
+}
+
 bool zip__has(const struct zip *zip, const char *name)
 {
     return find(zip, name) != NULL;
@@ -198,13 +211,9 @@ bool zip__has(const struct zip *zip, const char *name)
 
 /* --- unpacking -------------------------------------------------------------------------------- */
 
-static enum shoal_err open_member(struct zip *zip, const char *name, struct errbuf *why)
+static enum shoal_err open_member(struct zip *zip, const struct member *m, struct errbuf *why)
 {
-    const struct member *m = find(zip, name);
     unz_file_info64 info;
-    if (m == NULL) {
-        return err_set(why, SHOAL_ENOTFOUND, "it has no part %s", name);
-    }
     unz64_file_pos place = m->place;
     if (unzGoToFilePos64(zip->file, &place) != UNZ_OK ||
         unzGetCurrentFileInfo64(zip->file, &info, NULL, 0, NULL, 0, NULL, 0) != UNZ_OK) {
@@ -230,14 +239,14 @@ static enum shoal_err read_piece(struct zip *zip, char *out, size_t *len, struct
     return SHOAL_OK;
 }
 
-enum shoal_err zip__stream(struct zip *zip, const char *name,
-                           enum shoal_err (*take)(void *arg, struct slice piece, bool is_last,
-                                                  struct errbuf *why),
-                           void *arg, struct errbuf *why)
+static enum shoal_err stream(struct zip *zip, const struct member *m,
+                             enum shoal_err (*take)(void *arg, struct slice piece, bool is_last,
+                                                    struct errbuf *why),
+                             void *arg, struct errbuf *why)
 {
     char piece[PIECE_BYTES];
     size_t len = 0;
-    enum shoal_err rc = open_member(zip, name, why);
+    enum shoal_err rc = open_member(zip, m, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -247,6 +256,16 @@ enum shoal_err zip__stream(struct zip *zip, const char *name,
     } while (rc == SHOAL_OK && len > 0);
     int closed = unzCloseCurrentFile(zip->file);
     return rc == SHOAL_OK && closed == UNZ_CRCERROR ? damaged(why) : rc;
+}
+
+enum shoal_err zip__stream(struct zip *zip, const char *name,
+                           enum shoal_err (*take)(void *arg, struct slice piece, bool is_last,
+                                                  struct errbuf *why),
+                           void *arg, struct errbuf *why)
+{
+    const struct member *m = find(zip, name);
+    return m == NULL ? err_set(why, SHOAL_ENOTFOUND, "it has no part %s", name)
+                     : stream(zip, m, take, arg, why);
 }
 
 static enum shoal_err append(void *arg, struct slice piece, bool is_last, struct errbuf *why)
@@ -259,4 +278,10 @@ static enum shoal_err append(void *arg, struct slice piece, bool is_last, struct
 enum shoal_err zip__read(struct zip *zip, const char *name, struct buf *out, struct errbuf *why)
 {
     return zip__stream(zip, name, append, out, why);
+}
+
+enum shoal_err zip__read_at(struct zip *zip, size_t number, struct buf *out, struct errbuf *why)
+{
+    return number < zip->members_len ? stream(zip, &zip->members[number], append, out, why)
+                                     : SHOAL_ENOTFOUND;
 }

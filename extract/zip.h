@@ -12,6 +12,7 @@
 #include "base/slice.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #define ZIP_FILES_MAX 65535u
 /* Large tables, which are much the same in each row, pack to a fiftieth. */
@@ -27,11 +28,20 @@ bool zip__holds(struct slice bytes, const char *name);
 SHOAL_MUST_CHECK enum shoal_err zip__open(struct slice bytes, struct zip **out, struct errbuf *why);
 void zip__close(struct zip *zip);
 
+/* Returns the name of a file, in the order of the names; NULL behind the last. It is borrowed until
+ * zip__close(). */
+const char *zip__name(const struct zip *zip, size_t number);
+/* Returns the bytes that a file says it unpacks to. */
+uint64_t zip__size(const struct zip *zip, size_t number);
+
 bool zip__has(const struct zip *zip, const char *name);
 /* Appends the file to `out`. SHOAL_ENOTFOUND; SHOAL_EDENIED it has a password; SHOAL_EPARSE
  * damaged; SHOAL_ETOOBIG, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err zip__read(struct zip *zip, const char *name, struct buf *out,
                                           struct errbuf *why);
+/* The same by its number, since two files may have one name. */
+SHOAL_MUST_CHECK enum shoal_err zip__read_at(struct zip *zip, size_t number, struct buf *out,
+                                             struct errbuf *why);
 /* Hands out the file piece by piece; the last one may be empty. What `take` returns other than
  * SHOAL_OK ends it and is returned. The errors of zip__read(). */
 SHOAL_MUST_CHECK enum shoal_err zip__stream(struct zip *zip, const char *name,

@@ -1,13 +1,14 @@
 /* Mails (.eml, files of a Maildir) and mailboxes (mbox).
  *
  * A mail is its subject, who wrote it when to whom, the text once even if it was sent in two forms,
- * and its attachments, each converted as a file of its own kind would be. A signature is left out,
- * quoted lines stay, marked by ">". In a mailbox each mail stands under its subject. */
+ * and its attachments, each converted as a file of its own kind would be. In a mailbox each mail
+ * stands under its subject. */
 #include "base/scan.h"
+#include "extract/attachment.h"
 #include "extract/encoding.h"
 #include "extract/kind.h"
+#include "extract/mail/mail_text.h"
 #include "extract/mail/mime.h"
-#include "extract/prose.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,11 +16,13 @@
 
 #define PARTS_DEPTH_MAX 20
 #define TYPE_BYTES_MAX 256
+#define HEADERS_BYTES_MAX (256u << 10) /* that tell a mail from other files */
 
 struct mail {
     struct markup *out;
     struct buf room;  /* a body without its transfer encoding */
     struct buf value; /* of a header */
+    struct buf signatures;
 };
 
 /* --- mail or not ------------------------------------------------------------------------------ */
@@ -52,10 +55,12 @@ static struct slice without_frame(struct slice bytes)
     return slice_make(lines.rest.data, len < lines.rest.len ? len : lines.rest.len);
 }
 
-/* Who sent it, and two more headers that only mails have together. */
-bool kind__is_mail(struct slice bytes)
+/* Who sent it, and two more headers that only mails have together. A page that Word has saved as a
+ * web archive has no sender. */
+static bool has_headers(struct slice bytes)
 {
-    static const char *const senders[] = { "From:", "Received:", "Return-Path:", "Delivered-To:" };
+    static const char *const senders[] = { "From:", "Received:", "Return-Path:", "Delivered-To:",
+                                           "Content-Type: multipart/" };
     static const char *const others[] = { "Subject:",      "Date:", "Message-ID:",
                                           "MIME-Version:", "To:",   "Content-Type:" };
     struct text_lines lines = lines_of(without_frame(bytes));
@@ -80,6 +85,29 @@ bool kind__is_mail(struct slice bytes)
         }
     }
     return has_sender && found >= 2;
+}
+
+/* Some programs save a whole mail as UTF-16. Returns it as UTF-8, which may lie in `room`. */
+static struct slice as_bytes(struct slice bytes, struct buf *room)
+{
+    struct slice text;
+    const bool is_utf16 = bytes.len > 4 &&
+                          (line_begins(bytes, "\xFF\xFE") || line_begins(bytes, "\xFE\xFF") ||
+                           (bytes.data[0] == '\0') != (bytes.data[1] == '\0'));
+    if (is_utf16 && encoding_decode(bytes, slice_make(NULL, 0), room, &text, NULL) == SHOAL_OK) {
+        return text;
+    }
+    return line_from(bytes, line_begins(bytes, "\xEF\xBB\xBF") ? 3 : 0);
+}
+
+bool kind__is_mail(struct slice bytes)
+{
+    struct buf room;
+    buf_init(&room, ENCODING_TEXT_BYTES_MAX);
+    bytes.len = bytes.len < HEADERS_BYTES_MAX ? bytes.len : HEADERS_BYTES_MAX;
+    const bool is_mail = has_headers(as_bytes(bytes, &room));
+    buf_release(&room);
+    return is_mail;
 }
 
 /* --- headers ---------------------------------------------------------------------------------- */
@@ -134,61 +162,14 @@ static void put_headers(struct mail *mail, const struct mime *m, bool is_alone)
 
 /* --- the text of a mail ----------------------------------------------------------------------- */
 
-static size_t quote_len(struct slice line)
+static enum mail_wrapping wrapping_of(struct mail *mail, const struct mime *m)
 {
-    size_t len = 0;
-    while (len < line.len && (line.data[len] == '>' || (len > 0 && line.data[len] == ' '))) {
-        len++;
+    (void)mime_parameter(m, "Content-Type", "format", &mail->value);
+    if (!line_begins(buf_slice(&mail->value), "flowed")) {
+        return MAIL_FIXED;
     }
-    return len;
-}
-
-/* The signature ends with the mail, or where a quotation begins below it. */
-static bool ends_signature(struct slice line)
-{
-    return quote_len(line) > 0 || line_begins(line, "-----") || line_begins(line, "_____");
-}
-
-/* Puts the lines that are quoted, or those that are not, up to the next change. */
-static void put_passage(struct mail *mail, struct buf *passage, bool is_quoted)
-{
-    prose__put(mail->out, buf_slice(passage), is_quoted ? "> " : "");
-    passage->len = 0;
-}
-
-/* is_flowed: a line that ends with a blank goes on in the next one (RFC 3676). */
-static void put_plain(struct mail *mail, struct slice text, bool is_flowed)
-{
-    struct text_lines lines = lines_of(text);
-    struct buf passage;
-    bool was_quoted = false;
-    bool in_signature = false;
-    buf_init(&passage, ENCODING_TEXT_BYTES_MAX);
-    while (lines_next(&lines)) {
-        struct slice line = lines.line;
-        if (line_begins(line, ">From ")) { /* so that no mail of a mailbox begins here */
-            line = line_from(line, 1);
-        }
-        size_t quote = quote_len(line);
-        in_signature = slice_is(line, "-- ") || slice_is(line, "--") ||
-                       (in_signature && !ends_signature(line));
-        if (in_signature) {
-            continue;
-        }
-        if ((quote > 0) != was_quoted) {
-            put_passage(mail, &passage, was_quoted);
-            was_quoted = quote > 0;
-        }
-        line = line_from(line, quote);
-        buf_append_slice(&passage, line);
-        bool goes_on = is_flowed && line.len > 0 && line.data[line.len - 1] == ' ' &&
-                       (quote_len(lines_peek(&lines)) > 0) == was_quoted;
-        if (!goes_on) {
-            buf_append_char(&passage, '\n');
-        }
-    }
-    put_passage(mail, &passage, was_quoted);
-    buf_release(&passage);
+    (void)mime_parameter(m, "Content-Type", "delsp", &mail->value);
+    return line_begins(buf_slice(&mail->value), "yes") ? MAIL_FLOWED_DELSP : MAIL_FLOWED;
 }
 
 static void put_text(struct mail *mail, const struct mime *m, const char *type)
@@ -198,13 +179,12 @@ static void put_text(struct mail *mail, const struct mime *m, const char *type)
     buf_init(&room, ENCODING_TEXT_BYTES_MAX);
     (void)mime_parameter(m, "Content-Type", "charset", &mail->value);
     struct slice body = mime_body(m, &mail->room);
-    if (encoding_decode(body, buf_slice(&mail->value), &room, &text, NULL) == SHOAL_OK) {
-        if (strcmp(type, "text/html") == 0) {
-            markup_html(mail->out, text);
-        } else {
-            (void)mime_parameter(m, "Content-Type", "format", &mail->value);
-            put_plain(mail, text, line_begins(buf_slice(&mail->value), "flowed"));
-        }
+    if (encoding_decode(body, buf_slice(&mail->value), &room, &text, NULL) != SHOAL_OK) {
+        markup_warn(mail->out, "a text of the mail is in no known encoding, and is not read");
+    } else if (strcmp(type, "text/html") == 0) {
+        markup_html(mail->out, text);
+    } else {
+        mail_text__write(mail->out, text, wrapping_of(mail, m), &mail->signatures);
     }
     buf_release(&room);
 }
@@ -228,29 +208,33 @@ static bool is_attachment(struct mail *mail, const struct mime *m, const char *t
 /* Pictures within a text, signatures of programs, and what belongs to the form of the mail. */
 static bool is_noise(struct mail *mail, const struct mime *m, const char *type)
 {
-    bool is_inside = mime_header(m, "Content-ID", &mail->value) && strncmp(type, "image/", 6) == 0;
+    bool is_inside = strncmp(type, "image/", 6) == 0 &&
+                     !(mime_header(m, "Content-Disposition", &mail->value) &&
+                       line_begins(buf_slice(&mail->value), "attachment")) &&
+                     (mime_header(m, "Content-ID", &mail->value) || !file_name(mail, m));
     return is_inside || strstr(type, "-signature") != NULL ||
-           strcmp(type, "text/x-amp-html") == 0 || strcmp(type, "application/ms-tnef") == 0 ||
-           strcmp(type, "message/delivery-status") == 0 || strcmp(type, "text/css") == 0;
+           strcmp(type, "text/x-amp-html") == 0 || strcmp(type, "message/delivery-status") == 0 ||
+           strcmp(type, "text/css") == 0;
 }
 
-/* What has no text is named behind the text of the mail. */
+/* What has no text is named behind the text of the mail. A picture may be a scan. */
 static bool is_media(const char *type)
 {
-    return strncmp(type, "image/", 6) == 0 || strncmp(type, "audio/", 6) == 0 ||
-           strncmp(type, "video/", 6) == 0;
+    return strncmp(type, "audio/", 6) == 0 || strncmp(type, "video/", 6) == 0;
 }
 
 static void name_media(struct mail *mail, const struct mime *m, const char *type)
 {
     struct buf line;
-    if (is_noise(mail, m, type) || !file_name(mail, m)) {
-        return;
+    if (!file_name(mail, m)) {
+        buf_append_str(&mail->value, "a recording");
     }
     buf_init(&line, 2 * MIME_HEADER_BYTES_MAX);
     buf_append_str(&line, "Attached: ");
     buf_append_slice(&line, buf_slice(&mail->value));
     markup_paragraph(mail->out, buf_slice(&line));
+    markup_warn(mail->out, "%.*s is not read: it is of the type %s", (int)mail->value.len,
+                mail->value.data, type);
     buf_release(&line);
 }
 
@@ -259,7 +243,6 @@ static void put_attachment(struct mail *mail, const struct mime *m, const char *
 {
     struct buf room;
     struct buf name;
-    struct errbuf why;
     char full_type[2 * TYPE_BYTES_MAX];
     if (is_noise(mail, m, type)) {
         return;
@@ -278,11 +261,7 @@ static void put_attachment(struct mail *mail, const struct mime *m, const char *
         struct mime inner = mime_open(body);
         (void)mime_header(&inner, "Subject", &name);
     }
-    if (markup_inner_begin(mail->out, buf_cstr(&name))) {
-        bool is_read = kind_convert(body, full_type, mail->out, &why) == SHOAL_OK;
-        (void)is_read; /* else its name is there */
-        markup_inner_end(mail->out);
-    }
+    (void)attachment__write(mail->out, buf_cstr(&name), full_type, body); /* it warns itself */
     buf_release(&name);
     buf_release(&room);
 }
@@ -331,12 +310,17 @@ static void put_part(struct mail *mail, const struct mime *m, bool wants_texts, 
     buf_init(&boundary, MIME_HEADER_BYTES_MAX);
     bool is_readable = depth < PARTS_DEPTH_MAX && strcmp(type, "multipart/encrypted") != 0 &&
                        mime_parameter(m, "Content-Type", "boundary", &boundary);
+    if (!is_readable) {
+        markup_warn(mail->out, "a part of the mail is not read: it is %s",
+                    strcmp(type, "multipart/encrypted") == 0 ? "encrypted" : "damaged");
+    }
     if (is_readable && wants_texts && strcmp(type, "multipart/alternative") == 0) {
         part = choose_text(rest, buf_slice(&boundary));
         put_part(mail, &part, true, depth + 1);
     } else {
         while (is_readable && markup_is_wanted(mail->out) &&
                mime_next(&rest, buf_slice(&boundary), &part)) {
+            part.is_in_digest = strcmp(type, "multipart/digest") == 0;
             put_part(mail, &part, wants_texts, depth + 1);
         }
     }
@@ -401,7 +385,10 @@ enum shoal_err kind__mail(struct slice bytes, struct markup *out, struct errbuf 
 {
     (void)why;
     struct mail mail = { .out = out };
-    bytes = without_frame(bytes);
+    struct buf decoded;
+    buf_init(&decoded, ENCODING_TEXT_BYTES_MAX);
+    buf_init(&mail.signatures, MAIL_SIGNATURES_BYTES_MAX);
+    bytes = without_frame(as_bytes(bytes, &decoded));
     struct slice rest = bytes;
     bool is_mailbox = is_envelope(lines_peek(&(struct text_lines){ .rest = bytes }));
     struct slice first = is_mailbox ? next_mail(&rest) : bytes;
@@ -414,5 +401,7 @@ enum shoal_err kind__mail(struct slice bytes, struct markup *out, struct errbuf 
     }
     buf_release(&mail.value);
     buf_release(&mail.room);
+    buf_release(&mail.signatures);
+    buf_release(&decoded);
     return SHOAL_OK;
 }

@@ -13,10 +13,10 @@ struct mime mime_open(struct slice bytes)
     while (lines_next(&lines)) {
         if (lines.line.len == 0) {
             return (struct mime){ slice_make(bytes.data, (size_t)(lines.line.data - bytes.data)),
-                                  lines.rest };
+                                  lines.rest, false };
         }
     }
-    return (struct mime){ bytes, slice_make("", 0) };
+    return (struct mime){ bytes, slice_make("", 0), false };
 }
 
 /* --- headers ---------------------------------------------------------------------------------- */
@@ -119,6 +119,7 @@ bool mime_parameter(const struct mime *m, const char *header, const char *name, 
     struct slice found;
     bool has_any = false;
     bool had_percents = false;
+    bool had_star = false;
     buf_init(&raw, MIME_HEADER_BYTES_MAX);
     buf_init(&value, MIME_HEADER_BYTES_MAX);
     buf_init(&bytes, MIME_HEADER_BYTES_MAX);
@@ -133,6 +134,13 @@ bool mime_parameter(const struct mime *m, const char *header, const char *name, 
         if (!is_named(found, name, &has_percents)) {
             continue;
         }
+        /* A name may come twice, plain for old programs and with a star for the others. */
+        const bool has_star = found.len > strlen(name);
+        if (!has_star && had_star) {
+            continue;
+        }
+        bytes.len = had_star ? bytes.len : 0;
+        had_star = has_star;
         has_any = true;
         had_percents = had_percents || has_percents;
         if (has_percents) {
@@ -157,7 +165,7 @@ void mime_type(const struct mime *m, char *out, size_t size)
 {
     struct buf raw;
     buf_init(&raw, MIME_HEADER_BYTES_MAX);
-    snprintf(out, size, "text/plain");
+    snprintf(out, size, "%s", m->is_in_digest ? "message/rfc822" : "text/plain");
     if (raw_header(m, "Content-Type", &raw)) {
         struct slice type = line_trim(buf_slice(&raw));
         size_t len = 0;

@@ -18,6 +18,7 @@
 struct mime {
     struct slice headers;
     struct slice body; /* as it stands: see mime_body() */
+    bool is_in_digest; /* where a part without a type is a mail; set by the caller */
 };
 
 /* Splits at the first empty line. */

@@ -50,15 +50,12 @@ static void open_encryption(void *arg, struct xml *xml, const char *name)
 /* "text/chapter%201.xhtml" beside "OEBPS/content.opf". */
 static const char *find_part(struct epub *e, const char *address)
 {
-    const char *slash = strrchr(e->package, '/');
-    size_t folder = slash == NULL ? 0 : (size_t)(slash + 1 - e->package);
     size_t len = strcspn(address, "#");
-    char *part = arena_alloc(&e->arena, folder + len + 1);
+    char *part = arena_alloc(&e->arena, len + 1);
     if (part == NULL) {
         return NULL;
     }
-    memcpy(part, e->package, folder);
-    size_t at = folder;
+    size_t at = 0;
     for (size_t i = 0; i < len; i++) {
         char digits[3] = "";
         char *end = digits;
@@ -72,7 +69,7 @@ static const char *find_part(struct epub *e, const char *address)
         at++;
     }
     part[at] = '\0';
-    return part;
+    return office__resolve(&e->arena, e->package, part);
 }
 
 static void open_package(void *arg, struct xml *xml, const char *name)
@@ -162,7 +159,10 @@ done:
     buf_release(&bytes);
     buf_release(&room);
     buf_release(&body);
-    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc; /* a book may lack a page that it lists */
+    if (rc == SHOAL_ENOTFOUND) {
+        markup_warn(out, "the book lists %s, which is missing", part);
+    }
+    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
 
 static enum shoal_err read_book(struct epub *e, struct zip *zip, struct markup *out,

@@ -1,18 +1,19 @@
 /* Word (.docx). The text is one long part of paragraphs and tables; its styles, lists, footnotes
  * and links are parts beside it, which are read before.
  *
- * Paragraphs may lie in one another (a text box hangs in one), and so may tables: an outermost one
- * becomes a table, those within it text of their cell. What was deleted but is still there for
- * review, hidden text and tables of contents are left out. */
+ * Paragraphs may lie in one another (a text box hangs in one), and so may tables. What was deleted
+ * but is still there for review, hidden text and tables of contents are left out. */
 #include "base/mem.h"
 #include "base/scan.h"
-#include "extract/grid.h"
+#include "extract/attachment.h"
+#include "extract/encoding.h"
 #include "extract/kind.h"
-#include "extract/office/docx_list.h"
-#include "extract/office/docx_style.h"
+#include "extract/office/docx_run.h"
+#include "extract/office/margins.h"
 #include "extract/office/office.h"
 #include "extract/office/office_drawing.h"
-#include "extract/office/old_office.h"
+#include "extract/office/word_flow.h"
+#include "extract/prose.h"
 #include "extract/xml.h"
 
 #include <assert.h>
@@ -21,11 +22,8 @@
 #include <string.h>
 
 #define ARENA_BYTES_MAX (256u << 20)
-#define TEXT_BYTES_MAX (64u << 20)
 #define PARAGRAPHS_MAX 8 /* in one another */
 #define NOTES_MAX 100000
-#define BOLD_HEADING_BYTES_MAX 100
-#define BOLD_HEADING_LEVEL 6
 
 struct note {
     long id;
@@ -38,47 +36,46 @@ struct notes {
 };
 
 struct docx_paragraph {
-    struct buf text;
-    struct docx_style style;
-    size_t bold; /* bytes */
+    struct word_paragraph content;
     size_t link_begin;
     const char *link; /* NULL: in none */
 };
 
 struct docx {
-    struct markup *out;
+    struct word_flow flow;
     struct zip *drawings; /* the archive again: the text is open while they are read */
     struct arena arena;
     struct docx_styles styles;
-    struct docx_lists lists;
     struct office_links links;
     struct notes footnotes;
     struct notes endnotes;
     struct docx_paragraph paragraphs[PARAGRAPHS_MAX];
     size_t depth; /* of paragraphs */
-    bool in_run;
-    bool in_text;
-    bool is_hidden;
-    bool is_bold;
-    struct buf code;       /* paragraphs of code that came one after the other */
-    struct buf said_notes; /* those of the last paragraph, each a paragraph */
-    unsigned notes_len;
-    size_t tables; /* depth */
-    struct grid grid;
-    size_t header_rows;
-    struct buf cell;
+    struct docx_run run;
+    size_t rows; /* of the outermost table, so far */
     enum grid_cell cell_kind;
     long cell_span;
     uint32_t page;    /* 0: not known */
     bool is_page_due; /* it began within the block under way */
-    enum shoal_err rc;
 };
 
-/* --- notes ------------------------------------------------------------------------------------ */
+/* What was deleted, how things were before they were changed, a second version of a drawing for old
+ * programs, and measures of the page. */
+static bool is_left_out(const char *name)
+{
+    return line_is_one_of(slice_from_str(name),
+                          "w:del w:moveFrom w:pPrChange w:rPrChange w:tblPrChange w:trPrChange "
+                          "w:tcPrChange w:sectPr w:tabs mc:Fallback w:rubyPr w:rt");
+}
+
+/* --- notes, headers and footers --------------------------------------------------------------- */
 
 struct note_reading {
     struct arena *arena;
+    struct docx_run run;
     struct buf text;
+    size_t begin;     /* of the paragraph in the text */
+    char end;         /* of a paragraph */
     struct buf notes; /* of struct note */
     long id;
 };
@@ -89,26 +86,75 @@ static void open_in_notes(void *arg, struct xml *xml, const char *name)
     if (strcmp(name, "w:footnote") == 0 || strcmp(name, "w:endnote") == 0) {
         const char *id = xml__get(xml, "w:id");
         r->id = id == NULL ? -1 : strtol(id, NULL, 10);
+        r->begin = 0;
         buf_reset(&r->text);
-    } else if (strcmp(name, "w:del") == 0) {
+    } else if (is_left_out(name)) {
         xml__skip(xml);
-    } else if (strcmp(name, "w:p") == 0 && r->text.len > 0) {
-        buf_append_char(&r->text, ' ');
-    } else if (strcmp(name, "w:t") == 0) {
-        xml__gather(xml, &r->text);
+    } else if (strcmp(name, "w:r") == 0) {
+        docx_run__begin(&r->run, (struct run_style){ .mask = 0 });
+    } else {
+        docx_run__open(&r->run, xml, name, &r->text);
     }
+}
+
+static void read_in_notes(void *arg, struct slice text)
+{
+    struct note_reading *r = arg;
+    docx_run__text(&r->run, text, &r->text);
 }
 
 static void close_in_notes(void *arg, const char *name)
 {
     struct note_reading *r = arg;
-    if ((strcmp(name, "w:footnote") == 0 || strcmp(name, "w:endnote") == 0) && r->text.len > 0) {
-        char *text = arena_strndup(r->arena, r->text.data, r->text.len);
-        const struct note note = { .id = r->id, .text = slice_make(text, r->text.len) };
+    docx_run__close(&r->run, name, &r->text);
+    if (strcmp(name, "w:p") == 0) {
+        styled_resolve(&r->text, r->begin);
+        buf_append_char(&r->text, r->end);
+        r->begin = r->text.len;
+    } else if (strcmp(name, "w:footnote") == 0 || strcmp(name, "w:endnote") == 0) {
+        const struct slice said = line_trim(buf_slice(&r->text));
+        char *text = said.len == 0 ? NULL : arena_strndup(r->arena, said.data, said.len);
+        const struct note note = { .id = r->id, .text = slice_make(text, said.len) };
         if (text != NULL) {
             buf_append(&r->notes, &note, sizeof(note));
         }
     }
+}
+
+/* The caller releases r->text and r->notes. */
+static enum shoal_err read_side_part(struct docx *d, struct zip *zip, const char *part,
+                                     struct note_reading *r, struct errbuf *why)
+{
+    const struct xml_reader reader = {
+        .open = open_in_notes, .text = read_in_notes, .close = close_in_notes, .arg = r
+    };
+    r->arena = &d->arena;
+    r->run.styles = &d->styles;
+    buf_init(&r->text, WORD_TEXT_BYTES_MAX);
+    buf_init(&r->notes, NOTES_MAX * sizeof(struct note));
+    return xml__read(zip, part, &reader, why);
+}
+
+static void write_margins(struct docx *d, struct zip *zip, const char *type)
+{
+    struct margins margins;
+    margins__init(&margins);
+    for (size_t i = 0; i < d->links.len; i++) {
+        struct note_reading r = { .end = '\n' };
+        struct errbuf why = { .code = SHOAL_OK };
+        if (strcmp(d->links.links[i].type, type) != 0) {
+            continue;
+        }
+        const enum shoal_err rc = read_side_part(d, zip, d->links.links[i].target, &r, &why);
+        if (rc == SHOAL_OK) {
+            margins__write(&margins, d->flow.out, buf_slice(&r.text));
+        } else {
+            markup_warn(d->flow.out, "a %s is not read: %s", type, err_why(&why, rc));
+        }
+        buf_release(&r.text);
+        buf_release(&r.notes);
+    }
+    margins__release(&margins);
 }
 
 static int compare_notes(const void *a, const void *b)
@@ -122,15 +168,12 @@ static enum shoal_err read_notes(struct docx *d, struct zip *zip, const char *ty
                                  struct notes *out, struct errbuf *why)
 {
     const struct office_link *part = office__link_of_type(&d->links, type);
-    struct note_reading r = { .arena = &d->arena };
-    const struct xml_reader reader = { .open = open_in_notes, .close = close_in_notes, .arg = &r };
+    struct note_reading r = { .end = ' ' };
     struct slice notes;
     if (part == NULL || !zip__has(zip, part->target)) {
         return SHOAL_OK;
     }
-    buf_init(&r.text, TEXT_BYTES_MAX);
-    buf_init(&r.notes, NOTES_MAX * sizeof(struct note));
-    enum shoal_err rc = xml__read(zip, part->target, &reader, why);
+    enum shoal_err rc = read_side_part(d, zip, part->target, &r, why);
     rc = rc == SHOAL_OK ? buf_keep(&r.notes, &d->arena, &notes) : rc;
     buf_release(&r.text);
     buf_release(&r.notes);
@@ -151,11 +194,8 @@ static void say_note(struct docx *d, struct docx_paragraph *p, const struct note
     const struct note *note = notes->len == 0 ? NULL
                                               : bsearch(&wanted, notes->notes, notes->len,
                                                         sizeof(wanted), compare_notes);
-    if (note != NULL) {
-        d->notes_len++;
-        buf_printf(&p->text, "[%u]", d->notes_len);
-        buf_printf(&d->said_notes, "[%u] %.*s\n", d->notes_len, (int)note->text.len,
-                   note->text.data);
+    if (note != NULL && (d->run.format & RUN_HIDDEN) == 0) {
+        word_flow__note(&d->flow, &p->content, note->text);
     }
 }
 
@@ -164,86 +204,18 @@ static void say_note(struct docx *d, struct docx_paragraph *p, const struct note
 static void tell_page(struct docx *d)
 {
     if (d->is_page_due) {
-        markup_page(d->out, d->page);
+        markup_page(d->flow.out, d->page);
         d->is_page_due = false;
     }
-}
-
-static void end_code(struct docx *d)
-{
-    if (d->code.len > 0) {
-        markup_lines(d->out, buf_slice(&d->code));
-        buf_reset(&d->code);
-    }
-}
-
-/* People who know no styles write their headings in bold. */
-static bool is_bold_heading(const struct docx_paragraph *p)
-{
-    return p->bold == p->text.len && p->text.len <= BOLD_HEADING_BYTES_MAX && p->style.list == 0 &&
-           strchr(".,;:!?", p->text.data[p->text.len - 1]) == NULL &&
-           memchr(p->text.data, '\n', p->text.len) == NULL;
-}
-
-static void write_outside(struct docx *d, struct docx_paragraph *p, const char *marker,
-                          bool is_item)
-{
-    struct slice text = buf_slice(&p->text);
-    if (p->style.role == DOCX_CODE) {
-        buf_append_slice(&d->code, text);
-        buf_append_char(&d->code, '\n');
-        return;
-    }
-    end_code(d);
-    if (p->style.heading == 0 && is_bold_heading(p)) {
-        p->style.heading = BOLD_HEADING_LEVEL;
-    }
-    if (p->style.heading > 0) {
-        struct buf heading;
-        buf_init(&heading, TEXT_BYTES_MAX);
-        buf_printf(&heading, "%s%s%.*s", marker, marker[0] == '\0' ? "" : " ", (int)text.len,
-                   text.data);
-        markup_heading(d->out, p->style.heading < 6 ? (unsigned)p->style.heading : 6,
-                       buf_slice(&heading));
-        buf_release(&heading);
-    } else if (is_item) {
-        markup_item(d->out, (unsigned)p->style.level + 1, slice_from_str(marker), text);
-    } else {
-        markup_paragraph(d->out, text);
-    }
-}
-
-static void write_in_cell(struct docx *d, const struct docx_paragraph *p, const char *marker)
-{
-    if (d->cell.len > 0 && d->cell.data[d->cell.len - 1] != '\n') {
-        buf_append_char(&d->cell, '\n');
-    }
-    if (marker[0] != '\0') {
-        buf_printf(&d->cell, "%s ", marker);
-    }
-    buf_append_slice(&d->cell, buf_slice(&p->text));
 }
 
 static void end_paragraph(struct docx *d)
 {
     assert(d->depth > 0); /* expat closes only what was open */
     struct docx_paragraph *p = &d->paragraphs[--d->depth];
-    d->in_run = d->depth > 0; /* of a text box: back in the run that it hangs in */
-    d->is_hidden = false;
-    char marker[DOCX_MARKER_MAX] = "";
-    if (p->style.role == DOCX_CONTENTS ||
-        (line_is_blank(buf_slice(&p->text)) && p->style.role != DOCX_CODE)) {
-        return;
-    }
-    unsigned level = p->style.level < 0 ? 0 : (unsigned)p->style.level;
-    bool is_item = p->style.list > 0 && docx_lists__next(&d->lists, p->style.list, level, marker);
-    if (d->tables > 0) {
-        write_in_cell(d, p, marker);
-        return;
-    }
-    write_outside(d, p, marker, is_item);
-    if (d->depth == 0) {
-        markup_paragraphs(d->out, &d->said_notes);
+    d->run.is_open = d->depth > 0; /* of a text box: back in the run that it hangs in */
+    if (word_flow__paragraph(&d->flow, &p->content) && d->flow.tables == 0 && d->depth == 0) {
+        markup_paragraphs(d->flow.out, &d->flow.notes);
         tell_page(d);
     }
 }
@@ -255,67 +227,49 @@ static void begin_paragraph(struct docx *d, struct xml *xml)
         return;
     }
     struct docx_paragraph *p = &d->paragraphs[d->depth++];
-    buf_reset(&p->text);
-    p->style = docx_styles__find(&d->styles, NULL);
-    p->bold = 0;
+    buf_reset(&p->content.text);
+    p->content.style = docx_styles__find(&d->styles, NULL);
+    p->content.bold = 0;
     p->link_begin = 0;
     p->link = NULL;
-    d->in_run = false;
+    d->run = (struct docx_run){ .styles = &d->styles };
 }
 
-/* Where a link leads, unless its text says that already. */
 static void end_link(struct docx_paragraph *p)
 {
-    assert(p->link_begin <= p->text.len);
-    const char *address = p->link == NULL ? "" : p->link;
-    address += strncmp(address, "mailto:", 7) == 0 ? 7 : 0;
-    size_t len = strlen(address);
-    struct slice text = buf_part(&p->text, p->link_begin, p->text.len - p->link_begin);
-    if (len > 0 && text.len > 0 && memmem(text.data, text.len, address, len) == NULL) {
-        buf_printf(&p->text, " (%s)", address);
-    }
+    word_flow__link(&p->content, p->link_begin, slice_from_str(p->link == NULL ? "" : p->link));
     p->link = NULL;
 }
 
 /* --- tables ----------------------------------------------------------------------------------- */
 
-static void begin_table(struct docx *d)
-{
-    d->tables++;
-    if (d->tables == 1) {
-        end_code(d);
-        d->header_rows = 0;
-    }
-}
-
 static void end_table(struct docx *d)
 {
-    assert(d->tables > 0);
-    d->tables--;
-    if (d->tables == 0 && d->rc == SHOAL_OK) {
-        d->rc = grid__write(&d->grid, d->out, slice_make(NULL, 0),
-                            d->header_rows > 0 ? d->header_rows : GRID_LOOK);
-        markup_paragraphs(d->out, &d->said_notes);
+    assert(d->flow.tables > 0);
+    if (--d->flow.tables == 0) {
+        d->rows = 0;
+        word_flow__table(&d->flow);
         tell_page(d);
     }
 }
 
 static void end_cell(struct docx *d)
 {
-    if (d->tables > 1) {
-        buf_append_str(&d->cell, " | ");
+    if (d->flow.tables > 1) {
+        buf_append_str(&d->flow.cell, " | ");
         return;
     }
-    grid__cell(&d->grid, d->cell_kind, buf_slice(&d->cell));
+    grid__cell(&d->flow.grid, d->cell_kind, buf_slice(&d->flow.cell));
     for (long i = 1; i < d->cell_span && i < GRID_COLUMNS_MAX; i++) {
-        grid__cell(&d->grid, GRID_LEFT, slice_make(NULL, 0));
+        grid__cell(&d->flow.grid, GRID_LEFT, slice_make(NULL, 0));
     }
 }
 
 /* False for what belongs to no table. */
 static bool open_in_table(struct docx *d, struct xml *xml, const char *name)
 {
-    static const char *const names[] = { "w:tr", "w:tc", "w:tblHeader", "w:gridSpan", "w:vMerge" };
+    static const char *const names[] = { "w:tr",     "w:tc",     "w:tblHeader", "w:gridSpan",
+                                         "w:vMerge", "w:hMerge", "w:gridBefore" };
     const char *value = xml__get(xml, "w:val");
     size_t at = 0;
     while (at < sizeof(names) / sizeof(names[0]) && strcmp(names[at], name) != 0) {
@@ -324,65 +278,46 @@ static bool open_in_table(struct docx *d, struct xml *xml, const char *name)
     if (at == sizeof(names) / sizeof(names[0])) {
         return false;
     }
-    if (d->tables != 1) {
+    if (d->flow.tables != 1) {
         return true; /* within a cell, or astray */
     }
     if (strcmp(name, "w:tr") == 0) {
-        grid__row(&d->grid);
+        grid__row(&d->flow.grid);
+        d->rows++;
+    } else if (strcmp(name, "w:gridBefore") == 0 && value != NULL) {
+        for (long i = 0; i < strtol(value, NULL, 10) && i < GRID_COLUMNS_MAX; i++) {
+            grid__cell(&d->flow.grid, GRID_TEXT, slice_make(NULL, 0));
+        }
     } else if (strcmp(name, "w:tblHeader") == 0) {
-        d->header_rows++;
+        d->flow.header_rows += docx_style__is_on(value) && d->flow.header_rows + 1 == d->rows;
     } else if (strcmp(name, "w:tc") == 0) {
-        buf_reset(&d->cell);
+        buf_reset(&d->flow.cell);
         d->cell_kind = GRID_TEXT;
         d->cell_span = 1;
     } else if (strcmp(name, "w:gridSpan") == 0 && value != NULL) {
         d->cell_span = strtol(value, NULL, 10);
-    } else if (strcmp(name, "w:vMerge") == 0) {
-        d->cell_kind = value != NULL && strcmp(value, "restart") == 0 ? GRID_TEXT : GRID_ABOVE;
+    } else if (value == NULL || strcmp(value, "restart") != 0) {
+        d->cell_kind = strcmp(name, "w:vMerge") == 0   ? GRID_ABOVE
+                       : strcmp(name, "w:hMerge") == 0 ? GRID_LEFT
+                                                       : d->cell_kind;
     }
     return true;
 }
 
 /* --- the text --------------------------------------------------------------------------------- */
 
-static bool is_on(const char *value) /* of a property; without a value it holds */
-{
-    return value == NULL ||
-           !(strcmp(value, "0") == 0 || strcmp(value, "false") == 0 || strcmp(value, "off") == 0);
-}
-
-/* What was deleted, how things were before they were changed, a second version of a drawing for old
- * programs, and measures of the page. */
-static bool is_left_out(const char *name)
-{
-    return line_is_one_of(slice_from_str(name),
-                          "w:del w:moveFrom w:pPrChange w:rPrChange w:tblPrChange w:trPrChange "
-                          "w:tcPrChange w:sectPr w:tabs mc:Fallback w:rubyPr w:rt");
-}
-
 static void open_in_run(struct docx *d, struct docx_paragraph *p, struct xml *xml, const char *name)
 {
-    const char *value = xml__get(xml, "w:val");
     const char *id = xml__get(xml, "w:id");
-    if (strcmp(name, "w:vanish") == 0) {
-        d->is_hidden = is_on(value);
-    } else if (strcmp(name, "w:b") == 0) {
-        d->is_bold = is_on(value);
-    } else if (strcmp(name, "w:tab") == 0) {
-        buf_append_char(&p->text, '\t');
-    } else if (strcmp(name, "w:br") == 0 || strcmp(name, "w:cr") == 0) {
-        const char *type = xml__get(xml, "w:type");
-        buf_append_char(&p->text, type == NULL || strcmp(type, "textWrapping") == 0 ? '\n' : ' ');
-    } else if (strcmp(name, "w:noBreakHyphen") == 0) {
-        buf_append_char(&p->text, '-');
-    } else if (strcmp(name, "w:footnoteReference") == 0) {
+    docx_run__open(&d->run, xml, name, &p->content.text);
+    if (strcmp(name, "w:footnoteReference") == 0) {
         say_note(d, p, &d->footnotes, id);
     } else if (strcmp(name, "w:endnoteReference") == 0) {
         say_note(d, p, &d->endnotes, id);
     } else if (strcmp(name, "w:lastRenderedPageBreak") == 0 && d->page > 0) {
         d->page++;
         d->is_page_due = true;
-        if (p->text.len == 0 && d->tables == 0) {
+        if (p->content.text.len == 0 && d->flow.tables == 0) {
             tell_page(d);
         }
     }
@@ -393,21 +328,19 @@ static void open_in_paragraph(struct docx *d, struct docx_paragraph *p, struct x
 {
     const char *value = xml__get(xml, "w:val");
     if (strcmp(name, "w:pStyle") == 0) {
-        p->style = docx_styles__find(&d->styles, value);
+        p->content.style = docx_styles__find(&d->styles, value);
     } else if (strcmp(name, "w:outlineLvl") == 0 && value != NULL) {
-        p->style.heading = value[0] >= '0' && value[0] < '9' ? value[0] - '0' + 1 : 0;
+        p->content.style.heading = value[0] >= '0' && value[0] < '9' ? value[0] - '0' + 1 : 0;
     } else if (strcmp(name, "w:numId") == 0 && value != NULL) {
-        p->style.list = strtol(value, NULL, 10);
+        p->content.style.list = strtol(value, NULL, 10);
     } else if (strcmp(name, "w:ilvl") == 0 && value != NULL) {
-        p->style.level = value[0] >= '0' && value[0] < '9' ? value[0] - '0' : 0;
+        p->content.style.level = value[0] >= '0' && value[0] < '9' ? value[0] - '0' : 0;
     } else if (strcmp(name, "w:hyperlink") == 0) {
         const struct office_link *link = office__link(&d->links, xml__get(xml, "r:id"));
         p->link = link != NULL && link->is_outside ? link->target : NULL;
-        p->link_begin = p->text.len;
+        p->link_begin = p->content.text.len;
     } else if (strcmp(name, "w:r") == 0) {
-        d->in_run = true;
-        d->is_hidden = false;
-        d->is_bold = false;
+        docx_run__begin(&d->run, p->content.style.run);
     }
 }
 
@@ -425,7 +358,7 @@ static void write_sign(struct docx_paragraph *p, const char *name, bool is_open)
                   { "m:rad", "\xE2\x88\x9A(", ")" } };
     for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
         if (strcmp(name, signs[i].name) == 0) {
-            buf_append_str(&p->text, is_open ? signs[i].open : signs[i].close);
+            buf_append_str(&p->content.text, is_open ? signs[i].open : signs[i].close);
         }
     }
 }
@@ -439,12 +372,53 @@ static bool open_drawing(struct docx *d, struct xml *xml, const char *name)
     }
     const struct office_link *link = office__link(&d->links,
                                                   xml__get(xml, is_chart ? "r:id" : "r:dm"));
-    if (link != NULL && d->tables == 0) {
-        end_code(d);
-        d->rc = is_chart ? office_drawing__chart(d->drawings, link->target, d->out)
-                         : office_drawing__diagram(d->drawings, link->target, d->out);
+    if (link != NULL && d->flow.tables == 0) {
+        word_flow__end_code(&d->flow);
+        d->flow.rc = is_chart ? office_drawing__chart(d->drawings, link->target, d->flow.out)
+                              : office_drawing__diagram(d->drawings, link->target, d->flow.out);
     }
     return true;
+}
+
+static enum shoal_err convert_chunk(struct markup *out, const char *part, struct slice bytes,
+                                    struct errbuf *why)
+{
+    if (kind__is_docx(bytes)) {
+        (void)attachment__write(out, "Inserted document", NULL, bytes); /* it warns itself */
+        return SHOAL_OK;
+    }
+    if (kind__is_rtf(bytes) || kind__is_mail(bytes)) {
+        return (kind__is_rtf(bytes) ? kind__rtf : kind__mail)(bytes, out, why);
+    }
+    struct buf room;
+    struct slice text;
+    buf_init(&room, ENCODING_TEXT_BYTES_MAX);
+    const enum shoal_err rc = encoding_decode(bytes, slice_make(NULL, 0), &room, &text, why);
+    if (rc == SHOAL_OK && (strcasestr(part, "htm") != NULL || kind__is_html(text))) {
+        markup_html(out, text);
+    } else if (rc == SHOAL_OK) {
+        prose__put(out, text, "");
+    }
+    buf_release(&room);
+    return rc;
+}
+
+/* w:altChunk stands for a part in another format, which Word converts when it opens the file. */
+static void write_chunk(struct docx *d, const struct office_link *link)
+{
+    struct buf bytes;
+    struct errbuf why = { .code = SHOAL_OK };
+    buf_init(&bytes, WORD_TEXT_BYTES_MAX);
+    word_flow__end_code(&d->flow);
+    enum shoal_err rc = link == NULL ? SHOAL_ENOTFOUND
+                                     : zip__read(d->drawings, link->target, &bytes, &why);
+    if (rc == SHOAL_OK && bytes.len > 0) {
+        rc = convert_chunk(d->flow.out, link->target, buf_slice(&bytes), &why);
+    }
+    if (rc != SHOAL_OK) {
+        markup_warn(d->flow.out, "an inserted part is not read: %s", err_why(&why, rc));
+    }
+    buf_release(&bytes);
 }
 
 static void open_element(void *arg, struct xml *xml, const char *name)
@@ -453,19 +427,21 @@ static void open_element(void *arg, struct xml *xml, const char *name)
     struct docx_paragraph *p = d->depth == 0 ? NULL : &d->paragraphs[d->depth - 1];
     if (is_left_out(name)) {
         xml__skip(xml);
-    } else if (d->rc != SHOAL_OK || !markup_is_wanted(d->out)) {
-        xml__stop(xml, d->rc);
+    } else if (d->flow.rc != SHOAL_OK || !markup_is_wanted(d->flow.out)) {
+        xml__stop(xml, d->flow.rc);
     } else if (strcmp(name, "w:p") == 0) {
         begin_paragraph(d, xml);
     } else if (strcmp(name, "w:tbl") == 0) {
-        begin_table(d);
+        d->flow.tables++;
+    } else if (strcmp(name, "w:altChunk") == 0) {
+        write_chunk(d, office__link(&d->links, xml__get(xml, "r:id")));
     } else if (strcmp(name, "w:t") == 0 || strcmp(name, "m:t") == 0) {
-        d->in_text = true;
+        d->run.in_text = true;
     } else if (open_in_table(d, xml, name) || open_drawing(d, xml, name) || p == NULL) {
         return;
     } else if (strncmp(name, "m:", 2) == 0) {
         write_sign(p, name, true);
-    } else if (d->in_run) {
+    } else if (d->run.is_open) {
         open_in_run(d, p, xml, name);
     } else {
         open_in_paragraph(d, p, xml, name);
@@ -475,10 +451,11 @@ static void open_element(void *arg, struct xml *xml, const char *name)
 static void read_text(void *arg, struct slice text)
 {
     struct docx *d = arg;
-    if (d->in_text && d->depth > 0 && !d->is_hidden) {
-        struct docx_paragraph *p = &d->paragraphs[d->depth - 1];
-        buf_append_slice(&p->text, text);
-        p->bold += d->is_bold ? text.len : 0;
+    if (d->depth > 0) {
+        struct word_paragraph *p = &d->paragraphs[d->depth - 1].content;
+        const size_t before = p->text.len;
+        docx_run__text(&d->run, text, &p->text);
+        p->bold += (d->run.format & RUN_BOLD) != 0 ? p->text.len - before : 0;
     }
 }
 
@@ -486,19 +463,19 @@ static void close_element(void *arg, const char *name)
 {
     struct docx *d = arg;
     struct docx_paragraph *p = d->depth == 0 ? NULL : &d->paragraphs[d->depth - 1];
-    d->in_text = false;
+    if (p != NULL) {
+        docx_run__close(&d->run, name, &p->content.text);
+    }
     if (strcmp(name, "w:p") == 0) {
         end_paragraph(d);
-    } else if (strcmp(name, "w:r") == 0) {
-        d->in_run = false;
     } else if (strcmp(name, "w:hyperlink") == 0 && p != NULL) {
         end_link(p);
     } else if (strcmp(name, "w:tbl") == 0) {
         end_table(d);
-    } else if (strcmp(name, "w:tc") == 0 && d->tables > 0) {
+    } else if (strcmp(name, "w:tc") == 0 && d->flow.tables > 0) {
         end_cell(d);
-    } else if (strcmp(name, "w:tr") == 0 && d->tables > 1) {
-        buf_append_char(&d->cell, '\n');
+    } else if (strcmp(name, "w:tr") == 0 && d->flow.tables > 1) {
+        buf_append_char(&d->flow.cell, '\n');
     } else if (p != NULL && strncmp(name, "m:", 2) == 0) {
         write_sign(p, name, false);
     }
@@ -547,7 +524,7 @@ static enum shoal_err find_pages(struct docx *d, struct zip *zip, const char *pa
         return rc;
     }
     d->page = 1;
-    markup_page(d->out, 1);
+    markup_page(d->flow.out, 1);
     return SHOAL_OK;
 }
 
@@ -570,7 +547,8 @@ static enum shoal_err read_parts(struct docx *d, struct zip *zip, struct errbuf 
         return rc;
     }
     const struct office_link *lists = office__link_of_type(&d->links, "numbering");
-    rc = docx_lists__read(zip, lists == NULL ? NULL : lists->target, &d->arena, &d->lists, why);
+    rc = docx_lists__read(zip, lists == NULL ? NULL : lists->target, &d->arena, &d->flow.lists,
+                          why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -582,7 +560,7 @@ static enum shoal_err read_parts(struct docx *d, struct zip *zip, struct errbuf 
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = office__about(zip, d->out, why);
+    rc = office__about(zip, d->flow.out, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -590,48 +568,41 @@ static enum shoal_err read_parts(struct docx *d, struct zip *zip, struct errbuf 
     if (rc != SHOAL_OK) {
         return rc;
     }
+    write_margins(d, zip, "header");
+    write_margins(d, zip, "footer");
+    attachment__warn_embedded(d->flow.out, office__count_embedded(&d->links));
     const struct xml_reader reader = {
         .open = open_element, .text = read_text, .close = close_element, .arg = d
     };
     rc = xml__read(zip, part, &reader, why);
-    end_code(d);
-    return rc != SHOAL_OK ? rc : d->rc;
+    word_flow__end_code(&d->flow);
+    return rc != SHOAL_OK ? rc : d->flow.rc;
 }
 
 bool kind__is_docx(struct slice bytes)
 {
-    return zip__holds(bytes, "word/") || old_office__is(bytes);
+    return office__holds(bytes, "word/");
 }
 
 enum shoal_err kind__docx(struct slice bytes, struct markup *out, struct errbuf *why)
 {
-    if (old_office__is(bytes)) {
-        return old_office__refuse(bytes, why);
-    }
     struct zip *zip = NULL;
     struct docx *d = mem_calloc(1, sizeof(*d));
     if (d == NULL) {
         return SHOAL_ENOMEM;
     }
-    d->out = out;
+    word_flow__init(&d->flow, out);
     arena_init(&d->arena, ARENA_BYTES_MAX);
-    grid__init(&d->grid);
     for (size_t i = 0; i < PARAGRAPHS_MAX; i++) {
-        buf_init(&d->paragraphs[i].text, TEXT_BYTES_MAX);
+        buf_init(&d->paragraphs[i].content.text, WORD_TEXT_BYTES_MAX);
     }
-    buf_init(&d->code, TEXT_BYTES_MAX);
-    buf_init(&d->said_notes, TEXT_BYTES_MAX);
-    buf_init(&d->cell, TEXT_BYTES_MAX);
     enum shoal_err rc = zip__open(bytes, &zip, why);
     rc = rc == SHOAL_OK ? zip__open(bytes, &d->drawings, why) : rc;
     rc = rc == SHOAL_OK ? read_parts(d, zip, why) : rc;
     for (size_t i = 0; i < PARAGRAPHS_MAX; i++) {
-        buf_release(&d->paragraphs[i].text);
+        buf_release(&d->paragraphs[i].content.text);
     }
-    buf_release(&d->code);
-    buf_release(&d->said_notes);
-    buf_release(&d->cell);
-    grid__release(&d->grid);
+    word_flow__release(&d->flow);
     arena_release(&d->arena);
     zip__close(d->drawings);
     zip__close(zip);

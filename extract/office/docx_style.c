@@ -17,7 +17,7 @@ struct style_listing {
 };
 
 /* Word stores the names of its own styles in English, whatever language it speaks. */
-static void read_name(struct docx_style *style, const char *name)
+void docx_style__read_name(struct docx_style *style, const char *name)
 {
     static const char *const code[] = { "code", "preformatted", "source", "listing", "macro" };
     if (strncasecmp(name, "heading ", 8) == 0 && name[8] >= '1' && name[8] <= '9') {
@@ -34,6 +34,42 @@ static void read_name(struct docx_style *style, const char *name)
     }
 }
 
+bool docx_style__is_on(const char *value)
+{
+    return value == NULL ||
+           !(strcmp(value, "0") == 0 || strcmp(value, "false") == 0 || strcmp(value, "off") == 0);
+}
+
+bool docx_style__read_run(struct run_style *style, struct xml *xml, const char *name)
+{
+    static const struct {
+        const char *name;
+        unsigned bit;
+    } switches[] = { { "w:b", RUN_BOLD },
+                     { "w:vanish", RUN_HIDDEN },
+                     { "w:strike", STYLED_STRUCK },
+                     { "w:dstrike", RUN_STRUCK_TWICE } };
+    const char *value = xml__get(xml, "w:val");
+    for (size_t i = 0; i < sizeof(switches) / sizeof(switches[0]); i++) {
+        if (strcmp(name, switches[i].name) == 0) {
+            run_style__set(style, switches[i].bit, docx_style__is_on(value) ? switches[i].bit : 0);
+            return true;
+        }
+    }
+    if (strcmp(name, "w:vertAlign") == 0 && value != NULL) {
+        run_style__set(style, RUN_POSITION,
+                       strcmp(value, "superscript") == 0 ? STYLED_RAISED
+                       : strcmp(value, "subscript") == 0 ? STYLED_LOWERED
+                                                         : 0);
+        return true;
+    }
+    const char *font = strcmp(name, "w:rFonts") == 0 ? xml__get(xml, "w:ascii") : NULL;
+    if (font != NULL) {
+        run_style__set(style, RUN_FONT, run__font(slice_from_str(font)));
+    }
+    return font != NULL;
+}
+
 static void open_element(void *arg, struct xml *xml, const char *name)
 {
     struct style_listing *l = arg;
@@ -42,10 +78,12 @@ static void open_element(void *arg, struct xml *xml, const char *name)
         const char *id = xml__get(xml, "w:styleId");
         l->style = (struct docx_style){ .heading = -1, .list = -1, .level = -1 };
         l->style.id = id == NULL ? "" : arena_strndup(l->arena, id, strlen(id));
-    } else if (value == NULL) {
+    } else if (strcmp(name, "w:rPrChange") == 0) {
+        xml__skip(xml);
+    } else if (docx_style__read_run(&l->style.run, xml, name) || value == NULL) {
         return;
     } else if (strcmp(name, "w:name") == 0) {
-        read_name(&l->style, value);
+        docx_style__read_name(&l->style, value);
     } else if (strcmp(name, "w:basedOn") == 0) {
         l->style.parent = arena_strndup(l->arena, value, strlen(value));
     } else if (strcmp(name, "w:outlineLvl") == 0) {
@@ -95,6 +133,15 @@ enum shoal_err docx_styles__read(struct zip *zip, const char *part, struct arena
     return SHOAL_OK;
 }
 
+void docx_style__inherit(struct docx_style *style, const struct docx_style *parent)
+{
+    style->role = style->role == DOCX_TEXT ? parent->role : style->role;
+    style->heading = style->heading < 0 ? parent->heading : style->heading;
+    style->list = style->list < 0 ? parent->list : style->list;
+    style->level = style->level < 0 ? parent->level : style->level;
+    run_style__inherit(&style->run, parent->run);
+}
+
 struct docx_style docx_styles__find(const struct docx_styles *styles, const char *id)
 {
     struct docx_style found = { .id = id, .heading = -1, .list = -1, .level = -1 };
@@ -105,14 +152,9 @@ struct docx_style docx_styles__find(const struct docx_styles *styles, const char
         if (style == NULL) {
             break;
         }
-        found.role = found.role == DOCX_TEXT ? style->role : found.role;
-        found.heading = found.heading < 0 ? style->heading : found.heading;
-        found.list = found.list < 0 ? style->list : found.list;
-        found.level = found.level < 0 ? style->level : found.level;
+        docx_style__inherit(&found, style);
         id = style->parent;
     }
-    found.heading = found.heading < 0 ? 0 : found.heading;
-    found.list = found.list < 0 ? 0 : found.list;
-    found.level = found.level < 0 ? 0 : found.level;
+    docx_style__inherit(&found, &(struct docx_style){ .role = DOCX_TEXT });
     return found;
 }

@@ -6,6 +6,8 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "extract/office/run.h"
+#include "extract/xml.h"
 #include "extract/zip.h"
 
 #include <stddef.h>
@@ -23,12 +25,22 @@ struct docx_style {
     int heading; /* level from 1; 0: none; -1: as the parent */
     long list;   /* 0: none; -1: as the parent */
     int level;   /* in the list, from 0; -1: as the parent */
+    struct run_style run;
 };
 
 struct docx_styles {
     struct docx_style *styles; /* by id */
     size_t len;
 };
+
+/* The value of an on/off property; without one the property holds. */
+bool docx_style__is_on(const char *value);
+/* Notes what an element within w:rPr says. False when it says nothing that counts. */
+bool docx_style__read_run(struct run_style *style, struct xml *xml, const char *name);
+/* Notes what the English name of a style says. */
+void docx_style__read_name(struct docx_style *style, const char *name);
+/* Fills in what the style leaves to its parent. */
+void docx_style__inherit(struct docx_style *style, const struct docx_style *parent);
 
 /* part: NULL when the file has none. All lies in the arena. */
 SHOAL_MUST_CHECK enum shoal_err docx_styles__read(struct zip *zip, const char *part,

@@ -6,10 +6,11 @@
 
 #include "base/mem.h"
 #include "base/scan.h"
-#include "extract/grid.h"
+#include "extract/attachment.h"
 #include "extract/kind.h"
 #include "extract/office/odf_text.h"
 #include "extract/office/office.h"
+#include "extract/office/slide.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -51,11 +52,15 @@ struct odf {
     bool in_header;
     long covered; /* cells that the last one covers on its right */
     struct buf cell;
-    struct buf titles; /* of slides, a line each; read before the rest */
-    size_t next_title;
+    long repeated; /* times that the cell stands */
+    size_t embedded;
+    struct margins margins;
+    bool in_margin;
+    bool has_sheets;
     bool has_slides;
-    bool in_title;
-    uint32_t page; /* 0: not known */
+    struct slide slide;
+    struct buf *shape_text; /* takes the paragraphs of a slide's title or footer; else NULL */
+    uint32_t page;          /* 0: not known */
     enum shoal_err rc;
 };
 
@@ -74,11 +79,18 @@ static void write_item(struct odf *o, struct slice text)
     assert(o->lists_len > 0);
     struct odf_list *list = &o->lists[o->lists_len - 1];
     char marker[16] = "";
+    const bool is_numbered = (list->style.numbered & 1u << o->lists_len) != 0;
+    if (o->has_slides) {
+        slide__paragraph(&o->slide, list->is_new ? (unsigned)o->lists_len : 0,
+                         is_numbered ? list->number : 0, text);
+        list->is_new = false;
+        return;
+    }
     if (!list->is_new) { /* the second paragraph of an item */
         markup_paragraph(o->out, text);
         return;
     }
-    if ((list->style.numbered & 1u << o->lists_len) != 0) {
+    if (is_numbered) {
         snprintf(marker, sizeof(marker), "%u.", list->number);
     }
     markup_item(o->out, (unsigned)o->lists_len, slice_from_str(marker), text);
@@ -88,7 +100,11 @@ static void write_item(struct odf *o, struct slice text)
 static void write_paragraph(struct odf *o, const struct odf_paragraph *p)
 {
     struct slice text = buf_slice(&p->text.text);
-    if (p->is_code) {
+    if (o->has_slides && o->lists_len == 0) {
+        slide__paragraph(&o->slide, 0, 0, text);
+        return;
+    }
+    if (p->is_code && !o->has_slides) {
         buf_append_slice(&o->code, text);
         buf_append_char(&o->code, '\n');
         return;
@@ -97,7 +113,7 @@ static void write_paragraph(struct odf *o, const struct odf_paragraph *p)
         return;
     }
     end_code(o);
-    if (p->heading > 0) {
+    if (p->heading > 0 && !o->has_slides) {
         markup_heading(o->out, p->heading < 6 ? p->heading : 6, text);
     } else if (o->lists_len > 0) {
         write_item(o, text);
@@ -117,8 +133,13 @@ static void append_line(struct buf *to, struct slice text, char between)
 static void end_paragraph(struct odf *o)
 {
     assert(o->depth > 0);
-    const struct odf_paragraph *p = &o->paragraphs[--o->depth];
-    if (o->in_notes > 0) {
+    struct odf_paragraph *p = &o->paragraphs[--o->depth];
+    styled_resolve(&p->text.text, 0);
+    if (o->in_margin) {
+        margins__write(&o->margins, o->out, buf_slice(&p->text.text));
+    } else if (o->shape_text != NULL) {
+        append_line(o->shape_text, buf_slice(&p->text.text), '\n');
+    } else if (o->in_notes > 0) {
         append_line(&o->notes, buf_slice(&p->text.text), ' ');
     } else if (o->tables > 0) {
         append_line(&o->cell, buf_slice(&p->text.text), '\n');
@@ -140,7 +161,7 @@ static void begin_paragraph(struct odf *o, struct xml *xml, bool is_heading)
     struct odf_style style = odf_styles__find(&o->styles, xml__get(xml, "text:style-name"));
     const char *level = is_heading ? xml__get(xml, "text:outline-level") : NULL;
     long n = level == NULL ? 1 : strtol(level, NULL, 10);
-    odf_text__reset(&p->text);
+    odf_text__reset(&p->text, style.run);
     p->heading = is_heading ? (unsigned)(n > 0 && n < 100 ? n : 1) : style.is_title;
     p->is_code = style.is_code;
 }
@@ -185,6 +206,13 @@ static void open_in_list(struct odf *o, struct xml *xml, const char *name)
 
 /* --- tables ----------------------------------------------------------------------------------- */
 
+static long times_repeated(struct xml *xml)
+{
+    const char *times = xml__get(xml, "table:number-columns-repeated");
+    const long n = times == NULL ? 1 : strtol(times, NULL, 10);
+    return n < 1 ? 1 : n < GRID_COLUMNS_MAX ? n : GRID_COLUMNS_MAX;
+}
+
 static void open_in_table(struct odf *o, struct xml *xml, const char *name)
 {
     if (strcmp(name, "table:table") == 0) {
@@ -201,10 +229,13 @@ static void open_in_table(struct odf *o, struct xml *xml, const char *name)
     } else if (strcmp(name, "table:table-cell") == 0) {
         const char *columns = xml__get(xml, "table:number-columns-spanned");
         o->covered = columns == NULL ? 0 : strtol(columns, NULL, 10) - 1;
+        o->repeated = times_repeated(xml);
         buf_reset(&o->cell);
     } else if (strcmp(name, "table:covered-table-cell") == 0) {
-        grid__cell(&o->grid, o->covered > 0 ? GRID_LEFT : GRID_ABOVE, slice_make(NULL, 0));
-        o->covered -= o->covered > 0;
+        for (long i = times_repeated(xml); i > 0; i--) {
+            grid__cell(&o->grid, o->covered > 0 ? GRID_LEFT : GRID_ABOVE, slice_make(NULL, 0));
+            o->covered -= o->covered > 0;
+        }
         xml__skip(xml);
     }
 }
@@ -213,9 +244,11 @@ static void close_in_table(struct odf *o, const char *name)
 {
     if (strcmp(name, "table:table") == 0 && o->tables > 0) {
         o->tables--;
-        if (o->tables == 0 && o->rc == SHOAL_OK) {
-            o->rc = grid__write(&o->grid, o->out, slice_make(NULL, 0),
-                                o->header_rows > 0 ? o->header_rows : GRID_LOOK);
+        const size_t header_rows = o->header_rows > 0 ? o->header_rows : GRID_LOOK;
+        if (o->tables == 0 && o->has_slides) {
+            slide__table(&o->slide, &o->grid, header_rows);
+        } else if (o->tables == 0 && o->rc == SHOAL_OK) {
+            o->rc = grid__write(&o->grid, o->out, slice_make(NULL, 0), header_rows);
             markup_paragraphs(o->out, &o->notes);
         }
     } else if (strcmp(name, "table:table-header-rows") == 0) {
@@ -223,7 +256,8 @@ static void close_in_table(struct odf *o, const char *name)
     } else if (strcmp(name, "table:table-cell") == 0) {
         if (o->tables > 1) {
             buf_append_str(&o->cell, " | ");
-        } else {
+        }
+        for (long i = 0; o->tables == 1 && i < o->repeated; i++) {
             grid__cell(&o->grid, GRID_TEXT, buf_slice(&o->cell));
         }
     } else if (strcmp(name, "table:table-row") == 0 && o->tables > 1) {
@@ -233,68 +267,49 @@ static void close_in_table(struct odf *o, const char *name)
 
 /* --- slides ----------------------------------------------------------------------------------- */
 
-static bool is_title(struct xml *xml)
+/* "2.5cm" in centimetres; 0 when there is no such attribute. */
+static double length_of(struct xml *xml, const char *name)
+{
+    char *unit = NULL;
+    const char *text = xml__get(xml, name);
+    const double length = text == NULL ? 0 : strtod(text, &unit);
+    return unit == NULL              ? 0
+           : strcmp(unit, "in") == 0 ? length * 2.54
+           : strcmp(unit, "mm") == 0 ? length / 10
+           : strcmp(unit, "pt") == 0 ? length * 2.54 / 72
+                                     : length;
+}
+
+static void open_shape(struct odf *o, struct xml *xml)
 {
     const char *class = xml__get(xml, "presentation:class");
-    return class != NULL && strcmp(class, "title") == 0;
-}
-
-static void open_for_titles(void *arg, struct xml *xml, const char *name)
-{
-    struct odf *o = arg;
-    if (strcmp(name, "draw:page") == 0) {
-        buf_append_char(&o->titles, '\n');
-    } else if (strcmp(name, "draw:frame") == 0) {
-        o->in_title = is_title(xml);
-    } else if (strcmp(name, "presentation:notes") == 0) {
+    const struct slice kind = slice_from_str(class == NULL ? "" : class);
+    if (line_is_one_of(kind, "page-number date-time")) {
         xml__skip(xml);
-    } else if (o->in_title && (strcmp(name, "text:s") == 0 || strcmp(name, "text:p") == 0 ||
-                               strcmp(name, "text:line-break") == 0)) {
-        buf_append_char(&o->titles, ' ');
     }
-}
-
-static void read_for_titles(void *arg, struct slice text)
-{
-    struct odf *o = arg;
-    for (size_t i = 0; i < text.len && o->in_title; i++) {
-        buf_append_char(&o->titles, text.data[i] == '\n' ? ' ' : text.data[i]);
-    }
-}
-
-static void close_for_titles(void *arg, const char *name)
-{
-    struct odf *o = arg;
-    o->in_title = o->in_title && strcmp(name, "draw:frame") != 0;
-}
-
-/* Under its title, or its number if it has none. */
-static void begin_slide(struct odf *o)
-{
-    assert(o->next_title < o->titles.len);
-    char number[32];
-    const char *title = o->titles.data + o->next_title + 1;
-    const char *end = memchr(title, '\n', (size_t)(o->titles.data + o->titles.len - title));
-    size_t len = (size_t)((end == NULL ? o->titles.data + o->titles.len : end) - title);
-    o->next_title += len + 1;
-    snprintf(number, sizeof(number), "Slide %u", ++o->page);
-    markup_page(o->out, o->page);
-    struct slice text = slice_make(title, len);
-    markup_heading(o->out, 1, line_is_blank(text) ? slice_from_str(number) : text);
+    o->shape_text = slice_is(kind, "title")                 ? &o->slide.title
+                    : line_is_one_of(kind, "header footer") ? &o->slide.footer
+                                                            : NULL;
+    slide__shape(&o->slide, (struct slide_box){
+                                { length_of(xml, "svg:x"), length_of(xml, "svg:y") },
+                                { length_of(xml, "svg:width"), length_of(xml, "svg:height") } });
 }
 
 static void open_in_slide(struct odf *o, struct xml *xml, const char *name)
 {
-    static const char *const same[] = { "title", "page-number", "header", "footer", "date-time" };
-    if (strcmp(name, "draw:page") == 0 && o->next_title < o->titles.len) {
-        begin_slide(o);
-    } else if (strcmp(name, "draw:frame") == 0) {
-        const char *class = xml__get(xml, "presentation:class");
-        for (size_t i = 0; i < sizeof(same) / sizeof(same[0]) && class != NULL; i++) {
-            if (strcmp(class, same[i]) == 0) {
-                xml__skip(xml);
-            }
+    if (strcmp(name, "draw:page") == 0) {
+        o->page++;
+        if (odf_styles__find(&o->styles, xml__get(xml, "draw:style-name")).is_hidden) {
+            xml__skip(xml);
         }
+    } else if (strcmp(name, "presentation:notes") == 0) {
+        slide__begin_notes(&o->slide);
+    } else if (strcmp(name, "presentation:footer-decl") == 0) {
+        buf_append_char(&o->slide.footer, '\n');
+        xml__gather(xml, &o->slide.footer);
+    } else if (strncmp(name, "draw:", 5) == 0 && o->depth == 0 &&
+               (strcmp(name, "draw:frame") == 0 || xml__get(xml, "svg:width") != NULL)) {
+        open_shape(o, xml);
     }
 }
 
@@ -313,7 +328,6 @@ static bool is_left_out(const char *name)
         "text:ruby-text",
         "presentation:date-time",
         "text:sequence-decls",
-        "presentation:footer-decl",
         "presentation:date-time-decl",
         "svg:title",
         "svg:desc",
@@ -327,10 +341,23 @@ static bool is_left_out(const char *name)
     return false;
 }
 
+static bool is_hidden(struct xml *xml, const char *name)
+{
+    const bool is_section = strcmp(name, "text:section") == 0;
+    if (!is_section && strcmp(name, "text:hidden-text") != 0) {
+        return false;
+    }
+    const char *display = xml__get(xml, "text:display");
+    const char *hidden = xml__get(xml, "text:is-hidden");
+    return (display != NULL && strcmp(display, "none") == 0) ||
+           (hidden != NULL && strcmp(hidden, "true") == 0);
+}
+
 static void open_element(void *arg, struct xml *xml, const char *name)
 {
     struct odf *o = arg;
-    if (is_left_out(name)) {
+    o->embedded += strcmp(name, "draw:object") == 0 || strcmp(name, "draw:object-ole") == 0;
+    if (is_left_out(name) || is_hidden(xml, name)) {
         xml__skip(xml);
     } else if (o->rc != SHOAL_OK || !markup_is_wanted(o->out)) {
         xml__stop(xml, o->rc);
@@ -343,7 +370,9 @@ static void open_element(void *arg, struct xml *xml, const char *name)
     } else {
         open_in_list(o, xml, name);
         open_in_table(o, xml, name);
-        open_in_slide(o, xml, name);
+        if (o->has_slides) {
+            open_in_slide(o, xml, name);
+        }
         odf_styles__open(&o->styles, xml, name);
     }
 }
@@ -369,15 +398,44 @@ static void close_element(void *arg, const char *name)
         o->in_notes = 0;
     } else if (strcmp(name, "text:list") == 0 && o->lists_len > 0) {
         o->lists_len--;
+    } else if (strcmp(name, "draw:frame") == 0) {
+        o->shape_text = NULL;
+    } else if (strcmp(name, "draw:page") == 0 && o->has_slides && o->rc == SHOAL_OK) {
+        o->rc = slide__write(&o->slide, o->page);
     }
     close_in_table(o, name);
 }
 
 /* --- the file --------------------------------------------------------------------------------- */
 
+static bool is_margin(const char *name)
+{
+    return line_is_one_of(slice_from_str(name),
+                          "style:header style:header-left style:header-first "
+                          "style:footer style:footer-left style:footer-first");
+}
+
+/* The headers and footers of a text stand with its styles. */
 static void open_styles(void *arg, struct xml *xml, const char *name)
 {
-    odf_styles__open(arg, xml, name);
+    struct odf *o = arg;
+    if (is_margin(name)) {
+        const char *display = xml__get(xml, "style:display");
+        o->in_margin = !o->has_sheets && !o->has_slides && (display == NULL || display[0] == 't');
+    } else if (!o->in_margin) {
+        odf_styles__open(&o->styles, xml, name);
+    } else if (strncmp(name, "table:", 6) != 0) {
+        open_element(o, xml, name);
+    }
+}
+
+static void close_styles(void *arg, const char *name)
+{
+    struct odf *o = arg;
+    o->in_margin = o->in_margin && (o->depth > 0 || !is_margin(name));
+    if (o->in_margin) {
+        close_element(o, name);
+    }
 }
 
 /* What the archive says it is: "application/vnd.oasis.opendocument.text". */
@@ -399,27 +457,18 @@ static enum shoal_err read_content(struct odf *o, struct zip *zip, struct errbuf
     const struct xml_reader reader = {
         .open = open_element, .text = read_text, .close = close_element, .arg = o
     };
-    const struct xml_reader titles = {
-        .open = open_for_titles, .text = read_for_titles, .close = close_for_titles, .arg = o
-    };
-    enum shoal_err rc = SHOAL_OK;
-    if (o->has_slides) {
-        rc = xml__read(zip, "content.xml", &titles, why);
-        if (rc != SHOAL_OK) {
-            goto done;
-        }
-    }
-    rc = xml__read(zip, "content.xml", &reader, why);
-done:
+    const enum shoal_err rc = xml__read(zip, "content.xml", &reader, why);
+    attachment__warn_embedded(o->out, o->embedded);
     end_code(o);
     return rc != SHOAL_OK ? rc : o->rc;
 }
 
 static enum shoal_err read_parts(struct odf *o, struct zip *zip, struct errbuf *why)
 {
-    const struct xml_reader styles = { .open = open_styles, .arg = &o->styles };
-    bool has_sheets = false;
-    enum shoal_err rc = find_type(zip, &has_sheets, &o->has_slides, why);
+    const struct xml_reader styles = {
+        .open = open_styles, .text = read_text, .close = close_styles, .arg = o
+    };
+    enum shoal_err rc = find_type(zip, &o->has_sheets, &o->has_slides, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -431,7 +480,8 @@ static enum shoal_err read_parts(struct odf *o, struct zip *zip, struct errbuf *
     if (rc != SHOAL_OK) {
         return rc;
     }
-    return has_sheets ? odf_sheets__read(zip, &o->styles, o->out, why) : read_content(o, zip, why);
+    return o->has_sheets ? odf_sheets__read(zip, &o->styles, o->out, why)
+                         : read_content(o, zip, why);
 }
 
 bool kind__is_odf(struct slice bytes)
@@ -451,12 +501,13 @@ enum shoal_err kind__odf(struct slice bytes, struct markup *out, struct errbuf *
     arena_init(&o->arena, ARENA_BYTES_MAX);
     odf_styles__init(&o->styles, &o->arena);
     for (size_t i = 0; i < PARAGRAPHS_MAX; i++) {
-        odf_text__init(&o->paragraphs[i].text);
+        odf_text__init(&o->paragraphs[i].text, &o->styles);
     }
     buf_init(&o->notes, TEXT_BYTES_MAX);
     buf_init(&o->code, TEXT_BYTES_MAX);
     buf_init(&o->cell, TEXT_BYTES_MAX);
-    buf_init(&o->titles, TEXT_BYTES_MAX);
+    slide__init(&o->slide, out);
+    margins__init(&o->margins);
     grid__init(&o->grid);
     enum shoal_err rc = zip__open(bytes, &zip, why);
     rc = rc == SHOAL_OK ? read_parts(o, zip, why) : rc;
@@ -467,7 +518,8 @@ enum shoal_err kind__odf(struct slice bytes, struct markup *out, struct errbuf *
     buf_release(&o->notes);
     buf_release(&o->code);
     buf_release(&o->cell);
-    buf_release(&o->titles);
+    slide__release(&o->slide);
+    margins__release(&o->margins);
     grid__release(&o->grid);
     odf_styles__release(&o->styles);
     arena_release(&o->arena);

@@ -27,6 +27,9 @@ struct sheets {
     bool in_sheet;
     uint32_t row;
     uint32_t repeated_row;
+    bool is_row_hidden;
+    uint32_t columns;         /* that were declared */
+    unsigned groups;          /* of rows or columns, which a click unfolds */
     struct sheet_cell *cells; /* their texts are places in `texts` until the row ends */
     size_t *begins;
     size_t len;
@@ -53,11 +56,12 @@ static uint32_t number_of(struct xml *xml, const char *name)
 static void begin_cell(struct sheets *s, struct xml *xml, bool is_covered)
 {
     const char *type = xml__get(xml, "office:value-type");
-    odf_text__reset(&s->text);
+    const struct odf_style style = odf_styles__find(s->styles, xml__get(xml, "table:style-name"));
+    odf_text__reset(&s->text, style.run);
     s->in_cell = true;
     s->is_covered = is_covered;
     s->is_number = type != NULL && strcmp(type, "string") != 0 && strcmp(type, "boolean") != 0;
-    s->is_bold = odf_styles__find(s->styles, xml__get(xml, "table:style-name")).is_bold;
+    s->is_bold = style.is_bold;
     s->repeated = number_of(xml, "table:number-columns-repeated");
     s->rows_spanned = number_of(xml, "table:number-rows-spanned");
 }
@@ -105,6 +109,7 @@ static void keep_above(struct sheets *s, struct slice text)
 
 static void end_cell(struct sheets *s)
 {
+    styled_resolve(&s->text.text, 0);
     struct slice text = buf_slice(&s->text.text);
     uint32_t times = s->repeated < REPEATED_MAX || text.len == 0 ? s->repeated : 1;
     s->in_cell = false;
@@ -129,7 +134,10 @@ static void end_row(struct sheets *s)
     for (size_t i = 0; i < s->len; i++) {
         s->cells[i].text = buf_part(&s->texts, s->begins[i], s->cells[i].text.len);
     }
-    sheet__row(&s->sheet, s->row, s->cells, s->len);
+    const uint32_t times = s->repeated_row < REPEATED_MAX && s->texts.len > 0 ? s->repeated_row : 1;
+    for (uint32_t i = 0; i < times; i++) {
+        sheet__row(&s->sheet, s->row + i, s->is_row_hidden, s->cells, s->len);
+    }
     s->row += s->repeated_row - 1;
 }
 
@@ -143,9 +151,22 @@ static void begin_sheet(struct sheets *s, struct xml *xml)
     sheet__begin(&s->sheet, s->out, slice_from_str(name == NULL ? "" : name));
     s->in_sheet = true;
     s->row = 0;
+    s->columns = 0;
     for (size_t i = 0; i < SHEET_COLUMNS_MAX; i++) {
         s->above[i].rows = 0;
     }
+}
+
+static bool is_hidden(const struct sheets *s, struct xml *xml)
+{
+    const char *visibility = xml__get(xml, "table:visibility");
+    return s->groups == 0 && visibility != NULL && strcmp(visibility, "collapse") == 0;
+}
+
+static bool is_group(const char *name)
+{
+    return strcmp(name, "table:table-row-group") == 0 ||
+           strcmp(name, "table:table-column-group") == 0;
 }
 
 static void open_element(void *arg, struct xml *xml, const char *name)
@@ -155,7 +176,16 @@ static void open_element(void *arg, struct xml *xml, const char *name)
         xml__stop(xml, s->rc);
     } else if (strcmp(name, "table:table") == 0) {
         begin_sheet(s, xml);
+    } else if (is_group(name)) {
+        s->groups++;
+    } else if (strcmp(name, "table:table-column") == 0 && s->in_sheet) {
+        const uint32_t first = s->columns;
+        s->columns += number_of(xml, "table:number-columns-repeated");
+        if (is_hidden(s, xml)) {
+            sheet__hide_columns(&s->sheet, first, s->columns - 1);
+        }
     } else if (strcmp(name, "table:table-row") == 0) {
+        s->is_row_hidden = is_hidden(s, xml);
         s->row++;
         s->repeated_row = number_of(xml, "table:number-rows-repeated");
         s->len = 0;
@@ -188,6 +218,7 @@ static void close_element(void *arg, const char *name)
 {
     struct sheets *s = arg;
     odf_text__close(&s->text, name);
+    s->groups -= s->groups > 0 && is_group(name);
     if (strcmp(name, "table:table-cell") == 0 || strcmp(name, "table:covered-table-cell") == 0) {
         end_cell(s);
     } else if (strcmp(name, "table:table-row") == 0 && s->in_sheet) {
@@ -206,7 +237,7 @@ enum shoal_err odf_sheets__read(struct zip *zip, struct odf_styles *styles, stru
     const struct xml_reader reader = {
         .open = open_element, .text = read_text, .close = close_element, .arg = &s
     };
-    odf_text__init(&s.text);
+    odf_text__init(&s.text, styles);
     buf_init(&s.texts, TEXT_BYTES_MAX);
     s.cells = mem_calloc(SHEET_COLUMNS_MAX, sizeof(*s.cells));
     s.begins = mem_calloc(SHEET_COLUMNS_MAX, sizeof(*s.begins));

@@ -1,9 +1,13 @@
 #include "extract/office/odf_style.h"
 
+#include "base/scan.h"
+
 #include <stdlib.h>
 #include <string.h>
 
 #define STYLES_MAX 200000
+#define PARENTS_MAX 16 /* a damaged file may have circles */
+#define VALUE_BYTES_MAX (1u << 20)
 
 void odf_styles__init(struct odf_styles *styles, struct arena *arena)
 {
@@ -25,6 +29,9 @@ static void begin_style(struct odf_styles *s, struct xml *xml)
     if (name != NULL) {
         style.name = arena_strndup(s->arena, name, strlen(name));
     }
+    if (parent != NULL) {
+        style.parent = arena_strndup(s->arena, parent, strlen(parent));
+    }
     for (int i = 0; i < 2; i++) {
         const char *word = i == 0 ? name : parent;
         if (word != NULL) {
@@ -39,8 +46,72 @@ static void begin_style(struct odf_styles *s, struct xml *xml)
     }
 }
 
+static const char *attribute(struct xml *xml, const char *name)
+{
+    const char *value = xml__get(xml, name);
+    return value == NULL ? "" : value;
+}
+
+static void add_control(struct odf_styles *s, struct xml *xml, bool is_box)
+{
+    const char *id = attribute(xml, xml__get(xml, "form:id") != NULL ? "form:id" : "?:id");
+    const bool is_ticked = strcmp(attribute(xml, "form:current-state"), "checked") == 0 ||
+                           strcmp(attribute(xml, "form:current-selected"), "true") == 0;
+    struct buf text;
+    struct slice value;
+    buf_init(&text, VALUE_BYTES_MAX);
+    buf_printf(&text, "%s %s ",
+               !is_box     ? ""
+               : is_ticked ? RUN_TICKED
+                           : RUN_UNTICKED,
+               attribute(xml, is_box ? "form:label" : "form:current-value"));
+    struct odf_style control = { .name = arena_strndup(s->arena, id, strlen(id)) };
+    if (buf_keep(&text, s->arena, &value) == SHOAL_OK && control.name != NULL) {
+        control.value = value.data;
+        buf_append(&s->styles, &control, sizeof(control));
+        s->is_sorted = false;
+    }
+    buf_release(&text);
+}
+
+/* A position is "super 58%", "sub", or a height such as "-33% 58%". */
+static void read_text_properties(struct run_style *run, struct xml *xml)
+{
+    const char *position = xml__get(xml, "style:text-position");
+    const char *line = xml__get(xml, "style:text-line-through-style");
+    const char *display = xml__get(xml, "text:display");
+    const char *font = xml__get(xml, "style:font-name");
+    if (position != NULL) {
+        const long height = strncmp(position, "super", 5) == 0 ? 1
+                            : strncmp(position, "sub", 3) == 0 ? -1
+                                                               : strtol(position, NULL, 10);
+        run_style__set(run, RUN_POSITION,
+                       height > 0   ? STYLED_RAISED
+                       : height < 0 ? STYLED_LOWERED
+                                    : 0);
+    }
+    if (line != NULL) {
+        run_style__set(run, STYLED_STRUCK, strcmp(line, "none") != 0 ? STYLED_STRUCK : 0);
+    }
+    if (display != NULL) {
+        run_style__set(run, RUN_HIDDEN, strcmp(display, "none") == 0 ? RUN_HIDDEN : 0);
+    }
+    if (font != NULL) {
+        run_style__set(run, RUN_FONT, run__font(slice_from_str(font)));
+    }
+}
+
 void odf_styles__open(struct odf_styles *s, struct xml *xml, const char *name)
 {
+    const bool is_box = strcmp(name, "form:checkbox") == 0 || strcmp(name, "form:radio") == 0;
+    if (is_box || (strncmp(name, "form:", 5) == 0 && xml__get(xml, "form:current-value") != NULL)) {
+        add_control(s, xml, is_box);
+    }
+    /* These have text properties too, which belong to no style of ours. */
+    if (strncmp(name, "form:", 5) == 0 || strncmp(name, "datastyle:", 10) == 0 ||
+        line_is_one_of(slice_from_str(name), "style:default-style text:outline-style")) {
+        s->is_open = false;
+    }
     if (strcmp(name, "style:style") == 0 || strcmp(name, "text:list-style") == 0) {
         begin_style(s, xml);
         return;
@@ -59,6 +130,9 @@ void odf_styles__open(struct odf_styles *s, struct xml *xml, const char *name)
     } else if (strcmp(name, "style:text-properties") == 0) {
         const char *weight = xml__get(xml, "fo:font-weight");
         last->is_bold = weight != NULL && strcmp(weight, "bold") == 0;
+        read_text_properties(&last->run, xml);
+    } else if (strcmp(name, "style:drawing-page-properties") == 0) {
+        last->is_hidden = strcmp(attribute(xml, "presentation:visibility"), "hidden") == 0;
     } else if (strcmp(name, "style:table-properties") == 0) {
         const char *display = xml__get(xml, "table:display");
         last->is_hidden = display != NULL && strcmp(display, "false") == 0;
@@ -86,5 +160,11 @@ struct odf_style odf_styles__find(struct odf_styles *s, const char *name)
     }
     const struct odf_style *found = bsearch(&wanted, s->styles.data, len, sizeof(wanted),
                                             compare_names);
-    return found == NULL ? wanted : *found;
+    struct odf_style style = found == NULL ? wanted : *found;
+    for (size_t i = 0; i < PARENTS_MAX && found != NULL && found->parent != NULL; i++) {
+        const struct odf_style parent = { .name = found->parent };
+        found = bsearch(&parent, s->styles.data, len, sizeof(parent), compare_names);
+        run_style__inherit(&style.run, found == NULL ? parent.run : found->run);
+    }
+    return style;
 }

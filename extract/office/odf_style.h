@@ -1,5 +1,5 @@
 /* The styles of an OpenDocument file, as far as they say what a paragraph, a list, a cell or a
- * sheet is.
+ * sheet is. The controls of a form are kept with them, since the text names these in the same way.
  *
  * Private to kind_odf*.c. */
 #ifndef SHOAL_EXTRACT_OFFICE_ODF_STYLE_H
@@ -7,12 +7,16 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "extract/office/run.h"
 #include "extract/xml.h"
 
 #include <stdbool.h>
 
 struct odf_style {
     const char *name;
+    const char *parent; /* NULL: none */
+    const char *value;  /* of a control: its tick and label, or what was typed; NULL: none */
+    struct run_style run;
     unsigned numbered; /* of a list: a bit for each level that has numbers, not bullets */
     bool is_code;
     bool is_title;

@@ -7,8 +7,9 @@
 #define TEXT_BYTES_MAX (64u << 20)
 #define BLANKS_MAX 200
 
-void odf_text__init(struct odf_text *t)
+void odf_text__init(struct odf_text *t, struct odf_styles *styles)
 {
+    *t = (struct odf_text){ .styles = styles };
     buf_init(&t->text, TEXT_BYTES_MAX);
     buf_init(&t->link, TEXT_BYTES_MAX);
 }
@@ -19,10 +20,17 @@ void odf_text__release(struct odf_text *t)
     buf_release(&t->link);
 }
 
-void odf_text__reset(struct odf_text *t)
+void odf_text__reset(struct odf_text *t, struct run_style style)
 {
+    t->spans = 0;
+    t->formats[0] = style.bits;
     buf_reset(&t->text);
     buf_reset(&t->link);
+}
+
+static unsigned format_of(const struct odf_text *t)
+{
+    return t->formats[t->spans < ODF_SPANS_MAX ? t->spans : ODF_SPANS_MAX];
 }
 
 bool odf_text__open(struct odf_text *t, struct xml *xml, const char *name)
@@ -33,6 +41,15 @@ bool odf_text__open(struct odf_text *t, struct xml *xml, const char *name)
         for (long i = 0; i < n && i < BLANKS_MAX; i++) {
             buf_append_char(&t->text, ' ');
         }
+    } else if (strcmp(name, "text:span") == 0) {
+        const unsigned format = run_style__apply(
+            odf_styles__find(t->styles, xml__get(xml, "text:style-name")).run, format_of(t));
+        if (++t->spans <= ODF_SPANS_MAX) {
+            t->formats[t->spans] = format;
+        }
+    } else if (strcmp(name, "draw:control") == 0) {
+        const char *value = odf_styles__find(t->styles, xml__get(xml, "draw:control")).value;
+        odf_text__append(t, slice_from_str(value == NULL ? "" : value));
     } else if (strcmp(name, "text:tab") == 0) {
         buf_append_char(&t->text, '\t');
     } else if (strcmp(name, "text:line-break") == 0) {
@@ -52,6 +69,7 @@ bool odf_text__open(struct odf_text *t, struct xml *xml, const char *name)
 
 void odf_text__close(struct odf_text *t, const char *name)
 {
+    t->spans -= t->spans > 0 && strcmp(name, "text:span") == 0;
     if (strcmp(name, "text:a") != 0 || t->link.len == 0) {
         return;
     }
@@ -73,7 +91,7 @@ void odf_text__append(struct odf_text *t, struct slice text)
             while (end < text.len && (unsigned char)text.data[end] > ' ') {
                 end++;
             }
-            buf_append(&t->text, text.data + i, end - i);
+            run__append(&t->text, format_of(t), slice_make(text.data + i, end - i));
             i = end - 1;
         } else if (!after_blank) {
             buf_append_char(&t->text, ' ');

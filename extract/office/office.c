@@ -11,6 +11,13 @@
 #define LINKS_MAX 100000 /* those beyond are not followed */
 #define ABOUT_BYTES_MAX 8192
 
+/* Somebody's archive may have a folder "word" or "ppt" too. */
+bool office__holds(struct slice bytes, const char *name)
+{
+    return zip__holds(bytes, name) &&
+           (zip__holds(bytes, "_rels/") || zip__holds(bytes, "[Content_Types].xml"));
+}
+
 /* --- links ------------------------------------------------------------------------------------ */
 
 struct office_listing {
@@ -19,8 +26,7 @@ struct office_listing {
     struct buf links; /* of struct office_link */
 };
 
-/* "../media/a.png" as seen from "ppt/slides/slide1.xml". */
-static const char *resolve(struct arena *arena, const char *part, const char *target)
+const char *office__resolve(struct arena *arena, const char *part, const char *target)
 {
     char path[2 * OFFICE_PART_MAX];
     const char *slash = strrchr(part, '/');
@@ -63,7 +69,7 @@ static void open_link(void *arg, struct xml *xml, const char *name)
     link.type = arena_strndup(l->arena, word == NULL ? type : word + 1,
                               strlen(word == NULL ? type : word + 1));
     link.target = link.is_outside ? arena_strndup(l->arena, target, strlen(target))
-                                  : resolve(l->arena, l->part, target);
+                                  : office__resolve(l->arena, l->part, target);
     if (link.id != NULL && link.type != NULL && link.target != NULL) {
         buf_append(&l->links, &link, sizeof(link));
     }
@@ -128,6 +134,16 @@ const struct office_link *office__link_of_type(const struct office_links *links,
         }
     }
     return NULL;
+}
+
+size_t office__count_embedded(const struct office_links *links)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < links->len; i++) {
+        const char *type = links->links[i].type;
+        count += strcmp(type, "oleObject") == 0 || strcmp(type, "package") == 0;
+    }
+    return count;
 }
 
 enum shoal_err office__main_part(struct zip *zip, struct arena *arena, const char **out,

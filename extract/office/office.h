@@ -27,6 +27,13 @@ struct office_links {
     size_t len;
 };
 
+/* Is it such an archive, with a part whose name begins so? */
+bool office__holds(struct slice bytes, const char *name);
+
+/* Returns the part that "../media/a.png" is as seen from "ppt/slides/slide1.xml". It lies in the
+ * arena; NULL when that is full, or the name too long. */
+const char *office__resolve(struct arena *arena, const char *part, const char *target);
+
 /* Of the part with this name; "" for the archive itself. None is no error. *out lies in the arena.
  */
 SHOAL_MUST_CHECK enum shoal_err office__links(struct zip *zip, const char *part,
@@ -35,6 +42,9 @@ SHOAL_MUST_CHECK enum shoal_err office__links(struct zip *zip, const char *part,
 /* NULL when there is none. The id may be NULL. */
 const struct office_link *office__link(const struct office_links *links, const char *id);
 const struct office_link *office__link_of_type(const struct office_links *links, const char *type);
+
+/* Returns how many of the links lead to files of other programs that the part shows. */
+size_t office__count_embedded(const struct office_links *links);
 
 /* The name of the main part: "word/document.xml". SHOAL_EPARSE when there is none. */
 SHOAL_MUST_CHECK enum shoal_err office__main_part(struct zip *zip, struct arena *arena,

@@ -13,9 +13,13 @@
 #define POINTS_MAX 200000
 #define ROWS_MAX 100000
 
-static enum shoal_err tolerate(enum shoal_err rc)
+static enum shoal_err tolerate(struct markup *out, enum shoal_err rc)
 {
-    return rc == SHOAL_EPARSE || rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+    if (rc != SHOAL_EPARSE && rc != SHOAL_ENOTFOUND) {
+        return rc;
+    }
+    markup_warn(out, "a chart or a diagram is damaged, and not read in full");
+    return SHOAL_OK;
 }
 
 /* --- charts ----------------------------------------------------------------------------------- */
@@ -169,7 +173,7 @@ enum shoal_err office_drawing__chart(struct zip *zip, const char *part, struct m
     buf_init(&c.text, TEXT_BYTES_MAX);
     buf_init(&c.format, TEXT_BYTES_MAX);
     buf_init(&c.points, POINTS_MAX * sizeof(struct drawing_point)); /* those beyond are left out */
-    enum shoal_err rc = tolerate(xml__read(zip, part, &reader, NULL));
+    enum shoal_err rc = tolerate(out, xml__read(zip, part, &reader, NULL));
     rc = rc == SHOAL_OK ? write_chart(&c, out) : rc;
     buf_release(&c.title);
     buf_release(&c.text);
@@ -214,7 +218,7 @@ enum shoal_err office_drawing__diagram(struct zip *zip, const char *part, struct
                                        .close = close_in_diagram,
                                        .arg = &d };
     buf_init(&d.text, TEXT_BYTES_MAX);
-    enum shoal_err rc = tolerate(xml__read(zip, part, &reader, NULL));
+    enum shoal_err rc = tolerate(out, xml__read(zip, part, &reader, NULL));
     buf_release(&d.text);
     return rc;
 }

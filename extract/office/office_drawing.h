@@ -10,7 +10,7 @@
 #include "extract/zip.h"
 
 /* `part`: the chart, or the diagram's data. `zip` must not be reading another part. What is damaged
- * or missing is left out. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+ * or missing gets a warning. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err office_drawing__chart(struct zip *zip, const char *part,
                                                       struct markup *out);
 SHOAL_MUST_CHECK enum shoal_err office_drawing__diagram(struct zip *zip, const char *part,

@@ -1,13 +1,15 @@
 /* PowerPoint (.pptx): slides as pages, each under its title, with the speaker's notes.
  *
- * A slide is read twice: its title may come behind the text that it stands over. Charts and
- * diagrams are parts of their own, read through a second handle of the archive while the slide is
- * open. */
+ * A slide is gathered whole and then written (slide.h). Charts and diagrams are parts of their own.
+ */
 #include "base/mem.h"
-#include "extract/grid.h"
+#include "extract/attachment.h"
 #include "extract/kind.h"
+#include "extract/letter.h"
 #include "extract/office/office.h"
 #include "extract/office/office_drawing.h"
+#include "extract/office/pptx_place.h"
+#include "extract/office/run.h"
 #include "extract/xml.h"
 
 #include <assert.h>
@@ -23,14 +25,15 @@
 enum slide_shape {
     SHAPE_BOX, /* none: text as it is */
     SHAPE_TITLE,
-    SHAPE_BODY,  /* its paragraphs are items unless they say otherwise */
-    SHAPE_OTHER, /* date, number, footer: the same on each slide */
+    SHAPE_BODY, /* its paragraphs are items unless they say otherwise */
+    SHAPE_FOOTER,
+    SHAPE_GROUP,
+    SHAPE_OTHER, /* the date, the number, or a shape that is hidden */
 };
 
 struct pptx {
     struct markup *out;
     struct zip *zip;
-    struct zip *drawings; /* the same archive again */
     struct arena arena;
     struct office_links links; /* of the presentation */
     struct office_links slide_links;
@@ -38,8 +41,10 @@ struct pptx {
     enum slide_shape shape;
     bool is_hidden;
     bool is_notes;
-    bool has_text;
-    struct buf title;
+    size_t hidden_group; /* depth of the outermost one; 0: none */
+    size_t embedded;
+    struct slide slide;
+    struct pptx_places places;
     /* The paragraph under way. */
     struct buf text;
     unsigned level;
@@ -47,14 +52,15 @@ struct pptx {
     bool is_counted;
     unsigned numbers[LEVELS];
     const char *link;
-    bool in_text;
+    struct buf run;
+    unsigned format;
+    unsigned symbol_font; /* of the run's signs in the private use area */
     /* The table under way. */
     struct grid grid;
     bool in_table;
     bool has_header;
     struct buf cell;
     enum grid_cell cell_kind;
-    enum shoal_err rc;
 };
 
 /* --- shapes ----------------------------------------------------------------------------------- */
@@ -66,8 +72,8 @@ static enum slide_shape find_shape(const char *type, bool is_notes)
         enum slide_shape shape;
     } shapes[] = { { "title", SHAPE_TITLE },  { "ctrTitle", SHAPE_TITLE },
                    { "subTitle", SHAPE_BOX }, { "sldNum", SHAPE_OTHER },
-                   { "dt", SHAPE_OTHER },     { "ftr", SHAPE_OTHER },
-                   { "hdr", SHAPE_OTHER },    { "sldImg", SHAPE_OTHER } };
+                   { "dt", SHAPE_OTHER },     { "ftr", SHAPE_FOOTER },
+                   { "hdr", SHAPE_FOOTER },   { "sldImg", SHAPE_OTHER } };
     for (size_t i = 0; i < sizeof(shapes) / sizeof(shapes[0]) && type != NULL; i++) {
         if (strcmp(type, shapes[i].type) == 0) {
             return shapes[i].shape;
@@ -79,38 +85,6 @@ static enum slide_shape find_shape(const char *type, bool is_notes)
 static bool is_yes(const char *value)
 {
     return value != NULL && (value[0] == '1' || value[0] == 't');
-}
-
-/* --- the title -------------------------------------------------------------------------------- */
-
-static void open_for_title(void *arg, struct xml *xml, const char *name)
-{
-    struct pptx *p = arg;
-    if (strcmp(name, "p:sld") == 0) {
-        const char *show = xml__get(xml, "show");
-        p->is_hidden = show != NULL && !is_yes(show);
-    } else if (strcmp(name, "p:sp") == 0) {
-        p->shape = SHAPE_BOX;
-    } else if (strcmp(name, "p:ph") == 0) {
-        p->shape = find_shape(xml__get(xml, "type"), false);
-    } else if (strcmp(name, "p:graphicFrame") == 0) {
-        p->has_text = true;
-    } else if ((strcmp(name, "a:p") == 0 || strcmp(name, "a:br") == 0) && p->title.len > 0 &&
-               p->shape == SHAPE_TITLE) {
-        buf_append_char(&p->title, ' ');
-    } else if (strcmp(name, "mc:Fallback") == 0) {
-        xml__skip(xml);
-    }
-    p->in_text = strcmp(name, "a:t") == 0;
-}
-
-static void read_for_title(void *arg, struct slice text)
-{
-    struct pptx *p = arg;
-    if (p->in_text && p->shape == SHAPE_TITLE) {
-        buf_append_slice(&p->title, text);
-    }
-    p->has_text = p->has_text || (p->in_text && p->shape != SHAPE_OTHER);
 }
 
 /* --- paragraphs ------------------------------------------------------------------------------- */
@@ -126,14 +100,18 @@ static void begin_paragraph(struct pptx *p)
 
 static void end_paragraph(struct pptx *p)
 {
+    styled_resolve(&p->text, 0);
     struct slice text = buf_slice(&p->text);
-    char marker[16] = "";
-    if (text.len == 0 || p->shape == SHAPE_TITLE || p->shape == SHAPE_OTHER) {
+    if (text.len == 0 || p->shape == SHAPE_OTHER || p->hidden_group > 0) {
         return;
     }
-    if (p->in_table) {
-        buf_append_str(&p->cell, p->cell.len > 0 ? "\n" : "");
-        buf_append_slice(&p->cell, text);
+    struct buf *to = p->shape == SHAPE_TITLE    ? &p->slide.title
+                     : p->shape == SHAPE_FOOTER ? &p->slide.footer
+                     : p->in_table              ? &p->cell
+                                                : NULL;
+    if (to != NULL) {
+        buf_append_str(to, to->len > 0 ? "\n" : "");
+        buf_append_slice(to, text);
         return;
     }
     for (unsigned i = p->level + 1; i < LEVELS; i++) {
@@ -141,13 +119,43 @@ static void end_paragraph(struct pptx *p)
     }
     assert(p->level < LEVELS);
     p->numbers[p->level] = p->is_counted ? p->numbers[p->level] + 1 : 0;
-    if (p->is_counted) {
-        snprintf(marker, sizeof(marker), "%u.", p->numbers[p->level]);
+    slide__paragraph(&p->slide, p->is_item ? p->level + 1 : 0, p->numbers[p->level], text);
+}
+
+static void end_text(struct pptx *p)
+{
+    for (struct slice rest = buf_slice(&p->run); rest.len > 0;) {
+        const bool is_sign = (letter__take(&(struct slice){ rest.data, rest.len }) >> 8) == 0xF0;
+        const char *begin = rest.data;
+        struct slice next = rest;
+        while (rest.len > 0 && ((letter__take(&next) >> 8) == 0xF0) == is_sign) {
+            rest = next;
+        }
+        const unsigned font = is_sign && p->symbol_font != 0 ? p->symbol_font
+                                                             : p->format & RUN_FONT;
+        run__append(&p->text, (p->format & ~RUN_FONT) | font,
+                    slice_make(begin, (size_t)(rest.data - begin)));
     }
-    if (p->is_item) {
-        markup_item(p->out, p->level + 1, slice_from_str(marker), text);
-    } else {
-        markup_paragraph(p->out, text);
+    buf_reset(&p->run);
+}
+
+static void open_in_run(struct pptx *p, struct xml *xml, const char *name)
+{
+    if (strcmp(name, "a:r") == 0 || strcmp(name, "a:fld") == 0) {
+        p->format = 0;
+        p->symbol_font = 0;
+    } else if (strcmp(name, "a:rPr") == 0) {
+        const char *strike = xml__get(xml, "strike");
+        const char *baseline = xml__get(xml, "baseline");
+        const long height = baseline == NULL ? 0 : strtol(baseline, NULL, 10);
+        p->format = height > 0 ? STYLED_RAISED : height < 0 ? STYLED_LOWERED : 0;
+        p->format |= strike != NULL && strcmp(strike, "noStrike") != 0 ? STYLED_STRUCK : 0;
+    } else if (strcmp(name, "a:latin") == 0 || strcmp(name, "a:sym") == 0) {
+        const char *font = xml__get(xml, "typeface");
+        *(name[2] == 'l' ? &p->format
+                         : &p->symbol_font) |= run__font(slice_from_str(font == NULL ? "" : font));
+    } else if (strcmp(name, "a:t") == 0) {
+        xml__gather(xml, &p->run);
     }
 }
 
@@ -196,42 +204,56 @@ static void open_frame(struct pptx *p, struct xml *xml, const char *name)
                        : is_yes(xml__get(xml, "hMerge")) ? GRID_LEFT
                                                          : GRID_TEXT;
         buf_reset(&p->cell);
-    } else if (strcmp(name, "c:chart") == 0) {
-        link = office__link(&p->slide_links, xml__get(xml, "r:id"));
-        p->rc = link == NULL ? p->rc : office_drawing__chart(p->drawings, link->target, p->out);
-    } else if (strcmp(name, "dgm:relIds") == 0) {
-        link = office__link(&p->slide_links, xml__get(xml, "r:dm"));
-        p->rc = link == NULL ? p->rc : office_drawing__diagram(p->drawings, link->target, p->out);
+    } else if (strcmp(name, "c:chart") == 0 || strcmp(name, "dgm:relIds") == 0) {
+        const bool is_chart = name[0] == 'c';
+        link = office__link(&p->slide_links, xml__get(xml, is_chart ? "r:id" : "r:dm"));
+        if (link != NULL) {
+            slide__drawing(&p->slide, is_chart ? office_drawing__chart : office_drawing__diagram,
+                           p->zip, link->target);
+        }
     }
-}
-
-static void end_table(struct pptx *p)
-{
-    p->in_table = false;
-    p->rc = grid__write(&p->grid, p->out, slice_make(NULL, 0), p->has_header ? 1 : GRID_LOOK);
 }
 
 /* --- a slide ---------------------------------------------------------------------------------- */
 
+static void open_shape(struct pptx *p, struct xml *xml, const char *name)
+{
+    if (strcmp(name, "p:sp") == 0 || strcmp(name, "p:graphicFrame") == 0) {
+        p->shape = SHAPE_BOX;
+        memset(p->numbers, 0, sizeof(p->numbers));
+    } else if (strcmp(name, "p:nvGrpSpPr") == 0) {
+        p->shape = SHAPE_GROUP;
+    } else if (strcmp(name, "p:cNvPr") == 0 && is_yes(xml__get(xml, "hidden"))) {
+        if (p->shape == SHAPE_GROUP && p->hidden_group == 0) {
+            p->hidden_group = p->places.depth;
+        }
+        p->shape = SHAPE_OTHER;
+    } else if (strcmp(name, "p:ph") == 0 && p->shape != SHAPE_OTHER) {
+        p->shape = find_shape(xml__get(xml, "type"), p->is_notes);
+    } else if (strcmp(name, "p:txBody") == 0 || strcmp(name, "a:graphic") == 0) {
+        slide__shape(&p->slide, pptx_places__box(&p->places));
+        if (p->shape == SHAPE_OTHER || p->hidden_group > 0) {
+            xml__skip(xml);
+        }
+    }
+}
+
 static void open_element(void *arg, struct xml *xml, const char *name)
 {
     struct pptx *p = arg;
-    if (strcmp(name, "a:t") == 0) {
-        xml__gather(xml, &p->text);
+    pptx_places__open(&p->places, xml, name);
+    if (strcmp(name, "p:sld") == 0) {
+        const char *show = xml__get(xml, "show");
+        p->is_hidden = show != NULL && !is_yes(show);
     }
-    if (strcmp(name, "mc:Fallback") == 0) {
+    if (p->is_hidden || strcmp(name, "mc:Fallback") == 0) {
         xml__skip(xml);
-    } else if (p->rc != SHOAL_OK) {
-        xml__stop(xml, p->rc);
-    } else if (strcmp(name, "p:sp") == 0 || strcmp(name, "p:graphicFrame") == 0) {
-        p->shape = SHAPE_BOX;
-        memset(p->numbers, 0, sizeof(p->numbers));
-    } else if (strcmp(name, "p:ph") == 0) {
-        p->shape = find_shape(xml__get(xml, "type"), p->is_notes);
     } else if (strcmp(name, "a:p") == 0) {
         begin_paragraph(p);
     } else {
+        open_shape(p, xml, name);
         open_in_paragraph(p, xml, name);
+        open_in_run(p, xml, name);
         open_frame(p, xml, name);
     }
 }
@@ -239,14 +261,23 @@ static void open_element(void *arg, struct xml *xml, const char *name)
 static void close_element(void *arg, const char *name)
 {
     struct pptx *p = arg;
-    if (strcmp(name, "a:r") == 0) {
+    pptx_places__close(&p->places, name);
+    if (strcmp(name, "a:t") == 0) {
+        end_text(p);
+    } else if (strcmp(name, "a:r") == 0) {
         end_run(p);
     } else if (strcmp(name, "a:p") == 0) {
         end_paragraph(p);
     } else if (strcmp(name, "a:tc") == 0) {
         grid__cell(&p->grid, p->cell_kind, buf_slice(&p->cell));
-    } else if (strcmp(name, "a:tbl") == 0 && p->rc == SHOAL_OK) {
-        end_table(p);
+    } else if (strcmp(name, "a:tbl") == 0) {
+        p->in_table = false;
+        slide__table(&p->slide, &p->grid, p->has_header ? 1 : GRID_LOOK);
+    } else if (strcmp(name, "p:grpSp") == 0) {
+        p->shape = SHAPE_BOX;
+        p->hidden_group = p->places.depth < p->hidden_group ? 0 : p->hidden_group;
+    } else if (strcmp(name, "p:nvGrpSpPr") == 0) {
+        p->shape = SHAPE_BOX;
     }
 }
 
@@ -254,44 +285,31 @@ static enum shoal_err read_body(struct pptx *p, const char *part, struct errbuf 
 {
     const struct xml_reader reader = { .open = open_element, .close = close_element, .arg = p };
     p->in_table = false;
+    p->is_hidden = false;
     p->shape = SHAPE_BOX;
-    enum shoal_err rc = xml__read(p->zip, part, &reader, why);
-    return rc != SHOAL_OK ? rc : p->rc;
-}
-
-/* A slide without a title gets its number, or its text would stand under the title before. */
-static void write_title(struct pptx *p)
-{
-    if (p->title.len == 0) {
-        buf_printf(&p->title, "Slide %u", p->number);
-    }
-    markup_page(p->out, p->number);
-    markup_heading(p->out, 1, buf_slice(&p->title));
+    return xml__read(p->zip, part, &reader, why);
 }
 
 static enum shoal_err read_slide(struct pptx *p, const char *part, struct errbuf *why)
 {
-    const struct xml_reader reader = { .open = open_for_title, .text = read_for_title, .arg = p };
-    p->has_text = false;
-    p->is_notes = false;
-    p->shape = SHAPE_BOX;
-    buf_reset(&p->title);
-    enum shoal_err rc = xml__read(p->zip, part, &reader, why);
-    if (rc != SHOAL_OK || p->is_hidden || !p->has_text) {
-        return rc;
-    }
-    rc = office__links(p->zip, part, &p->arena, &p->slide_links, why);
+    enum shoal_err rc = office__links(p->zip, part, &p->arena, &p->slide_links, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    write_title(p);
+    pptx_places__begin(&p->places, p->zip, &p->arena, &p->slide_links);
+    p->is_notes = false;
     rc = read_body(p, part, why);
-    const struct office_link *notes = office__link_of_type(&p->slide_links, "notesSlide");
-    if (rc != SHOAL_OK || notes == NULL) {
+    if (rc != SHOAL_OK || p->is_hidden) {
         return rc;
     }
-    p->is_notes = true;
-    return read_body(p, notes->target, why);
+    p->embedded += office__count_embedded(&p->slide_links);
+    const struct office_link *notes = office__link_of_type(&p->slide_links, "notesSlide");
+    if (notes != NULL) {
+        p->is_notes = true;
+        slide__begin_notes(&p->slide);
+        rc = read_body(p, notes->target, why);
+    }
+    return rc != SHOAL_OK ? rc : slide__write(&p->slide, p->number);
 }
 
 /* --- the presentation ------------------------------------------------------------------------- */
@@ -338,12 +356,13 @@ static enum shoal_err read_slides(struct pptx *p, struct errbuf *why)
         rc = read_slide(p, parts[i], why);
     }
     buf_release(&slides.parts);
+    attachment__warn_embedded(p->out, p->embedded);
     return rc;
 }
 
 bool kind__is_pptx(struct slice bytes)
 {
-    return zip__holds(bytes, "ppt/");
+    return office__holds(bytes, "ppt/");
 }
 
 enum shoal_err kind__pptx(struct slice bytes, struct markup *out, struct errbuf *why)
@@ -355,15 +374,15 @@ enum shoal_err kind__pptx(struct slice bytes, struct markup *out, struct errbuf 
     p->out = out;
     arena_init(&p->arena, ARENA_BYTES_MAX);
     grid__init(&p->grid);
-    buf_init(&p->title, TEXT_BYTES_MAX);
+    slide__init(&p->slide, out);
+    buf_init(&p->run, TEXT_BYTES_MAX);
     buf_init(&p->text, TEXT_BYTES_MAX);
     buf_init(&p->cell, TEXT_BYTES_MAX);
     enum shoal_err rc = zip__open(bytes, &p->zip, why);
-    rc = rc == SHOAL_OK ? zip__open(bytes, &p->drawings, why) : rc;
     rc = rc == SHOAL_OK ? read_slides(p, why) : rc;
-    zip__close(p->drawings);
     zip__close(p->zip);
-    buf_release(&p->title);
+    slide__release(&p->slide);
+    buf_release(&p->run);
     buf_release(&p->text);
     buf_release(&p->cell);
     grid__release(&p->grid);

@@ -6,11 +6,14 @@
 #include "base/mem.h"
 #include "base/scan.h"
 #include "extract/about.h"
+#include "extract/attachment.h"
 #include "extract/encoding.h"
 #include "extract/grid.h"
 #include "extract/kind.h"
 #include "extract/letter.h"
+#include "extract/office/margins.h"
 #include "extract/office/rtf_token.h"
+#include "extract/office/run.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -23,6 +26,7 @@
 #define FONTS_MAX 4096
 #define STYLES_MAX 4096
 #define CELLS_MAX 64
+#define TICK_DEFAULT 25
 #define BOLD_HEADING_BYTES_MAX 100
 #define BOLD_HEADING_LEVEL 6
 
@@ -32,6 +36,7 @@ enum rtf_place {
     IN_NOTE,
     IN_MARKER, /* of a list's item: "1." */
     IN_LINK,   /* HYPERLINK "https://..." */
+    IN_MARGIN, /* a header or a footer */
     IN_FONTS,
     IN_STYLES,
     IN_TITLE,
@@ -44,10 +49,9 @@ enum rtf_place {
 struct rtf_group {
     enum rtf_place place;
     int code_page;
-    long fallback; /* bytes behind a number of Unicode that stand for it */
-    bool is_hidden;
-    bool is_bold;
-    bool is_link; /* the text of one */
+    long fallback;   /* bytes behind a number of Unicode that stand for it */
+    unsigned format; /* see run.h */
+    bool is_link;    /* the text of one */
 };
 
 struct rtf {
@@ -59,7 +63,14 @@ struct rtf {
     long skip;        /* bytes of a fallback still to come */
     uint32_t high;    /* first half of a pair of surrogates; 0: none */
     int code_page;
-    int fonts[FONTS_MAX];             /* their code pages; 0: that of the file */
+    int fonts[FONTS_MAX]; /* their code pages; 0: that of the file */
+    unsigned symbol_fonts[FONTS_MAX];
+    struct buf decoded;
+    struct margins margins;
+    size_t embedded;
+    bool is_check_box; /* the field under way */
+    long tick;         /* its \ffres */
+    long default_tick;
     unsigned char styles[STYLES_MAX]; /* levels of headings */
     long font;                        /* in the table that is read */
     long style;
@@ -89,22 +100,34 @@ static struct rtf_group *present_group(struct rtf *r)
     return &r->groups[r->depth];
 }
 
+static void put_text(struct rtf *r, struct slice text)
+{
+    const struct rtf_group *group = present_group(r);
+    struct buf *to = &r->texts[group->place];
+    const size_t before = to->len;
+    const bool is_shown = group->place == IN_TEXT || group->place == IN_NOTE ||
+                          group->place == IN_MARGIN;
+    run__append(to, group->format & (is_shown ? ~0u : RUN_HIDDEN | RUN_DELETED), text);
+    r->bold += (group->format & RUN_BOLD) != 0 && group->place == IN_TEXT ? to->len - before : 0;
+}
+
 static void decode(struct rtf *r)
 {
+    char bytes[LETTER_BYTES_MAX];
     char label[16];
-    struct rtf_group *group = present_group(r);
-    struct buf *to = &r->texts[group->place];
-    size_t before = to->len;
     if (r->bytes.len == 0) {
         return;
     }
-    snprintf(label, sizeof(label), "cp%d", group->code_page);
-    if (!encoding_append(buf_slice(&r->bytes), slice_from_str(label), to)) {
-        (void)encoding_append(buf_slice(&r->bytes), SLICE_LIT("cp1252"), to);
+    snprintf(label, sizeof(label), "cp%d", present_group(r)->code_page);
+    if ((present_group(r)->format & RUN_FONT) != 0) {
+        for (size_t i = 0; i < r->bytes.len; i++) {
+            buf_append(&r->decoded, bytes, letter__put(bytes, (unsigned char)r->bytes.data[i]));
+        }
+    } else if (!encoding_append(buf_slice(&r->bytes), slice_from_str(label), &r->decoded)) {
+        (void)encoding_append(buf_slice(&r->bytes), SLICE_LIT("cp1252"), &r->decoded);
     }
-    if (group->is_bold && group->place == IN_TEXT) {
-        r->bold += to->len - before;
-    }
+    put_text(r, buf_slice(&r->decoded));
+    buf_reset(&r->decoded);
     buf_reset(&r->bytes);
 }
 
@@ -112,18 +135,26 @@ static void put_letter(struct rtf *r, uint32_t letter)
 {
     char bytes[LETTER_BYTES_MAX];
     decode(r);
-    if (!present_group(r)->is_hidden) {
-        size_t len = letter__put(bytes, letter);
-        buf_append(&r->texts[present_group(r)->place], bytes, len);
-        r->bold += present_group(r)->is_bold && present_group(r)->place == IN_TEXT ? len : 0;
+    put_text(r, slice_make(bytes, letter__put(bytes, letter)));
+}
+
+/* A font's name ends with a semicolon. */
+static void end_font(struct rtf *r)
+{
+    decode(r);
+    if (r->font >= 0 && r->font < FONTS_MAX) {
+        r->symbol_fonts[r->font] = run__font(line_trim(buf_slice(&r->texts[IN_FONTS])));
     }
+    buf_reset(&r->texts[IN_FONTS]);
 }
 
 static void put_byte(struct rtf *r, char byte)
 {
     if (r->skip > 0) {
         r->skip--;
-    } else if (!present_group(r)->is_hidden && present_group(r)->place != IN_NOTHING) {
+    } else if (present_group(r)->place == IN_FONTS && byte == ';') {
+        end_font(r);
+    } else if (present_group(r)->place != IN_NOTHING) {
         buf_append_char(&r->bytes, byte);
     }
 }
@@ -159,12 +190,13 @@ static void end_paragraph(struct rtf *r)
 {
     decode(r);
     struct buf *to = &r->texts[IN_TEXT];
-    struct slice text = line_trim(buf_slice(to));
-    struct slice marker = line_trim(buf_slice(&r->texts[IN_MARKER]));
     if (r->in_table) {
         buf_append_char(to, '\n');
         return;
     }
+    styled_resolve(to, 0);
+    struct slice text = line_trim(buf_slice(to));
+    struct slice marker = line_trim(buf_slice(&r->texts[IN_MARKER]));
     end_table(r);
     bool is_bold = text.len > 0 && r->bold >= text.len && text.len <= BOLD_HEADING_BYTES_MAX &&
                    marker.len == 0 && strchr(".,;:!?", text.data[text.len - 1]) == NULL;
@@ -194,6 +226,7 @@ static void end_cell(struct rtf *r)
         r->cells_len = 0;
     }
     enum grid_cell kind = r->cells_len < r->kinds_len ? r->kinds[r->cells_len] : GRID_TEXT;
+    styled_resolve(&r->texts[IN_TEXT], 0);
     grid__cell(&r->grid, kind, buf_slice(&r->texts[IN_TEXT]));
     r->cells_len++;
     buf_reset(&r->texts[IN_TEXT]);
@@ -220,6 +253,7 @@ static void open_group(struct rtf *r)
 
 static void end_note(struct rtf *r)
 {
+    styled_resolve(&r->texts[IN_NOTE], 0);
     struct slice text = line_trim(buf_slice(&r->texts[IN_NOTE]));
     if (text.len > 0) {
         r->notes_len++;
@@ -247,6 +281,15 @@ static void end_link(struct rtf *r)
         }
     }
     buf_reset(link);
+}
+
+static void end_check_box(struct rtf *r)
+{
+    if (r->is_check_box && present_group(r)->place == IN_TEXT) {
+        const long tick = r->tick == TICK_DEFAULT ? r->default_tick : r->tick;
+        put_text(r, slice_from_str(tick != 0 ? RUN_TICKED : RUN_UNTICKED));
+        r->is_check_box = false;
+    }
 }
 
 static void end_style(struct rtf *r)
@@ -277,8 +320,13 @@ static void close_group(struct rtf *r)
     if (place == present_group(r)->place) {
         return;
     }
+    if (place == IN_MARGIN) {
+        styled_resolve(&r->texts[place], 0);
+    }
     struct slice text = buf_slice(&r->texts[place]);
     switch (place) {
+    case IN_LINK: end_check_box(r); break;
+    case IN_MARGIN: margins__write(&r->margins, r->out, text); break;
     case IN_NOTE: end_note(r); break;
     case IN_TITLE: about__title(r->out, text); break;
     case IN_AUTHOR: about__author(r->out, text); break;
@@ -302,9 +350,9 @@ static bool change_place(struct rtf *r, const char *word)
         { "listtext", IN_MARKER },    { "pntext", IN_MARKER },     { "fldinst", IN_LINK },
         { "title", IN_TITLE },        { "author", IN_AUTHOR },     { "keywords", IN_KEYWORDS },
         { "colortbl", IN_NOTHING },   { "pict", IN_NOTHING },      { "object", IN_NOTHING },
-        { "header", IN_NOTHING },     { "headerl", IN_NOTHING },   { "headerr", IN_NOTHING },
-        { "headerf", IN_NOTHING },    { "footer", IN_NOTHING },    { "footerl", IN_NOTHING },
-        { "footerr", IN_NOTHING },    { "footerf", IN_NOTHING },   { "info", IN_NOTHING },
+        { "header", IN_MARGIN },      { "headerl", IN_MARGIN },    { "headerr", IN_MARGIN },
+        { "headerf", IN_MARGIN },     { "footer", IN_MARGIN },     { "footerl", IN_MARGIN },
+        { "footerr", IN_MARGIN },     { "footerf", IN_MARGIN },    { "info", IN_NOTHING },
         { "nonshppict", IN_NOTHING }, { "bkmkstart", IN_NOTHING }, { "bkmkend", IN_NOTHING },
         { "listtable", IN_NOTHING },  { "revtbl", IN_NOTHING },    { "annotation", IN_NOTHING },
         { "*", IN_NOTHING },
@@ -372,7 +420,55 @@ static void change_font(struct rtf *r, long number)
         r->font = number;
     } else if (number >= 0 && number < FONTS_MAX) {
         decode(r);
+        present_group(r)->format &= ~RUN_FONT;
+        present_group(r)->format |= r->symbol_fonts[number];
         present_group(r)->code_page = r->fonts[number] != 0 ? r->fonts[number] : r->code_page;
+    }
+}
+
+static bool change_format(struct rtf *r, const struct rtf_token *token)
+{
+    static const struct {
+        const char *word;
+        struct run_style style;
+    } words[] = {
+        { "b", { RUN_BOLD, RUN_BOLD } },
+        { "v", { RUN_HIDDEN, RUN_HIDDEN } },
+        { "deleted", { RUN_DELETED, RUN_DELETED } },
+        { "strike", { STYLED_STRUCK, STYLED_STRUCK } },
+        { "striked", { RUN_STRUCK_TWICE, RUN_STRUCK_TWICE } },
+        { "super", { RUN_POSITION, STYLED_RAISED } },
+        { "sub", { RUN_POSITION, STYLED_LOWERED } },
+        { "up", { STYLED_RAISED, STYLED_RAISED } },
+        { "nosupersub", { RUN_POSITION, 0 } },
+    };
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (strcmp(token->word, words[i].word) == 0) {
+            struct run_style style = words[i].style;
+            style.bits = token->number != 0 ? style.bits : 0;
+            decode(r);
+            present_group(r)->format = run_style__apply(style, present_group(r)->format);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* These words stand in groups whose text is left out. */
+static void note_object(struct rtf *r, const struct rtf_token *token)
+{
+    if (strcmp(token->word, "object") == 0) {
+        r->embedded++;
+    } else if (strcmp(token->word, "formfield") == 0) {
+        r->is_check_box = false;
+        r->tick = TICK_DEFAULT;
+        r->default_tick = 0;
+    } else if (strcmp(token->word, "fftype") == 0) {
+        r->is_check_box = token->number == 1;
+    } else if (strcmp(token->word, "ffres") == 0) {
+        r->tick = token->number;
+    } else if (strcmp(token->word, "ffdefres") == 0) {
+        r->default_tick = token->number;
     }
 }
 
@@ -390,16 +486,9 @@ static bool change_letters(struct rtf *r, const struct rtf_token *token)
     } else if (strcmp(word, "ansicpg") == 0 && token->number > 0) {
         r->code_page = (int)token->number;
         present_group(r)->code_page = r->code_page;
-    } else if (strcmp(word, "v") == 0 || strcmp(word, "deleted") == 0) {
-        decode(r);
-        present_group(r)->is_hidden = token->number != 0;
-    } else if (strcmp(word, "b") == 0) {
-        decode(r);
-        present_group(r)->is_bold = token->number != 0;
     } else if (strcmp(word, "plain") == 0) {
         decode(r);
-        present_group(r)->is_hidden = false;
-        present_group(r)->is_bold = false;
+        present_group(r)->format = 0;
         present_group(r)->code_page = r->code_page;
     } else {
         return false;
@@ -440,9 +529,10 @@ static void change_paragraph(struct rtf *r, const struct rtf_token *token)
         if (present_group(r)->place == IN_TEXT) {
             end_paragraph(r);
         } else {
-            put_letter(r, ' ');
+            put_letter(r, present_group(r)->place == IN_MARGIN ? '\n' : ' ');
         }
-    } else if (present_group(r)->place == IN_MARKER || present_group(r)->place == IN_NOTE) {
+    } else if (present_group(r)->place == IN_MARGIN || present_group(r)->place == IN_MARKER ||
+               present_group(r)->place == IN_NOTE) {
         return; /* these have properties of their own */
     } else if (strcmp(word, "pard") == 0) {
         r->heading = 0;
@@ -465,10 +555,16 @@ static void change_paragraph(struct rtf *r, const struct rtf_token *token)
 
 static void read_word(struct rtf *r, const struct rtf_token *token)
 {
+    note_object(r, token);
     if (change_place(r, token->word) || (present_group(r)->place == IN_NOTHING)) {
         return;
     }
-    if (!change_letters(r, token) && !put_sign(r, token->word) && !change_table(r, token->word)) {
+    if (change_format(r, token) || change_letters(r, token) || put_sign(r, token->word)) {
+        return;
+    }
+    if (present_group(r)->place == IN_MARGIN && strcmp(token->word, "cell") == 0) {
+        put_letter(r, '\n');
+    } else if (present_group(r)->place == IN_MARGIN || !change_table(r, token->word)) {
         change_paragraph(r, token);
     }
 }
@@ -513,13 +609,18 @@ enum shoal_err kind__rtf(struct slice bytes, struct markup *out, struct errbuf *
     }
     buf_init(&r->bytes, TEXT_BYTES_MAX);
     buf_init(&r->notes, TEXT_BYTES_MAX);
+    buf_init(&r->decoded, TEXT_BYTES_MAX);
+    margins__init(&r->margins);
     grid__init(&r->grid);
     enum shoal_err rc = read_all(r, bytes);
+    attachment__warn_embedded(out, r->embedded);
     for (size_t i = 0; i < PLACES; i++) {
         buf_release(&r->texts[i]);
     }
     buf_release(&r->bytes);
     buf_release(&r->notes);
+    buf_release(&r->decoded);
+    margins__release(&r->margins);
     grid__release(&r->grid);
     mem_free(r);
     return rc == SHOAL_ETOOBIG ? err_set(why, rc,

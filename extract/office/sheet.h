@@ -1,46 +1,40 @@
-/* Sheet: the rows of a spreadsheet as tables with the names of their columns.
+/* Sheet: the rows of a spreadsheet as titles, and as tables with the names of their columns.
  *
- * A sheet is no table: it may have titles above one, several below each other, and rows left blank.
- * A table begins with the first row that has two cells; whether this names the columns is seen by
- * the row behind it. So one row is held back, and the rest written as it comes.
+ * Rows are held back until there are some thousands, so that sheet_layout.h can look at them, and a
+ * longer table is written as it comes. Names of several rows are joined for each column, top first.
  *
  * Private to the room. Threads: one. */
 #ifndef SHOAL_EXTRACT_OFFICE_SHEET_H
 #define SHOAL_EXTRACT_OFFICE_SHEET_H
 
+#include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/slice.h"
 #include "extract/markup.h"
-
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#define SHEET_COLUMNS_MAX 16384 /* as many as Excel has */
-
-struct sheet_cell {
-    struct slice text;
-    bool is_number;
-    bool is_bold;
-    bool is_merged; /* with its left neighbour, whose text it has */
-};
+#include "extract/office/sheet_layout.h"
 
 struct sheet {
     struct markup *out;
-    /* The row held back; its texts lie in `text`. */
-    struct buf text;
-    struct buf cells;
-    uint32_t held;  /* its number, from 1; 0: there is none */
-    bool is_joined; /* of two rows of names */
-    uint32_t last;  /* number of the last row that was not empty */
+    struct buf rows;    /* of struct sheet_row, held back */
+    struct arena cells; /* of these rows, with their texts */
+    size_t held_bytes;
+    uint32_t last; /* number of the last row with text, plus the hidden rows since */
+    bool is_hidden[SHEET_COLUMNS_MAX];
+    bool has_hidden_text;
     bool in_table;
-    bool has_numbers; /* the table that is written */
+    struct sheet_table table;
+    size_t left; /* the first column that the table writes */
+    struct buf text;
+    struct buf slices;
+    enum shoal_err failed;
 };
 
 void sheet__begin(struct sheet *sheet, struct markup *out, struct slice name);
-/* number: from 1, ascending. The cells stay the caller's. */
-void sheet__row(struct sheet *sheet, uint32_t number, const struct sheet_cell *cells, size_t len);
+/* From 0, with the last. What is hidden is left out, with a warning. */
+void sheet__hide_columns(struct sheet *sheet, size_t first, size_t last);
+/* number: from 1, ascending. The cells stay the caller's; at most SHEET_COLUMNS_MAX. */
+void sheet__row(struct sheet *sheet, uint32_t number, bool is_hidden,
+                const struct sheet_cell *cells, size_t len);
 /* Writes what is left, and releases. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err sheet__end(struct sheet *sheet);
 

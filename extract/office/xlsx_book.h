@@ -1,45 +1,40 @@
-/* What an Excel file's sheets refer to: the texts that cells share, and how cells show numbers.
+/* The parts of an .xlsx file beside its sheets: the list of these, the shared texts, the styles.
  *
- * Private to kind_xlsx*.c. */
+ * Private to xlsx.c. */
 #ifndef SHOAL_EXTRACT_OFFICE_XLSX_BOOK_H
 #define SHOAL_EXTRACT_OFFICE_XLSX_BOOK_H
 
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "extract/office/office.h"
-#include "extract/zip.h"
-
-#include <stdbool.h>
-#include <stddef.h>
+#include "extract/office/workbook.h"
+#include "extract/xml.h"
 
 struct xlsx_sheet {
     const char *name;
     const char *part;
 };
 
-struct xlsx_look {
-    const char *format; /* see xlsx_format.h */
-    bool is_bold;
+/* A text that is being read, shared or within its cell. */
+struct xlsx_text {
+    struct buf plain;
+    struct buf runs;
+    struct buf piece;
+    bool has_font; /* the run under way has its own */
+    unsigned font;
 };
 
-struct xlsx_book {
-    struct xlsx_sheet *sheets; /* those that can be seen, in order */
-    size_t sheets_len;
-    struct xlsx_look *looks; /* by the number that a cell names */
-    size_t looks_len;
-    struct buf texts;     /* one behind the other */
-    struct buf text_ends; /* of size_t: where each of them ends */
-    bool from_1904;
-};
+/* Fills the workbook, and appends the sheets that can be seen to `sheets`, in order. Their names
+ * lie in the workbook's arena. */
+SHOAL_MUST_CHECK enum shoal_err xlsx_book__read(struct zip *zip, struct workbook *book,
+                                                struct buf *sheets, struct errbuf *why);
 
-/* Ends with xlsx_book__release(), also after a failure. The rest lies in the arena. */
-SHOAL_MUST_CHECK enum shoal_err xlsx_book__read(struct zip *zip, struct arena *arena,
-                                                struct xlsx_book *out, struct errbuf *why);
-void xlsx_book__release(struct xlsx_book *book);
-
-/* Both take the number as it stands in the cell. An unknown one gives nothing. */
-struct slice xlsx_book__text(const struct xlsx_book *book, struct slice number);
-struct xlsx_look xlsx_book__look(const struct xlsx_book *book, const char *number);
+void xlsx_text__init(struct xlsx_text *text);
+void xlsx_text__release(struct xlsx_text *text);
+/* For the functions of an xml_reader. The content of s:v counts as text too. */
+void xlsx_text__open(struct xlsx_text *text, struct xml *xml, const char *name);
+void xlsx_text__close(struct xlsx_text *text, const char *name);
+/* Returns what was read, which is borrowed until the next element, and begins anew. */
+struct cell_text xlsx_text__take(struct xlsx_text *text);
 
 #endif

@@ -289,7 +289,10 @@ static void write_number(const struct format_tokens *t, double value, struct buf
         buf_append_str(out, text);
         return;
     }
-    snprintf(text, sizeof(text), "%.*f", s.decimals, value * pow(10, s.scale));
+    /* Excel rounds a half away from zero, and printf() to the even digit. */
+    value *= pow(10, s.scale);
+    value = fabs(value) * pow(10, s.decimals) < 1e12 ? nextafter(value, 2 * value) : value;
+    snprintf(text, sizeof(text), "%.*f", s.decimals, value);
     size_t whole = strcspn(text, ".");
     size_t end = strlen(text);
     while (end > whole + 1 + (size_t)s.decimals_min && text[end - 1] == '0') {

@@ -32,9 +32,8 @@ static inline void zip_number(struct buf *out, uint32_t value, size_t bytes)
 }
 
 /* What both the file's own head and its entry in the directory say. */
-static inline void zip_facts(struct buf *out, const struct zip_file *file, uint32_t flags)
+static inline void zip_facts(struct buf *out, const char *name, struct slice text, uint32_t flags)
 {
-    struct slice text = slice_from_str(file->text);
     zip_number(out, 20, 2); /* version to unpack */
     zip_number(out, flags, 2);
     zip_number(out, 0, 2); /* stored */
@@ -42,12 +41,13 @@ static inline void zip_facts(struct buf *out, const struct zip_file *file, uint3
     zip_number(out, zip_crc(text), 4);
     zip_number(out, (uint32_t)text.len, 4);
     zip_number(out, (uint32_t)text.len, 4);
-    zip_number(out, (uint32_t)strlen(file->name), 2);
+    zip_number(out, (uint32_t)strlen(name), 2);
     zip_number(out, 0, 2); /* extra */
 }
 
-/* flags: 1 for files with a password. *out ends with buf_release(). */
-static inline void zip_write(struct buf *out, const struct zip_file *files, uint32_t flags)
+/* `bytes`, unless it is NULL, has the content of each file whose text is empty. */
+static inline void zip_write_bytes(struct buf *out, const struct zip_file *files,
+                                   const struct buf *bytes, uint32_t flags)
 {
     struct buf directory;
     uint32_t len = 0;
@@ -55,12 +55,15 @@ static inline void zip_write(struct buf *out, const struct zip_file *files, uint
     buf_init(&directory, 1u << 20);
     for (; files[len].text != NULL; len++) {
         uint32_t place = (uint32_t)out->len;
+        const struct slice text = bytes != NULL && files[len].text[0] == '\0'
+                                      ? buf_slice(bytes++)
+                                      : slice_from_str(files[len].text);
         buf_append(out, "PK\3\4", 4);
-        zip_facts(out, &files[len], flags);
+        zip_facts(out, files[len].name, text, flags);
         buf_append_str(out, files[len].name);
-        buf_append_str(out, files[len].text);
+        buf_append_slice(out, text);
         buf_append(&directory, "PK\1\2\24\0", 6);
-        zip_facts(&directory, &files[len], flags);
+        zip_facts(&directory, files[len].name, text, flags);
         zip_number(&directory, 0, 4); /* comment, disk */
         zip_number(&directory, 0, 2);
         zip_number(&directory, 0, 4);
@@ -76,6 +79,12 @@ static inline void zip_write(struct buf *out, const struct zip_file *files, uint
     zip_number(out, place, 4);
     zip_number(out, 0, 2);
     buf_release(&directory);
+}
+
+/* flags: 1 for files with a password. *out ends with buf_release(). */
+static inline void zip_write(struct buf *out, const struct zip_file *files, uint32_t flags)
+{
+    zip_write_bytes(out, files, NULL, flags);
 }
 
 #endif

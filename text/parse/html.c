@@ -172,9 +172,11 @@ static bool lies_in(const GumboNode *node, const GumboNode *outer)
 
 static void put_content(struct html_walk *w, const GumboNode *root, const struct found *found)
 {
-    const GumboNode *content = found->bodies == 1  ? found->body
-                               : found->mains == 1 ? found->main
-                                                   : root;
+    /* A converter's HTML may hold a page among other files, as an archive does. */
+    const GumboNode *content = found->has_places && !found->is_markdown ? root
+                               : found->bodies == 1                     ? found->body
+                               : found->mains == 1                      ? found->main
+                                                                        : root;
     if (found->heading != NULL && !lies_in(found->heading, content)) {
         html__walk(w, found->heading);
     }

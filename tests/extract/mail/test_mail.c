@@ -49,12 +49,16 @@ static void test_bodies(void **state)
         { "Content-Type: text/plain; format=flowed\r\n\r\nshort \r\nlines \r\ngo on\r\nbut not "
           "here\r\n",
           "<p>short lines go on<br>but not here</p>\n" },
-        /* Quotations stay, signatures go. */
+        /* Quotations and signatures stay. */
         { "\r\nYes.\r\n\r\nBen wrote:\r\n> Do you come?\r\n> > When?\r\n\r\n-- \r\nAnna\r\nTel. "
           "123\r\n",
-          "<p>Yes.</p>\n<p>Ben wrote:</p>\n<p>&gt; Do you come?<br>When?</p>\n" },
+          "<p>Yes.</p>\n<p>Ben wrote:</p>\n<p>&gt; Do you come?<br>When?</p>\n"
+          "<p>Anna<br>Tel. 123</p>\n" },
+        { "\r\nAgenda\r\n--\r\nBudget\r\n", "<p>Agenda<br>--<br>Budget</p>\n" },
+        { "Content-Type: text/plain; format=flowed; delsp=yes\r\n\r\nBud \r\nget\r\n",
+          "<p>Budget</p>\n" },
         { "\r\nYes.\r\n-- \r\nAnna\r\n\r\n-----Original Message-----\r\nDo you come?\r\n",
-          "<p>Yes.<br>-----Original Message-----<br>Do you come?</p>\n" },
+          "<p>Yes.</p>\n<p>Anna</p>\n<p>-----Original Message-----<br>Do you come?</p>\n" },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         char mail[4096];
@@ -80,11 +84,11 @@ static void test_attachments(void **state)
             "attachment;\r\n"
             " filename*0*=utf-8''Pr%C3%A4;\r\n filename*1=mie.csv\r\n"
             "Content-Transfer-Encoding: base64\r\n\r\nYTtiDQoxOzINCg==\r\n"
-            "--a b\r\nContent-Type: image/png; name=\"=?utf-8?Q?K=C3=B6ln?=.png\"\r\n"
+            "--a b\r\nContent-Type: audio/wav; name=\"=?utf-8?Q?K=C3=B6ln?=.wav\"\r\n"
             "Content-Transfer-Encoding: base64\r\n\r\niVBORw0KGgoAAAANSUhEUg==\r\n"
             "--a b\r\n\r\nA footer\r\n"
             "--a b--\r\nnothing\r\n"),
-        HEAD("S") "<p>plain text</p>\n<p>Attached: Köln.png</p>\n<p>A footer</p>\n"
+        HEAD("S") "<p>plain text</p>\n<p>Attached: Köln.wav</p>\n<p>A footer</p>\n"
                   "<h1>Prämie.csv</h1>\n"
                   "<table data-line=\"1\"><thead><tr><th>a<th>b</thead>\n"
                   "<tr data-line=\"2\"><td>1<td>2\n</table>\n"
@@ -144,13 +148,50 @@ static void test_what_is_no_mail(void **state)
         "From: A\nDate: B\nSubject: C</pre>\n<pre data-line=\"6\">\n+x</pre>\n");
 }
 
+static void test_what_is_not_read_gets_a_warning(void **state)
+{
+    (void)state;
+    struct converted c;
+    assert_int_equal(
+        convert(&c, "a.eml", NULL,
+                SLICE_LIT(FROM "Subject: S\nContent-Type: multipart/digest; boundary=c\n\n"
+                               "--c\n\n" FROM
+                               "Subject: Inner\nContent-Transfer-Encoding: base64\n\nSGku\n"
+                               "--c\nContent-Type: application/pdf; name=Muller.pdf;\n"
+                               " name*=utf-8''M%C3%BCller.pdf\n"
+                               "Content-Transfer-Encoding: base64\n\nJVBERi0xLjQK\n--c--\n")),
+        SHOAL_OK);
+    assert_int_equal(count_words(&c, "<p>Hi.</p>"), 1);
+    assert_ptr_equal(strstr(c.warnings, "Müller.pdf is not read: damaged"), c.warnings);
+    buf_release(&c.text);
+}
+
+static void test_a_mailbox_in_utf16_has_a_signature_once(void **state)
+{
+    (void)state;
+#define SIGNED(text) \
+    "From a Sat Jan  3 01:05:34 1996\nFrom: a\nTo: b\nSubject: S\n\n" text "\n-- \nTel. 1\n\n"
+    static const uint16_t mailbox[] = u"\xFEFF" SIGNED("One") SIGNED("Two");
+    struct converted c;
+    assert_int_equal(convert(&c, "Inbox", NULL, slice_make(mailbox, sizeof(mailbox) - 2)),
+                     SHOAL_OK);
+    assert_int_equal(count_words(&c, "<h1"), 2);
+    assert_int_equal(count_words(&c, "Tel. 1"), 1);
+    buf_release(&c.text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_headers),         cmocka_unit_test(test_bodies),
-        cmocka_unit_test(test_attachments),     cmocka_unit_test(test_html_alone),
-        cmocka_unit_test(test_mailbox),         cmocka_unit_test(test_mail_of_apple),
+        cmocka_unit_test(test_headers),
+        cmocka_unit_test(test_bodies),
+        cmocka_unit_test(test_attachments),
+        cmocka_unit_test(test_html_alone),
+        cmocka_unit_test(test_mailbox),
+        cmocka_unit_test(test_mail_of_apple),
         cmocka_unit_test(test_what_is_no_mail),
+        cmocka_unit_test(test_what_is_not_read_gets_a_warning),
+        cmocka_unit_test(test_a_mailbox_in_utf16_has_a_signature_once),
     };
     return cmocka_run_group_tests_name("kind_mail", tests, NULL, NULL);
 }

@@ -13,7 +13,8 @@
             "<package xmlns='http://www.idpf.org/2007/opf'>"                            \
             "<metadata xmlns:dc='http://purl.org/dc/elements/1.1/'><dc:title>Trees"     \
             "</dc:title><dc:creator>Ann Lee</dc:creator></metadata><manifest>"          \
-            "<item id='b' href='two.xhtml'/><item id='a' href='text/one%201.xhtml'/>"   \
+            "<item id='b' href='./text/../two.xhtml'/>"                                 \
+            "<item id='a' href='text/one%201.xhtml'/>"                                  \
             "<item id='gone' href='gone.xhtml'/></manifest><spine><itemref idref='a'/>" \
             "<itemref idref='gone'/><itemref idref='b'/></spine></package>"             \
     }

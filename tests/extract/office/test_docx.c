@@ -186,7 +186,7 @@ static void test_bad_files_are_refused_by_name(void **state)
                                                                    "</w:body></w:document>" },
                                             END };
     static const struct zip_file cut[] = { MAIN, { "word/document.xml", "<a><b>" }, END };
-    static const struct zip_file empty[] = { { "word/other.xml", "<a/>" }, END };
+    static const struct zip_file empty[] = { MAIN, { "word/other.xml", "<a/>" }, END };
     static const struct zip_file bomb[] = {
         MAIN,
         { "word/document.xml", "<!DOCTYPE a [<!ENTITY b 'bbbbbbbb'><!ENTITY c '&b;&b;&b;'>]>"
@@ -199,6 +199,69 @@ static void test_bad_files_are_refused_by_name(void **state)
     check_archive_refused(bomb, 0, SHOAL_EPARSE, "it declares entities of its own");
 }
 
+static void test_formats_that_change_the_meaning_stay(void **state)
+{
+    (void)state;
+    check_body("<w:document " WORD "><w:body><w:p><w:r><w:t>10</w:t></w:r><w:r><w:rPr>"
+               "<w:vertAlign w:val='superscript'/></w:rPr><w:t>5</w:t></w:r><w:r><w:t>"
+               " in 50 </w:t></w:r><w:r><w:sym w:font='Symbol' w:char='F06D'/></w:r><w:r><w:t>"
+               "g</w:t></w:r><w:r><w:rPr><w:strike/><w:dstrike w:val='0'/></w:rPr><w:t>"
+               " at most</w:t></w:r></w:p><w:p><w:r><w:rPr><w:rFonts w:ascii='Wingdings'/>"
+               "</w:rPr><w:t>þ</w:t></w:r><w:r><w:checkBox><w:default w:val='1'/></w:checkBox>"
+               "</w:r><w:r><w:checkBox><w:default w:val='1'/><w:checked w:val='0'/></w:checkBox>"
+               "</w:r><w:r><w:ddList><w:result w:val='1'/><w:listEntry w:val='Fish'/>"
+               "<w:listEntry w:val='Rice'/></w:ddList></w:r></w:p></w:body></w:document>",
+               "<p>10^5 in 50 μg [struck out: at most]</p>\n<p>☑☒☐Rice</p>\n");
+}
+
+static void test_cells_stand_under_their_names(void **state)
+{
+    (void)state;
+    check_body("<w:document " WORD
+               "><w:body><w:tbl><w:tr><w:tblHeader/><w:tc><w:p><w:r><w:t>Item</w:t></w:r></w:p>"
+               "</w:tc><w:tc><w:p><w:r><w:t>Net</w:t></w:r></w:p></w:tc><w:tc><w:p><w:r><w:t>"
+               "Gross</w:t></w:r></w:p></w:tc></w:tr><w:tr><w:gridBefore w:val='1'/><w:tc><w:p>"
+               "<w:r><w:t>(EUR)</w:t></w:r></w:p></w:tc><w:tc><w:p><w:r><w:t>(EUR)</w:t></w:r>"
+               "</w:p></w:tc></w:tr><w:tr><w:tblHeader w:val='0'/><w:tc><w:p><w:r><w:t>Tea</w:t>"
+               "</w:r></w:p></w:tc><w:tc><w:p><w:r><w:t>20</w:t></w:r></w:p></w:tc><w:tc><w:p>"
+               "<w:r><w:t>24</w:t></w:r></w:p></w:tc></w:tr></w:tbl></w:body></w:document>",
+               "<table><thead><tr><th>Item<th>Net (EUR)<th>Gross (EUR)</thead>\n"
+               "<tr><td>Tea<td>20<td>24\n</table>\n");
+}
+
+static void test_other_parts_are_read_once_or_warned_of(void **state)
+{
+    (void)state;
+    static const struct zip_file files[] = {
+        MAIN,
+        { "word/_rels/document.xml.rels",
+          LINKS(LINK("a", "header", "h.xml") LINK("b", "header", "h.xml")
+                    LINK("c", "aFChunk", "c.txt") LINK("o", "oleObject", "o.bin")
+                        LINK("s", "styles", "s.xml")) },
+        { "word/h.xml",
+          "<w:hdr " WORD
+          "><w:p><w:r><w:t>QM-7301</w:t></w:r></w:p><w:p><w:r><w:t>Page 2 of 9</w:t></w:r>"
+          "</w:p></w:hdr>" },
+        { "word/c.txt", "Inserted." },
+        { "word/s.xml",
+          "<w:styles " WORD
+          "><w:style w:styleId='Secret'><w:rPr><w:vanish/></w:rPr></w:style></w:styles>" },
+        { "word/document.xml",
+          "<w:document " WORD
+          "><w:body><w:p><w:r><w:rPr><w:rStyle w:val='Secret'/></w:rPr><w:t>hidden</w:t>"
+          "</w:r></w:p><w:altChunk r:id='c'/></w:body></w:document>" },
+        END
+    };
+    struct buf bytes;
+    struct converted c;
+    zip_write(&bytes, files, 0);
+    assert_int_equal(convert(&c, "a.docx", NULL, buf_slice(&bytes)), SHOAL_OK);
+    assert_string_equal(without_mark(&c.text), "<p>QM-7301</p>\n<p>Inserted.</p>\n");
+    assert_non_null(strstr(c.warnings, "1 embedded object is not read"));
+    buf_release(&c.text);
+    buf_release(&bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -209,6 +272,9 @@ int main(void)
         cmocka_unit_test(test_elements_astray_lose_no_text),
         cmocka_unit_test(test_pages_are_known_if_all_are_marked),
         cmocka_unit_test(test_bad_files_are_refused_by_name),
+        cmocka_unit_test(test_formats_that_change_the_meaning_stay),
+        cmocka_unit_test(test_cells_stand_under_their_names),
+        cmocka_unit_test(test_other_parts_are_read_once_or_warned_of),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -94,8 +94,7 @@ static void test_long_text_of_merged_cells(void **state)
         "<office:spreadsheet><table:table table:name='Costs'>" ROW CELL(
             "table:number-columns-spanned='2'", A200) COVERED CELL("", "b") ROW_END
         "</table:table></office:spreadsheet>" END;
-    check_odf("spreadsheet", content,
-              "<h1>Costs</h1>\n<table data-line=\"1\">\n<tr><td>" A200 "<td><td>b\n</table>\n");
+    check_odf("spreadsheet", content, "<h1>Costs</h1>\n<p data-line=\"1\">" A200 " | b</p>\n");
 }
 
 #define FRAME(class, text)                                                                \
@@ -116,6 +115,28 @@ static void test_slides_are_pages(void **state)
               "<h1 data-page=\"2\">Slide 2</h1>\n<p>Grow</p>\n");
 }
 
+static void test_formats_and_repeated_cells(void **state)
+{
+    (void)state;
+    check_odf("text",
+              BEGIN
+              "<style:style style:name='U'>"
+              "<style:text-properties style:text-position='super 58%'/></style:style>"
+              "<style:style style:name='S'>"
+              "<style:text-properties style:text-line-through-style='solid'/></style:style>"
+              "<style:style style:name='H'><style:text-properties text:display='none'/>"
+              "</style:style><style:style style:name='C' style:parent-style-name='H'/>" BODY
+              "<text:p>10<text:span text:style-name='U'>5</text:span>"
+              "<text:span text:style-name='S'> or less</text:span>"
+              "<text:span text:style-name='C'>hidden</text:span></text:p>"
+              "<text:section text:display='none'><text:p>hidden</text:p></text:section>"
+              "<table:table><table:table-row>"
+              "<table:table-cell table:number-columns-repeated='2'><text:p>1</text:p>"
+              "</table:table-cell></table:table-row><table:table-row><table:table-cell><text:p>"
+              "2</text:p></table:table-cell></table:table-row></table:table>" END,
+              "<p>10^5 [struck out: or less]</p>\n<table>\n<tr><td>1<td>1\n<tr><td>2\n</table>\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -124,6 +145,7 @@ int main(void)
         cmocka_unit_test(test_sheets_are_tables),
         cmocka_unit_test(test_long_text_of_merged_cells),
         cmocka_unit_test(test_slides_are_pages),
+        cmocka_unit_test(test_formats_and_repeated_cells),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -101,10 +101,54 @@ static void test_slides_are_pages_in_order(void **state)
                   "<tr><td>Q1<td>0.45\n<tr><td>Q2<td>2<td>7%\n</table>\n");
 }
 
+#define BOX(x, y, width, text)                                             \
+    "<p:sp><a:off x='" #x "' y='" #y "'/><a:ext cx='" #width "' cy='10'/>" \
+    "<p:txBody><a:p><a:r><a:t>" text "</a:t></a:r></a:p></p:txBody></p:sp>"
+
+static void check_slide(const char *shapes, const char *expected)
+{
+    char slide[4096];
+    snprintf(slide, sizeof(slide), "<p:sld " POWERPOINT ">%s</p:sld>", shapes);
+    const struct zip_file files[] = {
+        { "_rels/.rels", LINKS(LINK("a", "officeDocument", "ppt/p.xml")) },
+        { "ppt/_rels/p.xml.rels", LINKS(LINK("s", "slide", "s.xml")) },
+        { "ppt/_rels/s.xml.rels", LINKS(LINK("l", "slideLayout", "l.xml")) },
+        { "ppt/p.xml", "<p:sldId " POWERPOINT " r:id='s'/>" },
+        { "ppt/l.xml", "<p:sp " POWERPOINT "><p:ph idx='7'/><a:off x='0' y='50'/>"
+                       "<a:ext cx='90' cy='10'/></p:sp>" },
+        { "ppt/s.xml", slide },
+        { NULL, NULL }
+    };
+    char all[256];
+    snprintf(all, sizeof(all), "<h1 data-page=\"1\">Slide 1</h1>\n%s", expected);
+    check_archive("test.pptx", files, all);
+}
+
+static void test_shapes_are_read_as_they_stand(void **state)
+{
+    (void)state;
+    check_slide(BOX(0, 60, 200, "f") BOX(0, 20, 90, "b") BOX(100, 20, 90, "d") BOX(100, 40, 90, "e")
+                    BOX(0, 40, 90, "c") BOX(0, 0, 200, "a"),
+                "<p>a</p>\n<p>b</p>\n<p>c</p>\n<p>d</p>\n<p>e</p>\n<p>f</p>\n");
+    /* Narrow labels stay with their texts. */
+    check_slide(BOX(0, 0, 20, "a") BOX(0, 20, 20, "c") BOX(30, 0, 90, "b") BOX(30, 20, 90, "d"),
+                "<p>a</p>\n<p>b</p>\n<p>c</p>\n<p>d</p>\n");
+    /* A group moves its shapes, and a placeholder stands where its layout has it. */
+    check_slide("<p:grpSp><p:grpSpPr><a:off x='0' y='100'/></p:grpSpPr>" BOX(
+                    0, 0, 90,
+                    "c") "</p:grpSp><p:sp><p:ph type='subTitle' "
+                         "idx='7'/><p:txBody><a:p><a:r><a:t>b</a:t></a:r>"
+                         "<a:r><a:rPr baseline='30000'/><a:t>2</a:t></a:r></a:p></p:txBody></p:sp>"
+                         "<p:sp><p:cNvPr hidden='1'/><p:txBody><a:p><a:r><a:t>x</a:t></a:r></a:p>"
+                         "</p:txBody></p:sp>" BOX(0, 20, 90, "a"),
+                "<p>a</p>\n<p>b^2</p>\n<p>c</p>\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_slides_are_pages_in_order),
+        cmocka_unit_test(test_shapes_are_read_as_they_stand),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

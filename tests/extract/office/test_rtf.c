@@ -1,4 +1,4 @@
-/* RTF, and the older files of Office that are refused. */
+/* RTF files. */
 #include "tests/extract/convert.h"
 
 static void check_rtf(const char *text, const char *expected)
@@ -28,6 +28,7 @@ static void test_structure_is_kept(void **state)
               "{\\fldrslt the rules}}.{\\v hidden}{\\pict\\bin3 }}}\\par"
               "{\\*\\unknown{\\title X} left out}}",
               "<title>The plan</title>\n<meta name=\"author\" content=\"Ann Lee\">\n"
+              "<p>Same on each page</p>\n"
               "<h2>Holidays</h2>\n<p>Thirty days[1].</p>\n<p>[1] Not interns.</p>\n"
               "<ul><li>ask</li>\n</ul>\n<ol start=\"2\"><li>go</li>\n</ol>\n<h6>Notes</h6>\n"
               "<p>See the rules (https://example.org/).</p>\n");
@@ -52,29 +53,13 @@ static void test_damaged_text_ends_where_it_ends(void **state)
     check_rtf("{\\rtf1 One}}}} \\'", "<p>One</p>\n");
 }
 
-static void test_old_office_is_refused_with_advice(void **state)
+static void test_formats_that_change_the_meaning_stay(void **state)
 {
     (void)state;
-    static const struct {
-        const char *stream;
-        enum shoal_err rc;
-        const char *why;
-    } rows[] = {
-        { "WordDocument", SHOAL_EPARSE, "(.doc): save it as .docx" },
-        { "Workbook", SHOAL_EPARSE, "(.xls): save it as .xlsx" },
-        { "PowerPoint Document", SHOAL_EPARSE, "(.ppt): save it as .pptx" },
-        { "EncryptedPackage", SHOAL_EDENIED, "needs a password" },
-    };
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        char bytes[1024] = "\xD0\xCF\x11\xE0\xA1\xB1\x1A\xE1";
-        struct converted c;
-        for (size_t k = 0; k < strlen(rows[i].stream); k++) {
-            bytes[512 + 2 * k] = rows[i].stream[k];
-        }
-        assert_int_equal(convert(&c, "x.doc", NULL, slice_make(bytes, sizeof(bytes))), rows[i].rc);
-        assert_non_null(strstr(c.why.text, rows[i].why));
-        buf_release(&c.text);
-    }
+    check_rtf("{\\rtf1{\\fonttbl{\\f0 Arial;}{\\f1\\fcharset2 Symbol;}}10{\\super 5} {\\f1 m}g"
+              "{\\strike  or less}\\par {\\field{\\*\\fldinst FORMCHECKBOX {\\*\\formfield"
+              "{\\fftype1\\ffres1}}}{\\fldrslt}} Yes}",
+              "<p>10^5 μg [struck out: or less]</p>\n<p>☒ Yes</p>\n");
 }
 
 int main(void)
@@ -84,7 +69,7 @@ int main(void)
         cmocka_unit_test(test_structure_is_kept),
         cmocka_unit_test(test_tables_have_merged_cells),
         cmocka_unit_test(test_damaged_text_ends_where_it_ends),
-        cmocka_unit_test(test_old_office_is_refused_with_advice),
+        cmocka_unit_test(test_formats_that_change_the_meaning_stay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

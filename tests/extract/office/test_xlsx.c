@@ -21,6 +21,7 @@ static void test_formats_show_numbers_as_people_see_them(void **state)
         { "#,##0.00", -1234.5, "-1,234.50" },
         { "#,##0,\"k\"", 1234567, "1,235k" },
         { "0%", 0.256, "26%" },
+        { "0.0", 0.25, "0.3" },
         { "0.00E+00", 12345, "1.23E+04" },
         { "000-00", 12345, "123-45" },
         { "00000", 42, "00042" },
@@ -127,6 +128,20 @@ static void test_pairs_have_no_column_names(void **state)
                 "<tr data-line=\"2\"><td>City<td>Rome\n</table>\n");
 }
 
+static void test_runs_escapes_and_hidden_columns(void **state)
+{
+    (void)state;
+    check_sheet("<worksheet " EXCEL "><cols><col min='2' max='2' hidden='1'/>"
+                "<col min='3' max='3' hidden='1' outlineLevel='1'/></cols><sheetData><row>"
+                "<c t='inlineStr'><is><t>Main_x0020_Street_x000D_</t></is></c><c><v>99</v></c>"
+                "<c t='inlineStr'><is><r><rPr><strike/></rPr><t>5</t></r><r><rPr/><t>7 m</t></r>"
+                "<r><rPr><vertAlign val='superscript'/></rPr><t>2</t></r></is></c></row>"
+                "</sheetData><oddFooter>&amp;L&amp;12Acme&amp;RPage &amp;P</oddFooter>"
+                "</worksheet>",
+                "<h1>Prices</h1>\n<p data-line=\"1\">Main Street | 7 m^2 [struck out: 5]</p>\n"
+                "<p data-line=\"0\">Acme</p>\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -134,6 +149,7 @@ int main(void)
         cmocka_unit_test(test_sheet_has_titles_and_tables),
         cmocka_unit_test(test_merged_cells_and_links_are_filled_in),
         cmocka_unit_test(test_pairs_have_no_column_names),
+        cmocka_unit_test(test_runs_escapes_and_hidden_columns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,34 @@
+#include "extract/attachment.h"
+
+#include "extract/kind.h"
+
+#include <string.h>
+
+enum shoal_err attachment__write(struct markup *out, const char *name, const char *type,
+                                 struct slice bytes)
+{
+    struct errbuf why = { .code = SHOAL_OK };
+    enum shoal_err rc;
+    if (markup_inner_begin(out, name)) {
+        rc = kind_convert(bytes, type, out, &why);
+        markup_inner_end(out);
+    } else {
+        rc = err_set(&why, SHOAL_ETOOBIG, "it lies in more than %d other files", MARKUP_INNER_MAX);
+    }
+    if (rc != SHOAL_OK) {
+        /* A refused kind is followed by the list of all kinds, which is too long here. */
+        const char *reason = err_why(&why, rc);
+        const size_t len = rc == SHOAL_EUNSUPPORTED ? strcspn(reason, ";") : strlen(reason);
+        markup_warn(out, "%s is not read: %.*s",
+                    name == NULL || name[0] == '\0' ? "an attachment" : name, (int)len, reason);
+    }
+    return rc;
+}
+
+void attachment__warn_embedded(struct markup *out, size_t count)
+{
+    if (count > 0) {
+        markup_warn(out, "%zu embedded %s not read: save %s as a file of its own", count,
+                    count == 1 ? "object is" : "objects are", count == 1 ? "it" : "each");
+    }
+}

@@ -1,0 +1,117 @@
+/* Archives (.zip): one document, in which each file stands under its path as an attachment does.
+ *
+ * Many programs keep their own files as such archives (.jar, .whl, .pages). They are refused by
+ * their ending, since their parts are no documents. */
+#include "base/scan.h"
+#include "extract/attachment.h"
+#include "extract/encoding.h"
+#include "extract/kind.h"
+#include "extract/zip.h"
+
+#define FILE_BYTES_MAX (256u << 20)
+#define NAME_BYTES_MAX 8192
+
+bool kind__is_zip(struct slice bytes)
+{
+    return bytes.len >= 4 && memcmp(bytes.data, "PK\3\4", 4) == 0;
+}
+
+static const char *last_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash == NULL ? path : slash + 1;
+}
+
+/* Folders, hidden files, and the attributes that macOS keeps beside each file. */
+static bool is_left_out(const char *path)
+{
+    path += strncmp(path, "./", 2) == 0 ? 2 : 0;
+    return last_name(path)[0] == '\0' || path[0] == '.' || strstr(path, "/.") != NULL ||
+           strncmp(path, "__MACOSX/", strlen("__MACOSX/")) == 0;
+}
+
+/* Old programs write names in the code page of their DOS. */
+static const char *decode_name(const char *path, struct buf *out)
+{
+    struct buf room;
+    struct slice text = slice_from_str(path);
+    buf_init(&room, NAME_BYTES_MAX);
+    buf_reset(out);
+    if (encoding_decode(text, SLICE_LIT("cp850"), &room, &text, NULL) == SHOAL_OK) {
+        buf_append_slice(out, text);
+    }
+    buf_release(&room);
+    return buf_cstr(out);
+}
+
+/* Returns SHOAL_ETOOBIG only for what ends the whole archive, so that a bomb is refused soon. */
+static enum shoal_err write_file(struct zip *zip, size_t number, const char *name,
+                                 struct markup *out, struct errbuf *why)
+{
+    if (zip__size(zip, number) > FILE_BYTES_MAX) {
+        markup_warn(out, "%s is not read: it has more than %u MiB; unpack it first", name,
+                    FILE_BYTES_MAX >> 20);
+        return SHOAL_EUNSUPPORTED;
+    }
+    struct buf bytes;
+    buf_init(&bytes, FILE_BYTES_MAX);
+    enum shoal_err rc = zip__read_at(zip, number, &bytes, why);
+    if (rc == SHOAL_OK) {
+        rc = attachment__write(out, name, NULL, buf_slice(&bytes));
+    } else {
+        markup_warn(out, "%s is not read: %s", name, err_why(why, rc));
+    }
+    buf_release(&bytes);
+    return rc;
+}
+
+static enum shoal_err write_files(struct zip *zip, struct markup *out, struct errbuf *why)
+{
+    struct buf name;
+    size_t read = 0;
+    bool is_locked = false;
+    enum shoal_err rc = SHOAL_OK;
+    buf_init(&name, NAME_BYTES_MAX);
+    for (size_t i = 0; zip__name(zip, i) != NULL && markup_is_wanted(out); i++) {
+        struct errbuf reason = { .code = SHOAL_OK };
+        if (is_left_out(zip__name(zip, i))) {
+            continue;
+        }
+        rc = decode_name(zip__name(zip, i), &name) == NULL
+                 ? SHOAL_ENOMEM
+                 : write_file(zip, i, name.data, out, &reason);
+        read += rc == SHOAL_OK;
+        is_locked = is_locked || rc == SHOAL_EDENIED;
+        if (rc == SHOAL_ETOOBIG || rc == SHOAL_ENOMEM) {
+            break;
+        }
+    }
+    buf_release(&name);
+    if (rc == SHOAL_ETOOBIG || rc == SHOAL_ENOMEM) {
+        return err_set(why, rc, "the archive unpacks to too much at once: unpack it first");
+    }
+    if (read == 0 && is_locked) {
+        return err_set(why, SHOAL_EDENIED, "it needs a password: unpack it first");
+    }
+    return read > 0 ? SHOAL_OK
+                    : err_set(why, SHOAL_EUNSUPPORTED, "this is a ZIP archive without a document");
+}
+
+enum shoal_err kind__zip(struct slice bytes, struct markup *out, struct errbuf *why)
+{
+    struct zip *zip;
+    const char *ending = strrchr(last_name(markup_name(out)), '.');
+    enum shoal_err rc = zip__open(bytes, &zip, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (ending != NULL && strcasestr(last_name(markup_name(out)), ".zip") == NULL) {
+        rc = err_set(why, SHOAL_EUNSUPPORTED,
+                     "this is a ZIP archive of some program; name it .zip to have its files read");
+    } else {
+        markup_title_file(out);
+        rc = write_files(zip, out, why);
+    }
+    zip__close(zip);
+    return rc;
+}
