@@ -66,13 +66,23 @@ def contains(text: str, part: str) -> bool:
     return f" {' '.join(words(part))} " in f" {' '.join(words(text))} "
 
 
+def results(text: str) -> list[float]:
+    """Returns the numbers behind the calculation or the name of each line, without signs."""
+    ends = [re.split(r" = |: ", line)[-1] for line in text.split("\n")]
+    return [float(w) for w in words(" ".join(ends)) if w[0].isdigit()]
+
+
 def has_result(text: str, wanted: float) -> bool:
-    """Looks at what stands behind the calculation. Signs are not compared."""
-    results = [re.split(r" = |: ", line)[-1] for line in text.split("\n")]
-    numbers = [float(w) for w in words(" ".join(results)) if w[0].isdigit()]
     wanted = abs(wanted)
     return any(abs(n - wanted) < 0.011 or (wanted < 1 and abs(n - 100 * wanted) < 0.6)
-               for n in numbers)
+               for n in results(text))
+
+
+def has_rounded(text: str, span: str) -> bool:
+    """A report may state 28% where the calculation gives 28.48%."""
+    match = re.fullmatch(r"\W?(\d+(?:\.(\d+))?) ?%\W?", span.strip())
+    return match is not None and any(round(n, len(match[2] or "")) == float(match[1])
+                                     for n in results(text))
 
 
 def never(_answer: str) -> bool:
@@ -86,8 +96,8 @@ def report_is_right(q: dict[str, Any], answer: str) -> bool:
     lines = answer.split("\n")
     if q["answer_type"] in ("arithmetic", "count"):
         return len(lines) == 1 and has_result(answer, float(q["answer"]))
-    spans = [re.sub(r"\b(million|thousand|billion)s?\b", "", span) for span in q["answer"]]
-    return len(lines) <= max(len(spans), 3) and all(contains(answer, span) for span in spans)
+    return len(lines) <= max(len(q["answer"]), 3) and all(
+        contains(answer, span) or has_rounded(answer, span) for span in q["answer"])
 
 
 def read_reports(path: Path) -> list[Document]:

@@ -83,6 +83,10 @@ static void test_heads_of_several_rows_keep_years_and_units(void **state)
           "[]Rent | 2026 £000: 1 | 2025 £000: 2" },
         { "| | | June | |\n|-|-|-|-|\n| | 2026 | 2025 | Change |\n| Rent | 3 | 2 | 1 |",
           "[]Rent | June 2026: 3 | June 2025: 2 | Change: 1" },
+        { "| | 2026 | 2025 |\n|-|-|-|\n| | US$m | US$m |\n| Rent | 1 | 2 |",
+          "[]Rent | 2026 US$m: 1 | 2025 US$m: 2" },
+        { "| | Due | |\n|-|-|-|\n| Debt | Sooner | Later | \n| Bank | 1 | 2 |",
+          "[]Due\n\nDebt: Bank | Sooner: 1 | Later: 2" },
         /* Records stay records, also with years or without a number. */
         { "| Item | Stock | Price |\n|-|-|-|\n| Bolt | 2000 | 1999 |\n| Nut | 5 | 7 |",
           "[]Item: Bolt | Stock: 2000 | Price: 1999\nItem: Nut | Stock: 5 | Price: 7" },

@@ -453,7 +453,8 @@ static void put_data_row(struct html_walk *w, const GumboNode *row, void *arg)
     bool is_about = g->width > 1 && (is_about_others(g) || (g->has_names && names_group(g, row)));
     g->follows_gap = false;
     if (is_about && g->has_names && g->columns[0].cell.len <= REPEAT_BYTES_MAX) {
-        g->groups += g->about.len == 0 || g->is_about_put;
+        /* Rows above the first group count as a group too. */
+        g->groups += g->groups == 0 && g->rows > 0 ? 2 : g->about.len == 0 || g->is_about_put;
         put_about(w, g);
         g->about = without_colon(g, g->columns[0].cell);
     } else if (g->has_names) {

@@ -89,7 +89,7 @@ static bool is_closed(struct slice s, size_t begin, size_t at, const char *sign)
 
 /* Behind the formula that begins at `at`; `at` when there is none. none[k]: no formula that begins
  * before it is closed by the k-th sign, so that nothing is searched twice. */
-static size_t formula_end(struct slice s, size_t at, size_t none[SIGNS])
+static size_t formula_end(struct slice s, size_t at, bool is_in_row, size_t none[SIGNS])
 {
     size_t k = 0;
     while (k < SIGNS && !begins_with(s, at, signs[k][0])) {
@@ -104,7 +104,9 @@ static size_t formula_end(struct slice s, size_t at, size_t none[SIGNS])
         return at;
     }
     size_t i = begin;
-    while (i < last && s.data[i] != '`' && !begins_with(s, i, "\n\n")) {
+    const char *border = is_in_row && begin == at + 1 ? " |" : "`"; /* "$M | US$" are two cells. */
+    while (i < last && s.data[i] != '`' && !begins_with(s, i, "\n\n") &&
+           !begins_with(s, i, border)) {
         if (is_closed(s, begin, i, signs[k][1])) {
             return i + strlen(signs[k][1]);
         }
@@ -128,16 +130,18 @@ void markdown__guard_math(struct slice source, struct buf *out)
 {
     size_t none[SIGNS] = { 0 };
     size_t done = 0; /* copied so far */
+    bool is_in_row = false;
     for (size_t at = 0; at < source.len;) {
         bool new_line = at == 0 || source.data[at - 1] == '\n';
         size_t code = new_line ? code_end(source, at) : at;
         char c = source.data[at];
+        is_in_row = new_line ? c == '|' : is_in_row;
         if (code > at) {
             at = code;
         } else if (c == '`') {
             at = span_end(source, at);
         } else if (c == '$' || c == '\\') {
-            size_t end = formula_end(source, at, none);
+            size_t end = formula_end(source, at, is_in_row, none);
             if (end > at) {
                 buf_append(out, source.data + done, at - done);
                 put_escaped(slice_make(source.data + at, end - at), out);

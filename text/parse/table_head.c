@@ -45,6 +45,20 @@ static size_t count(const struct table_sample *s, size_t row, bool (*test)(struc
 
 /* --- which rows ----------------------------------------------------------------------------- */
 
+static bool is_bare_value(struct slice cell)
+{
+    struct quantity n;
+    return is_value(cell) && !(number_parse(cell, DECIMAL_UNKNOWN, &n) && n.unit.len > 3);
+}
+
+/* "5 years" among other names is one too. */
+static bool has_values(const struct table_sample *s, size_t row)
+{
+    const size_t values = count(s, row, is_value);
+    return count(s, row, is_bare_value) > 0 ||
+           (values > 0 && 2 * values >= count(s, row, is_filled));
+}
+
 /* Returns whether the first rows give each column a name, and no two neighbours the same. */
 static bool names_all(const struct table_sample *s, size_t rows)
 {
@@ -147,6 +161,20 @@ static void spread_sideways(const struct table_sample *s, size_t row, size_t nam
     }
 }
 
+/* Labels that are all alike tell no columns apart. They are lines of wrapped names. */
+static bool are_alike(const struct table_sample *s, size_t row)
+{
+    struct slice first = { NULL, 0 };
+    for (size_t i = 1; i < s->width; i++) {
+        const struct slice cell = s->cells[row][i];
+        if (cell.len > 0 && first.len > 0 && !slice_equal(cell, first)) {
+            return false;
+        }
+        first = first.len > 0 ? first : cell;
+    }
+    return true;
+}
+
 static void lay_out_row(const struct table_sample *s, size_t row, size_t names,
                         struct table_head *out)
 {
@@ -155,7 +183,7 @@ static void lay_out_row(const struct table_sample *s, size_t row, size_t names,
     for (size_t i = 0; i < s->width; i++) {
         source[i] = (uint8_t)i;
     }
-    if (labels == 0 || labels >= count(s, names, is_filled)) {
+    if (labels == 0 || labels >= count(s, names, is_filled) || (labels > 1 && are_alike(s, row))) {
         out->row[row].is_caption = labels == 0;
         return;
     }
@@ -174,7 +202,7 @@ void table_head__find(const struct table_sample *s, struct table_head *out)
 {
     size_t body = s->marked;
     *out = (struct table_head){ .rows = 0 };
-    while (body < s->rows && count(s, body, is_value) == 0) {
+    while (body < s->rows && !has_values(s, body)) {
         body++;
     }
     out->has_numbers = body < s->rows;

@@ -50,7 +50,8 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
         "name,names,named,called,annual,incurred,recognised,recognized,according,exist*,know,sell,"
         "sold,buy,bought,need,long,big,offer*,available,took,came,included,chronological order,"
         "expressed,make up,form,comprised,amounted,stand,stands,held,generated,derived,occur*,"
-        "considered",
+        "considered,account for,accounts for,accounted for,previous year,prior year,nominal,"
+        "chronological",
         "arbeite*,wohne*,betragt,betrug,betrugen,liegt,liegen,lag,tabelle,verschiedene*,gehor*,"
         "lautet,heist,heisst,gemacht,steht,stehen",
         "travaill*,habit*,tableau,different*,eleve,fait,trouve*,passe,passees,nom",
@@ -95,8 +96,8 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
         "why,how do,how does,how is,how are,how was,how were,how can,how to,how should,explain*,"
         "describe*,define*,definition,mean,means,meant,meaning,represent,represents,refer*,"
         "reason*,cause,caused,causes,led,drove,driven,driver*,purpose,consist*,comprise*,include,"
-        "includes,relate,relates,should,if,summar*,happen*,based on,accounts for,account for,"
-        "contributed,attributed,resulted,stand for,factors",
+        "includes,relate,relates,should,if,summar*,happen*,based on,contributed,attributed,"
+        "resulted,stand for,factors,what accounts,what accounted",
         "warum,wieso,weshalb,wozu,erklar*,bedeut*,grund,beschreib*,wie kann,wenn",
         "pourquoi,comment,expliqu*,signifi*,raison*,si",
         "por que,como,explic*,signific*,razon*,si",
@@ -163,7 +164,7 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
     },
     [ROLE_CHANGE] = {
         "change,changes,changed,increase,increased,decrease,decreased,growth,grow,grew,rise,rose,"
-        "fall,fell,drop,dropped,decline,declined,year on year,year over year,yoy",
+        "fall,fell,drop,dropped,decline,declined,year on year,year over year,yoy,variance",
         "verander*,anderung,anstieg,ruckgang,wachstum,gestiegen,gesunken",
         "variation,evolution,hausse,baisse,croissance,augment*,diminu*",
         "cambio,variacion,aument*,crecimiento,crecio,disminu*,caida",
@@ -176,7 +177,7 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
     },
     [ROLE_RATIO] = { "ratio,divided", "verhaltnis", "ratio,rapport entre", "ratio,relacion" },
     [ROLE_SHARE] = {
-        "proportion,share of,fraction,portion,constitution,contribution",
+        "proportion,share of,fraction,portion,constitution,contribution,constituent",
         "anteil",
         "part,proportion",
         "proporcion",
@@ -263,8 +264,8 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "salario,sueldo,tarifa",
     },
     [LIST_ANY_AMOUNT] = {
-        "amount*,value*,money,dollar*",
-        "betrag,wert",
+        "amount*,value*,money,dollar*,spend,spent,earn,earns,earned,worth",
+        "betrag,wert,ausgegeben",
         "montant*,valeur",
         "importe*,monto,valor",
     },

@@ -9,6 +9,8 @@
 #define LABEL_BYTES_MAX 200 /* A longer cell is prose, and names nothing. */
 #define ASIDE_WEIGHT 0.15f  /* of a word that people leave out when they name the label */
 #define MISSING_MAX 0.76f
+#define TOPIC_MISSING_MIN \
+    0.3f /* Words of the caption do name a label that they nearly spell out. */
 
 /* A name or a value, as the words that count. */
 struct label_words {
@@ -97,6 +99,15 @@ static bool joins(const struct linker *l, const struct word_token *word)
            lexicon_has(language, ROLE_TO, word) || lexicon_has(language, ROLE_EACH, word);
 }
 
+/* Beside its period, the name "Year ended 2019, amount" says nothing. */
+static bool is_general(const struct linker *l, const struct word_token *word)
+{
+    const enum lexicon_language language = l->question->language;
+    return word->is_number || lexicon_has(language, ROLE_YEAR, word) ||
+           lexicon_has(language, ROLE_LIGHT, word) ||
+           lexicon_place(language, LIST_ANY_AMOUNT, token_slice(word)) > 0;
+}
+
 /* Returns whether several columns of numbers all have the word, so that it tells none apart. */
 static bool is_in_all_names(const struct table *t, const struct word_token *word)
 {
@@ -138,8 +149,8 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
         if ((matches == 0 && joins(l, &word)) || (is_measure && is_in_all_names(l->table, &word))) {
             continue;
         }
-        const bool is_period = is_name && lexicon_has(l->question->language, ROLE_YEAR, &word);
-        const bool is_aside = word.is_aside || is_in_date || (is_measure && is_period);
+        const bool is_aside = word.is_aside || is_in_date ||
+                              (is_measure && c->date != 0 && is_general(l, &word));
         out->matches[out->len] = c->kind == COLUMN_TEXT && text.len == word.end - word.begin
                                      ? matches
                                      : matches & ~(l->table->is_report ? l->years : 0);
@@ -157,7 +168,7 @@ float linking_name_weight(const struct table *t, const struct question_terms *q,
     float weight = 0;
     read_label(&l, t->columns[column].name, column, true, &label);
     for (size_t i = 0; i < label.len; i++) {
-        weight += label.weights[i];
+        weight += label.weights[i] > ASIDE_WEIGHT ? label.weights[i] : 0;
     }
     return weight;
 }
@@ -381,24 +392,30 @@ static bool gather(const struct link_candidate *list, size_t len, const struct l
     return alike_len <= LINK_MEMBERS_MAX || alike[LINK_MEMBERS_MAX].missing > best->missing;
 }
 
-/* Of two candidates with the same words, a name goes before a value, and a row before its group. */
+/* Of two candidates with the same words, a name goes before a group, and that before a row. */
 static float preference(const struct table *t, const struct link_candidate *c)
 {
     return c->value == 0              ? 0.02f
            : c->column == t->key      ? 0.01f
-           : c->column == TABLE_GROUP ? -0.01f
+           : c->column == TABLE_GROUP ? 0.015f
                                       : 0;
 }
 
 void linking_choose(const struct table *t, const struct question_terms *q,
-                    const struct link_candidates *candidates, enum operator_reading reading,
+                    const struct link_candidates *candidates, struct link_reading reading,
                     struct table_links *out)
 {
     const struct linker l = linker_of(t, q);
     struct link_candidate list[LINK_CANDIDATES_MAX];
     term_set taken = 0;
     for (size_t i = 0; i < candidates->len; i++) {
-        list[i] = as_read(&l, candidates->list[i], reading);
+        list[i] = as_read(&l, candidates->list[i], reading.operators);
+        const bool is_topic = list[i].missing > TOPIC_MISSING_MIN &&
+                              (list[i].terms & ~reading.topic) == 0;
+        if (reading.ignores_topic &&
+            (is_topic || (list[i].column == TABLE_GROUP && list[i].value != 0))) {
+            list[i].terms = 0;
+        }
     }
     for (out->len = 0; out->len < LINKS_MAX;) {
         const struct link_candidate *best = NULL;

@@ -54,11 +54,18 @@ enum operator_reading {
     OPERATOR_READINGS
 };
 
+struct link_reading {
+    enum operator_reading operators;
+    /* Names of groups, and the words of `topic`, only say what the table is about. */
+    bool ignores_topic;
+    term_set topic;
+};
+
 /* Takes time in proportion to the text of the table's values. */
 void linking_find(const struct table *t, const struct question_terms *q,
                   struct link_candidates *out);
 void linking_choose(const struct table *t, const struct question_terms *q,
-                    const struct link_candidates *candidates, enum operator_reading reading,
+                    const struct link_candidates *candidates, struct link_reading reading,
                     struct table_links *out);
 
 /* Returns the weight of the words by which a column's name differs from those of the other columns

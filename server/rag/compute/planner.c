@@ -4,8 +4,6 @@
 
 #include <stdlib.h>
 
-static const struct left_out nothing = { 0, 0 };
-
 size_t planner__find(const struct query_planner *p, enum word_role role)
 {
     for (size_t i = 0; i < p->question->len; i++) {
@@ -17,22 +15,16 @@ size_t planner__find(const struct query_planner *p, enum word_role role)
     return TERM_NONE;
 }
 
-static bool has(const struct query_planner *p, enum word_role role)
-{
-    return planner__find(p, role) != TERM_NONE;
-}
-
 bool planner__take(struct query_planner *p, enum word_role role)
 {
-    const bool is_there = has(p, role);
+    const bool is_there = planner__has(p, role);
     for (size_t term; (term = planner__find(p, role)) != TERM_NONE;) {
         p->out->used |= p->question->phrases[term];
     }
     return is_there;
 }
 
-/* Returns the first term behind a phrase that says something, or TERM_NONE. */
-static size_t word_after(const struct query_planner *p, size_t term)
+size_t planner__word_after(const struct query_planner *p, size_t term)
 {
     const struct question_terms *q = p->question;
     for (size_t i = term == TERM_NONE ? q->len : terms_last(q->phrases[term]) + 1; i < q->len;
@@ -47,7 +39,7 @@ static size_t word_after(const struct query_planner *p, size_t term)
 
 size_t planner__link_after(const struct query_planner *p, size_t term)
 {
-    const term_set word = term_bit(word_after(p, term));
+    const term_set word = term_bit(planner__word_after(p, term));
     for (size_t i = 0; i < p->links_len; i++) {
         if ((p->links[i].own & word) != 0 && p->uses[i] != LINK_DROPPED) {
             return i;
@@ -76,25 +68,25 @@ static size_t find_opener(const struct query_planner *p)
 static size_t find_subject(const struct query_planner *p, size_t opener)
 {
     size_t link = planner__link_after(p, opener);
-    if (link == LINK_NONE && word_after(p, opener) != TERM_NONE) {
-        size_t term = word_after(p, opener);
+    if (link == LINK_NONE && planner__word_after(p, opener) != TERM_NONE) {
+        size_t term = planner__word_after(p, opener);
         while (term != TERM_NONE && link == LINK_NONE &&
                (p->question->tokens[term].is_number || p->question->roles[term] == ROLE_MAX)) {
             link = planner__link_after(p, term);
-            term = word_after(p, term);
+            term = planner__word_after(p, term);
         }
     }
     if (planner__has_values(p, link)) {
         const size_t last = terms_last(p->links[link].own);
-        link = word_after(p, last) == last + 1 ? planner__link_after(p, last) : LINK_NONE;
+        link = planner__word_after(p, last) == last + 1 ? planner__link_after(p, last) : LINK_NONE;
     }
     return planner__names(p, link, COLUMN_TEXT) ? link : LINK_NONE;
 }
 
 /* A table seldom says what its rows are. So the noun of "how many employees" need not be in it. */
-static void take_row_noun(struct query_planner *p, size_t term)
+void planner__take_row_noun(struct query_planner *p, size_t term)
 {
-    const size_t noun = word_after(p, term);
+    const size_t noun = planner__word_after(p, term);
     if (noun == TERM_NONE) {
         return;
     }
@@ -116,11 +108,12 @@ static void take_row_noun(struct query_planner *p, size_t term)
 
 static bool asks_for_period(const struct query_planner *p, size_t opener)
 {
-    const size_t word = word_after(p, opener);
-    return has(p, ROLE_WHEN) || (word != TERM_NONE && p->question->roles[word] == ROLE_YEAR);
+    const size_t word = planner__word_after(p, opener);
+    return planner__has(p, ROLE_WHEN) ||
+           (word != TERM_NONE && p->question->roles[word] == ROLE_YEAR);
 }
 
-static bool has_measure(const struct query_planner *p)
+bool planner__has_measure(const struct query_planner *p)
 {
     for (size_t i = 0; i < p->links_len; i++) {
         if (planner__names(p, i, COLUMN_NUMBER) && p->uses[i] == LINK_OPEN) {
@@ -130,9 +123,10 @@ static bool has_measure(const struct query_planner *p)
     return false;
 }
 
-static enum table_aggregate take_aggregate(struct query_planner *p)
+enum table_aggregate planner__take_aggregate(struct query_planner *p)
 {
     const bool is_sum = planner__take(p, ROLE_SUM);
+    p->out->asks_total = is_sum && p->out->query.arithmetic < ARITHMETIC_RATIO;
     return planner__take(p, ROLE_AVERAGE) ? AGGREGATE_AVERAGE
            : is_sum                       ? AGGREGATE_SUM
                                           : AGGREGATE_NONE;
@@ -154,7 +148,7 @@ static size_t take_grouping(struct query_planner *p)
 }
 
 /* A calculation reads numbers. The name of another column in it may ask for something else. */
-static void doubt_open_names(struct query_planner *p)
+void planner__doubt_open_names(struct query_planner *p)
 {
     for (size_t i = 0; i < p->links_len; i++) {
         const bool is_other = planner__names(p, i, COLUMN_TEXT) ||
@@ -167,7 +161,7 @@ static void doubt_open_names(struct query_planner *p)
 
 /* The rows of a report may be revenue and profit, whose sum or order means nothing. They are of one
  * kind if the question calls them by their column's name, or if they add up to one total. */
-static void doubt_unlike_rows(struct query_planner *p, float amount)
+void planner__doubt_unlike_rows(struct query_planner *p, float amount)
 {
     const struct table *t = p->table;
     bool is_named = false;
@@ -184,199 +178,10 @@ static void doubt_unlike_rows(struct query_planner *p, float amount)
     }
 }
 
-static bool select_numbers(struct query_planner *p, struct left_out without,
-                           struct table_selection *out)
+bool planner__select_numbers(struct query_planner *p, struct left_out without,
+                             struct table_selection *out)
 {
     return planner__select_rows(p, without, out) && planner__select_measures(p, without, out);
-}
-
-/* --- arithmetic ----------------------------------------------------------------------------- */
-
-static enum table_arithmetic take_arithmetic(struct query_planner *p)
-{
-    const size_t word = word_after(p, planner__find(p, ROLE_HOW_MUCH));
-    const enum word_role role = word == TERM_NONE ? ROLE_CONTENT : p->question->roles[word];
-    const bool is_change = planner__take(p, ROLE_CHANGE);
-    const bool is_difference = planner__take(p, ROLE_DIFFERENCE) ||
-                               ((role == ROLE_MORE || role == ROLE_LESS) && planner__take(p, role));
-    const bool is_percent = planner__take(p, ROLE_PERCENT);
-    if (is_change || is_difference) {
-        return is_percent  ? ARITHMETIC_PERCENT_CHANGE
-               : is_change ? ARITHMETIC_CHANGE
-                           : ARITHMETIC_DIFFERENCE;
-    }
-    const bool is_share = planner__take(p, ROLE_SHARE);
-    if (planner__take(p, ROLE_RATIO) && !is_percent) {
-        return ARITHMETIC_RATIO;
-    }
-    p->out->wants_percent = (is_percent || is_share) && p->in->takes_stated;
-    return (is_percent || is_share) && !p->in->takes_stated ? ARITHMETIC_SHARE : ARITHMETIC_NONE;
-}
-
-/* The two operands, by what each of them leaves to the other. */
-struct operand_pair {
-    struct left_out without[2];
-    size_t axes;      /* kinds of things of which the question names two */
-    size_t first_end; /* the last term that belongs to the first operand */
-    size_t second_begin;
-    bool has_more_than_two;
-};
-
-static void add_axis(struct operand_pair *pair, const term_set terms[2], size_t count)
-{
-    pair->has_more_than_two = pair->has_more_than_two || count > 2;
-    if (count == 2) {
-        const size_t end = terms_first(terms[0]);
-        const size_t begin = terms_first(terms[1]);
-        pair->first_end = end > pair->first_end ? end : pair->first_end;
-        pair->second_begin = pair->axes++ == 0 || begin < pair->second_begin ? begin
-                                                                             : pair->second_begin;
-    }
-}
-
-/* Pairs the links of one column of values, or with TABLE_NONE those of columns of numbers. */
-static void pair_links(const struct query_planner *p, size_t column, struct operand_pair *pair)
-{
-    term_set terms[2] = { 0 };
-    size_t found[2] = { 0 };
-    size_t count = 0;
-    for (size_t i = 0; i < p->links_len; i++) {
-        const bool fits = column == TABLE_NONE
-                              ? planner__names(p, i, COLUMN_NUMBER) && p->uses[i] == LINK_OPEN
-                              : planner__has_values(p, i) && !p->is_negated[i] &&
-                                    p->links[i].column == column;
-        if (fits && count++ < 2) {
-            found[count - 1] = i;
-            terms[count - 1] = p->links[i].own;
-        }
-    }
-    add_axis(pair, terms, count);
-    if (count == 2) {
-        pair->without[0].links |= 1u << found[1];
-        pair->without[1].links |= 1u << found[0];
-    }
-}
-
-static struct operand_pair find_pair(const struct query_planner *p)
-{
-    struct operand_pair pair = { .axes = 0 };
-    pair_links(p, TABLE_NONE, &pair);
-    for (size_t c = 0; c < p->table->columns_len; c++) {
-        pair_links(p, c, &pair);
-    }
-    add_axis(&pair, (const term_set[]){ p->periods[0].terms, p->periods[1].terms }, p->periods_len);
-    if (p->periods_len == 2) {
-        pair.without[0].periods = 2;
-        pair.without[1].periods = 1;
-    }
-    return pair;
-}
-
-/* A change without two periods is that from the period before, if the columns leave no doubt. */
-static bool imply_periods(struct query_planner *p)
-{
-    uint32_t dates[3] = { 0 }; /* the latest ones, up to the period that is named */
-    const bool is_named = p->periods_len == 1;
-    if (is_named && (p->periods[0].column != TABLE_NONE || p->periods[0].is_range)) {
-        return false;
-    }
-    for (size_t i = 0; i < 3; i++) {
-        const uint32_t limit = i > 0      ? dates[i - 1]
-                               : is_named ? p->periods[0].high + 1
-                                          : UINT32_MAX;
-        for (size_t c = 0; c < p->table->columns_len; c++) {
-            const struct typed_column *column = &p->table->columns[c];
-            if (column->kind == COLUMN_NUMBER && column->date < limit && column->date > dates[i]) {
-                dates[i] = column->date;
-            }
-        }
-    }
-    for (size_t i = 0; i < 2; i++) {
-        p->periods[i] =
-            (struct asked_period){ .low = dates[i], .high = dates[i], .column = TABLE_NONE };
-    }
-    p->periods_len = 2;
-    planner__doubt(p, DOUBT_GUESSED_PERIOD, is_named || dates[2] == 0 ? 0.5f : 1.5f);
-    return dates[1] != 0;
-}
-
-/* The whole that one operand is a share of is the total of a report, or all records. */
-static bool plan_share_of_all(struct query_planner *p)
-{
-    struct table_query *q = &p->out->query;
-    struct left_out values = nothing;
-    const bool counts = !p->table->is_report && !has_measure(p) && !has(p, ROLE_MONEY) &&
-                        !planner__names_row(p);
-    for (size_t i = 0; i < p->links_len; i++) {
-        const bool is_whole = p->table->is_report && p->links[i].column == TABLE_GROUP;
-        values.links |= planner__has_values(p, i) && !is_whole ? 1u << i : 0;
-    }
-    if (!planner__select_rows(p, nothing, &q->first)) {
-        return false;
-    }
-    p->shared.conditions_len = 0;
-    if (!planner__select_rows(p, values, &q->second) ||
-        q->first.conditions_len <= q->second.conditions_len) {
-        return false;
-    }
-    q->second.totals = p->table->is_report ? TOTALS_ONLY : TOTALS_LEFT_OUT;
-    q->aggregate = counts ? AGGREGATE_COUNT : p->table->is_report ? AGGREGATE_NONE : AGGREGATE_SUM;
-    planner__doubt(p, DOUBT_GUESSED_ROW, p->table->is_report ? 0.5f : 0);
-    if (counts) {
-        take_row_noun(p, terms_first(terms_with(p->question, ROLE_PERCENT) |
-                                     terms_with(p->question, ROLE_SHARE)));
-    }
-    return counts || (planner__select_measures(p, nothing, &q->first) &&
-                      planner__select_measures(p, nothing, &q->second));
-}
-
-static bool plan_arithmetic(struct query_planner *p)
-{
-    struct table_query *q = &p->out->query;
-    const bool is_division = q->arithmetic >= ARITHMETIC_RATIO;
-    struct operand_pair pair = find_pair(p);
-    q->aggregate = take_aggregate(p);
-    if (has(p, ROLE_WHICH) || pair.has_more_than_two ||
-        (p->table->is_report && q->aggregate == AGGREGATE_AVERAGE)) {
-        return false;
-    }
-    if (p->table->is_report) {
-        q->aggregate = AGGREGATE_NONE; /* A total there is a row. */
-    } else if (!has_measure(p) && planner__take(p, ROLE_NUMBER_OF)) {
-        q->aggregate = AGGREGATE_COUNT;
-    }
-    doubt_open_names(p);
-    if (is_division) {
-        (void)planner__take(p, ROLE_MORE); /* as in "A over B" */
-    }
-    if (pair.axes == 0 && is_division) {
-        return q->arithmetic == ARITHMETIC_SHARE && plan_share_of_all(p);
-    }
-    if (pair.axes == 0) {
-        if (!imply_periods(p)) {
-            return false;
-        }
-        pair.without[0].periods = 2;
-        pair.without[1].periods = 1;
-    }
-    if (pair.axes > 1 && pair.first_end >= pair.second_begin) {
-        return false; /* "A and B from 2018 to 2019" has four operands. */
-    }
-    /* A change goes from the earlier to the later, or from the first that is named to the second.
-     */
-    const bool is_reversed = !is_division &&
-                             (p->periods_len == 2 &&
-                                      (pair.axes <= 1 || q->arithmetic != ARITHMETIC_DIFFERENCE)
-                                  ? p->periods[0].low < p->periods[1].low
-                                  : q->arithmetic != ARITHMETIC_DIFFERENCE);
-    planner__doubt(p, DOUBT_GUESSED_OPERATION,
-                   q->arithmetic == ARITHMETIC_PERCENT_CHANGE && p->periods_len != 2 ? 1 : 0);
-    if (q->aggregate == AGGREGATE_COUNT) {
-        return planner__select_rows(p, pair.without[is_reversed], &q->first) &&
-               planner__select_rows(p, pair.without[!is_reversed], &q->second);
-    }
-    return select_numbers(p, pair.without[is_reversed], &q->first) &&
-           select_numbers(p, pair.without[!is_reversed], &q->second);
 }
 
 /* --- ranking -------------------------------------------------------------------------------- */
@@ -410,11 +215,11 @@ static void group_ranking(struct query_planner *p, size_t subject, size_t term)
     const struct word_token *word = &p->question->tokens[terms_last(p->question->phrases[term])];
     const bool is_most = lexicon_place(p->question->language, LIST_BY_QUANTITY, token_slice(word)) >
                          0;
-    if (q->aggregate == AGGREGATE_NONE && (is_most || has(p, ROLE_NUMBER_OF))) {
-        const bool adds = has_measure(p) || has(p, ROLE_MONEY);
+    if (q->aggregate == AGGREGATE_NONE && (is_most || planner__has(p, ROLE_NUMBER_OF))) {
+        const bool adds = planner__has_measure(p) || planner__has(p, ROLE_MONEY);
         (void)planner__take(p, ROLE_NUMBER_OF);
         q->aggregate = adds ? AGGREGATE_SUM : AGGREGATE_COUNT;
-    } else if (q->aggregate == AGGREGATE_NONE && has_measure(p)) {
+    } else if (q->aggregate == AGGREGATE_NONE && planner__has_measure(p)) {
         q->aggregate = p->in->takes_stated ? AGGREGATE_NONE : AGGREGATE_SUM;
         planner__doubt(p, DOUBT_GUESSED_OPERATION, 1);
     }
@@ -432,8 +237,8 @@ static bool plan_ranking(struct query_planner *p, enum word_role role, size_t op
                                                                             : ORDER_SMALLEST;
     q->limit = take_limit(p);
     (void)planner__take(p, role);
-    q->aggregate = take_aggregate(p);
-    if (!planner__select_rows(p, nothing, &q->first)) {
+    q->aggregate = planner__take_aggregate(p);
+    if (!planner__select_rows(p, NOTHING_LEFT_OUT, &q->first)) {
         return false;
     }
     if (by_date) {
@@ -451,15 +256,15 @@ static bool plan_ranking(struct query_planner *p, enum word_role role, size_t op
         planner__doubt(p, DOUBT_GUESSED_OPERATION, p->table->is_report ? 0 : 1);
         q->aggregate = AGGREGATE_NONE;
     }
-    doubt_unlike_rows(p, by_period || planner__names_row(p) ? 0 : 1);
-    if (subject == LINK_NONE && has(p, ROLE_WHICH)) {
-        take_row_noun(p, opener);
+    planner__doubt_unlike_rows(p, by_period || planner__names_row(p) ? 0 : 1);
+    if (subject == LINK_NONE && planner__has(p, ROLE_WHICH)) {
+        planner__take_row_noun(p, opener);
     }
     if (q->aggregate == AGGREGATE_COUNT) {
-        take_row_noun(p, term);
+        planner__take_row_noun(p, term);
         return true;
     }
-    const bool is_valid = planner__select_measures(p, nothing, &q->first);
+    const bool is_valid = planner__select_measures(p, NOTHING_LEFT_OUT, &q->first);
     *(by_period && p->table->is_report ? &p->out->columns_named : &p->out->rows_named) = 0;
     return is_valid;
 }
@@ -476,7 +281,7 @@ static bool plan_count(struct query_planner *p, size_t opener, size_t subject)
     struct table_query *q = &p->out->query;
     const bool of_periods = asks_for_period(p, opener) && has_cell_condition(p);
     const bool counts_values = planner__has_values(p, planner__link_after(p, opener)) &&
-                               word_after(p, opener) ==
+                               planner__word_after(p, opener) ==
                                    terms_last(p->question->phrases[opener]) + 1;
     (void)planner__take(p, ROLE_NUMBER_OF);
     (void)planner__take(p, ROLE_SUM);
@@ -489,16 +294,16 @@ static bool plan_count(struct query_planner *p, size_t opener, size_t subject)
             q->counts_groups = true;
         }
     }
-    if (!(has_cell_condition(p) ? select_numbers(p, nothing, &q->first)
-                                : planner__select_rows(p, nothing, &q->first))) {
+    if (!(has_cell_condition(p) ? planner__select_numbers(p, NOTHING_LEFT_OUT, &q->first)
+                                : planner__select_rows(p, NOTHING_LEFT_OUT, &q->first))) {
         return false;
     }
     /* "How many beans were sold" may ask for a quantity. */
     planner__doubt(p, DOUBT_GUESSED_OPERATION,
-                   (counts_values && subject == LINK_NONE) || has_measure(p) ? 1 : 0);
-    doubt_unlike_rows(p, of_periods ? 0 : has_cell_condition(p) ? 1 : 2);
-    take_row_noun(p, opener);
-    doubt_open_names(p);
+                   (counts_values && subject == LINK_NONE) || planner__has_measure(p) ? 1 : 0);
+    planner__doubt_unlike_rows(p, of_periods ? 0 : has_cell_condition(p) ? 1 : 2);
+    planner__take_row_noun(p, opener);
+    planner__doubt_open_names(p);
     *(of_periods ? &p->out->columns_named : &p->out->rows_named) = 0;
     return of_periods || q->first.totals != TOTALS_ONLY;
 }
@@ -508,12 +313,12 @@ static bool plan_aggregate(struct query_planner *p, enum table_aggregate aggrega
     struct table_query *q = &p->out->query;
     q->aggregate = aggregate;
     q->group_by = take_grouping(p);
-    doubt_open_names(p);
-    if (!select_numbers(p, nothing, &q->first)) {
+    planner__doubt_open_names(p);
+    if (!planner__select_numbers(p, NOTHING_LEFT_OUT, &q->first)) {
         return false;
     }
     if (!p->table->is_report || q->first.totals == TOTALS_LEFT_OUT) {
-        doubt_unlike_rows(p, 1);
+        planner__doubt_unlike_rows(p, 1);
         p->out->rows_named = 0;
     } else if (aggregate == AGGREGATE_AVERAGE && p->periods_len == 0 && p->out->rows_named == 1) {
         p->out->columns_named = 0; /* It is that of all periods. */
@@ -529,16 +334,17 @@ static bool plan_list(struct query_planner *p, size_t opener, size_t subject)
         p->links[subject].column != p->table->key) {
         q->group_by = p->links[subject].column;
     }
-    take_row_noun(p, opener);
-    doubt_unlike_rows(p, 1);
+    planner__take_row_noun(p, opener);
+    planner__doubt_unlike_rows(p, 1);
     /* "What is Birch Cafe" asks for no rows, but "orders of Birch Cafe" does. */
-    const bool asks_for_rows = has(p, ROLE_WHICH) || has(p, ROLE_PARTS) || subject != LINK_NONE ||
+    const bool asks_for_rows = planner__has(p, ROLE_WHICH) || planner__has(p, ROLE_PARTS) ||
+                               subject != LINK_NONE ||
                                (opener != TERM_NONE &&
                                 (term_bit(opener + 1) & (p->out->used | p->linked)) != 0);
     planner__doubt(p, DOUBT_GUESSED_OPERATION, asks_for_rows ? 0 : opener == TERM_NONE ? 0.5f : 3);
     p->out->rows_named = 0;
     return q->first.totals != TOTALS_ONLY &&
-           (!has_cell_condition(p) || planner__select_measures(p, nothing, &q->first));
+           (!has_cell_condition(p) || planner__select_measures(p, NOTHING_LEFT_OUT, &q->first));
 }
 
 static bool plan_lookup(struct query_planner *p, size_t opener, size_t subject)
@@ -546,18 +352,18 @@ static bool plan_lookup(struct query_planner *p, size_t opener, size_t subject)
     struct table_selection *s = &p->out->query.first;
     const bool names_row = planner__names_row(p);
     const bool of_periods = asks_for_period(p, opener);
-    if (!planner__select_rows(p, nothing, s)) {
+    if (!planner__select_rows(p, NOTHING_LEFT_OUT, s)) {
         return false;
     }
-    const bool wants_numbers = has_measure(p) || has(p, ROLE_HOW_MUCH) || has(p, ROLE_HOW_MANY) ||
-                               p->out->wants_percent ||
+    const bool wants_numbers = planner__has_measure(p) || planner__has(p, ROLE_HOW_MUCH) ||
+                               planner__has(p, ROLE_HOW_MANY) || p->out->wants_percent ||
                                (p->table->is_report
                                     ? p->periods_len > 0 || s->totals != TOTALS_LEFT_OUT
-                                    : has(p, ROLE_MONEY));
-    if (p->table->is_report && has(p, ROLE_PARTS)) {
+                                    : planner__has(p, ROLE_MONEY));
+    if (p->table->is_report && planner__has(p, ROLE_PARTS)) {
         return !names_row && plan_list(p, opener, subject);
     }
-    if (!names_row && !of_periods && (has(p, ROLE_WHICH) || !wants_numbers)) {
+    if (!names_row && !of_periods && (planner__has(p, ROLE_WHICH) || !wants_numbers)) {
         return plan_list(p, opener, subject);
     }
     for (size_t i = 0; i < p->links_len && s->columns_len < SELECTION_COLUMNS_MAX; i++) {
@@ -574,7 +380,7 @@ static bool plan_lookup(struct query_planner *p, size_t opener, size_t subject)
         s->columns[s->columns_len++] = planner__date_column(p, false);
         return s->columns[0] != TABLE_NONE;
     }
-    if (s->columns_len > 0 && !has_measure(p)) {
+    if (s->columns_len > 0 && !planner__has_measure(p)) {
         return true;
     }
     if (!wants_numbers) {
@@ -584,16 +390,16 @@ static bool plan_lookup(struct query_planner *p, size_t opener, size_t subject)
     const size_t others = s->columns_len;
     /* "What is EBITDA" asks what it means. */
     planner__doubt(p, DOUBT_NO_AMOUNT_ASKED,
-                   p->question->dates_len == 0 && !has_measure(p) && !of_periods &&
-                           !has(p, ROLE_MONEY) && !has(p, ROLE_HOW_MUCH) &&
-                           !has(p, ROLE_HOW_MANY) && !p->out->wants_percent
+                   p->question->dates_len == 0 && !planner__has_measure(p) && !of_periods &&
+                           !planner__has(p, ROLE_MONEY) && !planner__has(p, ROLE_HOW_MUCH) &&
+                           !planner__has(p, ROLE_HOW_MANY) && !p->out->wants_percent
                        ? 1
                        : 0);
-    const bool is_valid = planner__select_measures(p, nothing, s);
+    const bool is_valid = planner__select_measures(p, NOTHING_LEFT_OUT, s);
     p->out->columns_named = of_periods ? 0 : p->out->columns_named + others;
     /* "Which" asks a report for a label, and not for the number beside it. */
     planner__doubt(p, DOUBT_GUESSED_OPERATION,
-                   has(p, ROLE_WHICH) && !of_periods && p->table->is_report ? 2 : 0);
+                   planner__has(p, ROLE_WHICH) && !of_periods && p->table->is_report ? 2 : 0);
     return is_valid;
 }
 
@@ -604,17 +410,18 @@ static bool plan_operation(struct query_planner *p, size_t opener, size_t subjec
     static const enum word_role ranks[] = { ROLE_MAX,      ROLE_MIN,  ROLE_LATEST,
                                             ROLE_EARLIEST, ROLE_MORE, ROLE_LESS };
     if (p->out->query.arithmetic != ARITHMETIC_NONE) {
-        return plan_arithmetic(p);
+        return planner__plan_arithmetic(p);
     }
     for (size_t i = 0; i < sizeof(ranks) / sizeof(*ranks); i++) {
-        if (has(p, ranks[i]) && (role_ranks(ranks[i]) || has(p, ROLE_WHICH) || has(p, ROLE_WHAT))) {
+        if (planner__has(p, ranks[i]) &&
+            (role_ranks(ranks[i]) || planner__has(p, ROLE_WHICH) || planner__has(p, ROLE_WHAT))) {
             return plan_ranking(p, ranks[i], opener, subject);
         }
     }
-    const bool is_how_many = has(p, ROLE_HOW_MANY) || has(p, ROLE_NUMBER_OF);
+    const bool is_how_many = planner__has(p, ROLE_HOW_MANY) || planner__has(p, ROLE_NUMBER_OF);
     if (is_how_many) {
-        const size_t term = planner__find(p,
-                                          has(p, ROLE_HOW_MANY) ? ROLE_HOW_MANY : ROLE_NUMBER_OF);
+        const size_t term = planner__find(p, planner__has(p, ROLE_HOW_MANY) ? ROLE_HOW_MANY
+                                                                            : ROLE_NUMBER_OF);
         const size_t link = planner__link_after(p, term);
         const bool is_stated = (planner__names(p, link, COLUMN_NUMBER) &&
                                 p->uses[link] == LINK_OPEN) ||
@@ -625,16 +432,47 @@ static bool plan_operation(struct query_planner *p, size_t opener, size_t subjec
         }
         (void)planner__take(p, ROLE_NUMBER_OF);
     }
-    enum table_aggregate aggregate = take_aggregate(p);
+    enum table_aggregate aggregate = planner__take_aggregate(p);
     if (aggregate == AGGREGATE_NONE && !p->table->is_report && !planner__names_row(p) &&
-        (is_how_many || has(p, ROLE_HOW_MUCH))) {
+        (is_how_many || planner__has(p, ROLE_HOW_MUCH))) {
         aggregate = AGGREGATE_SUM;
     }
-    if (aggregate == AGGREGATE_SUM && has(p, ROLE_RESPECTIVELY)) {
+    if (aggregate == AGGREGATE_SUM && planner__has(p, ROLE_RESPECTIVELY)) {
         aggregate = AGGREGATE_NONE;
     }
     return aggregate != AGGREGATE_NONE ? plan_aggregate(p, aggregate)
                                        : plan_lookup(p, opener, subject);
+}
+
+/* "How does revenue change" asks for a number all the same. */
+static bool asks_for_prose(struct query_planner *p)
+{
+    const size_t term = planner__find(p, ROLE_PROSE);
+    if (term == 0 && terms_count(p->question->phrases[0]) == 2 && p->question->dates_len > 1 &&
+        slice_is(token_slice(&p->question->tokens[0]), "how") && planner__has(p, ROLE_CHANGE)) {
+        p->out->used |= p->question->phrases[0];
+    }
+    return planner__has(p, ROLE_PROSE);
+}
+
+/* The name of a group or a column is often given in part, and so is a value of a record. */
+static void doubt_links(struct query_planner *p)
+{
+    for (size_t i = 0; i < p->links_len; i++) {
+        const struct table_link *l = &p->links[i];
+        const struct link_candidate *best = &l->members[0];
+        if (p->uses[i] == LINK_DROPPED) {
+            continue;
+        }
+        const bool only_qualifies = l->column == TABLE_GROUP && planner__names_row(p);
+        const float share = only_qualifies                             ? 0
+                            : p->table->is_report && !l->names_columns ? 1
+                                                                       : 0.5f;
+        p->out->used |= l->terms;
+        p->out->labels |= only_qualifies ? 0 : l->terms;
+        p->out->doubts.of[DOUBT_DISORDER] += best->disorder < 2 ? best->disorder : 2;
+        planner__doubt(p, DOUBT_MISSING_WORDS, share * best->missing);
+    }
 }
 
 bool planner_make(const struct planner_input *in, struct planned_query *out)
@@ -652,11 +490,11 @@ bool planner_make(const struct planner_input *in, struct planned_query *out)
     }
     const term_set subjects = p.linked | terms_with(p.question, ROLE_CONTENT) |
                               terms_with(p.question, ROLE_MONEY) | terms_with(p.question, ROLE_ROW);
-    if (subjects == 0 || p.question->is_yes_no || has(&p, ROLE_PROSE) ||
-        has(&p, ROLE_UNSUPPORTED) || !planner__read_comparisons(&p)) {
+    if (subjects == 0 || p.question->is_yes_no || asks_for_prose(&p) ||
+        planner__has(&p, ROLE_UNSUPPORTED) || !planner__read_comparisons(&p)) {
         return false;
     }
-    out->query.arithmetic = take_arithmetic(&p);
+    out->query.arithmetic = planner__take_arithmetic(&p);
     const bool has_two = out->query.arithmetic != ARITHMETIC_NONE;
     if (!planner__read_periods(&p, !has_two)) {
         return false;
@@ -669,15 +507,6 @@ bool planner_make(const struct planner_input *in, struct planned_query *out)
         (has_cell_condition(&p) && out->query.first.columns_len == 0)) {
         return false;
     }
-    for (size_t i = 0; i < p.links_len; i++) {
-        const struct link_candidate *best = &p.links[i].members[0];
-        if (p.uses[i] != LINK_DROPPED) {
-            out->used |= p.links[i].terms;
-            out->labels |= p.links[i].column == TABLE_GROUP ? 0 : p.links[i].terms;
-            out->doubts.of[DOUBT_DISORDER] += best->disorder < 2 ? best->disorder : 2;
-            planner__doubt(&p, DOUBT_MISSING_WORDS,
-                           p.links[i].column == TABLE_GROUP ? 0 : best->missing);
-        }
-    }
+    doubt_links(&p);
     return true;
 }

@@ -19,7 +19,6 @@ struct planner_input {
     struct slice caption; /* all that introduces the table */
     struct slice prose;   /* the other text around it */
     bool takes_stated;    /* A total or a percentage is taken from a cell, and not calculated. */
-    bool ignores_groups;  /* The name of a group only says what the table is about. */
 };
 
 struct planned_query {
@@ -28,7 +27,9 @@ struct planned_query {
     term_set labels; /* those of them that name its rows and columns */
     struct doubts doubts;
     size_t rows_named, columns_named; /* so many of each are asked for; 0: any number */
-    bool wants_percent;               /* The cells must be percentages. */
+    size_t operand_rows[2];           /* that are named for each operand of arithmetic */
+    bool asks_total;
+    bool wants_percent; /* The cells must be percentages. */
 };
 
 /* Returns false if this reading gives no query. */

@@ -4,6 +4,8 @@
 
 #include <math.h>
 
+#define MISFIT_DERIVED 3.0f /* more than that of any other column */
+
 bool planner__is_in_period(const struct typed_column *column, const struct asked_period *period)
 {
     /* They are compared as far as the name is precise. */
@@ -138,7 +140,7 @@ static float misfit(const struct query_planner *p, size_t c, const struct table_
     if (link == NULL) {
         const float weight = linking_name_weight(p->table, p->question, c);
         const float rank = weight < 0.5f ? 0 : is_total(p, column) ? 1 : 2;
-        return column->date == 0 ? INFINITY : rank + (is_derived(p, column) ? 3.0f : 0);
+        return column->date == 0 ? INFINITY : rank + (is_derived(p, column) ? MISFIT_DERIVED : 0);
     }
     for (size_t i = 0; i < link->members_len; i++) {
         if (link->members[i].column == c) {
@@ -153,15 +155,19 @@ static bool add_best(struct query_planner *p, const struct table_link *link,
 {
     float misfits[TABLE_COLUMNS_MAX];
     float least = INFINITY;
+    size_t fitting = 0;
     for (size_t c = 0; c < p->table->columns_len; c++) {
         misfits[c] = misfit(p, c, link, period);
         least = fminf(least, misfits[c]);
+        fitting += misfits[c] < MISFIT_DERIVED;
     }
     if (isinf(least)) {
         return false;
     }
     planner__doubt(p, link == NULL ? DOUBT_GUESSED_COLUMN : DOUBT_MISSING_WORDS,
-                   link == NULL ? fminf(least, 1) / 2 : least);
+                   link != NULL   ? least / 2
+                   : fitting == 1 ? 0
+                                  : fminf(least, 1) / 2);
     for (size_t c = 0; c < p->table->columns_len; c++) {
         if (misfits[c] <= least && !add_column(out, c)) {
             return false;

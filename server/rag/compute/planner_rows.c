@@ -62,9 +62,10 @@ static bool take_negation(struct query_planner *p, size_t term)
 
 /* --- values --------------------------------------------------------------------------------- */
 
-static bool are_joined(const struct query_planner *p, const struct table_link *a,
-                       const struct table_link *b)
+bool planner__are_joined(const struct query_planner *p, size_t first, size_t second)
 {
+    const struct table_link *a = &p->links[first];
+    const struct table_link *b = &p->links[second];
     const term_set between = terms_between(terms_first(a->own), terms_last(b->own)) &
                              ~terms_between(terms_first(a->own), terms_last(a->own)) &
                              ~terms_between(terms_first(b->own), terms_last(b->own));
@@ -95,12 +96,6 @@ static bool are_rivals(const struct query_planner *p, size_t a, size_t b)
 
 void planner__drop_rivals(struct query_planner *p, bool keeps_pair)
 {
-    for (size_t i = 0; i < p->links_len; i++) {
-        if (p->in->ignores_groups && planner__has_values(p, i) &&
-            p->links[i].column == TABLE_GROUP) {
-            drop(p, i);
-        }
-    }
     for (size_t b = 1; b < p->links_len; b++) {
         size_t others = 0;
         size_t a = LINK_NONE;
@@ -113,8 +108,8 @@ void planner__drop_rivals(struct query_planner *p, bool keeps_pair)
         const bool is_weak = a != LINK_NONE &&
                              fminf(strength(&p->links[a]), strength(&p->links[b])) < 0.51f;
         if (a == LINK_NONE ||
-            (keeps_pair && others == 1 && !(is_weak && p->links[b].names_columns)) ||
-            are_joined(p, &p->links[a], &p->links[b])) {
+            (keeps_pair && (others == 1 || !is_weak) && !(is_weak && p->links[b].names_columns)) ||
+            planner__are_joined(p, a, b)) {
             continue;
         }
         const size_t weaker = strength(&p->links[a]) < strength(&p->links[b]) ? a : b;

@@ -1,7 +1,7 @@
 /* Planner state: a query while it is planned. planner.c chooses the operation, planner_rows.c the
- * conditions, and planner_columns.c the columns.
+ * conditions, planner_columns.c the columns, and planner_arithmetic.c the two operands.
  *
- * Private to these three files. Threads: one. */
+ * Private to these files. Threads: one. */
 #ifndef SHOAL_SERVER_RAG_COMPUTE_PLANNER_STATE_H
 #define SHOAL_SERVER_RAG_COMPUTE_PLANNER_STATE_H
 
@@ -27,6 +27,8 @@ struct left_out {
     unsigned links, periods;
 };
 
+#define NOTHING_LEFT_OUT ((struct left_out){ 0, 0 })
+
 struct query_planner {
     const struct planner_input *in;
     const struct table *table;
@@ -48,6 +50,24 @@ size_t planner__find(const struct query_planner *p, enum word_role role);
 bool planner__take(struct query_planner *p, enum word_role role);
 /* Returns the link that follows the term with only joining or light words between, or LINK_NONE. */
 size_t planner__link_after(const struct query_planner *p, size_t term);
+
+/* Returns the first term behind a phrase that says something, or TERM_NONE. */
+size_t planner__word_after(const struct query_planner *p, size_t term);
+/* Uses the noun behind the term as the name of the rows, and adds a doubt for it. */
+void planner__take_row_noun(struct query_planner *p, size_t term);
+enum table_aggregate planner__take_aggregate(struct query_planner *p);
+/* Returns whether a column of numbers is named for its values, and not only in a condition. */
+bool planner__has_measure(const struct query_planner *p);
+void planner__doubt_open_names(struct query_planner *p);
+void planner__doubt_unlike_rows(struct query_planner *p, float amount);
+/* Selects both the rows and the columns of numbers. */
+bool planner__select_numbers(struct query_planner *p, struct left_out without,
+                             struct table_selection *out);
+
+static inline bool planner__has(const struct query_planner *p, enum word_role role)
+{
+    return planner__find(p, role) != TERM_NONE;
+}
 
 static inline void planner__doubt(struct query_planner *p, enum doubt doubt, float amount)
 {
@@ -71,6 +91,8 @@ static inline bool planner__has_values(const struct query_planner *p, size_t lin
 /* Of values in one column, keeps those that the question joins, or else the best. With
  * `keeps_pair`, two stay in any case. */
 void planner__drop_rivals(struct query_planner *p, bool keeps_pair);
+/* Returns whether an "and" or a comma stands between two links. */
+bool planner__are_joined(const struct query_planner *p, size_t first, size_t second);
 bool planner__read_comparisons(struct query_planner *p);
 bool planner__read_periods(struct query_planner *p, bool joins_ranges);
 bool planner__read_negations(struct query_planner *p, size_t subject);
@@ -89,5 +111,10 @@ size_t planner__date_column(struct query_planner *p, bool with_text);
 /* Adds the columns of numbers that are meant. Returns false if there are none. */
 bool planner__select_measures(struct query_planner *p, struct left_out without,
                               struct table_selection *out);
+
+/* --- planner_arithmetic.c ------------------------------------------------------------------- */
+
+enum table_arithmetic planner__take_arithmetic(struct query_planner *p);
+bool planner__plan_arithmetic(struct query_planner *p);
 
 #endif

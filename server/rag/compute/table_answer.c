@@ -170,12 +170,12 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
         const bool is_content = q->roles[i] == ROLE_CONTENT ||
                                 (q->roles[i] == ROLE_MONEY && s->table->is_report &&
                                  lexicon_place(q->language, LIST_ANY_AMOUNT, token_slice(t)) == 0);
-        if (role_operates(q->roles[i]) && q->roles[i] != ROLE_NUMBER_OF) {
+        if (role_operates(q->roles[i])) {
             /* It may be a word of the caption, as in "due but not impaired". */
             const term_set with_next = bit | term_bit(i + 1);
-            d->of[DOUBT_STRAY_OPERATOR] += (with_next & ~s->in_caption) == 0 && s->table->is_report
-                                               ? 0.2f
-                                               : 1;
+            const bool is_topic = (with_next & ~s->in_caption) == 0 && s->table->is_report;
+            d->of[DOUBT_STRAY_OPERATOR] += (is_topic ? 0.2f : 1) /
+                                           (float)terms_count(q->phrases[i]);
         }
         if (!is_content) {
             continue;
@@ -185,7 +185,7 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
                                      : 0;
         if ((bit & s->in_caption) != 0) {
             d->of[DOUBT_CAPTION_WORD] += 1;
-        } else if ((bit & (in_table | s->in_prose)) != 0) {
+        } else if ((bit & (in_table | s->in_prose)) != 0 && !t->is_number) {
             d->of[(bit & in_table) != 0 ? DOUBT_OTHER_CELL : DOUBT_PROSE_WORD] += 1;
         } else {
             const bool is_name = t->is_number ||
@@ -212,10 +212,13 @@ static bool have_one_number(const struct selected *s)
 }
 
 /* Of rows that a report names alike, the first is taken. Any other operand of several cells must be
- * a sum of records. */
-static bool settle_operand(const struct table *t, const struct table_query *q, struct selected *s,
-                           struct doubts *d)
+ * a sum of records, or of rows that are all named. */
+static bool settle_operand(const struct table *t, const struct table_query *q, size_t rows_named,
+                           struct selected *s, struct doubts *d)
 {
+    if (t->is_report && rows_named > 1) {
+        return s->cells == rows_named && s->columns == 1;
+    }
     if (q->aggregate != AGGREGATE_NONE || s->cells == 1) {
         return q->aggregate == AGGREGATE_COUNT || s->columns == 1;
     }
@@ -230,11 +233,12 @@ static bool settle_operand(const struct table *t, const struct table_query *q, s
     return !t->is_report && s->columns == 1;
 }
 
-static bool judge_arithmetic(const struct table *t, struct table_answer *a)
+static bool judge_arithmetic(const struct table *t, const struct planned_query *plan,
+                             struct table_answer *a)
 {
     struct table_result *r = &a->result;
-    if (!settle_operand(t, &a->query, &r->first, &a->doubts) ||
-        !settle_operand(t, &a->query, &r->second, &a->doubts)) {
+    if (!settle_operand(t, &a->query, plan->operand_rows[0], &r->first, &a->doubts) ||
+        !settle_operand(t, &a->query, plan->operand_rows[1], &r->second, &a->doubts)) {
         return false;
     }
     if (a->query.aggregate == AGGREGATE_NONE && r->first.cells == 1 && r->second.cells == 1 &&
@@ -254,7 +258,7 @@ static bool judge_arithmetic(const struct table *t, struct table_answer *a)
         a->query.first = a->query.second;
         a->query.second = selection;
     }
-    return !is_percentage(t, &r->first);
+    return !is_percentage(t, &r->first) && !(t->is_report && r->first.value == r->second.value);
 }
 
 /* Compares the shape of a result with what was asked for. Returns false if it is no answer. */
@@ -266,8 +270,16 @@ static bool judge_shape(const struct table *t, const struct planned_query *plan,
     if (!table_answer_is_sound(q, &a->result) || (plan->wants_percent && !is_percentage(t, s))) {
         return false;
     }
+    /* One row that is no total stands for a group, or for what is asked as a total. */
+    if (t->is_report && s->rows == 1 && s->items_len > 0 && !t->is_total[s->items[0].row] &&
+        q->order == ORDER_AS_WRITTEN && q->aggregate != AGGREGATE_COUNT &&
+        q->first.columns_len > 0) {
+        a->doubts.of[DOUBT_GUESSED_ROW] += q->first.totals == TOTALS_LEFT_OUT  ? 1
+                                           : plan->asks_total && s->cells == 1 ? 0.5f
+                                                                               : 0;
+    }
     if (q->arithmetic != ARITHMETIC_NONE) {
-        return judge_arithmetic(t, a);
+        return judge_arithmetic(t, plan, a);
     }
     if (s->cells == 1 && t->is_report &&
         (q->order != ORDER_AS_WRITTEN || q->aggregate == AGGREGATE_AVERAGE)) {
@@ -275,7 +287,6 @@ static bool judge_shape(const struct table *t, const struct planned_query *plan,
     }
     if (s->cells == 1 && q->aggregate == AGGREGATE_SUM && q->group_by == TABLE_NONE) {
         q->aggregate = AGGREGATE_NONE;
-        a->doubts.of[DOUBT_GUESSED_ROW] += t->is_report && !t->is_total[s->items[0].row] ? 0.5f : 0;
     }
     /* The larger loss is the smaller number. */
     if (q->order != ORDER_AS_WRITTEN && s->items[0].number <= 0 && s->value < 0) {
@@ -335,19 +346,22 @@ static enum shoal_err try_reading(struct table_solver *s, const struct planner_i
 static enum shoal_err try_readings(struct table_solver *s, struct table_answer *best,
                                    struct errbuf *why)
 {
-    const unsigned variants = s->table->columns[TABLE_GROUP].filled > 0 ? 4 : 2;
     struct planner_input in = { .table = s->table,
                                 .question = s->question,
                                 .links = &s->links,
                                 .caption = s->caption,
                                 .prose = s->prose };
     enum shoal_err rc = SHOAL_OK;
-    for (enum operator_reading r = 0; r < OPERATOR_READINGS && rc == SHOAL_OK; r++) {
-        linking_choose(s->table, s->question, &s->candidates, r, &s->links);
-        best->is_linked = best->is_linked || s->links.len > 0;
-        for (unsigned v = 0; v < variants && rc == SHOAL_OK; v++) {
-            in.takes_stated = ((v & 1) == 0) == s->table->is_report;
-            in.ignores_groups = (v & 2) != 0;
+    for (unsigned i = 0; i < 2 * OPERATOR_READINGS && rc == SHOAL_OK; i++) {
+        const struct link_reading reading = { .operators = (enum operator_reading)(i / 2),
+                                              .ignores_topic = i % 2 == 1,
+                                              .topic = s->in_caption };
+        linking_choose(s->table, s->question, &s->candidates, reading, &s->links);
+        for (size_t k = 0; k < s->links.len; k++) {
+            best->is_linked = best->is_linked || s->links.list[k].members[0].missing <= 0.5f;
+        }
+        for (unsigned k = 0; k < 2 && rc == SHOAL_OK; k++) {
+            in.takes_stated = (k == 0) == s->table->is_report;
             rc = try_reading(s, &in, best, why);
         }
     }

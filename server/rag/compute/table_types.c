@@ -110,15 +110,35 @@ static struct value_counts read_values(struct typed_column *column, enum decimal
     return counts;
 }
 
+/* The mark of a footnote may have run into a year, as in "20181" and "FY181". */
+static uint32_t date_in_name(struct slice name)
+{
+    struct date d;
+    if (date_find(name, &d)) {
+        return date_key(&d);
+    }
+    struct word_token word;
+    for (struct tokenizer it = { .text = name }; token_next(&it, &word);) {
+        const bool is_fiscal = word.len == 3 && word.begin == 2 && line_begins(name, "fy");
+        if (word.is_number &&
+            (is_fiscal || (word.len == 5 && line_begins(token_slice(&word), "20"))) &&
+            date_find(slice_make(name.data, word.end - 1), &d)) {
+            return date_key(&d);
+        }
+    }
+    return 0;
+}
+
 static void infer_column(struct table *t, size_t c, bool is_first)
 {
     struct typed_column *column = &t->columns[c];
     const struct value_counts n = read_values(column, t->mark);
     const bool are_years = n.years > 0 && n.years == n.numbers && column->date == 0 &&
                            (!is_first || has_word(column->name, year_words));
-    const bool are_codes = n.integers == n.numbers && ((is_first && table_is_unique(t, c)) ||
-                                                       (has_word(column->name, code_words) &&
-                                                        !has_word(column->name, "of de")));
+    const bool are_codes = (n.integers == n.numbers || has_word(column->name, "note notes")) &&
+                           ((is_first && table_is_unique(t, c)) ||
+                            (has_word(column->name, code_words) &&
+                             !has_word(column->name, "of de")));
     if (c <= TABLE_LABEL) {
         column->kind = COLUMN_TEXT;
     } else if (n.dates + (are_years ? n.years : 0) > n.texts + (are_years ? 0 : n.numbers)) {
@@ -182,8 +202,7 @@ void table__infer_types(struct table *t)
     t->mark = find_mark(t);
     for (size_t c = 0; c < t->columns_len; c++) {
         struct typed_column *column = &t->columns[c];
-        struct date d;
-        column->date = date_find(column->name, &d) ? date_key(&d) : 0;
+        column->date = date_in_name(column->name);
         infer_column(t, c, c == TABLE_LABEL + 1 && t->columns[TABLE_LABEL].filled == 0);
         periods += column->kind == COLUMN_NUMBER && column->date != 0;
     }

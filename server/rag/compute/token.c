@@ -134,7 +134,7 @@ static bool is_ending(const struct word_token *t, size_t stem)
 {
     return stem == t->len ||
            line_is_one_of(slice_make(t->text + stem, t->len - stem),
-                          "s e es n en x y ies ied d ed ing ings ly a as o os age f ves");
+                          "s e es n en x y ies ied d ed ing ings ly a as o os age f ves ion ions");
 }
 
 bool token_is_alike(const struct word_token *a, const struct word_token *b)
