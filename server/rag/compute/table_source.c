@@ -81,22 +81,38 @@ static enum shoal_err keep_chunk(struct source_reader *s, struct slice payload,
     return rc;
 }
 
+/* Reads the points that the request's filter lets through, in any order. */
+static enum shoal_err read_points(const struct source_reader *s, const struct query_context *ctx,
+                                  const struct point_id *ids, size_t len, struct query_records *out)
+{
+    const struct collection *c = s->request->collection;
+    const struct filter *parts[] = { s->request->filter, NULL };
+    struct shard_scroll q = { .limit = (uint32_t)len, .what = { .with_payload = true } };
+    if (parts[0] == NULL) {
+        return query_fetch(c, ctx, ids, len, &q.what, out, s->why);
+    }
+    enum shoal_err rc = filter_has_id(ids, len, ctx->arena, &parts[1]);
+    rc = rc != SHOAL_OK ? rc : filter_all(parts, 2, ctx->arena, &q.filter);
+    return rc != SHOAL_OK ? rc : query_scroll(c, ctx, &q, out, s->why);
+}
+
 static enum shoal_err fetch_window(struct source_reader *s, size_t first, size_t len)
 {
-    const struct shard_fetch what = { .with_payload = true, .filter = s->request->filter };
     struct query_context ctx = *s->request->ctx;
     struct query_records found = { .len = 0 };
     struct arena scratch;
     arena_init(&scratch, SCRATCH_BYTES_MAX);
     ctx.arena = &scratch;
-    enum shoal_err rc = query_fetch(s->request->collection, &ctx, s->points.ids + first, len, &what,
-                                    &found, s->why);
-    for (size_t i = first, k = 0; i < first + len && rc == SHOAL_OK; i++) {
-        s->chunks[i].id = s->points.ids[i];
-        if (k < found.len && point_id_compare(&found.records[k].id, &s->points.ids[i]) == 0) {
-            rc = keep_chunk(s, found.records[k++].payload, &s->chunks[i]);
-        } else {
-            s->has_gap = true;
+    enum shoal_err rc = read_points(s, &ctx, s->points.ids + first, len, &found);
+    s->has_gap = s->has_gap || found.len < len;
+    for (size_t k = 0; k < found.len && rc == SHOAL_OK; k++) {
+        for (size_t i = 0; i < len; i++) {
+            const size_t at = first + (k + i) % len;
+            if (point_id_compare(&found.records[k].id, &s->points.ids[at]) == 0) {
+                s->chunks[at].id = s->points.ids[at];
+                rc = keep_chunk(s, found.records[k].payload, &s->chunks[at]);
+                break;
+            }
         }
     }
     arena_release(&scratch);
