@@ -249,6 +249,7 @@ struct passage table_source_passage(const struct table_source *s, struct slice l
     const struct source_chunk *c = &s->chunks[i];
     struct passage p = s->passage; /* It has what all chunks of the section share. */
     p.id = c->id;
+    p.boxes_len = point_id_compare(&c->id, &s->passage.id) == 0 ? p.boxes_len : 0;
     p.text = c->text;
     p.context = slice_make(c->text.data, c->text.len - own_text(c).len);
     p.begin = c->begin;
