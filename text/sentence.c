@@ -12,6 +12,7 @@
 #include "text/sentence.h"
 
 #include "base/scan.h"
+#include "text/date.h"
 #include "text/utf8.h"
 
 #include <stdint.h>
@@ -21,6 +22,7 @@
 
 #define WORD_BYTES_MAX 12  /* of an abbreviation or a starter; longer words are neither */
 #define THAI_BYTES_MIN 120 /* of a sentence: 40 letters */
+#define DATE_BYTES_MAX 20  /* of a month and a year */
 #define ITEM_DIGITS_MAX 3  /* "12." opens a list item, "1999." does not */
 
 /* In lower case, with blanks around each word. */
@@ -197,6 +199,16 @@ static bool is_ordinal(struct slice text, size_t begin, struct slice word)
     return true;
 }
 
+/* Is the word the day of a German date, as in "am 1. Mai 2026"? The month begins at `next`. */
+static bool is_day(struct slice text, struct slice word, size_t next)
+{
+    struct date date;
+    const size_t at = (size_t)(word.data - text.data);
+    const size_t end = text.len - next < DATE_BYTES_MAX ? text.len : next + DATE_BYTES_MAX;
+    return word.len > 0 && word.len <= 2 && is_digit((unsigned char)word.data[0]) &&
+           date_next(slice_make(word.data, end - at), 0, &date) && date.begin == 0 && date.day > 0;
+}
+
 /* --- stops ---------------------------------------------------------------------------------- */
 
 /* "[2]" and "[2][3]" behind a stop cite for the sentence before them. */
@@ -245,7 +257,7 @@ static bool can_begin(struct slice text, size_t at)
 static bool is_abbreviation(struct slice text, size_t begin, size_t stop, size_t next)
 {
     struct slice word = word_before(text, begin, stop);
-    if (is_ordinal(text, begin, word) || among(never_end, word)) {
+    if (is_ordinal(text, begin, word) || among(never_end, word) || is_day(text, word, next)) {
         return true;
     }
     if (among(no_end_before_digit, word) && is_digit(glyph_at(text, next).code)) {

@@ -61,6 +61,8 @@ static void test_other_points_do_not(void **state)
     (void)state;
     static const struct row rows[] = {
         { "See e.g. Dr. Smith vs. Mr. Jones.", "See e.g. Dr. Smith vs. Mr. Jones." },
+        { "Es gilt ab 1. Mai 2026. He was 12. May came.",
+          "Es gilt ab 1. Mai 2026.|He was 12.|May came." },
         { "J. R. R. Tolkien wrote it.", "J. R. R. Tolkien wrote it." },
         { "The U.S. Army is in the U.S. The rest is not.",
           "The U.S. Army is in the U.S.|The rest is not." },
