@@ -333,6 +333,9 @@ enum shoal_err reader_find(struct reader *r, struct slice question, struct slice
     }
     rc = read_all(r, slot, &asked, &read, deadline_ns, out);
     cross_encoder__give_back(&r->encoder, slot);
+    while (out->begin < out->end && is_blank(text.data[out->end - 1])) {
+        out->end--;
+    }
     out->score = r->refuses ? out->score : RAW_SCALE * (out->score - RAW_HALF);
 done:
     mem_free(asked.list);
