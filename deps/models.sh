@@ -5,23 +5,39 @@
 #   models.sh path            prints their directory
 #   models.sh fetch           fetches the weights ahead, while there is no program yet
 #   models.sh build PROGRAM   makes it when it is not there; PROGRAM is a built `shoal`
+#
+# With SHOAL_QUICK=ON the language model is left out. The next build without it adds that model.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 listed() {
     grep -v '^#' "$DEPS_DIR/models.txt"
 }
 
-# Converting takes one core a model.
-pull_all() {
-    local program=$1 model sha256 pull pulls=() failed=0
-    while read -r model sha256; do
-        "$program" --models "$FINAL.partial" --sha256 "$sha256" model pull "$model" &
-        pulls+=($!)
+# missing <directory>: the lines of the models that this build wants and that directory lacks.
+missing() {
+    local model sha256 mark
+    while read -r model sha256 mark; do
+        [[ $mark != chat || $SHOAL_QUICK != ON ]] || continue
+        grep -qsF "\"${model%@*}" "$1/models.json" || echo "$model $sha256 $mark"
     done < <(listed)
-    for pull in "${pulls[@]}"; do
-        wait "$pull" || failed=1
+}
+
+# pull_all <program> <directory>: converting takes one core a model, so they are pulled side by
+# side. The list has them in the order in which they end, so the second of a kind waits.
+pull_all() {
+    local round model sha256 mark pull pulls failed=0
+    for round in first second; do
+        pulls=()
+        while read -r model sha256 mark; do
+            [[ $round == second || $mark != second ]] || continue
+            "$1" --models "$2" --sha256 "$sha256" model pull "$model" &
+            pulls+=($!)
+        done < <(missing "$2")
+        for pull in "${pulls[@]}"; do
+            wait "$pull" || failed=1
+        done
+        [ "$failed" = 0 ] || return 1
     done
-    return "$failed"
 }
 
 # The weights are nearly all that is fetched. The program checks them and goes on from there; what
@@ -39,14 +55,17 @@ fetch_ahead() {
             { curl -fsSL -C - -o "$fetched/ahead" \
                 "$hub/$model/resolve/$revision/model.safetensors" &&
                 mv "$fetched/ahead" "$fetched/model.safetensors"; } || return 0
-    done < <(listed)
+    done < <(missing "$FINAL.partial")
 }
 
 build_models() {
-    [ ! -d "$FINAL" ] || return 0
+    local log="$SHOAL_CACHE/logs/models-$KEY.log"
+    if [ -d "$FINAL" ]; then
+        [ -z "$(missing "$FINAL")" ] || run_logged "language model" "$log" pull_all "$1" "$FINAL"
+        return
+    fi
     # What an interrupted run has fetched is gone on with.
-    run_logged "models (1.4 GB)" "$SHOAL_CACHE/logs/models-$KEY.log" \
-        pull_all "$1"
+    run_logged models "$log" pull_all "$1" "$FINAL.partial"
     publish "$FINAL.partial" "$FINAL"
 }
 
@@ -56,6 +75,6 @@ FINAL="$SHOAL_CACHE/models-$KEY"
 case ${1:-} in
 path) echo "$FINAL" ;;
 fetch) with_lock "models-$KEY" fetch_ahead ;;
-build) [ -d "$FINAL" ] || with_lock "models-$KEY" build_models "${2:?a built shoal}" ;;
+build) [ -z "$(missing "$FINAL")" ] || with_lock "models-$KEY" build_models "${2:?a built shoal}" ;;
 *) die "usage: models.sh path | fetch | build PROGRAM" ;;
 esac

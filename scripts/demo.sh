@@ -109,7 +109,7 @@ shoal() {
 # The generator loads its models in a process of its own, while the rest serves already.
 wait_for_models() {
     local deadline=$((SECONDS + START_WAIT_S))
-    until shoal status 2>/dev/null | grep -q '^model .*generator'; do
+    until shoal status 2>/dev/null | grep -q '^model .*reader'; do
         [ $SECONDS -lt $deadline ] || die "no model after $START_WAIT_S s; see $DATA/a.log"
         sleep 0.2
     done
@@ -161,6 +161,7 @@ demo)
     ;;
 run)
     prepare
+    SHOAL_QUICK=OFF deps/models.sh build "$BIN/shoal" # People chat with this cluster too.
     start_cluster 127.0.0.1:6333 tcp://127.0.0.1:6334
     wait_for_models
     ingest_and_ask
