@@ -300,6 +300,15 @@ enum shoal_err overlap_measure(struct slice question, const struct overlap_text 
     return SHOAL_OK;
 }
 
+enum shoal_err overlap_of(const struct overlap_question *asked, const struct overlap_text *text,
+                          struct arena *arena, float *out)
+{
+    float found[QUESTION_WORDS_MAX] = { 0 };
+    const enum shoal_err rc = look_for_all(&asked->words, text, 1, arena, found);
+    add_up(asked, found, 1, out);
+    return rc;
+}
+
 /* --- windows -------------------------------------------------------------------------------- */
 
 /* Grows from the best sentence to the side of its better neighbour, as long as there is room. */

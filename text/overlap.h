@@ -33,6 +33,12 @@ SHOAL_MUST_CHECK enum shoal_err overlap_measure(struct slice question,
                                                 struct arena *arena, float *out,
                                                 const struct overlap_question **asked);
 
+/* The overlap of one more text. Words count as they did among the texts that were measured.
+ * SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err overlap_of(const struct overlap_question *asked,
+                                           const struct overlap_text *text, struct arena *arena,
+                                           float *out);
+
 /* The sentences in a row, of bytes_max together or one that is longer, around the one that has the
  * most of the question. Words count as they did among the texts that were measured. SHOAL_ENOMEM.
  */

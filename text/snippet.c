@@ -84,9 +84,9 @@ enum shoal_err snippet_list(struct slice passage, struct arena *arena, struct sn
 
 enum shoal_err snippet_join(const struct snippet *s, struct arena *arena, struct slice *out)
 {
-    const struct slice parts[] = { s->outer, s->heading, s->lead, s->text };
+    const struct slice parts[] = { s->place, s->outer, s->heading, s->lead, s->text };
     struct buf text;
-    buf_init(&text, s->outer.len + s->heading.len + s->lead.len + s->text.len + 3);
+    buf_init(&text, s->place.len + s->outer.len + s->heading.len + s->lead.len + s->text.len + 4);
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
         if (parts[i].len > 0) {
             (void)buf_append_str(&text, text.len > 0 ? "\n" : "");

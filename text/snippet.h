@@ -17,8 +17,9 @@
 /* Sentences are put together up to this length. One that is longer is a snippet by itself. */
 #define SNIPPET_BYTES_MAX 400
 
-/* All are parts of the passage. */
+/* All but the place are parts of the passage. */
 struct snippet {
+    struct slice place;   /* the path and title of its document, for the caller to set */
     struct slice outer;   /* the heading above its heading: the "2.0" of "Added"; empty: none */
     struct slice heading; /* that it stands under; empty: none */
     struct slice lead;    /* the sentence that introduces its list, table or command; empty: none */
@@ -29,8 +30,8 @@ struct snippet {
 SHOAL_MUST_CHECK enum shoal_err snippet_list(struct slice passage, struct arena *arena,
                                              struct snippet **out, size_t *len);
 
-/* Headings, lead and text on lines of their own, as a model reads them. The text stands at the end.
- * SHOAL_ENOMEM. */
+/* Place, headings, lead and text on lines of their own, as a model reads them. The text stands at
+ * the end. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err snippet_join(const struct snippet *s, struct arena *arena,
                                              struct slice *out);
 

@@ -1,13 +1,9 @@
 /* Calibration: every tuned number that decides how passages are reranked, how much confidence an
  * answer has, and when Shoal abstains. The values are in calibration.c, and nowhere else.
+ * bench/fit_answers.py fits those of `fitted` and writes them there.
  *
- * They belong to the models that they were fitted with, which are the default ones:
- *     embedder    sentence-transformers/all-MiniLM-L6-v2
- *     reranker    cross-encoder/ms-marco-MiniLM-L6-v2
- *     reader      deepset/roberta-base-squad2
- *     generator   HuggingFaceTB/SmolLM2-360M-Instruct
- * Each group names the models whose scores it weighs. Other models score on other scales, and get
- * the same values all the same. bench/part_answers.py measures what a change does.
+ * They belong to the models that they were fitted with, which are the default ones of
+ * deps/models.txt. Other models score on other scales, and get the same values all the same.
  *
  * Two inputs are scaled before they come here: the reader's score (slm/reader.c), and the overlap
  * of words (text/overlap.c).
@@ -16,22 +12,86 @@
 #ifndef SHOAL_SERVER_RAG_CALIBRATION_H
 #define SHOAL_SERVER_RAG_CALIBRATION_H
 
-/* A logistic regression gives the confidence 1 / (1 + exp(-x)), where x is the bias plus the two
- * weighted inputs. */
-struct confidence_weights {
-    float bias;
-    float relevance; /* weighs the logit of the passage's relevance */
-    float reader;    /* weighs the reader's score */
+/* What is known of a candidate for an answer. Logits and scores are divided by FEATURE_LOGIT_UNIT,
+ * so that all features are about as large as 1. A feature that does not apply is 0. */
+#define FEATURES(X)                                                                               \
+    X(BIAS, bias)                     /* is 1 */                                                  \
+    X(SENTENCE_LOGIT, sentence_logit) /* of its sentence, by the reranker */                      \
+    X(SENTENCE_GAP, sentence_gap)     /* how far that is below the best sentence's */             \
+    X(SENTENCE_LEAD, sentence_lead)   /* how far it is above all other sentences' */              \
+    X(PASSAGE_LOGIT, passage_logit)   /* of its passage's best snippet */                         \
+    X(PASSAGE_GAP, passage_gap)       /* how far that is below the best passage's */              \
+    X(READER_SCORE, reader_score)     /* of the best words in its passage */                      \
+    X(HAS_WORDS, has_words)           /* It has those words. */                                   \
+    X(WORDS_SCORE, words_score)       /* the product of these two */                              \
+    X(SURE_WORDS, sure_words)         /* 0..1: how sure the reader is of them, if it has them */  \
+    X(OPEN_WORDS, open_words)         /* It has them, and the question is open. */                \
+    X(IS_HEADED, is_headed)   /* A heading above it has words of the question, or the answer. */  \
+    X(OPEN_SCORE, open_score) /* the reader's score if the question is open */                    \
+    X(SENTENCE_OVERLAP, sentence_overlap) /* how much of the question its sentence has */         \
+    X(PASSAGE_OVERLAP, passage_overlap)   /* and how much its passage has */                      \
+    X(OVERLAP_GAP, overlap_gap)           /* how far that is below the best passage's */          \
+    X(REST_OVERLAP, rest_overlap)         /* the same for the words that are not of its place */  \
+    X(ENTAILED, entailed)           /* the logit that it entails the question with those words */ \
+    X(IS_PAIR, is_pair)             /* It has the second-best sentence too. */                    \
+    X(FOLLOWS_UP, follows_up)       /* The question is one of a conversation. */                  \
+    X(WORDS_UNFIT, words_unfit)     /* Those words are the question's, or of another kind. */     \
+    X(ROW_OVERLAP, row_overlap)     /* that overlap, if it is a row, an item or a command */      \
+    X(COSINE, cosine)               /* of its passage */                                          \
+    X(TOPIC, topic)                 /* how much of the conversation's topic that has */           \
+    X(KIND_FITS, kind_fits)         /* It has the date, number or name that is wanted. */         \
+    X(KIND_MISSING, kind_missing)   /* It has none. */                                            \
+    X(NAMES_MISSING, names_missing) /* the share of the question's names that it lacks */         \
+    X(HAS_CODE, has_code)           /* It has the question's version or part number. */           \
+    X(NOT_PROSE, not_prose)         /* It is a row, an item or a command. */                      \
+    X(IS_OPEN, is_open)             /* The question wants steps or an explanation. */             \
+    X(QUESTION_WORDS, question_words) /* the logarithm of their number */                         \
+    X(ANSWER_BYTES, answer_bytes)     /* the logarithm of its length, in hundreds of bytes */     \
+    X(HOP_GAIN, hop_gain)             /* how much of the question the second passage adds */      \
+    X(HOP_BY_TITLE, hop_by_title)     /* One passage names the other's title. */                  \
+    X(SAYS_YES, says_yes)             /* is 1 for yes and -1 for no, and multiplies the next */   \
+    X(SENTENCE_ENTAILS, sentence_entails) /* the logit that its sentences entail the statement */ \
+    X(SENTENCE_DENIES, sentence_denies)   /* and that they contradict it */                       \
+    X(PASSAGE_ENTAILS, passage_entails)   /* the same for its passage */                          \
+    X(PASSAGE_DENIES, passage_denies)     /* and that it contradicts it */                        \
+    X(NEGATED, negated)                   /* Its sentence has a "not". */                         \
+    X(ECHOES, echoes)                     /* how much of the question its sentence has */         \
+    X(RANKS, ranks)                       /* the logit of its sentence */
+
+#define FEATURE_LOGIT_UNIT 5.0f
+#define FEATURE_CONSTANT(constant, name) FEATURE_##constant,
+enum feature { FEATURES(FEATURE_CONSTANT) FEATURES_LEN };
+
+/* A logistic regression gives the confidence of a candidate. There is one for each set of models
+ * that has judged it. */
+enum regression {
+    REGRESSION_FULL,         /* the reranker and the reader */
+    REGRESSION_READER,       /* the reader alone */
+    REGRESSION_RERANKER,     /* the reranker alone */
+    REGRESSION_MULTILINGUAL, /* the multilingual reranker */
+    REGRESSION_WORDS,        /* no model but the embedder */
+    REGRESSION_HOP,          /* the reranker and the reader, of two passages together */
+    REGRESSION_YES_NO,       /* the reranker and the entailment model */
+    REGRESSIONS_LEN
 };
 
 struct calibration {
+    struct {
+        float weights[REGRESSIONS_LEN][FEATURES_LEN];
+        float answer_min;   /* With less confidence Shoal abstains. */
+        float verified_min; /* With so much an answer is verified, and ends the question. */
+    } fitted;
+
+    /* The names of the default reranker, and of the one for all other languages. */
+    const char *english_reranker, *multilingual_reranker;
+
     /* The order and the relevance of passages (retrieve/ranking.c) depend on the embedder and the
      * reranker. They were measured on 209 questions about 120 paragraphs of SQuAD, and on 76 in
      * five languages about manuals, tables, notes and mails. */
     struct {
         /* A passage is ranked by its cosine, plus these times the overlap of its words with the
-         * question and the reranker's logit. */
-        float overlap_weight, reranker_weight;
+         * question, that with the conversation's topic, and the reranker's logit. */
+        float overlap_weight, topic_weight, reranker_weight;
         /* A search reranks only the passages within this margin of the first. It reranks the next
          * ones too if the first is then less relevant than `relevant_min`. */
         float margin, relevant_min;
@@ -54,42 +114,23 @@ struct calibration {
         } reranked;
     } reranking;
 
-    /* The confidence of the evidence (answer/evidence.c) depends on the reranker and the reader. It
-     * was fitted on 350 questions, half of them without an answer in the documents: the tuning
-     * halves of bench/part_answers.py. */
+    /* These save work, and choose what an answer shows (answer/read.c, hop.c, editions.c). */
     struct {
-        struct confidence_weights passage; /* The passage answers the question. */
-        struct confidence_weights words;   /* The reader's words are the answer. */
-        /* A second passage is read only if the first has less confidence than this. */
-        float enough;
-        /* A passage with the version or part number of the question has at least this much. */
-        float with_code;
-    } confidence;
+        float passage_margin;  /* A third passage is read if its logit is so near the best one. */
+        float sentence_margin; /* A neighbour whose logit is so near is said with a sentence. */
+        float
+            pair_odds_min;  /* A second sentence is said if it has this share of the best's odds. */
+        float hop_gain_min; /* A second passage must add so much of the question. */
+        float hop_title_bonus; /* A pair of passages gains this if a title links them. */
+        float rival_margin;    /* A passage whose overlap is so near is about the same thing, */
+        float rival_min;       /* and with this confidence it is shown if it disagrees. */
+    } reading;
 
-    /* Abstention (answer/ask.c) is decided by those confidences, so it has the same models. */
+    /* These judge a sentence of a language model (answer/verify.c). */
     struct {
-        /* Shoal abstains if the passage has less confidence. The models have learnt prose: they are
-         * never as confident of rows, items and commands, and rarely confident of a wrong one. */
-        float prose_min, other_min;
-        /* It also abstains if a larger model finds no answer, unless the words have this much. */
-        float overrule_model_min;
-    } abstain;
-
-    /* The confidence of the words decides the form of an answer (answer/ask_say.c, ask_model.c). */
-    struct {
-        float sentence_min; /* The sentence with the words is the answer, instead of a quote. */
-        float row_min;      /* The words of a table's row are said before the row. */
-        float rephrase_min; /* The small generator may say a long sentence in its own words. */
-    } form;
-
-    /* The check of a generated sentence (answer/citation.c has the formula) counts words. Only its
-     * last threshold depends on a model, the small generator. */
-    struct {
-        float window_share;    /* This share of a claim counts only in the best window. */
-        float subject_free;    /* This share of the support needs no word of the question. */
-        float other_subject;   /* A window about something else keeps this share, never enough. */
-        float min;             /* A sentence with so much support is supported. */
-        float small_model_min; /* A sentence of the small generator needs this much. */
+        float entailed_min;     /* It is supported if a passage entails it so likely. */
+        float contradicted_min; /* It is left out if its passage contradicts it so likely, */
+        float overlap_min;      /* or if it is not supported and its passages have less of it. */
     } support;
 
     /* A word above a part of a passage counts so much of one in it (answer/focus.c). */

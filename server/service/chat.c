@@ -335,6 +335,7 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
     const struct chat_request *r = run->request;
     struct chat_completion *out = run->out;
     struct ask_request question = {
+        .history = r->messages,
         .limit = PASSAGES_DEFAULT,
         .max_tokens = r->max_tokens < GENERATOR_TOKENS_DEFAULT ? r->max_tokens : 0,
         .temperature = r->temperature,
@@ -350,7 +351,7 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
     }
     for (size_t i = 0; i < r->messages_len; i++) {
         if (slice_is(r->messages[i].role, "user")) {
-            question.earlier = question.question;
+            question.history_len = i;
             question.question = r->messages[i].content;
         }
     }

@@ -269,8 +269,8 @@ const struct operation operation_table[] = {
       READS, &show_document_handler },
     { "search_passages", "POST", "/v1/collections/{c}/search", NEEDS_READ, OPTIONS_READ,
       READS | SLOW, &search_passages_handler },
-    { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_READ, READS | SLOW | GENERATES,
-      &ask_handler },
+    { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_SEARCH,
+      READS | SLOW | GENERATES, &ask_handler },
 
     /* OpenAI's API */
     { "chat", "POST", "/v1/chat/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW | GENERATES,

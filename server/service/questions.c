@@ -130,6 +130,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
         return rc;
     }
     struct ask_request granted = *request;
+    granted.wants_trace = call->options.trace;
     const uint32_t wanted = request->max_tokens != 0 ? request->max_tokens
                                                      : PROMPT_ANSWER_TOKENS_DEFAULT;
     uint32_t tokens = 0;
@@ -160,7 +161,7 @@ static enum shoal_err take_question(struct json_reader *r, struct json_value v, 
     return json_string(v, slice_out) ? SHOAL_OK : json_wrong(r, v, "a text");
 }
 
-/* The user's last message is the question. The one before may tell what "it" refers to. */
+/* The user's last message is the question, and those before it are its conversation. */
 static enum shoal_err take_messages(struct json_reader *r, struct json_value list, void *out)
 {
     struct ask_body *body = out;
@@ -170,19 +171,37 @@ static enum shoal_err take_messages(struct json_reader *r, struct json_value lis
     if (json_kind(list) != JSON_ARRAY) {
         return json_wrong(r, list, "an array");
     }
+    struct chat_message *all = arena_array(r->arena, json_len(list) + 1, sizeof(*all));
+    if (all == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    body->ask.history = all;
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &message); i++) {
-        struct slice role;
-        struct slice content;
-        if (!json_get(message, "role", &v) || !json_string(v, &role) ||
-            !json_get(message, "content", &v) || !json_string(v, &content)) {
+        if (!json_get(message, "role", &v) || !json_string(v, &all[i].role) ||
+            !json_get(message, "content", &v) || !json_string(v, &all[i].content)) {
             return json_at_index(r, err_set(r->why, SHOAL_EINVAL, "wants a role and a content"), i);
         }
-        if (slice_is(role, "user")) {
-            body->ask.earlier = body->ask.question;
-            body->ask.question = content;
+        if (slice_is(all[i].role, "user")) {
+            body->ask.history_len = i;
+            body->ask.question = all[i].content;
         }
     }
     return SHOAL_OK;
+}
+
+static const char *const effort_words[] = { "auto", "quick", "thorough", NULL };
+static const struct json_type effort_type = { JSON_WORD_TYPE(effort_words) };
+
+static enum shoal_err take_effort(struct json_reader *r, struct json_value v, void *effort_out)
+{
+    struct slice word;
+    for (size_t i = 0; json_string(v, &word) && effort_words[i] != NULL; i++) {
+        if (slice_is(word, effort_words[i])) {
+            *(enum ask_effort *)effort_out = (enum ask_effort)i;
+            return SHOAL_OK;
+        }
+    }
+    return json_wrong(r, v, "\"quick\", \"auto\" or \"thorough\"");
 }
 
 static const struct json_key message_keys[] = {
@@ -221,6 +240,8 @@ static const struct json_key ask_keys[] = {
     { JSON_TO(struct slice, "question", struct ask_body, ask.question, take_question),
       .type = &json_slice_type },
     { JSON_BY("messages", take_messages), .type = &message_type, .form = JSON_LIST },
+    { JSON_TO(enum ask_effort, "effort", struct ask_body, ask.effort, take_effort),
+      .type = &effort_type },
     { TO_NUMBER("limit", ask.limit, PASSAGES_MAX), .min = 1 },
     { TO_NUMBER("max_tokens", ask.max_tokens, ANSWER_TOKENS_MAX) },
     { TO_NUMBER("seed", ask.seed, UINT32_MAX) },

@@ -41,9 +41,9 @@ def store(server, name, thing="ladder", **more):
     )
 
 
-def ask(server, name, thing="ladder"):
+def ask(server, name, thing="ladder", **more):
     return server.call(
-        "POST", f"/v1/collections/{name}/ask", {"question": f"Where is the {thing} kept?"}
+        "POST", f"/v1/collections/{name}/ask", {"question": f"Where is the {thing} kept?", **more}
     )
 
 
@@ -519,7 +519,7 @@ def send_secrets(server, name, embedder):
         status
         for status, _ in (
             store(server, name, SECRET),
-            ask(server, name, SECRET),
+            ask(server, name, SECRET, effort="thorough"),
             server.call("POST", f"/v1/collections/{name}/ask", {"question": f"Summarize {SECRET}"}),
             server.call("POST", f"/v1/collections/{name}/search", {"text": question}),
             server.call(
@@ -575,7 +575,7 @@ def test_local_only_uses_local_models_whatever_the_defaults_are(tmp_path):
                 )
             )
             make(server, "open")
-            assert ask(server, "open")[1]["result"]["place"] == provider.name
+            assert ask(server, "open", effort="thorough")[1]["result"]["place"] == provider.name
             assert "created" in shoal(server, "collection", "create", "vault", "--local-only")
             assert set(send_secrets(server, "vault", local)) == {200}
             backup = shoal(server, "snapshot", "create")

@@ -1,5 +1,26 @@
 #include "server/rag/answer/answer.h"
 
+static const char *const step_words[] = { "understand", "files",  "retrieve", "compute",
+                                          "points",     "read",   "hop",      "entail",
+                                          "write",      "verify", NULL };
+static const struct json_type step_type = { JSON_WORD_TYPE(step_words) };
+
+const char *answer_step_word(enum answer_step step)
+{
+    return step_words[step];
+}
+
+enum shoal_err answer_draft_init(struct answer_draft *d, enum answer_step step,
+                                 const struct passages *found, struct arena *arena)
+{
+    *d = (struct answer_draft){ .step = step, .passages = arena_alloc(arena, sizeof(*found)) };
+    if (d->passages == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *d->passages = *found;
+    return SHOAL_OK;
+}
+
 /* --- passages --------------------------------------------------------------------------------- */
 
 static const struct json_key passages_keys[] = {
@@ -36,13 +57,57 @@ static const struct json_key citations_keys[] = {
 };
 static const struct json_type citations_part = { JSON_OBJECT_TYPE(struct answer, citations_keys) };
 
+/* --- the trace -------------------------------------------------------------------------------- */
+
+static void write_features(struct json_writer *w, const void *value)
+{
+#define FEATURE_NAME(constant, name) #name,
+    static const char *const names[FEATURES_LEN] = { FEATURES(FEATURE_NAME) };
+    const float *features = value;
+    json_begin_object(w);
+    for (size_t i = 0; i < FEATURES_LEN; i++) {
+        if (features[i] != 0) {
+            json_member_f32(w, names[i], features[i]);
+        }
+    }
+    json_end_object(w);
+}
+
+static const struct json_type features_type = {
+    .schema = "{\"type\":\"object\",\"additionalProperties\":{\"type\":\"number\"}}",
+    .write = write_features
+};
+
+static const char *const regression_words[] = { "full",  "reader", "reranker", "multilingual",
+                                                "words", "hop",    "yes_no",   NULL };
+static const struct json_type regression_type = { JSON_WORD_TYPE(regression_words) };
+
+static const struct json_key candidate_keys[] = {
+    { JSON_OUT("text", struct trace_candidate, text) },
+    { JSON_OUT("document", struct trace_candidate, document) },
+    { JSON_OUT("confidence", struct trace_candidate, confidence) },
+    { JSON_OUT_AS("regression", struct trace_candidate, regression, regression_type) },
+    { JSON_OUT_AS("features", struct trace_candidate, features, features_type) },
+};
+static const struct json_type candidate_type = { JSON_OBJECT_TYPE(struct trace_candidate,
+                                                                  candidate_keys) };
+
+static const struct json_key trace_keys[] = {
+    { JSON_OUT_AS("step", struct trace_step, step, step_type) },
+    { JSON_OUT("detail", struct trace_step, detail) },
+    { JSON_OUT_AS("ms", struct trace_step, took_ns, passages_ms_type) },
+    { JSON_OUT_LIST("candidates", struct trace_step, candidates, candidates_len, candidate_type),
+      .if_empty = JSON_LEFT_OUT },
+};
+static const struct json_type trace_type = { JSON_OBJECT_TYPE(struct trace_step, trace_keys) };
+
 /* --- the end ---------------------------------------------------------------------------------- */
 
 static const struct json_key evidence_keys[] = {
     { JSON_OUT("sure", struct evidence, confidence) },
     { JSON_OUT("score", struct evidence, score) },
     { JSON_OUT("words", struct evidence, words) },
-    { JSON_OUT("words_sure", struct evidence, words_confidence) },
+    { JSON_OUT("words_sure", struct evidence, confidence) },
 };
 static const struct json_type evidence_type = { JSON_OBJECT_TYPE(struct evidence, evidence_keys) };
 
@@ -58,9 +123,19 @@ static const struct json_key timings_keys[] = {
 };
 static const struct json_type timings_type = { JSON_OBJECT_TYPE(struct answer, timings_keys) };
 
+static const char *const verdict_words[] = { "no_answer", "unverified", "conflicting", "verified",
+                                             NULL };
+static const struct json_type verdict_type = { JSON_WORD_TYPE(verdict_words) };
+
 static const struct json_key done_keys[] = {
     { JSON_OUT("abstained", struct answer, abstained) },
     { JSON_OUT("answer", struct answer, text) },
+    { JSON_OUT_AS("verdict", struct answer, verdict, verdict_type) },
+    { JSON_OUT("confidence", struct answer, confidence) },
+    { JSON_OUT_AS("step", struct answer, step, step_type) },
+    { JSON_OUT("understood", struct answer, understood), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_POINTER("nearest", struct answer, nearest, passage_citation_type),
+      .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_ARRAY("notes", struct answer, notes, notes_len, json_slice_type) },
     { JSON_OUT_AS("evidence", struct answer, evidence, evidence_type) },
     { JSON_OUT("finish", struct answer, finish) },
@@ -68,6 +143,8 @@ static const struct json_key done_keys[] = {
     { JSON_OUT("model", struct answer, generation.model), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("place", struct answer, generation.place), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_BY("timings", timings_type) },
+    { JSON_OUT_ARRAY("trace", struct answer, trace, trace_len, trace_type),
+      .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type done_part = { JSON_OBJECT_TYPE(struct answer, done_keys) };
 

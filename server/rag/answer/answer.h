@@ -9,21 +9,86 @@
 #define SHOAL_SERVER_RAG_ANSWER_ANSWER_H
 
 #include "server/models/model_router.h"
-#include "server/rag/answer/evidence.h"
+#include "server/rag/calibration.h"
 #include "server/rag/retrieve/passages.h"
 
 #define ANSWER_SENTENCES_MAX 256
-#define ANSWER_NOTES_MAX 5
+#define ANSWER_NOTES_MAX 6
+#define ANSWER_DRAFT_SENTENCES_MAX 64
+#define ANSWER_TRACE_MAX 16
+
+/* The steps of an answer, in their order. Those from "files" to "write" can give one. */
+enum answer_step {
+    ANSWER_STEP_UNDERSTAND,
+    ANSWER_STEP_FILES,
+    ANSWER_STEP_RETRIEVE,
+    ANSWER_STEP_COMPUTE,
+    ANSWER_STEP_POINTS,
+    ANSWER_STEP_READ,
+    ANSWER_STEP_HOP,
+    ANSWER_STEP_ENTAIL,
+    ANSWER_STEP_WRITE,
+    ANSWER_STEP_VERIFY,
+};
+
+enum answer_verdict {
+    VERDICT_NO_ANSWER,
+    VERDICT_UNVERIFIED,
+    VERDICT_CONFLICTING, /* Documents disagree, and the answer shows both. */
+    VERDICT_VERIFIED,
+};
+
+struct evidence {
+    struct slice words; /* the answer itself: a few words of a passage, or whole sentences */
+    float score;        /* of the words, by the reader; 0: not read */
+    float confidence;   /* 0..1: how likely they answer the question */
+};
+
+struct trace_candidate {
+    struct slice text;
+    struct slice document;
+    float confidence;
+    enum regression regression;
+    float features[FEATURES_LEN];
+};
+
+struct trace_step {
+    enum answer_step step;
+    struct slice detail;
+    uint64_t took_ns;
+    const struct trace_candidate *candidates;
+    size_t candidates_len;
+};
 
 /* A sentence of the answer, and the part of a passage that it rests on. */
 struct answer_sentence {
     struct slice text; /* is set when the answer is complete */
     size_t begin, end; /* in the answer's text */
     size_t citation;   /* index in the answer's citations */
-    bool supported;
-    float support; /* 0..1 */
+    bool supported;    /* A passage bears it out, and it answers the question. */
+    float support;     /* 0..1 */
     struct slice quote;
 };
+
+/* What a step would answer. The one with most confidence is given. */
+struct answer_draft {
+    enum answer_step step;
+    float confidence;          /* 0..1 */
+    struct passages *passages; /* The first `cited_len` are cited. */
+    size_t cited_len;
+    struct slice text; /* empty: the step has no answer */
+    struct answer_sentence sentences[ANSWER_DRAFT_SENTENCES_MAX];
+    size_t sentences_len;
+    struct evidence evidence;
+    struct slice note; /* what makes it less than it seems; may be empty */
+    bool is_conflict;
+};
+
+/* Makes an empty draft with a copy of the passages. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err answer_draft_init(struct answer_draft *d, enum answer_step step,
+                                                  const struct passages *found,
+                                                  struct arena *arena);
+const char *answer_step_word(enum answer_step step);
 
 struct answer {
     /* These are set before the first event. */
@@ -36,9 +101,14 @@ struct answer {
     size_t sentences_len;
     uint64_t supported, unsupported; /* counts of sentences */
     bool abstained;
+    enum answer_verdict verdict;
+    float confidence; /* 0..1: how likely it is right; without an answer, that of the best try */
+    enum answer_step step; /* that has given it, or that try */
     struct slice text;
-    /* A note says why the answer may be incomplete. The text ends with the notes as well. */
+    struct slice understood;       /* the question as it was answered; empty: as it was asked */
+    const struct passage *nearest; /* It came nearest, if there is no answer; may be NULL. */
     bool is_generated; /* A language model has written it. Otherwise it is taken from passages. */
+    /* A note says why the answer may be incomplete. The text ends with the notes as well. */
     struct slice notes[ANSWER_NOTES_MAX];
     size_t notes_len;
     struct evidence evidence;
@@ -46,7 +116,9 @@ struct answer {
     struct generate_stats generation; /* zero if no language model was asked */
     double tokens_per_second;
     uint64_t prompt_ns;
-    uint64_t first_token_ns, total_ns; /* since the question came */
+    uint64_t first_token_ns, total_ns;         /* since the question came */
+    struct trace_step trace[ANSWER_TRACE_MAX]; /* empty unless it was asked for */
+    size_t trace_len;
 };
 
 enum answer_event_kind {

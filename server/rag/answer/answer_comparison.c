@@ -2,7 +2,6 @@
 
 #include "server/rag/answer/mention.h"
 #include "server/rag/calibration.h"
-#include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 
 #include <assert.h>
@@ -160,9 +159,7 @@ static enum shoal_err choose_part(const struct answer_search *s, struct compared
     if (rc != SHOAL_OK || side->parts_len == 0) {
         return rc;
     }
-    rc = english_of(s->text) == ENGLISH_NOT ? SHOAL_EUNAVAILABLE
-                                            : ranking_read(s->models, s->ctx, asked, side->texts,
-                                                           side->parts_len, likely, NULL, why);
+    rc = ranking_read(s->models, s->ctx, asked, side->texts, side->parts_len, likely, NULL, why);
     if (rc == SHOAL_EUNAVAILABLE) {
         side->best = &side->parts[0];
         return SHOAL_OK;

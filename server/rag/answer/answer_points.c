@@ -5,9 +5,6 @@
 #include "server/rag/answer/answer_summary.h"
 #include "server/rag/answer/quote.h"
 
-#include <assert.h>
-#include <string.h>
-
 enum shoal_err answer_points_find(struct answer_search *s, struct passages *found,
                                   struct answer_points *out, struct errbuf *why)
 {
@@ -36,23 +33,9 @@ enum shoal_err answer_join(struct slice a, const char *between, struct slice b, 
 size_t answer_points_cite(struct answer_points *p, struct passages *found,
                           const struct passage *passage)
 {
-    const struct passage cited = *passage; /* it may lie in the list */
-    size_t at = 0;
-    while (at < found->len && point_id_compare(&found->list[at].id, &cited.id) != 0) {
-        at++;
-    }
-    if (at < p->cited_len) {
-        return at;
-    }
-    if (at == PASSAGES_MAX) {
-        at--; /* the last one gives way */
-    }
-    assert(p->cited_len <= at);
-    found->len += at == found->len;
-    memmove(&found->list[p->cited_len + 1], &found->list[p->cited_len],
-            (at - p->cited_len) * sizeof(cited));
-    found->list[p->cited_len] = cited;
-    return p->cited_len++;
+    const size_t at = passages_bring_forward(found, p->cited_len, passage);
+    p->cited_len += at == p->cited_len;
+    return at;
 }
 
 static void put_point(const struct answer_point *p, struct buf *out, struct answer_sentence *said,
@@ -68,12 +51,9 @@ static void put_point(const struct answer_point *p, struct buf *out, struct answ
     }
     const size_t begin = out->len;
     quote_put_line(p->quote, out);
-    said[(*said_len)++] = (struct answer_sentence){ .begin = begin,
-                                                    .end = out->len,
-                                                    .citation = p->passage,
-                                                    .supported = true,
-                                                    .support = 1,
-                                                    .quote = p->quote };
+    said[(*said_len)++] = (struct answer_sentence){
+        .begin = begin, .end = out->len, .citation = p->passage, .quote = p->quote
+    };
     (void)buf_printf(out, " [%zu]", p->passage + 1);
 }
 

@@ -1,7 +1,7 @@
 /* Answer points: what an answer consists of that says several things, each as a passage says it:
  * the main points of a document, the sides of a comparison, the items of a list.
  *
- * Private to ask.c and answer_*.c. Threads: any. */
+ * Private to the directory. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_POINTS_H
 #define SHOAL_SERVER_RAG_ANSWER_ANSWER_POINTS_H
 
@@ -16,6 +16,7 @@
 #include <stddef.h>
 
 #define ANSWER_POINTS_MAX 32
+_Static_assert(ANSWER_POINTS_MAX <= ANSWER_DRAFT_SENTENCES_MAX, "a draft holds all points");
 
 struct answer_point {
     size_t passage;     /* index in the list of passages; those that are cited stand first in it */
@@ -28,6 +29,7 @@ struct answer_points {
     struct answer_point list[ANSWER_POINTS_MAX];
     size_t len;
     size_t cited_len;  /* passages */
+    bool is_guess;     /* The question does not name the document that is summarised. */
     struct slice note; /* what makes them less than they seem; empty: nothing */
 };
 

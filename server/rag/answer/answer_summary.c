@@ -54,7 +54,7 @@ static enum shoal_err find_by_subject(const struct answer_search *s, struct pass
 
 /* An empty id: none. */
 static enum shoal_err find_document(const struct answer_search *s, struct passages *found,
-                                    struct document_name *out, struct slice *note,
+                                    struct document_name *out, struct answer_points *points,
                                     struct errbuf *why)
 {
     struct document_name names[DOCUMENTS_NAMED_MAX];
@@ -70,7 +70,7 @@ static enum shoal_err find_document(const struct answer_search *s, struct passag
         }
         if (len > 0) {
             *out = names[0];
-            return note_others(names, equal, s->ctx->arena, note);
+            return note_others(names, equal, s->ctx->arena, &points->note);
         }
     }
     const struct slice any = { NULL, 0 };
@@ -83,6 +83,7 @@ static enum shoal_err find_document(const struct answer_search *s, struct passag
         *out = names[0];
         return SHOAL_OK;
     }
+    points->is_guess = q->subjects_len > 0;
     return q->subjects_len > 0 ? find_by_subject(s, found, out, why) : SHOAL_OK;
 }
 
@@ -256,7 +257,7 @@ enum shoal_err answer_summary(const struct answer_search *s, struct passages *fo
                               struct answer_points *out, struct errbuf *why)
 {
     struct document_name name;
-    enum shoal_err rc = find_document(s, found, &name, &out->note, why);
+    enum shoal_err rc = find_document(s, found, &name, out, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

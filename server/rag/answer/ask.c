@@ -10,120 +10,84 @@
 #include <stdio.h>
 #include <string.h>
 
-/* --- what the documents have ---------------------------------------------------------------- */
-
-static enum shoal_err find_once(struct answer_run *a, const struct collection *c,
-                                struct errbuf *why)
-{
-    const struct passages_query q = {
-        .text = a->question,
-        .limit = a->request->limit,
-        .filter = a->request->filter,
-        .rerank = PASSAGES_RERANK,
-    };
-    bool is_prose = false;
-    enum shoal_err rc = passages_find(a->gateway, c, a->ctx, &q, a->passages, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = evidence_find(a->gateway, a->ctx, a->question, a->passages, &a->evidence, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = quote_is_prose(a->evidence.quote, a->ctx->arena, &is_prose);
-    a->is_found = a->passages->len > 0 &&
-                  a->evidence.confidence >=
-                      (is_prose ? calibration.abstain.prose_min : calibration.abstain.other_min);
-    return rc;
-}
-
-static enum shoal_err find_evidence(struct answer_run *a, const struct collection *c,
-                                    struct errbuf *why)
-{
-    enum shoal_err rc = find_once(a, c, why);
-    const size_t earlier = a->request->earlier.len;
-    if (rc != SHOAL_OK || a->is_found || earlier == 0 ||
-        earlier + 1 + a->question.len > ASK_QUESTION_MAX) {
-        return rc;
-    }
-    /* The earlier question gives the subject of one that says too little by itself. */
-    rc = answer_join(a->request->earlier, " ", a->question, a->ctx->arena, &a->question);
-    return rc == SHOAL_OK ? find_once(a, c, why) : rc;
-}
-
-/* A question that wants more than a fact gets points, if the documents have them. */
-static enum shoal_err find_points_or_evidence(struct answer_run *a, const struct collection *c,
-                                              struct errbuf *why)
-{
-    struct answer_search s = { .gateway = a->gateway,
-                               .models = a->models,
-                               .collection = c,
-                               .ctx = a->ctx,
-                               .text = a->question,
-                               .filter = a->request->filter };
-    const enum shoal_err rc = answer_points_find(&s, a->passages, &a->points, why);
-    if (rc != SHOAL_OK || a->points.len == 0) {
-        return rc != SHOAL_OK ? rc : find_evidence(a, c, why);
-    }
-    a->evidence = (struct evidence){ .body = a->passages->list[0].text, .confidence = 1 };
-    return SHOAL_OK;
-}
-
-static enum shoal_err abstain(struct answer_run *a)
-{
-    a->out->abstained = true;
-    return answer__say(a, SLICE_LIT(ASK_ABSTAIN_TEXT));
-}
-
 /* --- the answer ----------------------------------------------------------------------------- */
 
-/* Says each point as its passage does, unless a larger model puts them into its own words. */
-static enum shoal_err answer_points(struct answer_run *a, struct errbuf *why)
+/* Steps and commands are never put into a model's words, nor is what has been calculated. */
+static enum shoal_err wants_writer(const struct answer_run *a, bool *out)
 {
-    struct buf text;
-    enum shoal_err rc = answer__try_model(a, why);
-    if (rc != SHOAL_OK || a->stopped || a->out->sentences_len > 0) {
-        return rc;
-    }
-    a->prompt.used_len = a->points.cited_len;
-    for (size_t i = 0; i < a->points.cited_len; i++) {
-        a->prompt.used[i] = (uint32_t)i;
-    }
-    buf_init(&text, ANSWER_BYTES_MAX);
-    rc = answer_points_put(&a->points, &text, a->out->sentences, &a->out->sentences_len);
-    rc = rc == SHOAL_OK ? answer__say(a, buf_slice(&text)) : rc;
-    buf_release(&text);
+    const struct answer_draft *d = &a->draft;
+    const bool is_verified = d->confidence >= calibration.fitted.verified_min;
+    bool has_code = false;
+    const enum shoal_err rc = d->sentences_len == 0
+                                  ? SHOAL_OK
+                                  : quote_has_code(d->sentences[0].quote, a->ctx->arena, &has_code);
+    const bool is_exact = has_code || d->step == ANSWER_STEP_COMPUTE;
+    const bool is_kept = d->step == ANSWER_STEP_FILES || d->is_conflict || d->note.len > 0 ||
+                         (is_exact && d->confidence >= calibration.fitted.answer_min);
+    *out = d->passages->len > 0 && !is_kept &&
+           (!is_verified || a->request->effort == ASK_EFFORT_THOROUGH);
     return rc;
 }
 
-/* A larger model is told to say so when it finds no answer. */
-static bool model_refuses(const struct answer_run *a)
+/* A draft must be likelier to stand against a language model that has found no answer. */
+static bool draft_stands(const struct answer_run *a)
 {
-    const size_t len = strlen(ASK_ABSTAIN_TEXT) - 1; /* without its full stop */
-    return !a->is_single && a->draft.len >= len &&
-           memcmp(a->draft.data, ASK_ABSTAIN_TEXT, len) == 0;
+    const float least = calibration.fitted.answer_min;
+    const float against_model = (least + calibration.fitted.verified_min) / 2;
+    return a->draft.text.len > 0 &&
+           a->draft.confidence >= (a->model_refuses ? against_model : least);
 }
 
-static enum shoal_err answer_fact(struct answer_run *a, struct errbuf *why)
+static enum shoal_err say_draft(struct answer_run *a)
 {
-    bool has_lines = false;
-    a->prompt.used_len = 1; /* the evidence's, unless a prompt has more */
-    enum shoal_err rc = quote_has_lines(a->evidence.quote, a->ctx->arena, &has_lines);
-    if (rc != SHOAL_OK) {
-        return rc;
+    const struct answer_draft *d = &a->draft;
+    struct answer *out = a->out;
+    out->confidence = d->confidence;
+    out->step = d->step;
+    if (!draft_stands(a)) {
+        out->abstained = true;
+        out->nearest = out->passages.len > 0 ? &out->passages.list[0] : NULL;
+        return answer__say(a, SLICE_LIT(ASK_ABSTAIN_TEXT));
     }
-    if (!has_lines) {
-        rc = answer__try_model(a, why);
+    for (size_t i = 0; i < d->sentences_len; i++) {
+        out->sentences[i] = d->sentences[i];
+        out->sentences[i].supported = true;
+        out->sentences[i].support = d->confidence;
     }
-    if (rc != SHOAL_OK || a->stopped || a->out->sentences_len > 0) {
-        return rc;
+    out->sentences_len = d->sentences_len;
+    return answer__say(a, d->text);
+}
+
+static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
+{
+    bool is_wanted = false;
+    enum shoal_err rc = wants_writer(a, &is_wanted);
+    if (rc == SHOAL_OK && is_wanted && a->has_writer) {
+        rc = answer__write(a, why);
+        a->out->step = ANSWER_STEP_WRITE;
     }
-    if (model_refuses(a) && a->evidence.words_confidence < calibration.abstain.overrule_model_min) {
-        return abstain(a);
+    return rc != SHOAL_OK || a->stopped || a->out->is_generated ? rc : say_draft(a);
+}
+
+/* A sentence that a passage bears out is supported only if it also answers the question. */
+static void give_verdict(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    const bool answers = out->confidence >= calibration.fitted.verified_min &&
+                         !a->draft.is_conflict;
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        out->sentences[i].supported = out->sentences[i].supported && answers;
+        out->supported += out->sentences[i].supported;
     }
-    return !has_lines && a->evidence.words_confidence >= calibration.form.sentence_min
-               ? answer__say_words(a)
-               : answer__say_quote(a);
+    out->unsupported = out->sentences_len - out->supported;
+    out->verdict = out->abstained                     ? VERDICT_NO_ANSWER
+                   : a->draft.is_conflict             ? VERDICT_CONFLICTING
+                   : answers && out->unsupported == 0 ? VERDICT_VERIFIED
+                                                      : VERDICT_UNVERIFIED;
+    (void)answer__trace(a, ANSWER_STEP_VERIFY,
+                        "the confidence is %.2f; an answer needs %.2f, and a verified one %.2f",
+                        (double)out->confidence, (double)calibration.fitted.answer_min,
+                        (double)calibration.fitted.verified_min);
 }
 
 /* --- notes ---------------------------------------------------------------------------------- */
@@ -140,14 +104,15 @@ static enum shoal_err note(struct answer_run *a, const char *text)
     return rc == SHOAL_OK ? answer__say(a, a->out->notes[a->out->notes_len - 1]) : rc;
 }
 
-static enum shoal_err add_notes(struct answer_run *a, const struct collection *c)
+static enum shoal_err add_notes(struct answer_run *a)
 {
-    const struct query_coverage *coverage = &a->passages->coverage;
+    const struct query_coverage *coverage = &a->out->passages.coverage;
     uint64_t done = 0;
     uint64_t total = 0;
     char text[ERRBUF_TEXT_MAX + 64];
-    enum shoal_err rc = a->points.note.len > 0 ? note(a, a->points.note.data) : SHOAL_OK;
-    if (rc == SHOAL_OK && a->passages->truncated) {
+    const bool has_note = a->draft.note.len > 0 && !a->out->abstained;
+    enum shoal_err rc = has_note ? note(a, a->draft.note.data) : SHOAL_OK;
+    if (rc == SHOAL_OK && a->out->passages.truncated) {
         rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
     }
     if (rc != SHOAL_OK) {
@@ -171,7 +136,7 @@ static enum shoal_err add_notes(struct answer_run *a, const struct collection *c
             return rc;
         }
     }
-    if (documents_progress(a->ingests, c, answer__now_ns(a), &done, &total)) {
+    if (documents_progress(a->ingests, a->collection, answer__now_ns(a), &done, &total)) {
         snprintf(text, sizeof(text),
                  "(Documents are still being stored, %" PRIu64 " of %" PRIu64
                  " files so far; ask again later.)",
@@ -186,13 +151,13 @@ static enum shoal_err add_notes(struct answer_run *a, const struct collection *c
 static enum shoal_err list_citations(struct answer_run *a)
 {
     struct answer *out = a->out;
-    const size_t len = out->abstained ? 0 : a->prompt.used_len;
+    const size_t len = out->abstained ? 0 : a->draft.cited_len;
     out->citations = arena_array(a->ctx->arena, len + 1, sizeof(*out->citations));
     if (out->citations == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
-        out->citations[i] = a->passages->list[a->prompt.used[i]];
+        out->citations[i] = a->draft.passages->list[i];
         out->citations[i].number = i + 1;
     }
     out->citations_len = len;
@@ -211,10 +176,12 @@ static enum shoal_err finish(struct answer_run *a)
     for (size_t i = 0; i < out->sentences_len; i++) {
         struct answer_sentence *s = &out->sentences[i];
         s->text = slice_make(out->text.data + s->begin, s->end - s->begin);
-        out->supported += s->supported;
     }
-    out->unsupported = out->sentences_len - out->supported;
-    out->evidence = a->evidence;
+    give_verdict(a);
+    out->evidence = a->draft.evidence;
+    out->evidence.confidence = a->draft.confidence;
+    out->understood = slice_equal(a->question, a->request->question) ? out->understood
+                                                                     : a->question;
     const char *reason = g->finish[0] == '\0' ? "stop" : g->finish; /* if no model was asked */
     out->finish = out->abstained ? "abstained" : reason;
     const uint64_t writing_ns = g->total_ns - g->first_token_ns;
@@ -227,28 +194,32 @@ static enum shoal_err finish(struct answer_run *a)
     return SHOAL_OK;
 }
 
-static enum shoal_err answer_question(struct answer_run *a, const struct collection *c, bool *begun,
-                                      struct errbuf *why)
+/* The whole answer shows the passages as this event does. All that are cited are among them. */
+static void show_passages(struct answer_run *a)
 {
-    enum shoal_err rc = find_points_or_evidence(a, c, why);
+    struct passages *shown = &a->out->passages;
+    const size_t most = a->draft.cited_len > a->request->limit ? a->draft.cited_len
+                                                               : a->request->limit;
+    *shown = *a->draft.passages;
+    shown->len = shown->len < most ? shown->len : most;
+    for (size_t i = 0; i < shown->len; i++) {
+        shown->list[i].number = i + 1;
+    }
+    answer__emit(a, (struct answer_event){ .kind = ANSWER_PASSAGES });
+}
+
+static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct errbuf *why)
+{
+    a->has_writer = answer__choose_writer(a);
+    enum shoal_err rc = answer__draft(a, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     *begun = true;
-    a->out->passages = *a->passages; /* The whole answer shows them as this event does. */
-    for (size_t i = 0; i < a->passages->len; i++) {
-        a->out->passages.list[i].number = i + 1;
-    }
-    answer__emit(a, (struct answer_event){ .kind = ANSWER_PASSAGES });
-    rc = a->points.len > 0 ? answer_points(a, why) : a->is_found ? answer_fact(a, why) : abstain(a);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = add_notes(a, c);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    return finish(a);
+    show_passages(a);
+    rc = say_answer(a, why);
+    rc = rc == SHOAL_OK ? add_notes(a) : rc;
+    return rc == SHOAL_OK ? finish(a) : rc;
 }
 
 enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
@@ -257,31 +228,28 @@ enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
                        struct answer *out, struct errbuf *why)
 {
     struct answer_run *a = arena_array(ctx->arena, 1, sizeof(*a));
-    struct passages *passages = arena_array(ctx->arena, 1, sizeof(*passages));
     bool begun = false;
     memset(out, 0, sizeof(*out));
-    if (a == NULL || passages == NULL) {
+    if (a == NULL) {
         return SHOAL_ENOMEM;
     }
     *a = (struct answer_run){ .gateway = g,
                               .models = model_router_for(gateway_model_router(g), c),
+                              .collection = c,
                               .ingests = ingests,
                               .ctx = ctx,
                               .request = request,
                               .listener = listener,
                               .out = out,
-                              .question = request->question,
-                              .passages = passages };
-    a->start_ns = answer__now_ns(a);
+                              .question = request->question };
+    a->start_ns = a->step_ns = answer__now_ns(a);
     buf_init(&a->text, ANSWER_BYTES_MAX);
-    buf_init(&a->draft, ANSWER_BYTES_MAX);
-    const enum shoal_err rc = answer_question(a, c, &begun, why);
+    const enum shoal_err rc = answer_question(a, &begun, why);
     if (rc != SHOAL_OK && begun) {
         answer__emit(a, (struct answer_event){ .kind = ANSWER_ERROR,
                                                .code = err_word(rc),
                                                .message = err_why(why, rc) });
     }
-    buf_release(&a->draft);
     buf_release(&a->text);
     return rc;
 }

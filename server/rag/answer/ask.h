@@ -1,16 +1,16 @@
-/* Ask: a question is answered from a collection of documents.
+/* Ask: a question is answered from a collection of documents, in these steps:
  *
- * Passages are retrieved, and the evidence is found in them (evidence.h). If its confidence is
- * too low (server/rag/calibration.h), the answer abstains and no language model is asked. Otherwise
- * the answer is the first of these that holds:
- *   1. What the language model writes, as far as the passages support it (citation.h). A small
- *      model is asked only if the passage's sentence is long, and must use the words that the
- *      reader found. A sentence that fails the check is never shown.
- *   2. The reader's words, with the part of the passage that has them.
- *   3. That part alone. Steps and commands are always quoted, since a sentence could garble them.
+ *     understand   conversation.h, answer_kind.h, and later server/rag/retrieve/spelling.h
+ *     files        a question about the documents themselves (server/rag/compute/files.h)
+ *     retrieve     server/rag/retrieve/passages.h
+ *     compute      a cell of a table, or a calculation (server/rag/compute/compute.h)
+ *     points       a summary, a comparison or a list (answer_points.h)
+ *     read         the passages' own sentences (read.h, hop.h, yes_no.h, editions.h)
+ *     write        a language model's sentences, as far as the passages bear them out (verify.h)
  *
- * A question that wants more than a fact (question.h) gets several points, each as a passage states
- * it (answer_points.h), or what a larger model makes of them.
+ * Each step that can answer makes a draft with a confidence. A verified draft ends the question.
+ * Otherwise the later steps try, and the language model is asked if the effort allows it. Below a
+ * confidence (server/rag/calibration.h) the answer abstains, and shows the nearest passage as such.
  *
  * Threads: any; ask_run blocks until the answer has ended. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_ASK_H
@@ -23,9 +23,18 @@
 /* This is the text of an answer that abstains. */
 #define ASK_ABSTAIN_TEXT "The documents do not say."
 
+enum ask_effort {
+    ASK_EFFORT_AUTO,     /* A large default generator is asked unless an answer is verified. */
+    ASK_EFFORT_QUICK,    /* No generator is asked. */
+    ASK_EFFORT_THOROUGH, /* The largest generator writes every answer that is prose. */
+};
+
 struct ask_request {
-    struct slice question;       /* 1..ASK_QUESTION_MAX bytes */
-    struct slice earlier;        /* the question before it in the conversation; may be empty */
+    struct slice question;              /* 1..ASK_QUESTION_MAX bytes */
+    const struct chat_message *history; /* the messages before it, oldest first */
+    size_t history_len;
+    enum ask_effort effort;
+    bool wants_trace;
     uint32_t limit;              /* how many passages are retrieved */
     const struct filter *filter; /* NULL: none */
     uint32_t max_tokens;         /* 0: the prompt decides */

@@ -65,6 +65,16 @@ static bool add_word(struct phrase_words *w, struct slice text)
     return true;
 }
 
+/* Its text is empty and stands behind its word, so that a range may begin or end with it. */
+static bool add_comma(struct phrase_words *w, const char *at)
+{
+    if (w->len == PHRASE_WORDS_MAX) {
+        return false;
+    }
+    w->list[w->len++] = (struct phrase_word){ .text = { at, 0 }, .folded = "," };
+    return true;
+}
+
 /* Bytes of "l'" and the like that the word begins with. */
 static size_t article_len(struct slice word)
 {
@@ -91,7 +101,7 @@ bool phrase__split(struct slice text, struct phrase_words *out)
         const size_t article = article_len(word);
         if ((article > 0 && !add_word(out, slice_make(word.data, article))) ||
             (word.len > 0 && !add_word(out, slice_make(word.data + article, word.len - article))) ||
-            (comma && !add_word(out, SLICE_LIT(",")))) {
+            (comma && !add_comma(out, word.data + word.len))) {
             return false;
         }
         at = end + 1;

@@ -256,6 +256,6 @@ struct passage table_source_passage(const struct table_source *s, struct slice l
     p.end = c->end;
     p.page = c->page;
     p.line = c->line;
-    p.snippet = (struct snippet){ 0 };
+    memset(p.snippets, 0, sizeof(p.snippets));
     return p;
 }

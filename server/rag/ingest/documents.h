@@ -1,8 +1,8 @@
 /* Documents: texts and files are chunked, embedded and stored as points. Stored documents can be
  * listed, shown and deleted.
  *
- *     payload: {"document", "title", "section", "text", "chunk", "chunks", "begin", "end",
- *               "page"?, "line"?, "boxes"?, "ocr"?, "source"?, "metadata"?, and in heads
+ *     payload: {"document", "path_words", "title", "section", "text", "chunk", "chunks", "begin",
+ *               "end", "page"?, "line"?, "boxes"?, "ocr"?, "source"?, "metadata"?, and in heads
  *               what documents_head.h lists}
  *
  * "begin" and "end" are offsets in the document's plain text. "chunks" counts those of the

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/json/json_type.h"
+#include "server/rag/retrieve/word_index.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -139,10 +140,12 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
     const struct text_chunk *c = &d->chunks[chunk];
     struct buf text;
     struct json_writer w;
+    char path[WORD_INDEX_PATH_MAX];
     buf_init(&text, DOCUMENTS_PAYLOAD_MAX);
     json_writer_init(&w, &text);
     json_begin_object(&w);
     json_member_string(&w, "document", d->id);
+    json_member_string(&w, WORD_INDEX_PATH, word_index_path(d->id, path));
     json_member_string(&w, "title", d->title);
     json_member_string(&w, "section", c->heading);
     json_member_string(&w, "text", c->text);

@@ -7,6 +7,8 @@
 #include <stdint.h>
 
 #define WORD_BYTES_MAX 32
+#define LETTERS_FOR_A_WORD 50
+#define TEXT_BYTES_MAX 600 /* Of a longer text the beginning tells enough. */
 
 /* That have Latin letters, and lists of small words. */
 static const char *const others[] = {
@@ -45,16 +47,19 @@ static bool begins_foreign(uint8_t byte, uint8_t next)
     return byte > 0xC9 && byte != 0xE2 && !(byte == 0xE1 && next >= 0xB8 && next <= 0xBB);
 }
 
-enum english english_of(struct slice question)
+bool english_is(struct slice text)
 {
     struct counts c = { .english = 0 };
     char word[WORD_BYTES_MAX];
     size_t len = 0;
-    for (size_t i = 0; i <= question.len; i++) {
-        const uint8_t byte = i < question.len ? (uint8_t)question.data[i] : ' ';
-        const uint8_t next = i + 1 < question.len ? (uint8_t)question.data[i + 1] : 0;
+    text.len = text.len < TEXT_BYTES_MAX ? text.len : TEXT_BYTES_MAX;
+    for (size_t i = 0; i <= text.len; i++) {
+        const uint8_t byte = i < text.len ? (uint8_t)text.data[i] : ' ';
+        const uint8_t next = i + 1 < text.len ? (uint8_t)text.data[i + 1] : 0;
         const uint8_t lower = byte >= 'A' && byte <= 'Z' ? (uint8_t)(byte + ('a' - 'A')) : byte;
-        if (byte >= 0x80 || (lower >= 'a' && lower <= 'z')) {
+        if (byte == 0xC2) { /* It begins a sign, such as the Spanish opening question mark. */
+            i++;
+        } else if (byte >= 0x80 || (lower >= 'a' && lower <= 'z')) {
             const bool begins = byte < 0x80 || byte >= 0xC0;
             c.letters += begins;
             c.foreign += begins && byte >= 0x80 && begins_foreign(byte, next);
@@ -69,12 +74,13 @@ enum english english_of(struct slice question)
         len = 0;
     }
     if (2 * c.foreign > c.letters) {
-        return ENGLISH_NOT;
+        return false;
     }
     for (size_t i = 0; i < OTHERS_LEN; i++) {
-        if (c.others[i] > c.english) {
-            return ENGLISH_LETTERS;
+        /* In a longer text one such word, as the "de" of a name, tells nothing. */
+        if (c.others[i] > c.english + c.letters / LETTERS_FOR_A_WORD) {
+            return false;
         }
     }
-    return ENGLISH;
+    return true;
 }

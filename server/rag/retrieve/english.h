@@ -1,8 +1,5 @@
-/* English: whether a question is in the language that the reranking model has learnt.
- *
- * Of other languages with Latin letters it knows enough to tell what answers from what does not,
- * but not to tell one good passage from another. Of other letters it knows nothing, and is sure of
- * everything.
+/* English: whether a text is in the language that the reader, the entailment model and the default
+ * reranker have learnt.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_RETRIEVE_ENGLISH_H
@@ -10,10 +7,8 @@
 
 #include "base/slice.h"
 
-enum english { ENGLISH, ENGLISH_LETTERS, ENGLISH_NOT };
-
-/* By the small words that every language has its own of. A question without any, such as a name
- * alone, counts as English. */
-enum english english_of(struct slice question);
+/* By its letters, and by the small words that every language has its own of. A text without any,
+ * such as a name alone, counts as English. */
+bool english_is(struct slice text);
 
 #endif

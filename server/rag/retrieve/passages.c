@@ -6,11 +6,14 @@
 #include "server/rag/retrieve/word_index.h"
 #include "text/document.h"
 
+#include <assert.h>
+#include <math.h>
 #include <string.h>
 
 /* Found each way, so that the right one is among them: of 625 it was always among the first 8. */
 #define CANDIDATES_MIN 16
-#define CANDIDATES_MAX ((1 + WORD_INDEX_FIELDS) * PASSAGES_MAX)
+#define WAYS_MAX (2 + WORD_INDEX_FIELDS)
+#define CANDIDATES_MAX (WAYS_MAX * PASSAGES_MAX)
 
 enum shoal_err passage_keep_text(struct json_value payload, const char *key, struct arena *arena,
                                  struct slice *out)
@@ -52,6 +55,26 @@ static enum shoal_err read_boxes(struct json_value payload, struct arena *arena,
     return SHOAL_OK;
 }
 
+/* An id that is no path, such as a hash, tells nothing beside a title. */
+static enum shoal_err set_place(struct passage *p, struct arena *arena)
+{
+    char room[WORD_INDEX_PATH_MAX];
+    const struct slice id = p->document;
+    const struct slice path = word_index_path(id, room);
+    const bool is_path = memchr(id.data, '/', id.len) != NULL || path.len < id.len;
+    const bool is_in_title = memmem(p->title.data, p->title.len, path.data, path.len) != NULL;
+    if (is_in_title || (!is_path && p->title.len > 0)) {
+        p->place = p->title;
+        return SHOAL_OK;
+    }
+    struct buf place;
+    buf_init(&place, path.len + p->title.len + 2);
+    (void)buf_append_slice(&place, path);
+    (void)buf_append_str(&place, p->title.len > 0 ? ": " : "");
+    (void)buf_append_slice(&place, p->title);
+    return buf_keep(&place, arena, &p->place);
+}
+
 /* False when the hit is no chunk of a document. */
 static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
                                struct passage *out, bool *is_passage)
@@ -66,7 +89,7 @@ static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
         return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
     }
     struct json_value payload = json_root(doc);
-    *out = (struct passage){ .id = hit->id, .score = hit->score };
+    *out = (struct passage){ .id = hit->id, .score = hit->score, .logit = NAN };
     (void)json_get_u64(payload, "begin", &out->begin);
     (void)json_get_u64(payload, "end", &out->end);
     (void)json_get_u64(payload, "page", &out->page);
@@ -85,7 +108,7 @@ static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
     if (out->end > out->begin && own < out->text.len) {
         out->context = slice_make(out->text.data, out->text.len - (size_t)own);
     }
-    return rc;
+    return rc == SHOAL_OK ? set_place(out, arena) : rc;
 }
 
 static enum shoal_err embed(struct gateway *g, const struct collection *c,
@@ -128,51 +151,87 @@ enum shoal_err passages_space(const struct collection *c, uint32_t *space, struc
     return SHOAL_OK;
 }
 
-/* By vectors and by words at the same time; what any of them finds is compared by its vector. */
-static enum shoal_err search(const struct collection *c, const struct query_context *ctx,
-                             const struct query_input *vector, uint32_t space, uint32_t each,
-                             const struct passages_query *q, struct query_answer *out,
-                             struct errbuf *why)
+struct hybrid_search {
+    const struct collection *collection;
+    const struct query_context *ctx;
+    const struct passages_query *query;
+    struct query_input vector;
+    uint32_t space;
+    uint32_t each; /* So many are found each way. */
+};
+
+static struct query_node by_words(struct slice field, struct slice text, uint32_t limit)
 {
-    struct query_node ways[1 + WORD_INDEX_FIELDS] = {
-        { .kind = QUERY_NEAREST, .space = space, .inputs = vector, .inputs_len = 1, .limit = each }
+    return (struct query_node){
+        .kind = QUERY_TEXT,
+        .text = { .key = field,
+                  .text = text,
+                  .k = QUERY_TEXT_K_DEFAULT,
+                  .b = QUERY_TEXT_B_DEFAULT },
+        .limit = limit,
     };
-    for (size_t i = 0; i < WORD_INDEX_FIELDS; i++) {
-        ways[1 + i] = (struct query_node){ .kind = QUERY_TEXT,
-                                           .text = { .key = word_index_fields[i],
-                                                     .text = q->text,
-                                                     .k = QUERY_TEXT_K_DEFAULT,
-                                                     .b = QUERY_TEXT_B_DEFAULT },
-                                           .limit = each };
-    }
-    struct query_plan plan = { .root = ways[0], .what = { .with_payload = true } };
-    plan.root.filter = q->filter;
-    plan.root.limit = (1 + WORD_INDEX_FIELDS) * each;
-    plan.root.prefetch = ways;
-    plan.root.prefetch_len = 1 + WORD_INDEX_FIELDS;
-    return query_run(c, ctx, &plan, out, why);
 }
 
-/* A collection without word indexes gets them, and is searched by vectors alone until then. */
-static enum shoal_err search_vectors(struct gateway *g, const struct collection *c,
-                                     const struct query_context *ctx,
-                                     const struct query_input *vector, uint32_t space,
-                                     uint32_t each, const struct passages_query *q,
-                                     struct query_answer *out, struct errbuf *why)
+/* By vectors and by the words of the first `fields` at the same time; what any of them finds is
+ * compared by its vector. */
+static enum shoal_err search_fields(const struct hybrid_search *s, size_t fields,
+                                    struct query_answer *out, struct errbuf *why)
 {
-    const struct query_search search = { .space = space,
-                                         .vector = vector->vector,
-                                         .k = each,
-                                         .filter = q->filter,
+    struct query_node ways[WAYS_MAX] = { { .kind = QUERY_NEAREST,
+                                           .space = s->space,
+                                           .inputs = &s->vector,
+                                           .inputs_len = 1,
+                                           .limit = s->each } };
+    size_t len = 1;
+    for (size_t i = 0; i < fields; i++) {
+        ways[len++] = by_words(word_index_fields[i], s->query->text, s->each);
+    }
+    if (s->query->words.len > 0) {
+        ways[len++] = by_words(word_index_fields[0], s->query->words, s->each);
+    }
+    struct query_plan plan = { .root = ways[0], .what = { .with_payload = true } };
+    plan.root.filter = s->query->filter;
+    plan.root.limit = (uint32_t)len * s->each;
+    plan.root.prefetch = ways;
+    plan.root.prefetch_len = len;
+    return query_run(s->collection, s->ctx, &plan, out, why);
+}
+
+static enum shoal_err search_vectors(const struct hybrid_search *s, struct query_answer *out,
+                                     struct errbuf *why)
+{
+    const struct query_search search = { .space = s->space,
+                                         .vector = s->vector.vector,
+                                         .k = s->each,
+                                         .filter = s->query->filter,
                                          .what = { .with_payload = true } };
-    const enum shoal_err rc = query_search(c, ctx, &search, out, why);
+    return query_search(s->collection, s->ctx, &search, out, why);
+}
+
+/* A collection that lacks word indexes gets them. Until then it is searched without that of the
+ * path, or else by vectors alone. SHOAL_EINVAL means a missing index, or a request that is wrong
+ * for any search. */
+static enum shoal_err search(struct gateway *g, const struct hybrid_search *s,
+                             struct query_answer *out, struct errbuf *why)
+{
+    enum shoal_err rc = search_fields(s, WORD_INDEX_FIELDS, out, why);
+    if (rc != SHOAL_EINVAL) {
+        return rc;
+    }
+    err_clear(why);
+    rc = search_fields(s, WORD_INDEX_FIELDS - 1, out, why);
+    if (rc == SHOAL_EINVAL) {
+        err_clear(why);
+        rc = search_vectors(s, out, why);
+    }
     if (rc != SHOAL_OK || out->len == 0) {
         return rc;
     }
     struct errbuf trouble = { 0 };
-    const enum shoal_err added = word_index_add(g, slice_from_str(c->name), ctx, &trouble);
+    const char *name = s->collection->name;
+    const enum shoal_err added = word_index_add(g, slice_from_str(name), s->ctx, &trouble);
     if (added != SHOAL_OK) {
-        log_debug("no word index", LOG_STR("collection", c->name), LOG_ERR(added, &trouble));
+        log_debug("no word index", LOG_STR("collection", name), LOG_ERR(added, &trouble));
     }
     return SHOAL_OK;
 }
@@ -183,25 +242,23 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
 {
     const struct clock *clock = gateway_clock(g);
     const uint64_t start_ns = clock_mono_ns(clock);
-    struct query_input vector = { .kind = QUERY_INPUT_VECTOR };
-    uint32_t space = 0;
-    enum shoal_err rc = passages_space(c, &space, why);
+    struct hybrid_search s = { .collection = c,
+                               .ctx = ctx,
+                               .query = q,
+                               .vector = { .kind = QUERY_INPUT_VECTOR },
+                               .each = q->limit < CANDIDATES_MIN ? CANDIDATES_MIN : q->limit };
+    enum shoal_err rc = passages_space(c, &s.space, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = embed(g, c, ctx, q->text, c->schema.spaces[space].dim, &vector.vector, &out->truncated,
+    rc = embed(g, c, ctx, q->text, c->schema.spaces[s.space].dim, &s.vector.vector, &out->truncated,
                why);
     out->embed_ns = clock_mono_ns(clock) - start_ns;
     if (rc != SHOAL_OK) {
         return rc;
     }
     struct query_answer answer;
-    const uint32_t each = q->limit < CANDIDATES_MIN ? CANDIDATES_MIN : q->limit;
-    rc = search(c, ctx, &vector, space, each, q, &answer, why);
-    if (rc == SHOAL_EINVAL) { /* there is no index, or the request is wrong for either */
-        err_clear(why);
-        rc = search_vectors(g, c, ctx, &vector, space, each, q, &answer, why);
-    }
+    rc = search(g, &s, &answer, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -225,14 +282,8 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
         len += is_passage;
     }
     const uint64_t found_ns = clock_mono_ns(clock);
-    rc = ranking_sort(model_router_for(gateway_model_router(g), c), ctx, q->text, q->rerank, list,
-                      len, why);
+    rc = ranking_sort(model_router_for(gateway_model_router(g), c), ctx, q, list, len, out, why);
     out->rank_ns = clock_mono_ns(clock) - found_ns;
-    out->len = len < q->limit ? len : q->limit;
-    for (size_t i = 0; i < out->len; i++) {
-        out->list[i] = list[i];
-        out->list[i].number = i + 1;
-    }
     return rc;
 }
 
@@ -249,6 +300,26 @@ enum shoal_err passages_find(struct gateway *g, const struct collection *c,
         return err_set(why, SHOAL_EVALIDATION, "the text to look for is empty");
     }
     return find(g, c, ctx, q, out, why);
+}
+
+size_t passages_bring_forward(struct passages *found, size_t to, const struct passage *passage)
+{
+    const struct passage brought = *passage; /* It may lie in the list. */
+    size_t at = 0;
+    while (at < found->len && point_id_compare(&found->list[at].id, &brought.id) != 0) {
+        at++;
+    }
+    if (at < to) {
+        return at;
+    }
+    if (at == PASSAGES_MAX) {
+        at--; /* The last one gives way. */
+    }
+    assert(to <= at);
+    found->len += at == found->len;
+    memmove(&found->list[to + 1], &found->list[to], (at - to) * sizeof(brought));
+    found->list[to] = brought;
+    return to;
 }
 
 struct slice passage_heading(const struct passage *p, struct slice *above)

@@ -16,6 +16,7 @@
 
 #define PASSAGES_MAX 64
 #define PASSAGES_DEFAULT 5
+#define PASSAGE_SNIPPETS 2
 
 /* A rectangle on a page as a viewer shows it, in parts of its width and height from the upper left
  * corner. */
@@ -40,14 +41,21 @@ struct passage {
     bool is_ocr;          /* OCR has read it from a picture, so letters may be wrong. */
     const struct passage_box *boxes; /* of the paragraphs and rows that it has text of */
     size_t boxes_len;
-    struct snippet snippet; /* the part of the text that answers best; empty: it was not read */
-    struct slice quote;     /* of the text, what the question is about; empty: not looked for */
+    struct slice place; /* the words of its path, and its title, as the models are shown them */
+    float overlap;      /* 0..1: how much of the question its place and text have */
+    float topic;        /* 0..1: the same for the topic of the conversation */
+    float logit;        /* of its best snippet, by the reranker; NaN: it was not read */
+    /* The parts of the text that answer best, best first. They are empty if it was not read. */
+    struct snippet snippets[PASSAGE_SNIPPETS];
+    struct slice quote; /* of the text, what the question is about; empty: not looked for */
 };
 
 struct passages {
     struct passage list[PASSAGES_MAX]; /* best first */
     size_t len;
-    bool truncated; /* The embedder has not read the end of the question. */
+    bool truncated;  /* The embedder has not read the end of the question. */
+    bool is_english; /* The question is, and so is the passage that its words found first. */
+    bool is_scored;  /* A reranker has read passages, and its logits fit the calibration. */
     struct query_coverage coverage;
     const struct query_shard_trace *shards;
     size_t shards_len;
@@ -63,7 +71,9 @@ enum passages_rerank {
 
 struct passages_query {
     struct slice text;
-    uint32_t limit;              /* 1..PASSAGES_MAX */
+    struct slice words; /* Passages with these words are candidates as well; may be empty. */
+    struct slice topic; /* Passages about this come earlier; may be empty. */
+    uint32_t limit;     /* 1..PASSAGES_MAX */
     const struct filter *filter; /* NULL: none */
     enum passages_rerank rerank;
 };
@@ -80,6 +90,9 @@ SHOAL_MUST_CHECK enum shoal_err passages_find(struct gateway *g, const struct co
  * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err passage_keep_text(struct json_value payload, const char *key,
                                                   struct arena *arena, struct slice *out);
+/* Moves the passage to index `to` of the list, or puts it there, and returns its index. One that
+ * stands before `to` stays where it is. `to` is at most found->len, and below PASSAGES_MAX. */
+size_t passages_bring_forward(struct passages *found, size_t to, const struct passage *passage);
 /* The last of "Debian > Disks > Free space", or the title. *above (NULL: not wanted) is the one
  * before it, or empty. */
 struct slice passage_heading(const struct passage *p, struct slice *above);

@@ -24,27 +24,35 @@
 
 struct candidate {
     struct passage passage;
-    float overlap;
-    float read;  /* by the reranking model, a logit; NaN: it has not read it */
-    float order; /* greatest first */
+    float second_logit; /* of its second snippet */
+    float order;        /* greatest first */
+    bool is_copy;       /* An earlier one has the same text. */
 };
 
 /* Where the model has read the passage, its finding decides: it means the same in collections of
- * any size and subject. For a question in another language it counts half. */
-static float relevance(const struct candidate *c, bool is_english)
+ * any size and subject. */
+static float relevance(const struct passage *p)
 {
-    const float seen = calibration.reranking.retrieved.bias +
-                       calibration.reranking.retrieved.cosine * c->passage.score +
-                       calibration.reranking.retrieved.overlap * c->overlap;
-    const float read = calibration.reranking.reranked.bias +
-                       calibration.reranking.reranked.logit * c->read;
-    return ranking_probability(isnan(c->read) ? seen : is_english ? read : (seen + read) / 2);
+    return isnan(p->logit)
+               ? ranking_probability(calibration.reranking.retrieved.bias +
+                                     calibration.reranking.retrieved.cosine * p->score +
+                                     calibration.reranking.retrieved.overlap * p->overlap)
+               : ranking_relevance(p->logit);
+}
+
+float ranking_relevance(float logit)
+{
+    return ranking_probability(calibration.reranking.reranked.bias +
+                               calibration.reranking.reranked.logit * logit);
 }
 
 static int compare_candidates(const void *a, const void *b)
 {
     const struct candidate *x = a;
     const struct candidate *y = b;
+    if (x->is_copy != y->is_copy) {
+        return x->is_copy - y->is_copy;
+    }
     return x->order != y->order ? (x->order < y->order) - (x->order > y->order)
                                 : point_id_compare(&x->passage.id, &y->passage.id);
 }
@@ -58,40 +66,99 @@ static uint32_t half_left_ms(const struct query_context *ctx)
     return half_ms < UINT32_MAX ? (uint32_t)half_ms : UINT32_MAX;
 }
 
+/* A user's own reranker is asked in every language. The default one knows only English, and has a
+ * multilingual one beside it. Returns false if no model knows the language. */
+static bool choose_model(struct model_router *models, bool is_english, struct slice *name)
+{
+    struct served_model model;
+    *name = (struct slice){ NULL, 0 };
+    if (is_english || model_router_find(models, MODEL_RERANKER, *name, &model, NULL) != SHOAL_OK ||
+        strcmp(model.name, calibration.english_reranker) != 0) {
+        return true;
+    }
+    const struct slice other = slice_from_str(calibration.multilingual_reranker);
+    if (model_router_find(models, MODEL_RERANKER, other, &model, NULL) != SHOAL_OK) {
+        return false;
+    }
+    *name = other;
+    return true;
+}
+
+enum shoal_err ranking_score(struct model_router *models, const struct query_context *ctx,
+                             const struct ranking_texts *texts, float *logits, bool *is_at_provider,
+                             struct errbuf *why)
+{
+    struct rank_request request = {
+        .question = texts->question,
+        .texts = texts->list,
+        .len = texts->len,
+        .within_ms = texts->within_ms != 0 ? texts->within_ms : half_left_ms(ctx),
+    };
+    struct rank_stats stats;
+    if (!choose_model(models, texts->is_english, &request.model)) {
+        return err_set(why, SHOAL_EUNAVAILABLE, "no reranker knows the language");
+    }
+    const enum shoal_err rc = metered_rank(models, ctx, &request, logits, &stats, why);
+    for (size_t i = 0; rc == SHOAL_OK && i < texts->len; i++) {
+        logits[i] = isnan(logits[i]) ? calibration.reranking.late_logit : logits[i];
+    }
+    if (is_at_provider != NULL) {
+        *is_at_provider = rc == SHOAL_OK && stats.is_at_provider;
+    }
+    return rc;
+}
+
 /* One question and its candidates. */
 struct ranking {
     struct model_router *models;
     const struct query_context *ctx;
-    struct slice question;
-    bool is_english;
-    enum passages_rerank rerank;
+    const struct passages_query *query;
+    struct passages *out;
     struct candidate *list;
     size_t len;
 };
+
+/* The list is sorted, so the copy that fits the question best is the one that keeps its place. */
+static void move_copies_back(struct ranking *r)
+{
+    for (size_t i = 1; i < r->len; i++) {
+        for (size_t k = 0; k < i && !r->list[i].is_copy; k++) {
+            r->list[i].is_copy = slice_equal(r->list[i].passage.text, r->list[k].passage.text);
+        }
+    }
+    qsort(r->list, r->len, sizeof(*r->list), compare_candidates);
+}
 
 static enum shoal_err order_first(struct ranking *r)
 {
     struct arena *arena = r->ctx->arena;
     struct overlap_text *texts = arena_array(arena, r->len, sizeof(*texts));
     float *overlap = arena_array(arena, r->len, sizeof(*overlap));
-    if (texts == NULL || overlap == NULL) {
+    float *topic = arena_array(arena, r->len, sizeof(*topic));
+    if (texts == NULL || overlap == NULL || topic == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < r->len; i++) {
         const struct passage *p = &r->list[i].passage;
-        texts[i] = (struct overlap_text){ .parts = { p->title, p->section, p->text } };
+        texts[i] = (struct overlap_text){ .parts = { p->place, p->section, p->text } };
     }
-    const enum shoal_err rc = overlap_measure(r->question, texts, r->len, arena, overlap, NULL);
+    enum shoal_err rc = overlap_measure(r->query->text, texts, r->len, arena, overlap, NULL);
+    if (rc == SHOAL_OK && r->query->topic.len > 0) {
+        rc = overlap_measure(r->query->topic, texts, r->len, arena, topic, NULL);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }
     for (size_t i = 0; i < r->len; i++) {
         struct candidate *c = &r->list[i];
-        c->overlap = overlap[i];
-        c->order = c->passage.score + calibration.reranking.overlap_weight * overlap[i];
-        c->passage.relevance = relevance(c, r->is_english);
+        c->passage.overlap = overlap[i];
+        c->passage.topic = topic[i];
+        c->order = c->passage.score + calibration.reranking.overlap_weight * overlap[i] +
+                   calibration.reranking.topic_weight * topic[i];
+        c->passage.relevance = relevance(&c->passage);
     }
     qsort(r->list, r->len, sizeof(*r->list), compare_candidates);
+    move_copies_back(r);
     return SHOAL_OK;
 }
 
@@ -111,41 +178,49 @@ static int compare_pieces(const void *a, const void *b)
                                       (x->snippet.text.data < y->snippet.text.data);
 }
 
-/* Orders the pieces by the question's words, and leaves out what stands above a piece and has none
- * that the piece lacks: the model would judge that instead. */
-static enum shoal_err weigh_pieces(const struct ranking *r, struct ranked_piece *pieces, size_t len)
+enum shoal_err ranking_trim(struct slice question, struct snippet *list, size_t len,
+                            struct arena *arena, float *overlap_out)
 {
-    enum { OWN, LED, UNDER, WAYS };
-    struct arena *arena = r->ctx->arena;
+    enum { OWN, LED, UNDER, PLACED, WAYS };
+    const struct slice none = { NULL, 0 };
+    const float gain_min = calibration.reranking.context_gain_min;
     struct overlap_text *texts = arena_array(arena, WAYS * len, sizeof(*texts));
     float *overlap = arena_array(arena, WAYS * len, sizeof(*overlap));
     if (texts == NULL || overlap == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
-        const struct snippet *s = &pieces[i].snippet;
-        texts[WAYS * i + OWN] = (struct overlap_text){ .parts = { s->heading, s->text } };
-        texts[WAYS * i + LED] = (struct overlap_text){ .parts = { s->heading, s->lead, s->text } };
-        texts[WAYS * i + UNDER] = (struct overlap_text){ .parts = { s->heading, s->outer,
-                                                                    s->text } };
+        const struct snippet *s = &list[i];
+        const struct slice added[WAYS] = { none, s->lead, s->outer, s->place };
+        for (size_t way = 0; way < WAYS; way++) {
+            texts[WAYS * i + way] = (struct overlap_text){ { s->heading, added[way], s->text } };
+        }
     }
-    const enum shoal_err rc = overlap_measure(r->question, texts, WAYS * len, arena, overlap, NULL);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t i = 0; i < len; i++) {
+    const enum shoal_err rc = overlap_measure(question, texts, WAYS * len, arena, overlap, NULL);
+    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
         const float *o = &overlap[WAYS * i];
-        const float led = o[LED] - o[OWN];
-        const float under = o[UNDER] - o[OWN];
-        struct snippet *s = &pieces[i].snippet;
-        s->lead = led > calibration.reranking.context_gain_min ? s->lead
-                                                               : (struct slice){ NULL, 0 };
-        s->outer = under > calibration.reranking.context_gain_min ? s->outer
-                                                                  : (struct slice){ NULL, 0 };
-        pieces[i].order = pieces[i].of->order +
-                          calibration.reranking.snippet_overlap_weight * (o[OWN] + led + under);
+        const float above = fmaxf(o[UNDER], o[PLACED]);
+        struct snippet *s = &list[i];
+        s->lead = o[LED] - o[OWN] > gain_min ? s->lead : none;
+        s->outer = o[UNDER] - o[OWN] > gain_min ? s->outer : none;
+        s->place = o[PLACED] - o[UNDER] > gain_min ? s->place : none;
+        overlap_out[i] = fminf(1, o[LED] + above - o[OWN]);
     }
-    return SHOAL_OK;
+    return rc;
+}
+
+enum shoal_err ranking_snippets(const struct passage *p, struct arena *arena, struct snippet **out,
+                                size_t *len)
+{
+    const enum shoal_err rc = snippet_list(p->text, arena, out, len);
+    for (size_t i = 0; rc == SHOAL_OK && i < *len; i++) {
+        struct snippet *s = &(*out)[i];
+        s->place = p->place;
+        if (s->heading.len == 0) {
+            s->heading = passage_heading(p, &s->outer);
+        }
+    }
+    return rc;
 }
 
 /* All pieces of candidates [from, to), in the order in which they are worth reading. */
@@ -158,28 +233,32 @@ static enum shoal_err list_pieces(const struct ranking *r, size_t from, size_t t
     size_t len = 0;
     assert(to - from <= READ_ALWAYS);
     for (size_t i = from; i < to; i++) {
-        const enum shoal_err rc = snippet_list(r->list[i].passage.text, arena, &lists[i - from],
-                                               &lens[i - from]);
+        const enum shoal_err rc = ranking_snippets(&r->list[i].passage, arena, &lists[i - from],
+                                                   &lens[i - from]);
         if (rc != SHOAL_OK) {
             return rc;
         }
         len += lens[i - from];
     }
     struct ranked_piece *pieces = arena_array(arena, len, sizeof(*pieces));
-    if (pieces == NULL) {
+    struct snippet *all = arena_array(arena, len, sizeof(*all));
+    float *overlap = arena_array(arena, len, sizeof(*overlap));
+    if (pieces == NULL || all == NULL || overlap == NULL) {
         return SHOAL_ENOMEM;
     }
     len = 0;
     for (size_t i = from; i < to; i++) {
-        for (size_t k = 0; k < lens[i - from]; k++) {
-            struct snippet s = lists[i - from][k];
-            if (s.heading.len == 0) {
-                s.heading = passage_heading(&r->list[i].passage, &s.outer);
-            }
-            pieces[len++] = (struct ranked_piece){ .of = &r->list[i], .snippet = s };
+        for (size_t k = 0; k < lens[i - from]; k++, len++) {
+            pieces[len].of = &r->list[i];
+            all[len] = lists[i - from][k];
         }
     }
-    const enum shoal_err rc = weigh_pieces(r, pieces, len);
+    const enum shoal_err rc = ranking_trim(r->query->text, all, len, arena, overlap);
+    for (size_t i = 0; i < len; i++) {
+        pieces[i].snippet = all[i];
+        pieces[i].order = pieces[i].of->order +
+                          calibration.reranking.snippet_overlap_weight * overlap[i];
+    }
     qsort(pieces, len, sizeof(*pieces), compare_pieces);
     *out = pieces;
     *out_len = len;
@@ -199,6 +278,21 @@ static void lower_other_codes(struct slice question, const struct slice *texts, 
     }
     for (size_t i = 0; i < len; i++) {
         scores[i] -= any && !has_code[i] ? calibration.reranking.other_code_penalty : 0;
+    }
+}
+
+/* Keeps the two best snippets of a candidate. */
+static void offer_snippet(struct candidate *c, const struct snippet *snippet, float logit)
+{
+    struct passage *p = &c->passage;
+    if (isnan(p->logit) || logit > p->logit) {
+        p->snippets[1] = p->snippets[0];
+        c->second_logit = p->logit;
+        p->snippets[0] = *snippet;
+        p->logit = logit;
+    } else if (isnan(c->second_logit) || logit > c->second_logit) {
+        p->snippets[1] = *snippet;
+        c->second_logit = logit;
     }
 }
 
@@ -223,37 +317,30 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
             return rc;
         }
     }
-    const uint32_t within_ms = r->rerank == PASSAGES_RERANK ? half_left_ms(r->ctx) : READ_MS;
-    const struct rank_request request = {
-        .question = r->question, .texts = texts, .len = len, .within_ms = within_ms
+    const struct ranking_texts request = {
+        .question = r->query->text,
+        .is_english = r->out->is_english,
+        .list = texts,
+        .len = len,
+        .within_ms = r->query->rerank == PASSAGES_RERANK ? 0 : READ_MS,
     };
-    struct rank_stats stats;
-    rc = metered_rank(r->models, r->ctx, &request, scores, &stats, why);
+    bool is_at_provider = false;
+    rc = ranking_score(r->models, r->ctx, &request, scores, &is_at_provider, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    /* In other languages it tells what answers from what does not, but not what answers best. */
-    lower_other_codes(r->question, texts, len, scores);
+    r->out->is_scored = !is_at_provider;
+    lower_other_codes(r->query->text, texts, len, scores);
     for (size_t i = 0; i < len; i++) {
-        struct candidate *c = pieces[i].of;
-        const bool is_first = c->passage.snippet.text.len == 0;
-        const float score = isnan(scores[i]) ? calibration.reranking.late_logit : scores[i];
-        if (is_first || (r->is_english && score > c->read)) {
-            c->passage.snippet = pieces[i].snippet;
-        }
-        c->read = is_first || score > c->read ? score : c->read;
+        offer_snippet(pieces[i].of, &pieces[i].snippet, scores[i]);
     }
     for (size_t i = from; i < to; i++) {
-        struct candidate *c = &r->list[i];
-        c->read = isnan(c->read) ? calibration.reranking.unread_logit : c->read;
-        c->order += r->is_english ? calibration.reranking.reranker_weight * c->read : 0;
-        const float retrieved = c->passage.relevance;
-        c->passage.relevance = relevance(c, r->is_english);
+        struct passage *p = &r->list[i].passage;
+        p->logit = isnan(p->logit) ? calibration.reranking.unread_logit : p->logit;
+        r->list[i].order += calibration.reranking.reranker_weight * p->logit;
         /* The calibration does not fit a provider's scores. llama-server gives a plain answer -3,
-         * so they may raise a passage's relevance, but do not make Shoal abstain. */
-        if (stats.is_at_provider && retrieved > c->passage.relevance) {
-            c->passage.relevance = retrieved;
-        }
+         * so they may raise a passage's relevance, but do not lower it. */
+        p->relevance = is_at_provider ? fmaxf(p->relevance, relevance(p)) : relevance(p);
     }
     qsort(r->list, to, sizeof(*r->list), compare_candidates);
     return SHOAL_OK;
@@ -270,9 +357,13 @@ static size_t count_close(const struct ranking *r, size_t most)
 
 static enum shoal_err read_doubtful(struct ranking *r, struct errbuf *why)
 {
-    const size_t wanted = r->rerank == PASSAGES_RERANK ? READ_ALWAYS : READ_MAX;
-    const size_t most = r->len < wanted ? r->len : wanted;
-    const size_t close = r->rerank == PASSAGES_RERANK ? most : count_close(r, most);
+    const bool reads_all = r->query->rerank == PASSAGES_RERANK;
+    const size_t wanted = reads_all ? READ_ALWAYS : READ_MAX;
+    size_t most = 1;
+    while (most < wanted && most < r->len && !r->list[most].is_copy) {
+        most++;
+    }
+    const size_t close = reads_all ? most : count_close(r, most);
     enum shoal_err rc = read_some(r, 0, close, why);
     if (rc == SHOAL_OK && close < most &&
         r->list[0].passage.relevance < calibration.reranking.relevant_min) {
@@ -286,33 +377,34 @@ static enum shoal_err read_doubtful(struct ranking *r, struct errbuf *why)
 }
 
 enum shoal_err ranking_sort(struct model_router *models, const struct query_context *ctx,
-                            struct slice question, enum passages_rerank rerank,
-                            struct passage *list, size_t len, struct errbuf *why)
+                            const struct passages_query *q, const struct passage *list, size_t len,
+                            struct passages *out, struct errbuf *why)
 {
     struct ranking r = { .models = models,
                          .ctx = ctx,
-                         .question = question,
-                         .is_english = english_of(question) == ENGLISH,
-                         .rerank = rerank,
+                         .query = q,
+                         .out = out,
                          .list = arena_array(ctx->arena, len, sizeof(*r.list)),
                          .len = len };
     if (r.list == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
-        r.list[i] = (struct candidate){ .passage = list[i], .read = NAN };
+        r.list[i] = (struct candidate){ .passage = list[i], .second_logit = NAN };
     }
     enum shoal_err rc = order_first(&r);
-    if (rc == SHOAL_OK && len > 0 && rerank != PASSAGES_RERANK_NOT &&
-        english_of(question) != ENGLISH_NOT) {
+    out->is_scored = false;
+    out->is_english = english_is(q->text) && (len == 0 || english_is(r.list[0].passage.text));
+    if (rc == SHOAL_OK && len > 0 && q->rerank != PASSAGES_RERANK_NOT) {
         rc = read_doubtful(&r, why);
     }
-    for (size_t i = 0; i < len; i++) {
-        list[i] = r.list[i].passage;
+    out->len = len < q->limit ? len : q->limit;
+    for (size_t i = 0; i < out->len; i++) {
+        struct passage *p = &out->list[i];
+        *p = r.list[i].passage;
+        p->number = i + 1;
         /* What the model was not asked about is no more likely than what it was. */
-        if (i > 0 && list[i].relevance > list[i - 1].relevance) {
-            list[i].relevance = list[i - 1].relevance;
-        }
+        p->relevance = i == 0 ? p->relevance : fminf(p->relevance, p[-1].relevance);
     }
     return rc;
 }
@@ -344,12 +436,13 @@ enum shoal_err ranking_read(struct model_router *models, const struct query_cont
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct rank_request request = { .question = question,
-                                          .texts = windows,
-                                          .len = len,
-                                          .within_ms = half_left_ms(ctx),
-                                          .truncated = is_cut };
+    struct rank_request request = { .question = question,
+                                    .texts = windows,
+                                    .len = len,
+                                    .within_ms = half_left_ms(ctx),
+                                    .truncated = is_cut };
     struct rank_stats stats;
+    (void)choose_model(models, english_is(question), &request.model); /* Else the default tries. */
     rc = metered_rank(models, ctx, &request, likely, &stats, why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -5,7 +5,8 @@
  * them at first. Mostly the first is then far ahead, and right. Where others are close behind it, a
  * reranking model reads the likeliest pieces of these (text/snippet.h) together with the question,
  * which costs some ten milliseconds a piece; and where nothing that was read answers the question,
- * it reads some of other passages. A passage is as good as its best piece.
+ * it reads some of other passages. A passage is as good as its best piece. Copies of a text stand
+ * behind all other passages, so that they crowd none out.
  *
  * Threads: any; blocks. */
 #ifndef SHOAL_SERVER_RAG_RETRIEVE_RANKING_H
@@ -17,12 +18,40 @@
 
 struct model_router; /* It is the view for the collection (model_router_for). */
 
-/* Sorts the list, best first, and sets each one's relevance. Their scores are cosines. Without a
- * reranking model, or when it is too late, the first order is the last. SHOAL_ENOMEM, SHOAL_EIO. */
+/* Puts the best of the candidates into `out`, best first, each with its relevance. Their scores are
+ * cosines. Without a reranking model, or when it is too late, the first order is the last.
+ * SHOAL_ENOMEM, SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err ranking_sort(struct model_router *models,
-                                             const struct query_context *ctx, struct slice question,
-                                             enum passages_rerank rerank, struct passage *list,
-                                             size_t len, struct errbuf *why);
+                                             const struct query_context *ctx,
+                                             const struct passages_query *q,
+                                             const struct passage *list, size_t len,
+                                             struct passages *out, struct errbuf *why);
+
+/* The snippets of a passage, each with its place and its headings. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err ranking_snippets(const struct passage *p, struct arena *arena,
+                                                 struct snippet **out, size_t *len);
+/* Takes from each snippet what stands above it and has no word of the question that the snippet
+ * lacks: a model would judge that instead. overlap_out[i] is how much of the question is in snippet
+ * i and above it. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err ranking_trim(struct slice question, struct snippet *list,
+                                             size_t len, struct arena *arena, float *overlap_out);
+
+struct ranking_texts {
+    struct slice question;
+    bool is_english; /* This chooses the reranker. */
+    const struct slice *list;
+    size_t len;
+    uint32_t within_ms; /* 0: half of the time that the request has left */
+};
+
+/* Has the reranker give each text a logit. `is_at_provider` may be NULL. Errors as metered_rank's.
+ */
+SHOAL_MUST_CHECK enum shoal_err ranking_score(struct model_router *models,
+                                              const struct query_context *ctx,
+                                              const struct ranking_texts *texts, float *logits,
+                                              bool *is_at_provider, struct errbuf *why);
+/* How likely a text with this logit of the reranker answers the question. */
+float ranking_relevance(float logit);
 
 /* What a model says as a logit. */
 static inline float ranking_probability(float logit)

@@ -2,13 +2,51 @@
 
 #include "server/collection/strict_hold.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 const struct slice word_index_fields[WORD_INDEX_FIELDS] = {
     { "text", 4 },
     { "section", 7 },
     { "title", 5 },
+    { WORD_INDEX_PATH, sizeof(WORD_INDEX_PATH) - 1 },
 };
+
+#define EXTENSION_BYTES_MAX 5
+
+static struct slice without_extension(struct slice id)
+{
+    for (size_t at = id.len; at-- > 1 && id.len - at <= EXTENSION_BYTES_MAX + 1;) {
+        if (id.data[at] == '.') {
+            const bool is_number = at + 1 < id.len && isdigit((unsigned char)id.data[at + 1]);
+            return is_number ? id : slice_make(id.data, at);
+        }
+    }
+    return id;
+}
+
+static bool is_separator(char c)
+{
+    return c == '/' || c == '\\' || c == '_' || c == '-' || (unsigned char)c <= ' ';
+}
+
+struct slice word_index_path(struct slice document, char room[WORD_INDEX_PATH_MAX])
+{
+    const struct slice path = without_extension(document);
+    size_t at = path.len > WORD_INDEX_PATH_MAX ? path.len - WORD_INDEX_PATH_MAX : 0;
+    size_t len = 0;
+    while (at > 0 && at < path.len && !is_separator(path.data[at - 1])) {
+        at++;
+    }
+    for (; at < path.len; at++) {
+        if (!is_separator(path.data[at])) {
+            room[len++] = path.data[at];
+        } else if (len > 0 && room[len - 1] != ' ') {
+            room[len++] = ' ';
+        }
+    }
+    return slice_make(room, len > 0 && room[len - 1] == ' ' ? len - 1 : len);
+}
 
 /* No stems and no stop words: a collection may be in any language, or in several. */
 #define DEFINITION                                                                \

@@ -1,9 +1,9 @@
 /* Word index: finds passages of documents by their words, beside their vectors.
  *
- * A name, a code or a number has next to no meaning for an embedder. So the title, the section and
- * the text of every chunk are in payload indexes that rank by BM25, made with the collection. One
- * that an earlier version made gets them when it is first asked. Until they are there, or where
- * they cannot be, passages are found by vectors alone.
+ * A name, a code or a number has next to no meaning for an embedder. So the text, the section, the
+ * title and the words of the path of every chunk are in payload indexes that rank by BM25, made
+ * with the collection. One that an earlier version made gets them when it is first asked. Until
+ * they are there, or where they cannot be, passages are found without them.
  *
  * Threads: any; blocks. */
 #ifndef SHOAL_SERVER_RAG_RETRIEVE_WORD_INDEX_H
@@ -13,9 +13,15 @@
 #include "query/query.h"
 #include "server/gateway/gateway.h"
 
-/* The fields that are searched; each has an index. */
-#define WORD_INDEX_FIELDS 3
+/* The fields that are searched; each has an index. The last one is that of the path. */
+#define WORD_INDEX_FIELDS 4
+#define WORD_INDEX_PATH "path_words"
+#define WORD_INDEX_PATH_MAX 200
 extern const struct slice word_index_fields[WORD_INDEX_FIELDS];
+
+/* Writes the words of a document's id, "contracts Lakeside terms" for contracts/Lakeside/terms.md,
+ * and returns them. A longer id than the room gives its last words. */
+struct slice word_index_path(struct slice document, char room[WORD_INDEX_PATH_MAX]);
 
 /* Has the indexes made that the collection of this name lacks, in all its parts. Returns when the
  * order is durable; the shards follow. An index that a user made on one of the fields stays as it

@@ -1,4 +1,4 @@
-/* Which questions the reranking model is trusted with. */
+/* Which texts the models for English are trusted with. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,10 +8,10 @@
 
 #include "server/rag/retrieve/english.h"
 
-static void check(enum english wanted, const char *const *questions, size_t len)
+static void check(bool wanted, const char *const *questions, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
-        const enum english found = english_of(slice_from_str(questions[i]));
+        const bool found = english_is(slice_from_str(questions[i]));
         if (found != wanted) {
             fail_msg("%s: %d, not %d", questions[i], (int)found, (int)wanted);
         }
@@ -29,7 +29,7 @@ static void test_english_is_told_by_its_small_words(void **state)
                                              "XK-1042",
                                              "Where is the caf\xC3\xA9?",
                                              "" };
-    check(ENGLISH, questions, sizeof(questions) / sizeof(questions[0]));
+    check(true, questions, sizeof(questions) / sizeof(questions[0]));
 }
 
 static void test_other_languages_are_told_by_theirs(void **state)
@@ -40,8 +40,9 @@ static void test_other_languages_are_told_by_theirs(void **state)
                                              "Quand ouvre le port de la ville ?",
                                              "\xC2\xBF"
                                              "Cu\xC3\xA1ndo abre el puerto?",
+                                             "¿Hasta cuándo puedo cancelar gratis?",
                                              "Quando apre il porto della citt\xC3\xA0?" };
-    check(ENGLISH_LETTERS, questions, sizeof(questions) / sizeof(questions[0]));
+    check(false, questions, sizeof(questions) / sizeof(questions[0]));
 }
 
 static void test_other_letters_are_not_english(void **state)
@@ -52,7 +53,7 @@ static void test_other_letters_are_not_english(void **state)
         "\xD0\x9A\xD0\xBE\xD0\xB3\xD0\xB4\xD0\xB0 \xD0\xBF\xD0\xBE\xD1\x80\xD1\x82?",
         "\xE6\xB8\xAF\xE3\x81\xAF\xE3\x81\x84\xE3\x81\xA4\xE9\x96\x8B\xE3\x81\x8F USB",
     };
-    check(ENGLISH_NOT, questions, sizeof(questions) / sizeof(questions[0]));
+    check(false, questions, sizeof(questions) / sizeof(questions[0]));
 }
 
 int main(void)

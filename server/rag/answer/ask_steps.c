@@ -1,0 +1,343 @@
+/* The steps that make drafts of an answer without a language model. ask.h lists them. */
+#include "server/rag/answer/answer_points.h"
+#include "server/rag/answer/answer_run.h"
+#include "server/rag/answer/conversation.h"
+#include "server/rag/answer/editions.h"
+#include "server/rag/answer/hop.h"
+#include "server/rag/answer/read.h"
+#include "server/rag/answer/yes_no.h"
+#include "server/rag/compute/files.h"
+#include "server/rag/retrieve/ranking.h"
+#include "server/rag/retrieve/spelling.h"
+
+/* So many passages are looked at, though the request may want to see fewer. */
+#define PASSAGES_WORKED_WITH 8
+
+#define TEXT(s) (int)(s).len, (s).len > 0 ? (s).data : ""
+
+struct steps {
+    struct answer_run *run;
+    struct slice topic;
+    const struct filter *filter;
+    struct passages *found;
+    struct answer_draft *offer; /* room for the draft of the step under way */
+};
+
+static bool is_verified(const struct answer_run *a)
+{
+    return a->draft.text.len > 0 && a->draft.confidence >= calibration.fitted.verified_min;
+}
+
+static void take_if_better(const struct steps *s)
+{
+    struct answer_draft *best = &s->run->draft;
+    if (s->offer->text.len > 0 &&
+        (best->text.len == 0 || s->offer->confidence > best->confidence)) {
+        *best = *s->offer;
+    }
+}
+
+/* --- understand and retrieve ------------------------------------------------------------------ */
+
+static enum shoal_err understand(struct steps *s)
+{
+    struct answer_run *a = s->run;
+    const struct ask_request *r = a->request;
+    struct follow_up whole;
+    struct slice asking;
+    const enum shoal_err rc = conversation_resolve(r->history, r->history_len, r->question,
+                                                   a->ctx->arena, &whole);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    a->question = whole.question;
+    s->topic = whole.topic;
+    (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "\"%.*s\" wants %s", TEXT(a->question),
+                        answer_kind_word(answer_kind_of(a->question, &asking)));
+    return SHOAL_OK;
+}
+
+static enum shoal_err search(struct steps *s, struct passages_query *q, struct errbuf *why)
+{
+    const struct answer_run *a = s->run;
+    q->text = a->question;
+    const enum shoal_err rc = s->topic.len == 0 ? SHOAL_OK
+                                                : answer_join(s->topic, " ", a->question,
+                                                              a->ctx->arena, &q->words);
+    return rc == SHOAL_OK ? passages_find(a->gateway, a->collection, a->ctx, q, s->found, why) : rc;
+}
+
+static enum shoal_err retrieve(struct steps *s, struct errbuf *why)
+{
+    struct answer_run *a = s->run;
+    const uint32_t limit = a->request->limit;
+    struct passages_query q = {
+        .topic = s->topic,
+        .limit = limit == 0 || limit > PASSAGES_WORKED_WITH ? limit : PASSAGES_WORKED_WITH,
+        .filter = s->filter,
+        .rerank = PASSAGES_RERANK,
+    };
+    struct slice mended;
+    enum shoal_err rc = search(s, &q, why);
+    rc = rc == SHOAL_OK
+             ? spelling_mend(a->gateway, a->collection, a->ctx, &q, s->found, &mended, why)
+             : rc;
+    if (rc == SHOAL_OK && !slice_equal(mended, a->question)) {
+        a->question = mended;
+        (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "spelled as \"%.*s\"", TEXT(mended));
+        rc = search(s, &q, why);
+    }
+    if (rc == SHOAL_OK) {
+        const struct slice first = s->found->len > 0 ? s->found->list[0].document
+                                                     : SLICE_LIT("none");
+        (void)answer__trace(a, ANSWER_STEP_RETRIEVE, "%zu passages, %s; the first is of %.*s",
+                            s->found->len, s->found->is_scored ? "reranked" : "not reranked",
+                            TEXT(first));
+    }
+    return rc;
+}
+
+/* --- files and tables ------------------------------------------------------------------------- */
+
+static struct compute_request compute_request_of(const struct steps *s)
+{
+    const struct answer_run *a = s->run;
+    return (struct compute_request){
+        .gateway = a->gateway,
+        .models = a->models,
+        .collection = a->collection,
+        .ctx = a->ctx,
+        .filter = s->filter,
+        .question = a->question,
+        .may_generate = a->has_writer,
+    };
+}
+
+/* Returns the index of the passage that a line cites at its end, or SIZE_MAX. *end is where its
+ * text ends. */
+static size_t cited_by(struct slice line, size_t *end)
+{
+    const char *open = memrchr(line.data, '[', line.len);
+    size_t number = 0;
+    if (open == NULL || open == line.data || line.data[line.len - 1] != ']') {
+        return SIZE_MAX;
+    }
+    for (const char *digit = open + 1; *digit >= '0' && *digit <= '9' && number < PASSAGES_MAX;
+         digit++) {
+        number = 10 * number + (size_t)(*digit - '0');
+    }
+    *end = (size_t)(open - line.data) - 1;
+    return number - 1;
+}
+
+/* Each line of a computed answer that cites a passage is a sentence. */
+static void list_sentences(struct answer_draft *d, struct slice quote)
+{
+    for (size_t at = 0; at < d->text.len && d->sentences_len < ANSWER_DRAFT_SENTENCES_MAX;) {
+        const char *newline = memchr(d->text.data + at, '\n', d->text.len - at);
+        const size_t next = newline == NULL ? d->text.len : (size_t)(newline - d->text.data);
+        at += next - at > 2 && memcmp(d->text.data + at, "- ", 2) == 0 ? 2 : 0;
+        size_t len = 0;
+        const size_t cited = cited_by(slice_make(d->text.data + at, next - at), &len);
+        if (cited < d->cited_len) {
+            const struct slice text = d->passages->list[cited].text;
+            const char *row = memmem(text.data, text.len, d->text.data + at, len);
+            d->sentences[d->sentences_len++] = (struct answer_sentence){
+                .begin = at,
+                .end = at + len,
+                .citation = cited,
+                .quote = row != NULL ? slice_make(row, len) : quote,
+            };
+        }
+        at = next + 1;
+    }
+}
+
+typedef enum shoal_err compute_fn(const struct compute_request *r, struct passages *found,
+                                  struct computation *out, struct errbuf *why);
+
+static enum shoal_err compute(const struct steps *s, enum answer_step step, compute_fn *run,
+                              struct errbuf *why)
+{
+    const struct compute_request request = compute_request_of(s);
+    struct answer_draft *d = s->offer;
+    struct computation result = { .cited_len = 0 };
+    enum shoal_err rc = answer_draft_init(d, step, s->found, request.ctx->arena);
+    rc = rc == SHOAL_OK ? run(&request, d->passages, &result, why) : rc;
+    if (rc != SHOAL_OK || result.text.len == 0) {
+        return rc;
+    }
+    d->text = result.text;
+    d->confidence = result.confidence;
+    d->cited_len = result.cited_len;
+    d->evidence.words = result.quote;
+    list_sentences(d, result.quote);
+    (void)answer__trace(s->run, step, "%.*s, with confidence %.2f", TEXT(result.query),
+                        (double)result.confidence);
+    take_if_better(s);
+    return SHOAL_OK;
+}
+
+/* "The latest minutes" are one document, and only that is searched. */
+static enum shoal_err choose_file(struct steps *s, struct errbuf *why)
+{
+    const struct compute_request request = compute_request_of(s);
+    struct file_choice choice = { .filter = NULL };
+    const enum shoal_err rc = files_choose(&request, &choice, why);
+    if (rc == SHOAL_OK && choice.document.len > 0) {
+        s->filter = choice.filter;
+        s->run->question = choice.question;
+        (void)answer__trace(s->run, ANSWER_STEP_FILES, "%.*s is meant", TEXT(choice.document));
+    }
+    return rc;
+}
+
+/* --- summaries, comparisons and lists --------------------------------------------------------- */
+
+/* A summary is right if its document is the one that was meant. Other points are judged by the
+ * reranker, or without one by their first passage. */
+static enum shoal_err judge_points(const struct steps *s, const struct question *asked,
+                                   const struct answer_points *points, struct errbuf *why)
+{
+    const struct answer_run *a = s->run;
+    struct answer_draft *d = s->offer;
+    float logit = 0;
+    if (asked->kind == QUESTION_SUMMARY) {
+        d->confidence = points->is_guess ? calibration.fitted.answer_min : 1;
+        return SHOAL_OK;
+    }
+    d->confidence = d->passages->list[0].relevance;
+    if (!s->found->is_scored) {
+        return SHOAL_OK;
+    }
+    struct slice text;
+    enum shoal_err rc = answer_join(d->passages->list[0].section, "\n", d->text, a->ctx->arena,
+                                    &text);
+    const struct ranking_texts request = { a->question, s->found->is_english, &text, 1, 0 };
+    rc = rc == SHOAL_OK ? ranking_score(a->models, a->ctx, &request, &logit, NULL, why) : rc;
+    if (rc == SHOAL_OK) {
+        d->confidence = ranking_relevance(logit);
+    }
+    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+}
+
+/* *is_meant tells whether the question surely wants points, and has got them. */
+static enum shoal_err find_points(const struct steps *s, bool *is_meant, struct errbuf *why)
+{
+    struct answer_run *a = s->run;
+    struct answer_draft *d = s->offer;
+    struct answer_points points;
+    struct buf text;
+    struct answer_search search = { .gateway = a->gateway,
+                                    .models = a->models,
+                                    .collection = a->collection,
+                                    .ctx = a->ctx,
+                                    .text = a->question,
+                                    .filter = s->filter };
+    enum shoal_err rc = answer_draft_init(d, ANSWER_STEP_POINTS, s->found, a->ctx->arena);
+    rc = rc == SHOAL_OK ? answer_points_find(&search, d->passages, &points, why) : rc;
+    if (rc != SHOAL_OK || points.len == 0) {
+        return rc;
+    }
+    buf_init(&text, ANSWER_BYTES_MAX);
+    rc = answer_points_put(&points, &text, d->sentences, &d->sentences_len);
+    const enum shoal_err kept = buf_keep(&text, a->ctx->arena, &d->text);
+    rc = rc == SHOAL_OK ? kept : rc;
+    rc = rc == SHOAL_OK ? judge_points(s, &search.question, &points, why) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    d->cited_len = points.cited_len;
+    d->note = points.note;
+    *is_meant = !search.question.in_doubt || search.question.kind == QUESTION_SUMMARY;
+    if (*is_meant && d->confidence < calibration.fitted.answer_min) {
+        d->confidence =
+            calibration.fitted.answer_min; /* The steps of points have their own bars. */
+    }
+    (void)answer__trace(a, ANSWER_STEP_POINTS, "%zu points, with confidence %.2f", points.len,
+                        (double)d->confidence);
+    take_if_better(s);
+    return SHOAL_OK;
+}
+
+/* --- reading ---------------------------------------------------------------------------------- */
+
+/* The last entry that this leaves in a trace has the candidates as they compete. */
+static enum shoal_err propose(const struct steps *s, struct candidates *all, struct errbuf *why)
+{
+    const bool is_yes_no = all->kind == ANSWER_KIND_YES_NO;
+    struct slice detail = { NULL, 0 };
+    enum shoal_err rc = read_passages(all, why);
+    struct trace_step *entry = answer__trace(s->run, ANSWER_STEP_READ, "%zu sentences", all->len);
+    if (rc == SHOAL_OK) {
+        rc = is_yes_no ? yes_no_decide(all, &detail, why) : hop_follow(all, &detail, why);
+    }
+    if (detail.len > 0) {
+        entry = answer__trace(s->run, is_yes_no ? ANSWER_STEP_ENTAIL : ANSWER_STEP_HOP, "%.*s",
+                              TEXT(detail));
+    }
+    rc = rc == SHOAL_OK ? candidates_pair(all) : rc;
+    return rc == SHOAL_OK && entry != NULL ? candidates_trace(all, entry) : rc;
+}
+
+static enum shoal_err read_found(const struct steps *s, struct errbuf *why)
+{
+    const struct answer_run *a = s->run;
+    struct candidates *all = arena_array(a->ctx->arena, 1, sizeof(*all));
+    if (all == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    all->gateway = a->gateway;
+    all->models = a->models;
+    all->collection = a->collection;
+    all->ctx = a->ctx;
+    all->filter = s->filter;
+    all->question = a->question;
+    all->kind = answer_kind_of(a->question, &all->asking);
+    all->found = s->found;
+    all->follows_up = s->topic.len > 0;
+    enum shoal_err rc = words_of(a->question, a->ctx->arena, &all->asked);
+    rc = rc == SHOAL_OK ? propose(s, all, why) : rc;
+    if (rc != SHOAL_OK || all->len == 0) {
+        return rc;
+    }
+    rc = editions_draft(all, s->offer);
+    if (rc == SHOAL_OK) {
+        take_if_better(s);
+    }
+    return rc;
+}
+
+/* --- all of them ------------------------------------------------------------------------------ */
+
+static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
+{
+    const struct answer_run *a = s->run;
+    bool has_points = false;
+    enum shoal_err rc = understand(s);
+    rc = rc == SHOAL_OK ? compute(s, ANSWER_STEP_FILES, files_answer, why) : rc;
+    if (rc != SHOAL_OK || a->draft.text.len > 0) {
+        return rc;
+    }
+    rc = choose_file(s, why);
+    rc = rc == SHOAL_OK ? retrieve(s, why) : rc;
+    rc = rc == SHOAL_OK ? compute(s, ANSWER_STEP_COMPUTE, compute_answer, why) : rc;
+    if (rc != SHOAL_OK || is_verified(a)) {
+        return rc;
+    }
+    rc = find_points(s, &has_points, why);
+    return rc != SHOAL_OK || has_points || is_verified(a) ? rc : read_found(s, why);
+}
+
+enum shoal_err answer__draft(struct answer_run *a, struct errbuf *why)
+{
+    struct steps s = { .run = a,
+                       .filter = a->request->filter,
+                       .found = arena_array(a->ctx->arena, 1, sizeof(*s.found)),
+                       .offer = arena_array(a->ctx->arena, 1, sizeof(*s.offer)) };
+    if (s.found == NULL || s.offer == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    a->draft = (struct answer_draft){ .step = ANSWER_STEP_RETRIEVE, .passages = s.found };
+    return run_steps(&s, why);
+}

@@ -1,0 +1,357 @@
+#include "server/rag/answer/candidate.h"
+
+#include "server/rag/answer/quote.h"
+#include "server/rag/answer/statement.h"
+#include "server/rag/answer/verify.h"
+#include "server/rag/retrieve/ranking.h"
+#include "text/code.h"
+#include "text/overlap.h"
+
+#include <math.h>
+
+#define TEXT_BYTES_MAX (1u << 20)
+#define UNVERIFIED_MARGIN 0.001f
+#define APART_BYTES 40 /* Two quotes overlap if one has so much of the other's beginning. */
+
+bool candidates_can_do_without(enum shoal_err rc, struct errbuf *why)
+{
+    const bool can = rc == SHOAL_EUNAVAILABLE || rc == SHOAL_EUNSUPPORTED || rc == SHOAL_EBUSY ||
+                     rc == SHOAL_ETIMEOUT;
+    if (can) {
+        err_clear(why);
+    }
+    return can;
+}
+
+enum scope { SCOPE_SAID, SCOPE_HEADED, SCOPE_PASSAGE };
+
+/* Joins what the candidate says, that with its headings, or all that its passages say. */
+static enum shoal_err join(const struct answer_candidate *c, enum scope scope, struct arena *arena,
+                           struct slice *out)
+{
+    const bool whole = scope == SCOPE_PASSAGE;
+    struct buf text;
+    buf_init(&text, TEXT_BYTES_MAX);
+    for (size_t i = 0; i < c->quotes_len; i++) {
+        const struct candidate_quote *q = &c->quotes[i];
+        const struct slice above = scope == SCOPE_HEADED && q->above.len > 0 ? q->above
+                                                                             : q->heading;
+        const struct slice parts[] = { whole ? q->passage->place : (struct slice){ NULL, 0 },
+                                       whole ? q->passage->section : above,
+                                       whole ? q->passage->text : q->text };
+        for (size_t k = 0; k < sizeof(parts) / sizeof(parts[0]); k++) {
+            (void)buf_append_slice(&text, parts[k]);
+            (void)buf_append_str(&text, parts[k].len > 0 ? "\n" : "");
+        }
+    }
+    return buf_keep(&text, arena, out);
+}
+
+float candidate_logit_feature(float probability)
+{
+    const float edge = 0.001f;
+    const float p = fmaxf(edge, fminf(1 - edge, probability));
+    return logf(p / (1 - p)) / FEATURE_LOGIT_UNIT;
+}
+
+enum shoal_err candidate_check_words(const struct candidates *all, struct answer_candidate *c,
+                                     struct errbuf *why)
+{
+    struct entailment_verdict verdict;
+    struct slice statement;
+    struct slice premise;
+    if (c->words.len == 0 || answer_kind_is_open(all->kind)) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = statement_with(all->asking, c->words, all->ctx->arena, &statement);
+    rc = rc == SHOAL_OK ? join(c, SCOPE_HEADED, all->ctx->arena, &premise) : rc;
+    if (rc != SHOAL_OK || statement.len == 0) {
+        return rc;
+    }
+    rc = verify_entails(all->models, all->ctx, c->quotes[0].passage, premise, statement, &verdict,
+                        why);
+    if (rc == SHOAL_OK) {
+        c->features[FEATURE_ENTAILED] = candidate_logit_feature(verdict.entailment);
+    }
+    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+}
+
+/* --- features and confidence ------------------------------------------------------------------ */
+
+static float share_of_names_missing(const struct words *asked, const struct words *said)
+{
+    float names = 0;
+    float missing = 0;
+    for (size_t i = 0; i < asked->len; i++) {
+        if (asked->list[i].name || asked->list[i].number) {
+            names += 1;
+            missing += words_has(said, asked->list[i].stem) ? 0.0f : 1.0f;
+        }
+    }
+    return names > 0 ? missing / names : 0;
+}
+
+/* A passage that is about the question's subject has that subject's words whatever it says. */
+static enum shoal_err measure_rest(const struct candidates *all, const struct passage *p,
+                                   struct slice said, float *out)
+{
+    struct arena *arena = all->ctx->arena;
+    struct overlap_text texts[PASSAGES_MAX + 1] = { { { said } } };
+    float overlap[PASSAGES_MAX + 1] = { 0 };
+    struct words place;
+    struct slice rest;
+    struct buf text;
+    enum shoal_err rc = words_of(p->place, arena, &place);
+    buf_init(&text, TEXT_BYTES_MAX);
+    for (size_t i = 0; rc == SHOAL_OK && i < all->asked.len; i++) {
+        const struct word *w = &all->asked.list[i];
+        if (w->content && !words_has(&place, w->stem)) {
+            (void)buf_append(&text, all->question.data + w->begin, w->end - w->begin);
+            (void)buf_append_char(&text, ' ');
+        }
+    }
+    for (size_t i = 0; i < all->found->len; i++) {
+        texts[i + 1].parts[0] = all->found->list[i].text;
+    }
+    const enum shoal_err kept = buf_keep(&text, arena, &rest);
+    rc = rc == SHOAL_OK ? kept : rc;
+    rest = rest.len > 0 ? rest : all->question;
+    rc = rc == SHOAL_OK ? overlap_measure(rest, texts, all->found->len + 1, arena, overlap, NULL)
+                        : rc;
+    *out = overlap[0];
+    return rc;
+}
+
+static enum shoal_err are_words_unfit(const struct candidates *all, struct slice words, bool *out)
+{
+    struct words said;
+    bool fits = false;
+    enum shoal_err rc = words_of(words, all->ctx->arena, &said);
+    for (size_t i = 0; rc == SHOAL_OK && i < said.len; i++) {
+        fits = fits || (said.list[i].content && !words_has(&all->asked, said.list[i].stem));
+    }
+    if (rc == SHOAL_OK && answer_kind_is_seen(all->kind)) {
+        rc = answer_kind_is_in(all->kind, &all->asked, words, all->ctx->arena, &fits);
+    }
+    *out = words.len > 0 && !fits;
+    return rc;
+}
+
+static enum shoal_err describe(const struct candidates *all, struct answer_candidate *c)
+{
+    struct arena *arena = all->ctx->arena;
+    struct slice said;
+    struct slice headed;
+    struct slice whole;
+    struct words whole_words;
+    bool has_kind = false;
+    bool is_prose = false;
+    bool is_unfit = false;
+    enum shoal_err rc = join(c, SCOPE_SAID, arena, &said);
+    rc = rc == SHOAL_OK ? join(c, SCOPE_HEADED, arena, &headed) : rc;
+    rc = rc == SHOAL_OK ? are_words_unfit(all, c->words, &is_unfit) : rc;
+    rc = rc == SHOAL_OK ? join(c, SCOPE_PASSAGE, arena, &whole) : rc;
+    rc = rc == SHOAL_OK ? words_of(whole, arena, &whole_words) : rc;
+    rc = rc == SHOAL_OK ? answer_kind_is_in(all->kind, &all->asked, said, arena, &has_kind) : rc;
+    rc = rc == SHOAL_OK ? quote_is_prose(c->quotes[0].text, arena, &is_prose) : rc;
+    float *f = c->features;
+    rc = rc == SHOAL_OK ? measure_rest(all, c->quotes[0].passage, headed, &f[FEATURE_REST_OVERLAP])
+                        : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    f[FEATURE_FOLLOWS_UP] = (float)all->follows_up;
+    f[FEATURE_BIAS] = 1;
+    f[FEATURE_COSINE] = c->quotes[0].passage->score;
+    f[FEATURE_TOPIC] = c->quotes[0].passage->topic;
+    f[FEATURE_KIND_FITS] = (float)(answer_kind_is_seen(all->kind) && has_kind);
+    f[FEATURE_KIND_MISSING] = (float)(answer_kind_is_seen(all->kind) && !has_kind);
+    f[FEATURE_NAMES_MISSING] = share_of_names_missing(&all->asked, &whole_words);
+    f[FEATURE_HAS_CODE] = (float)code_is_in(all->question, headed);
+    f[FEATURE_NOT_PROSE] = (float)!is_prose;
+    f[FEATURE_ROW_OVERLAP] = is_prose ? 0 : f[FEATURE_REST_OVERLAP];
+    f[FEATURE_WORDS_UNFIT] = (float)is_unfit;
+    f[FEATURE_IS_OPEN] = (float)answer_kind_is_open(all->kind);
+    f[FEATURE_OPEN_SCORE] = f[FEATURE_IS_OPEN] * f[FEATURE_READER_SCORE];
+    f[FEATURE_OPEN_WORDS] = f[FEATURE_IS_OPEN] * f[FEATURE_HAS_WORDS];
+    f[FEATURE_SURE_WORDS] = f[FEATURE_HAS_WORDS] * ranking_probability(c->score / 2);
+    f[FEATURE_QUESTION_WORDS] = logf((float)(all->asked.len + 1) / 8);
+    f[FEATURE_ANSWER_BYTES] = logf((float)said.len / 100);
+    return SHOAL_OK;
+}
+
+/* A yes or no of the small models is wrong too often to be verified, however sure they are. Nor is
+ * a pair of sentences, which is a doubt, or a sentence that no model has read. */
+static void set_confidence(struct answer_candidate *c)
+{
+    float logit = 0;
+    for (size_t i = 0; i < FEATURES_LEN; i++) {
+        logit += calibration.fitted.weights[c->regression][i] * c->features[i];
+    }
+    c->confidence = ranking_probability(logit);
+    /* A version or a part number means nothing to the models, and everything to who asks. */
+    if (c->features[FEATURE_HAS_CODE] > 0 && c->features[FEATURE_SENTENCE_LEAD] > 0 &&
+        c->features[FEATURE_KIND_MISSING] == 0 && c->step == ANSWER_STEP_READ) {
+        c->confidence = fmaxf(c->confidence, calibration.fitted.answer_min);
+    }
+    if (c->regression == REGRESSION_YES_NO || c->regression == REGRESSION_WORDS ||
+        c->features[FEATURE_IS_PAIR] > 0) {
+        c->confidence = fminf(c->confidence, calibration.fitted.verified_min - UNVERIFIED_MARGIN);
+    }
+}
+
+enum shoal_err candidates_add(struct candidates *all, struct answer_candidate c)
+{
+    const enum shoal_err rc = describe(all, &c);
+    if (rc == SHOAL_OK && all->len < CANDIDATES_MAX_LEN) {
+        set_confidence(&c);
+        all->list[all->len++] = c;
+    }
+    return rc;
+}
+
+void candidates_set_feature(struct candidates *all, enum feature feature, float value)
+{
+    for (size_t i = 0; i < all->len; i++) {
+        all->list[i].features[feature] = value;
+        set_confidence(&all->list[i]);
+    }
+}
+
+const struct answer_candidate *candidates_best(const struct candidates *all)
+{
+    const struct answer_candidate *best = NULL;
+    for (size_t i = 0; i < all->len; i++) {
+        best = best == NULL || all->list[i].confidence > best->confidence ? &all->list[i] : best;
+    }
+    return best;
+}
+
+static bool are_apart(struct slice a, struct slice b)
+{
+    return memmem(a.data, a.len, b.data, b.len < APART_BYTES ? b.len : APART_BYTES) == NULL &&
+           memmem(b.data, b.len, a.data, a.len < APART_BYTES ? a.len : APART_BYTES) == NULL;
+}
+
+static float odds(float probability)
+{
+    return probability / (1 - probability);
+}
+
+enum shoal_err candidates_pair(struct candidates *all)
+{
+    const struct answer_candidate *best = candidates_best(all);
+    const struct answer_candidate *second = NULL;
+    if (best == NULL || best->step != ANSWER_STEP_READ || best->features[FEATURE_NOT_PROSE] > 0 ||
+        best->confidence >= calibration.fitted.verified_min) {
+        return SHOAL_OK;
+    }
+    const struct candidate_quote *first = &best->quotes[0];
+    for (const struct answer_candidate *c = all->list; c < all->list + all->len; c++) {
+        const bool fits = c->step == ANSWER_STEP_READ && c->features[FEATURE_NOT_PROSE] == 0 &&
+                          slice_equal(c->quotes[0].passage->document, first->passage->document) &&
+                          are_apart(c->quotes[0].text, first->text);
+        second = fits && (second == NULL || c->confidence > second->confidence) ? c : second;
+    }
+    if (second == NULL ||
+        odds(second->confidence) < calibration.reading.pair_odds_min * odds(best->confidence)) {
+        return SHOAL_OK;
+    }
+    struct answer_candidate pair = *best;
+    pair.quotes[pair.quotes_len++] = second->quotes[0];
+    pair.features[FEATURE_IS_PAIR] = 1;
+    return candidates_add(all, pair);
+}
+
+/* --- as an answer ----------------------------------------------------------------------------- */
+
+/* Prose is said as it stands. Anything else is shown as a quote, which keeps its lines. Before a
+ * row stand the reader's words if they are verified, for a row says many things. */
+static enum shoal_err put_quote(const struct answer_candidate *c, const struct candidate_quote *q,
+                                struct arena *arena, struct buf *out)
+{
+    bool is_prose = false;
+    bool has_lines = false;
+    enum shoal_err rc = quote_is_prose(q->text, arena, &is_prose);
+    rc = rc == SHOAL_OK ? quote_has_lines(q->text, arena, &has_lines) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const bool is_sentence = !has_lines && (is_prose || c->quotes_len > 1);
+    const bool says_words = !is_sentence && !has_lines && c->opening == NULL && c->words.len > 0 &&
+                            c->words.len < q->text.len &&
+                            c->confidence >= calibration.fitted.verified_min;
+    const struct slice before = q->heading.len > 0 || !says_words ? q->heading : c->words;
+    if (before.len > 0) {
+        quote_put_line(before, out);
+        const bool has_stop = strchr(".!?:", before.data[before.len - 1]) != NULL;
+        (void)buf_append_str(out, has_stop ? "" : is_sentence ? ":" : ".");
+        (void)buf_append_str(out, is_sentence ? " " : "\n\n");
+    }
+    if (is_sentence) {
+        quote_put_line(q->text, out);
+        return out->failed;
+    }
+    return quote_put(q->text, arena, out);
+}
+
+enum shoal_err candidate_draft(const struct answer_candidate *c, const struct passages *found,
+                               struct arena *arena, struct answer_draft *out)
+{
+    struct buf text;
+    enum shoal_err rc = answer_draft_init(out, c->step, found, arena);
+    buf_init(&text, TEXT_BYTES_MAX);
+    for (size_t i = 0; rc == SHOAL_OK && i < c->quotes_len; i++) {
+        const struct candidate_quote *q = &c->quotes[i];
+        const size_t cited = passages_bring_forward(out->passages, out->cited_len, q->passage);
+        if (cited == out->cited_len) {
+            out->passages->list[out->cited_len++].quote = q->text;
+        }
+        (void)buf_append_str(&text, i > 0 ? " " : "");
+        const size_t begin = text.len;
+        if (i == 0 && c->opening != NULL) {
+            (void)buf_printf(&text, "%s ", c->opening);
+        }
+        rc = put_quote(c, q, arena, &text);
+        out->sentences[out->sentences_len++] = (struct answer_sentence){
+            .begin = begin, .end = text.len, .citation = cited, .quote = q->text
+        };
+        if (c->quotes_len > 1) {
+            (void)buf_printf(&text, " [%zu]", cited + 1);
+        }
+    }
+    out->evidence = (struct evidence){ .words = c->words.len > 0 ? c->words : c->quotes[0].text,
+                                       .score = c->score };
+    out->confidence = c->confidence;
+    if (rc != SHOAL_OK) {
+        buf_release(&text);
+        return rc;
+    }
+    return buf_keep(&text, arena, &out->text);
+}
+
+enum shoal_err candidates_trace(const struct candidates *all, struct trace_step *out)
+{
+    struct arena *arena = all->ctx->arena;
+    struct answer_draft *draft = arena_array(arena, 1, sizeof(*draft));
+    struct passages *none = arena_array(arena, 1, sizeof(*none));
+    struct trace_candidate *list = arena_array(arena, all->len + 1, sizeof(*list));
+    if (draft == NULL || none == NULL || list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < all->len; i++) {
+        const struct answer_candidate *c = &all->list[i];
+        const enum shoal_err rc = candidate_draft(c, none, arena, draft);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        list[i] = (struct trace_candidate){ .text = draft->text,
+                                            .document = c->quotes[0].passage->document,
+                                            .confidence = c->confidence,
+                                            .regression = c->regression };
+        memcpy(list[i].features, c->features, sizeof(c->features));
+    }
+    out->candidates = list;
+    out->candidates_len = all->len;
+    return SHOAL_OK;
+}

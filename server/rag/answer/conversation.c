@@ -1,0 +1,269 @@
+#include "server/rag/answer/conversation.h"
+
+#include "base/buf.h"
+#include "server/rag/answer/answer_kind.h"
+#include "server/rag/answer/phrase.h"
+#include "shard/field/stop_words.h"
+#include "text/parts.h"
+
+#define MESSAGES_MAX 16     /* Older ones are not looked at. */
+#define TURN_BYTES_MAX 1000 /* A longer turn tells its own subject, and passes none on. */
+#define LEN_OF(list) (sizeof(list) / sizeof((list)[0]))
+
+static const char personal[] = "it|they|them|he|him|she";
+static const char possessive[] = "its|their|his|her";
+static const char pointing[] = "this|that|these|those";
+/* These cannot be replaced without a grammar, so the subject is put behind their question. */
+static const char foreign[] = "er|ihn|ihm|sein|seine|seiner|seinen|ihre|dessen|deren|dort|davon|"
+                              "dafur|dazu|son|sa|ses|leur|leurs|su|sus|alli|eso|ello";
+static const char *const written_pronouns[] = { "它", "他", "她", "那里" };
+static const char small_talk[] = "thanks|thank|ok|okay|great|good|fine|nice|please|tell|know|want|"
+                                 "would|could|like|need|get|much|many|long|also|what's|danke|merci|"
+                                 "gracias|,";
+/* What follows one of these is a verb. */
+static const char before_verb[] = "who|i|you|we|to|they";
+/* After one of these the subject is followed by its verb. */
+static const char before_subject[] = "do|does|did|can|will|should|would";
+
+static const char *const others_of[] = {
+    "and|but? what|how about _", "and for|in|with? _", "und was ist mit _",
+    "und fur|bei|in? _",         "et pour|en|avec? _", "y para|en|con? _",
+};
+
+struct talk_so_far {
+    struct arena *arena;
+    struct slice question; /* the last one that said something, made whole */
+    struct slice subject;  /* a part of that question, or of an earlier one */
+};
+
+static bool is_name(const struct phrase_words *words, size_t i)
+{
+    const struct slice text = words->list[i].text;
+    return i > 0 && text.len > 1 && text.data[0] >= 'A' && text.data[0] <= 'Z';
+}
+
+static bool tells(const struct phrase_words *words, size_t i)
+{
+    static const char *const names[] = { "english", "german", "french", "spanish" };
+    stop_languages languages = 0;
+    for (size_t k = 0; k < LEN_OF(names); k++) {
+        (void)stop_languages_add(&languages, slice_from_str(names[k]));
+    }
+    const struct phrase_word *w = &words->list[i];
+    return !phrase__has(small_talk, w) &&
+           (is_name(words, i) || !stop_languages_have(languages, false, slice_from_str(w->folded)));
+}
+
+static bool tells_anything(const struct phrase_words *words)
+{
+    size_t i = 0;
+    while (i < words->len && !tells(words, i)) {
+        i++;
+    }
+    return i < words->len;
+}
+
+static bool has_at(const char *list, const struct phrase_words *words, size_t i)
+{
+    return i < words->len && phrase__has(list, &words->list[i]);
+}
+
+/* Returns where the run of telling words ends that begins at `at`. An "of" may join two. */
+static size_t run_end(const struct phrase_words *words, size_t at)
+{
+    while (at < words->len && tells(words, at)) {
+        at++;
+        at += has_at("of", words, at) && at + 1 < words->len && tells(words, at + 1);
+    }
+    return at;
+}
+
+static struct phrase_range without_verb(const struct phrase_words *words, struct phrase_range run)
+{
+    if (run.begin > 0 && has_at(before_verb, words, run.begin - 1) && !is_name(words, run.begin)) {
+        run.begin++;
+        return run;
+    }
+    const size_t article = run.begin > 0 && has_at("the|a|an|my|our", words, run.begin - 1);
+    const bool is_subject = run.begin > article &&
+                            has_at(before_subject, words, run.begin - article - 1);
+    const bool has_verb = !has_at("have|be|do|get|need", words, run.end);
+    run.end -= is_subject && has_verb && run.end - run.begin > 1 && !is_name(words, run.end - 1);
+    return run;
+}
+
+/* Names tell most. Of equal runs the later one is taken, as in "the price of the kettle". A run
+ * that is worth less than `most` is not taken. */
+static struct slice find_subject(const struct phrase_words *words, size_t most)
+{
+    struct slice subject = { NULL, 0 };
+    for (size_t at = 0; at < words->len; at++) {
+        const size_t end = run_end(words, at);
+        if (end == at) {
+            continue;
+        }
+        const struct phrase_range run = without_verb(words, (struct phrase_range){ at, end });
+        size_t worth = run.begin < run.end && run.begin > 0 &&
+                       has_at("the|a|an|my|our", words, run.begin - 1);
+        for (size_t i = run.begin; i < run.end; i++) {
+            worth += is_name(words, i) ? 3 : 1;
+        }
+        if (worth >= most) {
+            most = worth;
+            subject = phrase__text(words, run);
+        }
+        at = end;
+    }
+    return subject;
+}
+
+/* Puts the pieces in the place of `old`, which is a part of the text. */
+static enum shoal_err replace(struct slice text, struct slice old, const char *before,
+                              struct slice with, const char *behind, struct arena *arena,
+                              struct slice *out)
+{
+    const size_t at = (size_t)(old.data - text.data);
+    struct buf made;
+    buf_init(&made, text.len + with.len + strlen(before) + strlen(behind));
+    (void)buf_append(&made, text.data, at);
+    (void)buf_append_str(&made, before);
+    (void)buf_append_slice(&made, with);
+    (void)buf_append_str(&made, behind);
+    (void)buf_append(&made, old.data + old.len, text.len - at - old.len);
+    return buf_keep(&made, arena, out);
+}
+
+/* In "How long does it take to boil?" and "Is there a lid?" the words point at nothing. */
+static bool points_back(const struct phrase_words *words, size_t i)
+{
+    if (has_at("it", words, i)) {
+        return !has_at("to", words, i + 2) && !has_at("to", words, i + 3);
+    }
+    if (has_at("there", words, i)) {
+        static const char being[] = "is|are|was|were|be|been|a|an|any";
+        return i > 0 && !has_at(being, words, i - 1) && !has_at(being, words, i + 1);
+    }
+    if (has_at("that", words, i)) { /* It does not in "a lid that fits". */
+        return i == 0 || i + 1 == words->len || !tells(words, i - 1);
+    }
+    return has_at(personal, words, i) || has_at(possessive, words, i) ||
+           has_at(pointing, words, i) || has_at(foreign, words, i);
+}
+
+/* Returns the index of the first word that points at the subject, or words->len. One behind a name,
+ * or in a later clause, points at something of its own sentence. */
+static size_t find_pronoun(const struct phrase_words *words)
+{
+    size_t i = 0;
+    for (; i < words->len && !points_back(words, i); i++) {
+        if (tells(words, i) && (is_name(words, i) || has_at(",|and|but", words, i + 1))) {
+            return words->len;
+        }
+    }
+    return i;
+}
+
+static bool has_written_pronoun(struct slice turn)
+{
+    for (size_t i = 0; i < LEN_OF(written_pronouns); i++) {
+        const size_t len = strlen(written_pronouns[i]);
+        if (turn.len >= len && memcmp(turn.data, written_pronouns[i], len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum shoal_err fill_in(const struct talk_so_far *c, struct slice turn,
+                              const struct phrase_words *words, size_t i, struct slice *out)
+{
+    const struct slice pronoun = words->list[i].text;
+    const bool has_noun = i + 1 < words->len && tells(words, i + 1);
+    if (has_at(foreign, words, i) || (has_at(pointing, words, i) && has_noun)) {
+        const struct slice last = words->list[words->len - 1].text;
+        const struct slice end = slice_make(last.data + last.len, 0);
+        return replace(turn, end, " (", c->subject, ")", c->arena, out);
+    }
+    const char *before = has_at("there", words, i) ? "in " : "";
+    const char *behind = has_at(possessive, words, i) && has_noun ? "'s" : "";
+    return replace(turn, pronoun, before, c->subject, behind, c->arena, out);
+}
+
+/* "What about the toaster?" asks the last question again, of something else. */
+static bool asks_again(const struct talk_so_far *c, const struct phrase_words *words,
+                       struct slice *other)
+{
+    struct phrase_match m;
+    const struct phrase_range all = { 0, words->len };
+    const bool has_subject = c->subject.data >= c->question.data &&
+                             c->subject.data < c->question.data + c->question.len;
+    for (size_t i = 0; i < LEN_OF(others_of) && has_subject; i++) {
+        if (phrase__fits(others_of[i], words, all, &m)) {
+            struct phrase_range r = m.subjects[0];
+            r.begin += r.end - r.begin > 1 &&
+                       has_at("the|a|an|der|die|das|le|la|el", words, r.begin);
+            *other = phrase__text(words, r);
+            return run_end(words, r.begin) == r.end;
+        }
+    }
+    return false;
+}
+
+static struct slice find_again(struct slice text, struct slice part)
+{
+    const char *at = memmem(text.data, text.len, part.data, part.len);
+    return at == NULL ? part : slice_make(at, part.len);
+}
+
+/* Makes a turn whole, and moves the conversation on. */
+static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct slice *out)
+{
+    struct phrase_words words;
+    struct slice subject = c->subject;
+    enum shoal_err rc = SHOAL_OK;
+    *out = turn;
+    const struct slice asking = answer_kind_last_question(turn);
+    if (turn.len > TURN_BYTES_MAX || !phrase__split(asking, &words)) {
+        *c = (struct talk_so_far){ .arena = c->arena };
+        return SHOAL_OK;
+    }
+    /* One plain word, as in "What does a member pay?", does not change the subject. */
+    const struct slice own = find_subject(&words, c->subject.len == 0 ? 1 : 2);
+    const size_t pronoun = find_pronoun(&words);
+    if (c->subject.len == 0) {
+        subject = own;
+    } else if (!tells_anything(&words) || has_written_pronoun(turn)) {
+        /* Small talk asks nothing, and does not change the subject either. */
+        return parts_asks(turn)
+                   ? replace(turn, slice_make(turn.data, 0), "", c->question, " ", c->arena, out)
+                   : SHOAL_OK;
+    } else if (asks_again(c, &words, &subject)) {
+        rc = replace(c->question, c->subject, "", subject, "", c->arena, out);
+    } else if (pronoun < words.len) {
+        subject = c->subject;
+        rc = fill_in(c, turn, &words, pronoun, out);
+    } else {
+        subject = own.len > 0 ? own : c->subject;
+    }
+    c->question = *out;
+    c->subject = subject.len > 0 ? find_again(*out, subject) : subject;
+    return rc;
+}
+
+enum shoal_err conversation_resolve(const struct chat_message *history, size_t len,
+                                    struct slice question, struct arena *arena,
+                                    struct follow_up *out)
+{
+    struct talk_so_far c = { .arena = arena };
+    for (size_t i = len > MESSAGES_MAX ? len - MESSAGES_MAX : 0; i < len; i++) {
+        struct slice whole;
+        const enum shoal_err rc = slice_is(history[i].role, "user")
+                                      ? take_turn(&c, history[i].content, &whole)
+                                      : SHOAL_OK;
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    out->topic = question.len <= TURN_BYTES_MAX ? c.question : (struct slice){ NULL, 0 };
+    return take_turn(&c, question, &out->question);
+}

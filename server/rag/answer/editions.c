@@ -1,0 +1,212 @@
+#include "server/rag/answer/editions.h"
+
+#include "server/rag/answer/verify.h"
+#include "text/date.h"
+
+#include <ctype.h>
+
+#define NOTE_BYTES_MAX (1u << 16)
+#define OPENING_BYTES_MAX 200 /* A document tells its date so near its beginning. */
+
+static bool is_letter(char c)
+{
+    return isalpha((unsigned char)c) || (unsigned char)c >= 0x80;
+}
+
+/* Whether two names differ, but only in their digits and signs. */
+static bool differ_in_digits(struct slice a, struct slice b)
+{
+    size_t i = 0;
+    size_t k = 0;
+    for (;; i++, k++) {
+        while (i < a.len && !is_letter(a.data[i])) {
+            i++;
+        }
+        while (k < b.len && !is_letter(b.data[k])) {
+            k++;
+        }
+        if (i == a.len || k == b.len || a.data[i] != b.data[k]) {
+            return i == a.len && k == b.len && !slice_equal(a, b);
+        }
+    }
+}
+
+/* When a document is of, or else which version it is. Keys of one kind sort by age; 0: not known.
+ */
+struct edition {
+    unsigned year;
+    uint64_t date, version;
+};
+
+static struct edition edition_of(const struct passage *p)
+{
+    const size_t opening = p->text.len < OPENING_BYTES_MAX ? p->text.len : OPENING_BYTES_MAX;
+    struct edition e = { .year = 0 };
+    struct version_number version;
+    struct date date;
+    if (date_find(p->document, &date) || date_find(p->title, &date) ||
+        (p->begin == 0 && date_next(slice_make(p->text.data, opening), 0, &date) &&
+         date.month > 0)) {
+        e.year = date.year;
+        e.date = date_key(&date);
+    }
+    if (version_find(p->document, &version) || version_find(p->title, &version)) {
+        e.version = version.key;
+    }
+    return e;
+}
+
+static bool are_editions(const struct passage *a, const struct passage *b)
+{
+    if (a->title.len > 0 && slice_equal(a->title, b->title)) {
+        return true;
+    }
+    /* Mere numbers, as in "note-17" and "note-18", tell nothing. */
+    const struct edition first = edition_of(a);
+    return (first.date > 0 || first.version > 0) &&
+           (differ_in_digits(a->document, b->document) || differ_in_digits(a->title, b->title));
+}
+
+/* Returns above 0 if `a` is the edition that answers, below 0 if `b` is, and 0 if that is not
+ * plain. *is_asked tells whether the question names its year. */
+static int compare_editions(struct slice question, const struct passage *a, const struct passage *b,
+                            bool *is_asked)
+{
+    const struct edition x = edition_of(a);
+    const struct edition y = edition_of(b);
+    struct date asked;
+    *is_asked = x.year != y.year && date_find(question, &asked) &&
+                (asked.year == x.year || asked.year == y.year);
+    if (*is_asked) {
+        return asked.year == x.year ? 1 : -1;
+    }
+    if (x.date > 0 && y.date > 0 && x.date != y.date) {
+        return x.date > y.date ? 1 : -1;
+    }
+    return x.version > 0 && y.version > 0 ? (x.version > y.version) - (x.version < y.version) : 0;
+}
+
+/* Whether the question names something of a's path or title that b's have not, as a customer. */
+static enum shoal_err is_named_apart(const struct candidates *all, const struct passage *a,
+                                     const struct passage *b, bool *out)
+{
+    struct words own;
+    struct words other;
+    enum shoal_err rc = words_of(a->place, all->ctx->arena, &own);
+    rc = rc == SHOAL_OK ? words_of(b->place, all->ctx->arena, &other) : rc;
+    *out = false;
+    for (size_t i = 0; rc == SHOAL_OK && i < all->asked.len; i++) {
+        const struct word *w = &all->asked.list[i];
+        *out = *out || (w->content && !w->number && words_has(&own, w->stem) &&
+                        !words_has(&other, w->stem));
+    }
+    return rc;
+}
+
+/* The reader's words disagree if neither has the other. Without them only numbers are compared. */
+static enum shoal_err disagree(const struct candidates *all, const struct answer_candidate *a,
+                               const struct answer_candidate *b, bool *out)
+{
+    const bool are_read = a->words.len > 0 && b->words.len > 0;
+    const struct slice x = are_read ? a->words : a->quotes[0].text;
+    const struct slice y = are_read ? b->words : b->quotes[0].text;
+    bool x_in_y = false;
+    bool y_in_x = false;
+    enum shoal_err rc = verify_exactly(x, &b->quotes[0].text, 1, are_read, all->ctx->arena,
+                                       &x_in_y);
+    rc = rc == SHOAL_OK
+             ? verify_exactly(y, &a->quotes[0].text, 1, are_read, all->ctx->arena, &y_in_x)
+             : rc;
+    *out = !x_in_y && !y_in_x;
+    return rc;
+}
+
+/* Documents that are no editions must both be likely to answer. */
+static enum shoal_err is_rival(const struct candidates *all, const struct answer_candidate *best,
+                               const struct answer_candidate *c, bool *out)
+{
+    const struct passage *own = best->quotes[0].passage;
+    const struct passage *other = c->quotes[0].passage;
+    bool is_apart = false;
+    *out = false;
+    if (c->step != ANSWER_STEP_READ || c->quotes_len > 1 ||
+        slice_equal(own->document, other->document)) {
+        return SHOAL_OK;
+    }
+    const bool is_about_it = other->overlap >= own->overlap - calibration.reading.rival_margin &&
+                             other->topic >= own->topic - calibration.reading.rival_margin;
+    const bool is_read = c->words.len > 0 ? c->score > 0 : c->features[FEATURE_SENTENCE_LOGIT] > 0;
+    const bool is_likely = are_editions(own, other)
+                               ? is_read || c->confidence >= calibration.fitted.answer_min
+                               : is_about_it && c->confidence >= calibration.reading.rival_min;
+    if (!is_likely) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = is_named_apart(all, own, other, &is_apart);
+    return rc != SHOAL_OK || is_apart ? rc : disagree(all, best, c, out);
+}
+
+static enum shoal_err find_rival(const struct candidates *all, const struct answer_candidate *best,
+                                 const struct answer_candidate **out)
+{
+    const bool is_fact = best->step == ANSWER_STEP_READ && !answer_kind_is_open(all->kind);
+    *out = NULL;
+    for (size_t i = 0; i < all->len && is_fact; i++) {
+        const struct answer_candidate *c = &all->list[i];
+        bool is = false;
+        const enum shoal_err rc = is_rival(all, best, c, &is);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        *out = is && (*out == NULL || c->confidence > (*out)->confidence) ? c : *out;
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err tell_of_older(const struct candidate_quote *older, struct arena *arena,
+                                    struct slice *out)
+{
+    const struct slice name = older->passage->document;
+    const unsigned year = edition_of(older->passage).year;
+    struct buf note;
+    buf_init(&note, NOTE_BYTES_MAX);
+    (void)buf_printf(&note, "(An earlier edition, %.*s", (int)name.len, name.data);
+    if (year > 0) {
+        (void)buf_printf(&note, " of %u", year);
+    }
+    (void)buf_append_str(&note, ", says otherwise.)");
+    return buf_keep(&note, arena, out);
+}
+
+enum shoal_err editions_draft(const struct candidates *all, struct answer_draft *out)
+{
+    struct arena *arena = all->ctx->arena;
+    const struct answer_candidate *best = candidates_best(all);
+    const struct answer_candidate *rival = NULL;
+    enum shoal_err rc = find_rival(all, best, &rival);
+    if (rc != SHOAL_OK || rival == NULL) {
+        return rc == SHOAL_OK ? candidate_draft(best, all->found, arena, out) : rc;
+    }
+    const struct passage *own = best->quotes[0].passage;
+    const struct passage *other = rival->quotes[0].passage;
+    bool is_asked = false;
+    const int order = are_editions(own, other)
+                          ? compare_editions(all->question, own, other, &is_asked)
+                          : 0;
+    struct answer_candidate said = order >= 0 ? *best : *rival;
+    said.confidence = best->confidence;
+    if (order == 0) {
+        said.quotes[1] = rival->quotes[0];
+        said.quotes_len = 2;
+        said.quotes[0].heading = own->document;
+        said.quotes[1].heading = other->document;
+    }
+    rc = candidate_draft(&said, all->found, arena, out);
+    if (order == 0) {
+        out->is_conflict = true;
+        out->note = SLICE_LIT("(The documents differ on this.)");
+    } else if (rc == SHOAL_OK && !is_asked) {
+        rc = tell_of_older(order > 0 ? &rival->quotes[0] : &best->quotes[0], arena, &out->note);
+    }
+    return rc;
+}

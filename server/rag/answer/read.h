@@ -1,0 +1,29 @@
+/* Read: proposes the sentences of the best passages as answers.
+ *
+ * Two models give their opinions apart. The reader reads each of the two or three best passages
+ * whole, with its path, title and headings, and finds the few words that answer. The reranker
+ * scores the sentence with these words, and those of the passage's best snippets. Each such
+ * sentence is a candidate, together with what it needs to be understood:
+ *
+ *     the sentence before it, if it begins with "It" or the like,
+ *     the list or command that it introduces,
+ *     the sentences behind it, if the question is open,
+ *     its heading or its file, if the answer stands there.
+ *
+ * The reader knows only English. A model that is missing leaves the others to judge.
+ *
+ * Private to the directory. Threads: that of the answer; blocks. */
+#ifndef SHOAL_SERVER_RAG_ANSWER_READ_H
+#define SHOAL_SERVER_RAG_ANSWER_READ_H
+
+#include "server/rag/answer/candidate.h"
+
+/* Errors as model_router_read's and metered_rank's. */
+SHOAL_MUST_CHECK enum shoal_err read_passages(struct candidates *all, struct errbuf *why);
+
+/* Whether a sentence begins with a word like "It", and so says little without the one before it. */
+bool read_leans_back(struct slice sentence);
+/* Scales a score of the reader to a feature. */
+float read_score_feature(float score);
+
+#endif

@@ -1,0 +1,140 @@
+#include "server/rag/answer/statement.h"
+
+#include "base/buf.h"
+#include "server/rag/answer/phrase.h"
+
+static const char pronouns[] = "there|i|you|we|it|they|he|she|anyone|someone|anybody";
+/* What is said of a subject begins with one of these. */
+static const char beginnings[] =
+    "a|an|the|be|been|ever|never|still|always|also|only|really|part|more|less|same|made|known|"
+    "built|open|free|legal|illegal|safe|real|true|available|possible|have|get|go|make";
+static const char prepositions[] = "in|on|at|to|for|from|with|by|under|over|before|after|than|as";
+
+static bool is_participle(const struct phrase_word *w)
+{
+    const size_t len = strlen(w->folded);
+    return len > 4 &&
+           (strcmp(w->folded + len - 2, "ed") == 0 || strcmp(w->folded + len - 3, "ing") == 0 ||
+            strcmp(w->folded + len - 4, "able") == 0);
+}
+
+/* Returns the index behind the subject, which begins at word 1. */
+static size_t subject_end(const struct phrase_words *words)
+{
+    if (phrase__has(pronouns, &words->list[1])) {
+        return 2;
+    }
+    const size_t first = phrase__has("a|an|the|all|my", &words->list[1]) ? 3 : 2;
+    for (size_t i = first; i < words->len; i++) {
+        const struct phrase_word *w = &words->list[i];
+        const bool goes_on = phrase__has("of|and|or", &words->list[i - 1]) ||
+                             phrase__has(prepositions, &words->list[i - 1]);
+        if (!goes_on && (phrase__has(beginnings, w) || is_participle(w))) {
+            return i;
+        }
+    }
+    for (size_t i = first; i < words->len; i++) {
+        if (phrase__has(prepositions, &words->list[i])) {
+            return i > first ? i - 1 : i; /* "Are spiders dangerous to us?" */
+        }
+    }
+    return words->len - 1;
+}
+
+enum shoal_err statement_of(struct slice question, struct arena *arena, struct slice *out)
+{
+    struct phrase_words words;
+    *out = question;
+    if (!phrase__split(question, &words) || words.len < 3) {
+        return SHOAL_OK;
+    }
+    const size_t end = subject_end(&words);
+    struct buf text;
+    buf_init(&text, 2 * question.len + 4);
+    (void)buf_append_slice(&text, phrase__text(&words, (struct phrase_range){ 1, end }));
+    if (!phrase__has("do|does|did|don't|doesn't", &words.list[0])) {
+        /* "Isn't it open?" asks whether it is. */
+        const char *verb = words.list[0].folded;
+        const char *denial = strstr(verb, "n't");
+        const int len = denial == NULL ? (int)strlen(verb) : (int)(denial - verb) + (*verb == 'c');
+        (void)buf_printf(&text, " %.*s", len, verb);
+    }
+    (void)buf_append_char(&text, ' ');
+    (void)buf_append_slice(&text, phrase__text(&words, (struct phrase_range){ end, words.len }));
+    (void)buf_append_char(&text, '.');
+    return buf_keep(&text, arena, out);
+}
+
+static bool has_at(const char *list, const struct phrase_words *words, size_t i)
+{
+    return i < words->len && phrase__has(list, &words->list[i]);
+}
+
+/* Returns the index of the word that asks, or words->len: one at the beginning, or else the last.
+ */
+static size_t find_question_word(const struct phrase_words *words)
+{
+    static const char asking[] = "what|which|who|whom|whose|when|where|how|why";
+    for (size_t i = 0; i < 2; i++) {
+        if (has_at(asking, words, i)) {
+            return i;
+        }
+    }
+    size_t end = words->len;
+    while (end > 0 && !has_at(asking, words, end - 1)) {
+        end--;
+    }
+    return end > 0 ? end - 1 : words->len;
+}
+
+static void put_words(const struct phrase_words *words, size_t begin, size_t end, struct buf *out)
+{
+    if (begin < end) {
+        (void)buf_append_str(out, out->len > 0 ? " " : "");
+        (void)buf_append_slice(out, phrase__text(words, (struct phrase_range){ begin, end }));
+    }
+}
+
+enum shoal_err statement_with(struct slice question, struct slice answer, struct arena *arena,
+                              struct slice *out)
+{
+    enum { PHRASE_WORDS = 4 }; /* "how many big boats" */
+    static const char verbs[] = "is|are|was|were|do|does|did|can|could|will|would|should|must";
+    struct phrase_words words;
+    *out = (struct slice){ NULL, 0 };
+    const size_t at = phrase__split(question, &words) ? find_question_word(&words) : words.len;
+    if (at == words.len) {
+        return SHOAL_OK;
+    }
+    const size_t end = at + 1 +
+                       (has_at("how", &words, at) && at + 1 < words.len &&
+                        !has_at(verbs, &words, at + 1));
+    size_t verb = end;
+    while (verb < words.len && verb < at + PHRASE_WORDS && !has_at(verbs, &words, verb)) {
+        verb++;
+    }
+    const bool is_place_or_time = has_at("when|where", &words, at);
+    const bool is_inverted = at < 2 && has_at(verbs, &words, verb) &&
+                             (has_at("do|does|did", &words, verb) || is_place_or_time || at == 1 ||
+                              has_at("how|why", &words, at));
+    struct buf text;
+    buf_init(&text, 2 * question.len + answer.len + 16);
+    if (is_inverted) {
+        const struct phrase_range rest = { verb, words.len };
+        struct slice stated;
+        const enum shoal_err rc = statement_of(phrase__text(&words, rest), arena, &stated);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        const bool has_stop = stated.len > 0 && stated.data[stated.len - 1] == '.';
+        (void)buf_append(&text, stated.data, stated.len - has_stop);
+    }
+    put_words(&words, 0, at, &text);
+    (void)buf_append_str(&text, is_place_or_time ? " in " : text.len > 0 ? " " : "");
+    (void)buf_append_slice(&text, answer);
+    if (!is_inverted) {
+        put_words(&words, end, words.len, &text);
+    }
+    (void)buf_append_char(&text, '.');
+    return buf_keep(&text, arena, out);
+}

@@ -1,0 +1,64 @@
+#include "server/rag/answer/yes_no.h"
+
+#include "server/rag/answer/statement.h"
+#include "server/rag/answer/verify.h"
+
+static bool is_negated(struct slice text)
+{
+    static const char *const denials[] = { " not ",    "n't ",      " no ",  "No ",     " never ",
+                                           " cannot ", " neither ", " nor ", " unable " };
+    for (size_t i = 0; i < sizeof(denials) / sizeof(denials[0]); i++) {
+        if (memmem(text.data, text.len, denials[i], strlen(denials[i])) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum shoal_err propose(struct candidates *all, struct answer_candidate c, bool says_yes,
+                              const struct entailment_verdict *sentence,
+                              const struct entailment_verdict *passage)
+{
+    const float sign = says_yes ? 1 : -1;
+    float *f = c.features;
+    c.step = ANSWER_STEP_ENTAIL;
+    c.regression = REGRESSION_YES_NO;
+    c.opening = says_yes ? "Yes." : "No.";
+    f[FEATURE_SAYS_YES] = sign;
+    f[FEATURE_SENTENCE_ENTAILS] = sign * candidate_logit_feature(sentence->entailment);
+    f[FEATURE_SENTENCE_DENIES] = sign * candidate_logit_feature(sentence->contradiction);
+    f[FEATURE_PASSAGE_ENTAILS] = sign * candidate_logit_feature(passage->entailment);
+    f[FEATURE_PASSAGE_DENIES] = sign * candidate_logit_feature(passage->contradiction);
+    f[FEATURE_NEGATED] = is_negated(c.quotes[0].text) ? sign : 0;
+    f[FEATURE_ECHOES] = sign * f[FEATURE_SENTENCE_OVERLAP];
+    f[FEATURE_RANKS] = sign * f[FEATURE_SENTENCE_LOGIT];
+    return candidates_add(all, c);
+}
+
+enum shoal_err yes_no_decide(struct candidates *all, struct slice *statement, struct errbuf *why)
+{
+    struct entailment_verdict verdicts[2];
+    struct slice judged;
+    *statement = (struct slice){ NULL, 0 };
+    if (all->len == 0 || all->list[0].regression != REGRESSION_RERANKER) {
+        return SHOAL_OK;
+    }
+    struct answer_candidate best = all->list[0];
+    for (size_t i = 1; i < all->len; i++) {
+        const float logit = all->list[i].features[FEATURE_SENTENCE_LOGIT];
+        best = logit > best.features[FEATURE_SENTENCE_LOGIT] ? all->list[i] : best;
+    }
+    const struct passage *p = best.quotes[0].passage;
+    const struct slice premises[] = { best.quotes[0].text, p->text };
+    enum shoal_err rc = statement_of(all->asking, all->ctx->arena, &judged);
+    for (size_t i = 0; rc == SHOAL_OK && i < 2; i++) {
+        rc = verify_entails(all->models, all->ctx, p, premises[i], judged, &verdicts[i], why);
+    }
+    if (rc != SHOAL_OK) {
+        return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+    }
+    *statement = judged;
+    all->len = 0;
+    rc = propose(all, best, true, &verdicts[0], &verdicts[1]);
+    return rc == SHOAL_OK ? propose(all, best, false, &verdicts[0], &verdicts[1]) : rc;
+}

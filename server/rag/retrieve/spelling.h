@@ -1,0 +1,26 @@
+/* Spelling: mends the typing errors of a question from the words of the collection.
+ *
+ * A word is suspect if the passages that were found lack it and the embedder does not know it as
+ * one token. The index of words is searched for it and for all words that one slip would turn into
+ * it. If the word itself is not there, the nearest one that is takes its place. A name is mended
+ * only where letters were swapped, doubled or lost: Hansen is not Hanson.
+ *
+ * Threads: any; blocks. Everything lies in ctx->arena. */
+#ifndef SHOAL_SERVER_RAG_RETRIEVE_SPELLING_H
+#define SHOAL_SERVER_RAG_RETRIEVE_SPELLING_H
+
+#include "server/rag/retrieve/passages.h"
+
+/* `found` are the passages that the query has found. *out is its text, mended or as it was. Errors
+ * as passages_find's. */
+SHOAL_MUST_CHECK enum shoal_err spelling_mend(struct gateway *g, const struct collection *c,
+                                              const struct query_context *ctx,
+                                              const struct passages_query *q,
+                                              const struct passages *found, struct slice *out,
+                                              struct errbuf *why);
+
+/* Returns how many slips turn `meant` into `typed`, or SIZE_MAX if they are too many for a word of
+ * that length. Both are in lower case. Pure. */
+size_t spelling_slips(struct slice typed, struct slice meant, bool is_name);
+
+#endif

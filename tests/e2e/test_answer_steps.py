@@ -1,0 +1,229 @@
+"""The steps of an answer, and a floor for their quality. The questions are model-labelled.
+
+The small models are the real ones. The language model is a mock provider that says what a test
+has planned."""
+
+import pytest
+from provider import Provider, chunk, stream
+from shoald import ALL_ROLES, Shoald, until
+
+FILES = {
+    "shop/kettle.md": "# Brook kettle\n\nThe Brook kettle holds 1.2 litres. The Brook kettle "
+    "costs 35 euros.\n\n## Warranty\n\nThe Brook kettle has a warranty of two years.\n",
+    "shop/toaster.md": "# Crisp toaster\n\nThe Crisp toaster has four slots. The Crisp toaster "
+    "costs 59 euros.\n\n## Warranty\n\nThe Crisp toaster has a warranty of five years.\n",
+    "leases/fernhill/terms.md": "# Terms\n\nThe deposit is 900 euros.\n",
+    "leases/quayside/terms.md": "# Terms\n\nThe deposit is 1400 euros.\n",
+    "leave-2021.md": "# Leave policy\n\nEmployees get 25 days of holiday a year.\n",
+    "leave-2024.md": "# Leave policy\n\nEmployees get 28 days of holiday a year.\n",
+    "north/gate.md": "# Gate\n\nThe code of the gate is 4471.\n",
+    "south/gate.md": "# Gate\n\nThe code of the gate is 9020.\n",
+    "changes.md": "# Changes\n\n## 2.4.0\n\n- Invoices can be exported as PDF.\n\n## 2.3.0\n\n"
+    "- The calendar shows week numbers.\n",
+    "harbour.md": "# Norvik harbour\n\nThe harbour opens at six in the morning. Fishing inside the "
+    "harbour is not allowed. Visitors can use the showers for free. The harbour master is Ingrid "
+    "Solberg.\n",
+    "ferry.md": "# Selma\n\nSelma is the car ferry to the island of Hitra. It was built by "
+    "Westfjord Marine in 1998.\n",
+    "yard.md": "# Westfjord Marine\n\nWestfjord Marine is a family firm. Its headquarters are in "
+    "Kristiansund.\n",
+    "printer.md": "# Printer\n\nThe password of the printer is on the sticker under the lid.\n",
+    "bibliothek.md": "# Bibliothek\n\nDie Bibliothek liegt am Marktplatz. Bücher dürfen vier "
+    "Wochen lang ausgeliehen werden. Im Lesesaal ist das Essen verboten.\n",
+    "museum.md": "# 博物馆\n\n博物馆位于市中心。博物馆建于1952年。馆内有三个展厅。\n",
+    **{f"backup/{i}/bins.md": "# Bins\n\nThe bins are emptied on Tuesdays.\n" for i in range(6)},
+}
+
+# A question, and what a right answer has. None: the documents do not say.
+QUESTIONS = [
+    ("When does the harbour open?", "six"),
+    ("Who is the harbour master?", "Solberg"),
+    ("How much is the toaster?", "59"),
+    ("How much water fits into the kettle?", "1.2"),
+    ("When was the ferry built?", "1998"),
+    ("Where can I find the printer's password?", "sticker"),
+    ("Which island does Selma go to?", "Hitra"),
+    ("Wo liegt die Bibliothek?", "Marktplatz"),
+    ("Who designed the kettle?", None),
+    ("How many passengers does the ferry carry?", None),
+    ("What is the password of the wifi?", None),
+    ("Wer leitet das Schwimmbad?", None),
+]
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory):
+    kinds = ["embedder", "reranker", "reader", "entailment"]
+    with (
+        Provider(["big-chat"]) as provider,
+        Shoald(
+            tmp_path_factory.mktemp("steps") / "data",
+            roles=ALL_ROLES,
+            kinds=kinds,
+            args=["--provider", f"{provider.url},generator=big-chat"],
+        ) as server,
+    ):
+        server.wait_models()
+        until(lambda: server.ok("GET", "/v1/status")["providers"][0]["up"], [server])
+        server.ok("PUT", "/v1/collections/c", {})
+        documents = [
+            {"id": name, "text": text, "type": "text/markdown"} for name, text in FILES.items()
+        ]
+        server.ok("PUT", "/v1/collections/c/documents", {"documents": documents}, timeout=120)
+        yield server, provider
+
+
+@pytest.fixture
+def ask(running):
+    def call(*turns, effort="quick"):
+        roles = ["user", "assistant"] * len(turns)
+        messages = [{"role": role, "content": text} for role, text in zip(roles, turns)]
+        body = {"messages": messages, "effort": effort}
+        return running[0].ok("POST", "/v1/collections/c/ask?trace=true", body, timeout=120)
+
+    return call
+
+
+@pytest.fixture
+def model_says(running):
+    provider = running[1]
+    provider.requests.clear()
+
+    def plan(text):
+        provider.plan(
+            "chat/completions", stream(chunk(content=text), chunk("stop"), b"data: [DONE]\n\n")
+        )
+        return provider
+
+    return plan
+
+
+def test_the_floor_of_quality(ask):
+    answers = [(ask(question), wanted) for question, wanted in QUESTIONS]
+    missed = [
+        a for a, wanted in answers if not (wanted in a["answer"] if wanted else a["abstained"])
+    ]
+    assert len(missed) <= 1, [a["trace"][0]["detail"] + a["answer"] for a in missed]
+    assert not any(a["verdict"] == "verified" for a in missed)
+    assert sum(a["verdict"] == "verified" for a, _ in answers) >= 2
+
+
+def test_without_an_answer_the_nearest_passage_is_shown_as_such(ask):
+    answer = ask("How many passengers does the ferry carry?")
+    assert (answer["verdict"], answer["answer"]) == ("no_answer", "The documents do not say.")
+    assert answer["nearest"]["document"] == "ferry.md" and answer["citations"] == []
+
+
+def test_a_follow_up_is_about_the_subject_before_it(ask):
+    answer = ask("What does the Crisp toaster cost?", "59 euros.", "How long is its warranty?")
+    assert "five years" in answer["answer"] and "two" not in answer["answer"]
+    assert answer["understood"] == "How long is Crisp toaster's warranty?"
+
+
+def test_typing_errors_are_mended_and_told(ask):
+    answer = ask("where is the printr pasword")
+    assert "sticker" in answer["answer"]
+    assert answer["understood"].lower() == "where is the printer password"
+
+
+def test_the_path_tells_whose_fact_it_is(ask):
+    answer = ask("What is the deposit for Quayside?")
+    assert "1400" in answer["answer"] and "900" not in answer["answer"]
+
+
+def test_a_heading_that_is_the_answer_is_said(ask):
+    answer = ask("In which version did the calendar get week numbers?")
+    assert "2.3.0" in answer["answer"] and "2.4.0" not in answer["answer"]
+
+
+def test_copies_crowd_nothing_out(ask):
+    texts = [p["text"] for p in ask("When are the bins emptied?")["passages"]]
+    assert "Tuesdays" in texts[0] and len(set(texts)) == len(texts) == 5
+
+
+def test_the_newer_edition_answers_unless_a_year_is_asked_for(ask):
+    answer = ask("How many days of holiday do employees get?")
+    assert "28" in answer["answer"] and "25 days" not in answer["answer"]
+    assert "leave-2021.md" in answer["notes"][0]
+    answer = ask("How many days of holiday did employees get in 2021?")
+    assert "25" in answer["answer"] and "28" not in answer["answer"]
+
+
+def test_documents_that_disagree_are_both_shown(ask):
+    answer = ask("What is the code of the gate?")
+    assert answer["verdict"] == "conflicting" and answer["supported"] == 0
+    assert {c["document"] for c in answer["citations"]} == {"north/gate.md", "south/gate.md"}
+    assert "4471" in answer["answer"] and "9020" in answer["answer"]
+
+
+def test_yes_and_no_come_with_their_sentence(ask):
+    answer = ask("Is fishing allowed in the harbour?")
+    assert answer["answer"].startswith("No. ") and "not allowed" in answer["answer"]
+    assert answer["step"] == "entail"
+    assert ask("Can visitors use the showers?")["answer"].startswith("Yes. ")
+
+
+def test_a_name_leads_to_a_second_document(ask):
+    answer = ask("In which town are the headquarters of the firm that built the ferry Selma?")
+    assert answer["step"] == "hop" and "Kristiansund" in answer["answer"]
+    assert [c["document"] for c in answer["citations"]] == ["ferry.md", "yard.md"]
+
+
+def test_other_languages_have_a_reranker_of_their_own(ask):
+    assert "vier Wochen" in ask("Wie lange darf ich Bücher ausleihen?")["answer"]
+    answer = ask("博物馆是哪一年建的？")
+    read = next(step for step in answer["trace"] if "candidates" in step)
+    assert "1952" in answer["answer"] and read["candidates"][0]["regression"] == "multilingual"
+
+
+def test_the_trace_is_given_when_it_is_asked_for(running, ask):
+    question = "Who is the harbour master?"
+    steps = [step["step"] for step in ask(question)["trace"]]
+    assert steps[:3] == ["understand", "retrieve", "read"] and steps[-1] == "verify"
+    path = "/v1/collections/c/ask"
+    assert "trace" not in running[0].ok("POST", path, {"question": question, "effort": "quick"})
+    status, refusal = running[0].call("POST", path, {"question": question, "effort": "some"})
+    assert status == 400 and "thorough" in refusal["status"]["error"]
+
+
+def test_a_verified_answer_needs_no_language_model(ask, model_says):
+    provider = model_says("It is Ingrid Solberg [1].")
+    answer = ask("Who is the harbour master?", effort="auto")
+    assert answer["verdict"] == "verified" and not provider.sent("chat/completions")
+
+
+def test_the_language_model_is_asked_after_a_refusal_and_sees_the_conversation(ask, model_says):
+    turns = ["What is Norvik like?", "It is a fishing town.", "I smell. Any help for sailors?"]
+    assert ask(*turns)["abstained"]
+    provider = model_says("Visitors can use the showers for free [1].")
+    answer = ask(*turns, effort="auto")
+    assert answer["generated"] and answer["step"] == "write" and "showers" in answer["answer"]
+    assert (
+        "Assistant: It is a fishing town."
+        in provider.sent("chat/completions")[0]["messages"][1]["content"]
+    )
+
+
+@pytest.mark.parametrize(
+    "written, is_said",
+    [
+        ("Westfjord Marine built Selma in 1998 [1].", True),
+        ("Westfjord Marine built Selma in 1989 [1].", False),
+        ("Selma was built by Harland [1].", False),
+        ("Selma was not built by Westfjord Marine [1].", False),
+    ],
+)
+def test_a_sentence_of_the_model_is_said_if_a_passage_entails_it(ask, model_says, written, is_said):
+    model_says(written)
+    answer = ask("Who built Selma?", effort="thorough")
+    assert answer["generated"] == is_said == (written in answer["answer"])
+    assert "Westfjord Marine" in answer["answer"]
+
+
+def test_a_true_sentence_beside_the_point_is_not_supported(ask, model_says):
+    model_says("The harbour opens at six in the morning [1].")
+    answer = ask("Who is the harbour master?", effort="thorough")
+    assert answer["verdict"] == "unverified" and (answer["supported"], answer["unsupported"]) == (
+        0,
+        1,
+    )

@@ -1,0 +1,294 @@
+/* Understanding a question: its conversation, the kind of its answer, its statement, its slips. */
+#include "base/rand.h"
+#include "server/rag/answer/answer_kind.h"
+#include "server/rag/answer/conversation.h"
+#include "server/rag/answer/statement.h"
+#include "server/rag/answer/verify.h"
+#include "server/rag/retrieve/spelling.h"
+#include "server/rag/retrieve/word_index.h"
+#include "tests/support/heap.h"
+#include "tests/support/seed.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#define LEN_OF(list) (sizeof(list) / sizeof((list)[0]))
+#define TURNS_MAX 4
+
+static struct arena arena;
+
+static int setup(void **state)
+{
+    (void)state;
+    arena_init(&arena, 16u << 20);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    arena_release(&arena);
+    return test_heap_live() == 0 ? 0 : -1;
+}
+
+static void assert_text(struct slice text, const char *wanted)
+{
+    assert_string_equal(text.len == 0 ? "" : arena_strndup(&arena, text.data, text.len), wanted);
+}
+
+/* The last of the turns is the question. */
+static struct follow_up resolve(const char *const turns[TURNS_MAX])
+{
+    struct chat_message history[2 * TURNS_MAX];
+    struct follow_up whole;
+    size_t len = 0;
+    for (; len + 1 < TURNS_MAX && turns[len + 1] != NULL; len++) {
+        history[2 * len] = (struct chat_message){ .role = SLICE_LIT("user"),
+                                                  .content = slice_from_str(turns[len]) };
+        history[2 * len + 1] = (struct chat_message){ .role = SLICE_LIT("assistant"),
+                                                      .content = SLICE_LIT("Ask Someone Else.") };
+    }
+    assert_int_equal(
+        conversation_resolve(history, 2 * len, slice_from_str(turns[len]), &arena, &whole),
+        SHOAL_OK);
+    return whole;
+}
+
+static void test_a_follow_up_gets_its_subject(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *turns[TURNS_MAX];
+        const char *whole;
+    } cases[] = {
+        { { "How much water does the Brook kettle hold?", "How long is its warranty?" },
+          "How long is Brook kettle's warranty?" },
+        { { "How many slots does the Crisp toaster have?", "How much does it cost?" },
+          "How much does Crisp toaster cost?" },
+        { { "How much does the Brook kettle cost?", "What about the toaster?" },
+          "How much does the toaster cost?" },
+        { { "What is the default timeout?", "Thanks!", "How do I disable it?" },
+          "How do I disable default timeout?" },
+        { { "Who runs the ferry?", "Is it free?", "When does it leave?" },
+          "When does ferry leave?" },
+        { { "When are elections held in Monterey Park?", "Who can vote there?" },
+          "Who can vote in Monterey Park?" },
+        { { "Who built the tower?", "And when?" }, "Who built the tower? And when?" },
+        { { "Was kostet der Wasserkocher?", "Wie lang ist seine Garantie?" },
+          "Wie lang ist seine Garantie (Wasserkocher)?" },
+    };
+    for (size_t i = 0; i < LEN_OF(cases); i++) {
+        assert_text(resolve(cases[i].turns).question, cases[i].whole);
+    }
+}
+
+static void test_a_whole_question_stays_and_has_a_topic(void **state)
+{
+    (void)state;
+    static const char *const questions[] = {
+        "Where do visitors park?",
+        "Is there a lift?",
+        "How long does it take to walk to the station?",
+        "Who founded Norvik, and where is its harbour?",
+        "Which is the lid that fits the pot?",
+    };
+    for (size_t i = 0; i < LEN_OF(questions); i++) {
+        const char *const turns[TURNS_MAX] = { "What does the kettle cost?", questions[i] };
+        const struct follow_up whole = resolve(turns);
+        assert_text(whole.question, questions[i]);
+        assert_text(whole.topic, turns[0]);
+    }
+}
+
+static void test_the_kind_of_answer_is_told(void **state)
+{
+    (void)state;
+    static const struct {
+        enum answer_kind kind;
+        const char *question;
+    } cases[] = {
+        { ANSWER_KIND_DATE, "When does the harbour open?" },
+        { ANSWER_KIND_DATE, "The man who built it died in what year?" },
+        { ANSWER_KIND_DATE, "Do you know when it opens?" },
+        { ANSWER_KIND_DATE, "En quelle année le port a-t-il ouvert ?" },
+        { ANSWER_KIND_DATE, "港口是什么时候开放的？" },
+        { ANSWER_KIND_NUMBER, "In which version was it added?" },
+        { ANSWER_KIND_NUMBER, "Wie viele Boote passen hinein?" },
+        { ANSWER_KIND_NAME, "Who built it when he was young?" },
+        { ANSWER_KIND_YES_NO, "That is fine. Is the harbour open on Sundays?" },
+        { ANSWER_KIND_YES_NO, "can you fish there or not" },
+        { ANSWER_KIND_ANY, "Was kostet es, ein Boot zu mieten?" },
+        { ANSWER_KIND_ANY, "Is the door red or green?" },
+        { ANSWER_KIND_ANY, "What is the name of the ferry?" },
+        { ANSWER_KIND_STEPS, "Can you tell me how to moor a boat?" },
+        { ANSWER_KIND_EXPLANATION, "Could you explain the fees?" },
+        { ANSWER_KIND_EXPLANATION, "What is a bollard?" },
+    };
+    for (size_t i = 0; i < LEN_OF(cases); i++) {
+        struct slice asking;
+        const enum answer_kind kind = answer_kind_of(slice_from_str(cases[i].question), &asking);
+        if (kind != cases[i].kind) {
+            fail_msg("%s wants %s", cases[i].question, answer_kind_word(kind));
+        }
+    }
+}
+
+static bool has_kind(enum answer_kind kind, const char *question, const char *text)
+{
+    struct words asked;
+    bool has = false;
+    assert_int_equal(words_of(slice_from_str(question), &arena, &asked), SHOAL_OK);
+    assert_int_equal(answer_kind_is_in(kind, &asked, slice_from_str(text), &arena, &has), SHOAL_OK);
+    return has;
+}
+
+static void test_what_the_question_has_is_no_answer_to_it(void **state)
+{
+    (void)state;
+    assert_true(has_kind(ANSWER_KIND_DATE, "When is pier 4 shut?", "Pier 4 is shut on Mondays."));
+    assert_false(has_kind(ANSWER_KIND_DATE, "When is pier 4 shut?", "Pier 4 is often shut."));
+    assert_true(has_kind(ANSWER_KIND_NUMBER, "Combien de mois ?", "Il a duré huit mois."));
+    assert_true(has_kind(ANSWER_KIND_NAME, "Who runs Norvik?", "Solberg runs Norvik."));
+    assert_false(has_kind(ANSWER_KIND_NAME, "Who runs Norvik?", "The town of Norvik is well run."));
+}
+
+static void test_a_question_becomes_a_statement(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        { "Is the harbour open?", "the harbour is open." },
+        { "is there a lift in the tower", "there is a lift in the tower." },
+        { "Does the kettle have a lid?", "the kettle have a lid." },
+        { "Can I fish from the pier?", "I can fish from the pier." },
+        { "Was the bank of the river flooded in May?",
+          "the bank of the river was flooded in May." },
+        { "Isn't it free?", "it is free." },
+    };
+    for (size_t i = 0; i < LEN_OF(cases); i++) {
+        struct slice statement;
+        assert_int_equal(statement_of(slice_from_str(cases[i][0]), &arena, &statement), SHOAL_OK);
+        assert_text(statement, cases[i][1]);
+    }
+}
+
+static void test_a_question_and_its_answer_become_a_statement(void **state)
+{
+    (void)state;
+    static const char *const cases[][3] = {
+        { "Who built the tower?", "Burgi", "Burgi built the tower." },
+        { "When did it open?", "1901", "it open in 1901." },
+        { "How many boats fit in?", "40", "40 boats fit in." },
+        { "If it rains, what is shut?", "the pier", "If it rains the pier is shut." },
+        { "Name the pier.", "Pier 4", "" },
+    };
+    for (size_t i = 0; i < LEN_OF(cases); i++) {
+        struct slice statement;
+        assert_int_equal(statement_with(slice_from_str(cases[i][0]), slice_from_str(cases[i][1]),
+                                        &arena, &statement),
+                         SHOAL_OK);
+        assert_text(statement, cases[i][2]);
+    }
+}
+
+static size_t slips(const char *typed, const char *meant, bool is_name)
+{
+    return spelling_slips(slice_from_str(typed), slice_from_str(meant), is_name);
+}
+
+static void test_slips_are_few_and_change_no_name(void **state)
+{
+    (void)state;
+    assert_int_equal(slips("pasword", "password", false), 1);
+    assert_int_equal(slips("reciepts", "receipts", false), 1);
+    assert_int_equal(slips("pribter", "printer", false), 1);
+    assert_int_equal(slips("acomodation", "accommodation", false), 2);
+    assert_int_equal(slips("toaster", "roaster", false), SIZE_MAX);
+    assert_int_equal(slips("wifi", "wiki", false), SIZE_MAX);
+    assert_int_equal(slips("linadu", "lindau", true), 1);
+    assert_int_equal(slips("hanson", "hansen", true), SIZE_MAX);
+}
+
+static bool holds(const char *sentence, const char *passage)
+{
+    const struct slice text = slice_from_str(passage);
+    bool out = false;
+    assert_int_equal(verify_exactly(slice_from_str(sentence), &text, 1, true, &arena, &out),
+                     SHOAL_OK);
+    return out;
+}
+
+static void test_numbers_and_names_are_checked_exactly(void **state)
+{
+    (void)state;
+    static const char passage[] = "Ola Nilsen paid 1,200 crowns for four mills.";
+    assert_true(holds("The price of 4 mills was 1200 crowns, paid by Nilsen.", passage));
+    assert_false(holds("He paid 1,300 crowns.", passage));
+    assert_false(holds("It was paid by Olsen.", passage));
+}
+
+static void test_a_path_gives_its_words(void **state)
+{
+    (void)state;
+    char room[WORD_INDEX_PATH_MAX];
+    char deep[3 * WORD_INDEX_PATH_MAX];
+    assert_text(word_index_path(SLICE_LIT("/deals/Lake_side/terms-2.md"), room),
+                "deals Lake side terms 2");
+    assert_text(word_index_path(SLICE_LIT("release 1.2"), room), "release 1.2");
+    memset(deep, 'a', sizeof(deep));
+    memcpy(deep + sizeof(deep) - 8, "/end.txt", 8);
+    assert_text(word_index_path(slice_make(deep, sizeof(deep)), room), "end");
+}
+
+static void test_any_words_are_taken(void **state)
+{
+    (void)state;
+    static const char *const pieces[] = { "is", "it",  "the",  "of",    "what",  "about", "and",
+                                          "do", "you", "Know", ",",     "?",     "\xff",  "l'",
+                                          "它", "lid", "that", "there", "can't", "tell",  "me" };
+    struct rand_seeded r;
+    rand_seeded_init(&r, test_seed());
+    for (int round = 0; round < 300; round++) {
+        char texts[TURNS_MAX][128] = { "" };
+        const char *turns[TURNS_MAX];
+        for (size_t i = 0; i < TURNS_MAX; i++) {
+            size_t len = 0;
+            for (uint64_t n = rand_below(&r.source, 8); n > 0; n--) {
+                const char *piece = pieces[rand_below(&r.source, LEN_OF(pieces))];
+                len = slice_put(texts[i], sizeof(texts[i]), len, slice_from_str(piece));
+                len = slice_put(texts[i], sizeof(texts[i]), len, SLICE_LIT(" "));
+            }
+            turns[i] = texts[i];
+        }
+        const struct slice question = resolve(turns).question;
+        struct slice asking;
+        struct slice statement;
+        (void)answer_kind_of(question, &asking);
+        assert_true(asking.len <= question.len);
+        assert_int_equal(statement_of(asking, &arena, &statement), SHOAL_OK);
+        assert_int_equal(statement_with(question, SLICE_LIT("x"), &arena, &statement), SHOAL_OK);
+        arena_reset(&arena);
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_a_follow_up_gets_its_subject),
+        TEST(test_a_whole_question_stays_and_has_a_topic),
+        TEST(test_the_kind_of_answer_is_told),
+        TEST(test_what_the_question_has_is_no_answer_to_it),
+        TEST(test_a_question_becomes_a_statement),
+        TEST(test_a_question_and_its_answer_become_a_statement),
+        TEST(test_slips_are_few_and_change_no_name),
+        TEST(test_numbers_and_names_are_checked_exactly),
+        TEST(test_a_path_gives_its_words),
+        TEST(test_any_words_are_taken),
+    };
+    return cmocka_run_group_tests_name("understand", tests, NULL, NULL);
+}
