@@ -1,0 +1,168 @@
+"""Asks sets of questions with `?trace=true`, keeps the responses, and judges any text by the rule
+of its question.
+
+    answer_traces.py OUT.jsonl FOLDER.. [--half tune|judge] [--sets NAME..] [--data DIR]
+
+A FOLDER has a folder for each set, with documents.jsonl and questions.jsonl as `shoal eval` reads
+them; answer_sources.py makes such folders. With --half, that half of the sets `qa` and `everyday`
+of part_answers.py is asked too.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import re
+import tempfile
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import answer_ask
+import part_answers
+from answer_judge import is_right, words_of
+from common import ROOT, read_json_lines
+
+from server import Server
+
+Line = dict[str, Any]
+
+# An answer is right if it has this share of the words of a sentence that the labellers marked.
+EVIDENCE_SHARE = 0.7
+# It is right by a reference answer if they share so many words, which are half of either's.
+REFERENCE_WORDS = 3
+QA_QUESTIONS, QA_WITHOUT_ANSWER = 80, 50
+SMALL_WORDS = frozenset(
+    words_of(
+        "of to in on at by for from with and or but as is are was were be been it its this that these "
+        "those you your we our they their he she his her i my not no do does did can may will would "
+        "should have has had if so than then there which who what when where how also such any all "
+        "more other about into documents say"
+    )
+)
+
+
+def stems(text: str) -> set[str]:
+    return {word[:5] for word in words_of(re.sub(r"\[\d+\]", "", text)) if word not in SMALL_WORDS}
+
+
+def says(question: Line, text: str) -> bool:
+    """Whether the text is a right answer."""
+    rule, answers = question.get("judge", "any"), question["answers"]
+    if not answers:
+        return False
+    if rule == "yes-no":
+        return re.match(rf"{answers[0]}[.,]", text, re.IGNORECASE) is not None
+    if rule == "number":
+        wanted = abs(float(answers[0]))
+        numbers = [float(n) for n in re.findall(r"\d+(?:\.\d+)?", text.replace(",", ""))]
+        return any(abs(n - wanted) < 0.006 or abs(n - 100 * wanted) < 0.6 > wanted for n in numbers)
+    if rule == "evidence":
+        return any(
+            len(stems(text) & marked) >= EVIDENCE_SHARE * len(marked)
+            for marked in map(stems, question["evidence"])
+        )
+    if rule == "reference":
+        asked = stems(question["messages"][-1]["content"])
+        said, reference = stems(text) - asked, stems(answers[0]) - asked
+        return len(said & reference) >= max(REFERENCE_WORDS, min(len(said), len(reference)) / 2)
+    # That rule reads a whole date as one word, in which it would not find the year.
+    return any(
+        is_right(form, [answers] if rule == "all" else answers)
+        for form in (text, re.sub(r"\b(\d{4})\b", r"; \1", text))
+    )
+
+
+@dataclass
+class Traced:
+    set: str
+    question: Line
+    response: Line
+
+    @property
+    def candidates(self) -> list[Line]:
+        """Those that the answer was chosen from."""
+        return [c for step in self.response["trace"] for c in step.get("candidates", [])]
+
+
+def read_traces(path: Path) -> list[Traced]:
+    return [Traced(**line) for line in read_json_lines(path)]
+
+
+def own_questions(server: Server, args: argparse.Namespace, name: str) -> Iterator[Line]:
+    """Stores a set of part_answers.py, and yields its questions."""
+    options = part_answers.parse(["--half", args.half, "--qa", str(args.qa)])
+    if name == "qa":
+        options.questions, options.others = QA_QUESTIONS, QA_WITHOUT_ANSWER
+    answers = part_answers.load(name, options.qa, part_answers.cache_folder())
+    answer_ask.store(server, args.bin / "shoal", answers)
+    sample = part_answers.sample(options, answers.questions)
+    for q in part_answers.askable(sample, answer_ask.stored_texts(server)):
+        yield {
+            "id": q.id,
+            "question": q.text,
+            "answers": q.answers,
+            "documents": [q.document],
+            "language": q.language,
+            **answer_ask.body_of(q),
+        }
+
+
+def folder_questions(server: Server, folder: Path) -> Iterator[Line]:
+    documents = read_json_lines(folder / "documents.jsonl")
+    answer_ask.store_texts(server, [{k: v for k, v in d.items() if v} for d in documents])
+    yield from read_json_lines(folder / "questions.jsonl")
+
+
+def ask_all(server: Server, args: argparse.Namespace) -> Iterator[Traced]:
+    folders = [
+        path for folder in args.folders for path in sorted(folder.iterdir()) if path.is_dir()
+    ]
+    sets: list[tuple[str, str, Iterator[Line]]] = [
+        (f.name, f"{f.parent.name}-{f.name}", folder_questions(server, f)) for f in folders
+    ]
+    sets += [
+        (name, name, own_questions(server, args, name)) for name in ("qa", "everyday") if args.half
+    ]
+    for name, collection, questions in sets:
+        answer_ask.COLLECTION = collection
+        for q in questions if name in (args.sets or [name]) else []:
+            body = {key: q[key] for key in ("question", "messages", "filter") if key in q}
+            path = f"/v1/collections/{collection}/ask?trace=true&timeout=600"
+            yield Traced(name, q, server.call("POST", path, {**body, "effort": args.effort}))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("out", type=Path)
+    parser.add_argument("folders", type=Path, nargs="*")
+    parser.add_argument("--half", choices=["tune", "judge"])
+    parser.add_argument("--sets", nargs="+", help="ask only these")
+    parser.add_argument("--qa", type=Path, default=ROOT.parent / "shared/data/qa")
+    parser.add_argument("--effort", default="auto", choices=["quick", "auto", "thorough"])
+    parser.add_argument("--bin", type=Path, default=ROOT / "build/bin")
+    parser.add_argument("--shoald", default="", help="more options of the server")
+    parser.add_argument(
+        "--data", type=Path, help="keep the stored documents there for the next run"
+    )
+    args = parser.parse_args()
+    with (
+        tempfile.TemporaryDirectory() as scratch,
+        args.out.open("w", buffering=1) as out,
+        Server(
+            args.bin / "shoald",
+            args.data or Path(scratch) / "data",
+            part_answers.ROLES,
+            tuple(args.shoald.split()),
+        ) as server,
+    ):
+        server.wait_models()
+        for traced in ask_all(server, args):
+            print(json.dumps(vars(traced)), file=out)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,320 @@
+"""Fits the confidence of answers, and writes it into server/rag/calibration.c.
+
+    fit_answers.py TRACES.jsonl..                   prints what a fit would give
+    fit_answers.py TRACES.jsonl.. --write           and writes it
+    fit_answers.py TRACES.jsonl.. --judge [--plot FILE.svg]   judges the answers as they were given
+
+answer_traces.py makes the traces. Each candidate in them is labelled by the rule of its question,
+and each logistic regression of server/rag/calibration.h is fitted to its candidates. A regression
+for fewer models is fitted to the same candidates without the features of the missing ones. The two
+thresholds and the printed table come from cross-validation: no question is judged by weights that
+it was fitted with.
+"""
+
+from __future__ import annotations
+
+import argparse
+import statistics
+import zlib
+from dataclasses import dataclass
+from pathlib import Path
+
+import numpy as np
+from answer_traces import Traced, read_traces, says
+from common import ROOT
+from numpy.typing import NDArray
+from plot_confidence import plot_confidence
+
+Vector = NDArray[np.float64]
+CALIBRATION = ROOT / "server/rag/calibration.c"
+BEGIN = "    /* bench/fit_answers.py writes from here. */\n"
+END = "    /* bench/fit_answers.py writes up to here. */\n"
+FOLDS = 5
+RIDGE = 1.0
+# Of the verified answers so many must be right. A wrong answer costs less than a right one is
+# worth, since one near the threshold is marked as unverified, and shows its sentence.
+VERIFIED_RIGHT = 0.92
+WRONG_COST = 0.7
+# These sets are of files as users have them. The others are of encyclopedias, and larger.
+SET_WEIGHTS = {"notes": 3, "everyday": 2}
+
+# The features of a regression, each with the sign that its weight must have, or 0 for either. The
+# signs keep a fit from learning the accidents of its sets.
+WORDS = {
+    "bias": 0,
+    "sentence_overlap": 1,
+    "passage_overlap": 1,
+    "overlap_gap": -1,
+    "cosine": 1,
+    "topic": 1,
+    "kind_fits": 1,
+    "kind_missing": -1,
+    "names_missing": -1,
+    "has_code": 1,
+    "rest_overlap": 1,
+    "row_overlap": 1,
+    "is_headed": 1,
+    "is_pair": 1,
+    "follows_up": 0,
+    "not_prose": 0,
+    "is_open": 0,
+    "question_words": 0,
+    "answer_bytes": 0,
+}
+RERANKER = {
+    "sentence_logit": 1,
+    "sentence_gap": -1,
+    "sentence_lead": 1,
+    "passage_logit": 1,
+    "passage_gap": -1,
+}
+READER = {
+    "reader_score": 1,
+    "has_words": 1,
+    "words_score": 1,
+    "open_score": 0,
+    "entailed": 1,
+    "sure_words": 1,
+    "open_words": 0,
+    "words_unfit": -1,
+    "hop_gain": -1,
+    "hop_by_title": -1,
+}
+HOP = {
+    "bias": 0,
+    "sentence_logit": 1,
+    "passage_gap": -1,
+    "reader_score": 1,
+    "passage_overlap": 1,
+    "hop_gain": 1,
+    "hop_by_title": 1,
+    "kind_missing": -1,
+    "names_missing": -1,
+    "question_words": 1,
+    "entailed": 1,
+    "rest_overlap": 1,
+    "follows_up": 0,
+    "words_unfit": -1,
+}
+YES_NO = {
+    "bias": 0,
+    "says_yes": 0,
+    "sentence_entails": 1,
+    "sentence_denies": -1,
+    "passage_entails": 1,
+    "passage_denies": -1,
+    "negated": -1,
+    "echoes": 1,
+    "ranks": 1,
+    "passage_logit": 1,
+    "passage_overlap": 1,
+}
+# A regression has its features, and the regressions whose candidates it is fitted to.
+REGRESSIONS = {
+    "full": (WORDS | RERANKER | READER, ["full"]),
+    "reader": (WORDS | READER, ["full"]),
+    "reranker": (WORDS | RERANKER, ["full"]),
+    "multilingual": (WORDS | RERANKER, ["multilingual"]),
+    "words": (WORDS, ["full", "multilingual"]),
+    "hop": (HOP, ["hop"]),
+    "yes_no": (YES_NO, ["yes_no"]),
+}
+
+
+@dataclass
+class Sample:
+    regression: str
+    features: dict[str, float]
+    is_right: bool
+    fold: int
+    weight: int
+
+
+@dataclass
+class Outcome:
+    """The best try at a question."""
+
+    set: str
+    is_answerable: bool
+    confidence: float
+    is_right: bool
+    may_be_verified: bool = True
+
+
+def sigmoid(x: Vector) -> Vector:
+    return np.reciprocal(1 + np.exp(-x), dtype=np.float64)
+
+
+def newton(x: Vector, y: Vector) -> Vector:
+    """Logistic regression with a ridge."""
+    weights = np.zeros(x.shape[1])
+    for _ in range(25):
+        p = sigmoid(x @ weights)
+        curvature = (x.T * (p * (1 - p))) @ x + RIDGE * np.eye(len(weights))
+        weights -= np.linalg.solve(curvature, x.T @ (p - y) + RIDGE * weights)
+    return weights
+
+
+def fit(name: str, samples: list[Sample]) -> dict[str, float]:
+    """Drops the feature whose weight has the wrong sign most, until none has."""
+    signs, sources = REGRESSIONS[name]
+    own = [s for s in samples if s.regression in sources for _ in range(s.weight)]
+    y = np.array([float(s.is_right) for s in own])
+    names = list(signs)
+    while True:
+        x = np.array([[s.features.get(n, 0.0) for n in names] for s in own]).reshape(-1, len(names))
+        weights = newton(x, y)
+        agreement = weights * [signs[n] for n in names]
+        if agreement.min() >= 0:
+            return dict(zip(names, weights.tolist(), strict=True))
+        del names[int(agreement.argmin())]
+
+
+def samples_of(traced: Traced) -> list[Sample]:
+    fold = zlib.crc32(f"{traced.set}{traced.question.get('documents')}".encode()) % FOLDS
+    weight = SET_WEIGHTS.get(traced.set, 1)
+    return [
+        Sample(c["regression"], c["features"], says(traced.question, c["text"]), fold, weight)
+        for c in traced.candidates
+    ]
+
+
+def as_given(traced: Traced) -> Outcome:
+    r = traced.response
+    is_right = not r["abstained"] and says(traced.question, r["answer"])
+    return Outcome(traced.set, bool(traced.question["answers"]), r["confidence"], is_right)
+
+
+def cross_validate(traces: list[Traced], samples: list[list[Sample]]) -> list[Outcome]:
+    """An answer of a step without candidates, such as a calculation, counts as it was given."""
+    flat = [s for own in samples for s in own]
+    weights = [
+        {name: fit(name, [s for s in flat if s.fold != fold]) for name in REGRESSIONS}
+        for fold in range(FOLDS)
+    ]
+    outcomes = []
+    for traced, own in zip(traces, samples, strict=True):
+        outcome = as_given(traced)
+        if traced.response["step"] in ("read", "hop", "entail"):
+            logits = [
+                sum(w * s.features.get(n, 0) for n, w in weights[s.fold][s.regression].items())
+                for s in own
+            ]
+            best = int(np.argmax(logits))
+            outcome.confidence = float(sigmoid(np.array(logits))[best])
+            outcome.is_right = own[best].is_right
+            # As set_confidence() in server/rag/answer/candidate.c says.
+            outcome.may_be_verified = (
+                own[best].regression != "yes_no" and "is_pair" not in own[best].features
+            )
+        outcomes.append(outcome)
+    return outcomes
+
+
+def choose_thresholds(outcomes: list[Outcome]) -> tuple[float, float]:
+    def worth(least: float) -> float:
+        """Right answers less wrong ones, summed over nearby thresholds so that a few questions do
+        not decide."""
+        return sum(
+            1 if o.is_right else -WRONG_COST
+            for step in range(-10, 11)
+            for o in outcomes
+            if o.confidence >= least + step / 100
+        )
+
+    def share_right(least: float) -> float:
+        """The count and the confidences weigh alike, for a count of few answers is noisy."""
+        above = [
+            (o.is_right + o.confidence) / 2
+            for o in outcomes
+            if o.confidence >= least and o.may_be_verified
+        ]
+        return statistics.fmean(above or [1])
+
+    steps = [step / 100 for step in range(10, 100)]
+    verified_min = min((s for s in steps if share_right(s) >= VERIFIED_RIGHT), default=steps[-1])
+    return max(steps, key=worth), verified_min
+
+
+def show_table(outcomes: list[Outcome], is_given: list[bool], is_verified: list[bool]) -> None:
+    def share(part: list[bool]) -> str:
+        return f"{sum(part) / len(part):.2f} of {len(part)}" if part else "-"
+
+    row = "{:12}{:>16}{:>16}{:>18}{:>16}".format
+    print(row("set", "right", "wrong, of all", "verified: right", "refusals"))
+    for name in [*dict.fromkeys(o.set for o in outcomes), "all"]:
+        own = [
+            t
+            for t in zip(outcomes, is_given, is_verified, strict=True)
+            if name in (t[0].set, "all")
+        ]
+        print(
+            row(
+                name,
+                share([given and o.is_right for o, given, _ in own if o.is_answerable]),
+                share([given and not o.is_right for o, given, _ in own]),
+                share([o.is_right for o, _, verified in own if verified]),
+                share([not given for o, given, _ in own if not o.is_answerable]),
+            )
+        )
+
+
+def write(samples: list[Sample], answer_min: float, verified_min: float) -> None:
+    lines = [".fitted = {", "    .weights = {"]
+    for name in REGRESSIONS:
+        lines.append(f"        [REGRESSION_{name.upper()}] = {{")
+        lines += [
+            f"            [FEATURE_{feature.upper()}] = {weight:.2f}f,"
+            for feature, weight in fit(name, samples).items()
+        ]
+        lines.append("        },")
+    lines += [
+        "    },",
+        f"    .answer_min = {answer_min:.2f}f,",
+        f"    .verified_min = {verified_min:.2f}f,",
+        "},",
+    ]
+    text = CALIBRATION.read_text()
+    fitted = "".join(f"    {line}\n" for line in lines)
+    CALIBRATION.write_text(text[: text.index(BEGIN)] + BEGIN + fitted + text[text.index(END) :])
+
+
+def judge(traces: list[Traced], plot: Path | None) -> None:
+    outcomes = [as_given(t) for t in traces]
+    is_given = [not t.response["abstained"] for t in traces]
+    show_table(outcomes, is_given, [t.response["verdict"] == "verified" for t in traces])
+    waits = [t.response["timings"]["first_token_ms"] for t in traces]
+    print(f"median time to the first words: {statistics.median(waits):.0f} ms")
+    if plot is not None:
+        given = [o for o, is_one in zip(outcomes, is_given, strict=True) if is_one]
+        plot.write_text(plot_confidence([(o.confidence, o.is_right) for o in given]))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("traces", type=Path, nargs="+")
+    parser.add_argument("--write", action="store_true")
+    parser.add_argument("--judge", action="store_true")
+    parser.add_argument("--plot", type=Path)
+    args = parser.parse_args()
+    traces = [traced for path in args.traces for traced in read_traces(path)]
+    if args.judge:
+        judge(traces, args.plot)
+        return
+    samples = [samples_of(traced) for traced in traces]
+    outcomes = cross_validate(traces, samples)
+    answer_min, verified_min = choose_thresholds(outcomes)
+    show_table(
+        outcomes,
+        [o.confidence >= answer_min for o in outcomes],
+        [o.confidence >= verified_min and o.may_be_verified for o in outcomes],
+    )
+    print(f"an answer needs {answer_min}, and a verified one {verified_min}")
+    if args.write:
+        write([s for own in samples for s in own], answer_min, verified_min)
+
+
+if __name__ == "__main__":
+    main()
