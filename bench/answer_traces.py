@@ -35,10 +35,10 @@ REFERENCE_WORDS = 3
 QA_QUESTIONS, QA_WITHOUT_ANSWER = 80, 50
 SMALL_WORDS = frozenset(
     words_of(
-        "of to in on at by for from with and or but as is are was were be been it its this that these "
-        "those you your we our they their he she his her i my not no do does did can may will would "
-        "should have has had if so than then there which who what when where how also such any all "
-        "more other about into documents say"
+        "of to in on at by for from with and or but as is are was were be been it its this that "
+        "these those you your we our they their he she his her i my not no do does did can may "
+        "will would should have has had if so than then there which who what when where how also "
+        "such any all more other about into documents say"
     )
 )
 

@@ -142,7 +142,7 @@ class Outcome:
 
 
 def sigmoid(x: Vector) -> Vector:
-    return np.reciprocal(1 + np.exp(-x), dtype=np.float64)
+    return np.asarray(1 / (1 + np.exp(-x)), dtype=np.float64)
 
 
 def newton(x: Vector, y: Vector) -> Vector:
