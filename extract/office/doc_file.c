@@ -1,5 +1,6 @@
 #include "extract/office/doc_file.h"
 
+#include "extract/letter.h"
 #include "extract/office/binary.h"
 
 #define ARENA_BYTES_MAX (256u << 20)
@@ -150,7 +151,13 @@ void doc_file__release(struct doc_file *f)
 
 enum shoal_err doc_file__text_95(const struct doc_file *f, struct buf *out)
 {
-    enum { TEXT_BEGIN = 0x18, TEXT_END = 0x1C, PIECES = 0x160, IS_IN_PIECES = 0x04 };
+    enum {
+        TEXT_BEGIN = 0x18,
+        TEXT_END = 0x1C,
+        PIECES = 0x160,
+        IS_IN_PIECES = 0x04,
+        IS_UTF16 = 0x1000
+    };
     const struct slice stream = buf_slice(&f->main);
     const uint32_t begin = binary__u32(stream, TEXT_BEGIN);
     const uint32_t end = binary__u32(stream, TEXT_END);
@@ -162,10 +169,18 @@ enum shoal_err doc_file__text_95(const struct doc_file *f, struct buf *out)
     const struct slice pieces = find_pieces(
         binary__part(stream, binary__u32(stream, PIECES), binary__u32(stream, PIECES + 4)));
     const size_t count = pieces.len / 12;
-    for (size_t i = 0; i < count && out->len <= stream.len; i++) {
+    const size_t width = (binary__u16(stream, HEAD_FLAGS) & IS_UTF16) != 0 ? 2 : 1;
+    size_t total = 0;
+    for (size_t i = 0; i < count && total <= stream.len; i++) {
         const uint32_t len = binary__u32(pieces, 4 * i + 4) - binary__u32(pieces, 4 * i);
-        buf_append_slice(
-            out, binary__part(stream, binary__u32(pieces, 4 * (count + 1) + 8 * i + 2), len));
+        const struct slice piece = binary__part(
+            stream, binary__u32(pieces, 4 * (count + 1) + 8 * i + 2), width * len);
+        total += piece.len;
+        if (width == 2) {
+            letter__append_utf16(out, piece);
+        } else {
+            buf_append_slice(out, piece);
+        }
     }
-    return count == 0 || out->len > stream.len ? SHOAL_ENOTFOUND : out->failed;
+    return count == 0 || total > stream.len ? SHOAL_ENOTFOUND : out->failed;
 }

@@ -78,8 +78,8 @@ SHOAL_MUST_CHECK enum shoal_err doc_file__open(struct doc_file *f, struct compou
                                                struct errbuf *why);
 void doc_file__release(struct doc_file *f);
 bool doc_file__is_word_95(const struct doc_file *f);
-/* Appends the characters of such a file, in a code page that it does not name. The errors of a
- * compound_reader. */
+/* Appends the characters of such a file, in UTF-8 or in a code page that it does not name. The
+ * errors of a compound_reader. */
 SHOAL_MUST_CHECK enum shoal_err doc_file__text_95(const struct doc_file *f, struct buf *out);
 /* Returns an empty one if the file has none. */
 struct slice doc_file__table(const struct doc_file *f, enum doc_table table);

@@ -99,6 +99,18 @@ static void write_in_cell(struct word_flow *f, const struct word_paragraph *p, c
     buf_append_slice(&f->cell, buf_slice(&p->text));
 }
 
+/* People use the styles of a table of contents for other text too, which has no page number. */
+static bool is_contents_entry(const struct word_paragraph *p)
+{
+    struct slice text = line_trim(buf_slice(&p->text));
+    const size_t len = text.len;
+    while (text.len > 0 && strchr("0123456789ivx", text.data[text.len - 1]) != NULL) {
+        text.len--;
+    }
+    return p->style.role == DOCX_CONTENTS && text.len > 0 && text.len < len &&
+           strchr("\t .-", text.data[text.len - 1]) != NULL;
+}
+
 bool word_flow__paragraph(struct word_flow *f, struct word_paragraph *p)
 {
     char marker[DOCX_MARKER_MAX] = "";
@@ -106,7 +118,7 @@ bool word_flow__paragraph(struct word_flow *f, struct word_paragraph *p)
     styled_resolve(&p->text, 0);
     p->bold = is_bold ? p->text.len : 0;
     f->rc = f->rc == SHOAL_OK ? p->text.failed : f->rc;
-    if (p->style.role == DOCX_CONTENTS ||
+    if (is_contents_entry(p) ||
         (line_is_blank(buf_slice(&p->text)) && p->style.role != DOCX_CODE)) {
         return false;
     }

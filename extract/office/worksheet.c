@@ -103,6 +103,7 @@ void worksheet__merge(struct worksheet *w, struct cell_range range)
 
 void worksheet__link(struct worksheet *w, struct cell_range range, struct slice address)
 {
+    address = line_from(address, line_begins(address, "mailto:") ? strlen("mailto:") : 0);
     const char *link = address.len == 0 ? NULL
                                         : arena_strndup(&w->arena, address.data, address.len);
     w->has_lost_areas = w->has_lost_areas || (link == NULL && address.len > 0);

@@ -82,7 +82,8 @@ static void unescape(struct buf *text)
             text->data[len++] = text->data[i++];
             continue;
         }
-        const uint32_t letter = (uint32_t)strtoul(at + 2, NULL, 16);
+        const char digits[] = { at[2], at[3], at[4], at[5], '\0' };
+        const uint32_t letter = (uint32_t)strtoul(digits, NULL, 16);
         const bool is_control = letter < ' ' && letter != '\n' && letter != '\r';
         len += letter__put(text->data + len, is_control ? ' ' : letter);
         i += ESCAPE_LEN;

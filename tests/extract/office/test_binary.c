@@ -191,6 +191,13 @@ static void test_word_95_is_bare_text_with_a_warning(void **state)
     assert_non_null(strstr(c.warnings, "Word 6 or 95"));
     buf_release(&c.text);
     buf_release(&file);
+    /* A quick save leaves pieces, which may be in UTF-16. */
+    buf_reset(&streams[2]);
+    pack(&streams[2], "hhzhziibiiihihw", 0xA5DC, 104, 6, 0x1004, 0x154, 0x168, 21, 2, 16, 0, 5, 0,
+         0x17D, 0, "Caf\xE9\r");
+    binary_write(&file, BINARY_DOC, streams);
+    check_converted("file", buf_slice(&file), "<p>Café</p>\n");
+    buf_release(&file);
 }
 
 /* --- Excel ------------------------------------------------------------------------------------ */

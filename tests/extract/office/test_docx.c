@@ -50,6 +50,7 @@ static void test_styles_and_lists_are_told(void **state)
         { "word/document.xml",
           "<w:document " WORD "><w:body>"
           "<w:p><w:pPr><w:pStyle w:val='V1'/></w:pPr><w:r><w:t>Pay 3</w:t></w:r></w:p>"
+          "<w:p><w:pPr><w:pStyle w:val='V1'/></w:pPr><w:r><w:t>No entry.</w:t></w:r></w:p>"
           "<w:p><w:pPr><w:pStyle w:val='berschrift1'/></w:pPr><w:r><w:t>Pay</w:t></w:r></w:p>"
           "<w:p><w:pPr><w:pStyle w:val='Mine'/></w:pPr><w:r><w:t>Extra</w:t></w:r></w:p>"
           "<w:p><w:pPr><w:pStyle w:val='Mine'/></w:pPr><w:r><w:t>Travel</w:t></w:r></w:p>"
@@ -67,6 +68,7 @@ static void test_styles_and_lists_are_told(void **state)
         END
     };
     check_archive("test.docx", files,
+                  "<p>No entry.</p>\n"
                   "<h1>1 Pay</h1>\n<h2>1.1 Extra</h2>\n<h2>1.2 Travel</h2>\n<h1>2 Leave</h1>\n"
                   "<h2>2.1 Sick</h2>\n<ul><li>a) call</li>\n<ul><li>early</li>\n</ul>\n"
                   "<li>b) rest</li>\n</ul>\n<pre>\nif x:\n  rest()</pre>\n");
