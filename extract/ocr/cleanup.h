@@ -9,10 +9,13 @@
 #include "base/err.h"
 #include "extract/ocr/tesseract.h"
 
+#define CLEANUP_PAPER 200 /* of 255 */
+
 struct clean_picture {
-    PIX *gray;     /* the caller destroys it; NULL: the picture has no lines of letters */
+    PIX *gray;     /* the caller destroys it; NULL: the picture has no text */
     float scale;   /* its pixels for each one of the original */
     unsigned turn; /* 1 if it was turned clockwise by a quarter; it may still be upside down */
+    int height;    /* the median of its letters, in pixels */
     int dpi;       /* at which its letters would have a usual size */
 };
 

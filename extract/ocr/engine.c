@@ -220,6 +220,8 @@ static enum shoal_err read_word(const TessIterator *at, int dpi, struct arena *a
                                                     &unused, &points, &unused);
     out->x0 = (float)box[0];
     out->x1 = (float)box[2];
+    out->top = (float)box[1];
+    out->bottom = (float)box[3];
     out->y = (float)(base[1] + base[3]) / 2;
     out->size = points > 0 ? (float)(points * dpi) / 72 : (float)(box[3] - box[1] + 1);
     out->confidence = tess.TessResultIteratorConfidence(at, RIL_WORD);
@@ -254,15 +256,15 @@ static enum shoal_err read_words(TessIterator *at, int dpi, struct arena *arena,
     return out->words == NULL ? SHOAL_ENOMEM : rc;
 }
 
-enum shoal_err engine__read(const char *language, PIX *gray, int dpi, struct arena *arena,
-                            struct ocr_page *out, struct errbuf *why)
+enum shoal_err engine__read(const char *language, int layout, PIX *gray, int dpi,
+                            struct arena *arena, struct ocr_page *out, struct errbuf *why)
 {
     *out = (struct ocr_page){ .len = 0 };
     TessBaseAPI *api = find_engine(language, find_language(slice_from_str(language)));
     if (api == NULL) {
         return err_set(why, SHOAL_EPARSE, "Tesseract cannot load the language %s", language);
     }
-    tess.TessBaseAPISetPageSegMode(api, PSM_AUTO);
+    tess.TessBaseAPISetPageSegMode(api, layout);
     tess.TessBaseAPISetImage2(api, gray);
     tess.TessBaseAPISetSourceResolution(api, dpi);
     enum shoal_err rc = tess.TessBaseAPIRecognize(api, NULL) == 0

@@ -24,9 +24,10 @@ bool engine__has(const char *language);
 /* Writes "tesseract-ocr-chi-sim" for "chi_sim". */
 void engine__package(struct slice language, char *out, size_t size);
 
-/* Reads a gray picture in an installed language, or in the given ones. It sets the words, in
- * pixels, and the confidence. The words lie in the arena. SHOAL_ENOMEM, SHOAL_EPARSE. */
-SHOAL_MUST_CHECK enum shoal_err engine__read(const char *language, PIX *gray, int dpi,
+/* Reads a gray picture in an installed language, or in the given ones. `layout` is PSM_AUTO or
+ * PSM_SPARSE_TEXT. It sets the words, in pixels, and the confidence. The words lie in the arena.
+ * SHOAL_ENOMEM, SHOAL_EPARSE. */
+SHOAL_MUST_CHECK enum shoal_err engine__read(const char *language, int layout, PIX *gray, int dpi,
                                              struct arena *arena, struct ocr_page *out,
                                              struct errbuf *why);
 

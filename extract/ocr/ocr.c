@@ -4,6 +4,8 @@
 #include "extract/ocr/cleanup.h"
 #include "extract/ocr/engine.h"
 #include "extract/ocr/language.h"
+#include "extract/ocr/retry.h"
+#include "extract/ocr/ruling.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -14,6 +16,8 @@
 #define CONFIDENCE_POOR 65.0f
 #define CONFIDENCE_NONSENSE 45.0f
 #define LANGUAGES_TRIED_MAX 3 /* of one script */
+#define DROPPED_BYTES_MIN 40  /* that get a warning; a logo or a signature gives fewer */
+#define LIKELY_CAUSES ": they may be blurred, handwritten or in another language"
 #define LACKS_BYTES 64
 #define WARNING_BYTES 256
 
@@ -115,8 +119,8 @@ static enum shoal_err try_reading(struct page_search *s, const char *language, u
     if (turned == NULL) {
         return SHOAL_ENOMEM;
     }
-    const enum shoal_err rc = engine__read(language, turned, s->picture.dpi, s->arena, &page,
-                                           s->why);
+    const enum shoal_err rc = engine__read(language, PSM_AUTO, turned, s->picture.dpi, s->arena,
+                                           &page, s->why);
     tess.pixDestroy(&turned);
     if (rc == SHOAL_OK &&
         (s->language == NULL || page.confidence + head_start > s->best.confidence)) {
@@ -163,6 +167,9 @@ static enum shoal_err try_others(struct page_search *s)
     if (rc == SHOAL_OK && s->best.confidence < CONFIDENCE_POOR) {
         rc = try_reading(s, language, flipped, 0);
     }
+    if (rc == SHOAL_OK && s->best.confidence < CONFIDENCE_POOR && s->picture.turn == 1) {
+        rc = try_reading(s, language, 3, 0); /* as it came: a column of digits looks like a line */
+    }
     s->missing = s->best.confidence < CONFIDENCE_POOR ? s->missing : NULL;
     return rc;
 }
@@ -195,39 +202,84 @@ static enum shoal_err search(struct page_search *s, const struct ocr_document *d
     if (rc == SHOAL_OK && given_languages() == NULL && s->missing == NULL) {
         rc = try_language_of_words(s);
     }
+    if (rc != SHOAL_OK || s->best.confidence < CONFIDENCE_POOR) {
+        return rc;
+    }
+    PIX *upright = tess.pixRotateOrth(s->picture.gray, (int)s->best.turn);
+    rc = upright == NULL
+             ? SHOAL_ENOMEM
+             : retry__run(s->language, upright, s->picture.dpi, s->arena, &s->best, s->why);
+    tess.pixDestroy(&upright);
     return rc;
 }
 
 /* --- the result ------------------------------------------------------------------------------- */
 
-/* Tesseract also reads letters into photos, stamps and handwriting. */
-static void drop_nonsense(struct ocr_page *page)
+/* Tesseract also reads letters into photos, stamps and handwriting. Returns the bytes dropped. */
+static size_t drop_nonsense(struct ocr_page *page)
 {
     size_t kept = 0;
+    size_t dropped = 0;
     for (size_t begin = 0, end = 0; begin < page->len; begin = end) {
-        float above = 0;
+        size_t bytes = 0;
+        float confidence = 0;
         for (; end < page->len && page->words[end].line == page->words[begin].line; end++) {
-            const struct ocr_word *w = &page->words[end];
-            above += (w->confidence - CONFIDENCE_NONSENSE) * (float)w->text.len;
+            confidence += page->words[end].confidence * (float)page->words[end].text.len;
+            bytes += page->words[end].text.len;
         }
-        if (above >= 0) {
-            memmove(page->words + kept, page->words + begin, (end - begin) * sizeof(*page->words));
-            kept += end - begin;
+        if (confidence < CONFIDENCE_NONSENSE * (float)bytes) {
+            dropped += bytes;
+            continue;
+        }
+        memmove(page->words + kept, page->words + begin, (end - begin) * sizeof(*page->words));
+        kept += end - begin;
+    }
+    page->len = kept;
+    return dropped;
+}
+
+/* Among the lines of a table, a bar is the rest of a short one. */
+static void drop_bars(struct ocr_page *page)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < page->len; i++) {
+        if (page->rules_len == 0 || !slice_is(page->words[i].text, "|")) {
+            page->words[kept++] = page->words[i];
         }
     }
     page->len = kept;
 }
 
-static enum shoal_err warn(struct page_search *s)
+/* Brings the places from the cleaned picture to the original one, turned upright. */
+static void place(const struct clean_picture *p, struct ocr_page *page)
+{
+    const float by = 1 / p->scale;
+    for (struct ocr_word *w = page->words; w < page->words + page->len; w++) {
+        w->x0 *= by;
+        w->x1 *= by;
+        w->top *= by;
+        w->bottom *= by;
+        w->y *= by;
+        w->size *= by;
+    }
+    for (size_t i = 0; i < page->rules_len; i++) {
+        const struct ocr_rule r = ruling__turn(page->rules[i], p->gray, page->turn);
+        page->rules[i] = (struct ocr_rule){ r.x0 * by, r.y0 * by, r.x1 * by, r.y1 * by };
+    }
+    page->turn = (p->turn + page->turn) % 4;
+}
+
+static enum shoal_err warn(struct page_search *s, size_t dropped)
 {
     char text[WARNING_BYTES];
     char package[OCR_PACKAGE_BYTES];
     const bool is_poor = s->best.confidence < CONFIDENCE_POOR;
     if (s->missing == NULL) {
-        s->best.warning =
-            is_poor && s->best.len > 0
-                ? "OCR reads it poorly: it may be blurred, handwritten or in another language"
-                : NULL;
+        if (is_poor && dropped + s->best.len > 0) {
+            s->best.warning = "OCR reads its words poorly" LIKELY_CAUSES;
+        } else if (dropped >= DROPPED_BYTES_MIN) {
+            s->best.warning = "OCR cannot read some of its lines" LIKELY_CAUSES;
+        }
         return SHOAL_OK;
     }
     note_lack(s->missing->code);
@@ -253,24 +305,24 @@ enum shoal_err ocr_read(struct ocr_document *document, PIX *gray, struct arena *
     if (rc != SHOAL_OK || s.picture.gray == NULL) {
         return rc;
     }
-    rc = search(&s, document);
-    tess.pixDestroy(&s.picture.gray);
+    struct ocr_rule *rules = NULL;
+    size_t rules_len = 0;
+    rc = ruling__take(&s.picture, arena, &rules, &rules_len);
+    rc = rc == SHOAL_OK ? search(&s, document) : rc;
     if (rc != SHOAL_OK) {
-        return rc;
+        goto done;
     }
     if (s.best.confidence >= CONFIDENCE_POOR) {
         document->language = s.language;
         document->is_upside_down = s.best.turn == 2;
     }
-    rc = warn(&s);
-    drop_nonsense(&s.best);
+    rc = warn(&s, drop_nonsense(&s.best));
     *out = s.best;
-    out->turn = (s.picture.turn + s.best.turn) % 4;
-    for (struct ocr_word *w = out->words; w < out->words + out->len; w++) {
-        w->x0 /= s.picture.scale;
-        w->x1 /= s.picture.scale;
-        w->y /= s.picture.scale;
-        w->size /= s.picture.scale;
-    }
+    out->rules = rules;
+    out->rules_len = rules_len;
+    drop_bars(out);
+    place(&s.picture, out);
+done:
+    tess.pixDestroy(&s.picture.gray);
     return rc;
 }

@@ -1,7 +1,9 @@
 /* OCR: the words in the picture of a page, read by Tesseract.
  *
  *     cleanup.c    finds out whether there is text, and makes its lines level
+ *     ruling.c     takes the lines of tables out of the picture
  *     engine.c     has Tesseract read it
+ *     retry.c      has it read again what it has missed
  *     language.c   tells the language of what was read
  *     ocr.c        tries another turn or language where the result is poor
  *     scan.c       does all this for the pages of a PDF file
@@ -52,15 +54,27 @@ struct ocr_word {
     struct slice text; /* UTF-8, not empty */
     float x0;
     float x1;
+    float top;
+    float bottom;
     float y;          /* of the line that the letters stand on */
     float size;       /* of the font */
     float confidence; /* from 0 to 100 */
     uint32_t line;    /* the same for all words of a line */
 };
 
+/* A straight line of a table or a form. */
+struct ocr_rule {
+    float x0;
+    float y0;
+    float x1;
+    float y1;
+};
+
 struct ocr_page {
     struct ocr_word *words; /* line by line, each in the order of reading */
     size_t len;
+    struct ocr_rule *rules;
+    size_t rules_len;
     float confidence;    /* the mean over its letters */
     unsigned turn;       /* quarters of a circle, clockwise, by which the picture was turned */
     const char *warning; /* why words are wrong or missing; may be NULL */

@@ -12,6 +12,8 @@
 #define FORMS_DEPTH_MAX 8
 
 #define DPI 300.0f
+#define OWN_DPI_MIN 190.0f /* of a scan that is drawn pixel for pixel */
+#define OWN_DPI_MAX 410.0f
 #define LONG_SIDE_MIN 2000.0f /* pixels; some programs give a page any size */
 #define LONG_SIDE_MAX 5000.0f
 
@@ -85,13 +87,40 @@ static void hide_text(FPDF_PAGEOBJECT object, unsigned depth)
     }
 }
 
+/* Returns the pixels for a point. Any other resolution than a scan's own blurs it, which costs the
+ * dots of numbers. */
+static float find_scale(FPDF_PAGE pdfium, float width, float height)
+{
+    float own = 0;
+    for (int i = 0; i < FPDFPage_CountObjects(pdfium); i++) {
+        FPDF_PAGEOBJECT object = FPDFPage_GetObject(pdfium, i);
+        unsigned across = 0;
+        unsigned down = 0;
+        FS_RECTF r;
+        if (FPDFImageObj_GetImagePixelSize(object, &across, &down) &&
+            FPDFPageObj_GetBounds(object, &r.left, &r.bottom, &r.right, &r.top)) {
+            const float area = (r.right - r.left) * (r.top - r.bottom);
+            own = area > COVERED_MIN * width * height
+                      ? fmaxf(own, sqrtf((float)across * (float)down / area))
+                      : own;
+        }
+    }
+    const float long_side = fmaxf(width, height);
+    const bool is_fine = 72 * own >= OWN_DPI_MIN && 72 * own <= OWN_DPI_MAX;
+    return fminf(is_fine ? own : fmaxf(DPI / 72, LONG_SIDE_MIN / long_side),
+                 LONG_SIDE_MAX / long_side);
+}
+
+static int pixels_of(float points, float scale)
+{
+    return (int)fminf(fmaxf(roundf(points * scale), 1), LONG_SIDE_MAX);
+}
+
 static enum shoal_err render(FPDF_PAGE pdfium, bool hides_text, PIX **out)
 {
-    const float long_side = fmaxf(FPDF_GetPageWidthF(pdfium), FPDF_GetPageHeightF(pdfium));
-    const float scale = fminf(fmaxf(long_side * DPI / 72, LONG_SIDE_MIN), LONG_SIDE_MAX) /
-                        long_side;
-    const int width = (int)fminf(fmaxf(FPDF_GetPageWidthF(pdfium) * scale, 1), LONG_SIDE_MAX);
-    const int height = (int)fminf(fmaxf(FPDF_GetPageHeightF(pdfium) * scale, 1), LONG_SIDE_MAX);
+    const float scale = find_scale(pdfium, FPDF_GetPageWidthF(pdfium), FPDF_GetPageHeightF(pdfium));
+    const int width = pixels_of(FPDF_GetPageWidthF(pdfium), scale);
+    const int height = pixels_of(FPDF_GetPageHeightF(pdfium), scale);
     for (int i = 0; hides_text && i < FPDFPage_CountObjects(pdfium); i++) {
         hide_text(FPDFPage_GetObject(pdfium, i), 0);
     }
@@ -117,6 +146,17 @@ static enum shoal_err render(FPDF_PAGE pdfium, bool hides_text, PIX **out)
 static bool is_near(float size, float usual)
 {
     return fabsf(size - usual) <= SIZE_ERROR * usual;
+}
+
+/* Scans that follow typed pages take the size of their text, if they have about that. */
+static void note_typed_size(struct scan *scan, const struct buf *typed)
+{
+    const struct pdf_word *words = (const void *)typed->data;
+    struct pdf_vote vote = { 0, 0 };
+    for (size_t i = 0; i < typed->len / sizeof(*words); i++) {
+        pdf_word__vote(&vote, (struct pdf_vote){ words[i].size, words[i].letters });
+    }
+    scan->usual_size = vote.value;
 }
 
 /* Gives all lines of about the size that most have one and the same, also from page to page. */
@@ -157,6 +197,10 @@ static enum shoal_err recognise(struct scan *scan, FPDF_PAGE pdfium, const struc
             w->x1 *= points;
             w->y *= points;
             w->size *= points * SIZE_OF_LINE;
+        }
+        for (struct ocr_rule *r = out->rules; r < out->rules + out->rules_len; r++) {
+            *r = (struct ocr_rule){ r->x0 * points, r->y0 * points, r->x1 * points,
+                                    r->y1 * points };
         }
         even_sizes(scan, out);
     }
@@ -202,6 +246,23 @@ static struct slice copy_text(struct slice text, bool ends_line, struct arena *a
     return slice_make(copy, text.len);
 }
 
+static enum shoal_err add_rules(const struct ocr_page *read, unsigned turn, struct pdf_page *page)
+{
+    const struct pdf_box at = pdf_box__turn(page->box, 0, turn);
+    struct pdf_drawing drawing = { .lines = { 0 } };
+    buf_init(&drawing.lines, ARENA_BYTES_MAX);
+    for (const struct ocr_rule *r = read->rules; r < read->rules + read->rules_len; r++) {
+        const struct pdf_box line = { at.x0 + r->x0, at.y0 + r->y0, at.x0 + r->x1, at.y0 + r->y1 };
+        pdf_drawing__add_line(&drawing, pdf_box__turn(line, turn, 0));
+    }
+    const enum shoal_err rc = drawing.lines.failed != SHOAL_OK
+                                  ? drawing.lines.failed
+                                  : pdf_rules__make(&drawing, turn, &page->arena,
+                                                    &page->rules[turn]);
+    buf_release(&drawing.lines);
+    return rc;
+}
+
 static enum shoal_err add_words(const struct ocr_page *read, struct pdf_page *page, struct buf *to)
 {
     const unsigned turn = (page->shown_turn + read->turn) % PDF_TURNS;
@@ -224,7 +285,8 @@ static enum shoal_err add_words(const struct ocr_page *read, struct pdf_page *pa
         }
         buf_append(to, &w, sizeof(w));
     }
-    return to->failed;
+    return to->failed != SHOAL_OK || read->rules_len == 0 ? to->failed
+                                                          : add_rules(read, turn, page);
 }
 
 /* --- all -------------------------------------------------------------------------------------- */
@@ -246,6 +308,9 @@ enum shoal_err scan__read(struct scan *scan, FPDF_PAGE pdfium, struct pdf_page *
     struct ocr_page read;
     struct errbuf problem = { 0 };
     if (scan->picture == NULL && !is_scan(pdfium, page, letters)) {
+        if (scan->usual_size == 0) {
+            note_typed_size(scan, words);
+        }
         return SHOAL_OK;
     }
     const char *obstacle = ocr_obstacle();

@@ -12,12 +12,14 @@
 typedef struct tess_api TessBaseAPI;
 typedef struct tess_iterator TessIterator; /* a TessResultIterator, which is a TessPageIterator */
 typedef struct leptonica_pix PIX;
+typedef struct leptonica_box BOX;
 typedef struct leptonica_boxa BOXA;
 
 enum { OEM_DEFAULT = 3 };
-enum { PSM_OSD_ONLY = 0, PSM_AUTO = 3 };
+enum { PSM_OSD_ONLY = 0, PSM_AUTO = 3, PSM_SPARSE_TEXT = 11 };
 enum { RIL_TEXTLINE = 2, RIL_WORD = 3 };
 enum { L_SEVERITY_NONE = 6, L_ROTATE_AREA_MAP = 1, L_BRING_IN_WHITE = 1 };
+enum { PIX_SRC = 0xC };
 
 /* What each returns, its name, and its parameters. */
 #define TESSERACT_FUNCTIONS(X)                                                                    \
@@ -58,7 +60,7 @@ enum { L_SEVERITY_NONE = 6, L_ROTATE_AREA_MAP = 1, L_BRING_IN_WHITE = 1 };
     X(PIX *, pixReadMem, const uint8_t *, size_t)                                                 \
     X(PIX *, pixReadMemTiff, const uint8_t *, size_t, int index)                                  \
     X(PIX *, pixCreate, int width, int height, int depth)                                         \
-    X(PIX *, pixClone, PIX *)                                                                     \
+    X(PIX *, pixCopy, PIX *into, const PIX *)                                                     \
     X(void, pixDestroy, PIX **)                                                                   \
     X(int, pixGetWidth, const PIX *)                                                              \
     X(int, pixGetHeight, const PIX *)                                                             \
@@ -73,6 +75,21 @@ enum { L_SEVERITY_NONE = 6, L_ROTATE_AREA_MAP = 1, L_BRING_IN_WHITE = 1 };
     X(PIX *, pixBackgroundNormSimple, PIX *, PIX *mask, PIX *gray)                                \
     X(PIX *, pixThresholdToBinary, PIX *, int threshold)                                          \
     X(PIX *, pixScaleGeneral, PIX *, float x, float y, float sharpening, int sharpening_width)    \
+    X(PIX *, pixOpenBrick, PIX *into, PIX *, int width, int height)                               \
+    X(PIX *, pixDilateBrick, PIX *into, PIX *, int width, int height)                             \
+    X(PIX *, pixSubtract, PIX *into, PIX *, PIX *)                                                \
+    X(int, pixSetMasked, PIX *, PIX *mask, uint32_t value)                                        \
+    X(int, pixRasterop, PIX *, int x, int y, int width, int height, int operation, PIX *source,   \
+      int source_x, int source_y)                                                                 \
+    X(int, pixSetInRectArbitrary, PIX *, BOX *, uint32_t value)                                   \
+    X(int, pixCountPixelsInRect, PIX *, BOX *, int *count, int *table)                            \
+    X(BOX *, boxCreate, int x, int y, int width, int height)                                      \
+    X(void, boxDestroy, BOX **)                                                                   \
+    X(PIX *, pixCloseBrick, PIX *into, PIX *, int width, int height)                              \
+    X(int, pixCombineMasked, PIX *, PIX *source, PIX *mask)                                       \
+    X(PIX *, pixGammaTRC, PIX *into, PIX *, float gamma, int black, int white)                    \
+    X(PIX *, pixFillClosedBorders, PIX *, int connectivity)                                       \
+    X(PIX *, pixAnd, PIX *into, PIX *, PIX *)                                                     \
     X(PIX *, pixRotateOrth, PIX *, int quarters_clockwise)                                        \
     X(PIX *, pixRotate, PIX *, float radians_clockwise, int how, int fill, int width, int height) \
     X(int, pixFindSkewSweepAndSearch, PIX *, float *degrees, float *confidence,                   \

@@ -73,6 +73,7 @@ float FPDF_GetPageWidthF(FPDF_PAGE page);
 float FPDF_GetPageHeightF(FPDF_PAGE page);
 FPDF_BITMAP FPDFBitmap_CreateEx(int width, int height, int format, void *pixels, int stride);
 void FPDFBitmap_Destroy(FPDF_BITMAP bitmap);
+int FPDFImageObj_GetImagePixelSize(FPDF_PAGEOBJECT image, unsigned *width, unsigned *height);
 void FPDF_RenderPageBitmap(FPDF_BITMAP bitmap, FPDF_PAGE page, int x, int y, int width, int height,
                            int rotate, int flags);
 

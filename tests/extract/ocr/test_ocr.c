@@ -160,6 +160,26 @@ static void test_light_letters_on_a_dark_ground_are_read(void **state)
     check_picture(dark, 0, lease_read);
 }
 
+static void test_a_ruled_table_with_a_dark_head_is_read_whole(void **state)
+{
+    (void)state;
+    struct converted c;
+    load("eng");
+    assert_int_equal(
+        read_picture("0.35 g 30 200 220 22 re f 0.5 w 30 140 220 60 re 30 160 220 20 re 140 140 m "
+                     "140 222 l S "
+                     "BT /F 12 Tf 1 g 33 207 Td (Room) Tj 110 0 Td (Price in euros) Tj 0 g "
+                     "-110 -21 Td (Garden hall) Tj 110 0 Td (120.50) Tj -110 -20 Td (Library) Tj "
+                     "110 0 Td (48) Tj "
+                     "-110 -20 Td (Tower room) Tj 110 0 Td (75) Tj ET",
+                     2, &c),
+        SHOAL_OK);
+    check_has(buf_cstr(&c.text), "<th>Room<th>Price in euros");
+    check_has(buf_cstr(&c.text), "<td>Garden hall<td>120.50\n");
+    check_has(buf_cstr(&c.text), "<td>Library<td>48\n");
+    buf_release(&c.text);
+}
+
 static void test_each_page_of_a_tiff_file_is_read_in_its_language(void **state)
 {
     (void)state;
@@ -266,6 +286,7 @@ int main(void)
         OCR_TEST(test_scanned_pages_that_are_not_read_warn),
         OCR_TEST(test_turned_and_slanted_pictures_are_set_upright),
         OCR_TEST(test_light_letters_on_a_dark_ground_are_read),
+        OCR_TEST(test_a_ruled_table_with_a_dark_head_is_read_whole),
         OCR_TEST(test_each_page_of_a_tiff_file_is_read_in_its_language),
         OCR_TEST(test_a_missing_language_is_named),
         OCR_TEST(test_given_languages_are_used_or_refused),
