@@ -192,8 +192,9 @@ static enum shoal_err read_path(struct shoal *db, char out[HANDLE_PATH_MAX], con
                                 const char *rest, struct errbuf *why)
 {
     char whole[HANDLE_PATH_MAX];
-    (void)snprintf(whole, sizeof(whole), "%s%s", rest,
-                   atomic_load(&db->latest) ? "?consistency=majority" : "");
+    const char *latest = strchr(rest, '?') != NULL ? "&consistency=majority"
+                                                   : "?consistency=majority";
+    (void)snprintf(whole, sizeof(whole), "%s%s", rest, atomic_load(&db->latest) ? latest : "");
     return handle__path(out, name, whole, why);
 }
 
@@ -399,12 +400,13 @@ static bool on_piece(void *arg, struct slice json)
     return more;
 }
 
-int shoal_ask(struct shoal *db, const char *collection, const char *json_request,
-              bool (*event)(void *arg, const char *json), void *arg, char *why)
+static int ask(struct shoal *db, const char *collection, const char *route,
+               const char *json_request, bool (*event)(void *arg, const char *json), void *arg,
+               char *why)
 {
     struct errbuf err = { 0 };
     char path[3 + HANDLE_PATH_MAX] = "/v1";
-    enum shoal_err rc = read_path(db, path + 3, collection, "/ask", &err);
+    enum shoal_err rc = read_path(db, path + 3, collection, route, &err);
     if (rc != SHOAL_OK) {
         return handle__finish(rc, &err, why);
     }
@@ -412,4 +414,16 @@ int shoal_ask(struct shoal *db, const char *collection, const char *json_request
     rc = db->backend->ops->stream(db->backend, "POST", path, slice_from_str(json_request),
                                   db->timeout_ms, on_piece, &l, &err);
     return handle__finish(l.rc != SHOAL_OK ? l.rc : rc, &err, why);
+}
+
+int shoal_ask(struct shoal *db, const char *collection, const char *json_request,
+              bool (*event)(void *arg, const char *json), void *arg, char *why)
+{
+    return ask(db, collection, "/ask", json_request, event, arg, why);
+}
+
+int shoal_ask_traced(struct shoal *db, const char *collection, const char *json_request,
+                     bool (*event)(void *arg, const char *json), void *arg, char *why)
+{
+    return ask(db, collection, "/ask?trace=true", json_request, event, arg, why);
 }

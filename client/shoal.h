@@ -217,11 +217,15 @@ int shoal_call(struct shoal *db, const char *method, const char *path, const cha
 
 /* Asks a question about a collection of documents: {"question": "..", ..} as in the HTTP API.
  * `event` gets each event of the stream as JSON: {"type": "passages", ..}, then {"type": "token",
- * "text": ".."} many times, {"type": "citations", ..} and {"type": "done", ..}. When it returns
+ * "text": ".."} many times, {"type": "citations", ..} and {"type": "done", ..}. The last one has
+ * the whole answer, and its "verdict", "confidence" and "step". When `event` returns
  * false the answer is cancelled (SHOAL_E_CANCELED). Returns when the stream has ended; a failure is
  * returned, also one after the first events. */
 int shoal_ask(struct shoal *db, const char *collection, const char *json_request,
               bool (*event)(void *arg, const char *json), void *arg, char *why);
+/* As shoal_ask; the event "done" also has "trace", the steps that were taken. */
+int shoal_ask_traced(struct shoal *db, const char *collection, const char *json_request,
+                     bool (*event)(void *arg, const char *json), void *arg, char *why);
 
 /* --- limits --------------------------------------------------------------------------------- */
 

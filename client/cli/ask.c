@@ -22,7 +22,9 @@ enum shoal_err ask_send(const struct cli *cli, struct json_writer *request,
         return request->out->failed;
     }
     char text[SHOAL_WHY_MAX];
-    const int status = shoal_ask(cli->db, cli->words[0], body, event, arg, text);
+    const int status = config_bool(cli->options, "trace")
+                           ? shoal_ask_traced(cli->db, cli->words[0], body, event, arg, text)
+                           : shoal_ask(cli->db, cli->words[0], body, event, arg, text);
     return status == SHOAL_E_OK ? SHOAL_OK : err_set(why, (enum shoal_err)status, "%s", text);
 }
 
@@ -90,6 +92,42 @@ static void print_citations(struct json_value v)
     }
 }
 
+/* A verified answer needs no remark. */
+static void print_verdict(struct json_value v)
+{
+    struct json_value nearest;
+    if (json_has_string(v, "verdict", "unverified")) {
+        printf("    not verified (confidence %.2f): check it against the documents\n",
+               cli_number(v, "confidence"));
+    } else if (json_has_string(v, "verdict", "conflicting")) {
+        printf("    the documents disagree\n");
+    } else if (json_get(v, "nearest", &nearest)) {
+        printf("\nThe nearest passage:\n");
+        print_passage(nearest);
+    }
+}
+
+static void print_trace(struct json_value v)
+{
+    struct json_value steps;
+    struct json_value step;
+    if (!json_get(v, "trace", &steps)) {
+        return;
+    }
+    printf("\n");
+    for (struct json_iter it = json_iter(steps); json_next(&it, NULL, &step);) {
+        printf("%8.1f ms  ", cli_number(step, "ms"));
+        cli_put_line(cli_text(step, "step", ""));
+        printf(": ");
+        cli_put_line(cli_text(step, "detail", ""));
+        printf("\n");
+    }
+    cli_put_line(cli_text(v, "verdict", ""));
+    printf(" after the step ");
+    cli_put_line(cli_text(v, "step", ""));
+    printf(", confidence %.2f\n", cli_number(v, "confidence"));
+}
+
 static void print_writer(struct json_value v)
 {
     if (cli_text(v, "model", "").len == 0) {
@@ -152,8 +190,10 @@ static bool on_event(void *arg, const char *json)
         print_citations(v);
     } else if (!a->json && slice_is(type, "done")) {
         end_line(a);
+        print_verdict(v);
         print_writer(v);
         print_timings(v);
+        print_trace(v);
     }
     json_free(doc);
     return true;

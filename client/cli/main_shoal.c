@@ -54,6 +54,7 @@ static const struct config_option table[] = {
       .help = "search, ask, eval: how many results or passages." },
     { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
       .help = "ask, eval: quick, auto or thorough; how much work an answer may take." },
+    { FLAG("trace"), .help = "ask, eval: shows the steps that an answer took; eval saves them." },
     { OPTION("save", CONFIG_STRING, "FILE", NULL),
       .help = "eval: appends each response and its judgement to this file, as a line of JSON." },
     { OPTION("shards", CONFIG_U64, "N", "1"), .min = 1, .max = 256,

@@ -170,6 +170,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     ),
     "shoal_hits_free": (None, [POINTER(Hits)]),
     "shoal_ask": (c_int, [Handle, c_char_p, c_char_p, OnAnswer, c_void_p, Why]),
+    "shoal_ask_traced": (c_int, [Handle, c_char_p, c_char_p, OnAnswer, c_void_p, Why]),
     "shoal_ingest_matching": (
         c_int,
         [

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from ctypes import POINTER, byref, c_char_p, c_float
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Callable, Union
+from typing import TYPE_CHECKING, Any, Callable, Literal, Union
 from urllib.parse import quote
 
 from . import _download, _ingest, _library, _texts
@@ -47,6 +47,7 @@ if TYPE_CHECKING:
 
 Filter = Mapping[str, Any]
 ShardKey = Union[int, str]
+Effort = Literal["quick", "auto", "thorough"]
 
 DEFAULT_COLLECTION = "documents"
 DEFAULT_PORT = 6334
@@ -68,16 +69,23 @@ class AnswerStream(Iterator[str]):
     To stop reading early is fine: ``close()`` ends the answer, and so does the end of a ``with``.
     """
 
-    def __init__(self, connection: Connection, collection: str, request: Mapping[str, Any]) -> None:
+    def __init__(
+        self,
+        connection: Connection,
+        collection: str,
+        request: Mapping[str, Any],
+        trace: bool = False,
+    ) -> None:
         self._question = str(request["question"])
         self._told: list[Mapping[str, Any]] = []
         body = to_json(request)
+        send = lib.shoal_ask_traced if trace else lib.shoal_ask
 
         def ask(tell: Callable[[bytes], bool]) -> None:
             on_event = _library.OnAnswer(lambda _, event: tell(event))
             why = Why()
             with _explained(connection, collection), connection as handle:
-                check(lib.shoal_ask(handle, collection.encode(), body, on_event, None, why), why)
+                check(send(handle, collection.encode(), body, on_event, None, why), why)
 
         def run(tell: Callable[[bytes], bool]) -> tuple[str, ...]:
             with _download.Progress() as progress:
@@ -243,6 +251,8 @@ class Collection:
         limit: int = 5,
         filter: Filter | None = None,
         shard_key: ShardKey | None = None,
+        effort: Effort | None = None,
+        trace: bool = False,
     ) -> AnswerStream:
         """Answers a question piece by piece::
 
@@ -251,7 +261,8 @@ class Collection:
         """
         request = {"question": question, "limit": limit, **_key(shard_key)}
         request.update({"filter": filter} if filter else {})
-        return AnswerStream(self._connection, self.name, request)
+        request.update({"effort": effort} if effort is not None else {})
+        return AnswerStream(self._connection, self.name, request, trace)
 
     def ask(
         self,
@@ -260,12 +271,18 @@ class Collection:
         limit: int = 5,
         filter: Filter | None = None,
         shard_key: ShardKey | None = None,
+        effort: Effort | None = None,
+        trace: bool = False,
     ) -> Answer:
         """Answers a question from the documents, with citations.
 
         :param limit: how many passages it may stand on.
+        :param effort: how much work it may take; "auto" if not given.
+        :param trace: whether the answer's ``trace`` lists the steps that were taken.
         """
-        with self.stream(question, limit=limit, filter=filter, shard_key=shard_key) as stream:
+        with self.stream(
+            question, limit=limit, filter=filter, shard_key=shard_key, effort=effort, trace=trace
+        ) as stream:
             return stream.answer
 
     def documents(self, *, filter: Filter | None = None) -> Documents:

@@ -211,7 +211,12 @@ class ShoalAnswerer:
         collection = self.document_store.collection
         answer = collection.ask(query, limit=self.top_k, filter=_filter(collection, filters))
         cited = _documents(self.document_store, answer.citations)
-        meta = {"abstained": answer.abstained, "notes": list(answer.notes)}
+        meta = {
+            "abstained": answer.abstained,
+            "notes": list(answer.notes),
+            "verdict": answer.verdict,
+            "confidence": answer.confidence,
+        }
         return {"answers": [GeneratedAnswer(answer.text, query, cited, meta)]}
 
 

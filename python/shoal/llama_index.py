@@ -221,7 +221,12 @@ class ShoalQueryEngine(BaseQueryEngine):
                 NodeWithScore(node=node, score=p.relevance)
                 for node, p in zip(nodes, answer.citations)
             ],
-            metadata={"abstained": answer.abstained, "notes": list(answer.notes)},
+            metadata={
+                "abstained": answer.abstained,
+                "notes": list(answer.notes),
+                "verdict": answer.verdict,
+                "confidence": answer.confidence,
+            },
         )
 
     async def _aquery(self, query_bundle: QueryBundle | str) -> Response:

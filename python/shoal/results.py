@@ -157,6 +157,17 @@ class Answer:
     place: str | None = None
     #: That model has written the text. Otherwise it is taken from the documents.
     generated: bool = False
+    #: "verified", "unverified", "conflicting" or "no_answer". These three fields are None if the
+    #: server is of an earlier release.
+    verdict: str | None = None
+    #: How likely it is that the answer is right, from 0 to 1.
+    confidence: float | None = None
+    #: The step that gave the answer, such as "read" or "compute".
+    step: str | None = None
+    #: With ``trace=True``, each step that was taken: its "step", "detail" and "ms".
+    trace: tuple[Mapping[str, Any], ...] = ()
+    #: The passage that came nearest, if there is no answer.
+    nearest: Passage | None = None
 
     @classmethod
     def of(cls, question: str, events: Iterable[Mapping[str, Any]]) -> Answer:
@@ -173,11 +184,20 @@ class Answer:
             model=told.get("model"),
             place=told.get("place"),
             generated=told.get("generated", False),
+            verdict=told.get("verdict"),
+            confidence=told.get("confidence"),
+            step=told.get("step"),
+            trace=tuple(told.get("trace", ())),
+            nearest=Passages.of([told["nearest"]])[0] if "nearest" in told else None,
         )
+
+    def _warnings(self) -> list[str]:
+        said = {"unverified": "(not verified)", "conflicting": "(the documents disagree)"}
+        return [said[self.verdict]] if self.verdict in said else []
 
     def __str__(self) -> str:
         cited = (f'[{c.number}] {c.place}\n    "{c.quote or ""}"' for c in self.citations)
-        return "\n".join([self.text, *(["", *cited] if self.citations else [])])
+        return "\n".join([self.text, *self._warnings(), *(["", *cited] if self.citations else [])])
 
     __repr__ = __str__
 
@@ -186,7 +206,7 @@ class Answer:
             f"<li>{_place_html(c)}<br><small>{html.escape(c.quote or '')}</small></li>"
             for c in self.citations
         )
-        shown = html.escape(self.text).replace("\n", "<br>")
+        shown = html.escape("\n".join([self.text, *self._warnings()])).replace("\n", "<br>")
         return f"<p>{shown}</p>" + (f"<ol>{cited}</ol>" if cited else "")
 
 

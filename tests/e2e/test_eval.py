@@ -1,5 +1,5 @@
-"""`shoal eval` against a server whose answers are planned, so that each outcome is known. The
-manual's example runs it against a real one (test_docs.py)."""
+"""`shoal eval` and `shoal ask` against a server whose answers are planned, so that each outcome is
+known. The manual's examples run them against a real one (test_docs.py)."""
 
 import json
 import subprocess
@@ -110,3 +110,18 @@ def test_a_failed_request_ends_the_run_and_counts_in_no_figure(server):
     done = evaluate(server, '{"question": "q", "answers": ["six"]}\n' * 3, "--json")
     assert done.returncode == 1 and "line 2: " in done.stderr and "too long" in done.stderr
     assert json.loads(done.stdout)["all"]["right"] == {"count": 1, "of": 1}
+
+
+def test_ask_says_what_is_not_verified_and_shows_the_trace(server):
+    def ask(route, done, *options):
+        server.plan(route, stream({"type": "done", "step": "write", "confidence": 0.4, **done}))
+        command = [BIN / "shoal", "--url", server.url, "ask", "c", "When?", *options]
+        return subprocess.check_output(command, text=True, timeout=scaled(30))
+
+    assert ask(ASK, {"verdict": "verified"}) == ""
+    assert "not verified (confidence 0.40)" in ask(ASK, {"verdict": "unverified"})
+    assert "disagree" in ask(ASK, {"verdict": "conflicting"})
+    assert "port.md" in ask(ASK, {"verdict": "no_answer", "nearest": PASSAGES[0]})
+    traced = {"verdict": "verified", "trace": [{"step": "read", "detail": "3 passages", "ms": 12}]}
+    said = ask(ASK + "?trace=true&consistency=majority", traced, "--trace", "--consistency=leader")
+    assert "12.0 ms  read: 3 passages\nverified after the step write, confidence 0.40" in said

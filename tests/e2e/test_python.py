@@ -1,6 +1,7 @@
 """The Python package: installed as its users install it, and its API."""
 
 import asyncio
+import dataclasses
 import os
 import pathlib
 import re
@@ -59,6 +60,12 @@ def test_a_directory_needs_no_model_of_its_own_beside_a_provider(shoal, tmp_path
             answer = db.ask("Where is the ladder kept?")
             assert (answer.generated, answer.model, answer.place) == (True, "big-chat", "mock")
             assert "green shed" in answer.text and not answer.notes
+            quick = db.ask("Where is the ladder kept?", effort="quick", trace=True)
+            assert quick.step in [step["step"] for step in quick.trace] and not answer.trace
+            assert quick.verdict in ("verified", "unverified") and 0 < quick.confidence <= 1
+            assert "not verified" in str(dataclasses.replace(quick, verdict="unverified"))
+            with pytest.raises(shoal.InvalidRequest, match="effort"):
+                db.ask("Where?", effort="utmost")
             with pytest.raises(shoal.Denied, match="local_only"):
                 db.create("vault", local_only=True)
             with pytest.raises(shoal.InvalidRequest, match="other providers"):
