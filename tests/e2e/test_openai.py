@@ -30,7 +30,8 @@ def client(server):
 
 
 def test_models_are_listed(client, server):
-    assert {m.id for m in client.models.list()} == set(server.names.values())
+    listed = json.loads((MODELS / "models.json").read_text())
+    assert {m.id for m in client.models.list()} == {model["name"] for model in listed}
     assert client.models.retrieve(server.names["generator"]).owned_by == "shoal"
     with pytest.raises(openai.NotFoundError):
         client.models.retrieve("nobody")
