@@ -31,7 +31,7 @@ class Model:
 
 MODELS = (Model("embedder", "sentence-transformers/all-MiniLM-L6-v2", (10, 115, 200), 6000, 256),
           Model("reranker", "cross-encoder/ms-marco-MiniLM-L6-v2", (30, 115, 380), 6000, 512),
-          Model("reader", "deepset/roberta-base-squad2", (30, 115, 280), 1200, 384))
+          Model("reader", "deepset/tinyroberta-squad2", (30, 115, 280), 1200, 384))
 
 
 def result_of(kind: str, peer: OnnxEncoder, states: np.ndarray) -> np.ndarray:
