@@ -52,7 +52,7 @@ unsigned run__position(unsigned number)
     return number == 1 ? STYLED_RAISED : number == 2 ? STYLED_LOWERED : 0;
 }
 
-static uint32_t sign_of(unsigned font, uint32_t letter)
+uint32_t run__sign(unsigned font, uint32_t letter)
 {
     _Static_assert(sizeof(symbol_low) == 96 * sizeof(char16_t) &&
                        sizeof(symbol_high) == sizeof(symbol_low),
@@ -86,7 +86,7 @@ void run__append(struct buf *to, unsigned format, struct slice text)
     }
     while (text.len > 0) {
         char bytes[LETTER_BYTES_MAX];
-        const size_t len = letter__put(bytes, sign_of(format & RUN_FONT, letter__take(&text)));
+        const size_t len = letter__put(bytes, run__sign(format & RUN_FONT, letter__take(&text)));
         styled_append(to, style, slice_make(bytes, len));
     }
 }

@@ -49,6 +49,8 @@ static inline unsigned run_style__apply(struct run_style style, unsigned format)
 
 /* Returns the bits of a symbol font with this name, and 0 for a font of letters. */
 unsigned run__font(struct slice name);
+/* Returns the sign that such a font shows for a code, which may have 0xF000 added. */
+uint32_t run__sign(unsigned font, uint32_t letter);
 /* Returns the position that Microsoft's binary formats number 1 (raised) or 2 (lowered). */
 unsigned run__position(unsigned number);
 

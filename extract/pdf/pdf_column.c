@@ -120,6 +120,10 @@ static struct side_relation relate(const struct pdf_row *rows, size_t len, float
         const bool is_shared = fabsf(left->y - right->y) < 0.06f * left->size;
         r.shared += is_shared;
         r.shared_gaps += is_shared && i > 0 && rows[i].y - rows[i - 1].y > 1.7f * left->size;
+        if (left->words->order == PDF_WORD_FILLED_IN || right->words->order == PDF_WORD_FILLED_IN) {
+            r.turns++; /* A value belongs to the label beside it. */
+            continue;
+        }
         r.turns += last_right > 0 && left->words->order > last_right &&
                    right->words->order > last_left;
         last_right = right->words->order;

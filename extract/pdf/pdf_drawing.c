@@ -9,6 +9,9 @@
 #define CLIP_SEGMENTS_MAX 16      /* of a clipping path whose bounds are looked up */
 #define COMPARISONS_MAX 50000000u /* of texts with areas on a page; further texts count as seen */
 #define THIN_PT 3.2f              /* a thicker line is an area */
+#define MARK_MIN_PT 5.0f          /* of a check box */
+#define MARK_MAX_PT 16.0f
+#define CELL_MIN_PT 13.0f /* The sides of a smaller square are no rules. */
 #define STRAIGHT_PT 0.6f
 #define PROBE_PT 0.35f /* beside an edge; narrower gaps between areas come from rounding */
 #define WHITE 0xFFFFFFu
@@ -164,12 +167,21 @@ static void add_picture(struct object_walk *w, FPDF_PAGEOBJECT object,
     }
 }
 
+static void add_mark(struct buf *marks, struct pdf_box b)
+{
+    if (b.x1 - b.x0 <= MARK_MAX_PT && b.y1 - b.y0 <= MARK_MAX_PT &&
+        marks->len < PDF_DRAWING_MARKS_MAX * sizeof(b)) {
+        buf_append(marks, &b, sizeof(b));
+    }
+}
+
 /* Reads the subpath that begins with the segment `at`, and returns the segment behind it. */
 static int read_subpath(struct object_walk *w, FPDF_PAGEOBJECT path, int at,
                         const struct paint_state *state, bool is_stroked, struct painted_area *area)
 {
     const int len = FPDFPath_CountSegments(path);
     const int first = at;
+    const size_t lines_before = w->out->lines.len;
     struct pdf_box last = segment_end(FPDFPath_GetPathSegment(path, at), &state->matrix);
     area->box = last;
     area->is_rectangle = true;
@@ -185,9 +197,18 @@ static int read_subpath(struct object_walk *w, FPDF_PAGEOBJECT path, int at,
         if (is_straight && is_stroked && is_seen(line, state->clip)) {
             pdf_drawing__add_line(w->out, line);
         }
+        if (type == FPDF_SEGMENT_LINETO && is_stroked && !is_thin(line, 2)) {
+            add_mark(&w->out->slants, line);
+        }
         area->is_rectangle = area->is_rectangle && is_straight && at - first <= 5;
         area->box = pdf_box__union(area->box, end);
         last = end;
+    }
+    const struct pdf_box b = area->box;
+    if (is_stroked && area->is_rectangle && at - first >= 4 && !is_thin(b, MARK_MIN_PT) &&
+        fabsf(b.x1 - b.x0 - (b.y1 - b.y0)) < 1.5f && is_seen(b, state->clip)) {
+        add_mark(&w->out->squares, b);
+        w->out->lines.len = b.x1 - b.x0 < CELL_MIN_PT ? lines_before : w->out->lines.len;
     }
     return at;
 }
@@ -378,6 +399,8 @@ enum shoal_err pdf_drawing__read(FPDF_PAGE page, struct pdf_box visible, struct 
                                        .clip = visible,
                                        .is_plain = true };
     buf_init(&out->lines, BYTES_MAX);
+    buf_init(&out->squares, BYTES_MAX);
+    buf_init(&out->slants, BYTES_MAX);
     buf_init(&out->hidden, BYTES_MAX);
     buf_init(&w.areas, BYTES_MAX);
     buf_init(&w.texts, BYTES_MAX);
@@ -388,7 +411,8 @@ enum shoal_err pdf_drawing__read(FPDF_PAGE page, struct pdf_box visible, struct 
     find_hidden(&w);
     add_edges(&w);
     const bool is_whole = w.areas.failed == SHOAL_OK && w.texts.failed == SHOAL_OK &&
-                          out->lines.failed == SHOAL_OK && out->hidden.failed == SHOAL_OK;
+                          out->lines.failed == SHOAL_OK && out->hidden.failed == SHOAL_OK &&
+                          out->squares.failed == SHOAL_OK && out->slants.failed == SHOAL_OK;
     buf_release(&w.areas);
     buf_release(&w.texts);
     return is_whole ? SHOAL_OK : SHOAL_ENOMEM;
@@ -397,5 +421,7 @@ enum shoal_err pdf_drawing__read(FPDF_PAGE page, struct pdf_box visible, struct 
 void pdf_drawing__release(struct pdf_drawing *d)
 {
     buf_release(&d->lines);
+    buf_release(&d->squares);
+    buf_release(&d->slants);
     buf_release(&d->hidden);
 }

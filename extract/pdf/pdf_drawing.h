@@ -11,10 +11,13 @@
 
 /* A page with more is a map or a plot. Further lines are ignored, and the text stays whole. */
 #define PDF_DRAWING_LINES_MAX 50000
+#define PDF_DRAWING_MARKS_MAX 1000 /* squares, and slants */
 
 struct pdf_drawing {
-    struct buf lines;  /* thin boxes: straight strokes, and visible edges of filled rectangles */
-    struct buf hidden; /* text objects, sorted by their address */
+    struct buf lines;   /* thin boxes: straight strokes, and visible edges of filled rectangles */
+    struct buf squares; /* small stroked ones, which may be check boxes */
+    struct buf slants;  /* the boxes of short slanted strokes, which may be ticks */
+    struct buf hidden;  /* text objects, sorted by their address */
 };
 
 /* Call it before FPDFText_LoadPage(): it mends text objects that PDFium would skip. *out ends with

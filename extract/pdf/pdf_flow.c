@@ -331,6 +331,13 @@ static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *li
         return false;
     }
     size_t marker = find_marker(line->text, &is_number);
+    struct slice rest = line->text;
+    const uint32_t first = letter__take(&rest);
+    const bool is_choice = (first >= 0x2610 && first <= 0x2612) ||
+                           (first >= 0x2713 && first <= 0x2718);
+    if (is_choice) {
+        return false;
+    }
     if (marker > 0 && (!is_number || ends_sentence(before) || is_broken)) {
         return false;
     }

@@ -5,6 +5,7 @@
 #include "extract/pdf/pdf_word.h"
 
 #define VALUE_BYTES_MAX (16u << 20)
+#define LABEL_WORDS_MAX 5000 /* of a page, among which the label of a field is looked for */
 #define SIZE_PT 10.0f
 #define FIELD_VALUE (-1)
 #define TYPED_TEXT (-2)
@@ -66,6 +67,24 @@ static void read_field(struct form_reader *r)
     }
 }
 
+/* Appends the word, on the baseline of the nearest text that stands beside its field. */
+static enum shoal_err append_beside(struct buf *words, struct pdf_word word, struct pdf_box field)
+{
+    const struct pdf_word *list = (const void *)words->data;
+    const float own = word.y;
+    float nearest = INFINITY;
+    for (size_t i = 0; i < words->len / sizeof(word) && i < LABEL_WORDS_MAX; i++) {
+        const float distance = pdf_max(list[i].x0 - field.x1, field.x0 - list[i].x1);
+        if (list[i].turn == word.turn && fabsf(list[i].y - own) < 0.6f * word.size &&
+            distance < nearest) {
+            nearest = distance;
+            word.y = list[i].y;
+            word.tag = list[i].tag;
+        }
+    }
+    return buf_append(words, &word, sizeof(word));
+}
+
 static enum shoal_err add_word(struct form_reader *r, unsigned turn, struct arena *arena,
                                struct buf *words)
 {
@@ -88,14 +107,14 @@ static enum shoal_err add_word(struct form_reader *r, unsigned turn, struct aren
     const struct pdf_word word = {
         .text = slice_make(arena_strndup(arena, value.data, value.len), value.len),
         .letters = (uint32_t)value.len,
-        .order = UINT32_MAX,
+        .order = PDF_WORD_FILLED_IN,
         .turn = turn,
         .x0 = b.x0 + 0.5f,
         .x1 = pdf_min(b.x1 - 0.5f, b.x0 + 0.5f * size * (float)value.len),
         .y = height > 2.5f * size ? b.y0 + size : (b.y0 + b.y1) / 2 + 0.35f * size,
         .size = size,
     };
-    return word.text.data == NULL ? SHOAL_ENOMEM : buf_append(words, &word, sizeof(word));
+    return word.text.data == NULL ? SHOAL_ENOMEM : append_beside(words, word, b);
 }
 
 enum shoal_err pdf_form__read(FPDF_FORMHANDLE form, FPDF_PAGE page, unsigned turn,
@@ -125,4 +144,43 @@ enum shoal_err pdf_form__read(FPDF_FORMHANDLE form, FPDF_PAGE page, unsigned tur
     buf_release(&r.utf16);
     buf_release(&r.value);
     return rc;
+}
+
+/* --- boxes that the page draws ---------------------------------------------------------------- */
+
+static bool has_tick(const struct pdf_drawing *drawing, struct pdf_box square)
+{
+    const struct pdf_box *slants = (const void *)drawing->slants.data;
+    size_t strokes = 0;
+    for (size_t i = 0; i < drawing->slants.len / sizeof(*slants); i++) {
+        const struct pdf_box b = slants[i];
+        strokes += pdf_box__has(square, (b.x0 + b.x1) / 2, (b.y0 + b.y1) / 2);
+    }
+    return strokes >= 2;
+}
+
+enum shoal_err pdf_form__read_drawn(const struct pdf_drawing *drawing, unsigned turn,
+                                    struct buf *words)
+{
+    const struct pdf_box *squares = (const void *)drawing->squares.data;
+    const size_t len = drawing->squares.len / sizeof(*squares);
+    size_t first_ticked = 0;
+    while (first_ticked < len && !has_tick(drawing, squares[first_ticked])) {
+        first_ticked++;
+    }
+    for (size_t i = 0; i < len && first_ticked < len; i++) {
+        const struct pdf_box b = pdf_box__turn(squares[i], 0, turn);
+        const struct pdf_word word = {
+            .text = slice_from_str(has_tick(drawing, squares[i]) ? "☒" : "☐"),
+            .letters = 1,
+            .order = PDF_WORD_FILLED_IN,
+            .turn = turn,
+            .x0 = b.x0,
+            .x1 = b.x1,
+            .y = b.y1 - 0.1f * (b.y1 - b.y0),
+            .size = pdf_min(b.y1 - b.y0, SIZE_PT),
+        };
+        (void)append_beside(words, word, b);
+    }
+    return words->failed;
 }

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "extract/letter.h"
+#include "extract/office/run.h"
 #include "extract/pdf/pdf_script.h"
 
 #include <string.h>
@@ -15,7 +16,8 @@
 /* What the glyphs of one text object share. */
 struct text_object {
     FPDF_PAGEOBJECT handle;
-    char font[FONT_NAME_BYTES];
+    unsigned symbol_font; /* see run__font() */
+    bool has_dingbats;
     unsigned turn;
     float size;
     struct pdf_tag tag;
@@ -53,6 +55,25 @@ static bool has_bold_name(const char *font)
     return false;
 }
 
+/* A file writes "ABCDEF+Wingdings2-Regular" for "Wingdings 2". */
+static unsigned symbol_font(const char *name)
+{
+    static const char *const fonts[][2] = {
+        { "Wingdings2", "Wingdings 2" }, { "Wingdings 2", "Wingdings 2" },
+        { "Wingdings3", "Wingdings 3" }, { "Wingdings 3", "Wingdings 3" },
+        { "Wingdings", "Wingdings" },    { "Webdings", "Webdings" },
+        { "Symbol", "Symbol" },
+    };
+    const char *plus = strchr(name, '+');
+    name = plus == NULL ? name : plus + 1;
+    for (size_t i = 0; i < sizeof(fonts) / sizeof(fonts[0]); i++) {
+        if (strncmp(name, fonts[i][0], strlen(fonts[i][0])) == 0) {
+            return run__font(slice_from_str(fonts[i][1]));
+        }
+    }
+    return 0;
+}
+
 static void enter_object(struct glyph_reader *r, int index)
 {
     FPDF_PAGEOBJECT handle = FPDFText_GetTextObject(r->text, index);
@@ -61,16 +82,18 @@ static void enter_object(struct glyph_reader *r, int index)
         return;
     }
     FS_MATRIX m = { 1, 0, 0, 1, 0, 0 };
+    char font[FONT_NAME_BYTES] = "";
     int flags = 0;
     const float size = (float)FPDFText_GetFontSize(r->text, index);
     (void)FPDFText_GetMatrix(r->text, index, &m);
-    o->font[0] = '\0';
-    (void)FPDFText_GetFontInfo(r->text, index, o->font, sizeof(o->font), &flags);
+    (void)FPDFText_GetFontInfo(r->text, index, font, sizeof(font), &flags);
     o->handle = handle;
+    o->symbol_font = symbol_font(font);
+    o->has_dingbats = strstr(font, "dings") != NULL;
     o->turn = size < 0 ? find_turn(-m.a, -m.b) : find_turn(m.a, m.b);
     o->size = fabsf(size) * hypotf(m.c, m.d);
     o->tag = pdf_tags__of(r->tags, handle);
-    o->is_bold = FPDFText_GetFontWeight(r->text, index) >= BOLD_WEIGHT || has_bold_name(o->font);
+    o->is_bold = FPDFText_GetFontWeight(r->text, index) >= BOLD_WEIGHT || has_bold_name(font);
     o->is_hidden = pdf_drawing__hides(r->drawing, handle);
     r->is_new_object = true;
 }
@@ -82,9 +105,13 @@ static bool is_blank(uint32_t c)
 }
 
 /* Returns what symbol fonts and typesetters mean by a character, or 0 if nobody can tell. */
-static uint32_t plain_letter(uint32_t c, const char *font)
+static uint32_t plain_letter(uint32_t c, const struct text_object *o)
 {
-    (void)font;
+    /* PDFium knows the names of Symbol's signs, but gives those of Wingdings as letters. */
+    if (o->symbol_font != 0 && (c >> 8 == 0xF0 || (o->has_dingbats && c > ' ' && c <= 0xFF))) {
+        const bool is_glyph_number = c >= 0x7F && c < 0xA0;
+        return is_glyph_number ? LETTER_BULLET : run__sign(o->symbol_font, c);
+    }
     switch (c) {
     case 0x02: return LETTER_SOFT_HYPHEN; /* PDFium's sign for a hyphen at the end of a line */
     case 0x2010:                          /* fall through */
@@ -196,7 +223,7 @@ static void read_character(struct glyph_reader *r, int index, uint32_t unicode)
         return;
     }
     r->out->letters++;
-    unicode = plain_letter(unicode, r->object.font);
+    unicode = plain_letter(unicode, &r->object);
     r->out->unreadable += unicode == 0;
     r->out->doubtful += unicode != 0 && is_doubtful;
     if (unicode != 0 && r->object.turn == ASKEW) {

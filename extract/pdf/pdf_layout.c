@@ -281,6 +281,9 @@ enum shoal_err pdf_layout__read(struct pdf_layout *l, struct pdf_page *page)
         return SHOAL_ENOMEM;
     }
     memcpy(body, all->list + page->body_begin, len * sizeof(*body));
+    if (pdf_margin__drop_line_numbers(body, &len, &page->arena) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
     len = pdf_contents__drop(l->flow, body, len);
     const size_t text_len = find_notes(body, len, l->flow->file->fonts.size);
     enum shoal_err rc = read_margin(l, page->turn, all->list, page->body_begin);

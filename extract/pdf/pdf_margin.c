@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #define ROWS_MAX PDF_MARGIN_ROWS_MAX
+#define NUMBERED_LINES_MIN 15
 #define HEADING 1.25f      /* times the size of the text */
 #define FRONT_PAGES_MAX 50 /* by which the number of a page differs from its place in the file */
 #define SAME_PLACE_PT 1.5f /* places are rounded */
@@ -271,4 +272,62 @@ bool pdf_margin__is_new(struct pdf_margin_texts *texts, const struct pdf_row *ro
         }
     }
     return is_new;
+}
+
+/* --- numbers of lines ------------------------------------------------------------------------- */
+
+/* Returns the number that the row begins with, or 0. */
+static long line_number(const struct pdf_row *row)
+{
+    struct slice text = row->pieces->words->text;
+    long number = 0;
+    return row->pieces->table == NULL && take_digits(&text, &number) && text.len == 0 ? number : 0;
+}
+
+/* The rows of a list or a table are numbered too, but their text does not run on. */
+static bool has_line_numbers(const struct pdf_row *rows, size_t len)
+{
+    size_t numbered = 0;
+    size_t running = 0;
+    size_t empty = 0;
+    long last = 0;
+    for (const struct pdf_row *row = rows; row < rows + len; row++) {
+        const long number = line_number(row);
+        const struct pdf_piece *p = row->pieces;
+        if (number > 1 && number == last + 1) {
+            struct slice text = p->words_len > 1 ? p->words[1].text
+                                : row->len > 1   ? p[1].text
+                                                 : SLICE_LIT("");
+            numbered++;
+            empty += text.len == 0;
+            running += text.len == 0 || (row->len <= 2 && letter__is_lower(letter__take(&text)) &&
+                                         p[row->len - 1].words_len > 3);
+        }
+        last = number > 0 ? number : last;
+    }
+    return numbered >= NUMBERED_LINES_MIN && 4 * numbered >= 3 * len && 4 * running >= numbered &&
+           empty < numbered;
+}
+
+enum shoal_err pdf_margin__drop_line_numbers(struct pdf_row *rows, size_t *len, struct arena *arena)
+{
+    if (!has_line_numbers(rows, *len)) {
+        return SHOAL_OK;
+    }
+    size_t kept = 0;
+    for (size_t i = 0; i < *len; i++) {
+        struct pdf_row row = rows[i];
+        const bool is_numbered = line_number(&row) > 0;
+        if (is_numbered && row.pieces->words_len == 1) {
+            row.pieces++;
+            row.len--;
+        } else if (is_numbered && pdf_piece__make(row.pieces->words + 1, row.pieces->words_len - 1,
+                                                  arena, row.pieces) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+        rows[kept] = row;
+        kept += row.len > 0;
+    }
+    *len = kept;
+    return SHOAL_OK;
 }

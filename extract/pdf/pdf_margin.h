@@ -29,5 +29,9 @@ void pdf_margin__find(struct pdf_page *const *pages, size_t len, size_t at, floa
 struct pdf_row pdf_margin__without_number(const struct pdf_row *row, uint32_t page);
 /* Returns whether the row says something that no row before has said, and remembers it. */
 bool pdf_margin__is_new(struct pdf_margin_texts *texts, const struct pdf_row *row, uint32_t page);
+/* Takes the numbers of the lines out of the rows, if the page has them as transcripts and bills do.
+ * *len becomes the number of rows that are left. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err pdf_margin__drop_line_numbers(struct pdf_row *rows, size_t *len,
+                                                              struct arena *arena);
 
 #endif

@@ -24,7 +24,8 @@ struct page_reader {
 
 /* --- words ------------------------------------------------------------------------------------ */
 
-static enum shoal_err read_glyphs(struct page_reader *r, struct errbuf *why)
+static enum shoal_err read_glyphs(struct pdf_source *source, struct page_reader *r,
+                                  struct errbuf *why)
 {
     FPDF_TEXTPAGE text = FPDFText_LoadPage(r->pdfium);
     if (text == NULL) {
@@ -32,7 +33,7 @@ static enum shoal_err read_glyphs(struct page_reader *r, struct errbuf *why)
     }
     const int letters = FPDFText_CountChars(text);
     struct pdf_tags tags;
-    enum shoal_err rc = pdf_tags__read(r->pdfium, &tags);
+    enum shoal_err rc = pdf_tags__read(r->pdfium, &source->tag_children, &tags);
     if (letters > LETTERS_MAX) {
         rc = err_set(why, SHOAL_ETOOBIG, "page %u has %d letters; %d are read", r->page->number,
                      letters, LETTERS_MAX);
@@ -75,7 +76,7 @@ static enum shoal_err read_words(struct page_reader *r)
         struct pdf_rules *rules = &page->rules[turn];
         if (glyphs[turn] > 0) {
             rc = pdf_rules__make(&r->drawing, turn, &page->arena, rules);
-            rc = rc == SHOAL_OK ? pdf_strike__find(&r->glyphs, turn, &rules->horizontal) : rc;
+            rc = rc == SHOAL_OK ? pdf_strike__find(&r->glyphs, turn, rules) : rc;
         }
     }
     return rc == SHOAL_OK ? pdf_word__read(&r->glyphs, page->rules, &page->arena, &r->words) : rc;
@@ -188,8 +189,8 @@ static enum shoal_err arrange(struct page_reader *r, const struct pdf_links *lin
 
 /* --- the page --------------------------------------------------------------------------------- */
 
-static enum shoal_err read_page(const struct pdf_source *source, struct scan *scan,
-                                struct page_reader *r, struct errbuf *why)
+static enum shoal_err read_page(struct pdf_source *source, struct scan *scan, struct page_reader *r,
+                                struct errbuf *why)
 {
     struct pdf_page *page = r->page;
     struct pdf_links links;
@@ -198,7 +199,7 @@ static enum shoal_err read_page(const struct pdf_source *source, struct scan *sc
     page->box = pdf_box__of(box);
     page->shown_turn = (unsigned)FPDFPage_GetRotation(r->pdfium) % PDF_TURNS;
     enum shoal_err rc = pdf_drawing__read(r->pdfium, page->box, &r->drawing);
-    if (rc != SHOAL_OK || (rc = read_glyphs(r, why)) != SHOAL_OK ||
+    if (rc != SHOAL_OK || (rc = read_glyphs(source, r, why)) != SHOAL_OK ||
         (rc = read_words(r)) != SHOAL_OK ||
         (rc = pdf_links__read(source->document, r->pdfium, &page->arena, &links)) != SHOAL_OK ||
         (rc = buf_keep(&r->glyphs.askew, &page->arena, &page->askew)) != SHOAL_OK) {
@@ -213,10 +214,11 @@ static enum shoal_err read_page(const struct pdf_source *source, struct scan *sc
     if (rc == SHOAL_OK) {
         rc = pdf_form__read(source->form, r->pdfium, page->turn, &page->arena, &r->words);
     }
+    rc = rc == SHOAL_OK ? pdf_form__read_drawn(&r->drawing, page->turn, &r->words) : rc;
     return rc == SHOAL_OK ? arrange(r, &links) : rc;
 }
 
-enum shoal_err pdf_page__read(const struct pdf_source *source, uint32_t number, struct scan *scan,
+enum shoal_err pdf_page__read(struct pdf_source *source, uint32_t number, struct scan *scan,
                               struct pdf_page **out, struct errbuf *why)
 {
     *out = NULL;

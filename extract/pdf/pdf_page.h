@@ -30,13 +30,14 @@ struct pdf_page {
 struct pdf_source {
     FPDF_DOCUMENT document;
     FPDF_FORMHANDLE form; /* NULL: it has none */
+    size_t tag_children;  /* see pdf_tags__read() */
 };
 
 struct scan; /* extract/ocr/scan.h */
 
 /* *out ends with pdf_page__free(). SHOAL_EPARSE for a page that PDFium cannot read; SHOAL_ETOOBIG,
  * SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err pdf_page__read(const struct pdf_source *source, uint32_t number,
+SHOAL_MUST_CHECK enum shoal_err pdf_page__read(struct pdf_source *source, uint32_t number,
                                                struct scan *scan, struct pdf_page **out,
                                                struct errbuf *why);
 void pdf_page__free(struct pdf_page *page);

@@ -153,10 +153,12 @@ enum shoal_err pdf_piece__make(const struct pdf_word *words, size_t len, struct 
     size_t bold = 0;
     size_t right_to_left = 0;
     size_t bytes = 0;
+    bool has_word = false;
     for (const struct pdf_word *w = words; w < words + len; w++) {
         p.x0 = pdf_min(p.x0, w->x0);
         p.x1 = pdf_max(p.x1, w->x1);
-        if (w->size > p.size) {
+        if (p.size == 0 || (w->letters > 1 && (w->size > p.size || !has_word))) {
+            has_word = w->letters > 1; /* A bullet or an initial may be larger than its line. */
             p.size = w->size;
             p.y = w->y;
         }

@@ -1,12 +1,16 @@
 #include "extract/pdf/pdf_strike.h"
 
 #include "base/mem.h"
+#include "extract/letter.h"
+
+#include <string.h>
 
 /* Sizes above the baseline. */
 #define STRIKE_HIGH 0.5f
 #define STRIKE_LOW 0.14f
 #define UNDERLINE_LOW (-0.25f)
 #define OVERHANG 0.6f /* sizes by which a rule may be longer than its text on each side */
+#define PART_MIN 4    /* letters of a word that are struck without the others */
 #define COVERED 0.6f  /* of its length lie on glyphs */
 
 /* The glyphs that a rule touches. */
@@ -57,9 +61,41 @@ static void touch(struct touched_text *t, const struct pdf_glyph *g)
     t->size = pdf_max(t->size, g->size);
 }
 
-enum shoal_err pdf_strike__find(struct pdf_glyphs *glyphs, unsigned turn,
-                                struct pdf_rule_list *list)
+/* The side of a box may also run through a word. */
+static bool has_corner(const struct pdf_rules *rules, const struct pdf_rule *r)
 {
+    const struct pdf_rule_list *v = &rules->vertical;
+    for (int side = 0; side < 2; side++) {
+        const float x = side == 0 ? r->from : r->to;
+        for (size_t i = pdf_rules__from(v, x - 1); i < v->len && v->rules[i].at <= x + 1; i++) {
+            if (fabsf(v->rules[i].from - r->at) < 1 || fabsf(v->rules[i].to - r->at) < 1) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* A line through a few letters of a word is a crop mark or a part of a figure. */
+static void keep_words(struct pdf_glyph *g, size_t len)
+{
+    for (size_t i = 0, end = 1; i < len; i = end++) {
+        while (end < len && g[i].is_struck && g[end].is_struck) {
+            end++;
+        }
+        const bool is_word = (i == 0 || g[i].follows_blank) &&
+                             (end == len || g[end].follows_blank ||
+                              (g[end].unicode < 0x80 &&
+                               strchr(".,;:)", (char)g[end].unicode) != NULL));
+        for (size_t k = i; k < end && end - i < PART_MIN && !is_word; k++) {
+            g[k].is_struck = g[k].is_struck && letter__is_unspaced(g[k].unicode);
+        }
+    }
+}
+
+enum shoal_err pdf_strike__find(struct pdf_glyphs *glyphs, unsigned turn, struct pdf_rules *rules)
+{
+    struct pdf_rule_list *list = &rules->horizontal;
     struct touched_text *touched = mem_calloc(list->len + 1, sizeof(*touched));
     if (touched == NULL) {
         return SHOAL_ENOMEM;
@@ -76,7 +112,8 @@ enum shoal_err pdf_strike__find(struct pdf_glyphs *glyphs, unsigned turn,
         struct pdf_rule *r = &list->rules[i];
         const struct touched_text *t = &touched[i];
         r->marks_text = t->width > COVERED * (r->to - r->from) &&
-                        t->x0 - r->from < OVERHANG * t->size && r->to - t->x1 < OVERHANG * t->size;
+                        t->x0 - r->from < OVERHANG * t->size &&
+                        r->to - t->x1 < OVERHANG * t->size && !has_corner(rules, r);
         has_marks = has_marks || r->marks_text;
     }
     for (size_t i = 0; i < glyphs->len && has_marks; i++) {
@@ -85,6 +122,7 @@ enum shoal_err pdf_strike__find(struct pdf_glyphs *glyphs, unsigned turn,
                                             : list->len;
         g->is_struck = g->is_struck || (rule < list->len && list->rules[rule].marks_text);
     }
+    keep_words(glyphs->list, has_marks ? glyphs->len : 0);
     mem_free(touched);
     return SHOAL_OK;
 }

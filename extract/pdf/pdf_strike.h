@@ -13,6 +13,6 @@ void pdf_strike__add_annotations(FPDF_PAGE page, struct pdf_drawing *drawing);
 /* Finds the rules that only underline or strike text of this turn, and the glyphs that they strike.
  * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err pdf_strike__find(struct pdf_glyphs *glyphs, unsigned turn,
-                                                 struct pdf_rule_list *horizontal);
+                                                 struct pdf_rules *rules);
 
 #endif

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #define DEPTH_MAX 64
-#define ELEMENTS_MAX 1000000 /* of a page; the text of further ones counts as untagged */
 
 struct tagged_content {
     int id;
@@ -13,6 +12,7 @@ struct tagged_content {
 
 struct tag_walk {
     struct pdf_tags *out;
+    size_t *children;
     uint32_t elements;
 };
 
@@ -45,11 +45,12 @@ static struct pdf_tag tag_within(FPDF_STRUCTELEMENT element, struct pdf_tag tag,
 static void read_element(struct tag_walk *w, FPDF_STRUCTELEMENT element, struct pdf_tag tag,
                          unsigned depth)
 {
-    if (element == NULL || depth == DEPTH_MAX || w->elements == ELEMENTS_MAX) {
+    if (element == NULL || depth == DEPTH_MAX || *w->children >= PDF_TAG_CHILDREN_MAX) {
         return;
     }
     tag = tag_within(element, tag, ++w->elements);
     const int len = FPDF_StructElement_CountChildren(element);
+    *w->children += len > 0 ? (size_t)len : 0;
     for (int i = 0; i < len; i++) {
         const struct tagged_content content = {
             FPDF_StructElement_GetChildMarkedContentID(element, i), tag
@@ -62,11 +63,12 @@ static void read_element(struct tag_walk *w, FPDF_STRUCTELEMENT element, struct 
     }
 }
 
-enum shoal_err pdf_tags__read(FPDF_PAGE page, struct pdf_tags *out)
+enum shoal_err pdf_tags__read(FPDF_PAGE page, size_t *children, struct pdf_tags *out)
 {
-    struct tag_walk w = { .out = out };
+    struct tag_walk w = { .out = out, .children = children };
     buf_init(&out->contents, 64u << 20);
-    FPDF_STRUCTTREE tree = FPDF_StructTree_GetForPage(page);
+    FPDF_STRUCTTREE tree = *children < PDF_TAG_CHILDREN_MAX ? FPDF_StructTree_GetForPage(page)
+                                                            : NULL;
     if (tree == NULL) {
         return SHOAL_OK;
     }

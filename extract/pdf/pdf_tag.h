@@ -23,8 +23,14 @@ struct pdf_tags {
     struct buf contents; /* marked contents with their tags, sorted by their ids */
 };
 
-/* *out ends with pdf_tags__release(), also after a failure. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
-SHOAL_MUST_CHECK enum shoal_err pdf_tags__read(FPDF_PAGE page, struct pdf_tags *out);
+/* PDFium goes through all children of an element for each page that has one of them, which takes
+ * quadratic time in a long file. After so many, the tags of further pages are not read. */
+#define PDF_TAG_CHILDREN_MAX 5000000
+
+/* `children` counts them through the file. *out ends with pdf_tags__release(), also after a
+ * failure. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err pdf_tags__read(FPDF_PAGE page, size_t *children,
+                                               struct pdf_tags *out);
 void pdf_tags__release(struct pdf_tags *tags);
 struct pdf_tag pdf_tags__of(const struct pdf_tags *tags, FPDF_PAGEOBJECT text);
 

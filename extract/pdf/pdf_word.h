@@ -14,6 +14,8 @@
 #define PDF_PIECE_GAP 1.0f /* more than a blank of justified text: another column, another cell */
 #define PDF_SAME_LINE 0.5f /* raised and lowered letters stand this far from their line */
 
+#define PDF_WORD_FILLED_IN UINT32_MAX /* the order of a value of a form */
+
 /* Boyer and Moore's majority vote: which width most letters have. An underscore or an arrow may
  * come from another font, also in code. */
 struct pdf_vote {

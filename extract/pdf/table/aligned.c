@@ -63,7 +63,7 @@ bool table_row__is_caption(const struct pdf_row *row)
 {
     static const char *const numbered[] = { "table",   "tableau", "tabelle", "tabla",
                                             "tabella", "tabela",  "tabel",   "tab.",
-                                            "figure",  "fig.",    "exhibit" };
+                                            "figure",  "fig.",    "exhibit", "table:" };
     static const char *const notes[] = { "source:", "sources:", "note:", "notes:", "quelle:" };
     const struct pdf_piece *p = row->pieces;
     const struct slice word = p->words->text;
@@ -209,9 +209,12 @@ static bool is_name(const struct pdf_row *row, struct pdf_box table, const struc
 
 static bool has_names(const struct pdf_row *row, const struct pdf_row *model, struct pdf_box table)
 {
-    return table_row__cells(row) > 1 && !has_table(row) && !table_row__is_caption(row) &&
-           row->pieces->x1 - row->pieces->x0 < 0.5f * (table.x1 - table.x0) &&
-           count_covered(model, row) + 1 < row->len;
+    if (has_table(row) || table_row__is_caption(row)) {
+        return false;
+    }
+    return row->len > 1 && (row->len > 2 || table_row__cells(row) > 1) &&
+           count_covered(model, row) + 1 < row->len &&
+           row->pieces->x1 - row->pieces->x0 < 0.5f * (table.x1 - table.x0);
 }
 
 static size_t grow_up(const struct pdf_row *rows, size_t begin, size_t end,

@@ -18,6 +18,8 @@ struct table_border {
     size_t values;   /* those of them with a value on its right */
     size_t close;    /* those of them with little more than a blank there */
     size_t crossing; /* lines with a phrase across it, but for names above */
+    size_t covered;  /* the same with these names, and with titles */
+    size_t pierced;  /* lines with a phrase that its rule runs through */
     size_t left;     /* phrases in the column on its left */
 };
 
@@ -135,6 +137,9 @@ static void count(struct table_draft *d, struct table_borders *b)
             for (size_t c = p->first; c < p->last; c++) {
                 const bool is_name = i < HEAD_LINES && b->list[c].between == 0 && p->first > 0;
                 const bool is_title = line->len == 1 && p->first == 0;
+                b->list[c].covered++;
+                b->list[c].pierced += pdf_rules__part(d->rules, b->list[c].x - 1, b->list[c].x + 1,
+                                                      p->piece.y, p->piece.size);
                 b->list[c].crossing += !is_name && !is_title;
             }
         }
@@ -156,7 +161,7 @@ static size_t find_empty(const struct table_borders *b)
         if (left->length != right->length) {
             return left->length < right->length ? c - 1 : c;
         }
-        return left->crossing > right->crossing ? c - 1 : c;
+        return left->covered > right->covered ? c - 1 : c;
     }
     return b->len;
 }
@@ -167,8 +172,10 @@ static size_t find_crossed(const struct table_borders *b)
     size_t worst = b->len;
     for (size_t i = 0; i < b->len; i++) {
         const struct table_border *g = &b->list[i];
-        if (g->crossing > (g->length > 0 ? 3 : 1) * g->between + (g->length > 0 ? 3 : 0) &&
-            (worst == b->len || g->crossing > b->list[worst].crossing)) {
+        const bool is_crossed = g->length > 0 ? g->crossing > 3 * g->between + 3 ||
+                                                    g->pierced > g->between + 1
+                                              : g->crossing > g->between;
+        if (is_crossed && (worst == b->len || g->crossing > b->list[worst].crossing)) {
             worst = i;
         }
     }
@@ -187,9 +194,12 @@ static size_t find_needless(const struct table_draft *d, const struct table_bord
         const size_t i = k % b->len; /* The stub often has no name, so its border comes last. */
         const struct table_border *g = &b->list[i];
         const size_t fuller = g->left > g[1].left ? g->left : g[1].left;
-        const bool is_weak = rules > 0 && 2 * g->values <= g->between &&
+        const bool is_doubted = g->crossing > 0 || g->close > 0 || g->left < 2 || g[1].left < 2;
+        const bool is_weak = rules > 0 && (is_doubted || g->covered > 0) &&
+                             2 * g->values <= g->between &&
                              (g->between < 3 || 2 * g->between < fuller);
-        const bool is_rare = rules > 1 && (g->between < 2 || 4 * g->between < fuller);
+        const bool is_rare = rules > 1 && (g->between < 2 || 4 * g->between < fuller) &&
+                             (is_doubted || i > 0);
         const bool is_blank = g->between == 1 && fuller > 2 && (g->crossing > 0 || g->close > 0) &&
                               (g->left == 1 || g[1].left == 1);
         if (g->length == 0 && (g->between == 0 || is_weak || is_rare || is_blank)) {

@@ -12,7 +12,7 @@
 enum phrase_kind {
     PHRASE_TEXT,
     PHRASE_NUMBER, /* "1,204.5", "(12)", "$ 3", "4 %" */
-    PHRASE_LABEL,  /* a value that may as well name a column: "2024", "15-24", "1/2/2024" */
+    PHRASE_LABEL,  /* a value that may as well name a column: "2024", "15-24", "95% CI", "%" */
     PHRASE_BLANK,  /* stands for a missing value: "-", "n/a" */
 };
 

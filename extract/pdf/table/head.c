@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HEAD_LINES_MAX 24 /* narrow columns wrap their names often */
+#define HEAD_LINES_MAX 60 /* Each turned name may have a line of its own. */
 #define UNRULED_LINES_MAX 7
 #define TITLE_LINES_MAX 4
 #define NAME_BYTES_MAX 100
@@ -42,7 +42,7 @@ static bool has_numbers(const struct table_line *line)
     const size_t cells = line->len - has_stub(line);
     return (numbers > 0 && 3 * (numbers + blanks) >= cells && !numbers_columns(line)) ||
            (blanks == cells && cells > 0 && has_stub(line) &&
-            strchr("%$#(", line->phrases[1].piece.text.data[0]) == NULL &&
+            strchr("#(", line->phrases[1].piece.text.data[0]) == NULL &&
             (cells > 1 || line->phrases[1].piece.text.data[0] == '-'));
 }
 
@@ -105,12 +105,18 @@ static size_t next_rule(const struct table_draft *d, size_t line)
     for (line++; line < d->lines_len; line++) {
         const size_t ruled = d->lines[line].ruled;
         if (ruled == d->columns_len ||
-            (ruled + 1 == d->columns_len && !d->columns[1].is_ruled &&
-             !table_draft__is_ruled(d, line, 0) && begins_data(d, line))) {
+            (ruled + 1 == d->columns_len && !table_draft__is_ruled(d, line, 0) &&
+             begins_data(d, line))) {
             break;
         }
     }
     return line;
+}
+
+static bool has_rule_beside(const struct table_draft *d, const struct table_phrase *p)
+{
+    return pdf_rules__between(&d->rules->vertical, d->box.x0 + 1, d->box.x1 - 1,
+                              p->piece.y - 0.3f * p->piece.size) != NULL;
 }
 
 /* Does the line have a name over several columns, which the next line tells apart? */
@@ -120,7 +126,7 @@ static bool has_group(const struct table_draft *d, size_t line)
     for (size_t i = 0; i < above->len && line + 1 < d->lines_len; i++) {
         struct table_phrase *p = &above->phrases[i];
         const struct table_phrase before = *p;
-        if (p->first + 1 < d->columns_len && d->evidence == PDF_BY_GRID) {
+        if (p->first + 1 < d->columns_len && has_rule_beside(d, p)) {
             (void)table_draft__widen(d, above, p);
         }
         size_t below = 0;
@@ -185,6 +191,14 @@ static bool continues_head(const struct table_draft *d, size_t begin, size_t end
     if (end == d->lines_len || end > HEAD_LINES_MAX || !has_names || has_data(d, begin, end)) {
         return false;
     }
+    bool was_named = false;
+    for (size_t i = 0; i < begin; i++) {
+        was_named = was_named || has_stub(&d->lines[i]);
+    }
+    if (was_named && has_stubs && !is_bolder(d, begin) && !numbers_columns(&d->lines[begin]) &&
+        !is_numeric(d, end)) {
+        return false;
+    }
     bool is_grouped = false;
     for (size_t i = begin; i > 0 && !is_grouped && (i == begin || d->lines[i].ruled == 0); i--) {
         is_grouped = has_group(d, i - 1);
@@ -245,7 +259,8 @@ static size_t find_unruled_end(struct table_draft *d)
     }
     end = has_group(d, 0) || (lines->len == 1 && !has_stub(lines)) ? 2 : 1;
     table_draft__find_rows(d, 0, d->lines_len);
-    while (end < d->lines_len && !lines[end].begins_row && lines[end].ruled == 0) {
+    while (end < d->lines_len && !lines[end].begins_row && lines[end].ruled == 0 &&
+           !(has_stub(&lines[end]) && has_measures(&lines[end]))) {
         end++;
     }
     return end < d->lines_len ? end : 0;
@@ -267,8 +282,8 @@ static enum pdf_head judge(const struct table_draft *d, size_t end)
 {
     const struct table_line *first = d->lines;
     const size_t last = d->columns_len - 1;
-    const bool is_only_rule = d->lines[end].ruled > 0 && end + 2 < d->lines_len &&
-                              next_rule(d, end) + 1 >= d->lines_len && !is_record(first);
+    const bool is_only_rule = d->lines[end].ruled > 0 && next_rule(d, end) > end + 2 &&
+                              (is_numeric(d, end) || next_rule(d, end) + 1 >= d->lines_len);
     if (first->phrases->piece.words->tag.is_head &&
         first->phrases[first->len - 1].piece.words->tag.is_head) {
         return PDF_HEAD_SURE;
@@ -284,7 +299,7 @@ static enum pdf_head judge(const struct table_draft *d, size_t end)
     for (size_t i = 0; i < end; i++) {
         if (is_record(&d->lines[i]) &&
             (has_measures(&d->lines[i]) || !has_measures(&d->lines[end])) && i < 2) {
-            return PDF_HEAD_NONE;
+            return is_only_rule ? PDF_HEAD_LIKELY : PDF_HEAD_NONE;
         }
     }
     if (is_numeric(d, end) || is_only_rule) {
@@ -419,17 +434,11 @@ static void spread(const struct table_draft *d, struct table_line *line, struct 
     }
 }
 
-static bool has_rule_beside(const struct table_draft *d, const struct table_phrase *p)
-{
-    return pdf_rules__between(&d->rules->vertical, d->box.x0 + 1, d->box.x1 - 1,
-                              p->piece.y - 0.3f * p->piece.size) != NULL;
-}
-
 static void spread_line(const struct table_draft *d, size_t index)
 {
     struct table_line *line = &d->lines[index];
     const bool is_last = index + 1 == d->head_len;
-    if (!is_last && !has_rule_beside(d, line->phrases) && spread_over_groups(d, line)) {
+    if (!is_last && spread_over_groups(d, line)) {
         return;
     }
     for (struct table_phrase *p = line->phrases; p < line->phrases + line->len; p++) {

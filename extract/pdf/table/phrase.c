@@ -60,15 +60,22 @@ enum phrase_kind table_phrase__kind(struct slice text)
         letters += is_letter;
         last = c;
     }
+    if (digits == 0 && letters == 0 && text.len > 0 &&
+        (memchr(text.data, '%', text.len) != NULL || is_currency(letter__last(text)))) {
+        return PHRASE_LABEL;
+    }
     if (digits == 0) {
         return letters == 0 || is_blank_mark(text) ? PHRASE_BLANK : PHRASE_TEXT;
     }
     if (letters > 3 || letters > digits) {
         return PHRASE_TEXT;
     }
-    const bool is_unit = zeros == digits && digits >= 3; /* "($000)" */
-    return is_range || is_unit || begins_with_letter || is_year(text) ? PHRASE_LABEL
-                                                                      : PHRASE_NUMBER;
+    const bool is_unit = zeros >= 3 && (zeros == digits || /* "($000)", "(1,000)" */
+                                        (zeros + 1 == digits && text.data[0] == '(' &&
+                                         memchr(text.data, '1', text.len) != NULL));
+    return is_range || is_unit || letters > 1 || begins_with_letter || is_year(text)
+               ? PHRASE_LABEL
+               : PHRASE_NUMBER;
 }
 
 static bool is_bullet(struct slice text)
@@ -136,7 +143,8 @@ static bool joins_phrase(const struct pdf_rules *rules, const struct pdf_word *a
     if (is_sign(a->text, is_currency) && right != PHRASE_TEXT) {
         return true; /* Accountants set it at the left edge of its cell. */
     }
-    if ((is_bullet(a->text) && right == PHRASE_TEXT && gap < 3) ||
+    if ((is_bullet(a->text) && right == PHRASE_TEXT && gap < 4) ||
+        (is_sign(a->text, is_dash) && right == PHRASE_TEXT && gap < 1.5f) ||
         (is_sign(b->text, ends_number) && gap < 1)) {
         return true;
     }

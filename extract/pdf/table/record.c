@@ -15,7 +15,6 @@
 struct row_finder {
     const struct table_draft *d;
     float row_distance; /* the usual one above a line that has a stub and more; 0: not known */
-    bool has_leaders;
     /* The last phrase of each column in the row under way, or NULL. */
     const struct table_phrase *open[PDF_TABLE_COLUMNS_MAX];
     bool is_stub_lower; /* that row's stub begins in lower case */
@@ -110,9 +109,13 @@ static bool continues_stub(const struct row_finder *f, const struct table_line *
     if (is_tight) {
         return !(is_group && was_alone && line->len > 1);
     }
-    return is_full(f->d, above, stub) && above->piece.words_len > 1 &&
-           (was_alone || line->len == 1) && !introduces(stub->piece.text) &&
-           (indent > 1 ? !is_group : was_alone && f->has_leaders && indent > -1);
+    if (!is_full(f->d, above, stub) || above->piece.words_len < 2 || introduces(stub->piece.text) ||
+        !(was_alone || line->len == 1) || indent < -1) {
+        return false;
+    }
+    const bool is_title = line->len == 1 && next != NULL && has_stub(next) &&
+                          next->phrases->piece.x0 > stub->piece.x0 + 1;
+    return indent > 1 ? !is_group : above->piece.words_len > 2 && !is_title;
 }
 
 /* Has the line a value in a column in which the row has one? "(0.3)" under a number belongs to it.
@@ -147,7 +150,12 @@ static bool continues_row(const struct row_finder *f, const struct table_line *l
             new_texts += p->kind == PHRASE_TEXT && f->open[p->first] != NULL &&
                          !is_full(f->d, f->open[p->first], p);
         }
-        return is_tight || (!is_loose && (new_texts < 2 || new_texts < line->len));
+        const struct table_phrase *first = line->phrases;
+        const struct table_phrase *above = f->open[first->first];
+        const bool is_title = first->kind == PHRASE_TEXT && above != NULL &&
+                              above->kind == PHRASE_NUMBER && first->piece.text.data[0] != '(' &&
+                              !table_phrase__begins_lower(first->piece.text);
+        return is_tight || (!is_loose && !is_title && (new_texts < 2 || new_texts < line->len));
     }
     return f->open[0] == NULL ? is_tight : continues_stub(f, line, next, is_tight);
 }
@@ -194,7 +202,11 @@ static bool is_list(const struct table_draft *d, const struct table_line *lines,
         named += is_record && line->phrases->kind == PHRASE_TEXT ? !is_lower : is_record;
         whole += line->len == d->columns_len && !is_lower;
     }
-    return (records >= 2 && (named >= 2 || records > 2)) ||
+    const bool has_title = lines->len == 1 && has_stub(lines) && len > 1 && has_stub(&lines[1]) &&
+                           records > 0 && !d->columns[1].is_ruled &&
+                           (introduces(lines->phrases->piece.text) ||
+                            lines->phrases->piece.is_bold != lines[1].phrases->piece.is_bold);
+    return has_title || (records >= 2 && (named >= 2 || records > 2)) ||
            (whole == len && len > 2 && !d->columns[1].is_ruled);
 }
 
@@ -203,18 +215,17 @@ void table_draft__find_rows(struct table_draft *d, size_t begin, size_t end)
     struct row_finder f = { .d = d, .row_distance = find_row_distance(d, begin, end) };
     size_t bands = 0;
     size_t longest = 0;
-    size_t leaders = 0;
+    size_t named = 0;
     for (size_t i = begin; i < end; bands++) {
         const size_t len = band_end(d, i, end) - i;
         longest = len > longest ? len : longest;
         i += len;
     }
     for (size_t i = begin; i < end; i++) {
-        leaders += has_leader(d->lines[i].phrases);
+        named += has_stub(&d->lines[i]) && d->lines[i].len > 1;
     }
-    f.has_leaders = 2 * leaders > end - begin;
     const bool has_rules = d->evidence == PDF_BY_GRID
-                               ? bands > 2 || longest <= (bands == 2 ? 6 : 2)
+                               ? bands > 2 || named <= bands || longest <= (bands == 2 ? 6 : 2)
                                : bands > 2 && 3 * longest < 2 * (end - begin);
     for (size_t i = begin; i < end;) {
         const size_t len = band_end(d, i, end) - i;

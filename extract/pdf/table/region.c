@@ -1,5 +1,6 @@
 /* Tables that rules or tags show are taken out of a page before its columns are looked for, since
  * their cells may look like columns of prose. */
+#include "extract/pdf/pdf_column.h"
 #include "extract/pdf/table/draft.h"
 
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 #define TOUCH_PT 3.5f /* The two lines of a double rule are nearer. */
 #define SAME_WIDTH_PT 5.0f
 #define WIDTH_MIN_PT 60.0f
+#define PROSE_ROWS_MIN 8
 #define TRIES_MAX 400    /* regions of a page; beyond them only alignment shows tables */
 #define TURNED_GAP 1.45f /* sizes between the lines of a turned cell, at most */
 
@@ -129,11 +131,30 @@ static enum shoal_err add_table(struct region_finder *f, const struct pdf_table 
     return rc != SHOAL_OK ? rc : buf_append(&f->tables, &piece, sizeof(piece));
 }
 
+/* Rules also frame a page, and part its columns. */
+static bool frames_prose(const struct region_finder *f, const struct pdf_row *rows, size_t len)
+{
+    struct pdf_columns c;
+    if (len < PROSE_ROWS_MIN || !pdf_columns__find(rows, len, f->rules, &c) ||
+        5 * (c.end - c.begin) < 3 * len) {
+        return false;
+    }
+    size_t rules = 0; /* Those of a header and a footer cross the gutter; a table has more. */
+    for (size_t i = 1; i < len; i++) {
+        rules += pdf_rules__between(&f->rules->horizontal, rows[i - 1].y, rows[i].y, c.gutter) !=
+                 NULL;
+    }
+    return rules <= 2;
+}
+
 /* Tries the pieces of the rows that are still free, and the turned text within the region. */
 static enum shoal_err try_rows(struct region_finder *f, const struct pdf_row *rows, size_t len,
                                struct pdf_box region, enum pdf_evidence evidence, uint32_t tag)
 {
     struct buf taken; /* pointers to pieces */
+    if (evidence != PDF_BY_TAGS && frames_prose(f, rows, len)) {
+        return SHOAL_OK;
+    }
     buf_init(&taken, 1u << 30);
     buf_reset(&f->pieces);
     for (const struct pdf_row *row = rows; row < rows + len; row++) {

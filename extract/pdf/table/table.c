@@ -6,66 +6,22 @@
 #include <string.h>
 
 #define CELL_BYTES_MAX (64u << 20)
-#define PROSE_LINES_MIN 8
-#define UNALIGNED_LINES_MIN 12
-#define PROSE_WORDS 5     /* in a line, on average */
 #define WRAPPED_MAX 1.75f /* sizes between the lines of one cell */
 
 /* --- what is no table ------------------------------------------------------------------------- */
-
-static bool is_prose(const struct table_line *lines, size_t len, size_t column)
-{
-    size_t count = 0;
-    size_t words = 0;
-    size_t lower = 0;
-    for (size_t i = 0; i < len; i++) {
-        const struct table_phrase *p = table_line__at(&lines[i], column);
-        count += p != NULL;
-        words += p == NULL ? 0 : p->piece.words_len;
-        lower += p != NULL && table_phrase__begins_lower(p->piece.text);
-    }
-    return count >= PROSE_LINES_MIN && words >= PROSE_WORDS * count && 5 * lower >= 2 * count;
-}
-
-/* Rules also frame pages and part their columns. Then one band has most of the lines. */
-static bool frames_prose(const struct table_draft *d)
-{
-    for (size_t i = 0, end = 1; i < d->lines_len; i = end++) {
-        while (end < d->lines_len && d->lines[end].ruled < d->columns_len) {
-            end++;
-        }
-        size_t numbers = 0;
-        size_t full = 0;
-        for (size_t k = i; k < end; k++) {
-            numbers += table_line__count(&d->lines[k], PHRASE_NUMBER) > 0;
-            full += d->lines[k].len > 1;
-        }
-        if (end - i >= UNALIGNED_LINES_MIN && 2 * (end - i) > d->lines_len &&
-            5 * numbers < end - i && i == 0 && 2 * full < end - i) {
-            return true;
-        }
-        size_t prose = 0;
-        for (size_t c = 0; c < d->columns_len && 3 * (end - i) > 2 * d->lines_len; c++) {
-            const bool is_first = c == 0 && 5 * numbers < end - i;
-            prose += is_prose(d->lines + i, end - i, c) ? 1u + is_first : 0;
-        }
-        if (prose > 1) {
-            return true;
-        }
-    }
-    return false;
-}
 
 static bool has_table_lines(const struct table_draft *d)
 {
     size_t full = 0;
     size_t crossing = 0;
+    size_t stacked = 0; /* lines that overlap the one above, as the parts of a formula do */
     size_t markers = 0;
     size_t code = 0;
     size_t numbers = 0;
     size_t phrases = 0;
     for (const struct table_line *l = d->lines; l < d->lines + d->lines_len; l++) {
         const struct table_phrase *last = &l->phrases[l->len - 1];
+        stacked += l > d->lines && l->y - l[-1].y < 0.7f * l->size;
         full += last->first > l->phrases->first;
         crossing += l >= d->lines + d->head_len && l->phrases->first < l->phrases->last;
         markers += l->len > 1 && table_phrase__is_marker(l->phrases->piece.text) &&
@@ -76,7 +32,11 @@ static bool has_table_lines(const struct table_draft *d)
         numbers += table_line__count(l, PHRASE_NUMBER);
         phrases += l->len;
     }
-    if (d->evidence <= PDF_BY_TAGS) {
+    bool is_ruled = false;
+    for (size_t c = 0; c < d->columns_len; c++) {
+        is_ruled = is_ruled || d->columns[c].is_ruled;
+    }
+    if (d->evidence == PDF_BY_TAGS || (d->evidence == PDF_BY_GRID && is_ruled)) {
         return true;
     }
     const bool is_list = d->columns_len == 2 && 2 * markers > full;
@@ -86,8 +46,10 @@ static bool has_table_lines(const struct table_draft *d)
     const bool is_chance = d->evidence == PDF_BY_ALIGNMENT && full == 2 && 4 * numbers < phrases &&
                            (crossing > 0 ||
                             d->columns[1].x0 - d->columns[0].x1 < 2 * d->lines->size);
-    return full >= 2 && !is_chance && (4 * numbers < phrases ? 3 : 1) * crossing < full &&
-           !is_list && !is_code;
+    const bool is_formula = d->evidence == PDF_BY_ALIGNMENT && 2 * stacked >= d->lines_len &&
+                            4 * numbers < phrases && d->lines_len < 8;
+    return full >= 2 && !is_formula && !is_chance &&
+           (4 * numbers < phrases ? 3 : 1) * crossing < full && !is_list && !is_code;
 }
 
 /* The grid of a chart has few labels, and they stand anywhere. */
@@ -277,7 +239,7 @@ enum shoal_err pdf_table__make(const struct pdf_piece *pieces, size_t len,
         return rc;
     }
     rc = table_draft__find_columns(&d);
-    if (rc != SHOAL_OK || d.columns_len < 2 || (evidence != PDF_BY_ALIGNMENT && frames_prose(&d))) {
+    if (rc != SHOAL_OK || d.columns_len < 2) {
         return rc;
     }
     table_draft__find_head(&d);

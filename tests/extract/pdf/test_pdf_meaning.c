@@ -73,6 +73,14 @@ static void test_forms_say_what_was_filled_in(void **state)
                      "<p>Drink: Cider</p>\n<p>Typed by hand.</p>\n", "");
 }
 
+static void test_boxes_that_the_page_draws_are_read_if_one_is_ticked(void **state)
+{
+    (void)state;
+#define CHOICE "50 699 9 9 re 100 699 9 9 re S " T(63, 700, "Yes") T(113, 700, "No")
+    check_content(CHOICE "100 699 m 109 708 l 100 708 m 109 699 l S", "<p>☐ Yes ☒ No</p>\n");
+    check_content(CHOICE, "<p>Yes No</p>\n");
+}
+
 static void test_attachments_and_xfa_are_named(void **state)
 {
     (void)state;
@@ -93,6 +101,40 @@ static void test_attachments_and_xfa_are_named(void **state)
     "5 0 obj <</Type/Font/Subtype/Type1/BaseFont/" name "/ToUnicode 6 0 R>> endobj\n" \
     "6 0 obj <<>> stream\n1 begincodespacerange <00> <ff> endcodespacerange\n" \
     "1 beginbfrange <61> <" last "> [" texts "] endbfrange\nendstream endobj\n"
+
+static void test_symbol_fonts_give_their_signs(void **state)
+{
+    (void)state;
+    struct drawn_page page = {
+        .content = "BT /F 10 Tf 50 700 Td (Dose ) Tj /X 10 Tf (a) Tj /F 10 Tf ( 5 ) Tj "
+                   "/X 10 Tf (b) Tj ET",
+        .objects = FONT_OF("ABCDEF+SymbolMT", "62", "<F0A3> <F06D>"),
+    };
+    check_page(page, "<p>Dose ≤ 5 μ</p>\n", "");
+    page.objects = FONT_OF("Wingdings-Regular", "62", "<F0FE> <F0FB>");
+    check_page(page, "<p>Dose ☑ 5 ✗</p>\n", "");
+    page.content = T(50, 700, "Most of this page can be read.")
+                   TEXT_IN(X, 10, 50, 600, "(abababababababababab)");
+    page.objects = FONT_OF("Helvetica", "62", "<E001> <E002>");
+    check_page(page, "<p>Most of this page can be read.</p>\n",
+               "page 1: a font does not tell which letters it draws, so they are left out\n");
+}
+
+static void test_numbers_of_lines_leave_the_sentences(void **state)
+{
+    (void)state;
+    struct buf content;
+    struct converted c;
+    buf_init(&content, 1u << 16);
+    for (int i = 1; i <= 20; i++) {
+        buf_printf(&content, "BT /F 10 Tf 30 %d Td (%d) Tj 40 0 Td (%s will follow the) Tj ET\n",
+                   700 - 12 * i, i, i == 1 ? "Lorries" : "lorries");
+    }
+    convert_page(&c, (struct drawn_page){ .content = buf_cstr(&content) });
+    assert_int_equal(count_words(&c, "follow the lorries"), 19);
+    buf_release(&c.text);
+    buf_release(&content);
+}
 
 static void test_arabic_is_read_from_right_to_left(void **state)
 {
@@ -168,6 +210,9 @@ int main(void)
         cmocka_unit_test(test_struck_words_are_marked),
         cmocka_unit_test(test_hidden_text_stays_out),
         cmocka_unit_test(test_forms_say_what_was_filled_in),
+        cmocka_unit_test(test_boxes_that_the_page_draws_are_read_if_one_is_ticked),
+        cmocka_unit_test(test_symbol_fonts_give_their_signs),
+        cmocka_unit_test(test_numbers_of_lines_leave_the_sentences),
         cmocka_unit_test(test_attachments_and_xfa_are_named),
         cmocka_unit_test(test_arabic_is_read_from_right_to_left),
         cmocka_unit_test(test_radicals_and_pairs_become_their_characters),

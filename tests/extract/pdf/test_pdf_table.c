@@ -166,6 +166,24 @@ static void test_a_table_stands_in_a_column_beside_prose(void **state)
         "<tr><td>Wind<td>37\n</table>\n");
 }
 
+static void test_framed_columns_are_no_table(void **state)
+{
+    (void)state;
+    struct buf content;
+    struct converted c;
+    buf_init(&content, 1u << 16);
+    buf_append_str(&content, "40 560 520 160 re S " DOWN(300, 560, 720));
+    for (int i = 0; i < 20; i++) {
+        buf_printf(&content, "BT /F 10 Tf %d %d Td (this line of the %s column runs on) Tj ET\n",
+                   i < 10 ? 50 : 310, 700 - 12 * (i % 10), i < 10 ? "left" : "right");
+    }
+    convert_page(&c, (struct drawn_page){ .content = buf_cstr(&content) });
+    assert_int_equal(count_words(&c, "left column runs on this line of the left"), 9);
+    assert_int_equal(count_words(&c, "<table"), 0);
+    buf_release(&c.text);
+    buf_release(&content);
+}
+
 static void test_short_columns_and_lists_are_no_table(void **state)
 {
     (void)state;
@@ -248,6 +266,7 @@ int main(void)
         cmocka_unit_test(test_a_wide_table_is_not_cut_into_columns),
         cmocka_unit_test(test_a_typed_table_is_no_code),
         cmocka_unit_test(test_a_table_stands_in_a_column_beside_prose),
+        cmocka_unit_test(test_framed_columns_are_no_table),
         cmocka_unit_test(test_short_columns_and_lists_are_no_table),
         cmocka_unit_test(test_random_pages_lose_no_word),
     };
