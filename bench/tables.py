@@ -145,7 +145,7 @@ def draw(spec: str, row: int, rand: random.Random) -> str | int:
 
 
 def sheet_is_right(wanted: list[Any], is_list: bool, answer: str) -> bool:
-    if is_list and wanted and answer.count("\n") + 1 != len(wanted):
+    if is_list and wanted and max(1, f"\n{answer}".count("\n- ")) != len(wanted):
         return False
     if not wanted:
         return bool(re.match(r"None|Keine|Aucun|Ninguno", answer))

@@ -51,7 +51,7 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
         "sold,buy,bought,need,long,big,offer*,available,took,came,included,chronological order,"
         "expressed,make up,form,comprised,amounted,stand,stands,held,generated,derived,occur*,"
         "considered,account for,accounts for,accounted for,previous year,prior year,nominal,"
-        "chronological",
+        "chronological,allow*,time,provide*,set,sets",
         "arbeite*,wohne*,betragt,betrug,betrugen,liegt,liegen,lag,tabelle,verschiedene*,gehor*,"
         "lautet,heist,heisst,gemacht,steht,stehen",
         "travaill*,habit*,tableau,different*,eleve,fait,trouve*,passe,passees,nom",
@@ -70,6 +70,7 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
         "annee,annees,an,ans,exercice*,date",
         "ano,anos,ejercicio*,fecha",
     },
+    [ROLE_MONTH] = { "month,months", "monat,monate", "mois", "mes,meses" },
     [ROLE_ROW] = {
         "row,rows,entry,entries,record,records,item,items,line,lines,one,ones,people,times,things",
         "zeile,zeilen,eintrag*,posten,personen",
@@ -238,6 +239,7 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
     },
     [LIST_CONTAINS] = { "contain,include", "enthalten,steht", "contiennent", "contienen" },
     [LIST_OR] = { "or", "oder", "ou", "o" },
+    [LIST_WHO] = { "who,whom", "wer,wen,wem", "qui", "quien,quienes" },
     [LIST_EDITIONS] = {
         "version,edition,revision,issue",
         "version,ausgabe,fassung",

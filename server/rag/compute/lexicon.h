@@ -28,6 +28,7 @@ enum word_role {
     ROLE_LIGHT,
     ROLE_MONEY,
     ROLE_YEAR,
+    ROLE_MONTH,
     ROLE_ROW,
     ROLE_PARTS, /* as in "the components of" */
     ROLE_FILE,
@@ -101,6 +102,7 @@ enum lexicon_list {
     LIST_MENTIONS, /* what files do with a subject */
     LIST_CONTAINS, /* the same, but manuals say it of other files too */
     LIST_OR,
+    LIST_WHO,
     LIST_EDITIONS,
     LIST_MEETINGS,    /* words for a meeting and for its record */
     LIST_STORED,      /* what is said of files that are in the collection */

@@ -29,7 +29,33 @@ struct linker {
     term_set years;
     term_set operators;
     term_set content;
+    term_set amounts; /* numbers that name no value */
 };
+
+/* Among many records, some have any number as their id. So a number names none in "over 100", "top
+ * 3", "March 2024" or "in 2024". */
+static term_set find_amounts(const struct table *t, const struct question_terms *q)
+{
+    term_set amounts = 0;
+    bool has_dates = false;
+    for (size_t c = 0; c < t->columns_len; c++) {
+        has_dates = has_dates || t->columns[c].kind == COLUMN_DATE;
+    }
+    for (size_t i = 0; i < q->len; i++) {
+        const bool is_limit = q->tokens[i].is_number &&
+                              ((i > 0 && q->roles[i - 1] == ROLE_MAX) ||
+                               (i + 1 < q->len && role_ranks(q->roles[i + 1])));
+        amounts |= is_limit                     ? term_bit(i)
+                   : role_compares(q->roles[i]) ? term_bit(terms_operand(q, i))
+                                                : 0;
+    }
+    for (size_t i = 0; i < q->dates_len && has_dates; i++) {
+        const size_t first = terms_first(q->dates[i].all);
+        const bool follows_noun = first > 0 && q->roles[first - 1] == ROLE_CONTENT;
+        amounts |= q->dates[i].date.month != 0 || !follows_noun ? q->dates[i].all : 0;
+    }
+    return amounts;
+}
 
 static struct linker linker_of(const struct table *t, const struct question_terms *q)
 {
@@ -37,7 +63,8 @@ static struct linker linker_of(const struct table *t, const struct question_term
                         .question = q,
                         .matchable = (term_bit(q->len) - 1) & ~terms_where(q, role_joins),
                         .operators = terms_where(q, role_operates),
-                        .content = terms_with(q, ROLE_CONTENT) };
+                        .content = terms_with(q, ROLE_CONTENT),
+                        .amounts = t->is_report ? 0 : find_amounts(t, q) };
     for (size_t i = 0; i < q->dates_len; i++) {
         l.years |= q->dates[i].year;
     }
@@ -89,10 +116,13 @@ static term_set match_text(const struct linker *l, struct slice text)
     return matches;
 }
 
-static bool joins(const struct linker *l, const struct word_token *word)
+/* The "A" of "A-2" and of "plan A" is no article. */
+static bool joins(const struct linker *l, struct slice text, const struct word_token *word)
 {
     const enum lexicon_language language = l->question->language;
-    if (word->is_sign || word->is_number || word->len > 6 || (word->is_upper && word->begin > 0)) {
+    const bool opens_phrase = word->begin == 0 && word->end < text.len &&
+                              text.data[word->end] == ' ';
+    if (word->is_sign || word->is_number || word->len > 6 || (word->is_upper && !opens_phrase)) {
         return word->is_sign;
     }
     return lexicon_has(language, ROLE_STOP, word) || lexicon_has(language, ROLE_AND, word) ||
@@ -140,13 +170,15 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
     }
     for (struct tokenizer it = { .text = text };
          out->len < LABEL_WORDS_MAX && token_next(&it, &word);) {
-        const bool is_in_date = word.begin < date.end && word.end > date.begin;
+        const bool is_in_date = (word.begin < date.end && word.end > date.begin) ||
+                                (is_name && c->date / 10000 == TABLE_ANY_YEAR);
         if (is_in_date && (is_name || (word.is_number && word.len == 4))) {
             continue;
         }
-        const term_set matches = match_word(l, &word, out);
+        const term_set matches = match_word(l, &word, out) & ~(is_name ? 0 : l->amounts);
         weight = word.is_sign && out->len > 0 ? 0.5f : weight; /* as in "Receivables, net" */
-        if ((matches == 0 && joins(l, &word)) || (is_measure && is_in_all_names(l->table, &word))) {
+        if ((matches == 0 && joins(l, text, &word)) ||
+            (is_measure && is_in_all_names(l->table, &word))) {
             continue;
         }
         const bool is_aside = word.is_aside || is_in_date ||
@@ -230,7 +262,7 @@ static void keep(struct link_candidates *all, struct link_candidate c)
     size_t at = all->len;
     for (size_t i = 0; i < all->len; i++) {
         const struct link_candidate *other = &all->list[i];
-        if (other->terms != c.terms || other->column != c.column) {
+        if (other->terms != c.terms || other->negated != c.negated || other->column != c.column) {
             continue;
         }
         if (other->value == c.value) {
@@ -378,8 +410,8 @@ static bool gather(const struct link_candidate *list, size_t len, const struct l
     size_t alike_len = 0;
     for (size_t i = 0; i < len; i++) {
         const struct link_candidate *c = &list[i];
-        if (c->terms == best->terms && (c->value == 0) == (best->value == 0) &&
-            (c->value == 0 || c->column == best->column)) {
+        if (c->terms == best->terms && c->negated == best->negated &&
+            (c->value == 0) == (best->value == 0) && (c->value == 0 || c->column == best->column)) {
             alike[alike_len++] = *c;
         }
     }

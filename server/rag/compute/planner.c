@@ -87,7 +87,8 @@ static size_t find_subject(const struct query_planner *p, size_t opener)
 void planner__take_row_noun(struct query_planner *p, size_t term)
 {
     const size_t noun = planner__word_after(p, term);
-    if (noun == TERM_NONE) {
+    if (noun == TERM_NONE || lexicon_place(p->question->language, LIST_WHO,
+                                           token_slice(&p->question->tokens[term])) > 0) {
         return;
     }
     /* It is the next word, or a plural as in "list all the employees". */
@@ -102,7 +103,7 @@ void planner__take_row_noun(struct query_planner *p, size_t term)
         const bool is_restricted = p->out->query.first.conditions_len > 0 ||
                                    p->out->query.order != ORDER_AS_WRITTEN;
         p->out->used |= is_restricted ? term_bit(noun) : 0;
-        p->out->doubts.of[DOUBT_UNKNOWN_WORD] += is_restricted ? 0.5f : 0;
+        p->out->doubts.of[DOUBT_UNKNOWN_WORD] += is_restricted ? 0.4f : 0;
     }
 }
 
@@ -110,7 +111,8 @@ static bool asks_for_period(const struct query_planner *p, size_t opener)
 {
     const size_t word = planner__word_after(p, opener);
     return planner__has(p, ROLE_WHEN) ||
-           (word != TERM_NONE && p->question->roles[word] == ROLE_YEAR);
+           (word != TERM_NONE &&
+            (p->question->roles[word] == ROLE_YEAR || p->question->roles[word] == ROLE_MONTH));
 }
 
 bool planner__has_measure(const struct query_planner *p)
@@ -132,7 +134,23 @@ enum table_aggregate planner__take_aggregate(struct query_planner *p)
                                           : AGGREGATE_NONE;
 }
 
-/* Reads "per customer". */
+/* Groups records by month or year if the term says one of these words, and returns the column. */
+static size_t take_period_grouping(struct query_planner *p, size_t term)
+{
+    const enum word_role role = term == TERM_NONE || (term_bit(term) & p->linked) != 0
+                                    ? ROLE_CONTENT
+                                    : p->question->roles[term];
+    if (p->table->is_report || (role != ROLE_MONTH && role != ROLE_YEAR) ||
+        slice_is(token_slice(&p->question->tokens[term]), "date")) {
+        return TABLE_NONE;
+    }
+    const size_t column = planner__date_column(p, false);
+    p->out->query.period = column == TABLE_NONE ? 0 : role == ROLE_MONTH ? 100 : 10000;
+    p->out->used |= column == TABLE_NONE ? 0 : term_bit(term);
+    return column;
+}
+
+/* Reads "per customer" and "per month". */
 static size_t take_grouping(struct query_planner *p)
 {
     for (size_t i = 0; i < p->question->len && !p->table->is_report; i++) {
@@ -142,6 +160,12 @@ static size_t take_grouping(struct query_planner *p)
             !table_is_unique(p->table, p->links[link].column)) {
             p->uses[link] = LINK_QUALIFIES;
             return p->links[link].column;
+        }
+        const size_t dates = p->question->roles[i] == ROLE_EACH
+                                 ? take_period_grouping(p, planner__word_after(p, i))
+                                 : TABLE_NONE;
+        if (dates != TABLE_NONE) {
+            return dates;
         }
     }
     return TABLE_NONE;
@@ -207,23 +231,37 @@ static size_t take_limit(struct query_planner *p)
     return 1;
 }
 
-/* "Which customer has the most orders" counts rows, and "spent the most" adds them. "The largest
- * order" is one row, and "the highest amount" may be either. */
-static void group_ranking(struct query_planner *p, size_t subject, size_t term)
+/* "Which customer has the most orders" counts rows. "Spent the most" and "the biggest customer" add
+ * them. "The largest order" is one row, and "the highest amount" may be either. */
+static void group_ranking(struct query_planner *p, size_t opener, size_t subject, size_t term)
 {
     struct table_query *q = &p->out->query;
     const struct word_token *word = &p->question->tokens[terms_last(p->question->phrases[term])];
     const bool is_most = lexicon_place(p->question->language, LIST_BY_QUANTITY, token_slice(word)) >
                          0;
+    const size_t ranked = planner__link_after(p, term);
+    const bool ranks_groups = !is_most && planner__names(p, ranked, COLUMN_TEXT) &&
+                              p->uses[ranked] == LINK_OPEN &&
+                              !table_is_unique(p->table, p->links[ranked].column);
+    subject = ranks_groups ? ranked : subject;
+    const size_t column = subject == LINK_NONE
+                              ? take_period_grouping(p, planner__word_after(p, opener))
+                              : p->links[subject].column;
+    if (column == TABLE_NONE || (q->period == 0 && table_is_unique(p->table, column))) {
+        return;
+    }
     if (q->aggregate == AGGREGATE_NONE && (is_most || planner__has(p, ROLE_NUMBER_OF))) {
         const bool adds = planner__has_measure(p) || planner__has(p, ROLE_MONEY);
         (void)planner__take(p, ROLE_NUMBER_OF);
         q->aggregate = adds ? AGGREGATE_SUM : AGGREGATE_COUNT;
+    } else if (q->aggregate == AGGREGATE_NONE && (ranks_groups || q->period > 0)) {
+        q->aggregate = AGGREGATE_SUM;
+        planner__doubt(p, DOUBT_GUESSED_OPERATION, 0.5f);
     } else if (q->aggregate == AGGREGATE_NONE && planner__has_measure(p)) {
         q->aggregate = p->in->takes_stated ? AGGREGATE_NONE : AGGREGATE_SUM;
         planner__doubt(p, DOUBT_GUESSED_OPERATION, 1);
     }
-    q->group_by = q->aggregate == AGGREGATE_NONE ? TABLE_NONE : p->links[subject].column;
+    q->group_by = q->aggregate == AGGREGATE_NONE ? TABLE_NONE : column;
 }
 
 static bool plan_ranking(struct query_planner *p, enum word_role role, size_t opener,
@@ -245,9 +283,8 @@ static bool plan_ranking(struct query_planner *p, enum word_role role, size_t op
         q->first.columns[q->first.columns_len++] = planner__date_column(p, false);
         return q->first.columns[0] != TABLE_NONE && q->aggregate == AGGREGATE_NONE;
     }
-    if (subject != LINK_NONE && !p->table->is_report &&
-        !table_is_unique(p->table, p->links[subject].column)) {
-        group_ranking(p, subject, term);
+    if (!p->table->is_report) {
+        group_ranking(p, opener, subject, term);
     }
     if (q->group_by == TABLE_NONE && q->aggregate != AGGREGATE_NONE) {
         if (q->aggregate == AGGREGATE_AVERAGE || q->limit > 1) {
@@ -384,15 +421,17 @@ static bool plan_lookup(struct query_planner *p, size_t opener, size_t subject)
         return true;
     }
     if (!wants_numbers) {
-        planner__doubt(p, DOUBT_GUESSED_COLUMN, 1.5f); /* The whole row is shown. */
+        /* The whole row is shown. */
+        planner__doubt(p, DOUBT_GUESSED_COLUMN, planner__has(p, ROLE_WHICH) ? 0.5f : 1.5f);
         return true;
     }
     const size_t others = s->columns_len;
     /* "What is EBITDA" asks what it means. */
     planner__doubt(p, DOUBT_NO_AMOUNT_ASKED,
-                   p->question->dates_len == 0 && !planner__has_measure(p) && !of_periods &&
-                           !planner__has(p, ROLE_MONEY) && !planner__has(p, ROLE_HOW_MUCH) &&
-                           !planner__has(p, ROLE_HOW_MANY) && !p->out->wants_percent
+                   p->question->dates_len + p->periods_len == 0 && !planner__has_measure(p) &&
+                           !of_periods && !planner__has(p, ROLE_MONEY) &&
+                           !planner__has(p, ROLE_HOW_MUCH) && !planner__has(p, ROLE_HOW_MANY) &&
+                           !p->out->wants_percent
                        ? 1
                        : 0);
     const bool is_valid = planner__select_measures(p, NOTHING_LEFT_OUT, s);
@@ -407,6 +446,8 @@ static bool plan_lookup(struct query_planner *p, size_t opener, size_t subject)
 
 static bool plan_operation(struct query_planner *p, size_t opener, size_t subject)
 {
+    p->spans_periods = asks_for_period(p, opener) ||
+                       (planner__has(p, ROLE_AVERAGE) && planner__names_row(p));
     static const enum word_role ranks[] = { ROLE_MAX,      ROLE_MIN,  ROLE_LATEST,
                                             ROLE_EARLIEST, ROLE_MORE, ROLE_LESS };
     if (p->out->query.arithmetic != ARITHMETIC_NONE) {
@@ -508,5 +549,6 @@ bool planner_make(const struct planner_input *in, struct planned_query *out)
         return false;
     }
     doubt_links(&p);
+    out->names_row = planner__names_row(&p);
     return true;
 }

@@ -229,6 +229,13 @@ bool planner__select_measures(struct query_planner *p, struct left_out without,
     if (links > 0) {
         return true;
     }
+    const size_t total = only_measure(p, is_total);
+    if (total != TABLE_NONE && p->table->columns[total].date == 0 && p->periods_len == 0 &&
+        compared == LINK_NONE && !p->spans_periods) {
+        planner__doubt(p, DOUBT_GUESSED_COLUMN, p->out->asks_total ? 0 : 0.3f);
+        p->out->columns_named = 1;
+        return add_column(out, total);
+    }
     if (add_periods(p, compared == LINK_NONE ? NULL : &p->links[compared], without.periods, out)) {
         return true;
     }

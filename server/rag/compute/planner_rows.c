@@ -1,4 +1,4 @@
-/* The conditions of a query: named values, comparisons, periods, and their negations. */
+/* The conditions of a query: named values, comparisons, and their negations. */
 #include "base/scan.h"
 #include "server/rag/compute/planner_state.h"
 
@@ -17,7 +17,7 @@ static struct table_condition *add_condition(struct table_selection *s, size_t c
     return c;
 }
 
-static bool add_value(struct table_condition *c, uint32_t value)
+bool planner__add_value(struct table_condition *c, uint32_t value)
 {
     if (c == NULL || c->values_len == CONDITION_VALUES_MAX) {
         return false;
@@ -26,9 +26,8 @@ static bool add_value(struct table_condition *c, uint32_t value)
     return true;
 }
 
-/* Returns the condition of this kind that the selection has, or a new one. */
-static struct table_condition *condition_for(struct table_selection *s, size_t column,
-                                             enum table_test test, bool is_negated)
+struct table_condition *planner__condition_for(struct table_selection *s, size_t column,
+                                               enum table_test test, bool is_negated)
 {
     for (size_t i = 0; i < s->conditions_len; i++) {
         struct table_condition *c = &s->conditions[i];
@@ -39,8 +38,7 @@ static struct table_condition *condition_for(struct table_selection *s, size_t c
     return add_condition(s, column, test, is_negated);
 }
 
-/* Uses a "not" before the term, if only small words and names of columns stand between. */
-static bool take_negation(struct query_planner *p, size_t term)
+bool planner__take_negation(struct query_planner *p, size_t term)
 {
     term_set names = 0;
     for (size_t i = 0; i < p->links_len; i++) {
@@ -169,16 +167,41 @@ static bool read_named_condition(struct query_planner *p, size_t link, size_t su
             return true;
         }
     }
-    const uint32_t yes = find_yes(&p->table->columns[l->column]);
+    const uint32_t yes = planner__names(p, link, COLUMN_TEXT)
+                             ? find_yes(&p->table->columns[l->column])
+                             : 0;
     if ((link == subject && yes == 0) || planner__names_row(p)) {
         return true;
     }
-    const bool is_negated = take_negation(p, terms_first(l->own)) != (l->members[0].negated != 0);
+    const bool is_negated = planner__take_negation(p, terms_first(l->own)) !=
+                            (l->members[0].negated != 0);
     if (yes == 0 && !is_negated) {
         return true;
     }
     p->uses[link] = LINK_QUALIFIES;
-    return add_value(add_condition(&p->shared, l->column, TEST_IN, yes != 0 && is_negated), yes);
+    return planner__add_value(add_condition(&p->shared, l->column, TEST_IN, yes != 0 && is_negated),
+                              yes);
+}
+
+/* All conditions must hold, so an "or" may only stand between values of one column, or periods. */
+static bool has_alternatives(const struct query_planner *p)
+{
+    size_t columns = p->shared.conditions_len;
+    for (size_t i = 0; i < p->links_len; i++) {
+        columns += planner__has_values(p, i);
+    }
+    for (size_t term = 0; term < p->question->len && columns > 1 && !p->table->is_report; term++) {
+        if (p->question->roles[term] != ROLE_AND ||
+            lexicon_place(p->question->language, LIST_OR,
+                          token_slice(&p->question->tokens[term])) == 0) {
+            continue;
+        }
+        const size_t next = planner__link_after(p, term);
+        if (!planner__has_values(p, next) || next == 0 || !are_rivals(p, next - 1, next)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool planner__read_negations(struct query_planner *p, size_t subject)
@@ -192,17 +215,18 @@ bool planner__read_negations(struct query_planner *p, size_t subject)
         const bool inherits = before != LINK_NONE && p->is_negated[before] &&
                               p->links[before].members[0].negated == 0 &&
                               p->links[before].column == l->column;
-        p->is_negated[i] = (take_negation(p, terms_first(l->own)) || inherits) !=
+        p->is_negated[i] = (planner__take_negation(p, terms_first(l->own)) || inherits) !=
                            (l->members[0].negated != 0);
         before = i;
     }
     for (size_t i = 0; i < p->links_len; i++) {
-        if (planner__names(p, i, COLUMN_TEXT) && p->uses[i] == LINK_OPEN &&
-            !read_named_condition(p, i, subject)) {
+        const bool is_name = planner__names(p, i, COLUMN_TEXT) ||
+                             (p->links[i].names_columns && !p->table->is_report);
+        if (is_name && p->uses[i] == LINK_OPEN && !read_named_condition(p, i, subject)) {
             return false;
         }
     }
-    return true;
+    return !has_alternatives(p);
 }
 
 /* --- comparisons ---------------------------------------------------------------------------- */
@@ -295,7 +319,8 @@ static bool add_comparison(struct query_planner *p, size_t operator, size_t numb
         (column != TABLE_EACH_CELL && p->table->columns[column].has_mixed_units)) {
         return false;
     }
-    struct table_condition *c = add_condition(&p->shared, column, test, take_negation(p, operator));
+    struct table_condition *c = add_condition(&p->shared, column, test,
+                                              planner__take_negation(p, operator));
     p->out->used |= p->question->phrases[operator];
     return c != NULL && (number == TERM_NONE || take_number(p, number, column, &c->number));
 }
@@ -366,185 +391,15 @@ bool planner__read_comparisons(struct query_planner *p)
     return is_valid;
 }
 
-/* --- periods -------------------------------------------------------------------------------- */
-
-static struct asked_period period_of(const struct term_date *d)
-{
-    return (struct asked_period){ .low = date_key(&d->date),
-                                  .high = date_last_key(&d->date),
-                                  .terms = d->all };
-}
-
-/* Returns the term before a period that says how it is meant, such as "since", or TERM_NONE. */
-static size_t term_before(const struct query_planner *p, term_set period)
-{
-    for (size_t i = terms_first(period); i-- > 0;) {
-        const enum word_role role = p->question->roles[i];
-        if (role != ROLE_STOP && role != ROLE_YEAR && role != ROLE_LIGHT) {
-            return i;
-        }
-    }
-    return TERM_NONE;
-}
-
-static void open_period(struct query_planner *p, struct asked_period *period, size_t term)
-{
-    const enum word_role role = term == TERM_NONE ? ROLE_CONTENT : p->question->roles[term];
-    if (role == ROLE_MORE) {
-        p->out->used |= p->question->phrases[term]; /* as in "2019 over 2018" */
-    }
-    if (role < ROLE_AFTER || role > ROLE_UNTIL || (term_bit(term) & p->linked) != 0) {
-        return;
-    }
-    const struct asked_period was = *period;
-    period->low = role == ROLE_AFTER ? was.high + 1 : role == ROLE_SINCE ? was.low : 1;
-    period->high = role == ROLE_BEFORE ? was.low - 1 : role == ROLE_UNTIL ? was.high : DATE_KEY_MAX;
-    period->is_range = true;
-    p->out->used |= p->question->phrases[term];
-}
-
-/* "From 2017 to 2019", "2017-2019" and "between 2017 and 2019" also mean 2018. */
-static bool is_range(const struct query_planner *p)
-{
-    const struct question_terms *q = p->question;
-    if (p->periods_len != 2) {
-        return false;
-    }
-    const size_t first = term_before(p, p->periods[0].terms);
-    const size_t joint = term_before(p, p->periods[1].terms);
-    const size_t gap = q->tokens[terms_last(p->periods[0].terms)].end;
-    return q->roles[joint] == ROLE_TO || q->roles[joint] == ROLE_UNTIL ||
-           (first != TERM_NONE && q->roles[first] == ROLE_BETWEEN) ||
-           ((term_bit(joint) & p->periods[0].terms) != 0 &&
-            (line_begins(line_trim(line_from(q->text, gap)), "-") ||
-             line_begins(line_trim(line_from(q->text, gap)), "–")));
-}
-
-static bool has_year(struct slice text, uint32_t year)
-{
-    for (struct date d = { .end = 0 }; date_next(text, d.end, &d);) {
-        if (d.year == year) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static size_t count_dated_columns(const struct table *t)
-{
-    size_t count = 0;
-    for (size_t c = 0; c < t->columns_len; c++) {
-        count += t->columns[c].kind == COLUMN_NUMBER && t->columns[c].date != 0;
-    }
-    return count;
-}
-
-/* Finds out whether the period names columns or rows. If it names neither, the text around the
- * table must have it, and *is_needed is false. */
-static bool place_period(struct query_planner *p, struct asked_period *period, bool *is_needed)
-{
-    const bool has_dated_names = count_dated_columns(p->table) > 0;
-    *is_needed = true;
-    period->column = TABLE_NONE;
-    for (size_t c = 0; c < p->table->columns_len; c++) {
-        const struct typed_column *column = &p->table->columns[c];
-        if (column->kind == COLUMN_NUMBER && planner__is_in_period(column, period)) {
-            const bool is_part = period->high - period->low == 299 && column->date % 10000 == 0;
-            planner__doubt(p, DOUBT_GUESSED_PERIOD, is_part ? 1 : 0);
-            return true;
-        }
-    }
-    period->column = planner__date_column(p, true);
-    if (period->column != TABLE_NONE) {
-        if (p->table->columns[period->column].kind == COLUMN_TEXT) {
-            period->low -= period->low % 10000; /* The words of the label have the day. */
-            period->high += 9999 - period->high % 10000;
-        }
-        return !has_dated_names;
-    }
-    const uint32_t year = period->low / 10000;
-    const bool is_in_caption = has_year(p->in->caption, year);
-    *is_needed = false;
-    planner__doubt(p, DOUBT_UNUSED_PERIOD, is_in_caption ? 0.3f : 1);
-    return !has_dated_names && p->periods_len == 1 && !period->is_range &&
-           (is_in_caption || has_year(p->in->prose, year));
-}
-
-/* Reads months that stand without a year, as in "the orders of March". */
-static bool read_months(struct query_planner *p)
-{
-    for (size_t i = 0; i < p->question->len; i++) {
-        const struct word_token *t = &p->question->tokens[i];
-        const bool is_open = (term_bit(i) & (p->linked | p->out->used)) == 0;
-        const unsigned month = is_open && (t->has_capital || t->len > 3 ||
-                                           p->question->language != IN_ENGLISH)
-                                   ? date_month(token_slice(t))
-                                   : 0;
-        const size_t column = month == 0 ? TABLE_NONE : planner__date_column(p, false);
-        if (column == TABLE_NONE) {
-            continue;
-        }
-        p->out->used |= term_bit(i);
-        if (!add_value(condition_for(&p->shared, column, TEST_MONTH, take_negation(p, i)), month)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-bool planner__read_periods(struct query_planner *p, bool joins_ranges)
-{
-    for (size_t i = 0; i < p->question->dates_len; i++) {
-        const struct term_date *d = &p->question->dates[i];
-        const struct asked_period period = period_of(d);
-        if ((d->year & (p->linked | p->out->used)) != 0) {
-            continue;
-        }
-        p->out->used |= d->all;
-        if (p->periods_len == 0 || p->periods[p->periods_len - 1].low != period.low) {
-            p->periods[p->periods_len++] = period;
-        }
-    }
-    if (joins_ranges && is_range(p)) {
-        struct asked_period *a = &p->periods[0];
-        a->low = a->low < a[1].low ? a->low : a[1].low;
-        a->high = a->high > a[1].high ? a->high : a[1].high;
-        a->is_range = true;
-        p->periods_len = 1;
-        (void)planner__take(p, ROLE_UNTIL);
-        (void)planner__take(p, ROLE_SINCE);
-    }
-    for (size_t i = 0; i < p->periods_len; i++) {
-        bool is_needed = true;
-        open_period(p, &p->periods[i], term_before(p, p->periods[i].terms));
-        if (!place_period(p, &p->periods[i], &is_needed)) {
-            return false;
-        }
-        p->periods_len -= !is_needed;
-    }
-    /* "For the 3 years" means all that the table has. */
-    for (size_t i = 0; i + 1 < p->question->len && p->periods_len == 0; i++) {
-        const struct word_token *t = &p->question->tokens[i];
-        const size_t place = lexicon_place(p->question->language, LIST_NUMBERS, token_slice(t));
-        const size_t count = place > 0                     ? place + 1
-                             : t->len == 1 && t->is_number ? (size_t)(t->text[0] - '0')
-                                                           : 0;
-        if (p->question->roles[i + 1] == ROLE_YEAR && count > 0 &&
-            count == count_dated_columns(p->table)) {
-            p->out->used |= term_bit(i);
-        }
-    }
-    return read_months(p);
-}
-
 /* --- all conditions ------------------------------------------------------------------------- */
 
 static bool add_link(struct query_planner *p, size_t link, struct table_selection *out)
 {
     const struct table_link *l = &p->links[link];
-    struct table_condition *c = condition_for(out, l->column, TEST_IN, p->is_negated[link]);
+    struct table_condition *c = planner__condition_for(out, l->column, TEST_IN,
+                                                       p->is_negated[link]);
     for (size_t i = 0; i < l->members_len && l->members[i].missing <= l->members[0].missing; i++) {
-        if (!add_value(c, l->members[i].value)) {
+        if (!planner__add_value(c, l->members[i].value)) {
             return false;
         }
         planner__doubt(p, DOUBT_GUESSED_ROW,
@@ -576,8 +431,8 @@ bool planner__select_rows(struct query_planner *p, struct left_out without,
         if (period->column == TABLE_NONE || (without.periods >> i & 1) != 0) {
             continue;
         }
-        struct table_condition *c = condition_for(out, period->column, TEST_DURING, false);
-        if (!add_value(c, period->low) || !add_value(c, period->high)) {
+        struct table_condition *c = planner__condition_for(out, period->column, TEST_DURING, false);
+        if (!planner__add_value(c, period->low) || !planner__add_value(c, period->high)) {
             return false;
         }
         dated++;

@@ -1,5 +1,5 @@
-/* Planner state: a query while it is planned. planner.c chooses the operation, planner_rows.c the
- * conditions, planner_columns.c the columns, and planner_arithmetic.c the two operands.
+/* Planner state: a query while it is planned. planner.c chooses the operation, and the other
+ * planner_*.c files its conditions, periods, columns and operands.
  *
  * Private to these files. Threads: one. */
 #ifndef SHOAL_SERVER_RAG_COMPUTE_PLANNER_STATE_H
@@ -41,6 +41,7 @@ struct query_planner {
     struct table_selection shared; /* conditions that do not come from links or periods */
     struct asked_period periods[TERMS_DATES_MAX];
     size_t periods_len;
+    bool spans_periods; /* It is about each period of a row, and not about their total. */
     struct planned_query *out;
 };
 
@@ -94,12 +95,25 @@ void planner__drop_rivals(struct query_planner *p, bool keeps_pair);
 /* Returns whether an "and" or a comma stands between two links. */
 bool planner__are_joined(const struct query_planner *p, size_t first, size_t second);
 bool planner__read_comparisons(struct query_planner *p);
-bool planner__read_periods(struct query_planner *p, bool joins_ranges);
+
 bool planner__read_negations(struct query_planner *p, size_t subject);
 bool planner__select_rows(struct query_planner *p, struct left_out without,
                           struct table_selection *out);
 /* Returns whether a value of a column without repeats is named, so that it picks one row. */
 bool planner__names_row(const struct query_planner *p);
+
+/* Returns the condition of this kind that the selection has, or a new one; NULL if it is full. */
+struct table_condition *planner__condition_for(struct table_selection *s, size_t column,
+                                               enum table_test test, bool is_negated);
+/* `c` may be NULL. */
+bool planner__add_value(struct table_condition *c, uint32_t value);
+/* Uses a "not" before the term, if only small words and names of columns stand between. */
+bool planner__take_negation(struct query_planner *p, size_t term);
+
+/* --- planner_periods.c ---------------------------------------------------------------------- */
+
+/* Returns false if the table lacks a period. With `joins_ranges`, "2017 to 2019" is one. */
+bool planner__read_periods(struct query_planner *p, bool joins_ranges);
 
 /* --- planner_columns.c ---------------------------------------------------------------------- */
 

@@ -241,7 +241,7 @@ static void split_old_row(struct table_reader *r, struct slice line)
     const size_t len = split_cells(line, cells);
     memset(r->row, 0, r->names_len * sizeof(*r->row));
     if (len > 0 && !is_number(value_of(cells[0]))) {
-        put_label(r, is_frequent(r->table, name_of(cells[0])) && name_of(cells[0]).len > 0
+        put_label(r, name_of(cells[0]).len > 0 && is_frequent(r->table, name_of(cells[0]))
                          ? value_of(cells[0])
                          : cells[0]);
     }

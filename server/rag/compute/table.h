@@ -24,6 +24,7 @@
 #define TABLE_COLUMNS_MAX 256
 #define TABLE_CELLS_MAX 4000000 /* rows times columns */
 #define TABLE_NONE SIZE_MAX
+#define TABLE_ANY_YEAR 1 /* in the date of a column that is named by a month alone */
 /* Every table has these two columns without a name. They may be empty. */
 #define TABLE_GROUP 0
 #define TABLE_LABEL 1

@@ -155,50 +155,74 @@ static term_set terms_in_result(const struct table_solver *s, const struct selec
     return found;
 }
 
+/* Returns how much it matters, from 0 to 1, that the query leaves out a word which is no operator.
+ */
+static float weight_of(const struct table_solver *s, const struct planned_query *plan, size_t term)
+{
+    const struct question_terms *q = s->question;
+    const enum word_role role = q->roles[term];
+    if (role == ROLE_MONEY && s->table->is_report) { /* "Cost" may name another row. */
+        return lexicon_place(q->language, LIST_ANY_AMOUNT, token_slice(&q->tokens[term])) > 0
+                   ? 0
+                   : 0.3f;
+    }
+    if (s->table->is_report || role == ROLE_CONTENT) {
+        return role == ROLE_CONTENT ? 1 : 0;
+    }
+    /* "Per year" asks for groups, and "how many people" does not ask for any number of a row. */
+    const bool follows_each = term > 0 && q->roles[term - 1] == ROLE_EACH;
+    return (follows_each && (role == ROLE_YEAR || role == ROLE_MONTH)) ||
+                   (role == ROLE_ROW && plan->names_row &&
+                    plan->doubts.of[DOUBT_GUESSED_COLUMN] > 0)
+               ? 1
+               : 0;
+}
+
+/* An operator that is left out of a query on records changes its result for certain, and so does a
+ * "not". In a report it may be a word of the caption, as in "due but not impaired". */
+static float weight_of_operator(const struct table_solver *s, size_t term)
+{
+    const struct question_terms *q = s->question;
+    const bool is_topic = ((term_bit(term) | term_bit(term + 1)) & ~s->in_caption) == 0;
+    const float weight = !s->table->is_report         ? 3
+                         : is_topic                   ? 0.2f
+                         : q->roles[term] == ROLE_NOT ? 3
+                                                      : 1;
+    return weight / (float)terms_count(q->phrases[term]);
+}
+
 static void doubt_words(const struct table_solver *s, const struct planned_query *plan,
                         const struct table_result *r, struct doubts *d)
 {
     const struct question_terms *q = s->question;
     const term_set in_result = terms_in_result(s, &r->first) | terms_in_result(s, &r->second);
     const term_set in_table = s->candidates.in_names | s->candidates.in_values;
+    bool has_lost_word = false;
     for (size_t i = 0; i < q->len; i++) {
         const term_set bit = term_bit(i);
         const struct word_token *t = &q->tokens[i];
-        if ((bit & (plan->used | in_result)) != 0 || (q->phrases[i] & plan->used) != 0) {
+        if ((bit & in_result) != 0 || (q->phrases[i] & plan->used) != 0) {
             continue;
         }
-        const bool is_content = q->roles[i] == ROLE_CONTENT ||
-                                (q->roles[i] == ROLE_MONEY && s->table->is_report &&
-                                 lexicon_place(q->language, LIST_ANY_AMOUNT, token_slice(t)) == 0);
-        if (role_operates(q->roles[i])) {
-            /* It may be a word of the caption, as in "due but not impaired". */
-            const term_set with_next = bit | term_bit(i + 1);
-            const bool is_topic = (with_next & ~s->in_caption) == 0 && s->table->is_report;
-            d->of[DOUBT_STRAY_OPERATOR] += (is_topic ? 0.2f : 1) /
-                                           (float)terms_count(q->phrases[i]);
-        }
-        if (!is_content) {
-            continue;
-        }
-        d->of[DOUBT_MODIFIER] += (bit & s->in_caption) == 0 && (term_bit(i + 1) & plan->labels) != 0
-                                     ? 1
-                                     : 0;
+        d->of[DOUBT_STRAY_OPERATOR] += role_operates(q->roles[i]) ? weight_of_operator(s, i) : 0;
+        const float weight = weight_of(s, plan, i);
         if ((bit & s->in_caption) != 0) {
-            d->of[DOUBT_CAPTION_WORD] += 1;
-        } else if ((bit & (in_table | s->in_prose)) != 0 && !t->is_number) {
-            d->of[(bit & in_table) != 0 ? DOUBT_OTHER_CELL : DOUBT_PROSE_WORD] += 1;
+            d->of[DOUBT_CAPTION_WORD] += weight;
+            continue;
+        }
+        has_lost_word = has_lost_word || weight > 0;
+        d->of[DOUBT_MODIFIER] += (term_bit(i + 1) & plan->labels) != 0 ? weight : 0;
+        if ((bit & (in_table | s->in_prose)) != 0 && !t->is_number) {
+            d->of[(bit & in_table) != 0 ? DOUBT_OTHER_CELL : DOUBT_PROSE_WORD] += weight;
         } else {
             const bool is_name = t->is_number ||
                                  (t->has_capital && i > 0 && q->language != IN_GERMAN);
-            d->of[DOUBT_UNKNOWN_WORD] += 1;
-            d->of[DOUBT_UNKNOWN_NAME] += is_name ? 1 : 0;
-            d->of[DOUBT_LOST_FILTER] = s->table->is_report ? 0 : 1;
+            d->of[DOUBT_UNKNOWN_WORD] += weight;
+            d->of[DOUBT_UNKNOWN_NAME] += is_name ? weight : 0;
         }
     }
-    const float unused = d->of[DOUBT_OTHER_CELL] + d->of[DOUBT_PROSE_WORD] +
-                         d->of[DOUBT_LOST_FILTER];
     const bool reads_all = plan->rows_named == 0 || d->of[DOUBT_GUESSED_COLUMN] > 0;
-    d->of[DOUBT_LOST_FILTER] = !s->table->is_report && reads_all && unused > 0 ? 1 : 0;
+    d->of[DOUBT_LOST_FILTER] = !s->table->is_report && reads_all && has_lost_word ? 1 : 0;
 }
 
 static bool have_one_number(const struct selected *s)
@@ -281,7 +305,7 @@ static bool judge_shape(const struct table *t, const struct planned_query *plan,
     if (q->arithmetic != ARITHMETIC_NONE) {
         return judge_arithmetic(t, plan, a);
     }
-    if (s->cells == 1 && t->is_report &&
+    if (s->cells == 1 && (t->is_report || plan->names_row) &&
         (q->order != ORDER_AS_WRITTEN || q->aggregate == AGGREGATE_AVERAGE)) {
         return false;
     }

@@ -147,7 +147,11 @@ static void print_selection(struct buf *sql, const struct table *t, const struct
     (void)buf_printf(sql, ") SELECT r, c, %s, ",
                      s->columns_len == 0 ? "1 AS x, NULL AS u"
                                          : "number(r, c) AS x, unit(r, c) AS u");
-    print_call(sql, "value", q->group_by == TABLE_NONE ? TABLE_GROUP : q->group_by);
+    print_call(sql, q->period > 0 ? "day" : "value",
+               q->group_by == TABLE_NONE ? TABLE_GROUP : q->group_by);
+    if (q->period > 0) {
+        (void)buf_printf(sql, " / %" PRIu32, q->period);
+    }
     (void)buf_printf(sql, " AS g FROM lines CROSS JOIN chosen WHERE %s%s%s", totals[s->totals],
                      s->columns_len == 0 ? "" : " AND value(r, c) > 0",
                      q->group_by == TABLE_NONE ? "" : " AND g > 0");
@@ -168,12 +172,12 @@ static void print_items(struct buf *sql, const struct table_query *q)
     if (q->group_by == TABLE_NONE) {
         (void)buf_append_str(sql, "r, c, x FROM cells)");
     } else {
-        (void)buf_printf(sql, "min(r), min(c), %s FROM cells GROUP BY g)",
-                         aggregates[q->aggregate]);
+        (void)buf_printf(sql, "min(r), min(c), %s FROM cells GROUP BY g ORDER BY %s)",
+                         aggregates[q->aggregate], q->period > 0 ? "g" : "min(r)");
     }
     if (q->order == ORDER_AS_WRITTEN) {
         (void)buf_append_str(sql, " SELECT * FROM items");
-        (void)buf_append_str(sql, q->group_by == TABLE_NONE ? "" : " ORDER BY r");
+
         return;
     }
     (void)buf_printf(sql,
@@ -202,8 +206,8 @@ static bool is_same_selection(const struct table_selection *a, const struct tabl
 bool table_query_is_equal(const struct table_query *a, const struct table_query *b)
 {
     return a->aggregate == b->aggregate && a->arithmetic == b->arithmetic &&
-           a->group_by == b->group_by && a->counts_groups == b->counts_groups &&
-           a->order == b->order && a->limit == b->limit &&
+           a->group_by == b->group_by && a->period == b->period &&
+           a->counts_groups == b->counts_groups && a->order == b->order && a->limit == b->limit &&
            is_same_selection(&a->first, &b->first) && is_same_selection(&a->second, &b->second);
 }
 

@@ -64,7 +64,8 @@ struct table_query {
     struct table_selection second;  /* only for arithmetic */
     enum table_aggregate aggregate; /* of each selection, or of each group */
     enum table_arithmetic arithmetic;
-    size_t group_by;    /* a column; TABLE_NONE: the cells are not grouped */
+    size_t group_by; /* a column; TABLE_NONE: the cells are not grouped */
+    uint32_t period; /* Dates are grouped by month with 100, and by year with 10000. 0: by value. */
     bool counts_groups; /* The answer is their number. */
     enum table_order order;
     size_t limit; /* of an ordered result; items that tie with the last one are kept too */

@@ -117,6 +117,9 @@ static uint32_t date_in_name(struct slice name)
     if (date_find(name, &d)) {
         return date_key(&d);
     }
+    if (date_month(line_strip(name, ".")) != 0) {
+        return TABLE_ANY_YEAR * 10000 + date_month(line_strip(name, ".")) * 100;
+    }
     struct word_token word;
     for (struct tokenizer it = { .text = name }; token_next(&it, &word);) {
         const bool is_fiscal = word.len == 3 && word.begin == 2 && line_begins(name, "fy");

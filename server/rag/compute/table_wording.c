@@ -145,13 +145,20 @@ static void put_row_name(const struct answer_writer *w, size_t row, bool *is_fir
         put_part(w, ", ", group, is_first);
         return;
     }
-    const struct table_value *key = table_cell(t, row, t->key);
+    /* A record is called as the question calls it. */
+    size_t column = t->key;
+    for (size_t i = 0; i < w->query->first.conditions_len && !t->is_report; i++) {
+        const struct table_condition *c = &w->query->first.conditions[i];
+        column = c->test == TEST_IN && !c->is_negated && table_is_unique(t, c->column) ? c->column
+                                                                                       : column;
+    }
+    const struct table_value *key = table_cell(t, row, column);
     if (group.len == 0 || key->text.len < group.len ||
         strncasecmp(key->text.data + key->text.len - group.len, group.data, group.len) != 0) {
         put_part(w, ", ", group, is_first);
     }
-    if (!isnan(key->number) && t->columns[t->key].name.len > 0) { /* "Order 1004" */
-        put_part(w, ", ", t->columns[t->key].name, is_first);
+    if (!isnan(key->number) && t->columns[column].name.len > 0) { /* "Order 1004" */
+        put_part(w, ", ", t->columns[column].name, is_first);
         put_part(w, " ", key->text, is_first);
     } else {
         put_part(w, ", ", key->text, is_first);
@@ -256,12 +263,22 @@ static void put_operation(const struct answer_writer *w, const struct table_sele
                                               [AGGREGATE_COUNT] = SAY_COUNT,
                                               [AGGREGATE_SUM] = SAY_SUM,
                                               [AGGREGATE_AVERAGE] = SAY_AVERAGE };
-    (void)buf_printf(w->text, "%s (", lexicon_say(w->language, words[w->query->aggregate]));
-    if (w->query->counts_groups) {
-        (void)buf_append_slice(w->text, w->table->columns[w->query->group_by].name);
+    const struct table_query *q = w->query;
+    const bool lists_values = q->group_by != TABLE_NONE && q->aggregate == AGGREGATE_NONE;
+    const struct slice grouped = q->group_by == TABLE_NONE ? SLICE_LIT("")
+                                                           : w->table->columns[q->group_by].name;
+    (void)buf_append_slice(
+        w->text,
+        lists_values ? grouped : slice_from_str(lexicon_say(w->language, words[q->aggregate])));
+    if (lists_values && s->conditions_len == 0) {
+        return;
+    }
+    put(w, " (");
+    if (q->counts_groups) {
+        (void)buf_append_slice(w->text, grouped);
         put(w, s->conditions_len > 0 ? "; " : "");
     }
-    if (!w->query->counts_groups || s->conditions_len > 0) {
+    if (!q->counts_groups || s->conditions_len > 0) {
         put_selection(w, s);
     }
     put(w, ")");
@@ -306,7 +323,12 @@ static void put_item(const struct answer_writer *w, const struct selected *s,
     const struct table_query *q = w->query;
     if (q->group_by != TABLE_NONE) {
         struct quantity form = { .mark = w->table->mark };
-        (void)buf_append_slice(w->text, table_cell(w->table, item->row, q->group_by)->text);
+        const struct table_value *group = table_cell(w->table, item->row, q->group_by);
+        if (q->period > 0) {
+            put_date(w, group->date / q->period * q->period);
+        } else {
+            (void)buf_append_slice(w->text, group->text);
+        }
         if (q->aggregate != AGGREGATE_NONE && !isnan(item->number)) {
             take_form(w->table, s, &form);
             put(w, ": ");
@@ -331,7 +353,7 @@ static void put_items(const struct answer_writer *w, const struct selected *s)
         put(w, ")");
         cite(w, &(const struct selected_item){ .row = 0 }, 1);
     }
-    if (s->count > 0 && w->query->aggregate != AGGREGATE_NONE) {
+    if (s->count > 0 && w->query->group_by != TABLE_NONE) {
         put_operation(w, &w->query->first);
         put(w, s->count > 1 ? ":\n" : ": ");
     }

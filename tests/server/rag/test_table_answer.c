@@ -95,6 +95,10 @@ static void test_records_are_filtered_counted_and_summed(void **state)
         { "Which customer has the most orders?", "Count (rows): Birch Cafe: 3" },
         { "What is the total amount per status except paid?",
           "Sum (Amount; Status: not paid):\n- open: 110\n- overdue: 260" },
+        { "What is the total amount per year?", "Sum (Amount):\n- 2024: 165\n- 2025: 355" },
+        { "Which month had the most orders?", "Count (rows): 2025-03: 2" },
+        { "Who is the biggest customer?", "Sum (Amount): Mill Bakery: 260" },
+        { "Which orders are open or from Mill Bakery?", NULL },
         { "What percentage of the orders is paid?",
           "Count (Status: paid) / Count (rows): 2 / 5 = 40%" },
     };
@@ -119,6 +123,30 @@ static void test_reports_are_read_by_row_and_year(void **state)
           "Home, Rent of premises, 2026: 1,418 (in thousands of euros)" },
     };
     CHECK(report, cases);
+}
+
+static void test_months_are_periods_and_numbers_are_no_ids(void **state)
+{
+    (void)state;
+    static const struct table_case months[] = {
+        { "What was the rent in March?", "Rent, Mar: 950" },
+        { "What is the average rent from January to March?",
+          "Average (Jan, Feb, Mar; Rent): (900 + 910 + 950) / 3 = 920" },
+        { "In which month was power highest?", "Power, Feb: 140" },
+    };
+    static const struct table_case ids[] = {
+        { "How many orders were there in 2024?", "Count (Day: 2024): 2 (3, 100)" },
+        { "How many orders are over 100?", "Count (Amount > 100): 1 (2024)" },
+        { "What is the amount of order 2024?", "Order 2024, Amount: 700" },
+        { "How many orders are unpaid?", "Count (Status: unpaid): 1 (100)" },
+    };
+    CHECK("Item: Rent | Jan: 900 | Feb: 910 | Mar: 950 | Total: 2760\n"
+          "Item: Power | Jan: 120 | Feb: 140 | Mar: 90 | Total: 350",
+          months);
+    CHECK("Order: 3 | Day: 2024-01-05 | Amount: 5 | Status: paid\n"
+          "Order: 100 | Day: 2024-02-05 | Amount: 6 | Status: unpaid\n"
+          "Order: 2024 | Day: 2025-01-05 | Amount: 700 | Status: lost",
+          ids);
 }
 
 static void test_what_a_table_does_not_say_is_not_answered(void **state)
@@ -258,6 +286,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_records_are_filtered_counted_and_summed),
         cmocka_unit_test(test_reports_are_read_by_row_and_year),
+        cmocka_unit_test(test_months_are_periods_and_numbers_are_no_ids),
         cmocka_unit_test(test_what_a_table_does_not_say_is_not_answered),
         cmocka_unit_test(test_other_languages_have_their_words_and_numbers),
         cmocka_unit_test(test_rows_of_earlier_releases_find_their_years),
