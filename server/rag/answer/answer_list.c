@@ -4,6 +4,7 @@
 #include "server/rag/answer/mention.h"
 #include "server/rag/calibration.h"
 #include "server/rag/retrieve/ranking.h"
+#include "text/parts.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,7 +30,7 @@ struct items {
     size_t len;
 };
 
-/* --- lists and tables ----------------------------------------------------------------------- */
+/* --- lists ---------------------------------------------------------------------------------- */
 
 static int compare_places(const void *a, const void *b)
 {
@@ -73,7 +74,7 @@ static struct slice nearest_heading(const struct list_piece *piece)
                                         : passage_heading(piece->passage, NULL);
 }
 
-/* By the words of what is wanted: the reranking model sees little in tables. Of lists that have the
+/* By the words of what is wanted: the reranking model sees little in lists. Of lists that have the
  * same the one whose passage is more like the question. */
 static enum shoal_err measure_fit(struct slice wanted, struct list_piece *piece,
                                   struct arena *arena)
@@ -111,15 +112,6 @@ static enum shoal_err measure_fit(struct slice wanted, struct list_piece *piece,
     return SHOAL_OK;
 }
 
-/* "Code" of "Code: AR | Name: Argentina"; empty: no row of a table. */
-static struct slice first_column(const struct listing *l)
-{
-    const struct slice row = l->items[0];
-    const char *colon = memchr(row.data, ':', row.len);
-    const bool is_row = colon != NULL && memmem(row.data, row.len, " | ", 3) != NULL;
-    return is_row ? slice_make(row.data, (size_t)(colon - row.data)) : (struct slice){ NULL, 0 };
-}
-
 /* Is b introduced by what introduces a? A piece that goes on with a list has that as context. */
 static bool is_introduced_by(const struct list_piece *b, const struct list_piece *a)
 {
@@ -133,7 +125,6 @@ static bool is_same_list(const struct list_piece *a, const struct list_piece *b)
 {
     return slice_equal(a->passage->document, b->passage->document) &&
            slice_equal(a->passage->section, b->passage->section) &&
-           slice_equal(first_column(&a->listing), first_column(&b->listing)) &&
            (is_introduced_by(a, b) || is_introduced_by(b, a));
 }
 
@@ -230,7 +221,7 @@ static enum shoal_err find_sentences(const struct answer_search *s, struct slice
         if (rc != SHOAL_OK) {
             return rc;
         }
-        if (there > 0) {
+        if (there > 0 && !parts_is_row(m.text)) {
             texts[len] = m.text;
             passages[len++] = &all->list[i];
         }

@@ -1,6 +1,6 @@
 /* Answer list: all things of a kind that the documents name.
  *
- * Mostly they stand in a list or a table, which may go on over many passages: then all of it is the
+ * Mostly they stand in a list, which may go on over many passages: then all of it is the
  * answer, or the items that have what was asked for. Where there is none, the answer is the
  * sentences of several passages that speak of the subject.
  *

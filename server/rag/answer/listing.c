@@ -13,7 +13,8 @@
 static size_t items_end(const struct parts *p, size_t i)
 {
     const size_t above = p->list[i].above;
-    while (i < p->len && p->list[i].is_separate && p->list[i].above == above) {
+    while (i < p->len && p->list[i].is_separate && p->list[i].above == above &&
+           !parts_is_row(parts_text(p, i))) {
         i++;
     }
     return i;

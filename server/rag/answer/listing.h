@@ -1,4 +1,5 @@
-/* Listing: the lists and tables of a text, each with what introduces it.
+/* Listing: the lists of a text, each with what introduces it. Rows of tables are no items, because
+ * server/rag/compute/ answers from them.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_LISTING_H

@@ -160,14 +160,6 @@ struct answer_texts {
     struct buf text, quote, query;
 };
 
-/* A look-up needs only its rows. Any other result is wrong if rows are missing. */
-static bool needs_all_rows(const struct table_candidate *c)
-{
-    const struct table_query *q = &c->answer.query;
-    return q->aggregate != AGGREGATE_NONE || q->order != ORDER_AS_WRITTEN ||
-           q->first.columns_len == 0;
-}
-
 static void put_cited(struct table_search *s, const struct table_candidate *c,
                       const struct table_wording *w, struct answer_texts *t,
                       struct computation *out)
@@ -209,17 +201,17 @@ static void put_candidate(struct table_search *s, const struct table_candidate *
 {
     (void)buf_append_str(&t->query, t->query.len > 0 ? "; " : "");
     table_wording_put_query(&c->table, &c->answer.query, &t->query);
-    if (c->source->state == SOURCE_TOO_LARGE && needs_all_rows(c)) {
+    if (c->source->state == SOURCE_TOO_LARGE && !c->answer.names_rows) {
         const struct passage *p = &c->source->passage;
-        (void)buf_printf(
-            &t->text,
-            "The table is too large to calculate with: it has more than %d MiB of text "
-            "or %d cells. Split it into several files. [%zu]",
-            TABLE_SOURCE_MIB_MAX, TABLE_CELLS_MAX, compute__cite(s->found, out, p, p->text));
+        (void)buf_printf(&t->text,
+                         "The table is too large to calculate with: it has more than %d MiB of "
+                         "text, %d cells or %d columns. Split it into several files. [%zu]",
+                         TABLE_SOURCE_MIB_MAX, TABLE_CELLS_MAX, TABLE_COLUMNS_MAX - TABLE_LABEL - 1,
+                         compute__cite(s->found, out, p, p->text));
         return;
     }
     put_cited(s, c, w, t, out);
-    if (c->source->state == SOURCE_PARTIAL && needs_all_rows(c)) {
+    if (c->source->state == SOURCE_PARTIAL && !c->answer.names_rows) {
         (void)buf_printf(&t->text,
                          "\n(Only %zu rows of the table could be read; it may have more.)",
                          c->table.rows_len);

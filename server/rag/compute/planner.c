@@ -468,7 +468,7 @@ static bool plan_operation(struct query_planner *p, size_t opener, size_t subjec
                                 p->uses[link] == LINK_OPEN) ||
                                planner__names_row(p) ||
                                (p->table->is_report && p->in->takes_stated);
-        if (has_cell_condition(p) || !is_stated) {
+        if (has_cell_condition(p) || !is_stated || (subject != LINK_NONE && !p->table->is_report)) {
             return plan_count(p, term, subject);
         }
         (void)planner__take(p, ROLE_NUMBER_OF);

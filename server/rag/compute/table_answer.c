@@ -354,6 +354,8 @@ static enum shoal_err try_reading(struct table_solver *s, const struct planner_i
     struct table_answer a = { .query = plan->query,
                               .result = s->results[same],
                               .doubts = plan->doubts,
+                              .names_rows = plan->names_row &&
+                                            plan->query.arithmetic != ARITHMETIC_SHARE,
                               .is_linked = best->is_linked };
     if (!judge_shape(s->table, plan, &a)) {
         return SHOAL_OK;

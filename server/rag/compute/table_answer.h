@@ -21,6 +21,7 @@ struct table_answer {
     struct table_result result;
     struct doubts doubts;
     float confidence; /* 0: the table has no answer */
+    bool names_rows;  /* The question names each row that the result rests on. */
     bool is_linked;   /* The question names a column or a value of the table. */
 };
 

@@ -1,4 +1,4 @@
-/* Lists and tables of a text, and which of their items are wanted. */
+/* Lists of a text, and which of their items are wanted. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,8 +11,9 @@
 static void test_lists_are_found_with_what_introduces_them(void **state)
 {
     (void)state;
-    static const char text[] = "Bring these:\n\n- a vest\n- shoes\n\nThe boats are red. Nobody "
-                               "swims.\n\nBoat: Pike | Day: 20\nBoat: Heron | Day: 90";
+    static const char text[] =
+        "Bring these:\n\n- a vest\n- shoes\n\nThe boats are red. Nobody "
+        "swims.\n\n- Pike\n- Heron\n\nIt is a table.\n\nBoat: Pike | Day: 20";
     struct arena arena;
     struct listing lists[4];
     size_t len = 0;
@@ -24,7 +25,7 @@ static void test_lists_are_found_with_what_introduces_them(void **state)
     assert_int_equal(lists[0].items_len, 2);
     assert_true(slice_is(lists[0].items[1], "- shoes"));
     assert_true(slice_is(lists[1].above, ""));
-    assert_true(slice_is(lists[1].items[1], "Boat: Heron | Day: 90"));
+    assert_true(slice_is(lists[1].items[1], "- Heron"));
     assert_int_equal(listing_find(SLICE_LIT(text), 1, &arena, lists, &len), SHOAL_OK);
     assert_int_equal(len, 1);
     assert_int_equal(listing_find(SLICE_LIT("Nobody swims."), 4, &arena, lists, &len), SHOAL_OK);
@@ -55,9 +56,8 @@ static void test_general_words_say_nothing_of_the_subject(void **state)
 static void test_a_list_is_narrowed_by_words_that_tell_its_items_apart(void **state)
 {
     (void)state;
-    const struct slice items[] = { SLICE_LIT("Name: Fiji | In: Oceania"),
-                                   SLICE_LIT("Name: Chad | In: Africa"),
-                                   SLICE_LIT("Name: Peru | In: South America") };
+    const struct slice items[] = { SLICE_LIT("- Fiji, in Oceania"), SLICE_LIT("- Chad, in Africa"),
+                                   SLICE_LIT("- Peru, in South America") };
     static const struct {
         const char *subject;
         bool wanted[3];

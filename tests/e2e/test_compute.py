@@ -1,0 +1,125 @@
+"""Answers that are computed on tables, and questions about the files themselves.
+
+A mock provider embeds by words, and says as a language model what a test has planned."""
+
+import json
+import subprocess
+
+import pytest
+from provider import Provider, chunk, stream
+from shoald import BIN, Shoald, until
+
+SHOPS = ["Birch Cafe", "Harbour Inn", "Mill Bakery", "Corner Deli", "Station Kiosk"]
+# So many rows are stored in two parts.
+SALES = [(100000 + i, SHOPS[i * i % 7 % 5], i % 97, "late" if i % 5000 == 4999 else "paid")
+         for i in range(25000)]
+REMARK = " ".join(f"word{i}" for i in range(400))
+FILES = {
+    "sales.csv": "Sale,Shop,Amount,Status\n" + "".join(",".join(map(str, s)) + "\n" for s in SALES),
+    "repairs.csv": "Repair,Remark,Hours\n" + "".join(f"{i},{REMARK},{i}\n" for i in (1, 2, 3)),
+    "survey.csv": "Person,Score," + ",".join(f"Answer {i}" for i in range(300)) + "\n" + "".join(
+        f"{name},7," + ",".join("1" * 300) + "\n" for name in ("Ada", "Bo")),
+    "costs.md": "# Annual report\n\nOur costs were as follows, in thousands of euros:\n\n"
+                "| | | Year ended 31 March | |\n|---|---|---|---|\n| | 2026 | 2025 | 2024 |\n"
+                "| Rent of premises | 418 | 395 | 371 |\n| Insurance | 64 | 58 | 53 |\n",
+    "north/boats.md": "| Boat | Seats |\n|---|---|\n| Pike | 2 |\n| Heron | 6 |\n",
+    "south/boats.md": "| Boat | Seats |\n|---|---|\n| Swan | 4 |\n| Otter | 8 |\n",
+    "minutes/2025-01-09.md": "# Board\n\nThe board approved a new boiler.\n",
+    "minutes/2025-03-06.md": "# Board\n\nThe board approved two boilers and a van.\n",
+}
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory):
+    home = tmp_path_factory.mktemp("compute")
+    for name, text in FILES.items():
+        (home / "files" / name).parent.mkdir(parents=True, exist_ok=True)
+        (home / "files" / name).write_text(text)
+    with Provider() as provider, Shoald(home / "data", args=[
+            "--provider", f"{provider.url},generator=big-chat,embedder=word-embed"]) as server:
+        until(lambda: server.ok("GET", "/v1/status")["providers"][0]["up"], [server])
+        subprocess.run([BIN / "shoal", "--url", f"http://{server.http}", "ingest", "c", "."],
+                       cwd=home / "files", check=True, capture_output=True)
+        yield server, provider
+
+
+@pytest.fixture
+def ask(running):
+    def call(question, effort="quick", **more):
+        body = {"question": question, "effort": effort, **more}
+        return running[0].ok("POST", "/v1/collections/c/ask", body, timeout=120)
+
+    return call
+
+
+def test_a_sum_has_all_rows_of_a_sheet_in_several_parts(running, ask):
+    assert running[0].ok("GET", "/v1/collections/c/documents/sales.csv")["next_offset"] == 1
+    amounts = [amount for _, shop, amount, _ in SALES if shop == "Birch Cafe"]
+    answer = ask("What is the total amount for Birch Cafe?")
+    assert answer["answer"].startswith(
+        f"Sum (Amount; Shop: Birch Cafe): {sum(amounts):,} ({len(amounts)} rows) [1]")
+    assert answer["verdict"] == "verified"
+
+
+def test_each_listed_row_cites_its_own_chunk(ask):
+    answer = ask("Which sales are not paid?")
+    lines = answer["answer"].split("\n")
+    late = [sale for sale, _, _, status in SALES if status == "late"]
+    assert len(lines) == len(late) == len(answer["citations"])
+    for line, sale, cited in zip(lines, late, answer["citations"]):
+        assert line == f"- {cited['quote']} [{cited['number']}]" and f"Sale: {sale} " in line
+
+
+def test_rows_that_are_longer_than_a_chunk_are_whole(ask):
+    assert "1 + 2 + 3 = 6" in ask("What is the total of hours for all repairs?")["answer"]
+
+
+def test_a_table_over_a_limit_is_not_summed_in_part(ask):
+    assert "too large to calculate with" in ask("What is the total score?")["answer"]
+
+
+def test_a_value_keeps_its_year_and_unit(ask):
+    answer = ask("What was the rent of premises in 2025?")["answer"]
+    assert answer == "Rent of premises, 2025: 395 (in thousands of euros) [1]"
+
+
+def test_tables_that_disagree_are_both_shown(ask):
+    answer = ask("Which boat has the most seats?")["answer"]
+    assert all(word in answer for word in ("north/boats.md", "Heron", "south/boats.md", "Otter"))
+
+
+def test_a_filter_hides_rows_and_the_answer_says_so(ask):
+    first = {"must": [{"key": "chunk", "range": {"lt": 3}}]}
+    answer = ask("How many sales are paid?", filter=first)["answer"]
+    count = int(answer.split("): ")[1].split()[0])
+    assert count < 100 and f"Only {count} rows of the table could be read" in answer
+
+
+def test_a_model_chooses_the_query_and_shoal_calculates(running, ask):
+    query = {"operation": "sum", "column": "Amount",
+             "where": [{"column": "Status", "is": "=", "value": "late"}]}
+    provider = running[1]
+    provider.requests.clear()
+    provider.plan("chat/completions",
+                  stream(chunk(content=json.dumps(query)), chunk("stop"), b"data: [DONE]\n\n"),
+                  stream(chunk(content="The documents do not say."), chunk("stop"),
+                         b"data: [DONE]\n\n"))
+    answer = ask("What amount is outstanding from sales?", effort="thorough")
+    total = sum(amount for _, _, amount, status in SALES if status == "late")
+    assert f"= {total} " in answer["answer"] and answer["verdict"] != "verified"
+    assert '"enum": ["Sale", "Shop", "Amount", "Status"]' in json.dumps(
+        provider.sent("chat/completions")[0])
+
+
+def test_questions_about_the_files(ask):
+    assert ask("How many documents are there?")["answer"].startswith(f"Documents: {len(FILES)}\n")
+    answer = ask("Which files mention a boiler?")
+    assert [c["document"].split("/")[-1] for c in answer["citations"]] == ["2025-01-09.md",
+                                                                           "2025-03-06.md"]
+    assert answer["citations"][0]["quote"] == "The board approved a new boiler."
+
+
+def test_the_latest_minutes_are_searched_alone(ask):
+    for word, day in (("last", "2025-03-06"), ("first", "2025-01-09")):
+        passages = ask(f"What did the board approve in the {word} meeting?")["passages"]
+        assert passages and all(day in p["document"] for p in passages)
