@@ -376,6 +376,9 @@ static void put_mailbox(struct mail *mail, struct slice bytes)
         if (markup_inner_begin(mail->out, has_subject ? buf_cstr(&subject) : "(no subject)")) {
             put_mail(mail, one, false);
             markup_inner_end(mail->out);
+        } else {
+            markup_warn(mail->out, "mails within more than %d other files are not read",
+                        MARKUP_INNER_MAX);
         }
     }
     buf_release(&subject);

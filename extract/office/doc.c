@@ -112,7 +112,8 @@ static void end_field(struct doc_reading *r, const struct doc_field *field)
 {
     const struct slice instruction = line_trim(
         binary__from(buf_slice(&r->instructions), field->instruction));
-    const char *comma = memrchr(instruction.data, ',', instruction.len);
+    const char *comma = instruction.len == 0 ? NULL
+                                             : memrchr(instruction.data, ',', instruction.len);
     if (line_begins(instruction, "HYPERLINK \"") && field->has_result) {
         struct slice address = line_from(instruction, strlen("HYPERLINK \""));
         const char *quote = memchr(address.data, '"', address.len);
