@@ -23,7 +23,10 @@ static bool has_table_lines(const struct table_draft *d)
         const struct table_phrase *last = &l->phrases[l->len - 1];
         stacked += l > d->lines && l->y - l[-1].y < 0.7f * l->size;
         full += last->first > l->phrases->first;
-        crossing += l >= d->lines + d->head_len && l->phrases->first < l->phrases->last;
+        const bool crosses = l->phrases->first < l->phrases->last ||
+                             (d->columns_len == 2 && l->len > 1 &&
+                              l->phrases[1].first < l->phrases[1].last);
+        crossing += l >= d->lines + d->head_len && crosses;
         markers += l->len > 1 && table_phrase__is_marker(l->phrases->piece.text) &&
                    last->kind == PHRASE_TEXT;
         for (size_t i = 0; i < l->len; i++) {
@@ -37,7 +40,7 @@ static bool has_table_lines(const struct table_draft *d)
         is_ruled = is_ruled || d->columns[c].is_ruled;
     }
     if (d->evidence == PDF_BY_TAGS || (d->evidence == PDF_BY_GRID && is_ruled)) {
-        return true;
+        return 2 * crossing < d->lines_len; /* The lines of a decoration may form a grid too. */
     }
     const bool is_list = d->columns_len == 2 && 2 * markers > full;
     const bool is_code = d->evidence == PDF_BY_ALIGNMENT && 4 * code > phrases &&
