@@ -30,7 +30,6 @@ from typing import NamedTuple
 from xml.etree import ElementTree
 
 ICDAR = "tests/files/tabula/icdar2013-dataset/competition-dataset-"
-EXPECTED = "tests/data/pdf/groundtruth"
 HEAD_ROWS_MAX = 4
 TORN, WHOLE, NAMED = range(3)
 
@@ -135,10 +134,10 @@ def expected_runs(markdown: str) -> list[tuple[str, ...]]:
     return [run for p in re.split(r"\n\s*\n", prose) if len(words(p)) >= 20 for run in runs(p)]
 
 
-def measure_order(extract: Path, expected: Path) -> None:
+def measure_order(extract: Path, files: list[Path]) -> None:
     shares: dict[str, list[float]] = {"Shoal": [], "pdftotext": []}
-    for file in sorted(expected.parent.glob("sources/*.pdf")):
-        truth = expected / (file.stem + ".md")
+    for file in files:
+        truth = file.parents[1] / "groundtruth" / (file.stem + ".md")
         wanted = expected_runs(truth.read_text()) if truth.exists() else []
         if len(wanted) < 30:
             continue
@@ -177,9 +176,9 @@ def main() -> None:
     args = parser.parse_args()
     for half in "eu", "us":
         measure_tables(args.extract, args.camelot / (ICDAR + half))
-    measure_order(args.extract, args.docling / EXPECTED)
-    measure_speed(args.extract, sorted([*args.camelot.glob("tests/files/**/*.pdf"),
-                                        *args.docling.glob("tests/data/pdf/sources/*.pdf")]))
+    files = sorted(args.docling.glob("tests/data/*/sources/*.pdf"))
+    measure_order(args.extract, files)
+    measure_speed(args.extract, files + sorted(args.camelot.glob("tests/files/**/*.pdf")))
 
 
 if __name__ == "__main__":

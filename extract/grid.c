@@ -18,7 +18,6 @@ struct cell {
 
 void grid__init(struct grid *g)
 {
-    g->page = 0;
     buf_init(&g->text, TEXT_BYTES_MAX);
     buf_init(&g->cells, TEXT_BYTES_MAX);
     buf_init(&g->rows, TEXT_BYTES_MAX);
@@ -62,7 +61,7 @@ static enum shoal_err failure(const struct grid *g)
 
 void grid__row(struct grid *g)
 {
-    const struct grid_row row = { .first = g->cells.len / sizeof(struct cell), .page = g->page };
+    const struct grid_row row = { .first = g->cells.len / sizeof(struct cell) };
     buf_append(&g->rows, &row, sizeof(row));
 }
 
@@ -198,18 +197,9 @@ static bool has_more_names(const struct grid *g, size_t row, size_t columns)
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-static void tell_page(const struct grid *g, struct markup *out, size_t row)
-{
-    uint32_t page = ((const struct grid_row *)(const void *)g->rows.data)[row].page;
-    if (page > 0) {
-        markup_page(out, page);
-    }
-}
-
 static void write_paragraphs(const struct grid *g, struct markup *out)
 {
     for (size_t row = 0; row < rows_len(g); row++) {
-        tell_page(g, out, row);
         for (size_t i = 0; i < row_len(g, row); i++) {
             markup_paragraph(out, text_at(g, row, i, false));
         }
@@ -249,7 +239,6 @@ static enum shoal_err begin_table(const struct grid *g, struct markup *out, stru
     if (rc != SHOAL_OK) {
         goto done;
     }
-    tell_page(g, out, first);
     markup_table_begin(out, name, names, header_rows == 0 ? 0 : columns);
 done:
     buf_release(&text);
@@ -265,7 +254,6 @@ static void write_row(const struct grid *g, struct markup *out, size_t row)
         len = cells[i].len > 0 ? i + 1 : len;
     }
     if (len > 0) {
-        tell_page(g, out, row);
         markup_row(out, cells, len);
     }
 }

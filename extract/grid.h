@@ -25,14 +25,12 @@ enum grid_cell {
 
 struct grid_row {
     size_t first; /* number of its first cell */
-    uint32_t page;
 };
 
 struct grid {
     struct buf text;
     struct buf cells; /* of struct cell */
     struct buf rows;  /* of struct grid_row */
-    uint32_t page;    /* of the rows to come; 0: not known. Set by the caller. */
 };
 
 /* Allocates nothing. */
