@@ -255,8 +255,8 @@ static enum shoal_err read_both(const struct candidates *all, const struct hop_l
     (void)buf_append_char(&text, ' ');
     (void)buf_append_slice(&text, to->text);
     enum shoal_err rc = buf_keep(&text, all->ctx->arena, &both);
-    rc = rc == SHOAL_OK ? model_router_read(all->models, all->question, both, candidates_wait(all),
-                                            &c->words, &c->score, why)
+    rc = rc == SHOAL_OK ? model_router_read(all->models, read_question(all), both,
+                                            candidates_wait(all), &c->words, &c->score, why)
                         : rc;
     if (rc != SHOAL_OK || c->words.len == 0) {
         return rc;

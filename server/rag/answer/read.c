@@ -11,7 +11,8 @@
 #define PASSAGES_READ_MAX 3
 #define PARTS_MAX 256
 #define SENTENCES_MAX 9
-#define SCORE_MAX 12.0f /* The reader is no surer beyond this, either way. */
+#define QUESTION_BYTES_MAX 280 /* This is about the 64 tokens that the reader takes. */
+#define SCORE_MAX 12.0f        /* The reader is no surer beyond this, either way. */
 /* An answer grows by whole sentences until it has the first length, and never beyond the second. */
 #define OPEN_BYTES_MIN 260
 #define PROSE_BYTES_MAX 560
@@ -54,6 +55,11 @@ struct passage_reading {
 float read_score_feature(float score)
 {
     return fmaxf(-SCORE_MAX, fminf(SCORE_MAX, score)) / FEATURE_LOGIT_UNIT;
+}
+
+struct slice read_question(const struct candidates *all)
+{
+    return all->question.len <= QUESTION_BYTES_MAX ? all->question : all->asking;
 }
 
 /* --- passages --------------------------------------------------------------------------------- */
@@ -100,8 +106,8 @@ static enum shoal_err read_one(struct passage_reading *r, const struct passage *
     if (rc != SHOAL_OK || !r->has_reader) {
         return rc;
     }
-    rc = model_router_read(all->models, all->question, p->body, candidates_wait(all), &p->words,
-                           &p->score, why);
+    rc = model_router_read(all->models, read_question(all), p->body, candidates_wait(all),
+                           &p->words, &p->score, why);
     r->has_reader = rc == SHOAL_OK;
     return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
 }

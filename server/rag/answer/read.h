@@ -21,6 +21,8 @@
 /* Errors as model_router_read's and metered_rank's. */
 SHOAL_MUST_CHECK enum shoal_err read_passages(struct candidates *all, struct errbuf *why);
 
+/* What the reader is asked: of a question that is too long for it, the sentence that asks. */
+struct slice read_question(const struct candidates *all);
 /* Whether a sentence begins with a word like "It", and so says little without the one before it. */
 bool read_leans_back(struct slice sentence);
 /* Scales a score of the reader to a feature. */

@@ -101,7 +101,8 @@ static enum shoal_err say_sentence(struct model_writing *w, struct slice text,
 
 static bool begins_with(struct slice text, const char *words)
 {
-    return text.len >= strlen(words) && memcmp(text.data, words, strlen(words)) == 0;
+    return text.len > 0 && text.len >= strlen(words) &&
+           memcmp(text.data, words, strlen(words)) == 0;
 }
 
 /* Returns the sentence without a "Yes" or "No" before it, which claims nothing by itself. */
