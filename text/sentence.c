@@ -31,7 +31,7 @@ static const char never_end[] = " e.g i.e cf vs mr mrs ms dr prof st gen col cap
 static const char no_end_before_digit[] =
     " no nos nr fig figs eq eqs vol p pp ch chap sec sect art "
     "ca ver v jan feb mar apr jun jul aug sep sept oct nov "
-    "dec tab ex ";
+    "dec tab ex abs ";
 static const char may_end[] = " etc al inc ltd co corp jr sr bros dept est ave blvd rd ph.d usw ";
 static const char starters[] =
     " the a an it this that these those he she they we you i in on at if when but and however for "

@@ -79,17 +79,6 @@ static void print_citations(struct json_value v)
             print_passage(c);
         }
     }
-    if (json_get(v, "sentences", &list)) {
-        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &c);) {
-            struct json_value supported;
-            bool ok = true;
-            if (json_get(c, "supported", &supported) && json_bool(supported, &ok) && !ok) {
-                printf("    not supported by its passage: \"");
-                cli_put_line(cli_text(c, "text", ""));
-                printf("\"\n");
-            }
-        }
-    }
 }
 
 /* A verified answer needs no remark. */

@@ -155,6 +155,7 @@ const struct calibration calibration = {
         .passage_margin = 3.0f,
         .sentence_margin = 1.5f,
         .pair_odds_min = 0.4f,
+        .yes_no_sure_min = 0.8f,
         .hop_gain_min = 0.04f,
         .hop_title_bonus = 0.2f,
         .rival_margin = 0.1f,

@@ -119,8 +119,9 @@ struct calibration {
         float passage_margin;  /* A third passage is read if its logit is so near the best one. */
         float sentence_margin; /* A neighbour whose logit is so near is said with a sentence. */
         float
-            pair_odds_min;  /* A second sentence is said if it has this share of the best's odds. */
-        float hop_gain_min; /* A second passage must add so much of the question. */
+            pair_odds_min; /* A second sentence is said if it has this share of the best's odds. */
+        float yes_no_sure_min; /* A yes or no with less confidence is called a guess. */
+        float hop_gain_min;    /* A second passage must add so much of the question. */
         float hop_title_bonus; /* A pair of passages gains this if a title links them. */
         float rival_margin;    /* A passage whose overlap is so near is about the same thing, */
         float rival_min;       /* and with this confidence it is shown if it disagrees. */

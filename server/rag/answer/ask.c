@@ -22,7 +22,8 @@ static enum shoal_err wants_writer(const struct answer_run *a, bool *out)
                                   ? SHOAL_OK
                                   : quote_has_code(d->sentences[0].quote, a->ctx->arena, &has_code);
     const bool is_exact = has_code || d->step == ANSWER_STEP_COMPUTE;
-    const bool is_kept = d->step == ANSWER_STEP_FILES || d->is_conflict || d->note.len > 0 ||
+    const bool is_of_editions = d->step == ANSWER_STEP_READ && d->note.len > 0;
+    const bool is_kept = d->step == ANSWER_STEP_FILES || d->is_conflict || is_of_editions ||
                          (is_exact && d->confidence >= calibration.fitted.answer_min);
     *out = d->passages->len > 0 && !is_kept &&
            (!is_verified || a->request->effort == ASK_EFFORT_THOROUGH);
@@ -110,7 +111,7 @@ static enum shoal_err add_notes(struct answer_run *a)
     uint64_t done = 0;
     uint64_t total = 0;
     char text[ERRBUF_TEXT_MAX + 64];
-    const bool has_note = a->draft.note.len > 0 && !a->out->abstained;
+    const bool has_note = a->draft.note.len > 0 && !a->out->abstained && !a->out->is_generated;
     enum shoal_err rc = has_note ? note(a, a->draft.note.data) : SHOAL_OK;
     if (rc == SHOAL_OK && a->out->passages.truncated) {
         rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");

@@ -323,6 +323,9 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
     out->evidence = (struct evidence){ .words = c->words.len > 0 ? c->words : c->quotes[0].text,
                                        .score = c->score };
     out->confidence = c->confidence;
+    if (c->opening != NULL && c->confidence < calibration.reading.yes_no_sure_min) {
+        out->note = SLICE_LIT("(That is a guess; judge by the sentence.)");
+    }
     if (rc != SHOAL_OK) {
         buf_release(&text);
         return rc;

@@ -6,7 +6,8 @@
 #include "shard/field/stop_words.h"
 #include "text/parts.h"
 
-#define MESSAGES_MAX 16     /* Older ones are not looked at. */
+#define MESSAGES_MAX 16 /* Older ones are not looked at. */
+#define OBJECT_WORTH 6
 #define TURN_BYTES_MAX 1000 /* A longer turn tells its own subject, and passes none on. */
 #define LEN_OF(list) (sizeof(list) / sizeof((list)[0]))
 
@@ -108,6 +109,10 @@ static struct slice find_subject(const struct phrase_words *words, size_t most)
         for (size_t i = run.begin; i < run.end; i++) {
             worth += is_name(words, i) ? 3 : 1;
         }
+        /* In "How do I install fd on Arch Linux?" the object is the subject of the talk. */
+        worth += run.begin > at && run.begin < run.end && has_at("i|we|you", words, at - 1)
+                     ? OBJECT_WORTH
+                     : 0;
         if (worth >= most) {
             most = worth;
             subject = phrase__text(words, run);

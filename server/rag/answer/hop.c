@@ -10,6 +10,7 @@
 #define FIRSTS_MAX 2 /* The first passage of a pair is one of so many best ones. */
 #define SECONDS_FOUND 6
 #define POOL_MAX 14
+#define COMMON_TITLE_PASSAGES 3
 #define PARTS_MAX 64
 #define TEXT_BYTES_MAX (1u << 18)
 #define QUESTION_WORDS_MIN 3 /* A question with fewer that tell something has no two steps. */
@@ -120,6 +121,16 @@ static bool has_title(const struct words *text, const struct hop_passage *of)
     return find_words(&of->title, 0, of->title.len, text) < text->len;
 }
 
+/* A title that most passages have, such as that of a product in its manual, leads nowhere. */
+static bool is_everywhere(const struct hop *h, const struct hop_passage *of)
+{
+    size_t having = 0;
+    for (size_t i = 0; i < h->len; i++) {
+        having += has_title(&h->pool[i].text, of);
+    }
+    return having > COMMON_TITLE_PASSAGES && 2 * having > h->len;
+}
+
 /* Finds a name of two words or more that both passages have and the question has not. */
 static struct slice find_common_name(const struct hop *h, const struct hop_passage *from,
                                      const struct hop_passage *to)
@@ -149,7 +160,7 @@ static bool find_link(const struct hop *h, const struct hop_passage *a, const st
         const struct hop_passage *from = pair[i];
         const struct words *title = &pair[i + 1]->title;
         const size_t at = find_words(title, 0, title->len, &from->text);
-        if (at < from->text.len) {
+        if (at < from->text.len && !is_everywhere(h, pair[i + 1])) {
             const struct slice name = words_text(from->passage->text, &from->text, at,
                                                  at + title->len);
             *out = (struct hop_link){ from, pair[i + 1], name, .is_title = true };
@@ -189,7 +200,10 @@ static enum shoal_err choose_link(const struct hop *h, struct hop_link *out)
         const struct overlap_text both = { { from->place, from->text, link->to->passage->text } };
         rc = overlap_of(asked, &both, arena, &link->overlap);
         link->gain = link->overlap - fmaxf(alone[link->from - h->pool], alone[link->to - h->pool]);
-        const bool adds = link->is_title || link->gain >= calibration.reading.hop_gain_min;
+        /* A title that the question has itself was not found by the first step. */
+        const bool is_found = link->is_title &&
+                              (link->name.len == 0 || !has_title(&h->all->asked, link->to));
+        const bool adds = is_found || link->gain >= calibration.reading.hop_gain_min;
         if (adds && (out->from == NULL || worth(link) > worth(out))) {
             *out = *link;
         }

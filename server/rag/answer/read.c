@@ -277,7 +277,7 @@ static enum shoal_err widen(const struct passage_reading *r, const struct read_s
         first -= is_needed ||
                  (!is_pointed && is_as_likely(r, s, first - 1) && bytes <= PROSE_BYTES_MAX);
     }
-    while (last + 1 < p->len && !p->list[last].introduces && !p->list[last + 1].is_heading &&
+    while (last + 1 < p->len && !p->list[last].introduces && !p->list[last + 1].is_line &&
            parts_bytes(p, first, last + 1) <= PROSE_BYTES_MAX) {
         const bool is_short = is_open && parts_bytes(p, first, last) < OPEN_BYTES_MIN;
         if (!is_short && (is_pointed || !goes_on(p, last) || !is_as_likely(r, s, last + 1))) {

@@ -172,6 +172,7 @@ enum shoal_err verify_sentence(const struct verify_request *r, struct verificati
     const bool is_translated = is_english != english_is(out->quote);
     if (is_english && !is_translated) {
         rc = judge(r, claim, &grounds, &verdict, why);
+        out->is_judged = rc == SHOAL_OK;
         rc = candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
     }
     const bool is_entailed = verdict.entailment >= calibration.support.entailed_min;

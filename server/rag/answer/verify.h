@@ -30,6 +30,7 @@ struct verify_request {
 
 struct verification {
     enum finding finding;
+    bool is_judged;     /* The entailment model has read it. */
     float support;      /* 0..1; below a half unless it is entailed */
     size_t passage;     /* index of the one that it rests on */
     struct slice quote; /* of that passage */

@@ -101,7 +101,7 @@ static enum shoal_err say_sentence(struct model_writing *w, struct slice text,
 
 static bool begins_with(struct slice text, const char *words)
 {
-    return text.len > 0 && text.len >= strlen(words) &&
+    return text.data != NULL && text.len >= strlen(words) &&
            memcmp(text.data, words, strlen(words)) == 0;
 }
 
@@ -134,7 +134,11 @@ static enum shoal_err judge_sentence(struct model_writing *w, struct slice sente
                                             .sentence = claim_of(sentence) };
     const enum shoal_err rc = verify_sentence(&request, &ground, w->why);
     arena_release(&arena);
-    if (rc != SHOAL_OK || ground.finding < FINDING_PLAUSIBLE) {
+    /* What the entailment model has not confirmed does not push a draft aside that would do. */
+    const bool must_be_entailed = ground.is_judged && a->out->sentences_len == 0 &&
+                                  a->draft.confidence >= calibration.fitted.answer_min;
+    if (rc != SHOAL_OK ||
+        ground.finding < (must_be_entailed ? FINDING_ENTAILED : FINDING_PLAUSIBLE)) {
         w->left_out++;
         return rc;
     }

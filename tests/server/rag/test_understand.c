@@ -77,6 +77,7 @@ static void test_a_follow_up_gets_its_subject(void **state)
           "When does ferry leave?" },
         { { "When are elections held in Monterey Park?", "Who can vote there?" },
           "Who can vote in Monterey Park?" },
+        { { "How do I install larch on Arch Linux?", "Is it free?" }, "Is larch free?" },
         { { "Who built the tower?", "And when?" }, "Who built the tower? And when?" },
         { { "Was kostet der Wasserkocher?", "Wie lang ist seine Garantie?" },
           "Wie lang ist seine Garantie (Wasserkocher)?" },
