@@ -91,6 +91,7 @@ static enum shoal_err check_exactly(const struct verify_request *r, struct slice
 struct grounds {
     size_t passages[2];
     struct slice parts[2];
+    struct slice sentence; /* of the first part, the one that has most of it */
     size_t len;
     float overlap; /* how much of the claim they and the question have */
 };
@@ -120,19 +121,25 @@ static enum shoal_err find_grounds(const struct verify_request *r, struct slice 
         rc = overlap_window(words, r->passages[best].text, WINDOW_BYTES, arena,
                             &out->parts[out->len++]);
     }
+    rc = rc == SHOAL_OK ? overlap_window(words, out->parts[0], 1, arena, &out->sentence) : rc;
     const struct overlap_text all = { { r->question, r->passages[out->passages[0]].text,
                                         out->parts[1] } };
     return rc == SHOAL_OK ? overlap_of(words, &all, arena, &out->overlap) : rc;
 }
 
-/* A claim that joins two facts follows from neither passage alone. */
+/* The model judges one sentence best, so that is tried first, and then the sentences around it. A
+ * claim that joins two facts follows from neither passage alone. */
 static enum shoal_err judge(const struct verify_request *r, struct slice claim,
                             const struct grounds *g, struct entailment_verdict *out,
                             struct errbuf *why)
 {
+    const float least = calibration.support.entailed_min;
     const struct passage *first = &r->passages[g->passages[0]];
-    enum shoal_err rc = verify_entails(r->models, r->ctx, first, g->parts[0], claim, out, why);
-    if (rc != SHOAL_OK || g->len < 2 || out->entailment >= calibration.support.entailed_min) {
+    enum shoal_err rc = verify_entails(r->models, r->ctx, first, g->sentence, claim, out, why);
+    if (rc == SHOAL_OK && out->entailment < least && g->parts[0].len > g->sentence.len) {
+        rc = verify_entails(r->models, r->ctx, first, g->parts[0], claim, out, why);
+    }
+    if (rc != SHOAL_OK || g->len < 2 || out->entailment >= least) {
         return rc;
     }
     struct entailment_verdict together;
@@ -145,7 +152,7 @@ static enum shoal_err judge(const struct verify_request *r, struct slice claim,
     rc = buf_keep(&text, r->ctx->arena, &both);
     rc = rc == SHOAL_OK ? verify_entails(r->models, r->ctx, first, both, claim, &together, why)
                         : rc;
-    if (rc == SHOAL_OK && together.entailment >= calibration.support.entailed_min) {
+    if (rc == SHOAL_OK && together.entailment >= least) {
         *out = together;
     }
     return rc;
