@@ -27,6 +27,8 @@ FILES = {
     "Westfjord Marine in 1998.\n",
     "yard.md": "# Westfjord Marine\n\nWestfjord Marine is a family firm. Its headquarters are in "
     "Kristiansund.\n",
+    "mooring.md": "# Mooring\n\nThe mooring fee is 300 crowns.\n\n[struck out: The mooring "
+    "fee is 250 crowns.]\n",
     "printer.md": "# Printer\n\nThe password of the printer is on the sticker under the lid.\n",
     "bibliothek.md": "# Bibliothek\n\nDie Bibliothek liegt am Marktplatz. Bücher dürfen vier "
     "Wochen lang ausgeliehen werden. Im Lesesaal ist das Essen verboten.\n",
@@ -134,6 +136,11 @@ def test_the_path_tells_whose_fact_it_is(ask):
 def test_a_heading_that_is_the_answer_is_said(ask):
     answer = ask("In which version did the calendar get week numbers?")
     assert "2.3.0" in answer["answer"] and "2.4.0" not in answer["answer"]
+
+
+def test_what_is_struck_out_is_no_answer(ask):
+    answer = ask("How much is the mooring fee?")["answer"]
+    assert "300" in answer and "250" not in answer
 
 
 def test_copies_crowd_nothing_out(ask):

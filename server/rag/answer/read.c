@@ -122,13 +122,21 @@ static size_t words_at(const struct read_passage *p)
 
 /* --- sentences -------------------------------------------------------------------------------- */
 
+/* Words that a document has struck out stand behind their paragraph, and no longer hold. */
+static bool is_struck(struct slice sentence)
+{
+    const struct slice mark = SLICE_LIT("[struck out:");
+    return sentence.len > mark.len && memcmp(sentence.data, mark.data, mark.len) == 0;
+}
+
 /* Adds the first `most` sentences that overlap bytes [begin, end) of the passage's text. */
 static void add_sentences(struct passage_reading *r, const struct read_passage *p, size_t begin,
                           size_t end, size_t most)
 {
     for (size_t i = 0; i < p->parts.len && r->len < SENTENCES_MAX && most > 0; i++) {
         const struct part *part = &p->parts.list[i];
-        const bool says = !part->is_heading && !parts_asks(parts_text(&p->parts, i));
+        const struct slice text = parts_text(&p->parts, i);
+        const bool says = !part->is_heading && !parts_asks(text) && !is_struck(text);
         if (part->end <= begin || part->begin >= end || !says) {
             continue;
         }
