@@ -51,7 +51,7 @@ struct letter_count {
     size_t blots;
     size_t letters[2]; /* blots between two like ones, in each direction */
     size_t heights[2][LETTER_MAX + 1];
-    size_t sizes[LETTER_MAX + 1]; /* of all blots, by their longer side */
+    size_t sizes[LETTER_MAX + 1]; /* the area of all blots, by their longer side */
 };
 
 bool cleanup__replace(PIX **pix, PIX *next)
@@ -118,7 +118,7 @@ static enum shoal_err count_letters(PIX *ink, struct letter_count *out)
         const int longer = b->len[0] > b->len[1] ? b->len[0] : b->len[1];
         if (longer >= LETTER_MIN && longer <= LETTER_MAX) {
             out->blots++;
-            out->sizes[longer]++;
+            out->sizes[longer] += (size_t)b->len[0] * (size_t)b->len[1];
         }
     }
     tess.boxaDestroy(&boxes);
@@ -127,9 +127,13 @@ static enum shoal_err count_letters(PIX *ink, struct letter_count *out)
     return SHOAL_OK;
 }
 
-static int median(const size_t counts[LETTER_MAX + 1], size_t all)
+static int median(const size_t counts[LETTER_MAX + 1])
 {
+    size_t all = 0;
     int size = 0;
+    for (size_t i = 0; i <= LETTER_MAX; i++) {
+        all += counts[i];
+    }
     for (size_t seen = 0; 2 * seen < all;) {
         seen += counts[++size];
     }
@@ -292,8 +296,7 @@ enum shoal_err cleanup__run(PIX *gray, struct clean_picture *out)
                            100 * letters >= LETTERS_PERCENT_MIN * count.blots;
     /* The strokes of Chinese and the joined words of Arabic do not line up like letters. */
     const bool has_text = has_lines || (is_on_paper && count.blots >= LETTERS_MIN);
-    const int height = has_lines ? median(count.heights[along], letters)
-                                 : median(count.sizes, count.blots);
+    const int height = median(has_lines ? count.heights[along] : count.sizes);
     out->turn = has_lines ? along : 0;
     if (has_text && (!make_level(out, &ink) || !fit_size(out, height))) {
         rc = SHOAL_ENOMEM;

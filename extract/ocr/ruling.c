@@ -5,6 +5,7 @@
  * and so is the stem of a letter in a title. */
 #define ACROSS_MIN 12
 #define DOWN_MIN 6
+#define LEADER_MIN 5
 #define RULES_BYTES_MAX (16u << 20)
 
 /* Returns the long, thin runs of ink in one direction; NULL when memory is short. */
@@ -61,6 +62,28 @@ static enum shoal_err take_lines(struct clean_picture *p, PIX *thin, bool is_acr
     return is_erased ? out->failed : SHOAL_ENOMEM;
 }
 
+/* Erases rows of dots that lead to a price or a page. The dots of letters stand near other ink, and
+ * a row ends at a digit, before its decimal point. */
+static enum shoal_err erase_leaders(struct clean_picture *p, PIX *ink)
+{
+    const int dot = p->height / 3 + 2;
+    /* Leptonica returns NULL for a picture that is NULL. */
+    PIX *dots = tess.pixSelectBySize(ink, dot, dot, 8, L_SELECT_IF_BOTH, L_SELECT_IF_LTE, NULL);
+    PIX *letters = tess.pixSubtract(NULL, ink, dots);
+    const bool is_erased =
+        cleanup__replace(&letters, tess.pixDilateBrick(NULL, letters, 3, p->height)) &&
+        cleanup__replace(&dots, tess.pixSubtract(NULL, dots, letters)) &&
+        cleanup__replace(&dots, tess.pixDilateBrick(NULL, dots, 1, 3)) &&
+        cleanup__replace(&dots, tess.pixCloseBrick(NULL, dots, 2 * p->height, 1)) &&
+        cleanup__replace(&dots, tess.pixSubtract(NULL, dots, letters)) &&
+        cleanup__replace(&dots, tess.pixOpenBrick(NULL, dots, LEADER_MIN * p->height, 1)) &&
+        cleanup__replace(&dots, tess.pixDilateBrick(NULL, dots, 5, dot)) &&
+        tess.pixSetMasked(p->gray, dots, CLEANUP_PAPER) == 0;
+    tess.pixDestroy(&letters);
+    tess.pixDestroy(&dots);
+    return is_erased ? SHOAL_OK : SHOAL_ENOMEM;
+}
+
 enum shoal_err ruling__take(struct clean_picture *picture, struct arena *arena,
                             struct ocr_rule **out, size_t *len_out)
 {
@@ -70,6 +93,7 @@ enum shoal_err ruling__take(struct clean_picture *picture, struct arena *arena,
     PIX *thin = find_thin_ink(picture);
     enum shoal_err rc = thin == NULL ? SHOAL_ENOMEM : take_lines(picture, thin, true, &rules);
     rc = rc == SHOAL_OK ? take_lines(picture, thin, false, &rules) : rc;
+    rc = rc == SHOAL_OK ? erase_leaders(picture, thin) : rc;
     *out = arena_alloc(arena, rules.len + 1);
     if (rc == SHOAL_OK && *out != NULL && rules.len > 0) {
         memcpy(*out, rules.data, rules.len);

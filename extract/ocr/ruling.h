@@ -1,5 +1,6 @@
 /* Ruling: the straight lines of tables and forms in a scan. Tesseract reads them as "|" and
- * misreads the words that touch them, so they are taken out. Their places then tell the cells.
+ * misreads the words that touch them, so they are taken out. Their places then tell the cells. Rows
+ * of dots are taken out too, since Tesseract reads them as letters.
  *
  * Private to extract/ocr/. Threads: one. */
 #ifndef SHOAL_EXTRACT_OCR_RULING_H

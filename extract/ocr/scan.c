@@ -330,6 +330,8 @@ enum shoal_err scan__read(struct scan *scan, FPDF_PAGE pdfium, struct pdf_page *
     }
     rc = read.warning == NULL ? SHOAL_OK : warn(scan, page, read.warning, NULL);
     if (rc != SHOAL_OK || read.len == 0) {
+        /* A file of one empty page is refused with this text, so it needs no warning. */
+        page->warning = scan->document.pages == 1 && words->len == 0 ? NULL : page->warning;
         return rc;
     }
     if (!page->is_readable) {

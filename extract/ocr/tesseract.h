@@ -19,7 +19,7 @@ enum { OEM_DEFAULT = 3 };
 enum { PSM_OSD_ONLY = 0, PSM_AUTO = 3, PSM_SPARSE_TEXT = 11 };
 enum { RIL_TEXTLINE = 2, RIL_WORD = 3 };
 enum { L_SEVERITY_NONE = 6, L_ROTATE_AREA_MAP = 1, L_BRING_IN_WHITE = 1 };
-enum { PIX_SRC = 0xC };
+enum { PIX_SRC = 0xC, L_SELECT_IF_BOTH = 6, L_SELECT_IF_LTE = 3 };
 
 /* What each returns, its name, and its parameters. */
 #define TESSERACT_FUNCTIONS(X)                                                                    \
@@ -90,6 +90,8 @@ enum { PIX_SRC = 0xC };
     X(PIX *, pixGammaTRC, PIX *into, PIX *, float gamma, int black, int white)                    \
     X(PIX *, pixFillClosedBorders, PIX *, int connectivity)                                       \
     X(PIX *, pixAnd, PIX *into, PIX *, PIX *)                                                     \
+    X(PIX *, pixSelectBySize, PIX *, int width, int height, int connectivity, int which,          \
+      int relation, int *is_changed)                                                              \
     X(PIX *, pixRotateOrth, PIX *, int quarters_clockwise)                                        \
     X(PIX *, pixRotate, PIX *, float radians_clockwise, int how, int fill, int width, int height) \
     X(int, pixFindSkewSweepAndSearch, PIX *, float *degrees, float *confidence,                   \

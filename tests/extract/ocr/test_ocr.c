@@ -180,6 +180,22 @@ static void test_a_ruled_table_with_a_dark_head_is_read_whole(void **state)
     buf_release(&c.text);
 }
 
+static void test_dots_that_lead_to_a_price_are_no_words(void **state)
+{
+    (void)state;
+    struct converted c;
+    load("eng");
+    assert_int_equal(
+        read_picture(LINES("(Soup . . . . . . . . . . . . . . . . . . . . . . . . . . . . . 4.50)' "
+                           "(Apple pie .................................................. 3.20)'"),
+                     0, &c),
+        SHOAL_OK);
+    check_has(buf_cstr(&c.text), "4.50");
+    check_has(buf_cstr(&c.text), "Apple pie");
+    assert_int_equal(count_words(&c, "."), 2);
+    buf_release(&c.text);
+}
+
 static void test_each_page_of_a_tiff_file_is_read_in_its_language(void **state)
 {
     (void)state;
@@ -287,6 +303,7 @@ int main(void)
         OCR_TEST(test_turned_and_slanted_pictures_are_set_upright),
         OCR_TEST(test_light_letters_on_a_dark_ground_are_read),
         OCR_TEST(test_a_ruled_table_with_a_dark_head_is_read_whole),
+        OCR_TEST(test_dots_that_lead_to_a_price_are_no_words),
         OCR_TEST(test_each_page_of_a_tiff_file_is_read_in_its_language),
         OCR_TEST(test_a_missing_language_is_named),
         OCR_TEST(test_given_languages_are_used_or_refused),
