@@ -27,6 +27,7 @@
     generators  reading prompts, writing, four clients and a long chat beside llama-server
     schemas     200 public JSON schemas: which are accepted, and whether the output is valid
     files       `shoal ingest` of 1,000 files beside fastembed and Chroma
+    scans       OCR: the words of scans beside Tesseract's program, and ten times the pages
 
 Other work on the machine moves absolute figures, so ratios are formed of short runs that took
 turns, and print their spread. Figures go to standard output and to build/bench/results.json.
@@ -76,6 +77,7 @@ PARTS = {
     "generators": ("part_generators", "run"),
     "schemas": ("part_schemas", "run"),
     "files": ("part_files", "run"),
+    "scans": ("part_scans", "run"),
 }
 
 
@@ -162,6 +164,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--ingest-rows", type=int, default=200000, help="of ingest")
     parser.add_argument("--ingest-rounds", type=int, default=3, help="of ingest and files")
     parser.add_argument("--files", type=int, default=1000, help="of files")
+    parser.add_argument("--scan-pages", type=int, default=3, help="of scans, from each manual")
     parser.add_argument("--tenant-rows", type=int, default=200000, help="of tenants")
     parser.add_argument("--cold-rows", type=int, default=1000000, help="of cold")
     parser.add_argument("--collections", type=int, default=10000, help="of collections")
