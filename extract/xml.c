@@ -33,6 +33,8 @@ struct xml_space {
 static const struct xml_space spaces[] = {
     { "w", "http://schemas.openxmlformats.org/wordprocessingml/2006/main" },
     { "w", "http://purl.oclc.org/ooxml/wordprocessingml/main" },
+    { "wp", "http://schemas.openxmlformats.org/drawingml/2006/wordprocessingDrawing" },
+    { "wp", "http://purl.oclc.org/ooxml/drawingml/wordprocessingDrawing" },
     { "s", "http://schemas.openxmlformats.org/spreadsheetml/2006/main" },
     { "s", "http://purl.oclc.org/ooxml/spreadsheetml/main" },
     { "p", "http://schemas.openxmlformats.org/presentationml/2006/main" },

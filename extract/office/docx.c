@@ -24,6 +24,8 @@
 #define ARENA_BYTES_MAX (256u << 20)
 #define PARAGRAPHS_MAX 8 /* in one another */
 #define NOTES_MAX 100000
+#define EMU_PER_CM 360000.0
+#define LARGE_PICTURE_CM2 150 /* about a quarter of a page */
 
 struct note {
     long id;
@@ -55,8 +57,10 @@ struct docx {
     size_t rows; /* of the outermost table, so far */
     enum grid_cell cell_kind;
     long cell_span;
-    uint32_t page;    /* 0: not known */
-    bool is_page_due; /* it began within the block under way */
+    uint32_t page;         /* 0: not known */
+    bool is_page_due;      /* it began within the block under way */
+    bool in_large_drawing; /* that has had no picture yet */
+    size_t large_pictures;
 };
 
 /* What was deleted, how things were before they were changed, a second version of a drawing for old
@@ -363,6 +367,33 @@ static void write_sign(struct docx_paragraph *p, const char *name, bool is_open)
     }
 }
 
+static double centimetres(struct xml *xml, const char *name)
+{
+    const char *value = xml__get(xml, name);
+    return value == NULL ? 0 : strtod(value, NULL) / EMU_PER_CM;
+}
+
+/* A large picture may be a pasted scan. A drawing tells its size before what it holds. */
+static void count_picture(struct docx *d, struct xml *xml, const char *name)
+{
+    if (strcmp(name, "wp:extent") == 0) {
+        d->in_large_drawing = centimetres(xml, "cx") * centimetres(xml, "cy") >= LARGE_PICTURE_CM2;
+    } else if (strcmp(name, "a:blip") == 0 && d->in_large_drawing) {
+        d->in_large_drawing = false;
+        d->large_pictures++;
+    }
+}
+
+static void warn_of_pictures(struct markup *out, size_t count)
+{
+    if (count > 0) {
+        markup_warn(
+            out,
+            "%zu large %s not read: if %s shows text, save it as a picture file, which OCR reads",
+            count, count == 1 ? "picture is" : "pictures are", count == 1 ? "it" : "one");
+    }
+}
+
 /* Stands before the paragraph that it hangs in. False for what is no drawing. */
 static bool open_drawing(struct docx *d, struct xml *xml, const char *name)
 {
@@ -442,6 +473,7 @@ static void open_element(void *arg, struct xml *xml, const char *name)
     } else if (strncmp(name, "m:", 2) == 0) {
         write_sign(p, name, true);
     } else if (d->run.is_open) {
+        count_picture(d, xml, name);
         open_in_run(d, p, xml, name);
     } else {
         open_in_paragraph(d, p, xml, name);
@@ -576,6 +608,7 @@ static enum shoal_err read_parts(struct docx *d, struct zip *zip, struct errbuf 
     };
     rc = xml__read(zip, part, &reader, why);
     word_flow__end_code(&d->flow);
+    warn_of_pictures(d->flow.out, d->large_pictures);
     return rc != SHOAL_OK ? rc : d->flow.rc;
 }
 

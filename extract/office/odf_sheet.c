@@ -144,8 +144,13 @@ static void end_row(struct sheets *s)
 static void begin_sheet(struct sheets *s, struct xml *xml)
 {
     const char *name = xml__get(xml, "table:name");
-    if (s->in_sheet || odf_styles__find(s->styles, xml__get(xml, "table:style-name")).is_hidden) {
+    if (s->in_sheet) {
         xml__skip(xml); /* a table in a cell */
+        return;
+    }
+    if (odf_styles__find(s->styles, xml__get(xml, "table:style-name")).is_hidden) {
+        sheet__warn_hidden(s->out);
+        xml__skip(xml);
         return;
     }
     sheet__begin(&s->sheet, s->out, slice_from_str(name == NULL ? "" : name));

@@ -231,6 +231,11 @@ static void make_room(struct sheet *s)
     arena_release(&old);
 }
 
+void sheet__warn_hidden(struct markup *out)
+{
+    markup_warn(out, "hidden sheets are left out: unhide them to have them read");
+}
+
 void sheet__begin(struct sheet *s, struct markup *out, struct slice name)
 {
     memset(s, 0, sizeof(*s));

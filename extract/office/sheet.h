@@ -29,6 +29,9 @@ struct sheet {
     enum shoal_err failed;
 };
 
+/* In place of a sheet that somebody has hidden. */
+void sheet__warn_hidden(struct markup *out);
+
 void sheet__begin(struct sheet *sheet, struct markup *out, struct slice name);
 /* From 0, with the last. What is hidden is left out, with a warning. */
 void sheet__hide_columns(struct sheet *sheet, size_t first, size_t last);

@@ -7,6 +7,7 @@
 #include "extract/letter.h"
 #include "extract/office/binary.h"
 #include "extract/office/compound.h"
+#include "extract/office/sheet.h"
 #include "extract/office/worksheet.h"
 #include "extract/office/xls_record.h"
 
@@ -302,8 +303,13 @@ static enum shoal_err read_sheets(struct xls *x)
     size_t bytes = 0;
     enum shoal_err rc = SHOAL_OK;
     while (rc == SHOAL_OK && xls_record__next(&r) && r.type != XLS_EOF) {
-        const bool is_shown_worksheet = (binary__u16(r.data, 4) & 0xFF03) == 0;
-        if (r.type != XLS_BOUND_SHEET || !is_shown_worksheet) {
+        const bool is_worksheet = r.type == XLS_BOUND_SHEET && binary__u8(r.data, 5) == 0;
+        const bool is_hidden = (binary__u8(r.data, 4) & 0x03) != 0;
+        if (!is_worksheet) {
+            continue;
+        }
+        if (is_hidden) {
+            sheet__warn_hidden(x->out);
             continue;
         }
         worksheet__begin(x->sheet, take_plain(x, r, 6, 1));

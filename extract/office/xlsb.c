@@ -5,6 +5,7 @@
 #include "extract/letter.h"
 #include "extract/office/binary.h"
 #include "extract/office/office.h"
+#include "extract/office/sheet.h"
 #include "extract/office/worksheet.h"
 
 #define PART_BYTES_MAX (512u << 20)
@@ -256,13 +257,16 @@ static enum shoal_err read_parts(struct xlsb *x, struct errbuf *why)
     rc = rc == SHOAL_OK ? office__about(x->zip, x->out, why) : rc;
     struct xlsb_record r = { .rest = buf_slice(&x->main_part) };
     while (rc == SHOAL_OK && next_record(&r)) {
-        const bool is_shown = r.type == XLSB_SHEET && binary__u32(r.data, 0) == 0;
+        const bool is_sheet = r.type == XLSB_SHEET;
         /* Early versions of Excel 2007 wrote one number more before the link. */
         const size_t at = link_at(x, &links, r.data, 8) != NULL ? 8 : 12;
-        const struct office_link *link = is_shown ? link_at(x, &links, r.data, at) : NULL;
+        const struct office_link *link = is_sheet ? link_at(x, &links, r.data, at) : NULL;
+        const bool is_worksheet = link != NULL && strcmp(link->type, "worksheet") == 0;
         if (r.type == XLSB_PROPERTIES) {
             x->book.from_1904 = (binary__u8(r.data, 0) & 1) != 0;
-        } else if (link != NULL && strcmp(link->type, "worksheet") == 0) {
+        } else if (is_worksheet && binary__u32(r.data, 0) != 0) {
+            sheet__warn_hidden(x->out);
+        } else if (is_worksheet) {
             rc = read_sheet(x, link->target, text_at(x, r.data, at + 4 + units_at(r.data, at).len),
                             why);
         }

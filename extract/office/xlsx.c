@@ -3,7 +3,7 @@
 #include "extract/attachment.h"
 #include "extract/kind.h"
 #include "extract/office/office.h"
-#include "extract/office/sheet_layout.h"
+#include "extract/office/sheet.h"
 #include "extract/office/worksheet.h"
 #include "extract/office/xlsx_book.h"
 
@@ -29,6 +29,8 @@ struct xlsx {
     uint32_t column; /* from 1 */
     char type[16];
     size_t style;
+    bool has_formula;
+    bool has_value; /* even an empty one */
     struct xlsx_text text;
     struct buf box; /* a paragraph of a drawing, or a header */
 };
@@ -120,6 +122,12 @@ static void end_cell(struct xlsx *x)
     if (text.plain.len > 0 && text.plain.len < sizeof(digits)) {
         memcpy(digits, text.plain.data, text.plain.len);
     }
+    /* Only a formula that gives a text can have an empty result. */
+    if (x->has_formula && text.plain.len + text.runs.len == 0 &&
+        !(x->has_value && strcmp(x->type, "str") == 0)) {
+        markup_warn(x->out, "formulas without a stored result are left out: open and save the "
+                            "file in a spreadsheet program");
+    }
     const bool is_number = x->type[0] == '\0' || strcmp(x->type, "n") == 0;
     const double number = is_number ? strtod(digits, &end) : 0;
     if (strcmp(x->type, "s") == 0 && digits[0] != '\0') {
@@ -153,8 +161,11 @@ static void open_element(void *arg, struct xml *xml, const char *name)
             read_place(reference, &row, &x->column);
         }
         x->style = number_of(xml, "s");
+        x->has_formula = x->has_value = false;
         (void)snprintf(x->type, sizeof(x->type), "%s", type == NULL ? "" : type);
     } else {
+        x->has_formula = x->has_formula || strcmp(name, "s:f") == 0;
+        x->has_value = x->has_value || strcmp(name, "s:v") == 0;
         xlsx_text__open(&x->text, xml, name);
     }
 }
@@ -203,6 +214,10 @@ static enum shoal_err read_sheets(struct xlsx *x, struct errbuf *why)
     rc = rc == SHOAL_OK ? office__about(x->zip, x->out, why) : rc;
     const struct xlsx_sheet *sheets = (const void *)list.data;
     for (size_t i = 0; i < list.len / sizeof(*sheets) && rc == SHOAL_OK; i++) {
+        if (sheets[i].is_hidden) {
+            sheet__warn_hidden(x->out);
+            continue;
+        }
         worksheet__begin(x->sheet, slice_from_str(sheets[i].name));
         rc = read_sheet(x, sheets[i].part, why);
         const enum shoal_err ended = worksheet__end(x->sheet);

@@ -175,12 +175,12 @@ static void open_in_workbook(void *arg, struct xml *xml, const char *name)
     const char *title = xml__get(xml, "name");
     const char *state = xml__get(xml, "state"); /* "hidden", "veryHidden" */
     const struct office_link *link = office__link(&r->links, xml__get(xml, "r:id"));
-    if (title == NULL || link == NULL || strcmp(link->type, "worksheet") != 0 ||
-        (state != NULL && strcmp(state, "visible") != 0)) {
+    if (title == NULL || link == NULL || strcmp(link->type, "worksheet") != 0) {
         return;
     }
     const struct xlsx_sheet sheet = { arena_strndup(&r->book->arena, title, strlen(title)),
-                                      link->target };
+                                      link->target,
+                                      state != NULL && strcmp(state, "visible") != 0 };
     if (sheet.name == NULL) {
         xml__stop(xml, SHOAL_ENOMEM);
     } else if (buf_append(r->sheets, &sheet, sizeof(sheet)) != SHOAL_OK) {

@@ -13,6 +13,7 @@
 struct xlsx_sheet {
     const char *name;
     const char *part;
+    bool is_hidden;
 };
 
 /* A text that is being read, shared or within its cell. */
@@ -24,7 +25,7 @@ struct xlsx_text {
     unsigned font;
 };
 
-/* Fills the workbook, and appends the sheets that can be seen to `sheets`, in order. Their names
+/* Fills the workbook, and appends its worksheets to `sheets`, in order. Their names
  * lie in the workbook's arena. */
 SHOAL_MUST_CHECK enum shoal_err xlsx_book__read(struct zip *zip, struct workbook *book,
                                                 struct buf *sheets, struct errbuf *why);

@@ -24,6 +24,17 @@ static inline void check_archive(const char *name, const struct zip_file *files,
     buf_release(&bytes);
 }
 
+static inline void check_archive_warns(const struct zip_file *files, const char *warnings)
+{
+    struct buf bytes;
+    struct converted c;
+    zip_write(&bytes, files, 0);
+    assert_int_equal(convert(&c, NULL, NULL, buf_slice(&bytes)), SHOAL_OK);
+    assert_string_equal(c.warnings, warnings);
+    buf_release(&c.text);
+    buf_release(&bytes);
+}
+
 static inline void check_archive_refused(const struct zip_file *files, uint32_t flags,
                                          enum shoal_err rc, const char *why)
 {

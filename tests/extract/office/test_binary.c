@@ -54,6 +54,17 @@ static void check(enum binary_format format, const char *expected)
     buf_release(&file);
 }
 
+static void check_warns(enum binary_format format, const char *warning)
+{
+    struct buf file;
+    struct converted c;
+    binary_write(&file, format, streams);
+    assert_int_equal(convert(&c, "file", NULL, buf_slice(&file)), SHOAL_OK);
+    assert_non_null(strstr(c.warnings, warning));
+    buf_release(&c.text);
+    buf_release(&file);
+}
+
 /* `cut` bytes are taken off the end of the file. */
 static void check_refused(enum binary_format format, size_t cut, enum shoal_err rc, const char *why)
 {
@@ -233,6 +244,7 @@ static void test_excel_97(void **state)
     pack(s, "hhhhhhh", 0xE5, 10, 1, 1, 2, 0, 0);
     pack(s, "hh", 0x0A, 0);
     check(BINARY_XLS, EXCEL_EXPECTED);
+    check_warns(BINARY_XLS, "hidden sheets");
     s->data[8] = 0x2F;
     check_refused(BINARY_XLS, 0, SHOAL_EDENIED, "needs a password");
 }
@@ -252,6 +264,7 @@ static void test_binary_workbook(void **state)
     pack(s, "bbizbbbiid", 0, 12, 3, 7, 0x10, 5, 16, 1, 0, 99.0);
     pack(s, "bbbiiii", 0xB0, 1, 16, 1, 2, 0, 0);
     check(BINARY_XLSB, EXCEL_EXPECTED);
+    check_warns(BINARY_XLSB, "hidden sheets");
 }
 
 /* --- PowerPoint ------------------------------------------------------------------------------- */

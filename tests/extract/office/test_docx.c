@@ -264,6 +264,28 @@ static void test_other_parts_are_read_once_or_warned_of(void **state)
     buf_release(&bytes);
 }
 
+#define DRAWINGML "http://schemas.openxmlformats.org/drawingml/2006/"
+#define DRAWING(size, content) \
+    "<w:r><w:drawing><wp:inline><wp:extent " size "/>" content "</wp:inline></w:drawing></w:r>"
+#define SCAN_SIZE "cx='5760000' cy='7920000'"
+#define LOGO_SIZE "cx='1800000' cy='720000'"
+
+static void test_large_pictures_warn(void **state)
+{
+    (void)state;
+    static const struct zip_file files[] = {
+        MAIN,
+        { "word/document.xml",
+          "<w:document " WORD " xmlns:a='" DRAWINGML "main' xmlns:wp='" DRAWINGML
+          "wordprocessingDrawing'><w:body><w:p>" DRAWING(SCAN_SIZE, "")
+              DRAWING(LOGO_SIZE, "<a:blip/>")
+                  DRAWING(SCAN_SIZE, "<a:blip/>") "</w:p></w:body></w:document>" },
+        END
+    };
+    check_archive_warns(files, "1 large picture is not read: if it shows text, save it as a "
+                               "picture file, which OCR reads\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -277,6 +299,7 @@ int main(void)
         cmocka_unit_test(test_formats_that_change_the_meaning_stay),
         cmocka_unit_test(test_cells_stand_under_their_names),
         cmocka_unit_test(test_other_parts_are_read_once_or_warned_of),
+        cmocka_unit_test(test_large_pictures_warn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -82,6 +82,11 @@ static void test_sheets_are_tables(void **state)
               "<h1>Costs</h1>\n<table data-line=\"1\"><thead><tr><th>Item<th>Cost</thead>\n"
               "<tr data-line=\"2\"><td>Pen<td>2.50 EUR\n"
               "<tr data-line=\"3\"><td>Pen<td>3.00 EUR\n</table>\n");
+    const struct zip_file files[] = { { "mimetype",
+                                        "application/vnd.oasis.opendocument.spreadsheet" },
+                                      { "content.xml", content },
+                                      { NULL, NULL } };
+    check_archive_warns(files, "hidden sheets are left out: unhide them to have them read\n");
 }
 
 #define A50 "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"

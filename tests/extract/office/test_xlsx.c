@@ -142,6 +142,36 @@ static void test_runs_escapes_and_hidden_columns(void **state)
                 "<p data-line=\"0\">Acme</p>\n");
 }
 
+static void check_warnings(const char *visibility, const char *cells, const char *warnings)
+{
+    char book[512];
+    char sheet[512];
+    snprintf(book, sizeof(book),
+             "<workbook " EXCEL "><sheet name='A' state='%s' r:id='w'/></workbook>", visibility);
+    snprintf(sheet, sizeof(sheet),
+             "<worksheet " EXCEL "><sheetData><row>%s</row></sheetData></worksheet>", cells);
+    const struct zip_file files[] = {
+        { "_rels/.rels", LINKS(LINK("a", "officeDocument", "xl/workbook.xml")) },
+        { "xl/_rels/workbook.xml.rels", LINKS(LINK("w", "worksheet", "a.xml")) },
+        { "xl/workbook.xml", book },
+        { "xl/a.xml", sheet },
+        { NULL, NULL }
+    };
+    check_archive_warns(files, warnings);
+}
+
+static void test_hidden_sheets_and_formulas_without_a_result_warn(void **state)
+{
+    (void)state;
+    static const char formulas[] = "formulas without a stored result are left out: open and save "
+                                   "the file in a spreadsheet program\n";
+    check_warnings("visible", "<c><f>1+1</f><v>2</v></c><c/><c t='str'><f>T(1)</f><v/></c>", "");
+    check_warnings("visible", "<c><f>1+1</f><v/></c>", formulas);
+    check_warnings("visible", "<c t='str'><f>T(1)</f></c>", formulas);
+    check_warnings("hidden", "<c><v>2</v></c>",
+                   "hidden sheets are left out: unhide them to have them read\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -150,6 +180,7 @@ int main(void)
         cmocka_unit_test(test_merged_cells_and_links_are_filled_in),
         cmocka_unit_test(test_pairs_have_no_column_names),
         cmocka_unit_test(test_runs_escapes_and_hidden_columns),
+        cmocka_unit_test(test_hidden_sheets_and_formulas_without_a_result_warn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
