@@ -25,6 +25,7 @@ struct ingest_file {
     int64_t changed_ns; /* when anything about it changed */
     bool is_named;      /* it was given, not just found in a folder */
     bool is_settled;    /* nothing is left to do for it as it is */
+    bool was_stored;    /* the collection had a document of this id before the pass */
     char *id;           /* of its document; NULL: not chosen yet */
     char hash[17];      /* of its bytes; empty: not known yet */
     /* of the sender */

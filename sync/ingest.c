@@ -104,6 +104,7 @@ static bool is_done(struct ingest *in, struct ingest_file *file)
         return false;
     }
     d->has_file = true;
+    file->was_stored = true;
     if (d->hash[0] == '\0' ||
         (d->address[0] != '\0' && file->copy == NULL && strcmp(d->address, file->address) != 0)) {
         return false;

@@ -142,7 +142,10 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
     file->chunks += chunks;
     if (t->is_last && !file->is_refused) {
         report_warnings(s->report, file->path, buf_slice(&t->warnings));
-        if (file->chunks == 0 && file->bytes > 0 && t->warnings.len == 0) {
+        if (file->chunks == 0 && file->was_stored) {
+            report_note(s->report, file->path,
+                        "it has no text any more, so its document was removed");
+        } else if (file->chunks == 0 && file->bytes > 0 && t->warnings.len == 0) {
             report_note(s->report, file->path, "it has no text");
         }
         report_stored(s->report, file->chunks);

@@ -153,6 +153,14 @@ def test_what_an_earlier_reader_has_read_is_read_again_if_that_is_better(here):
     assert "2 unchanged" in here.ingest("d")[0]
 
 
+def test_a_file_that_became_empty_is_named_when_its_document_is_removed(here):
+    here.write(d__a_txt="Apples are red.", d__b_txt="Pears are green.").ingest("d")
+    _, err = here.write(d__a_txt="").ingest("d")
+    assert "d/a.txt: it has no text any more, so its document was removed" in err
+    assert set(here.stored()) == {"d/b.txt"}
+    assert "removed" not in here.ingest("d")[1]
+
+
 def test_nothing_to_store_makes_no_collection(here):
     (here.path / "photo.jpg").write_bytes(b"\xff\xd8\xff\xe0" + bytes(range(256)))
     here.ingest("photo.jpg", code=1)
