@@ -6,6 +6,7 @@
 #include "extract/attachment.h"
 #include "extract/encoding.h"
 #include "extract/kind.h"
+#include "extract/leftover.h"
 #include "extract/zip.h"
 
 #define FILE_BYTES_MAX (256u << 20)
@@ -75,6 +76,10 @@ static enum shoal_err write_files(struct zip *zip, struct markup *out, struct er
     for (size_t i = 0; zip__name(zip, i) != NULL && markup_is_wanted(out); i++) {
         struct errbuf reason = { .code = SHOAL_OK };
         if (is_left_out(zip__name(zip, i))) {
+            continue;
+        }
+        if (leftover_has_name(last_name(zip__name(zip, i)))) {
+            markup_warn(out, "editors' copies and system files in it are left out");
             continue;
         }
         rc = decode_name(zip__name(zip, i), &name) == NULL

@@ -13,6 +13,7 @@
 void ignore_init(struct ignore_list *list)
 {
     buf_init(&list->patterns, IGNORE_BYTES_MAX);
+    list->ignores_case = false;
 }
 
 void ignore_release(struct ignore_list *list)
@@ -74,7 +75,7 @@ static struct slice take_name(struct slice *rest)
     return name;
 }
 
-static bool name_matches(struct slice glob, struct slice name)
+static bool name_matches(const struct ignore_list *list, struct slice glob, struct slice name)
 {
     char glob_text[GLOB_BYTES_MAX + 1];
     char name_text[NAME_MAX + 1];
@@ -85,12 +86,12 @@ static bool name_matches(struct slice glob, struct slice name)
     glob_text[glob.len] = '\0';
     memcpy(name_text, name.data, name.len);
     name_text[name.len] = '\0';
-    return fnmatch(glob_text, name_text, 0) == 0;
+    return fnmatch(glob_text, name_text, list->ignores_case ? FNM_CASEFOLD : 0) == 0;
 }
 
 /* "**" stands for any number of folders. After a mismatch only the last one takes another name,
  * which is enough and keeps the time in proportion to pattern times path. */
-static bool path_matches(struct slice pattern, struct slice path)
+static bool path_matches(const struct ignore_list *list, struct slice pattern, struct slice path)
 {
     struct slice pattern_again = { NULL, 0 };
     struct slice path_again = { NULL, 0 };
@@ -102,7 +103,7 @@ static bool path_matches(struct slice pattern, struct slice path)
             }
             pattern_again = pattern;
             path_again = path;
-        } else if (!name_matches(glob, take_name(&path))) {
+        } else if (!name_matches(list, glob, take_name(&path))) {
             if (pattern_again.len == 0) {
                 return false;
             }
@@ -114,7 +115,8 @@ static bool path_matches(struct slice pattern, struct slice path)
     return pattern.len == 0;
 }
 
-static bool pattern_matches(struct slice pattern, const char *path, bool is_folder)
+static bool pattern_matches(const struct ignore_list *list, struct slice pattern, const char *path,
+                            bool is_folder)
 {
     const bool wants_folder = pattern.len > 0 && pattern.data[pattern.len - 1] == '/';
     pattern.len -= wants_folder;
@@ -122,10 +124,11 @@ static bool pattern_matches(struct slice pattern, const char *path, bool is_fold
         return false;
     }
     if (memchr(pattern.data, '/', pattern.len) != NULL) {
-        return path_matches(line_from(pattern, line_begins(pattern, "/")), slice_from_str(path));
+        return path_matches(list, line_from(pattern, line_begins(pattern, "/")),
+                            slice_from_str(path));
     }
     const char *slash = strrchr(path, '/');
-    return name_matches(pattern, slice_from_str(slash == NULL ? path : slash + 1));
+    return name_matches(list, pattern, slice_from_str(slash == NULL ? path : slash + 1));
 }
 
 enum ignore_verdict ignore_match(const struct ignore_list *list, const char *path, bool is_folder)
@@ -134,7 +137,7 @@ enum ignore_verdict ignore_match(const struct ignore_list *list, const char *pat
     for (size_t at = 0; at < list->patterns.len && list->patterns.failed == SHOAL_OK;) {
         const struct slice pattern = slice_from_str(list->patterns.data + at);
         const bool is_negated = line_begins(pattern, "!");
-        if (pattern_matches(line_from(pattern, is_negated), path, is_folder)) {
+        if (pattern_matches(list, line_from(pattern, is_negated), path, is_folder)) {
             verdict = is_negated ? IGNORE_NEGATED : IGNORE_MATCHED;
         }
         at += pattern.len + 1;
@@ -151,7 +154,7 @@ bool ignore_leads_into(const struct ignore_list *list, const char *folder)
         at += pattern.len + 1;
         pattern = line_from(pattern, line_begins(pattern, "/"));
         while (matches && path.len > 0 && !line_begins(pattern, "**")) {
-            matches = name_matches(take_name(&pattern), take_name(&path));
+            matches = name_matches(list, take_name(&pattern), take_name(&path));
         }
         if (matches && pattern.len > 0) {
             return true;

@@ -21,6 +21,7 @@ enum ignore_verdict {
 
 struct ignore_list {
     struct buf patterns; /* each ends with a NUL */
+    bool ignores_case;   /* false after ignore_init() */
 };
 
 /* Allocates nothing. */

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "extract/leftover.h"
 #include "sync/ignore.h"
 
 #include <assert.h>
@@ -14,6 +15,7 @@
 
 #define NAMES_MAX 5 /* that a line lists */
 #define LINE_BYTES_MAX ((NAMES_MAX + 1) * (size_t)PATH_MAX)
+#define INCLUDE_HINT "; --include '*' takes all files, --include PATTERN only those that match"
 
 enum selection_rule { BY_EXCLUDE, BY_INCLUDE, BY_SHOALIGNORE, BY_GITIGNORE, BY_EDITOR, RULES };
 
@@ -23,9 +25,9 @@ static const struct {
 } wordings[RULES] = {
     [BY_EXCLUDE] = { "by --exclude", "" },
     [BY_INCLUDE] = { "for not matching --include", "" },
-    [BY_SHOALIGNORE] = { "by .shoalignore", "; --include PATTERN takes them in" },
-    [BY_GITIGNORE] = { "by .gitignore", "; --include PATTERN takes them in" },
-    [BY_EDITOR] = { "as editors' copies", "; --include PATTERN takes them in" },
+    [BY_SHOALIGNORE] = { "by .shoalignore", INCLUDE_HINT },
+    [BY_GITIGNORE] = { "by .gitignore", INCLUDE_HINT },
+    [BY_EDITOR] = { "as editors' copies or system files", INCLUDE_HINT },
 };
 
 struct selection_folder {
@@ -63,6 +65,8 @@ enum shoal_err selection_new(const char *include, const char *exclude, struct in
     s->report = report;
     ignore_init(&s->include);
     ignore_init(&s->exclude);
+    s->include.ignores_case = true;
+    s->exclude.ignores_case = true;
     for (size_t i = 0; i < RULES; i++) {
         buf_init(&s->left_out[i].names, LINE_BYTES_MAX);
     }
@@ -230,17 +234,15 @@ void selection_leave(struct file_selection *s)
 /* --- entries -------------------------------------------------------------------------------- */
 
 /* A .bak or .orig file counts only beside the file that it is a copy of. */
-static bool is_editors_copy(const struct file_selection *s, const char *name)
+static bool is_leftover(const struct file_selection *s, const char *name)
 {
     char original[NAME_MAX + 1];
-    const size_t len = strlen(name);
     const char *dot = strrchr(name, '.');
     if (dot != NULL && (strcmp(dot, ".bak") == 0 || strcmp(dot, ".orig") == 0)) {
         (void)snprintf(original, sizeof(original), "%.*s", (int)(dot - name), name);
         return holds(s, s->folder->len, original);
     }
-    return name[len - 1] == '~' || (name[0] == '#' && name[len - 1] == '#') ||
-           strncmp(name, "~$", 2) == 0;
+    return leftover_has_name(name);
 }
 
 /* The caller's patterns match from the named folder on, or the path as the caller wrote it. */
@@ -294,7 +296,7 @@ bool selection_takes(struct file_selection *s, const char *path, bool is_folder)
     if (is_folder) {
         return true;
     }
-    if (verdict == IGNORE_UNMATCHED && is_editors_copy(s, name)) {
+    if (verdict == IGNORE_UNMATCHED && is_leftover(s, name)) {
         return leave_out(s, BY_EDITOR, path, false);
     }
     return s->include.patterns.len == 0 || s->folder->is_included ||

@@ -6,7 +6,7 @@
  *     3. what the caller includes is taken
  *     4. .shoalignore and .gitignore decide, in this order, from the entry's own folder up to the
  *        top of its git repository, or to the named folder if it lies in none
- *     5. editors' copies are left out
+ *     5. editors' copies and system files are left out
  *     6. if the caller includes anything, files outside the included folders are left out
  *
  * Threads: one. */
@@ -20,8 +20,8 @@
 
 struct file_selection;
 
-/* The patterns are lines of a .gitignore, or NULL; they are copied. `report` is borrowed, and is
- * told of ignore files that cannot be read. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+/* The patterns are lines of a .gitignore, or NULL; they are copied, and ignore case. `report` is
+ * borrowed, and is told of ignore files that cannot be read. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err selection_new(const char *include, const char *exclude,
                                               struct ingest_report *report,
                                               struct file_selection **out);

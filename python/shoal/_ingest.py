@@ -75,7 +75,8 @@ def ingest(
                 elif event.text.startswith(CUT):
                     warnings.warn(f"{event.path}: {event.text}", stacklevel=3)
                 elif not event.path and event.text.startswith(IGNORED):
-                    ignored.append(event.text.replace("; --include ", "; include="))
+                    ignored.append(event.text.replace("; --include ", "; include=")
+                                   .replace(", --include ", ", include="))
                 elif event.kind == PROGRESS and bar is not None:
                     event.show(bar)
                 elif progress is not False:

@@ -292,7 +292,8 @@ def test_ignore_files_and_patterns_choose_the_files(here):
     assert set(here.stored()) == {"shop/a.md", "shop/dist/b.txt"}
     here.write(shop___gitignore="/dist\n", shop__dist__d_txt="Another build.")
     _, err = here.ingest("shop", "--sync", "--exclude", "old notes.*", "--exclude", "a.md")
-    assert "left out by .gitignore: shop/dist/; --include PATTERN takes them in" in err
+    assert ("left out by .gitignore: shop/dist/; --include '*' takes all files, "
+            "--include PATTERN only those that match") in err
     assert set(here.stored()) == {"shop/a.md", "shop/dist/b.txt", "shop/c.txt"}
 
 

@@ -248,8 +248,11 @@ def test_patterns_choose_the_files_of_a_folder(shoal, tmp_path):
     folder.mkdir()
     for name in ("a.md", "b c.md", "d.txt"):
         (folder / name).write_text("Short.")
+    (folder / "a.md~").write_text("Earlier.")
     with shoal.open("chosen") as db:
         made = db.ingest(folder, include="*.md", exclude=["b c.*"])
+    assert made.ignored[-1].endswith("include='*' takes all files, include=PATTERN only those "
+                                     "that match")
     assert made.stored == 1
     assert made.ignored[0] == f"left out by --exclude: {folder}/b c.md"
 

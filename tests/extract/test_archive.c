@@ -12,6 +12,8 @@ static void test_files_stand_under_their_paths(void **state)
         { "K\x94ln.csv", "a,b\n1,2\n" },
         { ".git/config", "hidden" },
         { "__MACOSX/x", "attributes" },
+        { "word/b.txt~", "An earlier version." },
+        { "word/~$lease.docx", "Ann" },
         { NULL, NULL },
     };
     struct buf bytes;
@@ -23,6 +25,7 @@ static void test_files_stand_under_their_paths(void **state)
     assert_int_equal(count_words(&c, "word/B.txt</h1>\n<p>Upper case.</p>"), 1);
     assert_int_equal(count_words(&c, "Köln.csv</h1>\n<table"), 1);
     assert_non_null(strstr(c.warnings, "bad.pdf is not read: damaged"));
+    assert_non_null(strstr(c.warnings, "editors' copies and system files in it are left out"));
     buf_release(&c.text);
     assert_int_equal(convert(&c, "all.jar", NULL, buf_slice(&bytes)), SHOAL_EUNSUPPORTED);
     buf_release(&c.text);

@@ -95,7 +95,7 @@ static void test_rules_decide_in_their_order(void **state)
     (void)state;
     static const char *const folders[] = { "p", "p/.git", "p/dist", "p/src" };
     static const char *const files[][2] = {
-        { "p/.gitignore", "/dist\n*.log\n!.env\n" },
+        { "p/.gitignore", "/dist\n*.log\n!.env\nA.MD\n" },
         { "p/.shoalignore", "!kept.log\n!.plan\nsecret.md\n" },
         { "p/src/.gitignore", "!own.log\n" },
         { "p/.env", "" },
@@ -104,6 +104,8 @@ static void test_rules_decide_in_their_order(void **state)
         { "p/a.md~", "" },
         { "p/a.md.bak", "" },
         { "p/b.bak", "" },
+        { "p/~WRL0001.tmp", "" },
+        { "p/Desktop.ini", "" },
         { "p/kept.log", "" },
         { "p/secret.md", "" },
         { "p/dist/d.js", "" },
@@ -122,10 +124,12 @@ static void test_rules_decide_in_their_order(void **state)
         assert_true(file != NULL && fputs(files[i][1], file) >= 0 && fclose(file) == 0);
     }
     check_taken("p", NULL, NULL, ".plan a.md b.bak kept.log own.log ",
-                "as editors' copies: p/a.md");
+                "as editors' copies or system files: p/");
     check_taken("p/src", NULL, NULL, "own.log ", "by .gitignore: p/src/other.log; --include");
     check_taken("p/dist", NULL, NULL, "d.js d.md ", "");
     check_taken("p", "*.md", NULL, "a.md secret.md ", "for not matching --include");
+    check_taken("p", "*.MD", "SECRET.*", "a.md ", "by --exclude: p/secret.md\n");
+    check_taken("p", "DIST/D.js", NULL, "d.js ", "");
     check_taken("p", "dist", "*.js", "d.md ", "by --exclude: p/dist/d.js\n");
     check_taken("p", "dist/d.js\nsrc/", NULL, "d.js own.log ", "by .shoalignore: p/secret.md;");
     check_taken("./p", "*.log", "p/src", "kept.log ", "by --exclude: p/src/\n");
