@@ -92,8 +92,8 @@ static int compare_names(const void *a, const void *b)
 static enum shoal_err damaged(struct errbuf *why)
 {
     return err_set(why, SHOAL_EPARSE,
-                   "damaged: the archive that it is cannot be unpacked; it may "
-                   "be cut off");
+                   "damaged or incomplete: get a new copy of the file, or repair it in the "
+                   "program that made it");
 }
 
 static enum shoal_err list_members(struct zip *zip, struct errbuf *why)

@@ -286,6 +286,19 @@ static void test_large_pictures_warn(void **state)
                                "picture file, which OCR reads\n");
 }
 
+static void test_a_cut_file_is_refused_with_a_remedy(void **state)
+{
+    (void)state;
+    static const struct zip_file files[] = { MAIN, { "word/document.xml", "<a/>" }, END };
+    struct buf bytes;
+    struct converted c;
+    zip_write(&bytes, files, 0);
+    assert_int_equal(convert(&c, "a.docx", NULL, buf_part(&bytes, 0, bytes.len / 2)), SHOAL_EPARSE);
+    assert_non_null(strstr(c.why.text, "damaged or incomplete: get a new copy"));
+    buf_release(&c.text);
+    buf_release(&bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -300,6 +313,7 @@ int main(void)
         cmocka_unit_test(test_cells_stand_under_their_names),
         cmocka_unit_test(test_other_parts_are_read_once_or_warned_of),
         cmocka_unit_test(test_large_pictures_warn),
+        cmocka_unit_test(test_a_cut_file_is_refused_with_a_remedy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
