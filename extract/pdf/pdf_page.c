@@ -132,7 +132,7 @@ static bool follows(const struct pdf_rules *rules, const struct pdf_word *a,
                     const struct pdf_word *b)
 {
     const float size = pdf_max(a->size, b->size);
-    return a->turn == b->turn && fabsf(a->y - b->y) < PDF_SAME_LINE * size &&
+    return a->turn == b->turn && pdf_word__share_line(a->y - b->y, a->size, b->size) &&
            b->x0 - a->x1 > -PDF_WORD_GAP * size && pdf_piece__joins(rules, a, b);
 }
 

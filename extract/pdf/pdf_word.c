@@ -9,7 +9,8 @@
 
 #define LEADER_DOTS 5
 #define RULE_DASHES 6
-#define SMALLER 0.85f /* than its word: a raised or lowered letter */
+#define SMALLER 0.85f  /* than its word: a raised or lowered letter */
+#define SAME_LINE 0.5f /* sizes between two baselines */
 #define WORD_BYTES_MAX (16u << 20)
 
 void pdf_word__vote(struct pdf_vote *v, struct pdf_vote more)
@@ -21,6 +22,22 @@ void pdf_word__vote(struct pdf_vote *v, struct pdf_vote more)
     } else {
         v->count -= more.count;
     }
+}
+
+/* Some programs raise and lower letters by half a size or more, and make them only a little
+ * smaller. Text of less than half the size stands beside an initial. */
+static bool is_far_script(float shift, float size, float other_size)
+{
+    const float large = pdf_max(size, other_size);
+    const float small = pdf_min(size, other_size);
+    return small < 0.95f * large && small >= 0.5f * large && fabsf(shift) > 0.3f * large &&
+           fabsf(shift) < 0.7f * large;
+}
+
+bool pdf_word__share_line(float shift, float size, float other_size)
+{
+    return fabsf(shift) < SAME_LINE * pdf_max(size, other_size) ||
+           is_far_script(shift, size, other_size);
 }
 
 /* --- rows of dots and dashes ------------------------------------------------------------------ */
@@ -77,9 +94,13 @@ static bool belongs_to_word(const struct pdf_word *w, const struct pdf_glyph *g,
 {
     const float size = pdf_max(w->size, g->size);
     const float gap = g->x0 - w->x1;
-    if (g->follows_blank || g[-1].unicode == LETTER_SOFT_HYPHEN || w->turn != g->turn ||
-        w->tag.cell != g->tag.cell || fabsf(w->y - g->y) >= PDF_SAME_LINE * size ||
-        gap >= PDF_WORD_GAP * size || (gap <= -size && g->x0 != g[-1].x0)) {
+    /* PDFium takes a large step up or down for the end of a line. */
+    const bool is_step = fabsf(gap) < 0.1f * size &&
+                         is_far_script(g->y - g[-1].y, g->size, g[-1].size);
+    if ((g->follows_blank && !is_step) || g[-1].unicode == LETTER_SOFT_HYPHEN ||
+        w->turn != g->turn || w->tag.cell != g->tag.cell ||
+        !pdf_word__share_line(w->y - g->y, w->size, g->size) || gap >= PDF_WORD_GAP * size ||
+        (gap <= -size && g->x0 != g[-1].x0)) {
         return false;
     }
     const bool may_part = g->begins_object || gap > 0.1f * size;
@@ -116,7 +137,9 @@ static size_t measure_word(const struct pdf_glyph *g, size_t len, const struct p
 static unsigned find_style(const struct pdf_word *line, const struct pdf_glyph *g)
 {
     const float height = (line->y - g->y) / line->size;
-    const bool is_smaller = g->size < SMALLER * line->size;
+    const bool is_smaller = g->size < SMALLER * line->size ||
+                            (!g->is_picture && g->size < line->size &&
+                             is_far_script(line->y - g->y, line->size, g->size));
     return (g->is_struck ? STYLED_STRUCK : 0) | (is_smaller && height > 0.15f ? STYLED_RAISED : 0) |
            (is_smaller && height < -0.08f && !g->is_picture ? STYLED_LOWERED : 0);
 }
@@ -172,10 +195,10 @@ static void spell(struct buf *out, const struct pdf_glyph *g, size_t len,
 
 /* --- all words -------------------------------------------------------------------------------- */
 
-static bool is_beside(const struct pdf_word *before, float x0, float y, unsigned turn)
+static bool is_beside(const struct pdf_word *before, const struct pdf_glyph *g)
 {
-    return before != NULL && before->turn == turn && x0 > before->x0 &&
-           fabsf(before->y - y) < PDF_SAME_LINE * before->size;
+    return before != NULL && before->turn == g->turn && g->x0 > before->x0 &&
+           pdf_word__share_line(before->y - g->y, before->size, pdf_min(g->size, before->size));
 }
 
 enum shoal_err pdf_word__read(struct pdf_glyphs *glyphs, const struct pdf_rules *rules,
@@ -188,7 +211,7 @@ enum shoal_err pdf_word__read(struct pdf_glyphs *glyphs, const struct pdf_rules 
         struct pdf_glyph *g = &glyphs->list[i];
         struct pdf_word *list = (void *)words->data;
         struct pdf_word *before = words->len == 0 ? NULL : &list[words->len / sizeof(*list) - 1];
-        before = is_beside(before, g->x0, g->y, g->turn) ? before : NULL;
+        before = is_beside(before, g) ? before : NULL;
         const size_t dots = count_leader(g, glyphs->len - i);
         if (dots > 0) {
             if (before != NULL) {

@@ -12,7 +12,6 @@
 /* Parts of the font's size. */
 #define PDF_WORD_GAP 0.3f  /* between two words, at least */
 #define PDF_PIECE_GAP 1.0f /* more than a blank of justified text: another column, another cell */
-#define PDF_SAME_LINE 0.5f /* raised and lowered letters stand this far from their line */
 
 #define PDF_WORD_FILLED_IN UINT32_MAX /* the order of a value of a form */
 
@@ -50,6 +49,8 @@ void pdf_word__add_typed_rules(const struct pdf_glyphs *glyphs, struct pdf_drawi
 SHOAL_MUST_CHECK enum shoal_err pdf_word__read(struct pdf_glyphs *glyphs,
                                                const struct pdf_rules *rules, struct arena *arena,
                                                struct buf *words);
+/* Do two texts of these sizes, whose baselines are `shift` apart, stand on one line? */
+bool pdf_word__share_line(float shift, float size, float other_size);
 void pdf_word__vote(struct pdf_vote *vote, struct pdf_vote more);
 
 #endif

@@ -10,6 +10,12 @@ static void test_raised_and_lowered_digits_stay_apart(void **state)
         "BT /F 10 Tf 50 700 Td (The fee is 250) Tj /F 6 Tf 4 Ts (1) Tj /F 10 Tf 0 Ts ( for 10) Tj "
         "/F 6 Tf 4 Ts (-3) Tj /F 10 Tf 0 Ts ( of 101) Tj /F 6 Tf -2 Ts (2) Tj ET",
         "<p>The fee is 250^1 for 10^-3 of 101_2</p>\n");
+    /* By half a size, and hardly smaller. */
+    check_content(
+        "BT /F 10 Tf 50 700 Td (It holds 10) Tj /F 8 Tf 5 Ts (6) Tj /F 10 Tf 0 Ts ( of 101) Tj "
+        "/F 8 Tf -5 Ts (2) Tj /F 10 Tf 0 Ts (, or 10) Tj "
+        "/F 9 Tf 6 Ts (3) Tj /F 10 Tf 0 Ts (.) Tj ET",
+        "<p>It holds 10^6 of 101_2, or 10^3.</p>\n");
 }
 
 static void test_struck_words_are_marked(void **state)
