@@ -1,13 +1,14 @@
 #include "extract/pdf/pdf_margin.h"
 
 #include "base/hash.h"
+#include "base/scan.h"
 #include "extract/letter.h"
 #include "extract/pdf/table/table.h"
 
 #include <assert.h>
 #include <ctype.h>
 #include <stdlib.h>
-#include <strings.h>
+#include <string.h>
 
 #define ROWS_MAX PDF_MARGIN_ROWS_MAX
 #define NUMBERED_LINES_MIN 15
@@ -182,31 +183,18 @@ static size_t count_rows(struct pdf_page *const *pages, size_t len, size_t at, b
     return rows;
 }
 
-void pdf_margin__find(struct pdf_page *const *pages, size_t len, size_t at, float text_size)
-{
-    struct pdf_page *page = pages[at];
-    const size_t rows = page->turns[page->turn].len;
-    page->body_begin = count_rows(pages, len, at, true, text_size);
-    size_t footer = count_rows(pages, len, at, false, text_size);
-    assert(page->body_begin <= rows && footer <= rows);
-    page->body_end = rows - footer;
-    if (page->body_end < page->body_begin) {
-        page->body_end = page->body_begin;
-    }
-}
-
 /* --- what a margin says ----------------------------------------------------------------------- */
 
 static bool is_page_word(struct slice word)
 {
-    static const char *const words[] = { "page", "of", "seite",  "von",    "sur", "de",
-                                         "p",    "pg", "pagina", "página", "di",  "van" };
-    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-        if (word.len == strlen(words[i]) && strncasecmp(word.data, words[i], word.len) == 0) {
-            return true;
-        }
-    }
-    return false;
+    static const char *const words[] = { "page", "seite", "p", "pg", "pagina", "página" };
+    return WORD_IS_AMONG(word, words);
+}
+
+static bool is_of_word(struct slice word)
+{
+    static const char *const words[] = { "of", "von", "sur", "de", "di", "van" };
+    return WORD_IS_AMONG(word, words);
 }
 
 /* Takes the next number or word from the text. It is empty at the end. */
@@ -227,47 +215,183 @@ static struct slice take_token(struct slice *text)
     return token;
 }
 
-/* Hashes a text without what may count the pages. Returns 0 for "Page 3 of 10" and "- iv -". */
-static uint64_t hash_without_number(struct slice text, uint32_t page)
+/* "Page 3 of 10", "- iv -" */
+static bool is_page_number(struct slice text, uint32_t page)
 {
     const bool is_short = text.len <= 9;
-    uint64_t hash = 0;
     bool follows_page_word = false;
     for (struct slice token = take_token(&text); token.len > 0; token = take_token(&text)) {
         struct slice rest = token;
         long number = 0;
         const bool is_roman = is_short && take_roman(&rest, &number);
         const bool is_page = take_digits(&rest, &number) &&
-                             (follows_page_word || (is_short && hash == 0 && number < 1000) ||
+                             (follows_page_word || (is_short && number < 1000) ||
                               labs(number - (long)page) <= FRONT_PAGES_MAX);
         const bool is_dash = token.len == 3 && memcmp(token.data, "\xE2\x80", 2) == 0;
-        follows_page_word = is_page_word(token);
+        follows_page_word = is_page_word(token) || is_of_word(token);
         if (!is_roman && !is_page && !is_dash && !follows_page_word) {
-            hash = 31 * hash + hash64(token.data, token.len);
+            return false;
         }
     }
-    return hash;
+    return true;
 }
 
 struct pdf_row pdf_margin__without_number(const struct pdf_row *row, uint32_t page)
 {
     struct pdf_row rest = *row;
-    rest.len -= hash_without_number(rest.pieces[rest.len - 1].text, page) == 0;
-    if (rest.len > 0 && hash_without_number(rest.pieces->text, page) == 0) {
+    rest.len -= is_page_number(rest.pieces[rest.len - 1].text, page);
+    if (rest.len > 0 && is_page_number(rest.pieces->text, page)) {
         rest.pieces++;
         rest.len--;
     }
     return rest;
 }
 
+/* Returns -1 for a word. */
+static long number_of(struct slice token)
+{
+    long number = 0;
+    return take_digits(&token, &number) ? number : -1;
+}
+
+/* As take_token(), but passes over the number behind "Page". An amount keeps its minus sign, and
+ * so is a word. */
+static struct slice take_term(struct slice *text)
+{
+    const struct slice all = *text;
+    const struct slice token = take_token(text);
+    struct slice rest = *text;
+    if (is_page_word(token) && number_of(take_token(&rest)) >= 0) {
+        *text = rest;
+    }
+    const bool is_negative = number_of(token) >= 0 && token.data - all.data >= 2 &&
+                             memcmp(token.data - 2, " -", 2) == 0 &&
+                             (text->len == 0 || text->data[0] != '-');
+    return is_negative ? slice_make(token.data - 1, token.len + 1) : token;
+}
+
+/* Do the texts differ in numbers alone, the first of which counts neither pages nor chapters? */
+static bool is_variant(struct slice a, struct slice b, long pages)
+{
+    long step = 0;
+    while (a.len > 0 || b.len > 0) {
+        const struct slice p = take_term(&a);
+        const struct slice q = take_term(&b);
+        if (number_of(p) >= 0 && number_of(q) >= 0) {
+            const long difference = number_of(q) - number_of(p);
+            step = step == 0 ? difference : step;
+        } else if (!slice_equal(p, q)) {
+            return false;
+        }
+    }
+    return step != 0 && step != pages && step != (pages > 0 ? 1 : -1);
+}
+
+static void mark_varying(struct pdf_page *const *pages, size_t len, size_t at, bool is_top,
+                         size_t index)
+{
+    const struct pdf_row *row = edge_row(pages[at], is_top, index);
+    for (size_t i = 0; i < len; i++) {
+        for (size_t k = 0; k < ROWS_MAX && i != at; k++) {
+            const struct pdf_row *other = edge_row(pages[i], is_top, k);
+            if (other == NULL || other->len != row->len ||
+                fabsf(row->y - other->y) > SAME_PLACE_PT) {
+                continue;
+            }
+            const long apart = (long)pages[i]->number - (long)pages[at]->number;
+            for (size_t n = 0; n < row->len; n++) {
+                struct pdf_piece *p = &row->pieces[n];
+                p->varies = p->varies || is_variant(p->text, other->pieces[n].text, apart);
+            }
+        }
+    }
+}
+
+void pdf_margin__find(struct pdf_page *const *pages, size_t len, size_t at, float text_size)
+{
+    struct pdf_page *page = pages[at];
+    const size_t rows = page->turns[page->turn].len;
+    page->body_begin = count_rows(pages, len, at, true, text_size);
+    size_t footer = count_rows(pages, len, at, false, text_size);
+    assert(page->body_begin <= rows && footer <= rows);
+    page->body_end = rows - footer;
+    if (page->body_end < page->body_begin) {
+        page->body_end = page->body_begin;
+    }
+    for (size_t i = 0; i < page->body_begin; i++) {
+        mark_varying(pages, len, at, true, i);
+    }
+    for (size_t i = 0; i < footer; i++) {
+        mark_varying(pages, len, at, false, i);
+    }
+}
+
+/* --- what was said before --------------------------------------------------------------------- */
+
+static bool has_hash(const struct pdf_margin_texts *texts, uint64_t hash)
+{
+    return texts->hashes[hash % PDF_MARGIN_TEXTS] == hash;
+}
+
+static void add_hash(struct pdf_margin_texts *texts, uint64_t hash, uint32_t page)
+{
+    texts->hashes[hash % PDF_MARGIN_TEXTS] = hash;
+    texts->pages[hash % PDF_MARGIN_TEXTS] = page;
+}
+
+/* The hash of a text is the sum of those of its terms, so that one of them can be exchanged. */
+static uint64_t hash_term(struct slice term, uint64_t place)
+{
+    const uint64_t parts[] = { hash64(term.data, term.len), place };
+    return hash64(parts, sizeof(parts));
+}
+
+/* Did the text stand on a page just before, with one number smaller by as many pages? */
+static bool counts_pages(struct pdf_margin_texts *texts, struct slice text, uint64_t hash,
+                         uint32_t page)
+{
+    bool counts = false;
+    for (uint64_t place = 0; text.len > 0; place++) {
+        const struct slice term = take_term(&text);
+        const long offset[] = { number_of(term) - (long)page, (long)place };
+        if (number_of(term) >= 0 && labs(offset[0]) <= FRONT_PAGES_MAX) {
+            const uint64_t key = hash - hash_term(term, place) + hash64(offset, sizeof(offset));
+            counts = counts || (has_hash(texts, key) &&
+                                page - texts->pages[key % PDF_MARGIN_TEXTS] <= PDF_MARGIN_PAGES);
+            add_hash(texts, key, page);
+        }
+    }
+    return counts;
+}
+
+static bool is_new_piece(struct pdf_margin_texts *texts, const struct pdf_piece *p, uint32_t page)
+{
+    uint64_t hash = 0;
+    uint64_t series = 1; /* the hash of its words alone */
+    struct slice text = p->text;
+    for (uint64_t place = 0; text.len > 0; place++) {
+        const struct slice term = take_term(&text);
+        const uint64_t part = term.len == 0 ? 0 : hash_term(term, place);
+        hash += part;
+        series += number_of(term) < 0 ? part : place;
+    }
+    if (p->varies || has_hash(texts, series)) {
+        add_hash(texts, series, page);
+        return true;
+    }
+    if (has_hash(texts, hash) || counts_pages(texts, p->text, hash, page)) {
+        return false;
+    }
+    add_hash(texts, hash, page);
+    return true;
+}
+
 bool pdf_margin__is_new(struct pdf_margin_texts *texts, const struct pdf_row *row, uint32_t page)
 {
     bool is_new = false;
     for (size_t i = 0; i < row->len; i++) {
-        const uint64_t hash = hash_without_number(row->pieces[i].text, page);
-        uint64_t *slot = &texts->hashes[hash % PDF_MARGIN_TEXTS];
-        if (hash != 0 && *slot != hash) {
-            *slot = hash;
+        const struct pdf_piece *p = &row->pieces[i];
+        if (!is_page_number(p->text, page) && is_new_piece(texts, p, page)) {
             is_new = true;
         }
     }

@@ -3,7 +3,8 @@
  * to see those that differ between left and right pages.
  *
  * What only looks like a header may be the name of a manual or the number of an invoice. So each
- * text of a margin is kept once, and only the numbers of pages are dropped.
+ * text of a margin is kept once, and only the numbers of pages are dropped. A text whose number
+ * varies from page to page, as a total does, is kept on each.
  *
  * Private to kind_pdf*.c. */
 #ifndef SHOAL_EXTRACT_PDF_PDF_MARGIN_H
@@ -17,9 +18,10 @@
 #define PDF_MARGIN_ROWS_MAX 4 /* of a header */
 #define PDF_MARGIN_TEXTS 1024 /* that are remembered; one that is forgotten is kept again */
 
-/* Hashes of the texts that were kept. It begins zeroed. */
+/* Hashes of the texts that were kept, and the last page of each. It begins zeroed. */
 struct pdf_margin_texts {
     uint64_t hashes[PDF_MARGIN_TEXTS];
+    uint32_t pages[PDF_MARGIN_TEXTS];
 };
 
 /* Sets body_begin and body_end of pages[at]. The others are those near it; NULL for one that could

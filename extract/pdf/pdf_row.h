@@ -20,6 +20,7 @@ struct pdf_piece {
     float advance; /* from letter to letter when all are equally wide, as in code; else 0 */
     bool is_bold;
     bool is_right_to_left;
+    bool varies;                   /* In a margin: a page nearby has it with another number. */
     bool is_taken;                 /* by a table */
     const struct pdf_table *table; /* that it stands for, at the place of its first line; or NULL */
 };

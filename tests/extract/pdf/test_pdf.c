@@ -141,6 +141,47 @@ static void test_each_text_of_a_margin_is_kept_once(void **state)
                  "<p data-page=\"3\">Three: " LINE "</p>\n");
 }
 
+/* Counts a text in a file of six pages with these footers. */
+static size_t count_in_footers(const char *const footers[6], const char *wanted)
+{
+    static const char *const bodies[] = { "One.", "Two.", "Three.", "Four.", "Five.", "Six." };
+    struct pdf_text texts[12];
+    for (size_t i = 0; i < 6; i++) {
+        const unsigned page = (unsigned)i + 1;
+        texts[2 * i] = (struct pdf_text){ page, 72, 700 - 20.0 * page, 10, bodies[i] };
+        texts[2 * i + 1] = (struct pdf_text){ page, 72, 40, 10, footers[i] };
+    }
+    struct buf bytes;
+    struct converted c;
+    pdf_write(&bytes, &PDF(texts));
+    assert_int_equal(convert(&c, "test.pdf", NULL, buf_slice(&bytes)), SHOAL_OK);
+    const size_t count = count_words(&c, wanted);
+    buf_release(&c.text);
+    buf_release(&bytes);
+    return count;
+}
+
+static void test_a_margin_loses_only_numbers_that_count_pages(void **state)
+{
+    (void)state;
+    static const char *const terms[] = { "In 14 days", "In 30 days", "In 14 days",
+                                         "In 14 days", "In 14 days", "In 14 days" };
+    static const char *const parts[] = {
+        "Part 1", "Part 1", "Part 1", "Part 2", "Part 2", "Part 2"
+    };
+    static const char *const pages[] = { "Trees 11", "Trees 12", "Trees 13",
+                                         "Trees 14", "Trees 15", "Trees 16" };
+    static const char *const sums[] = {
+        "Sum 80", "Sum 80", "Sum -80", "Sum 80", "Sum 80", "Sum 80"
+    };
+    assert_int_equal(count_in_footers(sums, "Sum -80"), 1);
+    assert_int_equal(count_in_footers(terms, "In 30 days"), 1);
+    assert_int_equal(count_in_footers(terms, "In 14 days"), 5);
+    assert_int_equal(count_in_footers(parts, "Part 1"), 1);
+    assert_int_equal(count_in_footers(parts, "Part 2"), 1);
+    assert_int_equal(count_in_footers(pages, "Trees"), 1);
+}
+
 /* TeX draws accents beside their letter; an address stands behind the text of its link. */
 static void test_accents_and_links_are_joined_with_their_text(void **state)
 {
@@ -252,6 +293,7 @@ int main(void)
         cmocka_unit_test(test_table_has_rows_and_column_names),
         cmocka_unit_test(test_table_goes_on_on_the_next_page),
         cmocka_unit_test(test_each_text_of_a_margin_is_kept_once),
+        cmocka_unit_test(test_a_margin_loses_only_numbers_that_count_pages),
         cmocka_unit_test(test_accents_and_links_are_joined_with_their_text),
         cmocka_unit_test(test_what_has_no_text_is_refused_by_name),
         cmocka_unit_test(test_wrong_places_are_found_anew),
