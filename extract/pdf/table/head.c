@@ -278,6 +278,34 @@ static size_t count_bytes(const struct table_draft *d, size_t begin, size_t end,
     return bytes;
 }
 
+static bool is_label(const struct table_phrase *p)
+{
+    return p != NULL && letter__last(p->piece.text) == ':';
+}
+
+/* Do the first lines have a label with its value, in a column that is mostly labels? */
+static bool has_labels(const struct table_draft *d, size_t end)
+{
+    for (size_t c = 0; c + 1 < d->columns_len; c++) {
+        size_t cells = 0;
+        size_t labels = 0;
+        bool has_pair = false;
+        for (size_t i = 0; i < d->lines_len; i++) {
+            const struct table_phrase *p = table_line__at(&d->lines[i], c);
+            cells += p != NULL;
+            if (is_label(p)) {
+                const struct table_phrase *value = table_line__at(&d->lines[i], c + 1);
+                labels++;
+                has_pair = has_pair || (i < end && value != NULL && !is_label(value));
+            }
+        }
+        if (has_pair && labels > 1 && 2 * labels > cells) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum pdf_head judge(const struct table_draft *d, size_t end)
 {
     const struct table_line *first = d->lines;
@@ -292,6 +320,9 @@ static enum pdf_head judge(const struct table_draft *d, size_t end)
         (last == 1 || !is_numeric(d, end)) && letter__last(first->phrases->piece.text) == ':' &&
         letter__last(first->phrases[1].piece.text) != ':') {
         return PDF_HEAD_NONE; /* It is a field of a form. */
+    }
+    if (!is_bolder(d, end - 1) && has_labels(d, end)) {
+        return PDF_HEAD_NONE;
     }
     if (is_bolder(d, end - 1) && !(is_record(first) && has_measures(first))) {
         return first->len > 1 || end > 1 ? PDF_HEAD_SURE : PDF_HEAD_NONE;

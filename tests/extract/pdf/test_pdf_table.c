@@ -77,6 +77,19 @@ static void test_amounts_keep_their_sign_and_their_name(void **state)
         "<tr><td>Loans<td>(300)<td>50\n<tr><td>Total<td>$ 900<td>$ 950\n</table>\n");
 }
 
+static void test_labels_are_no_names_of_columns(void **state)
+{
+    (void)state;
+    struct converted c;
+    convert_page(&c, (struct drawn_page){ .content =
+        T(50, 700, "Bill to:") T(300, 700, "Invoice date:") T(420, 700, "3 May 2024")
+        T(50, 682, "Acme GmbH") T(300, 682, "Due date:") T(420, 682, "2 June 2024")
+        T(50, 664, "Hauptstr. 5") T(300, 664, "Customer no.:") T(420, 664, "88231") });
+    assert_int_equal(count_words(&c, "<td>Invoice date:<td>3 May 2024"), 1);
+    assert_int_equal(count_words(&c, "<th>"), 0);
+    buf_release(&c.text);
+}
+
 static void test_filled_areas_part_the_rows(void **state)
 {
     (void)state;
@@ -261,6 +274,7 @@ int main(void)
         cmocka_unit_test(test_merged_and_turned_cells_are_repeated),
         cmocka_unit_test(test_names_stand_over_the_columns_of_their_rule),
         cmocka_unit_test(test_amounts_keep_their_sign_and_their_name),
+        cmocka_unit_test(test_labels_are_no_names_of_columns),
         cmocka_unit_test(test_filled_areas_part_the_rows),
         cmocka_unit_test(test_tags_tell_the_rows),
         cmocka_unit_test(test_a_wide_table_is_not_cut_into_columns),
