@@ -34,6 +34,7 @@ void about__title(struct markup *out, struct slice text)
     static const char *const made_by[] = { "Microsoft Word - ", "Microsoft PowerPoint - ",
                                            "Microsoft Excel - " };
     static const char *const empty[] = {
+        "(anonymous)",
         "untitled",
         "untitled document",
         "no title",

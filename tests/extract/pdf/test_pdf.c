@@ -182,6 +182,15 @@ static void test_a_margin_loses_only_numbers_that_count_pages(void **state)
     assert_int_equal(count_in_footers(pages, "Trees"), 1);
 }
 
+static void test_a_placeholder_is_no_title(void **state)
+{
+    (void)state;
+    static const struct pdf_text texts[] = { { 1, 72, 700, 10, "One." } };
+    struct pdf_file file = PDF(texts);
+    file.info = "/Title (\\(anonymous\\))";
+    check(&file, "<p data-page=\"1\">One.</p>\n");
+}
+
 /* TeX draws accents beside their letter; an address stands behind the text of its link. */
 static void test_accents_and_links_are_joined_with_their_text(void **state)
 {
@@ -294,6 +303,7 @@ int main(void)
         cmocka_unit_test(test_table_goes_on_on_the_next_page),
         cmocka_unit_test(test_each_text_of_a_margin_is_kept_once),
         cmocka_unit_test(test_a_margin_loses_only_numbers_that_count_pages),
+        cmocka_unit_test(test_a_placeholder_is_no_title),
         cmocka_unit_test(test_accents_and_links_are_joined_with_their_text),
         cmocka_unit_test(test_what_has_no_text_is_refused_by_name),
         cmocka_unit_test(test_wrong_places_are_found_anew),
