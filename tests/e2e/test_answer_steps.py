@@ -141,6 +141,7 @@ def test_a_heading_that_is_the_answer_is_said(ask):
 def test_what_is_struck_out_is_no_answer(ask):
     answer = ask("How much is the mooring fee?")["answer"]
     assert "300" in answer and "250" not in answer
+    assert not ask("Is the mooring fee 250 crowns?")["answer"].startswith("Yes")
 
 
 def test_copies_crowd_nothing_out(ask):

@@ -63,10 +63,16 @@ enum shoal_err quote_has_code(struct slice part, struct arena *arena, bool *out)
 /* Also the full stops of other scripts, which are longer. */
 static bool ends_sentence(struct slice text)
 {
-    static const char *const stops[] = {
-        ".",       "!", "?", ".\"", "\xe3\x80\x82", "\xef\xbc\x81", "\xef\xbc\x9f", "\xe0\xa5\xa4",
-        "\xd8\x9f"
-    };
+    static const char *const stops[] = { ".",
+                                         "!",
+                                         "?",
+                                         ".\"",
+                                         "\xe3\x80\x82",
+                                         "\xef\xbc\x81",
+                                         "\xef\xbc\x9f",
+                                         "\xe0\xa5\xa4",
+                                         "\xd8\x9f",
+                                         ".\xe2\x80\x9d" };
     for (size_t i = 0; i < sizeof(stops) / sizeof(stops[0]); i++) {
         const size_t len = strlen(stops[i]);
         if (text.len >= len && memcmp(text.data + text.len - len, stops[i], len) == 0) {

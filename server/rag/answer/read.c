@@ -125,7 +125,7 @@ static size_t words_at(const struct read_passage *p)
 /* Words that a document has struck out stand behind their paragraph, and no longer hold. */
 static bool is_struck(struct slice sentence)
 {
-    const struct slice mark = SLICE_LIT("[struck out:");
+    const struct slice mark = SLICE_LIT(READ_STRUCK_MARK);
     return sentence.len > mark.len && memcmp(sentence.data, mark.data, mark.len) == 0;
 }
 

@@ -18,6 +18,9 @@
 
 #include "server/rag/answer/candidate.h"
 
+/* What a document has struck out begins so (text/styled.h). */
+#define READ_STRUCK_MARK "[struck out:"
+
 /* Errors as model_router_read's and metered_rank's. */
 SHOAL_MUST_CHECK enum shoal_err read_passages(struct candidates *all, struct errbuf *why);
 

@@ -84,6 +84,7 @@ static void test_whole_sentences_can_stand_alone(void **state)
         { "It opens at six.\nIt closes at ten.", true, "It opens at six. It closes at ten." },
         { "- There is no TLS.", true, "There is no TLS." },
         { "App: Chess | Note: It is large.", false, "App: Chess | Note: It is large." },
+        { "Its sign is “LWAY.”", true, "Its sign is “LWAY.”" },
         { "Opening hours", false, "Opening hours" },
         { "- One rope.\n- Two shoes.", false, "One rope. - Two shoes." },
     };
