@@ -16,7 +16,8 @@
  * meta page is written. With "no space" the store goes on; with any other failure what the disk
  * holds is unknown (the kernel may have dropped pages it could not write), so the store refuses all
  * later writes. Two cases need a closer look (write_failed). A failed meta page makes LMDB itself
- * refuse, also when space was the cause. And LMDB calls a write that a full disk cut short EIO, so
+ * refuse, also when space was the cause. And LMDB calls a write that a full disk cut short EIO. At
+ * a commit errno tells the two apart, even if the disk has room again by now. Otherwise
  * store_disk.c looks whether the disk is full and nothing else went wrong.
  *
  * Room for deletes. Deleting copies pages before it frees any. So ordinary writes stop
@@ -27,6 +28,7 @@
 #include "base/mem.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -168,8 +170,12 @@ static enum shoal_err write_once(struct store *s, store_write_fn *fn, void *arg,
         /* Pages are also written before the commit, when there are many. */
         return txn.failed == SHOAL_EIO ? write_failed(s, SHOAL_EIO, why) : rc;
     }
+    errno = 0;
     mrc = mdb_txn_commit(txn.mdb); /* ends the transaction in any case */
-    if (mrc == MDB_MAP_FULL) {     /* the list of free pages is written at the commit */
+    if (mrc == EIO && errno == 0) {
+        mrc = ENOSPC; /* No call has failed, so a write was cut short. */
+    }
+    if (mrc == MDB_MAP_FULL) { /* the list of free pages is written at the commit */
         *map_full = true;
         return store__fail(s, mrc, why, "commit");
     }

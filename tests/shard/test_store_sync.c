@@ -7,6 +7,9 @@
 #include "tests/shard/sync_gate.h"
 
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <unistd.h>
 
 /* What the store is told is free. */
 static uint64_t free_bytes = UINT32_MAX;
@@ -16,6 +19,16 @@ int fstatvfs(int fildes, struct statvfs *buf)
     (void)fildes;
     *buf = (struct statvfs){ .f_frsize = 1, .f_blocks = UINT32_MAX, .f_bavail = free_bytes };
     return 0;
+}
+
+/* The next write of several pages ends after the first one. */
+static bool cuts_short;
+
+ssize_t writev(int fd, const struct iovec *iovec, int count)
+{
+    const int taken = cuts_short ? 1 : count;
+    cuts_short = false;
+    return syscall(SYS_writev, fd, iovec, taken);
 }
 
 static enum shoal_err put_in_txn(void *arg, struct store_txn *txn, struct errbuf *why)
@@ -71,11 +84,25 @@ static void test_a_disk_that_was_just_full_is_not_taken_for_broken(void **state)
     test_dir_remove(&dir);
 }
 
+static void test_a_short_write_is_no_damage_though_the_disk_has_room_again(void **state)
+{
+    (void)state;
+    struct test_dir dir;
+    store_table table;
+    struct store *s = open_new(&dir, STORE_SYNC_NO_META, &table);
+    cuts_short = true;
+    assert_int_equal(store_write(s, put_in_txn, &table, NULL), SHOAL_EFULL);
+    assert_int_equal(store_write(s, put_in_txn, &table, NULL), SHOAL_OK);
+    store_close(s);
+    test_dir_remove(&dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_after_a_failed_sync_nothing_is_written),
         cmocka_unit_test(test_a_disk_that_was_just_full_is_not_taken_for_broken),
+        cmocka_unit_test(test_a_short_write_is_no_damage_though_the_disk_has_room_again),
     };
     return cmocka_run_group_tests_name("store_sync", tests, NULL, NULL);
 }
