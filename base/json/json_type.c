@@ -1,5 +1,7 @@
 #include "base/json/json_type.h"
 
+#include "base/json/json_schema.h"
+
 #include <assert.h>
 #include <string.h>
 #include <time.h>
@@ -191,128 +193,7 @@ void json_type_write(struct json_writer *w, const struct json_type *t, const voi
 
 /* --- describing ------------------------------------------------------------------------------- */
 
-static const struct json_type *type_of(const struct json_key *key)
-{
-    static const struct {
-        json_take_fn *take;
-        const struct json_type *type;
-    } standard[] = { { json_take_bool, &json_bool_type },
-                     { json_take_u32, &json_u32_type },
-                     { json_take_u64, &json_u64_type },
-                     { json_take_f32, &json_f32_type },
-                     { json_take_text, &json_slice_type } };
-    for (size_t i = 0; key->type == NULL && i < sizeof(standard) / sizeof(standard[0]); i++) {
-        if (standard[i].take == key->take) {
-            return standard[i].type;
-        }
-    }
-    assert(key->type != NULL && "a key with a taker of its own names its type");
-    return key->type;
-}
-
-static void describe_value(struct json_writer *w, const struct json_key *key)
-{
-    if (is_list(key)) {
-        json_begin_object(w);
-        json_member_str(w, "type", "array");
-        json_key(w, "items");
-        json_type_describe(w, type_of(key));
-        json_end_object(w);
-    } else if (key->max > 0) {
-        json_begin_object(w);
-        json_member_str(w, "type", "integer");
-        json_member_u64(w, "minimum", key->min);
-        json_member_u64(w, "maximum", key->max);
-        json_end_object(w);
-    } else {
-        json_type_describe(w, type_of(key));
-    }
-}
-
-/* A key that has neither taker nor type is one that requests are refused for. */
-static void describe_properties(struct json_writer *w, const struct json_type *t)
-{
-    for (const struct json_key *key = t->keys; key < t->keys + t->keys_len; key++) {
-        if (key->name == NULL) {
-            describe_properties(w, key->type);
-        } else if (key->if_empty == JSON_AS_NULL) {
-            json_key(w, key->name);
-            json_begin_object(w);
-            json_key(w, "anyOf");
-            json_begin_array(w);
-            describe_value(w, key);
-            json_put_raw(w, SLICE_LIT("{\"type\":\"null\"}"));
-            json_end_array(w);
-            json_end_object(w);
-        } else if (key->take != NULL || key->type != NULL) {
-            json_key(w, key->name);
-            describe_value(w, key);
-        }
-    }
-}
-
-/* A key without a taker belongs to a reply, and is there unless it may be left out. */
-static void describe_required(struct json_writer *w, const struct json_type *t)
-{
-    for (const struct json_key *key = t->keys; key < t->keys + t->keys_len; key++) {
-        const bool is_written = key->take == NULL && key->type != NULL &&
-                                key->if_empty != JSON_LEFT_OUT;
-        if (key->name == NULL && is_written) {
-            describe_required(w, key->type);
-        } else if (key->required || is_written) {
-            json_put_str(w, key->name);
-        }
-    }
-}
-
-/* `variant` is the value of the member "type", or NULL if the object has none. */
-static void describe_object(struct json_writer *w, const struct json_type *t, const char *variant)
-{
-    json_begin_object(w);
-    json_member_str(w, "type", "object");
-    json_key(w, "properties");
-    json_begin_object(w);
-    if (variant != NULL) {
-        json_key(w, "type");
-        json_begin_object(w);
-        json_member_str(w, "const", variant);
-        json_end_object(w);
-    }
-    describe_properties(w, t);
-    json_end_object(w);
-    json_key(w, "required");
-    json_begin_array(w);
-    if (variant != NULL) {
-        json_put_str(w, "type");
-    }
-    describe_required(w, t);
-    json_end_array(w);
-    json_end_object(w);
-}
-
 void json_type_describe(struct json_writer *w, const struct json_type *t)
 {
-    if (t->schema != NULL) {
-        json_put_raw(w, slice_from_str(t->schema));
-        return;
-    }
-    if (t->bare != NULL) {
-        describe_value(w, t->bare);
-        return;
-    }
-    if (t->words == NULL && t->variants == NULL) {
-        describe_object(w, t, NULL);
-        return;
-    }
-    json_begin_object(w);
-    json_key(w, t->words != NULL ? "enum" : "oneOf");
-    json_begin_array(w);
-    for (const char *const *word = t->words; word != NULL && *word != NULL; word++) {
-        json_put_str(w, *word);
-    }
-    for (size_t i = 0; t->variants != NULL && i < t->variants_len; i++) {
-        describe_object(w, t->variants[i].type, t->variants[i].name);
-    }
-    json_end_array(w);
-    json_end_object(w);
+    json_schema_write(w, t, NULL);
 }

@@ -17,7 +17,8 @@
 
 #include "base/json/json_read.h"
 
-/* A type has one of `keys`, `bare`, `variants`, `words` and `schema`. */
+/* A type has one of `keys`, `bare`, `variants`, `words`, `schema`, `any_of`, `items` and `values`.
+ */
 struct json_type {
     size_t size; /* of the C value */
     /* An object. A key without a name stands for the members of its own type. */
@@ -34,6 +35,19 @@ struct json_type {
     /* Any other value: its JSON Schema, and how it is written. */
     const char *schema;
     void (*write)(struct json_writer *w, const void *value);
+
+    /* These describe values that other code reads and writes (base/json/json_schema.h). */
+    const struct json_type *const *any_of; /* NULL ends the list */
+    const struct json_type *items;         /* of an array */
+    const struct json_type *values;        /* of an object with any keys */
+
+    /* These are for the schema alone, and each may be left out. */
+    const char *name; /* as a component of OpenAPI */
+    const char *description;
+    const char *const *required; /* keys that a taker demands by itself; NULL ends the list */
+    bool is_closed;              /* The schema says that other keys are refused. */
+    /* Takes this type's place in OpenAPI. It may be long, and may contain itself. */
+    const struct json_type *in_full;
 
     /* The rest is for json_type_read. */
     enum json_manner manner;
@@ -92,7 +106,7 @@ SHOAL_MUST_CHECK enum shoal_err json_type_read(struct json_reader *r, const stru
 void json_type_write(struct json_writer *w, const struct json_type *t, const void *value);
 /* Writes the members of an object's type into the object that is open. */
 void json_type_write_members(struct json_writer *w, const struct json_type *t, const void *value);
-/* Writes the type's JSON Schema (draft 2020-12). */
+/* Writes the type's JSON Schema (draft 2020-12), without references. */
 void json_type_describe(struct json_writer *w, const struct json_type *t);
 
 /* As "2026-01-31T12:00:00Z". */

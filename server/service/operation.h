@@ -64,6 +64,11 @@ struct handler {
      * call->why. */
     enum shoal_err (*run)(struct call *call, const void *request, void *reply);
     const char *missing; /* if set, the operation is not built, and this names the feature */
+
+    /* These are for /openapi.json alone, and each may be NULL. */
+    const char *example;       /* a valid body, as JSON */
+    const char *request_media; /* the media type of a body that is not JSON */
+    const char *reply_media;   /* the media type of a reply that is not JSON */
 };
 
 struct operation {

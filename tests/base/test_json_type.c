@@ -69,7 +69,8 @@ static void test_lists_words_and_members_of_a_member_are_written(void **state)
            "\"name\":\"a\\\"\"},{\"colour\":\"blue\"}],\"colour\":\"blue\"}");
 }
 
-#define PART_PROPERTIES "\"colour\":{\"enum\":[\"red\",\"blue\"]},\"name\":{\"type\":\"string\"}"
+#define PART_PROPERTIES \
+    "\"colour\":{\"type\":\"string\",\"enum\":[\"red\",\"blue\"]},\"name\":{\"type\":\"string\"}"
 
 static void test_a_schema_requires_what_is_always_written(void **state)
 {

@@ -1,0 +1,302 @@
+/* The functions named put_.. write keywords into a schema's object, which their caller has opened.
+ * Recursion follows the types, which are constant. */
+#include "base/json/json_schema.h"
+
+#include "base/json/json_record.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+const struct json_type json_null_type = { .schema = "{\"type\":\"null\"}" };
+const struct json_type json_object_type = { .schema = "{\"type\":\"object\"}" };
+
+static void put_type(struct json_writer *w, const struct json_type *t, struct json_components *c);
+static void put_object(struct json_writer *w, const struct json_type *t, const char *variant,
+                       struct json_components *c);
+
+/* --- components ------------------------------------------------------------------------------- */
+
+static const char *find_name(const struct json_components *c, const struct json_type *t)
+{
+    for (size_t i = 0; i < c->len; i++) {
+        if (c->list[i].type == t) {
+            return c->list[i].name;
+        }
+    }
+    return NULL;
+}
+
+static void add(struct json_components *c, const struct json_type *t, const char *name)
+{
+    if (find_name(c, t) != NULL) {
+        return;
+    }
+    assert(c->len < JSON_COMPONENTS_MAX && strlen(name) < JSON_COMPONENT_NAME_MAX);
+    struct json_component *added = &c->list[c->len++];
+    added->type = t;
+    (void)snprintf(added->name, sizeof(added->name), "%s", name);
+}
+
+void json_components_add(struct json_components *c, const struct json_type *t, const char *name)
+{
+    if (t->name == NULL && t->in_full == NULL) {
+        add(c, t, name);
+    }
+}
+
+/* --- keys ------------------------------------------------------------------------------------- */
+
+/* Returns the type that a standard taker or putter implies, unless the key names another. */
+static const struct json_type *type_of(const struct json_key *key)
+{
+    static const struct {
+        json_take_fn *take;
+        json_put_fn *put;
+        const struct json_type *type;
+    } standard[] = { { json_take_bool, json_put_kept_bool, &json_bool_type },
+                     { json_take_u32, json_put_kept_u64, &json_u32_type },
+                     { json_take_u64, json_put_kept_u64, &json_u64_type },
+                     { json_take_f32, json_put_kept_number, &json_f32_type },
+                     { json_take_text, json_put_kept_text, &json_slice_type } };
+    for (size_t i = 0; key->type == NULL && i < sizeof(standard) / sizeof(standard[0]); i++) {
+        if (standard[i].take == key->take || standard[i].put == key->put) {
+            return standard[i].type;
+        }
+    }
+    assert(key->type != NULL && "a key with a taker of its own names its type");
+    return key->type;
+}
+
+/* Generators of clients take an integer without a format for one of 32 bits. Validators outside
+ * OpenAPI do not know the format. */
+static void put_int64(struct json_writer *w, const struct json_components *c)
+{
+    if (c != NULL) {
+        json_member_str(w, "format", "int64");
+    }
+}
+
+/* JavaScript would round a larger bound, and no request comes near it. */
+static void put_range(struct json_writer *w, const struct json_key *key,
+                      const struct json_components *c)
+{
+    json_member_str(w, "type", "integer");
+    json_member_u64(w, "minimum", key->min);
+    if (key->max < UINT64_C(1) << 53) {
+        json_member_u64(w, "maximum", key->max);
+    }
+    if (key->max > INT32_MAX) {
+        put_int64(w, c);
+    }
+}
+
+static void put_words(struct json_writer *w, const char *const *words, size_t len)
+{
+    json_member_str(w, "type", "string");
+    json_key(w, "enum");
+    json_begin_array(w);
+    for (size_t i = 0; i < len && words[i] != NULL; i++) {
+        json_put_str(w, words[i]);
+    }
+    json_end_array(w);
+}
+
+static void put_array(struct json_writer *w, const struct json_type *of, struct json_components *c)
+{
+    json_member_str(w, "type", "array");
+    json_key(w, "items");
+    json_schema_write(w, of, c);
+}
+
+static void put_value(struct json_writer *w, const struct json_key *key, struct json_components *c)
+{
+    if (key->form != JSON_VALUE && key->form != JSON_POINTER) {
+        put_array(w, type_of(key), c);
+    } else if (key->max > 0) {
+        put_range(w, key, c);
+    } else if (key->type == NULL && key->put == json_put_kept_word) {
+        const struct json_words *words = key->of;
+        put_words(w, words->list, words->len);
+    } else if (key->type == NULL && key->put == json_put_kept_record) {
+        const struct json_table *table = key->of;
+        const struct json_type record = { .keys = table->keys, .keys_len = table->keys_len };
+        put_object(w, &record, NULL, c);
+    } else {
+        put_type(w, type_of(key), c);
+    }
+}
+
+/* A record shows a null that it was given. */
+static void write_property(struct json_writer *w, const struct json_key *key,
+                           struct json_components *c)
+{
+    json_key(w, key->name);
+    json_begin_object(w);
+    if (key->if_empty == JSON_AS_NULL || key->put != NULL) {
+        json_key(w, "anyOf");
+        json_begin_array(w);
+        json_begin_object(w);
+        put_value(w, key, c);
+        json_end_object(w);
+        json_schema_write(w, &json_null_type, c);
+        json_end_array(w);
+    } else {
+        put_value(w, key, c);
+    }
+    if (key->description != NULL) {
+        json_member_str(w, "description", key->description);
+    }
+    json_end_object(w);
+}
+
+/* --- objects ---------------------------------------------------------------------------------- */
+
+/* A key that has neither taker nor type is one that requests are refused for. */
+static void write_properties(struct json_writer *w, const struct json_type *t,
+                             struct json_components *c)
+{
+    for (size_t i = 0; i < t->keys_len; i++) {
+        const struct json_key *key = &t->keys[i];
+        if (key->name == NULL) {
+            write_properties(w, key->type, c);
+        } else if (key->take != NULL || key->type != NULL) {
+            write_property(w, key, c);
+        }
+    }
+}
+
+/* A key without a taker belongs to a reply, and is there unless it may be left out. */
+static void write_required(struct json_writer *w, const struct json_type *t)
+{
+    for (size_t i = 0; i < t->keys_len; i++) {
+        const struct json_key *key = &t->keys[i];
+        const bool is_written = key->take == NULL && key->type != NULL &&
+                                key->if_empty != JSON_LEFT_OUT;
+        if (key->name == NULL && is_written) {
+            write_required(w, key->type);
+        } else if (key->required || is_written) {
+            json_put_str(w, key->name);
+        }
+    }
+    for (const char *const *name = t->required; name != NULL && *name != NULL; name++) {
+        json_put_str(w, *name);
+    }
+}
+
+/* `variant` is the value of the member "type", or NULL if the object has none. */
+static void put_object(struct json_writer *w, const struct json_type *t, const char *variant,
+                       struct json_components *c)
+{
+    json_member_str(w, "type", "object");
+    if (t->keys_len == 0 && variant == NULL) {
+        return;
+    }
+    json_key(w, "properties");
+    json_begin_object(w);
+    if (variant != NULL) {
+        json_key(w, "type");
+        json_begin_object(w);
+        json_member_str(w, "const", variant);
+        json_end_object(w);
+    }
+    write_properties(w, t, c);
+    json_end_object(w);
+    json_key(w, "required");
+    json_begin_array(w);
+    if (variant != NULL) {
+        json_put_str(w, "type");
+    }
+    write_required(w, t);
+    json_end_array(w);
+    if (t->is_closed) {
+        json_member_bool(w, "additionalProperties", false);
+    }
+}
+
+/* --- types ------------------------------------------------------------------------------------ */
+
+static void put_variants(struct json_writer *w, const struct json_type *t,
+                         struct json_components *c)
+{
+    json_key(w, "oneOf");
+    json_begin_array(w);
+    for (size_t i = 0; i < t->variants_len; i++) {
+        json_begin_object(w);
+        put_object(w, t->variants[i].type, t->variants[i].name, c);
+        json_end_object(w);
+    }
+    json_end_array(w);
+}
+
+static void put_definition(struct json_writer *w, const struct json_type *t,
+                           struct json_components *c)
+{
+    if (t->schema != NULL) {
+        const size_t len = strlen(t->schema);
+        assert(len >= 2 && t->schema[0] == '{' && t->schema[len - 1] == '}');
+        if (len > 2) {
+            json_put_raw(w, slice_make(t->schema + 1, len - 2));
+        }
+        if (t == &json_u64_type) {
+            put_int64(w, c);
+        }
+    } else if (t->bare != NULL) {
+        put_value(w, t->bare, c);
+    } else if (t->words != NULL) {
+        put_words(w, t->words, SIZE_MAX);
+    } else if (t->variants != NULL) {
+        put_variants(w, t, c);
+    } else if (t->any_of != NULL) {
+        json_key(w, "anyOf");
+        json_begin_array(w);
+        for (const struct json_type *const *one = t->any_of; *one != NULL; one++) {
+            json_schema_write(w, *one, c);
+        }
+        json_end_array(w);
+    } else if (t->items != NULL) {
+        put_array(w, t->items, c);
+    } else if (t->values != NULL) {
+        json_member_str(w, "type", "object");
+        json_key(w, "additionalProperties");
+        json_schema_write(w, t->values, c);
+    } else {
+        put_object(w, t, NULL, c);
+    }
+    if (t->description != NULL) {
+        json_member_str(w, "description", t->description);
+    }
+}
+
+static void put_type(struct json_writer *w, const struct json_type *t, struct json_components *c)
+{
+    t = c != NULL && t->in_full != NULL ? t->in_full : t;
+    if (c != NULL && t->name != NULL) {
+        add(c, t, t->name);
+    }
+    const char *name = c == NULL ? NULL : find_name(c, t);
+    if (name == NULL) {
+        put_definition(w, t, c);
+        return;
+    }
+    char reference[32 + JSON_COMPONENT_NAME_MAX];
+    (void)snprintf(reference, sizeof(reference), "#/components/schemas/%s", name);
+    json_member_str(w, "$ref", reference);
+}
+
+void json_schema_write(struct json_writer *w, const struct json_type *t, struct json_components *c)
+{
+    json_begin_object(w);
+    put_type(w, t, c);
+    json_end_object(w);
+}
+
+void json_components_write(struct json_writer *w, struct json_components *c)
+{
+    for (size_t i = 0; i < c->len; i++) { /* The list grows meanwhile. */
+        json_key(w, c->list[i].name);
+        json_begin_object(w);
+        put_definition(w, c->list[i].type, c);
+        json_end_object(w);
+    }
+}
