@@ -64,4 +64,5 @@ static const struct json_key coverage_keys[] = {
     { JSON_OUT_AS("shards_missing", struct query_coverage, missing, missing_type),
       .if_empty = JSON_LEFT_OUT },
 };
-const struct json_type coverage_type = { JSON_OBJECT_TYPE(struct query_coverage, coverage_keys) };
+const struct json_type coverage_type = { .name = "Coverage",
+                                         JSON_OBJECT_TYPE(struct query_coverage, coverage_keys) };

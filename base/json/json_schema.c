@@ -146,6 +146,10 @@ static void write_property(struct json_writer *w, const struct json_key *key,
     }
     if (key->description != NULL) {
         json_member_str(w, "description", key->description);
+    } else if (key->alias) {
+        char text[128];
+        (void)snprintf(text, sizeof(text), "Another name for `%s`.", key[-1].name);
+        json_member_str(w, "description", text);
     }
     json_end_object(w);
 }
@@ -263,9 +267,6 @@ static void put_definition(struct json_writer *w, const struct json_type *t,
     } else {
         put_object(w, t, NULL, c);
     }
-    if (t->description != NULL) {
-        json_member_str(w, "description", t->description);
-    }
 }
 
 static void put_type(struct json_writer *w, const struct json_type *t, struct json_components *c)
@@ -297,6 +298,9 @@ void json_components_write(struct json_writer *w, struct json_components *c)
         json_key(w, c->list[i].name);
         json_begin_object(w);
         put_definition(w, c->list[i].type, c);
+        if (c->list[i].type->description != NULL) {
+            json_member_str(w, "description", c->list[i].type->description);
+        }
         json_end_object(w);
     }
 }

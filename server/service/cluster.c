@@ -328,4 +328,5 @@ const struct handler change_cluster_handler = {
     .request = &change_type,
     .reply = &reply_type,
     .run = change_cluster,
+    .example = "{\"rebalance\": {}, \"dry_run\": true}",
 };

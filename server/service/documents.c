@@ -52,6 +52,8 @@ const struct handler put_documents_handler = {
     .reply = &documents_stored_type,
     .in_collection = true,
     .run = put,
+    .example =
+        "{\"documents\": [{\"id\": \"harbour.md\", \"text\": \"The harbour opens at six.\"}]}",
 };
 
 static enum shoal_err delete_documents(struct call *call, const void *request, void *reply)
@@ -67,6 +69,7 @@ const struct handler delete_documents_handler = {
     .reply = &documents_deleted_type,
     .in_collection = true,
     .run = delete_documents,
+    .example = "{\"documents\": [\"old.md\"]}",
 };
 
 /* --- reading ---------------------------------------------------------------------------------- */
@@ -82,6 +85,7 @@ const struct handler check_documents_handler = {
     .reply = &documents_unchanged_type,
     .in_collection = true,
     .run = check,
+    .example = "{\"documents\": [{\"id\": \"harbour.md\", \"hash\": \"1\"}]}",
 };
 
 static enum shoal_err list(struct call *call, const void *request, void *reply)
@@ -95,6 +99,7 @@ const struct handler list_documents_handler = {
     .reply = &documents_page_type,
     .in_collection = true,
     .run = list,
+    .example = "{\"limit\": 10}",
 };
 
 static enum shoal_err refuse_offset(struct call *call)
@@ -134,6 +139,7 @@ const struct handler show_document_handler = {
     .reply = &document_view_type,
     .in_collection = true,
     .run = show,
+    .example = "{\"document\": \"harbour.md\"}",
 };
 
 static enum shoal_err get_document(struct call *call, const void *request, void *reply)

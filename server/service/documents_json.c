@@ -136,8 +136,9 @@ static const struct json_key document_keys[] = {
     { JSON_TO(uint64_t, "size", struct document_in, size, take_size), .type = &json_u64_type },
     { JSON_TO(uint32_t, "line", struct document_in, line, take_line), .type = &json_u32_type },
 };
-static const struct json_type document_type = { JSON_OBJECT_TYPE(struct document_in,
-                                                                 document_keys) };
+static const struct json_type document_type = {
+    .name = "NewDocument", JSON_OBJECT_TYPE(struct document_in, document_keys)
+};
 
 /* A document that cannot be decoded keeps its problem, since the request may skip errors. */
 static enum shoal_err take_document(struct json_reader *r, struct json_value v, void *out)
@@ -354,7 +355,8 @@ static const struct json_key info_keys[] = {
     { JSON_OUT("whole", struct document_info, is_whole) },
     { KEPT(struct document_info, original, kept_object) },
 };
-static const struct json_type info_type = { JSON_OBJECT_TYPE(struct document_info, info_keys) };
+static const struct json_type info_type = { .name = "DocumentInfo",
+                                            JSON_OBJECT_TYPE(struct document_info, info_keys) };
 
 static bool has_next(const void *page)
 {
@@ -366,7 +368,8 @@ static const struct json_key page_keys[] = {
     { JSON_OUT_AS("next_offset", struct documents_page, next, request_id_type),
       .if_empty = JSON_AS_NULL, .is_there = has_next },
 };
-const struct json_type documents_page_type = { JSON_OBJECT_TYPE(struct documents_page, page_keys) };
+const struct json_type documents_page_type = { .name = "DocumentPage",
+                                               JSON_OBJECT_TYPE(struct documents_page, page_keys) };
 
 static const struct json_key chunk_keys[] = {
     { KEPT(struct document_chunk, chunk, kept_number) },
@@ -385,4 +388,5 @@ static const struct json_key view_keys[] = {
     { JSON_OUT_LIST("passages", struct document_view, chunks, chunks_len, chunk_type) },
     { JSON_OUT("next_offset", struct document_view, next_part), .if_empty = JSON_AS_NULL },
 };
-const struct json_type document_view_type = { JSON_OBJECT_TYPE(struct document_view, view_keys) };
+const struct json_type document_view_type = { .name = "Document",
+                                              JSON_OBJECT_TYPE(struct document_view, view_keys) };

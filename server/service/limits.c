@@ -244,6 +244,7 @@ const struct handler check_limits_handler = {
     .reply = &decision_type,
     .precondition = has_limiter,
     .run = check_limits,
+    .example = "{\"key\": \"someone\", \"limits\": \"search=requests:5/s\"}",
 };
 
 /* --- settle ----------------------------------------------------------------------------------- */

@@ -60,6 +60,7 @@ const struct operation operation_table[] = {
     { "get_status", "GET", "/v1/status", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
       &get_status_handler },
     { "list_operations", "GET", "/v1/operations", NEEDS_READ, 0, READS | FREE, NULL },
+    { "get_openapi", "GET", "/openapi.json", NEEDS_READ, 0, READS | FREE, NULL },
 
     /* collections */
     { "list_collections", "GET", "/collections", NEEDS_READ, OPTION_TIMEOUT, READS | LISTS, NULL },

@@ -94,6 +94,7 @@ const struct handler search_passages_handler = {
     .reply = &passages_type,
     .in_collection = true,
     .run = search_passages,
+    .example = "{\"text\": \"opening hours\", \"limit\": 3}",
 };
 
 /* --- a question from any front ---------------------------------------------------------------- */
@@ -295,4 +296,5 @@ const struct handler ask_handler = {
     .event = &answer_event_type,
     .in_collection = true,
     .run = ask,
+    .example = "{\"question\": \"When does the harbour open?\"}",
 };

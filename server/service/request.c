@@ -1,11 +1,10 @@
 #include "server/service/request.h"
 
+#include "server/service/filter_schema.h"
 #include "shard/filter/filter.h"
 
-const struct json_type request_filter_type = { .schema = "{\"type\":\"object\"}" };
-const struct json_type request_shard_key_type = {
-    .schema = "{\"type\":[\"string\",\"integer\",\"array\",\"object\"]}"
-};
+const struct json_type request_filter_type = { .schema = "{\"type\":\"object\"}",
+                                               .in_full = &filter_clauses_type };
 
 enum shoal_err request_take_filter(struct json_reader *r, struct json_value v, void *filter_out)
 {
@@ -50,9 +49,20 @@ static void write_id(struct json_writer *w, const void *id)
     point_id_put(w, id);
 }
 
+static const struct json_type id_in_full_type = {
+    .name = "PointId",
+    .description = "A whole number below 2^64, or a UUID.",
+    .schema = "{\"anyOf\":[{\"type\":\"integer\",\"minimum\":0,\"format\":\"int64\"},"
+              "{\"type\":\"string\",\"format\":\"uuid\"}]}",
+};
 const struct json_type request_id_type = { .size = sizeof(struct point_id),
                                            .schema = "{\"type\":[\"integer\",\"string\"]}",
-                                           .write = write_id };
+                                           .write = write_id,
+                                           .in_full = &id_in_full_type };
+
+const struct json_type request_one_shard_key_type = {
+    .name = "ShardKey", JSON_CHOICES(&json_slice_type, &json_u64_type)
+};
 
 static enum shoal_err take_shard_key(struct json_reader *r, struct json_value v, void *out)
 {
@@ -67,16 +77,27 @@ struct shard_choice {
     struct slice target, fallback;
 };
 
+static const struct json_key choice_keys[] = {
+    { JSON_TO(struct slice, "target", struct shard_choice, target, take_shard_key),
+      .required = true, .type = &request_one_shard_key_type },
+    { JSON_TO(struct slice, "fallback", struct shard_choice, fallback, take_shard_key),
+      .required = true, .type = &request_one_shard_key_type },
+};
+static const struct json_type shard_keys_type = {
+    .name = "ShardKeySelector",
+    .description = "The part of a collection with custom sharding that a request is about.",
+    JSON_CHOICES(&request_one_shard_key_type, JSON_ARRAY_OF(&request_one_shard_key_type),
+                 JSON_TYPE(JSON_KEYS(choice_keys))),
+};
+const struct json_type request_shard_key_type = {
+    .schema = "{\"type\":[\"string\",\"integer\",\"array\",\"object\"]}",
+    .in_full = &shard_keys_type,
+};
+
 /* A key, an array of keys, or {"target", "fallback"}. */
 static enum shoal_err take_shard_keys(struct json_reader *r, struct json_value v,
                                       struct collection_keys *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO(struct slice, "target", struct shard_choice, target, take_shard_key),
-          .required = true },
-        { JSON_TO(struct slice, "fallback", struct shard_choice, fallback, take_shard_key),
-          .required = true },
-    };
     struct shard_choice *choice = arena_array(r->arena, 1, sizeof(*choice));
     void *room = NULL;
     if (choice == NULL) {
@@ -84,7 +105,7 @@ static enum shoal_err take_shard_keys(struct json_reader *r, struct json_value v
     }
     *out = (struct collection_keys){ .list = &choice->target, .len = 1 };
     if (json_kind(v) == JSON_OBJECT) {
-        enum shoal_err rc = JSON_READ(r, v, keys, choice);
+        enum shoal_err rc = JSON_READ(r, v, choice_keys, choice);
         out->fallback = choice->fallback;
         return rc;
     }
@@ -105,7 +126,8 @@ static enum shoal_err take_shard_keys(struct json_reader *r, struct json_value v
             return rc;
         }
     }
-    return out->len > 0 ? SHOAL_OK : err_set(r->why, SHOAL_EINVAL, "Empty shard keys selection");
+    return out->len > 0 ? SHOAL_OK
+                        : err_set(r->why, SHOAL_EINVAL, "Empty shard choice_keys selection");
 }
 
 enum shoal_err request_read_part(struct json_reader *r, struct json_value body,

@@ -17,7 +17,8 @@ SHOAL_MUST_CHECK enum shoal_err request_read(struct call *call, const struct han
 SHOAL_MUST_CHECK enum shoal_err request_read_part(struct json_reader *r, struct json_value body,
                                                   const struct collection *all,
                                                   const struct collection **out);
-extern const struct json_type request_shard_key_type;
+extern const struct json_type request_one_shard_key_type;
+extern const struct json_type request_shard_key_type; /* one or several */
 /* The entry for that key, which request_read_part has read before the others. */
 #define REQUEST_SHARD_KEY \
     .name = "shard_key", .take = json_take_seen, .type = &request_shard_key_type

@@ -48,7 +48,8 @@ static const struct json_key key_keys[] = {
     { JSON_OUT_AS("former_until", struct access_key, former_until_s, json_time_type),
       .if_empty = JSON_AS_NULL },
 };
-static const struct json_type key_type = { JSON_OBJECT_TYPE(struct access_key, key_keys) };
+static const struct json_type key_type = { .name = "Key",
+                                           JSON_OBJECT_TYPE(struct access_key, key_keys) };
 
 static const struct json_key tenant_keys[] = {
     { JSON_OUT("name", struct catalog_tenant, name) },
@@ -57,8 +58,9 @@ static const struct json_key tenant_keys[] = {
     { JSON_OUT("weight", struct catalog_tenant, weight) },
     { JSON_OUT_LIST("keys", struct catalog_tenant, keys, keys_len, key_type) },
 };
-static const struct json_type tenant_type = { JSON_OBJECT_TYPE(struct catalog_tenant,
-                                                               tenant_keys) };
+static const struct json_type tenant_type = {
+    .name = "Tenant", JSON_OBJECT_TYPE(struct catalog_tenant, tenant_keys)
+};
 
 /* --- reading tenants -------------------------------------------------------------------------- */
 
@@ -224,6 +226,7 @@ const struct handler create_tenant_handler = {
     .body_is_optional = true,
     .reply = &reply_type,
     .run = create_tenant,
+    .example = "{\"limits\": \"search=requests:5/s\"}",
 };
 
 static enum shoal_err change_tenant(struct call *call, const void *request, void *reply)
@@ -267,7 +270,8 @@ static const struct json_key issued_keys[] = {
     { JSON_OUT("key", struct issued_key, text) },
     { JSON_OUT_AS(NULL, struct issued_key, key, key_type) },
 };
-static const struct json_type issued_type = { JSON_OBJECT_TYPE(struct issued_key, issued_keys) };
+static const struct json_type issued_type = { .name = "IssuedKey",
+                                              JSON_OBJECT_TYPE(struct issued_key, issued_keys) };
 
 struct key_request {
     struct slice access;  /* empty: "write" */
@@ -364,6 +368,7 @@ const struct handler create_key_handler = {
     .body_is_optional = true,
     .reply = &issued_type,
     .run = create_key,
+    .example = "{\"access\": \"read\", \"collections\": [\"books\"]}",
 };
 
 /* --- rotating and revoking keys --------------------------------------------------------------- */

@@ -13,6 +13,7 @@ import time
 import pytest
 from every_route import MODEL_REQUESTS
 from mutate import mutated, unchanged
+from openapi import OpenApi
 from schemas import faults, reply_faults
 from shoald import ALL_ROLES, Shoald, scaled
 from victims import Victims
@@ -72,16 +73,19 @@ def fits(name, target):
     return re.fullmatch(path, target.partition("?")[0])
 
 
-def ask(victims, name, target, text, form=False):
-    """Status of one request, and what tells how to repeat it and what came back."""
+def ask(victims, name, target, text, form=False, api=None):
+    """Status of one request, and what tells how to repeat it and what came back. The reply must fit
+    `api`, if that is given."""
     method = name.split(" ")[0]
     target = victims.fill(target.encode()).decode()
     headers = {"Content-Type": "multipart/form-data; boundary=line"} if form else {}
     said = f"{method} {target}\n{(text or b'')[:3000]}\n"
     begin = time.monotonic()
+    fields = {}
     try:
         status, answer = victims.server.call(method, target, text and victims.fill(text),
-                                             headers=headers, timeout=2 * SECONDS_MAX)
+                                             headers=headers, timeout=2 * SECONDS_MAX,
+                                             fields=fields)
     except (OSError, http.client.HTTPException) as e:
         raise AssertionError(f"{said}{e!r}\n{victims.server.tail()}") from e
     said += f"{status} {str(answer)[:1000]}"
@@ -95,6 +99,7 @@ def ask(victims, name, target, text, form=False):
     # A changed path may name another operation.
     if status == 200 and "reply" in victims.operations[name] and fits(name, target):
         assert not reply_faults(victims.operations[name], answer), said
+    assert api is None or not api.reply_faults(name, status, fields, answer), said
     return status, said
 
 
@@ -123,13 +128,16 @@ def hold(victims, table):
 def check_valid(victims, table):
     """Otherwise their changed forms would not get far."""
     victims.renew()
+    api = OpenApi(victims.server)
     refused = []
     for name, (target, *bodies) in table.items():
         for body in bodies:
             text = body if body is None else unchanged(body).encode()
             if body is not None and " /v1/" in name:
                 assert not faults(victims.operations[name]["request"], json.loads(text)), name
-            status, said = ask(victims, name, target, text, isinstance(body, str))
+            if isinstance(body, dict) and name != "PUT /quotas":  # That one has an unknown key.
+                assert not api.request_faults(name, body), name
+            status, said = ask(victims, name, target, text, isinstance(body, str), api)
             if status >= 300:
                 refused.append(said)
     assert not refused, "\n".join(refused)

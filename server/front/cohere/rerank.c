@@ -185,4 +185,5 @@ const struct handler cohere_rerank_handler = {
     .request = &request_type,
     .reply = &reply_type,
     .run = run_rerank,
+    .example = "{\"query\": \"When?\", \"documents\": [\"At six.\", \"By the pier.\"]}",
 };

@@ -58,11 +58,15 @@ enum shoal_err rest_admit(struct rest_call *call, struct slice credential, bool 
     if (rc != SHOAL_ENOTFOUND) {
         return rc;
     }
-    route_print_methods(call->methods, allowed);
-    return call->methods != 0
-               ? err_set(&call->base.why, SHOAL_EINVAL, "this path takes %s", allowed)
-               : err_set(&call->base.why, rc, "no such path: %.*s",
-                         (int)(target.len < 200 ? target.len : 200), target.data);
+    if (call->methods != 0) {
+        route_print_methods(call->methods, allowed);
+        return err_set(&call->base.why, SHOAL_EINVAL, "this path takes %s", allowed);
+    }
+    const int shown = (int)(target.len < 200 ? target.len : 200);
+    const struct operation *meant = route_suggest(operation_table, operation_table_len, call->req);
+    return meant != NULL ? err_set(&call->base.why, rc, "no such path: %.*s; did you mean %s?",
+                                   shown, target.data, meant->path)
+                         : err_set(&call->base.why, rc, "no such path: %.*s", shown, target.data);
 }
 
 /* --- HTTP ------------------------------------------------------------------------------------- */

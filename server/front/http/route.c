@@ -58,6 +58,24 @@ void route_find(const struct operation *table, size_t len, const struct http_req
     }
 }
 
+const struct operation *route_suggest(const struct operation *table, size_t len,
+                                      const struct http_request *req)
+{
+    struct slice longer[HTTP_SEGMENTS_MAX + 1] = { SLICE_LIT("v1") };
+    struct http_request other = *req;
+    struct route_match match;
+    if (req->segments_len == 0) {
+        return NULL;
+    }
+    assert(req->segments_len <= HTTP_SEGMENTS_MAX);
+    memcpy(longer + 1, req->segments, req->segments_len * sizeof(longer[0]));
+    const bool has_version = req->segments_len > 1 && slice_is(req->segments[0], "v1");
+    other.segments = has_version ? req->segments + 1 : longer;
+    other.segments_len = has_version ? req->segments_len - 1 : req->segments_len + 1;
+    route_find(table, len, &other, &match);
+    return match.operation;
+}
+
 void route_print_methods(unsigned methods, char out[ROUTE_ALLOW_MAX])
 {
     size_t at = 0;

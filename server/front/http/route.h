@@ -35,6 +35,11 @@ struct route_match {
 
 void route_find(const struct operation *table, size_t len, const struct http_request *req,
                 struct route_match *out);
+/* For a path that names no operation: returns the one that it would name with "/v1" put before it
+ * or taken away, or NULL. Clients are given a base address, and people forget which kind each
+ * wants. */
+const struct operation *route_suggest(const struct operation *table, size_t len,
+                                      const struct http_request *req);
 /* Prints the value of Allow, as "GET, HEAD, PUT". */
 #define ROUTE_ALLOW_MAX 64
 void route_print_methods(unsigned methods, char out[ROUTE_ALLOW_MAX]);

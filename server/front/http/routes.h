@@ -98,6 +98,7 @@
 /* The operations whose handler belongs to a front, because its types are a dialect. */
 #define REST_DIALECTS(X)                                                           \
     X("list_operations", rest_by_types, ROUTE_RESULT, list_operations_handler)     \
+    X("get_openapi", rest_get_openapi, ROUTE_BARE, openapi_handler)                \
     /* OpenAI's API */                                                             \
     X("chat", rest_openai_chunks, ROUTE_OPENAI, openai_chat_handler)               \
     X("complete", rest_openai_chunks, ROUTE_OPENAI, openai_completions_handler)    \

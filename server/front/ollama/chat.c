@@ -229,6 +229,8 @@ const struct handler ollama_chat_handler = {
     .reply = &chat_type,
     .event = &chat_type,
     .run = run_chat,
+    .example = "{\"messages\": [{\"role\": \"user\", \"content\": \"Name a colour.\"}], "
+               "\"stream\": false}",
 };
 
 const struct handler ollama_generate_handler = {
@@ -238,4 +240,5 @@ const struct handler ollama_generate_handler = {
     .reply = &generate_type,
     .event = &generate_type,
     .run = run_chat,
+    .example = "{\"prompt\": \"Name a colour.\", \"stream\": false}",
 };

@@ -130,6 +130,7 @@ const struct handler ollama_embed_handler = {
     .request = &embed_type,
     .reply = &vectors_type,
     .run = run_embed,
+    .example = "{\"input\": \"The harbour opens at six.\"}",
 };
 
 const struct handler ollama_embeddings_handler = {

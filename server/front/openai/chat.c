@@ -271,4 +271,6 @@ const struct handler openai_chat_handler = {
     .reply = &completion_type,
     .event = &chunk_type,
     .run = run_chat,
+    .example = "{\"messages\": [{\"role\": \"user\", \"content\": \"Name a colour.\"}], "
+               "\"max_tokens\": 16}",
 };

@@ -234,4 +234,5 @@ const struct handler openai_completions_handler = {
     .reply = &completion_type,
     .event = &chunk_type,
     .run = run_completion,
+    .example = "{\"prompt\": \"The sea is\", \"max_tokens\": 8}",
 };

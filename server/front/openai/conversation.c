@@ -5,6 +5,7 @@
 #define STRING "{\"type\":\"string\"}"
 
 const struct json_type openai_message_type = {
+    .name = "ChatMessage",
     .schema = "{\"type\":\"object\",\"required\":[\"role\"],\"properties\":{\"role\":{\"enum\":"
               "[\"system\",\"developer\",\"user\",\"assistant\",\"tool\",\"function\"]},"
               "\"content\":{\"type\":[\"string\",\"array\",\"null\"],\"items\":{\"type\":"
@@ -22,6 +23,7 @@ const struct json_type openai_message_type = {
     "\"strict\":{\"type\":\"boolean\"}"
 
 const struct json_type openai_tool_type = {
+    .name = "ChatTool",
     .schema = "{\"type\":\"object\",\"description\":\"A chat has the members of a tool within "
               "`function`, and a response has them beside the type.\",\"properties\":{\"type\":"
               "{\"const\":\"function\"},\"function\":{\"type\":\"object\",\"properties\":"

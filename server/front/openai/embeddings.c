@@ -123,4 +123,5 @@ const struct handler openai_embeddings_handler = {
     .request = &request_type,
     .reply = &embeddings_type,
     .run = run_embeddings,
+    .example = "{\"input\": \"The harbour opens at six.\"}",
 };

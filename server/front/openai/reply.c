@@ -55,7 +55,8 @@ static const struct json_key usage_keys[] = {
     { JSON_OUT("total_tokens", struct chat_usage, total_tokens) },
     { JSON_OUT_BY("prompt_tokens_details", details_type) },
 };
-const struct json_type openai_usage_type = { JSON_OBJECT_TYPE(struct chat_usage, usage_keys) };
+const struct json_type openai_usage_type = { .name = "TokenUsage",
+                                             JSON_OBJECT_TYPE(struct chat_usage, usage_keys) };
 
 static void write_finish(struct json_writer *w, const void *finish)
 {

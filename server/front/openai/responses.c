@@ -112,8 +112,9 @@ static const struct json_key item_variants[] = {
     [ITEM_MESSAGE] = { JSON_OUT_BY("message", message_type) },
     [ITEM_CALL] = { JSON_OUT_BY("function_call", call_type) },
 };
-static const struct json_type item_type = { JSON_VARIANT_TYPE(struct response_item,
-                                                              item_variants) };
+static const struct json_type item_type = {
+    .name = "ResponseItem", JSON_VARIANT_TYPE(struct response_item, item_variants)
+};
 
 /* --- the response ----------------------------------------------------------------------------- */
 
@@ -194,7 +195,8 @@ static const struct json_key response_keys[] = {
     { JSON_OUT_AS(NULL, struct response, completion, openai_citations_type) },
     { JSON_OUT_AS(NULL, struct response, completion, openai_ignored_type) },
 };
-static const struct json_type response_type = { JSON_OBJECT_TYPE(struct response, response_keys) };
+static const struct json_type response_type = { .name = "ModelResponse",
+                                                JSON_OBJECT_TYPE(struct response, response_keys) };
 
 /* --- events ----------------------------------------------------------------------------------- */
 
@@ -415,4 +417,5 @@ const struct handler openai_responses_handler = {
     .reply = &response_type,
     .event = &event_type,
     .run = run_response,
+    .example = "{\"input\": \"Name a colour.\", \"max_output_tokens\": 16}",
 };

@@ -25,15 +25,17 @@ static void put_facets(struct json_writer *w, const struct query_facets *facets)
     json_end_object(w);
 }
 
+static const struct json_key facet_keys[] = {
+    { REST_TO_PATH("key", struct query_facet, key), .required = true },
+    { REST_TO_LIMIT("limit", struct query_facet, limit) },
+    { REQUEST_FILTER("filter", struct query_facet, filter) },
+    { JSON_TO_BOOL("exact", struct facet_body, exact) },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_facet_type = { JSON_KEYS(facet_keys) };
+
 enum shoal_err rest_facet(struct rest_call *call)
 {
-    static const struct json_key keys[] = {
-        { REST_TO_PATH("key", struct query_facet, key), .required = true },
-        { REST_TO_LIMIT("limit", struct query_facet, limit) },
-        { REQUEST_FILTER("filter", struct query_facet, filter) },
-        { JSON_TO_BOOL("exact", struct facet_body, exact) },
-        { REQUEST_SHARD_KEY },
-    };
     struct rest_points points;
     struct facet_body body = { .q = { .limit = REST_LIMIT_DEFAULT } };
     struct query_facets facets;
@@ -41,7 +43,7 @@ enum shoal_err rest_facet(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = JSON_READ(&points.reader, points.body, keys, &body);
+    rc = JSON_READ(&points.reader, points.body, facet_keys, &body);
     if (rc != SHOAL_OK) {
         return rc;
     }

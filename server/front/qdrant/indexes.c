@@ -26,9 +26,10 @@ static enum shoal_err take_schema(struct json_reader *r, struct json_value v, vo
 
 static const struct json_key keys[] = {
     { JSON_TO_TEXT("field_name", struct index_body, name), .required = true },
-    { JSON_BY("field_schema", take_schema), .required = true },
-    { JSON_BY("field_type", take_schema), .alias = true },
+    { JSON_BY("field_schema", take_schema), .required = true, .type = &qdrant_field_schema_type },
+    { JSON_BY("field_type", take_schema), .alias = true, .type = &qdrant_field_schema_type },
 };
+const struct json_type qdrant_index_type = { JSON_KEYS(keys) };
 
 /* The operation on all shards. */
 static enum shoal_err write_index(struct rest_call *call, enum op_kind kind,

@@ -11,18 +11,23 @@
 /* More points, each compared with all others, take longer than searches may wait. */
 #define SAMPLE_QUICK_MAX 256
 
+static const struct json_key matrix_keys[] = {
+    { REQUEST_FILTER("filter", struct query_sample, filter) },
+    { JSON_TO_U32("sample", struct query_sample, len, 2, SEARCH_K_MAX),
+      .description = "How many points are drawn." },
+    { REST_TO_LIMIT("limit", struct query_sample, near),
+      .description = "How many neighbours each gets among them." },
+    { JSON_TO(uint32_t, "using", struct query_sample, space, rest_take_using),
+      .type = &json_slice_type },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_matrix_type = { .name = "MatrixRequest", JSON_KEYS(matrix_keys) };
+
 static enum shoal_err parse(struct json_reader *r, struct json_value body, struct query_sample *out)
 {
-    static const struct json_key keys[] = {
-        { REQUEST_FILTER("filter", struct query_sample, filter) },
-        { JSON_TO_U32("sample", struct query_sample, len, 2, SEARCH_K_MAX) },
-        { REST_TO_LIMIT("limit", struct query_sample, near) },
-        { JSON_TO(uint32_t, "using", struct query_sample, space, rest_take_using) },
-        { REQUEST_SHARD_KEY },
-    };
     struct json_value using;
     *out = (struct query_sample){ .len = SAMPLE_DEFAULT, .near = NEAR_DEFAULT };
-    enum shoal_err rc = JSON_READ(r, body, keys, out);
+    enum shoal_err rc = JSON_READ(r, body, matrix_keys, out);
     return rc == SHOAL_OK && !json_given(body, "using", &using)
                ? rest_find_space(r, SLICE_LIT(""), &out->space)
                : rc;

@@ -39,17 +39,20 @@ static enum shoal_err take_start(struct json_reader *r, struct json_value v, voi
     return json_wrong(r, v, "a number or a date (RFC 3339)");
 }
 
+static const struct json_key order_keys[] = {
+    { JSON_BY("key", take_key), .required = true, .type = &filter_path_type },
+    { JSON_BY("direction", take_direction), .type = JSON_ENUM("asc", "desc") },
+    { JSON_BY("start_from", take_start), .type = &filter_bound_type },
+};
+static const struct json_type order_type = { .name = "OrderBy", JSON_KEYS(order_keys) };
+const struct json_type qdrant_order_by_type = { JSON_CHOICES(&filter_path_type, &order_type) };
+
 enum shoal_err rest_take_order_by(struct json_reader *r, struct json_value v, void *order_out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("key", take_key), .required = true },
-        { JSON_BY("direction", take_direction) },
-        { JSON_BY("start_from", take_start) },
-    };
     if (json_kind(v) == JSON_STRING) {
         return take_key(r, v, order_out);
     }
-    return json_kind(v) == JSON_OBJECT ? JSON_READ(r, v, keys, order_out)
+    return json_kind(v) == JSON_OBJECT ? JSON_READ(r, v, order_keys, order_out)
                                        : json_wrong(r, v, "a path, or an object with \"key\"");
 }
 

@@ -109,18 +109,22 @@ static enum shoal_err pair_negative(struct json_reader *r, struct json_value v, 
     return rest_take_input(r, v, pair->node, &pair->negative);
 }
 
+static const struct json_key pair_keys[] = {
+    { JSON_BY("positive", pair_positive), .required = true, .type = &qdrant_input_type },
+    { JSON_BY("negative", pair_negative), .required = true, .type = &qdrant_input_type },
+};
+static const struct json_type pair_type = { .name = "ContextPair", JSON_KEYS(pair_keys) };
+const struct json_type qdrant_context_type = { JSON_CHOICES(&pair_type,
+                                                            JSON_ARRAY_OF(&pair_type)) };
+
 static enum shoal_err add_pair(struct json_reader *r, struct json_value v, struct rest_inputs *in)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("positive", pair_positive), .required = true },
-        { JSON_BY("negative", pair_negative), .required = true },
-    };
     struct pair pair = { .node = in->node };
     enum shoal_err rc = make_room(r, in, 2);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = JSON_READ(r, v, keys, &pair);
+    rc = JSON_READ(r, v, pair_keys, &pair);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -155,6 +159,9 @@ void rest_give_inputs(const struct rest_inputs *in)
 }
 
 /* --- recommendations and discoveries ---------------------------------------------------------- */
+
+const struct json_type qdrant_strategy_type = { .words = JSON_NAMES("average_vector", "best_score",
+                                                                    "sum_scores") };
 
 static enum shoal_err take_strategy(struct json_reader *r, struct json_value v,
                                     enum query_kind *out)
@@ -256,16 +263,22 @@ static enum shoal_err lookup_vector(struct json_reader *r, struct json_value v, 
     return json_string(v, &l->vector) ? SHOAL_OK : json_wrong(r, v, "a string");
 }
 
+static const struct json_key lookup_keys[] = {
+    { JSON_TO_TEXT("collection", struct input_lookup, collection), .required = true },
+    { JSON_BY("vector", lookup_vector), .type = &json_slice_type },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_lookup_from_type = {
+    .name = "LookupFrom",
+    .description = "Where the points are that a query names by their ids.",
+    JSON_KEYS(lookup_keys),
+};
+
 enum shoal_err rest_take_lookup(struct json_reader *r, struct json_value v, struct query_node *node)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO_TEXT("collection", struct input_lookup, collection), .required = true },
-        { JSON_BY("vector", lookup_vector) },
-        { REQUEST_SHARD_KEY },
-    };
     const struct rest_scope *here = rest_scope(r);
     struct input_lookup l = { .has_vector = false };
-    enum shoal_err rc = JSON_READ(r, v, keys, &l);
+    enum shoal_err rc = JSON_READ(r, v, lookup_keys, &l);
     if (rc != SHOAL_OK) {
         return rc;
     }

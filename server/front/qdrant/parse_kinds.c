@@ -16,48 +16,60 @@ static enum shoal_err take_diversity(struct json_reader *r, struct json_value v,
                          (double)mmr->diversity);
 }
 
+static const struct json_key mmr_keys[] = {
+    { JSON_BY("diversity", take_diversity), .type = &qdrant_share_type },
+    { JSON_TO_U32("candidates_limit", struct query_mmr, candidates, 0, SEARCH_K_MAX) },
+};
+static const struct json_type mmr_type = {
+    .name = "Mmr",
+    .description = "Maximal marginal relevance: prefers hits that differ from each other.",
+    JSON_KEYS(mmr_keys),
+};
+
 static enum shoal_err take_mmr(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("diversity", take_diversity) },
-        { JSON_TO_U32("candidates_limit", struct query_mmr, candidates, 0, SEARCH_K_MAX) },
-    };
     struct query_node *node = out;
     node->mmr = (struct query_mmr){ .asked = true,
                                     .diversity = 0.5f,
                                     .candidates = QUERY_CANDIDATES_DEFAULT };
-    return JSON_READ(r, v, keys, &node->mmr);
+    return JSON_READ(r, v, mmr_keys, &node->mmr);
 }
+
+static const struct json_key nearest_keys[] = {
+    { JSON_BY("nearest", rest_take_one_input), .required = true, .type = &qdrant_input_type },
+    { JSON_BY("mmr", take_mmr), .type = &mmr_type },
+};
+static const struct json_type nearest_type = { .name = "NearestQuery", JSON_KEYS(nearest_keys) };
 
 static enum shoal_err take_nearest(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("nearest", rest_take_one_input), .required = true },
-        { JSON_BY("mmr", take_mmr) },
-    };
-    return JSON_READ(r, v, keys, out);
+    return JSON_READ(r, v, nearest_keys, out);
 }
 
 /* --- by several examples ---------------------------------------------------------------------- */
 
+static const struct json_key recommend_keys[] = {
+    { REST_EXAMPLES("positive") },
+    { REST_EXAMPLES("negative") },
+    { REST_STRATEGY },
+};
+static const struct json_type recommend_type = { .name = "Recommend", JSON_KEYS(recommend_keys) };
+
 static enum shoal_err take_recommend(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("positive", json_take_seen) },
-        { JSON_BY("negative", json_take_seen) },
-        { JSON_BY("strategy", json_take_seen) },
-    };
-    enum shoal_err rc = JSON_READ(r, v, keys, out);
+    enum shoal_err rc = JSON_READ(r, v, recommend_keys, out);
     return rc == SHOAL_OK ? rest_take_recommend(r, v, out) : rc;
 }
 
+static const struct json_key discover_keys[] = {
+    { REST_TARGET, .required = true },
+    { REST_CONTEXT },
+};
+static const struct json_type discover_type = { .name = "Discover", JSON_KEYS(discover_keys) };
+
 static enum shoal_err take_discover(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("target", json_take_seen), .required = true },
-        { JSON_BY("context", json_take_seen) },
-    };
-    enum shoal_err rc = JSON_READ(r, v, keys, out);
+    enum shoal_err rc = JSON_READ(r, v, discover_keys, out);
     return rc == SHOAL_OK ? rest_take_discover(r, v, out) : rc;
 }
 
@@ -95,12 +107,14 @@ static enum shoal_err item_example(struct json_reader *r, struct json_value v, v
     return rest_add_input(r, v, item->in);
 }
 
+static const struct json_key item_keys[] = {
+    { JSON_BY("example", item_example), .required = true, .type = &qdrant_input_type },
+    { JSON_TO_F32("score", struct feedback_item, score), .required = true },
+};
+static const struct json_type item_type = { JSON_KEYS(item_keys) };
+
 static enum shoal_err take_feedback_items(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("example", item_example), .required = true },
-        { JSON_TO_F32("score", struct feedback_item, score), .required = true },
-    };
     struct feedback *f = out;
     void *room = NULL;
     size_t len = 0;
@@ -116,7 +130,7 @@ static enum shoal_err take_feedback_items(struct json_reader *r, struct json_val
     struct json_value item;
     for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
         struct feedback_item i = { .in = &f->in };
-        rc = JSON_READ(r, item, keys, &i);
+        rc = JSON_READ(r, item, item_keys, &i);
         if (rc != SHOAL_OK) {
             return json_at_index(r, rc, f->scores_len);
         }
@@ -135,32 +149,40 @@ static enum shoal_err take_b(struct json_reader *r, struct json_value v, void *o
                : rc;
 }
 
+static const struct json_key naive_keys[] = {
+    { JSON_TO_F32("a", struct query_node, a), .required = true },
+    { JSON_BY("b", take_b), .required = true, .type = &json_f32_type },
+    { JSON_TO_F32("c", struct query_node, c), .required = true },
+};
+static const struct json_type naive_type = { JSON_KEYS(naive_keys) };
+
 static enum shoal_err take_naive(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO_F32("a", struct query_node, a), .required = true },
-        { JSON_BY("b", take_b), .required = true },
-        { JSON_TO_F32("c", struct query_node, c), .required = true },
-    };
-    return JSON_READ(r, v, keys, out);
+    return JSON_READ(r, v, naive_keys, out);
 }
+
+static const struct json_key strategy_keys[] = {
+    { JSON_BY("naive", take_naive), .required = true, .type = &naive_type },
+};
+static const struct json_type strategy_type = { JSON_KEYS(strategy_keys) };
 
 static enum shoal_err take_feedback_strategy(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("naive", take_naive), .required = true },
-    };
     struct feedback *f = out;
-    return JSON_READ(r, v, keys, f->node);
+    return JSON_READ(r, v, strategy_keys, f->node);
 }
+
+static const struct json_key feedback_keys[] = {
+    { REST_TARGET, .required = true },
+    { JSON_BY("feedback", take_feedback_items), .required = true,
+      .type = JSON_ARRAY_OF(&item_type) },
+    { JSON_BY("strategy", take_feedback_strategy), .required = true, .type = &strategy_type },
+};
+static const struct json_type feedback_type = { .name = "RelevanceFeedback",
+                                                JSON_KEYS(feedback_keys) };
 
 static enum shoal_err take_relevance_feedback(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("target", json_take_seen), .required = true },
-        { JSON_BY("feedback", take_feedback_items), .required = true },
-        { JSON_BY("strategy", take_feedback_strategy), .required = true },
-    };
     struct query_node *node = out;
     struct feedback f = { .in = { .node = node }, .node = node };
     struct json_value target;
@@ -171,7 +193,7 @@ static enum shoal_err take_relevance_feedback(struct json_reader *r, struct json
             return json_at(r, rc, SLICE_LIT("target"));
         }
     }
-    enum shoal_err rc = JSON_READ(r, v, keys, &f);
+    enum shoal_err rc = JSON_READ(r, v, feedback_keys, &f);
     rest_give_inputs(&f.in);
     node->feedback = f.scores;
     return rc;
@@ -203,16 +225,22 @@ static enum shoal_err take_weights(struct json_reader *r, struct json_value v, v
     return rc;
 }
 
+static const struct json_key rrf_keys[] = {
+    { REST_TO_LIMIT("k", struct query_node, rrf_k) },
+    { JSON_BY("weights", take_weights), .type = JSON_ARRAY_OF(&json_f32_type) },
+};
+static const struct json_type rrf_type = {
+    .name = "Rrf",
+    .description = "Reciprocal rank fusion, with one weight for each prefetch.",
+    JSON_KEYS(rrf_keys),
+};
+
 static enum shoal_err take_rrf(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { REST_TO_LIMIT("k", struct query_node, rrf_k) },
-        { JSON_BY("weights", take_weights) },
-    };
     struct query_node *node = out;
     node->kind = QUERY_RRF;
     node->rrf_k = QUERY_RRF_K_DEFAULT;
-    return JSON_READ(r, v, keys, out);
+    return JSON_READ(r, v, rrf_keys, out);
 }
 
 static enum shoal_err text_number(struct json_reader *r, struct json_value v, double most,
@@ -235,30 +263,40 @@ static enum shoal_err text_b(struct json_reader *r, struct json_value v, void *f
     return text_number(r, v, 1, f32_out);
 }
 
+static const struct json_key bm25_keys[] = {
+    { JSON_TO(float, "k", struct query_text, k, text_k), .type = &json_f32_type },
+    { JSON_TO(float, "b", struct query_text, b, text_b), .type = &qdrant_share_type },
+};
+static const struct json_type bm25_type = { JSON_KEYS(bm25_keys) };
+
 static enum shoal_err text_bm25(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO(float, "k", struct query_text, k, text_k) },
-        { JSON_TO(float, "b", struct query_text, b, text_b) },
-    };
-    return JSON_READ(r, v, keys, out);
+    return JSON_READ(r, v, bm25_keys, out);
 }
+
+static const struct json_key scoring_keys[] = {
+    { JSON_BY("bm25", text_bm25), .required = true, .type = &bm25_type },
+};
+static const struct json_type scoring_type = { JSON_KEYS(scoring_keys) };
 
 static enum shoal_err text_scoring(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("bm25", text_bm25), .required = true },
-    };
-    return JSON_READ(r, v, keys, out);
+    return JSON_READ(r, v, scoring_keys, out);
 }
+
+static const struct json_key text_keys[] = {
+    { JSON_TO_TEXT("query", struct query_text, text), .required = true },
+    { JSON_BY("scoring", text_scoring), .type = &scoring_type },
+};
+static const struct json_type text_type = {
+    .name = "TextSearch",
+    .description = "Searches the words of the payload field that `using` names.",
+    JSON_KEYS(text_keys),
+};
 
 /* "..", or {"query": "..", "scoring": {"bm25": {"k", "b"}}}; at the field that "using" names. */
 static enum shoal_err take_text(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO_TEXT("query", struct query_text, text), .required = true },
-        { JSON_BY("scoring", text_scoring) },
-    };
     struct query_node *node = out;
     node->kind = QUERY_TEXT;
     node->text.k = QUERY_TEXT_K_DEFAULT;
@@ -267,7 +305,7 @@ static enum shoal_err take_text(struct json_reader *r, struct json_value v, void
         return err_refuse(r->why, "A text query needs the field that has the texts: name it "
                                   "with 'using'.");
     }
-    return json_kind(v) == JSON_OBJECT ? JSON_READ(r, v, keys, &node->text)
+    return json_kind(v) == JSON_OBJECT ? JSON_READ(r, v, text_keys, &node->text)
                                        : json_take_text(r, v, &node->text.text);
 }
 
@@ -321,6 +359,21 @@ static const struct query_key {
     { "sample", take_sample, false },
     { "text", take_text, false },
     { "relevance_feedback", take_relevance_feedback, false },
+};
+
+#define KIND(title, key, of) JSON_TYPE(.name = (title), JSON_MEMBERS({ JSON_HAS(key, of) }))
+const struct json_type qdrant_query_type = {
+    .name = "Query",
+    .description = "What is asked. A vector or an id alone asks for its nearest points.",
+    JSON_CHOICES(
+        &qdrant_input_type, &nearest_type, KIND("RecommendQuery", "recommend", &recommend_type),
+        KIND("DiscoverQuery", "discover", &discover_type),
+        KIND("ContextQuery", "context", &qdrant_context_type),
+        KIND("OrderByQuery", "order_by", &qdrant_order_by_type),
+        KIND("FusionQuery", "fusion", JSON_ENUM("rrf", "dbsf")), KIND("RrfQuery", "rrf", &rrf_type),
+        &qdrant_formula_type, KIND("SampleQuery", "sample", JSON_ENUM("random")),
+        KIND("TextQuery", "text", JSON_ANY_OF(&json_slice_type, &text_type)),
+        KIND("FeedbackQuery", "relevance_feedback", &feedback_type)),
 };
 
 static enum shoal_err take_kind(struct json_reader *r, struct json_value v,

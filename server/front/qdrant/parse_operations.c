@@ -25,6 +25,20 @@ static const struct {
     { "delete_vectors", rest_parse_delete_vectors },
 };
 
+static const struct json_type operation_type = {
+    .name = "UpdateOperation",
+    .description = "It has exactly one of these.",
+    .is_closed = true,
+    JSON_MEMBERS({ JSON_MAY_HAVE("upsert", &qdrant_upsert_type) },
+                 { JSON_MAY_HAVE("delete", &qdrant_selector_type) },
+                 { JSON_MAY_HAVE("set_payload", &qdrant_set_payload_type) },
+                 { JSON_MAY_HAVE("overwrite_payload", &qdrant_set_payload_type) },
+                 { JSON_MAY_HAVE("delete_payload", &qdrant_delete_payload_type) },
+                 { JSON_MAY_HAVE("clear_payload", &qdrant_selector_type) },
+                 { JSON_MAY_HAVE("update_vectors", &qdrant_update_vectors_type) },
+                 { JSON_MAY_HAVE("delete_vectors", &qdrant_delete_vectors_type) }),
+};
+
 static enum shoal_err parse_operation(struct json_reader *r, struct json_value v, struct op *out,
                                       const struct collection **among)
 {
@@ -79,12 +93,15 @@ static enum shoal_err take_operations(struct json_reader *r, struct json_value v
     return SHOAL_OK;
 }
 
+static const struct json_key batch_keys[] = {
+    { JSON_BY("operations", take_operations), .required = true,
+      .type = JSON_ARRAY_OF(&operation_type) },
+};
+const struct json_type qdrant_update_batch_type = { JSON_KEYS(batch_keys) };
+
 enum shoal_err rest_parse_update_batch(struct json_reader *r, struct json_value body,
                                        struct rest_updates *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("operations", take_operations), .required = true },
-    };
     *out = (struct rest_updates){ 0 };
-    return JSON_READ(r, body, keys, out);
+    return JSON_READ(r, body, batch_keys, out);
 }

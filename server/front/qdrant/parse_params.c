@@ -41,42 +41,54 @@ static enum shoal_err take_oversampling(struct json_reader *r, struct json_value
     return SHOAL_OK;
 }
 
+static const struct json_key quantization_keys[] = {
+    { JSON_TO_BOOL("ignore", struct query_params, search.ignore_codes) },
+    { JSON_BY("rescore", take_rescore), .type = &json_bool_type },
+    { JSON_BY("oversampling", take_oversampling), .type = &json_f32_type },
+};
+static const struct json_type quantization_type = { .name = "QuantizationSearch",
+                                                    JSON_KEYS(quantization_keys) };
+
 static enum shoal_err take_quantization(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO_BOOL("ignore", struct query_params, search.ignore_codes) },
-        { JSON_BY("rescore", take_rescore) },
-        { JSON_BY("oversampling", take_oversampling) },
-    };
-    return JSON_READ(r, v, keys, out);
+    return JSON_READ(r, v, quantization_keys, out);
 }
+
+static const struct json_key idf_keys[] = {
+    { REQUEST_FILTER("corpus", struct query_params, idf_corpus), .required = true },
+};
+static const struct json_type idf_type = { JSON_KEYS(idf_keys) };
 
 /* "global", or {"corpus": <filter>}. */
 static enum shoal_err take_idf(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { REQUEST_FILTER("corpus", struct query_params, idf_corpus), .required = true },
-    };
     struct slice word;
     if (json_string(v, &word)) {
         return slice_is(word, "global")
                    ? SHOAL_OK
                    : err_set(r->why, SHOAL_EPARSE, "must be \"global\" or {\"corpus\": <filter>}");
     }
-    return JSON_READ(r, v, keys, out);
+    return JSON_READ(r, v, idf_keys, out);
 }
+
+static const struct json_key params_keys[] = {
+    { REST_TO_LIMIT("hnsw_ef", struct query_params, search.ef),
+      .description = "How many candidates a search of a graph keeps." },
+    { JSON_TO_U32("nprobe", struct query_params, search.nprobe, 1, INDEX_NLIST_MAX),
+      .description = "How many lists a search of IVF reads." },
+    { JSON_BY("min_recall", take_min_recall), .type = &qdrant_share_type,
+      .description = "The share of the true neighbours that is wanted; above 0." },
+    { JSON_TO_BOOL("exact", struct query_params, search.exact),
+      .description = "Compares every point." },
+    { JSON_TO_BOOL("indexed_only", struct query_params, search.indexed_only) },
+    { JSON_BY("quantization", take_quantization), .type = &quantization_type },
+    { JSON_BY("acorn", json_take_object_hint), .type = &json_object_type,
+      .description = "It has no effect." },
+    { JSON_BY("idf", take_idf), .type = JSON_ANY_OF(JSON_ENUM("global"), &idf_type) },
+};
+const struct json_type qdrant_params_type = { .name = "SearchParams", JSON_KEYS(params_keys) };
 
 enum shoal_err rest_take_params(struct json_reader *r, struct json_value v, void *params_out)
 {
-    static const struct json_key keys[] = {
-        { REST_TO_LIMIT("hnsw_ef", struct query_params, search.ef) },
-        { JSON_TO_U32("nprobe", struct query_params, search.nprobe, 1, INDEX_NLIST_MAX) },
-        { JSON_BY("min_recall", take_min_recall) },
-        { JSON_TO_BOOL("exact", struct query_params, search.exact) },
-        { JSON_TO_BOOL("indexed_only", struct query_params, search.indexed_only) },
-        { JSON_BY("quantization", take_quantization) },
-        { JSON_BY("acorn", json_take_object_hint) },
-        { JSON_BY("idf", take_idf) },
-    };
-    return JSON_READ(r, v, keys, params_out);
+    return JSON_READ(r, v, params_keys, params_out);
 }

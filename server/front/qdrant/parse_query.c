@@ -15,14 +15,24 @@ enum shoal_err rest_node_threshold(struct json_reader *r, struct json_value v, v
     return json_take_f32(r, v, &node->threshold);
 }
 
+static const struct json_key prefetch_keys[] = {
+    REST_NODE_KEYS,
+};
+static const struct json_type prefetch_type = {
+    .name = "Prefetch",
+    .description = "A search whose points are the candidates of the query around it.",
+    JSON_KEYS(prefetch_keys),
+};
+const struct json_type qdrant_prefetches_type = { JSON_CHOICES(&prefetch_type,
+                                                               JSON_ARRAY_OF(&prefetch_type)) };
+
 static enum shoal_err take_prefetch(struct json_reader *r, struct json_value v, void *node_out)
 {
-    static const struct json_key keys[] = { REST_NODE_KEYS };
     enum shoal_err rc = rest_node_begin(r, v, node_out);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = JSON_READ(r, v, keys, node_out);
+    rc = JSON_READ(r, v, prefetch_keys, node_out);
     return rc == SHOAL_OK ? rest_node_end(r, node_out) : rc;
 }
 
@@ -154,28 +164,40 @@ static enum shoal_err take_question(struct json_reader *r, struct json_value v, 
     return question->len > 0 ? SHOAL_OK : err_set(r->why, SHOAL_EVALIDATION, "must not be empty");
 }
 
+static const struct json_key rerank_keys[] = {
+    { JSON_TO(struct slice, "question", struct rest_query, rerank.question, take_question),
+      .required = true, .type = &json_slice_type },
+    { REST_TO_PATH("field", struct rest_query, rerank.field), .required = true,
+      .description = "Where the payload has the text." },
+    { JSON_TO_U32("candidates", struct rest_query, rerank.candidates, 1, RANKING_TEXTS_MAX),
+      .description = "How many points are read; 10 by default." },
+};
+static const struct json_type rerank_type = {
+    .name = "Rerank",
+    .description =
+        "Orders the best points by how likely it is that their text answers the question.",
+    JSON_KEYS(rerank_keys),
+};
+
 /* Qdrant's API has no such member, but the reply keeps the form that its clients know. */
 static enum shoal_err take_rerank(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO(struct slice, "question", struct rest_query, rerank.question, take_question),
-          .required = true },
-        { REST_TO_PATH("field", struct rest_query, rerank.field), .required = true },
-        { JSON_TO_U32("candidates", struct rest_query, rerank.candidates, 1, RANKING_TEXTS_MAX) },
-    };
-    return JSON_READ(r, v, keys, out);
+    return JSON_READ(r, v, rerank_keys, out);
 }
+
+static const struct json_key query_keys[] = {
+    REST_NODE_KEYS,
+    REST_ANSWER_KEYS,
+    { JSON_TO_U32("offset", struct rest_query, plan.offset, 0, UINT32_MAX) },
+    { JSON_BY("rerank", take_rerank), .type = &rerank_type },
+};
+const struct json_type qdrant_query_request_type = { .name = "QueryRequest",
+                                                     JSON_KEYS(query_keys) };
 
 enum shoal_err rest_parse_query(struct json_reader *r, struct json_value body,
                                 struct rest_query *out)
 {
-    static const struct json_key keys[] = {
-        REST_NODE_KEYS,
-        REST_ANSWER_KEYS,
-        { JSON_TO_U32("offset", struct rest_query, plan.offset, 0, UINT32_MAX) },
-        { JSON_BY("rerank", take_rerank) },
-    };
-    const enum shoal_err rc = REST_READ_QUERY(r, body, keys, NULL, out);
+    const enum shoal_err rc = REST_READ_QUERY(r, body, query_keys, NULL, out);
     return rc == SHOAL_OK
                ? json_at(r, rerank_plan(&out->rerank, &out->plan, r->why), SLICE_LIT("rerank"))
                : rc;

@@ -33,16 +33,28 @@ SHOAL_MUST_CHECK enum shoal_err rest_read_query(struct json_reader *r, struct js
 
 /* Keys of a node: of the query and of a prefetch; and of what is answered. */
 #define REST_TO_PARAMS(key, s, member) \
-    JSON_TO(struct query_params, key, s, member, rest_take_params)
-#define REST_NODE_KEYS                                                                 \
-    { JSON_BY("prefetch", rest_node_prefetch) }, { JSON_BY("query", rest_take_kind) }, \
-        { JSON_BY("using", json_take_seen) },                                          \
-        { REQUEST_FILTER("filter", struct query_node, filter) },                       \
-        { REST_TO_PARAMS("params", struct query_node, params) },                       \
-        { REST_TO_LIMIT("limit", struct query_node, limit) },                          \
-        { JSON_BY("score_threshold", rest_node_threshold) },                           \
-    {                                                                                  \
-        JSON_BY("lookup_from", json_take_seen)                                         \
+    JSON_TO(struct query_params, key, s, member, rest_take_params), .type = &qdrant_params_type
+#define REST_USING                                              \
+    JSON_BY("using", json_take_seen), .type = &json_slice_type, \
+                                      .description = "The name of the vector."
+#define REST_LOOKUP_FROM JSON_BY("lookup_from", json_take_seen), .type = &qdrant_lookup_from_type
+#define REST_THRESHOLD                               \
+    JSON_BY("score_threshold", rest_node_threshold), \
+        .type = &json_f32_type, .description = "Leaves out the points with a worse score."
+#define REST_EXAMPLES(key) \
+    JSON_BY(key, json_take_seen), .type = &qdrant_input_type, .form = JSON_LIST
+#define REST_STRATEGY JSON_BY("strategy", json_take_seen), .type = &qdrant_strategy_type
+#define REST_TARGET JSON_BY("target", json_take_seen), .type = &qdrant_input_type
+#define REST_CONTEXT JSON_BY("context", json_take_seen), .type = &qdrant_context_type
+#define REST_NODE_KEYS                                                                         \
+    { JSON_BY("prefetch", rest_node_prefetch), .type = &qdrant_prefetches_type },              \
+        { JSON_BY("query", rest_take_kind), .type = &qdrant_query_type }, { REST_USING },      \
+        { REQUEST_FILTER("filter", struct query_node, filter) },                               \
+        { REST_TO_PARAMS("params", struct query_node, params) },                               \
+        { REST_TO_LIMIT("limit", struct query_node, limit), .description = "10 by default." }, \
+        { REST_THRESHOLD },                                                                    \
+    {                                                                                          \
+        REST_LOOKUP_FROM                                                                       \
     }
 #define REST_ANSWER_KEYS                                                                        \
     { REST_TO_SELECT("with_payload", struct rest_query, payload) },                             \

@@ -4,19 +4,21 @@
 
 /* --- retrieve ------------------------------------------------------------------------------- */
 
+static const struct json_key retrieve_keys[] = {
+    { JSON_TO(struct rest_ids, "ids", struct rest_retrieve, ids, rest_take_ids), .required = true,
+      .type = &qdrant_ids_type },
+    { REST_TO_SELECT("with_payload", struct rest_retrieve, payload) },
+    { REST_TO_SPACES("with_vector", struct rest_retrieve, spaces) },
+    { REST_TO_SPACES("with_vectors", struct rest_retrieve, spaces), .alias = true },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_retrieve_type = { JSON_KEYS(retrieve_keys) };
+
 enum shoal_err rest_parse_retrieve(struct json_reader *r, struct json_value body,
                                    struct rest_retrieve *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO(struct rest_ids, "ids", struct rest_retrieve, ids, rest_take_ids),
-          .required = true },
-        { REST_TO_SELECT("with_payload", struct rest_retrieve, payload) },
-        { REST_TO_SPACES("with_vector", struct rest_retrieve, spaces) },
-        { REST_TO_SPACES("with_vectors", struct rest_retrieve, spaces), .alias = true },
-        { REQUEST_SHARD_KEY },
-    };
     *out = (struct rest_retrieve){ 0 };
-    return JSON_READ(r, body, keys, out);
+    return JSON_READ(r, body, retrieve_keys, out);
 }
 
 /* --- scroll --------------------------------------------------------------------------------- */
@@ -28,22 +30,26 @@ static enum shoal_err scroll_offset(struct json_reader *r, struct json_value v, 
     return request_take_id(r, v, &s->offset);
 }
 
+static const struct json_key scroll_keys[] = {
+    { JSON_BY("offset", scroll_offset), .type = &request_id_type,
+      .description = "The `next_page_offset` of the page before." },
+    { REST_TO_LIMIT("limit", struct rest_scroll, limit), .description = "10 by default." },
+    { REQUEST_FILTER("filter", struct rest_scroll, filter) },
+    { REST_TO_SELECT("with_payload", struct rest_scroll, payload) },
+    { REST_TO_SPACES("with_vector", struct rest_scroll, spaces) },
+    { REST_TO_SPACES("with_vectors", struct rest_scroll, spaces), .alias = true },
+    { JSON_TO(struct rest_order, "order_by", struct rest_scroll, order, rest_take_order_by),
+      .type = &qdrant_order_by_type },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_scroll_type = { JSON_KEYS(scroll_keys) };
+
 enum shoal_err rest_parse_scroll(struct json_reader *r, struct json_value body,
                                  struct rest_scroll *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("offset", scroll_offset) },
-        { REST_TO_LIMIT("limit", struct rest_scroll, limit) },
-        { REQUEST_FILTER("filter", struct rest_scroll, filter) },
-        { REST_TO_SELECT("with_payload", struct rest_scroll, payload) },
-        { REST_TO_SPACES("with_vector", struct rest_scroll, spaces) },
-        { REST_TO_SPACES("with_vectors", struct rest_scroll, spaces), .alias = true },
-        { JSON_TO(struct rest_order, "order_by", struct rest_scroll, order, rest_take_order_by) },
-        { REQUEST_SHARD_KEY },
-    };
     *out = (struct rest_scroll){ .limit = REST_LIMIT_DEFAULT,
                                  .payload = { .kind = REST_SELECT_ALL } };
-    const enum shoal_err rc = JSON_READ(r, body, keys, out);
+    const enum shoal_err rc = JSON_READ(r, body, scroll_keys, out);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -57,14 +63,16 @@ enum shoal_err rest_parse_scroll(struct json_reader *r, struct json_value body,
 
 /* --- count ---------------------------------------------------------------------------------- */
 
+static const struct json_key count_keys[] = {
+    { REQUEST_FILTER("filter", struct rest_count, filter) },
+    { JSON_TO_BOOL("exact", struct rest_count, exact) },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_count_type = { JSON_KEYS(count_keys) };
+
 enum shoal_err rest_parse_count(struct json_reader *r, struct json_value body,
                                 struct rest_count *out)
 {
-    static const struct json_key keys[] = {
-        { REQUEST_FILTER("filter", struct rest_count, filter) },
-        { JSON_TO_BOOL("exact", struct rest_count, exact) },
-        { REQUEST_SHARD_KEY },
-    };
     *out = (struct rest_count){ .exact = true };
-    return JSON_READ(r, body, keys, out);
+    return JSON_READ(r, body, count_keys, out);
 }

@@ -95,17 +95,20 @@ static enum shoal_err take_list(struct json_reader *r, struct json_value v, json
     return rc == SHOAL_OK ? fill_points(r, points, len, op) : rc;
 }
 
+static const struct json_key point_keys[] = {
+    { JSON_TO(struct point_id, "id", struct point, id, request_take_id), .required = true,
+      .type = &request_id_type },
+    { JSON_TO(struct vectors, "vector", struct point, vectors, rest_take_vectors), .required = true,
+      .type = &qdrant_vectors_type },
+    { JSON_TO(struct vectors, "vectors", struct point, vectors, rest_take_vectors), .alias = true,
+      .type = &qdrant_vectors_type },
+    { JSON_BY("payload", point_payload), .type = &qdrant_payload_type },
+};
+static const struct json_type point_type = { .name = "NewPoint", JSON_KEYS(point_keys) };
+
 static enum shoal_err take_point(struct json_reader *r, struct json_value v, void *point_out)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO(struct point_id, "id", struct point, id, request_take_id), .required = true },
-        { JSON_TO(struct vectors, "vector", struct point, vectors, rest_take_vectors),
-          .required = true },
-        { JSON_TO(struct vectors, "vectors", struct point, vectors, rest_take_vectors),
-          .alias = true },
-        { JSON_BY("payload", point_payload) },
-    };
-    return JSON_READ(r, v, keys, point_out);
+    return JSON_READ(r, v, point_keys, point_out);
 }
 
 static enum shoal_err take_points(struct json_reader *r, struct json_value v, void *out)
@@ -226,18 +229,27 @@ static enum shoal_err join_payloads(struct json_reader *r, const struct point_co
     return SHOAL_OK;
 }
 
+static const struct json_key batch_keys[] = {
+    { JSON_TO(struct rest_ids, "ids", struct point_columns, ids, rest_take_ids), .required = true,
+      .type = &qdrant_ids_type },
+    { JSON_BY("vectors", batch_vectors), .required = true,
+      .type = JSON_ANY_OF(JSON_ARRAY_OF(&qdrant_vector_type),
+                          JSON_MAP_OF(JSON_ARRAY_OF(&qdrant_vector_type))) },
+    { JSON_BY("payloads", batch_payloads),
+      .type = JSON_ARRAY_OF(JSON_OR_NULL(&qdrant_payload_type)) },
+};
+static const struct json_type batch_type = {
+    .name = "PointColumns",
+    .description = "Points as columns of the same length.",
+    JSON_KEYS(batch_keys),
+};
+
 static enum shoal_err take_batch(struct json_reader *r, struct json_value v, void *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO(struct rest_ids, "ids", struct point_columns, ids, rest_take_ids),
-          .required = true },
-        { JSON_BY("vectors", batch_vectors), .required = true },
-        { JSON_BY("payloads", batch_payloads) },
-    };
     struct upsert *u = out;
     struct point_columns b = { .has_payloads = false };
     u->batch = true;
-    enum shoal_err rc = JSON_READ(r, v, keys, &b);
+    enum shoal_err rc = JSON_READ(r, v, batch_keys, &b);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -293,19 +305,27 @@ static enum shoal_err take_update_filter(struct json_reader *r, struct json_valu
     return request_take_filter(r, v, &u->op->filter);
 }
 
+static const struct json_key upsert_keys[] = {
+    { JSON_BY("points", take_points), .type = JSON_ARRAY_OF(&point_type) },
+    { JSON_BY("batch", take_batch), .type = &batch_type },
+    { JSON_BY("update_mode", take_update_mode),
+      .type = JSON_ENUM("upsert", "insert_only", "update_only") },
+    { JSON_BY("update_filter", take_update_filter), .type = &request_filter_type,
+      .description = "A point that exists is replaced only if it matches." },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_upsert_type = {
+    .name = "Upsert",
+    .description = "It has either `points` or `batch`.",
+    JSON_KEYS(upsert_keys),
+};
+
 enum shoal_err rest_parse_upsert(struct json_reader *r, struct json_value body, struct op *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("points", take_points) },
-        { JSON_BY("batch", take_batch) },
-        { JSON_BY("update_mode", take_update_mode) },
-        { JSON_BY("update_filter", take_update_filter) },
-        { REQUEST_SHARD_KEY },
-    };
     struct upsert u = { .op = out };
     *out = (struct op){ .kind = OP_UPSERT };
     rest_fill_dims(r, out);
-    const enum shoal_err rc = JSON_READ(r, body, keys, &u);
+    const enum shoal_err rc = JSON_READ(r, body, upsert_keys, &u);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -327,13 +347,18 @@ static enum shoal_err new_vectors(struct json_reader *r, struct json_value v, vo
                : err_set(r->why, SHOAL_EVALIDATION, "must specify vectors to update for point");
 }
 
+static const struct json_key new_point_keys[] = {
+    { JSON_TO(struct point_id, "id", struct point, id, request_take_id), .required = true,
+      .type = &request_id_type },
+    { JSON_TO(struct vectors, "vector", struct point, vectors, new_vectors), .required = true,
+      .type = &qdrant_vectors_type },
+};
+static const struct json_type new_point_type = { .name = "PointVectors",
+                                                 JSON_KEYS(new_point_keys) };
+
 static enum shoal_err new_point(struct json_reader *r, struct json_value v, void *point_out)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO(struct point_id, "id", struct point, id, request_take_id), .required = true },
-        { JSON_TO(struct vectors, "vector", struct point, vectors, new_vectors), .required = true },
-    };
-    return JSON_READ(r, v, keys, point_out);
+    return JSON_READ(r, v, new_point_keys, point_out);
 }
 
 static enum shoal_err take_new_vectors(struct json_reader *r, struct json_value v, void *op_out)
@@ -341,17 +366,21 @@ static enum shoal_err take_new_vectors(struct json_reader *r, struct json_value 
     return take_list(r, v, new_point, op_out);
 }
 
+static const struct json_key update_vectors_keys[] = {
+    { JSON_BY("points", take_new_vectors), .required = true,
+      .type = JSON_ARRAY_OF(&new_point_type) },
+    { REQUEST_FILTER("update_filter", struct op, filter) },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_update_vectors_type = { .name = "UpdateVectors",
+                                                      JSON_KEYS(update_vectors_keys) };
+
 enum shoal_err rest_parse_update_vectors(struct json_reader *r, struct json_value body,
                                          struct op *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("points", take_new_vectors), .required = true },
-        { REQUEST_FILTER("update_filter", struct op, filter) },
-        { REQUEST_SHARD_KEY },
-    };
     *out = (struct op){ .kind = OP_UPDATE_VECTORS };
     rest_fill_dims(r, out);
-    enum shoal_err rc = JSON_READ(r, body, keys, out);
+    enum shoal_err rc = JSON_READ(r, body, update_vectors_keys, out);
     out->payloads = NULL;
     return rc;
 }
@@ -409,15 +438,22 @@ static enum shoal_err walk_selection(struct json_reader *r, struct json_value bo
     return SHOAL_OK;
 }
 
+static const struct json_key selector_keys[] = {
+    { JSON_BY("points", select_points), .type = &qdrant_ids_type },
+    { JSON_BY("filter", select_filter), .type = &request_filter_type },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_selector_type = {
+    .name = "PointSelector",
+    .description = "It has either `points` or `filter`.",
+    JSON_KEYS(selector_keys),
+};
+
 static enum shoal_err parse_selector(struct json_reader *r, struct json_value body,
                                      enum op_kind kind, struct op *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("points", select_points) },
-        { JSON_BY("filter", select_filter) },
-        { REQUEST_SHARD_KEY },
-    };
-    return walk_selection(r, body, keys, sizeof(keys) / sizeof(keys[0]), kind, out);
+    return walk_selection(r, body, selector_keys, sizeof(selector_keys) / sizeof(selector_keys[0]),
+                          kind, out);
 }
 
 enum shoal_err rest_parse_delete(struct json_reader *r, struct json_value body, struct op *out)
@@ -440,17 +476,25 @@ static enum shoal_err take_spaces(struct json_reader *r, struct json_value v, vo
                : rc;
 }
 
+static const struct json_key delete_vectors_keys[] = {
+    { JSON_BY("vector", take_spaces), .required = true, .type = JSON_ARRAY_OF(&json_slice_type) },
+    { JSON_BY("vectors", take_spaces), .alias = true, .type = JSON_ARRAY_OF(&json_slice_type) },
+    { JSON_BY("points", select_points), .type = &qdrant_ids_type },
+    { JSON_BY("filter", select_filter), .type = &request_filter_type },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_delete_vectors_type = {
+    .name = "DeleteVectors",
+    .description = "It has either `points` or `filter`.",
+    JSON_KEYS(delete_vectors_keys),
+};
+
 enum shoal_err rest_parse_delete_vectors(struct json_reader *r, struct json_value body,
                                          struct op *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("vector", take_spaces), .required = true },
-        { JSON_BY("vectors", take_spaces), .alias = true },
-        { JSON_BY("points", select_points) },
-        { JSON_BY("filter", select_filter) },
-        { REQUEST_SHARD_KEY },
-    };
-    return walk_selection(r, body, keys, sizeof(keys) / sizeof(keys[0]), OP_DELETE_VECTORS, out);
+    return walk_selection(r, body, delete_vectors_keys,
+                          sizeof(delete_vectors_keys) / sizeof(delete_vectors_keys[0]),
+                          OP_DELETE_VECTORS, out);
 }
 
 /* --- payloads --------------------------------------------------------------------------------- */
@@ -504,19 +548,28 @@ static enum shoal_err keep_patch(struct json_reader *r, struct json_value body,
     return SHOAL_OK;
 }
 
+static const struct json_key payload_keys[] = {
+    { JSON_BY("payload", take_payload), .required = true, .type = &qdrant_payload_type },
+    { JSON_BY("points", select_points), .type = &qdrant_ids_type },
+    { JSON_BY("filter", select_filter), .type = &request_filter_type },
+    { JSON_BY("key", check_place), .type = &filter_path_type,
+      .description =
+          "Sets the payload below this path." }, /* of no meaning where all is overwritten */
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_set_payload_type = {
+    .name = "SetPayload",
+    .description = "It has either `points` or `filter`.",
+    JSON_KEYS(payload_keys),
+};
+
 enum shoal_err rest_parse_payload(struct json_reader *r, struct json_value body, enum op_kind kind,
                                   struct op *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("payload", take_payload), .required = true },
-        { JSON_BY("points", select_points) },
-        { JSON_BY("filter", select_filter) },
-        { JSON_BY("key", check_place) }, /* of no meaning where all is overwritten */
-        { REQUEST_SHARD_KEY },
-    };
     struct json_value key;
     assert(kind == OP_SET_PAYLOAD || kind == OP_OVERWRITE_PAYLOAD);
-    enum shoal_err rc = walk_selection(r, body, keys, sizeof(keys) / sizeof(keys[0]), kind, out);
+    enum shoal_err rc = walk_selection(r, body, payload_keys,
+                                       sizeof(payload_keys) / sizeof(payload_keys[0]), kind, out);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -524,14 +577,23 @@ enum shoal_err rest_parse_payload(struct json_reader *r, struct json_value body,
     return below ? keep_patch(r, body, key, out) : SHOAL_OK;
 }
 
+static const struct json_key delete_payload_keys[] = {
+    { JSON_BY("keys", take_payload_keys), .required = true,
+      .type = JSON_ARRAY_OF(&filter_path_type) },
+    { JSON_BY("points", select_points), .type = &qdrant_ids_type },
+    { JSON_BY("filter", select_filter), .type = &request_filter_type },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type qdrant_delete_payload_type = {
+    .name = "DeletePayload",
+    .description = "It has either `points` or `filter`.",
+    JSON_KEYS(delete_payload_keys),
+};
+
 enum shoal_err rest_parse_delete_payload(struct json_reader *r, struct json_value body,
                                          struct op *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("keys", take_payload_keys), .required = true },
-        { JSON_BY("points", select_points) },
-        { JSON_BY("filter", select_filter) },
-        { REQUEST_SHARD_KEY },
-    };
-    return walk_selection(r, body, keys, sizeof(keys) / sizeof(keys[0]), OP_DELETE_PAYLOAD, out);
+    return walk_selection(r, body, delete_payload_keys,
+                          sizeof(delete_payload_keys) / sizeof(delete_payload_keys[0]),
+                          OP_DELETE_PAYLOAD, out);
 }

@@ -5,6 +5,7 @@
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/refusals.h"
+#include "server/front/qdrant/schemas.h"
 
 #include <string.h>
 
@@ -47,16 +48,18 @@ static enum shoal_err take_key(struct json_reader *r, struct json_value v, void 
     return catalog_key_read(v, &((struct resharding *)out)->key, r->why);
 }
 
+static const struct json_key start_keys[] = {
+    { JSON_TO_TEXT("direction", struct resharding, direction), .required = true },
+    { JSON_TO_U64("peer_id", struct resharding, peer, 1, UINT64_MAX) },
+    { JSON_BY("shard_key", take_key), .type = &request_one_shard_key_type },
+};
+const struct json_type qdrant_resharding_type = { JSON_KEYS(start_keys) };
+
 static enum shoal_err read_start(struct rest_call *call, struct json_value v,
                                  struct resharding *out)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO_TEXT("direction", struct resharding, direction), .required = true },
-        { JSON_TO_U64("peer_id", struct resharding, peer, 1, UINT64_MAX) },
-        { JSON_BY("shard_key", take_key) },
-    };
     struct json_reader r = { .why = &call->base.why, .manner = JSON_OF_SETTINGS };
-    const enum shoal_err rc = JSON_READ(&r, v, keys, out);
+    const enum shoal_err rc = JSON_READ(&r, v, start_keys, out);
     if (rc != SHOAL_OK) {
         return json_at(&r, rc, SLICE_LIT("start_resharding"));
     }

@@ -57,19 +57,26 @@ static const struct json_table multivector_table = { JSON_TABLE(struct multivect
 #define VECTOR_HNSW                                                                           \
     {                                                                                         \
         JSON_KEEP_RECORD(struct graph_settings, "hnsw_config", struct vector_settings, graph, \
-                         rest_hnsw_table)                                                     \
+                         rest_hnsw_table),                                                    \
+            .type = &qdrant_hnsw_type                                                         \
     }
 
 static const struct json_key dense_keys[] = {
     { JSON_KEEP_U64("size", struct vector_settings, dim, 1, VECTOR_DIM_MAX) },
     DISTANCE,
     VECTOR_HNSW,
-    { REST_KEEP_CODES("quantization_config", struct vector_settings, rest_take_codes) },
+    { REST_KEEP_CODES("quantization_config", struct vector_settings, rest_take_codes),
+      .type = &qdrant_codes_type },
     { JSON_KEEP_BOOL("on_disk", struct vector_settings, on_disk) },
     { REST_KEEP_STORAGE_MEMORY(struct vector_settings) },
     { DATATYPE(struct vector_settings, take_datatype) },
     { JSON_KEEP_RECORD(struct multivector_settings, "multivector_config", struct vector_settings,
                        multivector, multivector_table) },
+};
+const struct json_type qdrant_dense_type = {
+    .name = "VectorParams",
+    JSON_KEYS(dense_keys),
+    .required = JSON_NAMES("size", "distance"),
 };
 static const struct json_table dense_table = { JSON_TABLE(struct vector_settings, dense_keys) };
 /* What can be changed. */
@@ -78,8 +85,14 @@ static const struct json_key dense_change_keys[] = {
     { DATATYPE(struct vector_settings, take_datatype) },
     VECTOR_HNSW,
     { JSON_KEEP_BOOL("on_disk", struct vector_settings, on_disk) },
-    { REST_KEEP_CODES("quantization_config", struct vector_settings, rest_take_codes_or_none) },
+    { REST_KEEP_CODES("quantization_config", struct vector_settings, rest_take_codes_or_none),
+      .type = &qdrant_codes_or_none_type },
     { REST_KEEP_STORAGE_MEMORY(struct vector_settings) },
+};
+const struct json_type qdrant_dense_change_type = {
+    .name = "VectorChanges",
+    JSON_KEYS(dense_change_keys),
+    .is_closed = true,
 };
 static const struct json_table dense_change_table = { JSON_TABLE(struct vector_settings,
                                                                  dense_change_keys) };
@@ -99,6 +112,8 @@ static const struct json_key sparse_keys[] = {
                        sparse_index_table) },
     { JSON_KEEP_WORD("modifier", struct vector_settings, weights, modifiers) },
 };
+const struct json_type qdrant_sparse_type = { .name = "SparseVectorParams",
+                                              JSON_KEYS(sparse_keys) };
 static const struct json_table sparse_table = { JSON_TABLE(struct vector_settings, sparse_keys) };
 
 /* What some takers know besides. */
@@ -299,9 +314,11 @@ static const struct json_words sharding_methods = JSON_WORDS(sharding_words,
 
 static const struct json_key keys[] = {
     { SETTINGS_KEEP_VECTORS("vectors", struct collection_settings, vectors, take_vectors,
-                            dense_table) },
+                            dense_table),
+      .type = &qdrant_vectors_config_type },
     { SETTINGS_KEEP_VECTORS("sparse_vectors", struct collection_settings, sparse_vectors,
-                            take_sparse_vectors, sparse_table) },
+                            take_sparse_vectors, sparse_table),
+      .type = JSON_MAP_OF(&qdrant_sparse_type) },
     { JSON_KEEP_U64("shard_number", struct collection_settings, shards, 1, COLLECTION_SHARDS_MAX) },
     { JSON_KEEP_WORD("sharding_method", struct collection_settings, sharding, sharding_methods) },
     { REPLICAS("replication_factor", replicas) },
@@ -310,31 +327,46 @@ static const struct json_key keys[] = {
     { JSON_KEEP_COUNT("read_fan_out_factor", struct collection_settings, read_fan_out) },
     { JSON_KEEP_COUNT("read_fan_out_delay_ms", struct collection_settings, read_fan_out_ms) },
     { JSON_KEEP_RECORD(struct payload_settings, "payload", struct collection_settings, payload,
-                       rest_payload_table) },
+                       rest_payload_table),
+      .type = &qdrant_payload_config_type },
     { JSON_KEEP_RECORD(struct graph_settings, "hnsw_config", struct collection_settings, graph,
-                       rest_hnsw_table) },
+                       rest_hnsw_table),
+      .type = &qdrant_hnsw_type },
     { JSON_KEEP_RECORD(struct upkeep_settings, "optimizers_config", struct collection_settings,
-                       upkeep, rest_optimizers_table) },
+                       upkeep, rest_optimizers_table),
+      .type = &qdrant_optimizers_type },
     { JSON_KEEP_RECORD(struct upkeep_settings, "optimizer_config", struct collection_settings,
-                       upkeep, rest_optimizers_table) },
-    { REST_KEEP_CODES("quantization_config", struct collection_settings, rest_take_codes_or_none) },
-    { REST_KEEP_CODES("quantization", struct collection_settings, rest_take_codes_or_none) },
+                       upkeep, rest_optimizers_table),
+      .type = &qdrant_optimizers_type },
+    { REST_KEEP_CODES("quantization_config", struct collection_settings, rest_take_codes_or_none),
+      .type = &qdrant_codes_or_none_type },
+    { REST_KEEP_CODES("quantization", struct collection_settings, rest_take_codes_or_none),
+      .type = &qdrant_codes_or_none_type },
     { JSON_KEEP_RECORD(struct limit_settings, "strict_mode_config", struct collection_settings,
-                       limits, rest_strict_table) },
+                       limits, rest_strict_table),
+      .type = &qdrant_strict_type },
     { JSON_KEEP_OBJECT("metadata", struct collection_settings, metadata) },
     { JSON_KEEP_RECORD(struct tuning_settings, "shoal", struct collection_settings, tuning,
-                       rest_own_table) },
+                       rest_own_table),
+      .type = &qdrant_tuning_type },
     { JSON_KEEP_RECORD(struct log_settings, "wal_config", struct collection_settings, log,
-                       rest_wal_table) },
+                       rest_wal_table),
+      .type = &qdrant_wal_type },
     { JSON_KEEP(struct slice, "embedder", struct collection_settings, embedder, take_embedder,
                 json_put_kept_text) },
     { JSON_KEEP_RECORD(struct embedder_settings, "embedder_config", struct collection_settings,
-                       embedder_config, settings_embedder_table) },
+                       embedder_config, settings_embedder_table),
+      .type = &qdrant_embedder_type },
     { JSON_KEEP(bool, "local_only", struct collection_settings, local_only, take_local_only,
                 json_put_kept_bool) },
-    { JSON_BY("init_from", take_unsupported) },
+    { JSON_BY("init_from", take_unsupported), .type = JSON_TYPE(.schema = "{\"const\":{}}") },
 };
 const struct json_table rest_settings_table = { JSON_TABLE(struct collection_settings, keys) };
+const struct json_type qdrant_settings_type = { JSON_KEYS(keys) };
+/* "vectors" is the first key. */
+const struct json_type qdrant_documents_settings_type = {
+    .keys = keys + 1, .keys_len = sizeof(keys) / sizeof(keys[0]) - 1
+};
 
 /* A graph has only codes beside its links, and only of single vectors. */
 static void note_inline(const struct collection_settings *s, struct warning *warning)

@@ -4,8 +4,9 @@
 
 #define POSITIVE(name, s, member) JSON_KEEP_U64(name, s, member, 1, UINT64_MAX)
 /* A number from 0 to 1. */
-#define SHARE(name, s, member) \
-    JSON_KEEP(struct json_number, name, s, member, take_share, json_put_kept_number)
+#define SHARE(name, s, member)                                                        \
+    JSON_KEEP(struct json_number, name, s, member, take_share, json_put_kept_number), \
+        .type = &qdrant_share_type
 
 static enum shoal_err take_share(struct json_reader *r, struct json_value v, void *number_out)
 {
@@ -39,6 +40,7 @@ static const struct json_key hnsw_keys[] = {
     { JSON_KEEP_COUNT("payload_m", struct graph_settings, tenant_links) },
     { JSON_KEEP_BOOL("inline_storage", struct graph_settings, inline_vectors) },
 };
+const struct json_type qdrant_hnsw_type = { .name = "HnswConfig", JSON_KEYS(hnsw_keys) };
 const struct json_table rest_hnsw_table = { JSON_TABLE(struct graph_settings, hnsw_keys) };
 
 /* --- quantization_config ---------------------------------------------------------------------- */
@@ -90,6 +92,14 @@ static const struct json_key codes_keys[] = {
                        product_table) },
     { JSON_KEEP_RECORD(struct code_settings, "turbo", struct codes_settings, turbo, turbo_table) },
 };
+const struct json_type qdrant_codes_type = {
+    .name = "QuantizationConfig",
+    .description = "It has one of these.",
+    JSON_KEYS(codes_keys),
+    .is_closed = true,
+};
+const struct json_type qdrant_codes_or_none_type = { JSON_CHOICES(&qdrant_codes_type,
+                                                                  JSON_ENUM("Disabled")) };
 const struct json_table rest_codes_table = { JSON_TABLE(struct codes_settings, codes_keys),
                                              .closed = true };
 
@@ -151,10 +161,13 @@ static const struct json_key optimizers_keys[] = {
     { JSON_KEEP_COUNT("memmap_threshold", struct upkeep_settings, map_from_kb) },
     { JSON_KEEP_COUNT("indexing_threshold", struct upkeep_settings, index_from_kb) },
     { JSON_KEEP_COUNT("flush_interval_sec", struct upkeep_settings, flush_s) },
-    { SETTINGS_KEEP_THREADS("max_optimization_threads", struct upkeep_settings, threads) },
+    { SETTINGS_KEEP_THREADS("max_optimization_threads", struct upkeep_settings, threads),
+      .type = JSON_ANY_OF(&json_u64_type, JSON_ENUM("auto")) },
     { JSON_KEEP(bool, "prevent_unoptimized", struct upkeep_settings, hides_unindexed,
                 take_unoptimized, json_put_kept_bool) },
 };
+const struct json_type qdrant_optimizers_type = { .name = "OptimizersConfig",
+                                                  JSON_KEYS(optimizers_keys) };
 const struct json_table rest_optimizers_table = { JSON_TABLE(struct upkeep_settings,
                                                              optimizers_keys) };
 
@@ -163,10 +176,14 @@ static const struct json_key wal_keys[] = {
     { JSON_KEEP_COUNT("wal_segments_ahead", struct log_settings, segments_ahead) },
     { JSON_KEEP_COUNT("wal_retain_closed", struct log_settings, segments_kept) },
 };
+const struct json_type qdrant_wal_type = { .name = "WalConfig", JSON_KEYS(wal_keys) };
 const struct json_table rest_wal_table = { JSON_TABLE(struct log_settings, wal_keys) };
 
-static const struct json_key payload_keys[] = { { REST_KEEP_STORAGE_MEMORY(
-    struct payload_settings) } };
+static const struct json_key payload_keys[] = {
+    { REST_KEEP_STORAGE_MEMORY(struct payload_settings) },
+};
+const struct json_type qdrant_payload_config_type = { .name = "PayloadConfig",
+                                                      JSON_KEYS(payload_keys) };
 const struct json_table rest_payload_table = { JSON_TABLE(struct payload_settings, payload_keys) };
 
 /* --- strict_mode_config ----------------------------------------------------------------------- */
@@ -174,6 +191,11 @@ const struct json_table rest_payload_table = { JSON_TABLE(struct payload_setting
 static const struct json_key length_keys[] = {
     { JSON_KEEP_U64("max_vectors", struct length_settings, vectors_max, 1, STRICT_UNLIMITED - 1) },
     { JSON_KEEP_U64("max_length", struct length_settings, indices_max, 1, STRICT_UNLIMITED - 1) },
+};
+static const struct json_type length_type = {
+    .name = "VectorLimits",
+    JSON_KEYS(length_keys),
+    .is_closed = true,
 };
 static const struct json_table length_table = { JSON_TABLE(struct length_settings, length_keys),
                                                 .closed = true };
@@ -187,8 +209,10 @@ static const struct json_key strict_keys[] = {
     { JSON_KEEP_BOOL("unindexed_filtering_update", struct limit_settings, unindexed_writes) },
     { JSON_KEEP_NUMBER("search_max_oversampling", struct limit_settings, oversampling_max) },
     { SETTINGS_KEEP_LENGTHS("multivector_config", struct limit_settings, multivectors,
-                            length_table) },
-    { SETTINGS_KEEP_LENGTHS("sparse_config", struct limit_settings, sparse, length_table) },
+                            length_table),
+      .type = JSON_MAP_OF(&length_type) },
+    { SETTINGS_KEEP_LENGTHS("sparse_config", struct limit_settings, sparse, length_table),
+      .type = JSON_MAP_OF(&length_type) },
     { LIMIT("max_query_limit", STRICT_QUERY_LIMIT, 1) },
     { LIMIT("max_timeout", STRICT_TIMEOUT_S, 1) },
     { LIMIT("search_max_hnsw_ef", STRICT_HNSW_EF, 0) },
@@ -204,6 +228,12 @@ static const struct json_key strict_keys[] = {
                     max[STRICT_MEMORY_PERCENT], 1, 100) },
     { LIMIT("read_rate_limit", STRICT_READ_RATE, 1) },
     { LIMIT("write_rate_limit", STRICT_WRITE_RATE, 1) },
+};
+const struct json_type qdrant_strict_type = {
+    .name = "StrictModeConfig",
+    .description = "The limits of a collection.",
+    JSON_KEYS(strict_keys),
+    .is_closed = true,
 };
 const struct json_table rest_strict_table = { JSON_TABLE(struct limit_settings, strict_keys),
                                               .closed = true };
@@ -229,5 +259,10 @@ static const struct json_key own_keys[] = {
     { JSON_KEEP_U64("nprobe", struct tuning_settings, nprobe, 1, INDEX_NLIST_MAX) },
     { JSON_KEEP_U64("ef", struct tuning_settings, ef, 1, INDEX_EF_MAX) },
     { JSON_KEEP_U64("seal_rows", struct tuning_settings, seal_rows, 1, INDEX_ROWS_MAX) },
+};
+const struct json_type qdrant_tuning_type = {
+    .name = "ShoalConfig",
+    .description = "The choice of index and codec, which Qdrant's API does not have.",
+    JSON_KEYS(own_keys),
 };
 const struct json_table rest_own_table = { JSON_TABLE(struct tuning_settings, own_keys) };

@@ -3,6 +3,7 @@
 #ifndef SHOAL_SERVER_FRONT_QDRANT_SETTINGS_TABLES_H
 #define SHOAL_SERVER_FRONT_QDRANT_SETTINGS_TABLES_H
 
+#include "server/front/qdrant/schemas.h"
 #include "server/front/qdrant/settings.h"
 
 /* As rest_settings_read, for a collection whose shards have so many replicas. What was asked for

@@ -4,6 +4,7 @@
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/resharding.h"
+#include "server/front/qdrant/schemas.h"
 #include "server/front/qdrant/transfers.h"
 
 #include <string.h>
@@ -87,23 +88,30 @@ static enum shoal_err take_state(struct json_reader *r, struct json_value v, voi
                : err_set(r->why, SHOAL_EUNSUPPORTED, "only \"Active\" is supported yet");
 }
 
+static const struct json_key body_keys[] = {
+    { JSON_BY("shard_key", take_key), .type = &request_one_shard_key_type },
+    { JSON_TO_U32("shards_number", struct key_body, shards, 1, COLLECTION_SHARDS_MAX - 1) },
+    { JSON_TO_U32("shard_number", struct key_body, shards, 1, COLLECTION_SHARDS_MAX - 1) },
+    { JSON_TO_U64("replication_factor", struct key_body, replicas, 1, UINT64_MAX) },
+    { JSON_BY("placement", take_placement), .type = JSON_ARRAY_OF(&json_u64_type),
+      .description = "The nodes for its shards." },
+    { JSON_BY("initial_state", take_state), .type = JSON_ENUM("Active") },
+};
+const struct json_type qdrant_shard_key_body_type = {
+    .name = "ShardKeyRequest",
+    JSON_KEYS(body_keys),
+    .required = JSON_NAMES("shard_key"),
+};
+
 /* The key is the caller's to free, also after a failure. */
 static enum shoal_err read_body(struct json_value v, struct key_body *out, struct errbuf *why)
 {
-    static const struct json_key keys[] = {
-        { JSON_BY("shard_key", take_key) },
-        { JSON_TO_U32("shards_number", struct key_body, shards, 1, COLLECTION_SHARDS_MAX - 1) },
-        { JSON_TO_U32("shard_number", struct key_body, shards, 1, COLLECTION_SHARDS_MAX - 1) },
-        { JSON_TO_U64("replication_factor", struct key_body, replicas, 1, UINT64_MAX) },
-        { JSON_BY("placement", take_placement) },
-        { JSON_BY("initial_state", take_state) },
-    };
     struct json_reader r = { .why = why, .manner = JSON_OF_SETTINGS };
     *out = (struct key_body){ .shards = 0 };
     if (json_kind(v) != JSON_OBJECT) {
         return json_at(&r, json_wrong(&r, v, "an object"), SLICE_LIT("body"));
     }
-    enum shoal_err rc = JSON_READ(&r, v, keys, out);
+    enum shoal_err rc = JSON_READ(&r, v, body_keys, out);
     if (rc != SHOAL_OK || out->key != NULL) {
         return rc;
     }

@@ -7,6 +7,7 @@
 
 #include "server/catalog/refusals.h"
 #include "server/front/qdrant/parse.h"
+#include "server/front/qdrant/schemas.h"
 #include "server/service/request.h"
 
 /* --- values --------------------------------------------------------------------------------- */
@@ -23,11 +24,15 @@ json_take_fn rest_take_names; /* of vectors: a uint32_t with a bit for each */
 json_take_fn rest_take_ids; /* a struct rest_ids */
 
 /* Entries of tables of keys for these. */
-#define REST_TO_LIMIT(key, s, member) JSON_TO(uint32_t, key, s, member, rest_take_limit)
-#define REST_TO_PATH(key, s, member) JSON_TO(struct slice, key, s, member, rest_take_path)
-#define REST_TO_SELECT(key, s, member) \
-    JSON_TO(struct rest_select, key, s, member, rest_take_with_payload)
-#define REST_TO_SPACES(key, s, member) JSON_TO(uint32_t, key, s, member, rest_take_with_vector)
+#define REST_TO_LIMIT(key, s, member) \
+    JSON_TO(uint32_t, key, s, member, rest_take_limit), .type = &qdrant_limit_type
+#define REST_TO_PATH(key, s, member) \
+    JSON_TO(struct slice, key, s, member, rest_take_path), .type = &filter_path_type
+#define REST_TO_SELECT(key, s, member)                                   \
+    JSON_TO(struct rest_select, key, s, member, rest_take_with_payload), \
+        .type = &qdrant_with_payload_type
+#define REST_TO_SPACES(key, s, member) \
+    JSON_TO(uint32_t, key, s, member, rest_take_with_vector), .type = &qdrant_with_vector_type
 
 /* --- vectors -------------------------------------------------------------------------------- */
 

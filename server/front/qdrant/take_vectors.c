@@ -59,16 +59,25 @@ static enum shoal_err keep_bm25(struct json_reader *r, struct json_value v, bool
     return rc == SHOAL_OK ? bm25_vector(&m, text, query, r->arena, out, len, r->why) : rc;
 }
 
+static const struct json_key document_keys[] = {
+    { JSON_TO_TEXT("text", struct text_vector, text), .required = true },
+    { JSON_TO_TEXT("model", struct text_vector, model), .required = true,
+      .description = "A model that the server runs, or `qdrant/bm25` for a sparse vector." },
+    { JSON_BY("options", json_take_object_hint), .type = &json_object_type,
+      .description =
+          "For BM25: `k`, `b`, `avg_len`, `language`, and the parameters of a text index." },
+};
+const struct json_type qdrant_text_vector_type = {
+    .name = "TextVector",
+    .description = "A text that the server turns into a vector.",
+    JSON_KEYS(document_keys),
+};
+
 /* Its row is filled when the whole body is understood. The text lives as long as the body. An
  * embedder makes one vector of a text: a multivector is that one alone. */
 static enum shoal_err keep_document(struct json_reader *r, struct json_value v, uint32_t space,
                                     const float **out, uint32_t *len)
 {
-    static const struct json_key keys[] = {
-        { JSON_TO_TEXT("text", struct text_vector, text), .required = true },
-        { JSON_TO_TEXT("model", struct text_vector, model), .required = true },
-        { JSON_BY("options", json_take_object_hint) },
-    };
     struct rest_documents *all = rest_scope(r)->documents;
     const struct space *of = &rest_scope(r)->schema->spaces[space];
     if (all == NULL) {
@@ -89,7 +98,7 @@ static enum shoal_err keep_document(struct json_reader *r, struct json_value v, 
     all->last = d;
     *out = row;
     *len = of->kind == VECTOR_MULTI ? of->dim : 0;
-    return JSON_READ(r, v, keys, d);
+    return JSON_READ(r, v, document_keys, d);
 }
 
 static enum shoal_err report_no_number(struct json_reader *r, struct json_value array)

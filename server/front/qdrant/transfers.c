@@ -4,6 +4,7 @@
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/refusals.h"
+#include "server/front/qdrant/schemas.h"
 
 #include <inttypes.h>
 
@@ -120,23 +121,32 @@ static enum shoal_err take_method(struct json_reader *r, struct json_value v, vo
         JSON_TO_U64(key, struct transfer, member, 1, UINT64_MAX), .required = true \
     }
 
+static const struct json_key transfer_keys[] = {
+    SHARD_ID,
+    NODE_ID("from_peer_id", from),
+    NODE_ID("to_peer_id", to),
+    { .name = "to_shard_id" },
+    { JSON_BY("method", take_method), .type = &json_slice_type,
+      .description = "It has no effect." },
+};
+const struct json_type qdrant_transfer_type = { .name = "ShardTransferRequest",
+                                                JSON_KEYS(transfer_keys) };
+
 static enum shoal_err read_transfer(struct json_reader *r, struct json_value v,
                                     struct transfer *out)
 {
-    static const struct json_key keys[] = {
-        SHARD_ID,
-        NODE_ID("from_peer_id", from),
-        NODE_ID("to_peer_id", to),
-        { .name = "to_shard_id" },
-        { JSON_BY("method", take_method) },
-    };
-    return JSON_READ(r, v, keys, out);
+    return JSON_READ(r, v, transfer_keys, out);
 }
+
+static const struct json_key drop_keys[] = {
+    SHARD_ID,
+    NODE_ID("peer_id", from),
+};
+const struct json_type qdrant_drop_replica_type = { JSON_KEYS(drop_keys) };
 
 static enum shoal_err read_drop(struct json_reader *r, struct json_value v, struct transfer *out)
 {
-    static const struct json_key keys[] = { SHARD_ID, NODE_ID("peer_id", from) };
-    return JSON_READ(r, v, keys, out);
+    return JSON_READ(r, v, drop_keys, out);
 }
 
 struct transfer_kind {

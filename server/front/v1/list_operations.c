@@ -1,13 +1,14 @@
 /* The operation that describes all others, each with the types in which its route speaks. */
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
+#include "server/front/v1/typed.h"
 
 static const char *const right_words[] = {
     [NEEDS_UNSAID] = "unsaid", [NEEDS_NOTHING] = "none",          [NEEDS_READ] = "read",
     [NEEDS_WRITE] = "write",   [NEEDS_WHOLE] = "read_collection", [NEEDS_INDEX] = "index",
     [NEEDS_MANAGE] = "manage", [NEEDS_OPERATOR] = "operator",     NULL
 };
-static const struct json_type right_type = { JSON_WORD_TYPE(right_words) };
+const struct json_type rest_right_type = { JSON_WORD_TYPE(right_words) };
 
 static void write_options(struct json_writer *w, const void *value)
 {
@@ -48,7 +49,7 @@ static const struct json_key operation_keys[] = {
     { JSON_OUT("name", struct operation, name) },
     { JSON_OUT("method", struct operation, method) },
     { JSON_OUT("path", struct operation, path) },
-    { JSON_OUT_AS("right", struct operation, right, right_type) },
+    { JSON_OUT_AS("right", struct operation, right, rest_right_type) },
     { JSON_OUT_AS("options", struct operation, options, options_type) },
     { JSON_OUT_POINTER(NULL, struct operation, handler, handler_type), .if_empty = JSON_LEFT_OUT },
 };

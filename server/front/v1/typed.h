@@ -8,4 +8,7 @@
 /* Runs the operation's handler on a request that the route has decoded, and writes its reply. */
 SHOAL_MUST_CHECK enum shoal_err rest_reply(struct rest_call *call, const void *request);
 
+/* An enum caller_need. */
+extern const struct json_type rest_right_type;
+
 #endif

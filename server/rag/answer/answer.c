@@ -46,8 +46,9 @@ static const struct json_key sentence_keys[] = {
     { JSON_OUT("support", struct answer_sentence, support) },
     { JSON_OUT("quote", struct answer_sentence, quote) },
 };
-static const struct json_type sentence_type = { JSON_OBJECT_TYPE(struct answer_sentence,
-                                                                 sentence_keys) };
+static const struct json_type sentence_type = {
+    .name = "Sentence", JSON_OBJECT_TYPE(struct answer_sentence, sentence_keys)
+};
 
 static const struct json_key citations_keys[] = {
     { JSON_OUT_LIST("citations", struct answer, citations, citations_len, passage_citation_type) },
@@ -99,7 +100,8 @@ static const struct json_key trace_keys[] = {
     { JSON_OUT_LIST("candidates", struct trace_step, candidates, candidates_len, candidate_type),
       .if_empty = JSON_LEFT_OUT },
 };
-static const struct json_type trace_type = { JSON_OBJECT_TYPE(struct trace_step, trace_keys) };
+static const struct json_type trace_type = { .name = "AnswerStep",
+                                             JSON_OBJECT_TYPE(struct trace_step, trace_keys) };
 
 /* --- the end ---------------------------------------------------------------------------------- */
 
@@ -109,7 +111,8 @@ static const struct json_key evidence_keys[] = {
     { JSON_OUT("words", struct evidence, words) },
     { JSON_OUT("words_sure", struct evidence, confidence) },
 };
-static const struct json_type evidence_type = { JSON_OBJECT_TYPE(struct evidence, evidence_keys) };
+static const struct json_type evidence_type = { .name = "Evidence",
+                                                JSON_OBJECT_TYPE(struct evidence, evidence_keys) };
 
 static const struct json_key timings_keys[] = {
     { JSON_OUT_AS(NULL, struct answer, passages, passages_timings_type) },
@@ -121,7 +124,8 @@ static const struct json_key timings_keys[] = {
     { JSON_OUT("tokens", struct answer, generation.generated_tokens) },
     { JSON_OUT("tokens_per_second", struct answer, tokens_per_second) },
 };
-static const struct json_type timings_type = { JSON_OBJECT_TYPE(struct answer, timings_keys) };
+static const struct json_type timings_type = { .name = "AnswerTimings",
+                                               JSON_OBJECT_TYPE(struct answer, timings_keys) };
 
 static const char *const verdict_words[] = { "no_answer", "unverified", "conflicting", "verified",
                                              NULL };
@@ -155,7 +159,8 @@ static const struct json_key answer_keys[] = {
     { JSON_OUT_BY(NULL, citations_part) },
     { JSON_OUT_BY(NULL, done_part) },
 };
-const struct json_type answer_type = { JSON_OBJECT_TYPE(struct answer, answer_keys) };
+const struct json_type answer_type = { .name = "Answer",
+                                       JSON_OBJECT_TYPE(struct answer, answer_keys) };
 
 static const struct json_key token_keys[] = { { JSON_OUT("text", struct answer_event, token) } };
 static const struct json_type token_type = { JSON_OBJECT_TYPE(struct answer_event, token_keys) };

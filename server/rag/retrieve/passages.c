@@ -357,7 +357,8 @@ static const struct json_key box_keys[] = {
     { JSON_OUT("right", struct passage_box, right) },
     { JSON_OUT("bottom", struct passage_box, bottom) },
 };
-static const struct json_type box_type = { JSON_OBJECT_TYPE(struct passage_box, box_keys) };
+static const struct json_type box_type = { .name = "Box",
+                                           JSON_OBJECT_TYPE(struct passage_box, box_keys) };
 
 static const struct json_key place_keys[] = {
     { JSON_OUT("number", struct passage, number) },
@@ -383,13 +384,15 @@ static const struct json_key passage_keys[] = {
     { JSON_OUT("text", struct passage, text) },
     { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT },
 };
-const struct json_type passage_type = { JSON_OBJECT_TYPE(struct passage, passage_keys) };
+const struct json_type passage_type = { .name = "Passage",
+                                        JSON_OBJECT_TYPE(struct passage, passage_keys) };
 
 static const struct json_key citation_keys[] = {
     { JSON_OUT_BY(NULL, place_type) },
     { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT },
 };
-const struct json_type passage_citation_type = { JSON_OBJECT_TYPE(struct passage, citation_keys) };
+const struct json_type passage_citation_type = { .name = "Citation",
+                                                 JSON_OBJECT_TYPE(struct passage, citation_keys) };
 
 static void write_ms(struct json_writer *w, const void *ns)
 {
@@ -415,7 +418,8 @@ static const struct json_key timings_keys[] = {
     { JSON_OUT_AS("rank_ms", struct passages, rank_ns, passages_ms_type) },
     { JSON_OUT_LIST("shards", struct passages, shards, shards_len, shard_type) },
 };
-const struct json_type passages_timings_type = { JSON_OBJECT_TYPE(struct passages, timings_keys) };
+const struct json_type passages_timings_type = { .name = "SearchTimings",
+                                                 JSON_OBJECT_TYPE(struct passages, timings_keys) };
 
 static const struct json_key passages_keys[] = {
     { JSON_OUT_ARRAY("passages", struct passages, list, len, passage_type) },

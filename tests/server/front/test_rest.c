@@ -50,6 +50,17 @@ static void test_an_unknown_path_is_told_in_the_form_of_its_api(void **state)
     assert_has(r, "\"error\":{\"message\":\"no such path");
 }
 
+static void test_a_path_with_v1_forgotten_or_added_gets_a_hint(void **state)
+{
+    struct rest_fixture *f = *state;
+    struct http_reply r = ask(f, "POST /chat/completions", "{}");
+    assert_status(r, 404);
+    assert_has(r, "no such path: /chat/completions; did you mean /v1/chat/completions?");
+    assert_has(ask(f, "POST /collections/a/ask", "{}"), "did you mean /v1/collections/{c}/ask?");
+    assert_has(ask(f, "GET /v1/api/tags", ""), "did you mean /api/tags?");
+    assert_has(ask(f, "GET /v1", ""), "no such path: /v1\"");
+}
+
 static void test_a_wrong_method_names_the_right_ones(void **state)
 {
     struct rest_fixture *f = *state;
@@ -464,6 +475,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH(test_an_unknown_path_is_told_in_the_form_of_its_api),
+        WITH(test_a_path_with_v1_forgotten_or_added_gets_a_hint),
         WITH(test_a_wrong_method_names_the_right_ones),
         WITH(test_a_route_that_is_not_built_says_what_it_would_be),
         WITH(test_arguments_are_checked_before_the_handler_runs),

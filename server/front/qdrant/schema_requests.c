@@ -1,0 +1,253 @@
+/* The schemas of the values that are parsed by hand, without a table of keys. */
+#include "server/front/qdrant/schemas.h"
+
+#include "server/front/http/upload.h"
+
+/* --- points ----------------------------------------------------------------------------------- */
+
+const struct json_type qdrant_limit_type = { .schema = "{\"type\":\"integer\",\"minimum\":1}" };
+const struct json_type qdrant_share_type = {
+    .schema = "{\"type\":\"number\",\"minimum\":0,\"maximum\":1}"
+};
+const struct json_type qdrant_ids_type = { .items = &request_id_type };
+const struct json_type qdrant_payload_type = { .name = "Payload",
+                                               .schema = "{\"type\":\"object\"}" };
+
+static const struct json_type paths_type = { .items = &filter_path_type };
+const struct json_type qdrant_with_payload_type = {
+    .name = "WithPayload",
+    .description = "The whole payload, none of it, or the paths that are wanted or not wanted.",
+    JSON_CHOICES(&json_bool_type, &paths_type, JSON_OBJECT_OF({ JSON_HAS("include", &paths_type) }),
+                 JSON_OBJECT_OF({ JSON_HAS("exclude", &paths_type) })),
+};
+const struct json_type qdrant_with_vector_type = {
+    .name = "WithVector",
+    .description = "All vectors, none, or those with these names.",
+    JSON_CHOICES(&json_bool_type, JSON_ARRAY_OF(&json_slice_type)),
+};
+
+static const struct json_type numbers_type = { .items = &json_f32_type };
+static const struct json_type sparse_vector_type = {
+    .name = "SparseVector",
+    JSON_MEMBERS({ JSON_HAS("indices", JSON_ARRAY_OF(&json_u64_type)) },
+                 { JSON_HAS("values", &numbers_type) }),
+};
+const struct json_type qdrant_vector_type = {
+    .name = "Vector",
+    .description = "A dense vector, a multivector or a sparse vector. A request may give a text.",
+    JSON_CHOICES(&numbers_type, JSON_ARRAY_OF(&numbers_type), &sparse_vector_type,
+                 &qdrant_text_vector_type),
+};
+const struct json_type qdrant_vectors_type = {
+    .name = "Vectors",
+    .description = "The vector without a name, or vectors by their names.",
+    JSON_CHOICES(&qdrant_vector_type, JSON_MAP_OF(&qdrant_vector_type)),
+};
+const struct json_type qdrant_input_type = {
+    .name = "VectorInput",
+    .description = "A vector, or the id of the point that has it.",
+    JSON_CHOICES(&qdrant_vector_type, &request_id_type),
+};
+
+/* --- formulas --------------------------------------------------------------------------------- */
+
+static const struct json_type expression_type;
+
+static const struct json_key decay_keys[] = {
+    { JSON_HAS("x", &expression_type) },
+    { JSON_MAY_HAVE("target", &expression_type) },
+    { JSON_MAY_HAVE("scale", &json_f32_type) },
+    { JSON_MAY_HAVE("midpoint", &json_f32_type) },
+};
+static const struct json_type decay_type = { .name = "Decay", JSON_KEYS(decay_keys) };
+
+static const struct json_key operator_keys[] = {
+    { JSON_MAY_HAVE("sum", JSON_ARRAY_OF(&expression_type)) },
+    { JSON_MAY_HAVE("mult", JSON_ARRAY_OF(&expression_type)) },
+    { JSON_MAY_HAVE("max", JSON_ARRAY_OF(&expression_type)) },
+    { JSON_MAY_HAVE("min", JSON_ARRAY_OF(&expression_type)) },
+    { JSON_MAY_HAVE("neg", &expression_type) },
+    { JSON_MAY_HAVE("abs", &expression_type) },
+    { JSON_MAY_HAVE("sqrt", &expression_type) },
+    { JSON_MAY_HAVE("exp", &expression_type) },
+    { JSON_MAY_HAVE("ln", &expression_type) },
+    { JSON_MAY_HAVE("log10", &expression_type) },
+    { JSON_MAY_HAVE("acosh", &expression_type) },
+    { JSON_MAY_HAVE("div", JSON_OBJECT_OF({ JSON_HAS("left", &expression_type) },
+                                          { JSON_HAS("right", &expression_type) },
+                                          { JSON_MAY_HAVE("by_zero_default", &json_f32_type) })) },
+    { JSON_MAY_HAVE("pow", JSON_OBJECT_OF({ JSON_HAS("base", &expression_type) },
+                                          { JSON_HAS("exponent", &expression_type) })) },
+    { JSON_MAY_HAVE("lin_decay", &decay_type) },
+    { JSON_MAY_HAVE("exp_decay", &decay_type) },
+    { JSON_MAY_HAVE("gauss_decay", &decay_type) },
+    { JSON_MAY_HAVE("geo_distance", JSON_OBJECT_OF({ JSON_HAS("origin", &filter_location_type) },
+                                                   { JSON_HAS("to", &filter_path_type) })) },
+    { JSON_MAY_HAVE("datetime_key", &filter_path_type) },
+    { JSON_MAY_HAVE("datetime", &json_slice_type) },
+};
+static const struct json_type operator_type = {
+    .name = "Operator",
+    .description = "It has exactly one of these.",
+    .is_closed = true,
+    JSON_KEYS(operator_keys),
+};
+static const struct json_type expression_type = {
+    .name = "Expression",
+    .description = "A number, `$score`, a path into the payload, an operator, or a condition, "
+                   "which counts as 1 or 0.",
+    JSON_CHOICES(&json_f32_type, &json_slice_type, &operator_type, &filter_condition_type),
+};
+const struct json_type qdrant_formula_type = {
+    .name = "FormulaQuery",
+    .description = "Scores the points of the prefetches anew. `defaults` stand in for the values "
+                   "that a payload lacks.",
+    JSON_MEMBERS({ JSON_HAS("formula", &expression_type) },
+                 { JSON_MAY_HAVE("defaults", &json_object_type) }),
+};
+
+/* --- payload indexes -------------------------------------------------------------------------- */
+
+const struct json_type qdrant_field_kind_type = {
+    .name = "FieldType",
+    .words = JSON_NAMES("keyword", "integer", "float", "bool", "datetime", "geo", "uuid", "text"),
+};
+
+static const struct json_type stopwords_type = {
+    JSON_MEMBERS({ JSON_MAY_HAVE("languages", JSON_ARRAY_OF(&json_slice_type)) },
+                 { JSON_MAY_HAVE("custom", JSON_ARRAY_OF(&json_slice_type)) }),
+};
+static const struct json_type stemmer_type = {
+    JSON_MEMBERS({ JSON_HAS("type", JSON_ENUM("snowball", "none")) },
+                 { JSON_MAY_HAVE("language", &json_slice_type) }),
+};
+static const struct json_type scoring_type = { JSON_MEMBERS(
+    { JSON_MAY_HAVE("type", JSON_ENUM("bm25")) }) };
+
+/* A collection's info shows a definition as it was given, with its nulls. */
+#define PARAMETER(key, of, types) JSON_MAY_HAVE(key, JSON_OR_NULL(of)), .description = (types)
+static const struct json_key field_params_keys[] = {
+    { JSON_HAS("type", &qdrant_field_kind_type) },
+    { PARAMETER("on_disk", &json_bool_type, NULL) },
+    { PARAMETER("memory", &json_raw_type, NULL) },
+    { PARAMETER("enable_hnsw", &json_bool_type, NULL) },
+    { PARAMETER("nested", &json_raw_type, "It has no effect.") },
+    { PARAMETER("is_tenant", &json_bool_type, "For `keyword` and `uuid`.") },
+    { PARAMETER("prefix", &json_bool_type, "For `keyword`.") },
+    { PARAMETER("is_principal", &json_bool_type, "For `integer`, `float` and `datetime`.") },
+    { PARAMETER("lookup", &json_bool_type, "For `integer`.") },
+    { PARAMETER("range", &json_bool_type, "For `integer`.") },
+    { PARAMETER("tokenizer", JSON_ENUM("word", "whitespace", "prefix", "multilingual"),
+                "For `text`, like all below.") },
+    { PARAMETER("lowercase", &json_bool_type, NULL) },
+    { PARAMETER("ascii_folding", &json_bool_type, NULL) },
+    { PARAMETER("min_token_len", &json_u32_type, NULL) },
+    { PARAMETER("max_token_len", &json_u32_type, NULL) },
+    { PARAMETER("phrase_matching", &json_bool_type, NULL) },
+    { PARAMETER("stopwords", JSON_ANY_OF(&json_slice_type, &stopwords_type), NULL) },
+    { PARAMETER("stemmer", &stemmer_type, NULL) },
+    { PARAMETER("scoring", JSON_ANY_OF(&json_bool_type, &scoring_type), NULL) },
+};
+const struct json_type qdrant_field_params_type = { .name = "FieldIndexParams",
+                                                    JSON_KEYS(field_params_keys) };
+const struct json_type qdrant_field_schema_type = { JSON_CHOICES(&qdrant_field_kind_type,
+                                                                 &qdrant_field_params_type) };
+
+/* --- collections ------------------------------------------------------------------------------ */
+
+const struct json_type qdrant_vectors_config_type = {
+    .name = "VectorsConfig",
+    .description = "The vector without a name, or vectors by their names.",
+    JSON_CHOICES(&qdrant_dense_type, JSON_MAP_OF(&qdrant_dense_type)),
+};
+
+static const struct json_key embedder_keys[] = {
+    { JSON_MAY_HAVE("query_prefix", JSON_OR_NULL(&json_slice_type)) },
+    { JSON_MAY_HAVE("passage_prefix", JSON_OR_NULL(&json_slice_type)) },
+    { JSON_MAY_HAVE("fingerprint", JSON_OR_NULL(&json_slice_type)) },
+};
+const struct json_type qdrant_embedder_type = { .name = "EmbedderConfig",
+                                                JSON_KEYS(embedder_keys) };
+
+static const struct json_key params_change_keys[] = {
+    { JSON_MAY_HAVE("replication_factor", &qdrant_limit_type) },
+    { JSON_MAY_HAVE("write_consistency_factor", &qdrant_limit_type) },
+    { JSON_MAY_HAVE("on_disk_payload", &json_bool_type) },
+    { JSON_MAY_HAVE("read_fan_out_factor", &json_u64_type) },
+    { JSON_MAY_HAVE("read_fan_out_delay_ms", &json_u64_type) },
+    { JSON_MAY_HAVE("payload", &qdrant_payload_config_type) },
+};
+static const struct json_key change_keys[] = {
+    { JSON_MAY_HAVE("vectors", JSON_MAP_OF(&qdrant_dense_change_type)),
+      .description = "By name; the vector without one is `\"\"`." },
+    { JSON_MAY_HAVE("sparse_vectors", JSON_MAP_OF(&qdrant_sparse_type)) },
+    { JSON_MAY_HAVE("params", JSON_TYPE(.is_closed = true, JSON_KEYS(params_change_keys))) },
+    { JSON_MAY_HAVE("hnsw_config", &qdrant_hnsw_type) },
+    { JSON_MAY_HAVE("optimizers_config", &qdrant_optimizers_type) },
+    { JSON_MAY_HAVE("quantization_config", &qdrant_codes_or_none_type) },
+    { JSON_MAY_HAVE("strict_mode_config", &qdrant_strict_type) },
+    { JSON_MAY_HAVE("metadata", &json_object_type) },
+    { JSON_MAY_HAVE("shoal", &qdrant_tuning_type) },
+    { JSON_MAY_HAVE("embedder_config", &qdrant_embedder_type) },
+    { JSON_MAY_HAVE("local_only", &json_bool_type) },
+};
+const struct json_type qdrant_settings_change_type = { JSON_KEYS(change_keys) };
+
+const struct json_type qdrant_new_vector_type = {
+    .description = "It has one of these.",
+    JSON_MEMBERS({ JSON_MAY_HAVE("dense", &qdrant_dense_type) },
+                 { JSON_MAY_HAVE("sparse", &qdrant_sparse_type) }),
+};
+
+static const struct json_key action_keys[] = {
+    { JSON_MAY_HAVE("create_alias", &qdrant_alias_type) },
+    { JSON_MAY_HAVE("delete_alias", JSON_OBJECT_OF({ JSON_HAS("alias_name", &json_slice_type) })) },
+    { JSON_MAY_HAVE("rename_alias",
+                    JSON_OBJECT_OF({ JSON_HAS("old_alias_name", &json_slice_type) },
+                                   { JSON_HAS("new_alias_name", &json_slice_type) })) },
+};
+static const struct json_type action_type = {
+    .name = "AliasAction",
+    .description = "It has exactly one of these.",
+    JSON_KEYS(action_keys),
+};
+const struct json_type qdrant_alias_type = {
+    .name = "Alias",
+    JSON_MEMBERS({ JSON_HAS("alias_name", &json_slice_type) },
+                 { JSON_HAS("collection_name", &json_slice_type) }),
+};
+const struct json_type qdrant_alias_changes_type = { JSON_MEMBERS(
+    { JSON_HAS("actions", JSON_ARRAY_OF(&action_type)) }) };
+
+/* --- snapshots and the cluster ---------------------------------------------------------------- */
+
+static const struct json_key recover_keys[] = {
+    { JSON_HAS("location", &json_slice_type),
+      .description = "A `file://` address in the server's directory of snapshots." },
+    { JSON_MAY_HAVE("checksum", &json_slice_type), .description = "The file's SHA-256." },
+    { JSON_MAY_HAVE("priority", JSON_ENUM("no_sync", "snapshot", "replica")) },
+};
+const struct json_type qdrant_recover_type = { JSON_KEYS(recover_keys) };
+
+static const struct json_type file_type = { .schema =
+                                                "{\"type\":\"string\",\"format\":\"binary\"}" };
+const struct json_type qdrant_upload_type = { JSON_MEMBERS(
+    { JSON_HAS(REST_UPLOAD_FIELD, &file_type) }) };
+
+static const struct json_key cluster_change_keys[] = {
+    { JSON_MAY_HAVE("move_shard", &qdrant_transfer_type) },
+    { JSON_MAY_HAVE("replicate_shard", &qdrant_transfer_type) },
+    { JSON_MAY_HAVE("abort_transfer", &qdrant_transfer_type) },
+    { JSON_MAY_HAVE("drop_replica", &qdrant_drop_replica_type) },
+    { JSON_MAY_HAVE("create_sharding_key", &qdrant_shard_key_body_type) },
+    { JSON_MAY_HAVE("drop_sharding_key", &qdrant_shard_key_body_type) },
+    { JSON_MAY_HAVE("start_resharding", &qdrant_resharding_type) },
+    { JSON_MAY_HAVE("abort_resharding", &json_object_type) },
+};
+const struct json_type qdrant_cluster_change_type = { .description = "It has one of these.",
+                                                      JSON_KEYS(cluster_change_keys) };
+
+const struct json_type qdrant_quota_config_type = {
+    .name = "QuotaConfig",
+    JSON_MEMBERS({ JSON_MAY_HAVE("enabled", JSON_TYPE(.schema = "{\"const\":false}")) }),
+};

@@ -1,0 +1,198 @@
+#include "server/front/v1/openapi_parameters.h"
+
+#include "server/service/request.h"
+#include "wire/session.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+struct parameter {
+    const char *name;
+    const struct json_type *type;
+    const char *description;
+    const char *example; /* as JSON; may be NULL */
+};
+
+static const struct json_type name_type = { .schema = "{\"type\":\"string\",\"minLength\":1}" };
+static const struct json_type from_0_type = { .schema = "{\"type\":\"integer\",\"minimum\":0}" };
+static const struct json_type from_1_type = { .schema = "{\"type\":\"integer\",\"minimum\":1}" };
+
+static void put_parameter(struct json_writer *w, const char *place, const char *name,
+                          const struct parameter *p, struct json_components *components)
+{
+    json_begin_object(w);
+    json_member_str(w, "name", name);
+    json_member_str(w, "in", place);
+    if (strcmp(place, "path") == 0) {
+        json_member_bool(w, "required", true);
+    }
+    if (p->description != NULL) {
+        json_member_str(w, "description", p->description);
+    }
+    json_key(w, "schema");
+    json_schema_write(w, p->type, components);
+    if (p->example != NULL) {
+        json_member_raw(w, "example", slice_from_str(p->example));
+    }
+    json_end_object(w);
+}
+
+/* --- the path --------------------------------------------------------------------------------- */
+
+/* The segment before a part in braces says what that part is. */
+static const struct {
+    const char *after;
+    struct parameter parameter;
+} parts[] = {
+    { "collections",
+      { "collection", &name_type, "The collection's name, or an alias.", "\"books\"" } },
+    { "points", { "id", &request_id_type, NULL, "1" } },
+    { "index", { "field", &name_type, "The path of a payload field.", "\"year\"" } },
+    { "vectors", { "name", &name_type, "The vector's name.", "\"title\"" } },
+    { "snapshots", { "snapshot", &name_type, NULL, NULL } },
+    { "shards", { "shard", &from_0_type, NULL, "0" } },
+    { "peer", { "peer", &from_1_type, "The node's id.", NULL } },
+    { "tenants", { "tenant", &name_type, NULL, "\"ada\"" } },
+    { "keys", { "key", &name_type, "The key's id.", NULL } },
+    { "documents",
+      { "id", &name_type, "The document's id, with its slashes as `%2F`.", "\"harbour.md\"" } },
+    { "files",
+      { "id", &name_type, "The document's id, with its slashes as `%2F`.", "\"harbour.md\"" } },
+    { "pages", { "page", &from_1_type, NULL, "1" } },
+    { "models", { "model", &name_type, NULL, NULL } },
+};
+
+struct path_reader {
+    const char *rest;
+    struct slice segment;
+    bool is_parameter;
+    struct parameter parameter; /* if the segment is one; it may point to `own_name` */
+    char own_name[32];
+};
+
+/* A part in braces that the table above lacks keeps its name, and is any text. */
+static bool next_segment(struct path_reader *r)
+{
+    const struct slice before = r->segment;
+    if (*r->rest == '\0') {
+        return false;
+    }
+    r->segment = slice_make(r->rest + 1, strcspn(r->rest + 1, "/"));
+    r->rest += 1 + r->segment.len;
+    r->is_parameter = r->segment.len > 0 && r->segment.data[0] == '{';
+    if (!r->is_parameter) {
+        return true;
+    }
+    (void)snprintf(r->own_name, sizeof(r->own_name), "%.*s", (int)r->segment.len - 2,
+                   r->segment.data + 1);
+    r->parameter = (struct parameter){ .name = r->own_name, .type = &name_type };
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+        if (slice_is(before, parts[i].after)) {
+            r->parameter = parts[i].parameter;
+        }
+    }
+    return true;
+}
+
+void openapi_print_path(const struct operation *operation, char out[OPENAPI_PATH_MAX])
+{
+    size_t len = 0;
+    for (struct path_reader r = { .rest = operation->path }; next_segment(&r);) {
+        const size_t room = OPENAPI_PATH_MAX - len;
+        const int n = r.is_parameter
+                          ? snprintf(out + len, room, "/{%s}", r.parameter.name)
+                          : snprintf(out + len, room, "/%.*s", (int)r.segment.len, r.segment.data);
+        assert(n > 0 && (size_t)n < room);
+        len += (size_t)n;
+    }
+}
+
+/* --- the query and the header ----------------------------------------------------------------- */
+
+static_assert(CALL_TIMEOUT_S_MAX == 3600, "timeout_type has this number");
+static const struct json_type timeout_type = {
+    .schema = "{\"type\":\"integer\",\"minimum\":1,\"maximum\":3600}"
+};
+
+/* These stand in the order of option_names, which has their names. */
+static const struct parameter options[] = {
+    { .type = &json_bool_type,
+      .description = "With `true`, a write returns when searches see it. Otherwise it returns when "
+                     "it is durable, and also visible unless that takes over a second. With "
+                     "`false`, work on a snapshot goes on after the reply." },
+    { .type = JSON_ENUM("weak", "medium", "strong"),
+      .description = "Each shard gives its writes one order, so all three always hold." },
+    { .type = &timeout_type, .description = "Seconds until the request fails." },
+    { .type = JSON_ANY_OF(JSON_ENUM("one", "majority", "leader", "quorum", "all"), &from_1_type),
+      .description = "With `one` or 1, the default, a read sees what the answering replica has. "
+                     "Otherwise it sees every write that was acknowledged before it began." },
+    { .type = JSON_ENUM("no_sync", "snapshot", "replica"), .description = "It has no effect." },
+    { .type = &json_slice_type, .description = "The file's SHA-256." },
+    { .type = &json_bool_type,
+      .description = "Adds the time of each step and each shard's plan to the reply." },
+    { .type = &json_slice_type,
+      .description =
+          "Further lists, with commas between: `queued`, `completed`, `idle_segments`." },
+    { .type = &from_0_type,
+      .description = "0: sums; from 1: more, up to what each shard of this node holds at 3." },
+    { .type = &json_bool_type, .description = "Splits the counts of requests by collection." },
+    { .type = &from_1_type, .description = "The length of a page." },
+    { .type = &json_slice_type, .description = "The `next_offset` of the page before." },
+    { .type = &json_bool_type, .description = "Removes the node even if it still has shards." },
+};
+static_assert(sizeof(options) / sizeof(options[0]) == OPTIONS_LEN, "each option is described");
+
+static const struct json_type field_type = { .schema = "{\"type\":\"string\"}" };
+static const struct parameter session = {
+    SESSION_FIELD, &field_type,
+    "What a write's reply had in this field. The request then sees that write.", NULL
+};
+static const struct parameter write_id = {
+    "Idempotency-Key", &field_type,
+    "Makes the write safe to repeat: it is applied once for each key, method and path.", NULL
+};
+
+static void put_reference(struct json_writer *w, const char *name)
+{
+    char reference[64];
+    (void)snprintf(reference, sizeof(reference), "#/components/parameters/%s", name);
+    json_begin_object(w);
+    json_member_str(w, "$ref", reference);
+    json_end_object(w);
+}
+
+void openapi_put_parameters(struct json_writer *w, const struct operation *operation,
+                            struct json_components *components)
+{
+    json_begin_array(w);
+    for (struct path_reader r = { .rest = operation->path }; next_segment(&r);) {
+        if (r.is_parameter) {
+            put_parameter(w, "path", r.parameter.name, &r.parameter, components);
+        }
+    }
+    for (unsigned i = 0; i < OPTIONS_LEN; i++) {
+        if ((operation->options >> i & 1) != 0) {
+            put_reference(w, option_names[i]);
+        }
+    }
+    if (operation->right == NEEDS_WRITE || (operation->options & OPTION_CONSISTENCY) != 0) {
+        put_reference(w, session.name);
+    }
+    if (operation->right == NEEDS_WRITE) {
+        put_reference(w, write_id.name);
+    }
+    json_end_array(w);
+}
+
+void openapi_put_parameter_components(struct json_writer *w, struct json_components *components)
+{
+    for (size_t i = 0; i < OPTIONS_LEN; i++) {
+        json_key(w, option_names[i]);
+        put_parameter(w, "query", option_names[i], &options[i], components);
+    }
+    json_key(w, session.name);
+    put_parameter(w, "header", session.name, &session, components);
+    json_key(w, write_id.name);
+    put_parameter(w, "header", write_id.name, &write_id, components);
+}
