@@ -12,7 +12,7 @@ run_logged "pip-tools" "$SCRATCH/install.log" \
 CLIENTS=tests/e2e/clients
 for name in deps/tools python/wheel scripts/linters tests/requirements \
     bench/{requirements,optional,publishers} \
-    $CLIENTS/{client_1_9,client_1_20,frameworks,model_clients,js/node}; do
+    $CLIENTS/{browser,client_1_9,client_1_20,frameworks,model_clients,js/node}; do
     (
         cd "$ROOT/$(dirname "$name")"
         run_logged "$name.txt" "$SCRATCH/$(basename "$name").log" \
@@ -22,5 +22,8 @@ for name in deps/tools python/wheel scripts/linters tests/requirements \
     )
 done
 NODE=$("$DEPS_DIR/venv.sh" build "$ROOT/$CLIENTS/js/node.txt")
-run_logged "package-lock.json" "$SCRATCH/npm.log" env PATH="$NODE/bin:$PATH" npm install \
-    --prefix "$ROOT/$CLIENTS/js" --package-lock-only --ignore-scripts --no-audit --no-fund
+for name in $CLIENTS/js console; do
+    run_logged "$name/package-lock.json" "$SCRATCH/npm.log" env PATH="$NODE/bin:$PATH" npm install \
+        --prefix "$ROOT/$name" --package-lock-only --omit-lockfile-registry-resolved \
+        --ignore-scripts --no-audit --no-fund
+done

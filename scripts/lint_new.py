@@ -4,6 +4,7 @@ over those that are Python source. A file that only moved is not new.
 
     C, C++   clang-format, clang-tidy        Python   ruff, mypy
     shell    shellcheck                      Rust     clippy
+    console/ Biome, TypeScript
 """
 
 from __future__ import annotations
@@ -55,6 +56,17 @@ def passes_clippy(files: list[Path]) -> bool:
     return not findings
 
 
+def passes_console() -> bool:
+    """All of the console is new, and TypeScript reads it as a whole."""
+    print("== biome, tsc: console/", flush=True)
+    packages = Path(output("deps/npm.sh", "build", "console").strip())
+    env = {**os.environ, "PATH": f"{packages}/node/bin:{packages}/node_modules/.bin:"
+                                 + os.environ["PATH"]}
+    codes = [subprocess.run(command, cwd=tree.ROOT / "console", env=env, check=False).returncode
+             for command in (["biome", "ci", "--error-on-warnings"], ["tsc"])]
+    return not any(codes)
+
+
 def main() -> int:
     files = new_files()
     tools = Path(output("deps/venv.sh", "build", "scripts/linters.txt").strip()) / "bin"
@@ -71,6 +83,7 @@ def main() -> int:
                [file for file in ending(".py") if file.parts[0] != "tests"]),
         passes(["shellcheck", "--external-sources", "--source-path=SCRIPTDIR"], ending(".sh")),
         passes_clippy(ending(".rs")),
+        passes_console(),
         passes(["scripts/tidy.py"], ending(".c", ".cpp")),
     ]
     print(f"linters: {sum(results)} passed, {len(results) - sum(results)} failed")

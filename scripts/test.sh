@@ -168,6 +168,8 @@ clients)
     must "Python packages" \
         python_packages tests/e2e/clients/{client_1_9,frameworks,model_clients}.txt
     deps/npm.sh build tests/e2e/clients/js >/dev/null || exit 1
+    must "Chromium" deps/apt.sh apt_browser.txt
+    must "Playwright" deps/venv.sh build tests/e2e/clients/browser.txt
     must "llama-server and Ollama" deps/providers.sh build
     must "build: debug" compile debug programs_e2e
     run_tests debug '^clients$' -C clients

@@ -2,6 +2,17 @@ shoal_room(server
     DEPENDS query limit slm text extract_pool sync shard wire index base
     LINKS Shoal::microhttpd Shoal::gnutls Shoal::curl Shoal::deflate Shoal::zstd Shoal::sqlite)
 
+# The console's files become a part of the library as they are, so the build needs no Node.
+set(console_files html css js svg)
+list(TRANSFORM console_files PREPEND "${PROJECT_SOURCE_DIR}/console/src/*.")
+file(GLOB console_files CONFIGURE_DEPENDS ${console_files})
+set(embed "${PROJECT_SOURCE_DIR}/cmake/embed_files.cmake")
+add_custom_command(OUTPUT console_files.c
+    COMMAND "${CMAKE_COMMAND}" "-DFILES=${console_files}" -DOUT=console_files.c -P "${embed}"
+    DEPENDS ${console_files} "${embed}"
+    VERBATIM)
+target_sources(shoal_server PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/console_files.c")
+
 if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/process/main_shoald.c")
     shoal_program(shoald
         SOURCES process/main_shoald.c

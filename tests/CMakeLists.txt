@@ -210,6 +210,7 @@ set_property(TEST clients_like_local_mode_longer APPEND PROPERTY ENVIRONMENT SHO
 shoal_client_test(python_1_18 client requirements.txt CONFIGURATIONS clients)
 shoal_client_test(python_1_9 client e2e/clients/client_1_9.txt CONFIGURATIONS clients)
 shoal_client_test(js js requirements.txt CONFIGURATIONS clients)
+shoal_client_test(console screens e2e/clients/browser.txt CONFIGURATIONS clients)
 shoal_client_test(providers providers requirements.txt CONFIGURATIONS clients)
 shoal_client_test(limits limits requirements.txt CONFIGURATIONS clients)
 foreach(name langchain llama_index haystack mem0 python_package)

@@ -1,5 +1,6 @@
 #include "server/front/http/routes.h"
 
+#include "server/front/console/console.h"
 #include "server/front/http/call.h"
 #include "server/front/qdrant/status.h"
 
@@ -9,6 +10,9 @@
 
 enum shoal_err rest_get_root(struct rest_call *call)
 {
+    if (console_is_wanted(call)) {
+        return console_redirect(call);
+    }
     json_begin_object(&call->w);
     json_member_str(&call->w, "title", "shoal - vector search engine");
     json_member_str(&call->w, "version", API_VERSION);

@@ -328,3 +328,42 @@ const struct handler list_limits_handler = {
     .reply = &usage_type,
     .run = list_limits,
 };
+
+static bool is_charged_to(const struct limit_who *who, const struct limit_use *use)
+{
+    for (size_t i = 0; i < who->len; i++) {
+        if (who->levels[i].kind == use->kind && slice_is(who->levels[i].name, use->who)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The budgets of the tenant's other keys, and of the names that it counts, are not the caller's. */
+static enum shoal_err list_own_limits(struct call *call, const void *request, void *reply)
+{
+    struct limit_uses *uses = reply;
+    (void)request;
+    if (call->service->config.usage == NULL) {
+        return refuse_without_limiter(call);
+    }
+    uses->tenant = call->caller->tenant;
+    uses->max = USAGE_USES_MAX;
+    uses->list = arena_array(call->arena, uses->max, sizeof(*uses->list));
+    const enum shoal_err rc = uses->list == NULL ? SHOAL_ENOMEM
+                                                 : usage_gather(call->service->config.usage, uses);
+    size_t len = 0;
+    for (size_t i = 0; rc == SHOAL_OK && i < uses->len; i++) {
+        if (is_charged_to(&call->caller->who, &uses->list[i])) {
+            uses->list[len++] = uses->list[i];
+        }
+    }
+    uses->len = len;
+    return rc;
+}
+
+const struct handler list_own_limits_handler = {
+    .summary = "Lists the use of the rate limits of the caller's key and of its tenant.",
+    .reply = &usage_type,
+    .run = list_own_limits,
+};

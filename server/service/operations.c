@@ -23,6 +23,7 @@
 extern const struct handler list_tenants_handler, get_tenant_handler, create_tenant_handler,
     change_tenant_handler, delete_tenant_handler, create_key_handler, rotate_key_handler,
     revoke_key_handler;
+extern const struct handler get_caller_handler, list_own_limits_handler;
 extern const struct handler list_limits_handler, check_limits_handler, settle_limits_handler;
 extern const struct handler list_backups_handler, create_backup_handler, restore_backup_handler,
     delete_backup_handler;
@@ -59,6 +60,9 @@ const struct operation operation_table[] = {
     { "get_telemetry", "GET", "/telemetry", NEEDS_OPERATOR, OPTION_DETAILS, READS | FREE, NULL },
     { "get_status", "GET", "/v1/status", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
       &get_status_handler },
+    { "get_caller", "GET", "/v1/caller", NEEDS_READ, 0, READS | FREE, &get_caller_handler },
+    { "get_console", "GET", "/dashboard", NEEDS_NOTHING, 0, READS | FREE, NULL },
+    { "get_console_file", "GET", "/dashboard/{name}", NEEDS_NOTHING, 0, READS | FREE, NULL },
     { "list_operations", "GET", "/v1/operations", NEEDS_READ, 0, READS | FREE, NULL },
     { "get_openapi", "GET", "/openapi.json", NEEDS_READ, 0, READS | FREE, NULL },
 
@@ -216,6 +220,8 @@ const struct operation operation_table[] = {
       READS | FREE | WAITS, &list_limits_handler },
     { "list_limits_of_tenant", "GET", "/v1/tenants/{t}/limits", NEEDS_OPERATOR,
       OPTION_TIMEOUT | OPTION_LIMIT, READS | FREE | WAITS, &list_limits_handler },
+    { "list_own_limits", "GET", "/v1/caller/limits", NEEDS_READ, OPTION_TIMEOUT, READS | WAITS,
+      &list_own_limits_handler },
     { "check_limits", "POST", "/v1/limits/check", NEEDS_READ, OPTION_TIMEOUT, READS | FREE,
       &check_limits_handler },
     { "settle_limits", "POST", "/v1/limits/settle", NEEDS_READ, OPTION_TIMEOUT, READS | FREE,

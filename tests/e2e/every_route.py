@@ -156,6 +156,7 @@ SHARD = "/collections/single/shards/0"
 REQUESTS = {
     "GET /": ("/", None), "GET /healthz": ("/healthz", None), "GET /livez": ("/livez", None),
     "GET /readyz": ("/readyz", None), "GET /metrics": ("/metrics", None),
+    "GET /dashboard": ("/dashboard", None), "GET /dashboard/{name}": ("/dashboard/main.js", None),
     "GET /telemetry": ("/telemetry?details_level=3", None),
     "POST /v1/cluster": ("/v1/cluster?timeout=9", {"rebalance": {}, "dry_run": True},
                          {"cancel": {}}),

@@ -64,6 +64,8 @@ class OpenApi:
         """`fields` and `reply` are what Shoald.call gives."""
         media = fields.get("Content-Type", "").partition(";")[0]
         content = self.operations[shape(name)]["responses"].get(str(status), {}).get("content", {})
+        if "*/*" in content:
+            return []
         if media not in content:
             return [f"{name} has no reply {status} of the type {media}"]
         schema = content[media]["schema"]

@@ -99,6 +99,8 @@
 #define REST_DIALECTS(X)                                                           \
     X("list_operations", rest_by_types, ROUTE_RESULT, list_operations_handler)     \
     X("get_openapi", rest_get_openapi, ROUTE_BARE, openapi_handler)                \
+    X("get_console", rest_get_console, ROUTE_BARE, console_handler)                \
+    X("get_console_file", rest_get_console, ROUTE_BARE, console_file_handler)      \
     /* OpenAI's API */                                                             \
     X("chat", rest_openai_chunks, ROUTE_OPENAI, openai_chat_handler)               \
     X("complete", rest_openai_chunks, ROUTE_OPENAI, openai_completions_handler)    \

@@ -107,7 +107,8 @@ static bool is_built(const struct operation *r)
 static bool is_open(const struct operation *r)
 {
     return strcmp(r->path, "/") == 0 || strcmp(r->path, "/healthz") == 0 ||
-           strcmp(r->path, "/livez") == 0 || strcmp(r->path, "/readyz") == 0;
+           strcmp(r->path, "/livez") == 0 || strcmp(r->path, "/readyz") == 0 ||
+           starts_with(r->path, "/dashboard");
 }
 
 static void test_every_route_wants_the_right_key(void **state)

@@ -1,0 +1,163 @@
+// Calls the server's HTTP API with the user's key. The key lasts as long as the browser's tab.
+
+const KEY = "shoal.key";
+
+/** A refusal of the server, or with the status 0 the lack of an answer. */
+export class ApiError extends Error {
+  /**
+   * @param {number} status
+   * @param {string} message
+   */
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+}
+
+export function storedKey() {
+  return sessionStorage.getItem(KEY) ?? "";
+}
+
+/** @param {string} key an empty one signs out */
+export function storeKey(key) {
+  if (key) sessionStorage.setItem(KEY, key);
+  else sessionStorage.removeItem(KEY);
+}
+
+/** It emits "refused" when the server does not take the stored key. */
+export const keyEvents = new EventTarget();
+
+/**
+ * A header holds bytes, so the key is sent as its UTF-8.
+ * @returns {Record<string, string>}
+ */
+export function keyHeader(key = storedKey()) {
+  return key ? { "api-key": String.fromCharCode(...new TextEncoder().encode(key)) } : {};
+}
+
+/**
+ * A tag for templates that encodes each value as one part of a path or query.
+ * @param {TemplateStringsArray} parts
+ * @param {(string | number)[]} values
+ */
+export function path(parts, ...values) {
+  return String.raw({ raw: parts }, ...values.map(encodeURIComponent));
+}
+
+/**
+ * Parses JSON. Integers that a double cannot hold, such as ids, keep their digits.
+ * @param {string} text
+ */
+export function parseJson(text) {
+  if (!/(?<![.\d])\d{16}/.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value, /** @type {{ source?: string }} */ { source = "" } = {}) =>
+    /^-?\d{16,}$/.test(source) && !Number.isSafeInteger(value) ? (JSON.rawJSON?.(source) ?? value) : value,
+  );
+}
+
+/**
+ * @param {number} status
+ * @param {string} body
+ */
+function refusal(status, body) {
+  if (status === 401) keyEvents.dispatchEvent(new Event("refused"));
+  try {
+    const reply = JSON.parse(body);
+    return new ApiError(status, reply.status?.error ?? reply.error?.message ?? body);
+  } catch {
+    return new ApiError(status, body || `The server answered with the status ${status}.`);
+  }
+}
+
+function noAnswer() {
+  return new ApiError(0, "The server does not answer.");
+}
+
+/**
+ * Sends a request, and returns its response if that is a success.
+ * @param {string} method
+ * @param {string} target
+ * @param {{ body?: unknown, signal?: AbortSignal }} options
+ */
+export async function send(method, target, { body, signal } = {}) {
+  const response = await fetch(target, {
+    method,
+    signal,
+    headers: { "Content-Type": "application/json", ...keyHeader() },
+    body: JSON.stringify(body),
+    cache: "no-store",
+  }).catch((error) => {
+    throw signal?.aborted ? error : noAnswer();
+  });
+  if (!response.ok) throw refusal(response.status, await response.text());
+  return response;
+}
+
+/** It emits "partial" when a reply lacks the data of shards that did not answer. */
+export const coverageEvents = new EventTarget();
+
+/**
+ * Sends a request, and returns the result in its reply.
+ * @template T
+ * @param {string} method
+ * @param {string} target
+ * @param {{ body?: unknown, signal?: AbortSignal }} [options]
+ * @returns {Promise<T>}
+ */
+export async function call(method, target, options) {
+  const reply = parseJson(await (await send(method, target, options)).text());
+  if (reply.coverage?.shards_missing) coverageEvents.dispatchEvent(new Event("partial"));
+  return reply.result ?? reply;
+}
+
+/**
+ * Yields the text of a response piece by piece, as it comes.
+ * @param {Response} response
+ */
+export async function* pieces(response) {
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  for (let piece = await reader?.read(); piece && !piece.done; piece = await reader?.read()) {
+    yield piece.value;
+  }
+}
+
+/**
+ * Yields the server-sent events of a response, each of which is one line of JSON.
+ * @param {Response} response
+ * @returns {AsyncGenerator<unknown>}
+ */
+export async function* events(response) {
+  let rest = "";
+  for await (const piece of pieces(response)) {
+    const lines = (rest + piece).split("\n");
+    rest = lines.pop() ?? "";
+    for (const line of lines) {
+      if (line.startsWith("data: ")) yield JSON.parse(line.slice("data: ".length));
+    }
+  }
+}
+
+/**
+ * Sends a file as the body of a PUT. Only XMLHttpRequest tells how much of it has gone.
+ * @template T
+ * @param {string} target
+ * @param {File} file
+ * @param {(share: number) => void} onProgress
+ * @returns {Promise<T>}
+ */
+export function putFile(target, file, onProgress) {
+  return new Promise((resolve, reject) => {
+    const request = new XMLHttpRequest();
+    request.open("PUT", target);
+    for (const [name, value] of Object.entries(keyHeader())) request.setRequestHeader(name, value);
+    request.upload.onprogress = (event) => onProgress(event.loaded / event.total);
+    request.upload.onload = () => onProgress(1);
+    request.onerror = () =>
+      reject(new ApiError(0, "The file could not be sent: it cannot be opened, or the connection broke."));
+    request.onload = () => {
+      if (request.status === 200) resolve(JSON.parse(request.responseText).result);
+      else reject(refusal(request.status, request.responseText));
+    };
+    request.send(file);
+  });
+}

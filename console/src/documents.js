@@ -1,0 +1,191 @@
+// The screen Documents: adds files to a collection, lists what it has, and deletes.
+import { call, path } from "./api.js";
+import { forgetConversation } from "./ask.js";
+import { deleteCollection, may, noDocuments } from "./collections.js";
+import { fill, h, icon } from "./dom.js";
+import { bytes, count, date, number } from "./format.js";
+import { splitWithReader } from "./reader.js";
+import { remember } from "./route.js";
+import { droppedFiles, pickedFiles, uploadsOf } from "./uploads.js";
+import {
+  badge,
+  button,
+  card,
+  dialog,
+  heading,
+  iconButton,
+  messageOf,
+  refill,
+  table,
+  toast,
+} from "./widgets.js";
+
+/** So many documents are listed at a time. */
+const PAGE = 500;
+
+/**
+ * @param {string} collection
+ * @param {HTMLElement} area files can be dropped anywhere on it
+ */
+function dropZone(collection, area) {
+  const uploads = uploadsOf(collection);
+  /**
+   * @param {string} label
+   * @param {Attributes} attributes
+   */
+  function picker(label, attributes) {
+    const onchange = () => {
+      uploads.add(pickedFiles(input.files));
+      input.value = "";
+    };
+    const input = h("input", { type: "file", hidden: true, onchange, ...attributes });
+    return [input, button(label, () => input.click())];
+  }
+  const zone = h(
+    "div.drop",
+    {},
+    h("div.sign", {}, icon("upload")),
+    h(
+      "div",
+      {},
+      h("strong", {}, "Drop files or a folder here"),
+      h("small", {}, "PDF, scans, Office documents, mail, web pages, Markdown, tables, code"),
+    ),
+    h(
+      "div.row",
+      {},
+      picker("Choose files", { multiple: true }),
+      picker("Choose a folder", { webkitdirectory: true }),
+    ),
+  );
+  area.addEventListener("dragover", (event) => {
+    event.preventDefault();
+    zone.classList.add("over");
+  });
+  area.addEventListener("dragleave", () => zone.classList.remove("over"));
+  area.addEventListener("drop", (event) => {
+    event.preventDefault();
+    zone.classList.remove("over");
+    droppedFiles(event.dataTransfer).then(uploads.add, (error) => toast("bad", messageOf(error)));
+  });
+  return [zone, uploads.element];
+}
+
+/**
+ * @param {DocumentInfo} info
+ * @param {() => void} open
+ */
+function nameCell({ id, title, whole, warnings = [] }, open) {
+  return [
+    h("button.link", { onclick: open }, h("bdi", {}, id)),
+    warnings.length > 0 && badge("warn", count(warnings.length, "warning")),
+    !whole && badge("warn", "not whole"),
+    title && !id.includes(title) && h("small.line", { dir: "auto" }, title),
+  ];
+}
+
+/**
+ * @param {CollectionView} view
+ * @param {ReturnType<typeof splitWithReader>} split
+ */
+function documentList(view, split) {
+  const { name } = view.collection;
+  const mayWrite = may(view.caller, name, "write");
+  /** @type {DocumentInfo[]} */
+  let documents = [];
+  /** @type {PointId | null} */
+  let next = null;
+  const title = h("span");
+  const rows = h("div.stack");
+  const search = h("input", {
+    type: "search",
+    placeholder: "Find by name",
+    "aria-label": "Find by name",
+    oninput: draw,
+  });
+  const list = card(title, search, rows);
+  const none = mayWrite
+    ? h(
+        "p.hint",
+        {},
+        "No documents yet. To keep a folder in step, run ",
+        h("code", {}, `shoal ingest --watch ${name} FOLDER`),
+      )
+    : noDocuments(view);
+
+  /** @param {string} id */
+  function open(id) {
+    remember({ document: id });
+    split.open({ document: id });
+  }
+  /** @param {string} id */
+  async function remove(id) {
+    const action = () =>
+      call("POST", path`/v1/collections/${name}/documents/delete`, { body: { documents: [id] } });
+    const text = h("p", {}, h("bdi", {}, id), " is deleted with its passages and its original.");
+    if (!(await dialog({ title: "Delete this document?", verb: "Delete", danger: true, action }, text)))
+      return;
+    documents = documents.filter((other) => other.id !== id);
+    split.close();
+    draw();
+  }
+  function draw() {
+    const wanted = search.value.toLowerCase();
+    const found = documents.filter(({ id, title }) => `${id} ${title ?? ""}`.toLowerCase().includes(wanted));
+    const cells = found.map((info) => [
+      nameCell(info, () => open(info.id)),
+      info.chunks !== undefined && number(info.chunks),
+      info.size !== undefined && bytes(info.size),
+      date(info.stored),
+      mayWrite && iconButton("trash", `Delete ${info.id}`, () => remove(info.id)),
+    ]);
+    list.hidden = documents.length === 0;
+    none.hidden = !list.hidden;
+    fill(title, count(documents.length, "document"), next !== null && ", and more");
+    refill(rows, [
+      found.length > 0
+        ? table(["Document", "#Passages", "#Size", "Stored", ""], cells)
+        : h("p.hint", {}, "No listed document has that name."),
+      next !== null && button("List more", () => load(next)),
+    ]);
+  }
+  /** @param {PointId | null} offset null begins the list anew */
+  async function load(offset) {
+    const body = { limit: PAGE, offset: offset ?? undefined };
+    /** @type {{ documents: DocumentInfo[], next_offset: PointId | null }} */
+    const page = await call("POST", path`/v1/collections/${name}/documents/list`, {
+      body,
+      signal: view.signal,
+    });
+    documents = [...(offset === null ? [] : documents), ...page.documents];
+    documents.sort((a, b) => a.id.localeCompare(b.id, undefined, { numeric: true }));
+    next = page.next_offset;
+    draw();
+    return documents.length;
+  }
+  return { elements: [list, none], load };
+}
+
+/** @param {CollectionView} view */
+export async function documentsScreen(view) {
+  const { caller, collection, signal } = view;
+  const content = h("div.page");
+  const split = splitWithReader(view, content, () => remember({ document: "" }));
+  const list = documentList(view, split);
+  const isOfVectors = (await list.load(null)) === 0 && !collection.embedder && collection.points > 0;
+  async function remove() {
+    if (await deleteCollection(collection.name)) forgetConversation(collection.name);
+  }
+  fill(
+    content,
+    heading("Documents", may(caller, collection.name, "manage") && button("Delete the collection", remove)),
+    isOfVectors
+      ? noDocuments(view)
+      : [may(caller, collection.name, "write") && dropZone(collection.name, content), list.elements],
+  );
+  const onStored = () => list.load(null).catch((error) => signal.aborted || toast("bad", messageOf(error)));
+  uploadsOf(collection.name).events.addEventListener("stored", onStored, { signal });
+  const wanted = view.params.get("document");
+  if (wanted) split.open({ document: wanted });
+  return split.element;
+}

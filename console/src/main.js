@@ -1,0 +1,186 @@
+// The shell of the console: it signs in, draws the navigation, and shows the screen that the address names.
+import { ApiError, call, coverageEvents, keyEvents, storedKey, storeKey } from "./api.js";
+import { askScreen } from "./ask.js";
+import {
+  createCollection,
+  listCollections,
+  loadCollection,
+  mayCreate,
+  noCollections,
+} from "./collections.js";
+import { documentsScreen } from "./documents.js";
+import { fill, h, icon } from "./dom.js";
+import { operateScreen } from "./operate.js";
+import { requestsScreen } from "./requests.js";
+import { followLink, go, link, params, refresh, remember } from "./route.js";
+import { searchScreen } from "./search.js";
+import { signInScreen } from "./sign_in.js";
+import { button, empty, iconButton, messageOf, refill, select, toast, toastArea } from "./widgets.js";
+
+const TITLES = { ask: "Ask", documents: "Documents", search: "Search", operate: "Operate", api: "API" };
+/** @typedef {keyof typeof TITLES} Screen */
+
+const main = h("main", { id: "main", tabindex: -1 });
+const sidebar = h("header.sidebar");
+let visit = new AbortController();
+
+// --- light and dark ---
+
+const THEME = "shoal.theme";
+
+function applyTheme() {
+  document.documentElement.style.colorScheme = localStorage.getItem(THEME) ?? "";
+}
+
+/** A choice that equals the system's is not kept, so the console follows the system again. */
+function switchTheme() {
+  if (localStorage.getItem(THEME)) localStorage.removeItem(THEME);
+  else localStorage.setItem(THEME, matchMedia("(prefers-color-scheme: dark)").matches ? "light" : "dark");
+  applyTheme();
+}
+
+// --- who is signed in ---
+
+/** The page is loaded again, so that nothing of one key's data is left for the next. */
+function signOut() {
+  storeKey("");
+  history.replaceState(null, "", "/dashboard");
+  location.reload();
+}
+
+/** @param {string} [reason] */
+function showSignIn(reason) {
+  visit.abort();
+  removeEventListener("popstate", onAddress);
+  document.title = "Sign in · Shoal";
+  fill(document.body, signInScreen(reason));
+  document.querySelector("input")?.focus();
+}
+
+/** @param {Caller} caller */
+function account({ name, role }) {
+  const roles = { operator: "Operator", reader: "Read-only key", tenant: name.split("/")[0] };
+  return h(
+    "div.account",
+    {},
+    h("span.who", { title: name }, storedKey() ? roles[role] : "No key needed"),
+    iconButton("theme", "Switch between light and dark", switchTheme),
+    storedKey()
+      ? iconButton("leave", "Sign out", signOut)
+      : iconButton("key", "Use a key", () => showSignIn()),
+  );
+}
+
+// --- the screens ---
+
+/**
+ * @param {Caller} caller
+ * @param {string[]} names of the collections
+ * @param {Screen} screen
+ */
+function drawSidebar(caller, names, screen) {
+  const current = params().get("collection") ?? "";
+  const options = [...new Set([...names, current])].filter(Boolean);
+  const picker = select(
+    options.length > 0 ? options.map((name) => [name, name]) : [["", "No collection"]],
+    current,
+    {
+      "aria-label": "Collection",
+      disabled: options.length === 0,
+      onchange: () => go(link({ collection: picker.value, screen, tab: params().get("tab") ?? "" })),
+    },
+  );
+  const links = /** @type {Screen[]} */ (Object.keys(TITLES)).map((name) =>
+    h(
+      "a",
+      { href: link({ screen: name }), "aria-current": name === screen && "page" },
+      icon(name),
+      TITLES[name],
+    ),
+  );
+  refill(sidebar, [
+    button("Skip to the content", () => main.focus(), { class: "skip" }),
+    h("div.brand", {}, h("img", { src: "/dashboard/logo.svg", alt: "" }), h("span", {}, "Shoal")),
+    h("div.picker", {}, picker, mayCreate(caller) && iconButton("plus", "New collection", createCollection)),
+    h("nav.screens", { "aria-label": "Screens" }, links),
+    account(caller),
+  ]);
+}
+
+/**
+ * Operate and API also open when the collections cannot be listed, as over a rate limit.
+ * @param {Screen} screen
+ * @param {View} view
+ */
+async function loadScreen(screen, view) {
+  const listing = listCollections(view.signal);
+  const names = await listing.catch(() => []);
+  view.signal.throwIfAborted();
+  const name = view.params.get("collection") ?? names.at(0);
+  remember({ collection: name });
+  drawSidebar(view.caller, names, screen);
+  if (screen === "operate") return operateScreen(view);
+  if (screen === "api") return requestsScreen(view);
+  if (name === undefined) {
+    await listing;
+    return noCollections(view.caller);
+  }
+  const screens = { ask: askScreen, documents: documentsScreen, search: searchScreen };
+  return screens[screen]({ ...view, collection: await loadCollection(name, view.signal) });
+}
+
+/** @param {unknown} error */
+function failedScreen(error) {
+  const reason = empty("warning", "This cannot be shown", messageOf(error), button("Try again", refresh));
+  return [h("h1.unseen", {}, "Error"), reason];
+}
+
+async function onAddress() {
+  visit.abort();
+  visit = new AbortController();
+  const { signal } = visit;
+  const asked = params().get("screen") ?? "";
+  const screen = Object.hasOwn(TITLES, asked) ? /** @type {Screen} */ (asked) : "ask";
+  main.ariaBusy = "true";
+  /** @type {Child} */
+  let content;
+  try {
+    const caller = /** @type {Caller} */ (await call("GET", "/v1/caller", { signal }));
+    content = await loadScreen(screen, { caller, params: params(), signal });
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 401) return;
+    content = failedScreen(error);
+  }
+  if (signal.aborted) return;
+  document.title = [TITLES[screen], params().get("collection"), "Shoal"].filter(Boolean).join(" · ");
+  const isAnother = main.dataset.screen !== screen;
+  main.dataset.screen = screen;
+  main.ariaBusy = null;
+  refill(main, content);
+  // On the same screen the focus stays, so the picker's arrow keys can go through the collections.
+  if (isAnother) /** @type {HTMLElement} */ (main.querySelector("[data-first]") ?? main).focus();
+}
+
+/** A key in the fragment signs in. A fragment reaches no server, and it is taken out of the history. */
+function takeKeyFromAddress() {
+  if (!location.hash.startsWith("#key=")) return;
+  storeKey(new URLSearchParams(location.hash.slice(1).replaceAll("+", "%2B")).get("key") ?? "");
+  history.replaceState(null, "", location.pathname + location.search);
+  if (main.isConnected || document.querySelector(".sign-in")) location.reload();
+}
+
+applyTheme();
+takeKeyFromAddress();
+addEventListener("hashchange", takeKeyFromAddress);
+addEventListener("popstate", onAddress);
+addEventListener("click", followLink);
+keyEvents.addEventListener("refused", () => {
+  if (!main.isConnected) return;
+  showSignIn(storedKey() && "The server does not take your key. It may have expired or been revoked.");
+  storeKey("");
+});
+coverageEvents.addEventListener("partial", () =>
+  toast("warn", "Some shards did not answer, so results are missing."),
+);
+fill(document.body, h("div.shell", {}, sidebar, main), toastArea());
+onAddress();

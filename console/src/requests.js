@@ -1,0 +1,261 @@
+// The screen API: tries any request of /openapi.json with the user's key.
+import { call, keyHeader, parseJson, pieces, storedKey } from "./api.js";
+import { fill, h } from "./dom.js";
+import { bytes, duration } from "./format.js";
+import { endpoints, example, resolve, typeOf } from "./openapi.js";
+import { params, remember } from "./route.js";
+import {
+  badge,
+  button,
+  card,
+  copyButton,
+  dialog,
+  download,
+  field,
+  heading,
+  jsonView,
+  later,
+  table,
+} from "./widgets.js";
+
+/** JSON that is longer than this is shown as it came, without colours. */
+const PRETTY_MAX = 300_000;
+
+/** @param {string} method */
+function methodBadge(method) {
+  return h("span.method", { class: method.toLowerCase() }, method);
+}
+
+/** @param {string} text */
+function shellWord(text) {
+  return `'${text.replaceAll("'", `'\\''`)}'`;
+}
+
+/**
+ * The command names a variable in the place of the key, so it is safe to pass on.
+ * @param {string} method
+ * @param {string} target
+ * @param {string | File | undefined} body
+ */
+function curl(method, target, body) {
+  const key = storedKey() && '-H "api-key: $SHOAL_API_KEY"';
+  const json = typeof body === "string" && `-H 'Content-Type: application/json' -d ${shellWord(body)}`;
+  const file = body instanceof File && `--data-binary ${shellWord(`@${body.name}`)}`;
+  return [`curl -X ${method}`, shellWord(location.origin + target), key, json, file]
+    .filter(Boolean)
+    .join(" ");
+}
+
+/**
+ * Shows a stream as it comes, and offers a file for download.
+ * @param {Response} response
+ * @param {number} began
+ */
+async function responseView(response, began) {
+  const type = response.headers.get("Content-Type") ?? "";
+  const status = [
+    badge(response.ok ? "good" : "bad", `${response.status} ${response.statusText}`),
+    h("small", {}, duration(Math.round(performance.now() - began))),
+  ];
+  if (/event-stream|ndjson/.test(type)) {
+    const text = h("pre.code", { tabindex: 0 });
+    const read = async () => {
+      for await (const piece of pieces(response)) text.append(piece);
+      return null;
+    };
+    return card("Response", status, text, later(read(), "Streaming"));
+  }
+  if (!/^text\/|json/.test(type)) {
+    const file = await response.blob();
+    const name = decodeURIComponent(new URL(response.url).pathname.split("/").at(-1) ?? "");
+    return card(
+      "Response",
+      status,
+      h(
+        "div.row",
+        {},
+        button(`Download ${bytes(file.size)}`, () => download(name, file)),
+      ),
+    );
+  }
+  const text = await response.text();
+  const isPretty = type.includes("json") && text.length > 0 && text.length < PRETTY_MAX;
+  return card(
+    "Response",
+    status,
+    isPretty ? jsonView(parseJson(text)) : h("pre.code", { tabindex: 0 }, text),
+  );
+}
+
+/**
+ * @param {OpenApi} api
+ * @param {Schema} schema
+ */
+function fieldsView(api, schema) {
+  const { properties = {}, required = [] } = resolve(api, schema);
+  const rows = Object.entries(properties).map(([name, member]) => [
+    [h("code", {}, name), required.includes(name) && badge("plain", "required")],
+    [typeOf(api, member), member.description && h("small.line", {}, member.description)],
+  ]);
+  return (
+    rows.length > 0 &&
+    h("details", {}, h("summary", {}, "Fields of the body"), table(["Field", "Type"], rows))
+  );
+}
+
+/**
+ * @param {OpenApi} api
+ * @param {Endpoint} endpoint
+ * @returns {{ view: Child, value: () => string | File | undefined }}
+ */
+function bodyEditor(api, { requestBody }) {
+  if (!requestBody) return { view: null, value: () => undefined };
+  const json = requestBody.content["application/json"];
+  if (!json) {
+    const file = h("input", { type: "file", required: true });
+    return { view: field("Body", file), value: () => file.files?.[0] };
+  }
+  const initial = JSON.stringify(json.example ?? example(api, json.schema ?? {}), null, 2);
+  const text = h("textarea.code", { rows: 7, spellcheck: "false", autocapitalize: "none" }, initial);
+  return { view: [field("Body", text), fieldsView(api, json.schema ?? {})], value: () => text.value };
+}
+
+/**
+ * @param {OpenApi} api
+ * @param {Endpoint} endpoint
+ * @param {View} view
+ */
+function requestForm(api, endpoint, { signal }) {
+  const { method, path, summary, description, parameters = [] } = endpoint;
+  const collection = params().get("collection") ?? "";
+  const inputs = parameters
+    .filter((parameter) => parameter.in === "path" || parameter.in === "query")
+    .map((parameter) => {
+      const isCollection = path.includes(`/collections/{${parameter.name}}`);
+      const attributes = {
+        required: parameter.in === "path",
+        title: parameter.description,
+        autocapitalize: "none",
+      };
+      const placeholder = typeOf(api, parameter.schema ?? {});
+      return {
+        ...parameter,
+        input: h("input", { ...attributes, placeholder, value: isCollection && collection }),
+      };
+    });
+  const body = bodyEditor(api, endpoint);
+  const result = h("div", { "aria-live": "polite" });
+
+  function target() {
+    /** @param {string} name */
+    const partOf = (name) =>
+      inputs.find((each) => each.in === "path" && each.name === name)?.input.value ?? "";
+    const given = inputs.filter((each) => each.in === "query" && each.input.value);
+    const query = given.map(({ name, input }) => `${name}=${encodeURIComponent(input.value)}`).join("&");
+    return path.replace(/\{(\w+)\}/g, (_, name) => encodeURIComponent(partOf(name))) + (query && `?${query}`);
+  }
+  async function send() {
+    const began = performance.now();
+    const content = body.value();
+    const headers = {
+      ...keyHeader(),
+      ...(typeof content === "string" && { "Content-Type": "application/json" }),
+    };
+    const form = new FormData();
+    const isForm = content instanceof File && endpoint.requestBody?.content["multipart/form-data"];
+    if (isForm) form.append("snapshot", content);
+    return responseView(
+      await fetch(target(), { method, headers, body: isForm ? form : content, signal }),
+      began,
+    );
+  }
+  /** @param {SubmitEvent} event */
+  async function onsubmit(event) {
+    event.preventDefault();
+    const warning = { title: "Send this request?", verb: "Delete", danger: true, action() {} };
+    if (method === "DELETE" && !(await dialog(warning, h("code", {}, `DELETE ${target()}`)))) return;
+    fill(result, later(send(), "Waiting for the response"));
+  }
+  /** @param {KeyboardEvent} event */
+  function onkeydown(event) {
+    if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) form.requestSubmit();
+  }
+  const form = h(
+    "form.card.stack",
+    { onsubmit, onkeydown, tabindex: -1 },
+    h("h2.endpoint", {}, methodBadge(method), h("code", {}, path)),
+    h("p", {}, summary, description && h("small.line", {}, description)),
+    h(
+      "div.parameters",
+      {},
+      inputs.map(({ name, input }) => field(name, input)),
+    ),
+    body.view,
+    h(
+      "div.row",
+      {},
+      h("button.button.primary", {}, "Send"),
+      copyButton("Copy as a curl command", () => curl(method, target(), body.value())),
+      h("small", {}, "Ctrl+Enter sends. The request is real, and uses your key."),
+    ),
+  );
+  return [form, result];
+}
+
+/** @param {View} view */
+export async function requestsScreen(view) {
+  /** @type {OpenApi} */
+  const api = await call("GET", "/openapi.json", { signal: view.signal });
+  const all = endpoints(api).filter(({ deprecated }) => !deprecated); // Those answer only 501.
+  const named = (/** @type {string | null} */ name) => all.find(({ operationId }) => operationId === name);
+  let current = named(view.params.get("operation")) ?? named("list_collections") ?? all[0];
+  const list = h("nav.endpoints", { "aria-label": "Requests" });
+  const detail = h("div.stack", {}, requestForm(api, current, view));
+  const search = h("input", {
+    type: "search",
+    placeholder: "Find a request",
+    "aria-label": "Find a request",
+    oninput: drawList,
+  });
+
+  /** @param {Endpoint} endpoint */
+  function choose(endpoint) {
+    current = endpoint;
+    remember({ operation: endpoint.operationId });
+    drawList();
+    fill(detail, requestForm(api, endpoint, view));
+    detail.querySelector("form")?.focus();
+  }
+  /** @param {Endpoint} endpoint */
+  function entry(endpoint) {
+    const attributes = {
+      onclick: () => choose(endpoint),
+      title: endpoint.path,
+      "aria-current": endpoint === current && "true",
+    };
+    return h("button", attributes, methodBadge(endpoint.method), endpoint.operationId.replaceAll("_", " "));
+  }
+  function drawList() {
+    const words = search.value.toLowerCase().split(/\s+/);
+    const found = all.filter(({ method, path, operationId, summary }) => {
+      const text = `${method} ${path} ${operationId} ${summary}`.toLowerCase();
+      return words.every((word) => text.includes(word));
+    });
+    const groups = Map.groupBy(found, ({ tags }) => tags[0]);
+    fill(
+      list,
+      api.tags.map(({ name }) => groups.has(name) && [h("h2", {}, name), groups.get(name)?.map(entry)]),
+      found.length === 0 && h("p.hint", {}, "No request has these words."),
+    );
+  }
+  drawList();
+  const save = button("Download openapi.json", () =>
+    download("openapi.json", new Blob([JSON.stringify(api, null, 2)])),
+  );
+  return h(
+    "div.page",
+    {},
+    heading("API", save),
+    h("div.explorer", {}, h("div.card.stack", {}, search, list), detail),
+  );
+}

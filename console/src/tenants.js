@@ -1,0 +1,207 @@
+// Tenants and their keys: for the operator all of them, and for a tenant what its own key may do.
+import { call, path } from "./api.js";
+import { fill, h, icon } from "./dom.js";
+import { date } from "./format.js";
+import { refresh } from "./route.js";
+import {
+  badge,
+  button,
+  card,
+  copyButton,
+  dialog,
+  empty,
+  field,
+  iconButton,
+  select,
+  table,
+} from "./widgets.js";
+
+const RULES = "search=requests:100/s; plan=tokens:1000000/month";
+const DAY_S = 86_400;
+
+/** @param {Tenant} [tenant] a new one by default */
+async function editTenant(tenant) {
+  const name = h("input", { required: true, value: tenant?.name, autocapitalize: "none" });
+  const limits = h("input", { value: tenant?.limits, placeholder: RULES });
+  const weight = h("input", { type: "number", required: true, min: 1, max: 100, value: tenant?.weight ?? 1 });
+  const parent = h("input", { value: tenant?.parent ?? "", autocapitalize: "none" });
+  function action() {
+    const body = { limits: limits.value, weight: weight.valueAsNumber, parent: parent.value };
+    return call(tenant ? "PATCH" : "PUT", path`/v1/tenants/${name.value}`, { body });
+  }
+  const isDone = await dialog(
+    { title: tenant ? `Change ${tenant.name}` : "New tenant", verb: tenant ? "Save" : "Create", action },
+    !tenant && field("Name", name),
+    field("Limits", limits, "Without rules of its own it gets those of the server."),
+    field("Weight", weight, "So many of its requests begin in each turn while the server is busy."),
+    field("Parent", parent, "Optional: a tenant whose limits its children share."),
+  );
+  if (isDone) refresh();
+}
+
+/**
+ * Sends a request that makes a key, and shows the key.
+ * @param {string} target
+ * @param {object} body
+ */
+async function issueKey(target, body) {
+  /** @type {{ key: string }} */
+  const { key } = await call("POST", target, { body });
+  dialog(
+    { title: "Copy the key now", verb: "Done" },
+    h("p", {}, "The server keeps only its hash, so it is shown this once."),
+    h(
+      "div.secret",
+      {},
+      h("code", {}, key),
+      copyButton("Copy the key", () => key),
+    ),
+  ).then(refresh);
+}
+
+/** @param {Tenant} tenant */
+function createKey({ name }) {
+  const access = select(
+    [
+      ["read", "Read"],
+      ["write", "Read and write"],
+      ["manage", "Also manage collections"],
+    ],
+    "write",
+  );
+  const collections = h("input", { placeholder: "notes, team-*", autocapitalize: "none" });
+  const allPoints = h("input", { type: "checkbox" });
+  const days = h("input", { type: "number", min: 1, placeholder: "never" });
+  const limits = h("input", { placeholder: RULES });
+  const action = () =>
+    issueKey(path`/v1/tenants/${name}/keys`, {
+      access: access.value,
+      collections: collections.value
+        .split(",")
+        .map((pattern) => pattern.trim())
+        .filter(Boolean),
+      all_points: allPoints.checked,
+      limits: limits.value,
+      expires_in_s: days.value ? days.valueAsNumber * DAY_S : undefined,
+    });
+  return dialog(
+    { title: `New key for ${name}`, verb: "Create", action },
+    field("Access", access),
+    field("Collections", collections, "Names or patterns, between commas. None means all."),
+    h("label.check", {}, allPoints, "It also reaches the points of other tenants. Managing needs this."),
+    field("Expires after days", days),
+    field("Limits", limits, "Optional. Those of the tenant hold as well."),
+  );
+}
+
+/**
+ * @param {string} title
+ * @param {string} verb
+ * @param {string} consequence
+ * @param {string} target
+ */
+async function remove(title, verb, consequence, target) {
+  if (
+    await dialog({ title, verb, danger: true, action: () => call("DELETE", target) }, h("p", {}, consequence))
+  )
+    refresh();
+}
+
+/**
+ * @param {string} tenant
+ * @param {Key} key
+ * @param {boolean} mayChange
+ */
+function keyRow(tenant, { id, access, collections, all_points, limits, expires }, mayChange) {
+  const target = path`/v1/tenants/${tenant}/keys/${id}`;
+  const rotate = () =>
+    dialog(
+      { title: `Rotate ${tenant}/${id}?`, verb: "Rotate", action: () => issueKey(`${target}/rotate`, {}) },
+      h("p", {}, "You get a new key with the same rights. The old one works for seven more days."),
+    );
+  const revoke = () => remove(`Revoke ${tenant}/${id}?`, "Revoke", "The key stops working at once.", target);
+  return [
+    h("code", {}, id),
+    [access, all_points && badge("warn", "all points")],
+    collections.join(", ") || "all",
+    limits,
+    date(expires) || "never",
+    mayChange && [
+      button("Rotate", rotate, { "aria-label": `Rotate ${id}` }),
+      iconButton("trash", `Revoke ${id}`, revoke),
+    ],
+  ];
+}
+
+/**
+ * @param {Tenant} tenant
+ * @param {boolean} mayChange
+ */
+function tenantView(tenant, mayChange) {
+  const { name, parent, limits, weight, keys } = tenant;
+  const consequence = "Its keys stop working at once. Its documents and points stay.";
+  return card(
+    name,
+    mayChange && [
+      button([icon("key"), "New key"], () => createKey(tenant), { "aria-label": `New key for ${name}` }),
+      button("Change", () => editTenant(tenant), { "aria-label": `Change ${name}` }),
+      iconButton("trash", `Delete ${name}`, () =>
+        remove(`Delete ${name}?`, "Delete", consequence, path`/v1/tenants/${name}`),
+      ),
+    ],
+    h(
+      "small",
+      {},
+      limits ? h("code", {}, limits) : "The server's limits",
+      ` · weight ${weight}`,
+      parent && ` · under ${parent}`,
+    ),
+    keys.length > 0
+      ? table(
+          ["Key", "Access", "Collections", "Limits", "Expires", ""],
+          keys.map((key) => keyRow(name, key, mayChange)),
+        )
+      : h("p.hint", {}, "It has no key yet."),
+  );
+}
+
+/**
+ * @param {View} view
+ * @param {string} offset
+ * @returns {Promise<Child[]>}
+ */
+async function pageOfTenants(view, offset) {
+  const target = offset ? path`/v1/tenants?offset=${offset}` : "/v1/tenants";
+  /** @type {{ tenants: Tenant[], next_offset: string | null }} */
+  const { tenants, next_offset: next } = await call("GET", target, { signal: view.signal });
+  const views = tenants.map((tenant) => tenantView(tenant, view.caller.role === "operator"));
+  if (next === null) return views;
+  const rest = h("div.stack");
+  rest.append(button("Show more", async () => fill(rest, await pageOfTenants(view, next))));
+  return [...views, rest];
+}
+
+/** @param {View} view */
+export async function tenantsTab(view) {
+  const tenants = await pageOfTenants(view, "");
+  const add =
+    view.caller.role === "operator" &&
+    button([icon("plus"), "New tenant"], () => editTenant(), { class: "primary" });
+  if (tenants.length > 0) return [h("div.row", {}, add), tenants];
+  return empty(
+    "key",
+    "No tenants yet",
+    "A tenant is a customer or team with keys, limits and documents of its own.",
+    add,
+  );
+}
+
+/** @param {View} view */
+export async function ownKeyTab({ caller }) {
+  const rows = caller.grants.map(({ collections, access, all_points }) => [
+    collections === "*" ? "all" : collections,
+    access,
+    all_points ? "all" : "only your own",
+  ]);
+  return card(caller.name, null, table(["Collections", "Access", "Documents and points"], rows));
+}

@@ -1,0 +1,317 @@
+// The types that the modules share. Those of replies hold only the fields that the console reads.
+
+// --- the page ---
+
+type Child = Node | string | number | false | null | undefined | Child[];
+
+type Listeners = {
+  [Name in keyof HTMLElementEventMap as `on${Name}`]?: (event: HTMLElementEventMap[Name]) => unknown;
+};
+type Attributes = Listeners & { style?: Record<string, string | number>; [name: string]: unknown };
+
+/** The element of a selector such as "button.primary". */
+type ElementOf<Selector extends string> = Selector extends `${infer Tag}.${string}`
+  ? ElementOf<Tag>
+  : Selector extends keyof HTMLElementTagNameMap
+    ? HTMLElementTagNameMap[Selector]
+    : never;
+
+type Tone = "good" | "warn" | "bad" | "plain";
+
+/** What every screen is given. The signal is aborted when the user leaves the screen. */
+interface View {
+  caller: Caller;
+  params: URLSearchParams;
+  signal: AbortSignal;
+}
+
+interface CollectionView extends View {
+  collection: Collection;
+}
+
+interface Collection {
+  name: string;
+  points: number;
+  embedder?: string;
+  /** The dense vectors, by name. */
+  vectors: string[];
+  /** The types of the indexed payload fields. */
+  fields: Record<string, string>;
+}
+
+interface Series {
+  name: string;
+  /** Times in milliseconds with their values. A value of null is a gap. */
+  points: [number, number | null][];
+}
+
+/** An integer beyond 2^53, as JSON.rawJSON keeps it. */
+interface RawNumber {
+  rawJSON: string;
+}
+
+interface JSON {
+  rawJSON?(text: string): RawNumber;
+}
+
+// --- callers, tenants and limits ---
+
+type Access = "read" | "write" | "manage";
+
+interface Caller {
+  name: string;
+  role: "operator" | "reader" | "tenant";
+  grants: { collections: string; access: Access; all_points: boolean }[];
+}
+
+interface Key {
+  id: string;
+  access: Access;
+  collections: string[];
+  all_points: boolean;
+  limits: string;
+  expires: string | null;
+}
+
+interface Tenant {
+  name: string;
+  parent: string | null;
+  limits: string;
+  weight: number;
+  keys: Key[];
+}
+
+interface LimitUse {
+  of: string;
+  who: string;
+  limit: { name: string; unit: string; quota: number; window_s: number; burst: number; dry_run: boolean };
+  remaining: number;
+  reset_after_ms: number | null;
+}
+
+// --- documents and answers ---
+
+interface Box {
+  page: number;
+  left: number;
+  top: number;
+  right: number;
+  bottom: number;
+}
+
+interface Passage {
+  section?: string;
+  text?: string;
+  page?: number;
+  line?: number;
+  begin?: number;
+  end?: number;
+  boxes?: Box[];
+  ocr?: boolean;
+}
+
+interface Citation extends Passage {
+  document: string;
+  number?: number;
+  id?: string;
+  quote?: string;
+  relevance?: number;
+}
+
+interface DocumentInfo {
+  id: string;
+  title?: string;
+  size?: number;
+  stored?: string;
+  chunks?: number;
+  whole?: boolean;
+  warnings?: string[];
+  file?: { size: number; type: string };
+}
+
+interface DocumentPart extends Partial<DocumentInfo> {
+  passages: Passage[];
+  next_offset: number | null;
+}
+
+interface Step {
+  step: string;
+  detail: string;
+  ms: number;
+  candidates?: { text: string; document: string; confidence: number }[];
+}
+
+interface Answer {
+  answer: string;
+  verdict: "verified" | "unverified" | "conflicting" | "no_answer";
+  confidence: number;
+  step: string;
+  understood?: string;
+  nearest?: Citation;
+  notes: string[];
+  finish: string;
+  generated: boolean;
+  model?: string;
+  timings: { total_ms: number };
+  trace?: Step[];
+}
+
+type AnswerEvent =
+  | { type: "passages"; passages: Citation[] }
+  | { type: "token"; text: string }
+  | { type: "citations"; citations: Citation[] }
+  | ({ type: "done" } & Answer)
+  | { type: "error"; message: string };
+
+// --- points ---
+
+type PointId = number | string | RawNumber;
+
+interface Point {
+  id: PointId;
+  score?: number;
+  payload?: Record<string, unknown> | null;
+  vector?: number[] | Record<string, unknown> | null;
+}
+
+interface Condition {
+  key?: string;
+  match?: { value?: unknown; text?: string };
+  range?: { gte?: unknown; lte?: unknown };
+}
+
+interface Filter {
+  must?: Condition[];
+  must_not?: Condition[];
+}
+
+interface SearchView extends CollectionView {
+  filter?: Filter;
+}
+
+// --- the cluster ---
+
+interface Status {
+  version: string;
+  name: string;
+  ready: boolean;
+  nodes: { name: string; state: string }[];
+  models: Model[];
+  providers: { name: string; url: string; up: boolean; trouble?: string }[];
+  collections: {
+    name: string;
+    status: "green" | "yellow" | "grey" | "red";
+    points: number;
+    shards_asked: number;
+    shards_answered: number;
+    shards_short_of_copies: number;
+    trouble?: string;
+  }[];
+}
+
+interface Model {
+  name: string;
+  kind: string;
+  context?: number;
+  dim?: number;
+  asleep?: boolean;
+  fetch?: string;
+  device?: string;
+  provider?: string;
+  default?: boolean;
+}
+
+interface ClusterNode {
+  id: PointId;
+  name: string;
+  url: string;
+  state: string;
+  has_catalog: boolean;
+  shards: number;
+  bytes: number;
+}
+
+interface Move {
+  collection: string;
+  shard: number;
+  from: string | null;
+  to: string | null;
+  bytes: number;
+}
+
+interface Split {
+  collection: string;
+  shard: number;
+  parts: number;
+  state: string;
+}
+
+interface Cluster {
+  nodes: ClusterNode[];
+  moving: Move[];
+  planned: Move[];
+  splits: Split[];
+  short_of_copies: { collection: string; shard: number; copies: number; wanted: number }[];
+}
+
+interface Backup {
+  name: string;
+  created: string;
+  scheduled: boolean;
+  whole: boolean;
+  latest: boolean;
+  collections: string[];
+  tenants: number;
+  bytes: number;
+}
+
+interface Metric {
+  name: string;
+  labels: Record<string, string>;
+  value: number;
+}
+
+// --- OpenAPI ---
+
+interface Schema {
+  $ref?: string;
+  type?: string | string[];
+  description?: string;
+  properties?: Record<string, Schema>;
+  required?: string[];
+  items?: Schema;
+  enum?: unknown[];
+  oneOf?: Schema[];
+  anyOf?: Schema[];
+  default?: unknown;
+  examples?: unknown[];
+  minimum?: number;
+}
+
+interface Parameter {
+  $ref?: string;
+  name: string;
+  in: string;
+  description?: string;
+  schema?: Schema;
+}
+
+interface Operation {
+  operationId: string;
+  summary?: string;
+  description?: string;
+  tags: string[];
+  deprecated?: boolean;
+  parameters?: Parameter[];
+  requestBody?: { content: Record<string, { schema?: Schema; example?: unknown }> };
+}
+
+interface OpenApi {
+  tags: { name: string }[];
+  paths: Record<string, Record<string, Operation>>;
+}
+
+interface Endpoint extends Operation {
+  method: string;
+  path: string;
+}

@@ -1,0 +1,231 @@
+// Sends files to a collection one after the other, and shows what became of each. Uploads go on while
+// another screen is shown.
+import { ApiError, path, putFile } from "./api.js";
+import { fill, h } from "./dom.js";
+import { bytes, count, number, percent } from "./format.js";
+import { link } from "./route.js";
+import { badge, button, messageOf, meter, refill } from "./widgets.js";
+
+/** @typedef {{ id: string, file?: File, leftOut?: string }} Upload A file, or the reason to leave it out. */
+
+/** Listeners hear of new documents at most so often, and once at the end. */
+const TELL_EVERY_MS = 3000;
+/** Scans and large files take longer than a request's default time. */
+const TIMEOUT_S = 3600;
+
+/**
+ * Says why a file or folder within a folder is no document. A file that is chosen by itself is always read.
+ * @param {string} name
+ */
+function reasonToLeaveOut(name) {
+  if (name.startsWith(".")) return "It is hidden.";
+  if (/~$|^#.*#$|^~\$|^~WRL.*\.tmp$/.test(name)) return "It is an editor's copy.";
+  return /^(desktop\.ini|thumbs\.db)$/i.test(name) ? "It is a system file." : undefined;
+}
+
+/**
+ * @param {FileList | null} files of an input; those of a folder have their paths
+ * @returns {Upload[]}
+ */
+export function pickedFiles(files) {
+  const uploads = [...(files ?? [])].map((file) => {
+    const names = (file.webkitRelativePath || file.name).split("/");
+    const at = names.findIndex((name, i) => i > 0 && reasonToLeaveOut(name));
+    return at < 0
+      ? { id: names.join("/"), file }
+      : { id: names.slice(0, at + 1).join("/"), leftOut: reasonToLeaveOut(names[at]) };
+  });
+  return [...new Map(uploads.map((upload) => [upload.id, upload])).values()];
+}
+
+/**
+ * @param {FileSystemEntry} entry
+ * @returns {Promise<Upload[]>}
+ */
+async function walk(entry) {
+  const id = entry.fullPath.slice(1);
+  const leftOut = id.includes("/") ? reasonToLeaveOut(entry.name) : undefined;
+  if (leftOut) return [{ id, leftOut }];
+  if (entry.isFile) {
+    return new Promise((resolve) => {
+      /** @type {FileSystemFileEntry} */ (entry).file(
+        (file) => resolve([{ id, file }]),
+        (error) => resolve([{ id, leftOut: error.message }]),
+      );
+    });
+  }
+  const reader = /** @type {FileSystemDirectoryEntry} */ (entry).createReader();
+  const found = [];
+  for (;;) {
+    /** @type {FileSystemEntry[]} */
+    const entries = await new Promise((resolve, reject) => reader.readEntries(resolve, reject));
+    if (entries.length === 0) return found.flat();
+    found.push(...(await Promise.all(entries.map(walk))));
+  }
+}
+
+/**
+ * @param {DataTransfer | null} transfer
+ * @returns {Promise<Upload[]>}
+ */
+export async function droppedFiles(transfer) {
+  const found = [...(transfer?.items ?? [])].map((item) => {
+    const entry = item.webkitGetAsEntry();
+    const file = item.getAsFile();
+    return entry ? walk(entry) : file ? [{ id: file.name, file }] : [];
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/**
+ * @param {HTMLElement} row
+ * @param {string} id
+ * @param {Child} state
+ * @param {string[]} reasons
+ */
+function drawRow(row, id, state, reasons = []) {
+  fill(
+    row,
+    h("bdi", {}, id),
+    h("span.row", {}, state),
+    reasons.map((reason) => h("small", {}, reason)),
+  );
+}
+
+class Uploads {
+  element = h("section.card.uploads", { hidden: true, "aria-label": "Uploads" });
+  /** It emits "stored" when the collection has new documents. */
+  events = new EventTarget();
+  /** @type {Upload[]} */
+  #queue = [];
+  #isRunning = false;
+  #counts = { all: 0, stored: 0, failed: 0, "left out": 0 };
+  #summary = h("header");
+  #rows = h("ul", { tabindex: 0, "aria-label": "Files" });
+  #collection;
+
+  /** @param {string} collection */
+  constructor(collection) {
+    this.#collection = collection;
+    this.element.append(this.#summary, this.#rows);
+  }
+
+  /** @param {Upload[]} uploads */
+  add = (uploads) => {
+    this.#queue = this.#queue.concat(uploads);
+    this.#counts.all += uploads.length;
+    this.#drawSummary();
+    if (!this.#isRunning) this.#run();
+  };
+
+  async #run() {
+    /** @param {Event} event */
+    const keepOpen = (event) => event.preventDefault();
+    let toldAt = performance.now();
+    this.#isRunning = true;
+    addEventListener("beforeunload", keepOpen);
+    for (let upload = this.#queue.shift(); upload; upload = this.#queue.shift()) {
+      this.#drawSummary();
+      const outcome = await this.#store(upload);
+      this.#counts[outcome]++;
+      if (performance.now() - toldAt > TELL_EVERY_MS) {
+        toldAt = performance.now();
+        this.events.dispatchEvent(new Event("stored"));
+      }
+    }
+    removeEventListener("beforeunload", keepOpen);
+    this.#isRunning = false;
+    this.#drawSummary();
+    this.events.dispatchEvent(new Event("stored"));
+  }
+
+  /**
+   * The rows with a reason stand before the others, so that none is missed in a long list.
+   * @param {Upload} upload
+   * @returns {Promise<"stored" | "failed" | "left out">}
+   */
+  async #store({ id, file, leftOut = "" }) {
+    const row = h("li");
+    this.#rows.prepend(row);
+    if (!file) {
+      drawRow(row, id, badge("plain", "Left out"), [leftOut]);
+      return "left out";
+    }
+    /** @param {number} sent */
+    const onProgress = (sent) =>
+      drawRow(
+        row,
+        id,
+        sent < 1
+          ? [meter(sent), `${percent(sent)} of ${bytes(file.size)}`]
+          : h("span.waiting", {}, "Reading"),
+      );
+    onProgress(0);
+    row.className = "current";
+    try {
+      const target = path`/v1/collections/${this.#collection}/files/${id}?timeout=${TIMEOUT_S}`;
+      /** @type {{ chunks: number, truncated?: number, warnings?: string[] }} */
+      const { chunks, truncated, warnings = [] } = await putFile(target, file, onProgress);
+      if (truncated) warnings.push(`The embedder did not read the end of ${count(truncated, "passage")}.`);
+      row.className = warnings.length > 0 || chunks === 0 ? "troubled" : "";
+      if (chunks === 0) {
+        drawRow(row, id, badge("plain", "Left out"), ["It has no text.", ...warnings]);
+        return "left out";
+      }
+      drawRow(row, id, badge(warnings.length > 0 ? "warn" : "good", count(chunks, "passage")), warnings);
+      return "stored";
+    } catch (error) {
+      const mayPass = error instanceof ApiError && [0, 408, 429, 503].includes(error.status);
+      const retry = () => {
+        row.remove();
+        this.#counts.all--;
+        this.#counts.failed--;
+        this.add([{ id, file }]);
+      };
+      row.className = "troubled";
+      drawRow(row, id, [mayPass && button("Try again", retry), badge("bad", "Failed")], [messageOf(error)]);
+      return "failed";
+    }
+  }
+
+  #stop = () => {
+    this.#queue = this.#queue.map(({ id, leftOut }) => ({
+      id,
+      leftOut: leftOut ?? "You stopped the upload.",
+    }));
+  };
+
+  #clear = () => {
+    this.#counts = { all: 0, stored: 0, failed: 0, "left out": 0 };
+    fill(this.#rows);
+    this.#drawSummary();
+  };
+
+  #drawSummary() {
+    const { all, ...outcomes } = this.#counts;
+    const done = Object.values(outcomes).reduce((sum, n) => sum + n);
+    const told = Object.entries(outcomes).flatMap(([outcome, n]) => (n > 0 ? `${number(n)} ${outcome}` : []));
+    const ask = h(
+      "a.button.primary",
+      { href: link({ collection: this.#collection, screen: "ask" }) },
+      "Ask a question",
+    );
+    const actions =
+      done < all
+        ? [meter(done / all), button("Stop", this.#stop)]
+        : [button("Clear", this.#clear), outcomes.stored > 0 && ask];
+    const title = done < all ? `Storing file ${number(done + 1)} of ${number(all)}` : told.join(", ");
+    this.element.hidden = all === 0;
+    refill(this.#summary, [h("h2", { "aria-live": "polite" }, title), h("div.row", {}, actions)]);
+  }
+}
+
+/** @type {Map<string, Uploads>} */
+const uploads = new Map();
+
+/** @param {string} collection */
+export function uploadsOf(collection) {
+  const found = uploads.get(collection) ?? new Uploads(collection);
+  uploads.set(collection, found);
+  return found;
+}
