@@ -122,9 +122,11 @@ static void test_every_operation_can_be_served(void **state)
             names += *at == '{';
         }
         const bool is_typed = h != NULL && h->run != NULL && h->reply != NULL && h->summary != NULL;
+        /* Beside a route of its own, a handler that cannot run only describes the operation. */
+        const bool is_routed = rest_route_of(op).handle != rest_by_types &&
+                               (h == NULL || h->run == NULL);
         if (operation_named(op->name) != op || names > CALL_NAMES_MAX ||
-            !(h == NULL ? rest_route_of(op).handle != rest_by_types
-                        : is_typed || h->missing != NULL)) {
+            !(is_routed || is_typed || (h != NULL && h->missing != NULL))) {
             fail_msg("%s", op->name);
         }
     }
