@@ -58,15 +58,14 @@ endif()
 if(SHOAL_QUICK AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
     target_compile_options(shoal_flags INTERFACE -w -ftrack-macro-expansion=0)
 endif()
-# Builds that are not shipped take the fastest linker there is: tests are some 300 programs. They do
-# without RELRO, which mold 1.10 begins a few bytes before the data segment if there is thread-local
-# data. Where that segment happens to begin a page, the loader cannot start the program.
+# Builds that are not shipped take a fast linker: tests are some 300 programs. It is not mold, whose
+# version 1.10 can begin RELRO on a page that is not mapped, so that the program does not start.
 if(SHOAL_QUICK OR CMAKE_BUILD_TYPE STREQUAL "Debug")
     include(CheckLinkerFlag)
-    foreach(linker mold gold)
+    foreach(linker lld gold)
         check_linker_flag(C -fuse-ld=${linker} SHOAL_HAS_${linker})
         if(SHOAL_HAS_${linker})
-            target_link_options(shoal_flags INTERFACE -fuse-ld=${linker} -Wl,-z,norelro)
+            target_link_options(shoal_flags INTERFACE -fuse-ld=${linker})
             break()
         endif()
     endforeach()
