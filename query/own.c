@@ -415,6 +415,9 @@ enum shoal_err own__hold_op(const struct collection_own *own, const struct op *o
     case OP_SET_PAYLOAD: rc = check_payload(own, op->payloads[0], &has, &is_empty, why); break;
     case OP_MERGE_PAYLOAD:
     case OP_DELETE_PAYLOAD: rc = check_paths(own, op, arena, why); break;
+    /* A filter would take the bytes to every shard. The caller guards the op by the version of a
+     * point that it has read as the owner. */
+    case OP_ATTACH: return SHOAL_OK;
     case OP_DELETE:
     case OP_DELETE_VECTORS: break;
     case OP_CREATE_INDEX:

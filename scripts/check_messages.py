@@ -68,6 +68,7 @@ NOT_SENT = {
     "words.deadline_ns",
     # Only SHARD_FETCH knows these.
     "scroll.what.path", "scroll.what.filter", "order.what.path", "order.what.filter",
+    "scroll.what.attachment", "order.what.attachment",
     # The op has it.
     "write.filter",
     # The receiver fills these in.

@@ -186,6 +186,9 @@ enum shoal_err op_check(struct op *op, const struct schema *schema, struct arena
         struct schema next;
         return op_read_schema(op, &next, why);
     }
+    if (op->kind == OP_ATTACH) {
+        return SHOAL_OK;
+    }
     if (op->kind == OP_KNOW) {
         return state_known_fits(op->payloads[0])
                    ? SHOAL_OK

@@ -146,6 +146,10 @@ static enum shoal_err upsert_point(struct applying *a, const struct op *op, uint
         if (rc != SHOAL_OK) {
             return rc;
         }
+        rc = state_attachment_put(state, a->txn, id, slice_make(NULL, 0), why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
     }
     count_change(a, p.version);
     p.version = a->index;
@@ -253,6 +257,10 @@ static enum shoal_err delete_point(struct applying *a, const struct point_id *id
         return rc;
     }
     rc = unindex(a, id, p.row, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = state_attachment_put(state, a->txn, id, slice_make(NULL, 0), why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -469,6 +477,19 @@ static enum shoal_err change_payloads(struct applying *a, const struct op *op, s
     return a->is_part ? SHOAL_OK : tell_missed(a);
 }
 
+static enum shoal_err attach(struct applying *a, const struct op *op, struct errbuf *why)
+{
+    struct state_point p;
+    const enum shoal_err rc = state_point_get(a->s->state, a->txn, op->points, &p, why);
+    if (rc == SHOAL_ENOTFOUND) {
+        miss(a, op->points);
+        return tell_missed(a);
+    }
+    return rc == SHOAL_OK
+               ? state_attachment_put(a->s->state, a->txn, op->points, op->payloads[0], why)
+               : rc;
+}
+
 /* --- vectors ---------------------------------------------------------------------------------- */
 
 static enum shoal_err change_point(struct applying *a, const struct op *op, size_t i,
@@ -563,6 +584,7 @@ static enum shoal_err run_op(struct applying *a, struct op *op, struct errbuf *w
     case OP_DELETE_INDEX: return applying__change_indexes(a, op, why);
     case OP_SET_SCHEMA: return applying__change_schema(a, op, why);
     case OP_SET_CLOSED: return applying__change_closed(a, op, why);
+    case OP_ATTACH: return attach(a, op, why);
     case OP_KNOW:
         return state_known_put(a->s->state, a->txn, &a->meta, a->index, op->payloads[0], why);
     }

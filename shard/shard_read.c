@@ -43,6 +43,23 @@ static enum shoal_err copy_payload(const struct shard_reading *r, struct slice p
     return SHOAL_OK;
 }
 
+static enum shoal_err copy_attachment(const struct shard_reading *r, struct shard_record *out,
+                                      struct errbuf *why)
+{
+    struct slice bytes;
+    const enum shoal_err rc = state_attachment_get(r->view.state, r->view.txn, &out->id, &bytes,
+                                                   why);
+    if (rc != SHOAL_OK || bytes.len == 0) {
+        return rc;
+    }
+    const char *copy = arena_strndup(r->arena, bytes.data, bytes.len);
+    if (copy == NULL) {
+        return no_memory(why);
+    }
+    out->payload = slice_make(copy, bytes.len);
+    return SHOAL_OK;
+}
+
 static enum shoal_err find_vectors(const struct shard_reading *r, const struct shard_record *of,
                                    uint64_t row, struct vectors *out, struct errbuf *why)
 {
@@ -96,8 +113,9 @@ static enum shoal_err fill(const struct shard_reading *r, const struct state_see
                            struct shard_record *out, struct errbuf *why)
 {
     *out = (struct shard_record){ .id = seen->id, .version = seen->point.version, .found = true };
-    if (r->what.with_payload) {
-        enum shoal_err rc = copy_payload(r, seen->payload, out, why);
+    if (r->what.with_payload || r->what.attachment) {
+        enum shoal_err rc = r->what.attachment ? copy_attachment(r, out, why)
+                                               : copy_payload(r, seen->payload, out, why);
         if (rc != SHOAL_OK) {
             return rc;
         }

@@ -56,6 +56,7 @@ static bool takes_away(enum op_kind kind)
     case OP_SET_PAYLOAD:
     case OP_MERGE_PAYLOAD:
     case OP_OVERWRITE_PAYLOAD:
+    case OP_ATTACH:
     case OP_CREATE_INDEX: break;
     }
     return false;
@@ -97,6 +98,7 @@ static uint64_t cost_of_point(const struct shard_write *w)
     case OP_DELETE:
     case OP_DELETE_PAYLOAD:
     case OP_CLEAR_PAYLOAD: return COST_POINT;
+    case OP_ATTACH:
     case OP_UPSERT: break;
     }
     return 0;

@@ -50,7 +50,7 @@ static const struct message_row record_rows[] = {
     FIELD(id, 0),
     FIELD(version, UINT64_MAX),
     FIELD(score, 0),
-    FIELD(payload, WIRE_PAYLOAD_MAX),
+    FIELD(payload, WIRE_MESSAGE_MAX), /* or an attachment */
     FIELD_AS(ROW_VECTORS_AT, vectors),
 };
 static const struct message_table record = { TABLE(record_rows, 5), .has_vectors = true };
@@ -255,7 +255,7 @@ static const struct message_row fetch_rows[] = {
     FIELD(what.spaces, SPACES_ALL), LIST(fetch.ids, fetch.len, WIRE_POINTS_MAX, id),
     FIELD(what.path, WIRE_KEY_MAX), FIELD(filter_json, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),         FIELD(fresh.since, UINT64_MAX),
-    FIELD(flow, UINT64_MAX),
+    FIELD(flow, UINT64_MAX),        FIELD(what.attachment, 0),
 };
 static const struct message_table fetch = { TABLE(fetch_rows, 4) };
 

@@ -140,6 +140,7 @@ struct shard_record {
 /* What to return of each point. */
 struct shard_fetch {
     bool with_payload;
+    bool attachment;   /* SHARD_FETCH: return the point's attachment instead of the payload */
     uint32_t spaces;   /* return the vectors of these spaces: a bit each */
     struct slice path; /* SHARD_FETCH: return an array of the values at this path instead of the
                           payload (json_path_walk_values); empty: the whole payload */

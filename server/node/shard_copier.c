@@ -284,6 +284,26 @@ static enum shoal_err write_page(const struct shard_copier *c, const struct shar
     return rc == SHOAL_OK ? write_page(c, records + len / 2, len - len / 2, arena, why) : rc;
 }
 
+/* The attachment may be newer than the point's page. The operation that made it so is repeated
+ * later, as are all that follow it. */
+static enum shoal_err copy_attachment(const struct shard_copier *c, const struct point_id *id,
+                                      struct errbuf *why)
+{
+    const struct shard_fetch what = { .attachment = true };
+    struct shard_record record;
+    struct arena arena;
+    arena_init(&arena, ARENA_MAX);
+    enum shoal_err rc = shard_fetch(c->from, id, 1, &what, &arena, &record, why);
+    if (rc == SHOAL_OK && record.payload.len > 0) {
+        struct op op = {
+            .kind = OP_ATTACH, .points_len = 1, .points = id, .payloads = &record.payload
+        };
+        rc = write_op(c, &op, why);
+    }
+    arena_release(&arena);
+    return rc;
+}
+
 static uint32_t all_spaces(struct shard *s)
 {
     struct schema schema;
@@ -317,6 +337,9 @@ static enum shoal_err copy_page(struct shard_copier *c, struct arena *arena, str
         return rc;
     }
     rc = len == 0 ? SHOAL_OK : write_page(c, records, len, arena, why);
+    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+        rc = copy_attachment(c, &records[i].id, why);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }

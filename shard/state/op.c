@@ -37,7 +37,7 @@ struct layout {
 
 static bool kind_known(unsigned kind)
 {
-    return kind >= OP_UPSERT && kind <= OP_KNOW;
+    return kind >= OP_UPSERT && kind <= OP_ATTACH;
 }
 
 uint32_t op_payloads_len(enum op_kind kind, uint32_t points_len)
@@ -51,6 +51,7 @@ uint32_t op_payloads_len(enum op_kind kind, uint32_t points_len)
     case OP_SET_SCHEMA:
     case OP_SET_CLOSED:
     case OP_KNOW:
+    case OP_ATTACH:
     case OP_CREATE_INDEX:
     case OP_DELETE_INDEX: return 1;
     case OP_DELETE:
@@ -81,7 +82,7 @@ static bool shape_fits(const struct op *op)
     if (op_is_of_shard(op->kind)) {
         return op->points_len == 0 && op->filter_json.len == 0 && op->spaces == 0;
     }
-    if (op->points_len > OP_POINTS_MAX ||
+    if (op->points_len > OP_POINTS_MAX || (op->kind == OP_ATTACH && op->points_len != 1) ||
         (op_carries_vectors(op->kind) ? op->points_len == 0
                                       : (op->points_len == 0) != (op->filter_json.len > 0))) {
         return false;

@@ -51,7 +51,11 @@ enum op_kind {
     OP_SET_CLOSED = 13,
     /* Has neither points nor a filter. payloads[0] is a list of operations that another shard has
      * applied (state_known_print), and that are not to be applied here again. */
-    OP_KNOW = 14
+    OP_KNOW = 14,
+    /* Has one point. payloads[0] has any bytes, which become its *attachment*; none remove it. An
+     * attachment goes when its point is deleted or replaced, and is no change of the point. Only
+     * a fetch that asks for it reads it. Versions up to commit 60f6744 do not know this kind. */
+    OP_ATTACH = 15
 };
 
 /* Which points an OP_UPSERT writes. In the log: never renumber. */

@@ -581,7 +581,14 @@ enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, str
 
 enum shoal_err state_payload_bytes(const struct state *s, struct store_txn *txn, uint64_t *out)
 {
-    return store_table_bytes(txn, s->tables[STATE_PAYLOADS], out);
+    uint64_t attached = 0;
+    const enum shoal_err rc = state__attachment_bytes(s, txn, &attached);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const enum shoal_err measured = store_table_bytes(txn, s->tables[STATE_PAYLOADS], out);
+    *out += attached;
+    return measured;
 }
 
 enum shoal_err state_payload_count(const struct state *s, struct store_txn *txn, uint64_t *out)

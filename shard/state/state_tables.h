@@ -65,5 +65,7 @@ enum shoal_err state__open(enum state_table t, struct slice key, struct slice se
 /* SHOAL_ENOTFOUND without touching `why`. */
 enum shoal_err state__get(const struct state *s, struct store_txn *txn, enum state_table t,
                           struct slice key, struct slice *out, struct errbuf *why);
+/* The bytes of the pages that attachments fill. SHOAL_EIO. */
+enum shoal_err state__attachment_bytes(const struct state *s, struct store_txn *txn, uint64_t *out);
 
 #endif

@@ -71,6 +71,7 @@ static const struct op samples[] = {
     { .kind = OP_SET_SCHEMA, .payloads = spaces },
     { .kind = OP_SET_CLOSED, .payloads = closing },
     { .kind = OP_KNOW, .payloads = payloads + 1 },
+    { .kind = OP_ATTACH, .points_len = 1, .points = ids, .payloads = payloads },
 };
 #define SAMPLES (sizeof(samples) / sizeof(samples[0]))
 

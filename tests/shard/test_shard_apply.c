@@ -138,6 +138,51 @@ static void test_a_deleted_point_that_comes_back_has_no_old_payload(void **state
     (void)rig_expect(r, id, 2, "");
 }
 
+static void expect_attachment(struct rig *r, struct point_id id, struct slice bytes)
+{
+    const struct shard_fetch what = { .attachment = true };
+    struct shard_record record;
+    struct arena arena;
+    arena_init(&arena, 1u << 20);
+    assert_int_equal(shard_fetch(r->shard, &id, 1, &what, &arena, &record, NULL), SHOAL_OK);
+    assert_true(slice_equal(record.payload, bytes));
+    arena_release(&arena);
+}
+
+static void test_an_attachment_lives_as_long_as_its_point(void **state)
+{
+    struct rig *r = *state;
+    struct errbuf why;
+    const struct point_id id = point_id_num(3);
+    const struct slice bytes = SLICE_LIT("\xff\0no JSON");
+    const struct slice none = SLICE_LIT("");
+    const struct slice patch = SLICE_LIT("{\"b\":2}");
+    const struct op attach = rig_ids_op(OP_ATTACH, &id, 1, &bytes);
+    const struct op detach = rig_ids_op(OP_ATTACH, &id, 1, &none);
+    const struct op edit = rig_ids_op(OP_SET_PAYLOAD, &id, 1, &patch);
+    assert_int_equal(rig_refused(r, &attach, &why), SHOAL_ENOTFOUND);
+
+    rig_upsert(r, id, 1, "{\"a\":1}");
+    const uint64_t version = rig_expect(r, id, 1, "{\"a\":1}");
+    const uint64_t payload_bytes = rig_info(r).payload_bytes;
+    (void)rig_do(r, &attach);
+    assert_int_equal(rig_expect(r, id, 1, "{\"a\":1}"), version);
+    assert_int_equal(rig_count(r, ""), 1);
+    assert_true(rig_info(r).payload_bytes > payload_bytes);
+    (void)rig_do(r, &edit);
+    expect_attachment(r, id, bytes);
+    rig_verify(r);
+
+    (void)rig_do(r, &detach);
+    expect_attachment(r, id, none);
+    (void)rig_do(r, &attach);
+    rig_upsert(r, id, 2, "");
+    expect_attachment(r, id, none);
+    (void)rig_do(r, &attach);
+    assert_int_equal(rig_delete(r, id), 1);
+    assert_int_equal(rig_info(r).payload_bytes, 0);
+}
+
 static void test_sealed_rows_die_too(void **state)
 {
     struct rig *r = *state;
@@ -467,6 +512,7 @@ int main(void)
         TEST(test_delete_by_ids_takes_those_that_are_there),
         TEST(test_delete_by_filter_takes_what_matches),
         TEST(test_a_deleted_point_that_comes_back_has_no_old_payload),
+        TEST(test_an_attachment_lives_as_long_as_its_point),
         TEST(test_sealed_rows_die_too),
         TEST(test_set_payload_merges_and_null_removes),
         TEST(test_merge_below_a_key),
