@@ -9,7 +9,12 @@
 #include "extract/reader.h"
 
 #include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #define LANGUAGES_NS (60 * UINT64_C(1000000000))
 
@@ -24,6 +29,7 @@ struct extraction {
     struct buf bytes; /* of the last message */
     struct buf warnings;
     struct buf reader;
+    uint32_t pages;
     uint32_t received; /* parts of the present child */
     uint32_t taken;    /* parts that the caller has, also those of an earlier child */
     bool is_complete;
@@ -80,6 +86,7 @@ static enum shoal_err take_part(struct extraction *e, const struct pipe_head *he
     if (part.is_last) {
         part.warnings = buf_slice(&e->warnings);
         part.reader = buf_slice(&e->reader);
+        part.pages = e->pages;
     }
     const uint64_t begin_ns = clock_mono_ns(e->clock);
     const enum shoal_err rc = e->take(e->arg, &part, why);
@@ -124,7 +131,10 @@ static enum shoal_err take_messages(struct extraction *e, struct extract_child *
         switch (head.kind) {
         case PIPE_PART: rc = take_part(e, &head, why); break;
         case PIPE_WARNINGS: rc = keep_lines(buf_slice(&e->bytes), &e->warnings, why); break;
-        case PIPE_READER: rc = keep_lines(buf_slice(&e->bytes), &e->reader, why); break;
+        case PIPE_READER:
+            e->pages = head.code;
+            rc = keep_lines(buf_slice(&e->bytes), &e->reader, why);
+            break;
         case PIPE_SCAN: rc = take_scan(e, &head); break;
         case PIPE_END: return take_end(e, &head, why);
         case PIPE_NEEDS_OCR:
@@ -192,6 +202,64 @@ void extract_put_warnings(struct json_writer *w, struct slice warnings)
         json_put_string(w, l.line);
     }
     json_end_array(w);
+}
+
+enum shoal_err extract_open_bytes(struct slice bytes, int *fd, struct errbuf *why)
+{
+    *fd = memfd_create("document", MFD_CLOEXEC);
+    if (*fd < 0) {
+        return err_errno(why, errno, "cannot hold the file");
+    }
+    for (size_t at = 0; at < bytes.len;) {
+        const ssize_t n = pwrite(*fd, bytes.data + at, bytes.len - at, (off_t)at);
+        if (n < 0 && errno != EINTR) {
+            const enum shoal_err rc = err_errno(why, errno, "cannot hold the file");
+            (void)close(*fd);
+            *fd = -1;
+            return rc;
+        }
+        at += n < 0 ? 0 : (size_t)n;
+    }
+    return SHOAL_OK;
+}
+
+/* --- pages ------------------------------------------------------------------------------------ */
+
+static enum shoal_err take_picture(struct extract_child *child, const struct clock *clock,
+                                   uint64_t deadline_ns, struct buf *png, struct errbuf *why)
+{
+    struct pipe_head head;
+    enum shoal_err rc = pipe__read(child->pipe, clock, deadline_ns, &head, png, why);
+    child->is_gone = rc == SHOAL_EUNAVAILABLE;
+    if (rc != SHOAL_OK || head.kind != PIPE_END) {
+        return rc != SHOAL_OK ? rc : refuse_message(why);
+    }
+    if (!head.flag) {
+        child__warn_unconfined();
+    }
+    rc = err_from_number(head.code);
+    return rc == SHOAL_OK ? rc : err_set(why, rc, "%.*s", (int)png->len, png->data);
+}
+
+enum shoal_err extract_page(struct slice pdf, uint32_t page, const struct clock *clock,
+                            uint64_t deadline_ns, struct buf *png, struct errbuf *why)
+{
+    char number[sizeof("4294967295")];
+    struct extract_source source = { .name = number };
+    struct extract_child child = { .pipe = -1 };
+    (void)snprintf(number, sizeof(number), "%" PRIu32, page);
+    enum shoal_err rc = extract_open_bytes(pdf, &source.fd, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = child__start(PIPE_VERSION_PAGE, &source, &child, why);
+    (void)close(source.fd);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = take_picture(&child, clock, deadline_ns, png, why);
+    const int status = child__end(&child);
+    return child.is_gone ? child__explain_death(status, why) : rc;
 }
 
 /* --- OCR -------------------------------------------------------------------------------------- */

@@ -67,6 +67,7 @@ struct extract_part {
      * newline. UTF-8 without other control characters, borrowed during the call. */
     struct slice warnings;
     struct slice reader; /* in the last part from extract_file(): how it was read (reader.h) */
+    uint32_t pages; /* in the last part: the file's own pages or slides, with empty ones; 0: none */
 };
 
 /* Hands out the parts in order, at least one unless it fails. What `take` returns other than
@@ -82,6 +83,20 @@ SHOAL_MUST_CHECK enum shoal_err extract_file(
     const struct extract_source *source, const struct clock *clock, uint64_t deadline_ns,
     enum shoal_err (*take)(void *arg, const struct extract_part *part, struct errbuf *why),
     void *arg, struct errbuf *why);
+
+/* Makes the descriptor of a source from bytes in memory. The caller closes it. The errors are those
+ * of err_errno(). */
+SHOAL_MUST_CHECK enum shoal_err extract_open_bytes(struct slice bytes, int *fd, struct errbuf *why);
+
+/* The longer side of a page's picture has so many pixels: 154 an inch for A4. */
+#define EXTRACT_PAGE_PIXELS 1800
+#define EXTRACT_PAGE_BYTES_MAX (10u << 20)
+
+/* Renders a page of a PDF file, from 1, as a viewer shows it. The PNG replaces what `png` held.
+ * SHOAL_ENOTFOUND: there is no such page; else the errors of extract_file(). */
+SHOAL_MUST_CHECK enum shoal_err extract_page(struct slice pdf, uint32_t page,
+                                             const struct clock *clock, uint64_t deadline_ns,
+                                             struct buf *png, struct errbuf *why);
 
 /* Writes the warnings of a part as an array of strings. */
 void extract_put_warnings(struct json_writer *w, struct slice warnings);

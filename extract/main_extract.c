@@ -4,6 +4,7 @@
  *     --parts=2 NAME TYPE OCR      for extract_file(): the file is the standard input, and the
  *                                  messages of pipe.h are the standard output
  *     --parts-by-ocr=2 ..          the same with Tesseract
+ *     --page=1 NUMBER ..           for extract_page(), likewise
  *     --languages=1                for extract_languages()
  *     --parse=2                    for parser/pool.h: parses and chunks batches of texts
  *
@@ -18,6 +19,7 @@
 #include "extract/markup.h"
 #include "extract/ocr/ocr.h"
 #include "extract/parser/worker.h"
+#include "extract/pdf/pdf_render.h"
 #include "extract/pipe.h"
 #include "extract/sandbox.h"
 
@@ -38,6 +40,7 @@
 #define CPU_S 60
 #define CPU_S_PER_MIB 10
 #define CPU_S_PER_MIB_OCR 1000 /* A page needs 2 s, and may have as little as 3 KiB. */
+#define CPU_S_OF_PAGE 20
 #define TEXT_BYTES (256ull << 20)
 #define TEXT_BYTES_PER_BYTE 32
 
@@ -71,12 +74,13 @@ static enum shoal_err print_part(struct extract_job *job, const struct extract_p
     return rc;
 }
 
-static enum shoal_err send_reading(struct extract_job *job, struct slice warnings)
+static enum shoal_err send_reading(struct extract_job *job, const struct extract_part *last)
 {
     char reader[READER_BYTES_MAX];
+    const struct slice warnings = last->warnings;
+    const struct pipe_head head = { .kind = PIPE_READER, .code = last->pages };
     ocr_print_reader(reader);
-    const enum shoal_err rc = pipe__write(STDOUT_FILENO, (struct pipe_head){ .kind = PIPE_READER },
-                                          slice_from_str(reader), &job->why);
+    const enum shoal_err rc = pipe__write(STDOUT_FILENO, head, slice_from_str(reader), &job->why);
     return rc != SHOAL_OK || warnings.len == 0
                ? rc
                : pipe__write(STDOUT_FILENO, (struct pipe_head){ .kind = PIPE_WARNINGS }, warnings,
@@ -97,7 +101,7 @@ static enum shoal_err take(void *arg, const struct extract_part *part)
                                     .code = pipe__type_number(part->type),
                                     .flag = part->is_last,
                                     .line = part->line };
-    const enum shoal_err rc = part->is_last ? send_reading(job, part->warnings) : SHOAL_OK;
+    const enum shoal_err rc = part->is_last ? send_reading(job, part) : SHOAL_OK;
     return rc == SHOAL_OK ? pipe__write(STDOUT_FILENO, head, part->text, &job->why) : rc;
 }
 
@@ -255,6 +259,37 @@ static int run_for_parent(char **argv)
     return pipe__write(STDOUT_FILENO, end, text, NULL) == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+static enum shoal_err render_page(struct extract_job *job, uint32_t number, bool *is_complete_out,
+                                  struct buf *png)
+{
+    const struct sandbox sandbox = { .memory_bytes = MEMORY_BYTES_MAX, .cpu_s = CPU_S_OF_PAGE };
+    struct slice bytes = { NULL, 0 };
+    enum shoal_err rc = map_file(job, &bytes);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = sandbox_enter(&sandbox, is_complete_out, &job->why);
+    return rc == SHOAL_OK ? pdf_render__page(bytes, number, png, &job->why) : rc;
+}
+
+static int send_page(const char *number)
+{
+    bool is_complete = true;
+    struct extract_job job = { .fd = STDIN_FILENO };
+    struct buf png;
+    if (!follow_parent()) {
+        return EXIT_FAILURE;
+    }
+    buf_init(&png, EXTRACT_PAGE_BYTES_MAX);
+    enum shoal_err rc = render_page(&job, (uint32_t)strtoul(number, NULL, 10), &is_complete, &png);
+    const struct pipe_head end = { .kind = PIPE_END, .code = rc, .flag = is_complete };
+    rc = pipe__write(STDOUT_FILENO, end,
+                     rc == SHOAL_OK ? buf_slice(&png) : slice_from_str(err_why(&job.why, rc)),
+                     NULL);
+    buf_release(&png);
+    return rc == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 static int send_languages(void)
 {
     struct buf names;
@@ -276,6 +311,9 @@ int main(int argc, char **argv)
     if (argc == 5 &&
         (strcmp(argv[1], PIPE_VERSION) == 0 || strcmp(argv[1], PIPE_VERSION_OCR) == 0)) {
         return run_for_parent(argv);
+    }
+    if (argc == 5 && strcmp(argv[1], PIPE_VERSION_PAGE) == 0) {
+        return send_page(argv[2]);
     }
     if (argc == 2 && strcmp(argv[1], PIPE_VERSION_LANGUAGES) == 0) {
         return send_languages();

@@ -314,6 +314,9 @@ void markup_page(struct markup *m, uint32_t number)
 {
     m->is_place_new = m->is_place_new || m->page != number;
     m->page = number;
+    if (m->inner == 0 && number > m->parts.pages) {
+        m->parts.pages = number;
+    }
 }
 
 void markup_ocr_page(struct markup *m, uint32_t number)

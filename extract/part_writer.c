@@ -39,6 +39,7 @@ void part_writer__cut(struct part_writer *p, bool is_last)
         .line = p->line,
         .is_last = is_last,
         .warnings = buf_slice(&p->warnings),
+        .pages = is_last ? p->pages : 0,
     };
     p->failed = p->take(p->arg, &part);
     p->number++;

@@ -24,6 +24,7 @@ struct part_writer {
     const char *type;      /* NULL until it is known */
     uint32_t number;       /* of the part under way */
     uint32_t line;         /* see struct extract_part */
+    uint32_t pages;        /* likewise, so far */
     enum shoal_err failed; /* what ended the document */
 };
 

@@ -19,6 +19,7 @@
 /* The first argument of shoal-extract; another number for other messages. */
 #define PIPE_VERSION "--parts=2"
 #define PIPE_VERSION_OCR "--parts-by-ocr=2"
+#define PIPE_VERSION_PAGE "--page=1"
 #define PIPE_VERSION_LANGUAGES "--languages=1"
 #define PIPE_VERSION_WORKER "--parse=2"
 
@@ -27,7 +28,7 @@ enum pipe_kind {
     PIPE_END = 2,      /* `code` is an enum shoal_err, `flag` says whether the guard was complete */
     PIPE_BATCH = 3,    /* `code` counts its texts; `flag` of an answer is as with PIPE_END */
     PIPE_WARNINGS = 4, /* comes before the last part, and has the member of struct extract_part */
-    PIPE_READER = 5,   /* likewise */
+    PIPE_READER = 5,   /* likewise, with the member `pages` as its `code` */
     PIPE_NEEDS_OCR = 6, /* in the place of the end: the file has to be read with PIPE_VERSION_OCR */
     PIPE_SCAN = 7,      /* `code` and `line` are for on_scan() of struct extract_source */
 };

@@ -65,7 +65,7 @@ void pdf__start(void)
     }
 }
 
-static enum shoal_err open_document(struct slice bytes, FPDF_DOCUMENT *out, struct errbuf *why)
+enum shoal_err pdf__open(struct slice bytes, FPDF_DOCUMENT *out, struct errbuf *why)
 {
     pdf__start();
     *out = FPDF_LoadMemDocument64(bytes.data, bytes.len, NULL);
@@ -242,6 +242,7 @@ static enum shoal_err convert(struct pdf *pdf, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
+    markup_page(pdf->out, pdf->file.pages); /* The last pages count, even if they have no text. */
     return pdf->has_text ? SHOAL_OK : name_lack_of_text(pdf, why);
 }
 
@@ -278,7 +279,7 @@ enum shoal_err kind__pdf(struct slice bytes, struct markup *out, struct errbuf *
 {
     FPDF_DOCUMENT document;
     struct scan scan;
-    enum shoal_err rc = open_document(bytes, &document, why);
+    enum shoal_err rc = pdf__open(bytes, &document, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -65,8 +65,10 @@ typedef struct {
 #define FORMTYPE_XFA_FULL 2
 #define PDFACTION_URI 3
 
-/* For extract/ocr/. */
+/* For pictures of pages. */
 #define FPDFBitmap_Gray 1
+#define FPDFBitmap_BGRx 3
+#define FPDF_ANNOT 1
 FPDF_DOCUMENT FPDF_CreateNewDocument(void);
 FPDF_PAGE FPDFPage_New(FPDF_DOCUMENT document, int index, double width, double height);
 float FPDF_GetPageWidthF(FPDF_PAGE page);
