@@ -334,6 +334,25 @@ int shoal_ingest_matching(struct shoal *db, const char *collection, const struct
                           bool (*event)(void *arg, const struct shoal_ingest_event *event),
                           void *arg, struct shoal_ingested *out, char *why);
 
+enum shoal_ingest_flag {
+    /* The collection keeps each file of up to 16 MiB, so that it can show a PDF's pages. */
+    SHOAL_INGEST_KEEP_ORIGINALS = 1,
+    /* `sync` also removes the documents of a folder that is empty. Without this flag that is an
+     * event of the kind SHOAL_INGEST_FAILED, since a disk that is not mounted looks the same. */
+    SHOAL_INGEST_FORCE = 2
+};
+
+struct shoal_ingest_options {
+    struct shoal_patterns patterns;
+    uint32_t flags; /* enum shoal_ingest_flag, or-ed */
+};
+
+/* shoal_ingest() with options. */
+int shoal_ingest_with(struct shoal *db, const char *collection, const struct shoal_ingest *what,
+                      const struct shoal_ingest_options *options,
+                      bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+                      struct shoal_ingested *out, char *why);
+
 #ifdef __cplusplus
 }
 #endif

@@ -62,7 +62,8 @@ struct collection {
     char *embedder;       /* the model that makes its vectors of texts; "": none is named */
     /* These are as in the collection's settings, and never NULL. */
     char *query_prefix, *passage_prefix, *fingerprint;
-    bool local_only; /* Its texts never go to a provider of models. */
+    bool local_only;      /* Its texts never go to a provider of models. */
+    bool drops_originals; /* Uploaded files are not kept beside their text. */
     struct collection_source source;
     void *rules; /* the maker's own, as in the configuration */
     void (*free_rules)(void *rules);
@@ -74,7 +75,7 @@ struct collection {
 struct collection_config {
     struct slice name;
     struct slice embedder, query_prefix, passage_prefix, fingerprint;
-    bool local_only;
+    bool local_only, drops_originals;
     const struct schema *schema;
     uint32_t idf;
     size_t shards_len;                     /* 1..COLLECTION_SHARDS_MAX */
@@ -90,7 +91,7 @@ struct collection_config {
     void (*free_rules)(void *rules); /* NULL: there are none */
 };
 
-/* Lets a part of a collection use models as the whole does. The texts stay the whole's. */
+/* Lets a part of a collection treat documents as the whole does. The texts stay the whole's. */
 static inline void collection_share_models(struct collection *part, const struct collection *whole)
 {
     part->embedder = whole->embedder;
@@ -98,6 +99,7 @@ static inline void collection_share_models(struct collection *part, const struct
     part->passage_prefix = whole->passage_prefix;
     part->fingerprint = whole->fingerprint;
     part->local_only = whole->local_only;
+    part->drops_originals = whole->drops_originals;
 }
 
 /* Where the slots of the i-th of `len` shards end that share all slots evenly. */

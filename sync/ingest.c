@@ -7,6 +7,7 @@
 #include "sync/read.h"
 #include "sync/shard_key.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* Documents of one request. */
@@ -109,7 +110,9 @@ static bool is_done(struct ingest *in, struct ingest_file *file)
         (d->address[0] != '\0' && file->copy == NULL && strcmp(d->address, file->address) != 0)) {
         return false;
     }
-    if (strcmp(d->hash, file->hash) != 0) {
+    const bool lacks_original = in->what->keep_originals && !d->has_original &&
+                                file->bytes <= STORE_ORIGINAL_BYTES_MAX;
+    if (strcmp(d->hash, file->hash) != 0 || lacks_original) {
         return false;
     }
     if (is_read_better(in, d, file)) {
@@ -160,10 +163,12 @@ static enum shoal_err store(struct ingest *in, struct errbuf *why)
     if (rc != SHOAL_OK) {
         goto done;
     }
+    const struct read_options options = { .ocr = in->ocr,
+                                          .keep_originals = in->what->keep_originals };
     bool goes_on = true;
     for (size_t i = 0; i < in->files.len && goes_on; i++) {
         goes_on = !report_is_canceled(&in->report) &&
-                  (in->files.list[i].is_settled || read_and_send(s, &in->files.list[i], in->ocr));
+                  (in->files.list[i].is_settled || read_and_send(s, &in->files.list[i], options));
     }
     rc = sender_end(s, why);
 done:
@@ -205,11 +210,53 @@ static enum shoal_err remove_some(struct ingest *in, const char *const *ids, siz
     return rc;
 }
 
+/* Returns how many documents the folder has if it has no file and all of theirs are gone; else 0.
+ */
+static size_t count_if_emptied(const struct ingest *in, const struct ingest_folder *folder)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < in->files.len; i++) {
+        if (address_is_below(slice_from_str(in->files.list[i].address),
+                             slice_from_str(folder->address))) {
+            return 0;
+        }
+    }
+    for (size_t i = 0; i < in->stored.len; i++) {
+        const bool is_below = stored_is_below(&in->stored.list[i], folder);
+        if (is_below && !is_gone(&in->stored.list[i])) {
+            return 0;
+        }
+        len += is_below;
+    }
+    return len;
+}
+
+/* A disk that is not mounted looks like a folder whose files were all deleted. */
+static void spare_if_emptied(struct ingest *in, const struct ingest_folder *folder)
+{
+    char text[ERRBUF_TEXT_MAX];
+    const size_t len = count_if_emptied(in, folder);
+    if (len == 0) {
+        return;
+    }
+    for (size_t i = 0; i < in->stored.len; i++) {
+        in->stored.list[i].is_in_folder &= !stored_is_below(&in->stored.list[i], folder);
+    }
+    (void)snprintf(text, sizeof(text),
+                   "it is empty, as if its disk were not mounted, so its %zu document%s not "
+                   "removed; if the files are gone for good, sync with --force",
+                   len, len == 1 ? " is" : "s are");
+    report_failed(&in->report, folder->path, text);
+}
+
 static enum shoal_err remove_gone(struct ingest *in, struct errbuf *why)
 {
     const char *ids[REMOVE_AT_ONCE];
     size_t len = 0;
     enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < in->files.folders_len && !in->what->force; i++) {
+        spare_if_emptied(in, &in->files.folders[i]);
+    }
     for (size_t i = 0; i < in->stored.len && rc == SHOAL_OK; i++) {
         const struct stored_document *d = &in->stored.list[i];
         if (d->is_in_folder && is_gone(d)) {

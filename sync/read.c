@@ -65,7 +65,7 @@ bool read_hash(struct ingest_file *file, struct ingest_report *report)
 struct file_reading {
     struct sender *sender;
     struct ingest_file *file;
-    const char *ocr;
+    struct read_options options;
     const struct stat *before;
     int fd;
     uint32_t part; /* number of the next one */
@@ -93,25 +93,52 @@ static bool await_part(struct file_reading *r)
     return true;
 }
 
+/* Leaves `out` empty if the file is too large. A read that ends early means that it has changed. */
+static enum shoal_err read_original(const struct file_reading *r, struct buf *out,
+                                    struct errbuf *why)
+{
+    const size_t len = (size_t)r->before->st_size;
+    if (len > STORE_ORIGINAL_BYTES_MAX) {
+        report_note(r->sender->report, r->file->path, "warning: " STORE_ORIGINAL_TOO_LARGE);
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = buf_reserve(out, len);
+    ssize_t n = 1;
+    while (rc == SHOAL_OK && out->len < len && n > 0) {
+        n = pread(r->fd, out->data + out->len, len - out->len, (off_t)out->len);
+        out->len += n > 0 ? (size_t)n : 0;
+    }
+    return n < 0 ? err_errno(why, errno, "cannot read it") : rc;
+}
+
 static enum shoal_err on_part(void *arg, const struct extract_part *part, struct errbuf *why)
 {
     struct file_reading *r = arg;
-    (void)why;
     if (part->number > 0 && !await_part(r)) {
         r->is_stopped = true;
         return SHOAL_ECANCELED;
     }
+    struct send_text text = { .file = r->file,
+                              .type = part->type,
+                              .line = part->line,
+                              .pages = part->pages,
+                              .is_part = part->number > 0 || !part->is_last,
+                              .part = r->part,
+                              .is_last = part->is_last };
+    buf_init(&text.original, STORE_ORIGINAL_BYTES_MAX + 1);
+    const enum shoal_err rc = part->is_last && r->options.keep_originals
+                                  ? read_original(r, &text.original, why)
+                                  : SHOAL_OK;
+    if (rc != SHOAL_OK) {
+        buf_release(&text.original);
+        return rc;
+    }
     if (part->is_last && has_changed(r)) {
         (void)snprintf(r->file->hash, sizeof(r->file->hash), HASH_CHANGING);
+        buf_reset(&text.original);
         report_note(r->sender->report, r->file->path,
                     "it changed while it was read; the next run reads it again");
     }
-    const struct send_text text = { .file = r->file,
-                                    .type = part->type,
-                                    .line = part->line,
-                                    .is_part = part->number > 0 || !part->is_last,
-                                    .part = r->part,
-                                    .is_last = part->is_last };
     r->has_sent = true;
     r->is_stopped = !sender_add(r->sender, &text, part);
     return r->is_stopped ? SHOAL_ECANCELED : SHOAL_OK;
@@ -130,7 +157,7 @@ static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
     const char *slash = strrchr(r->file->path, '/');
     const struct extract_source source = { .fd = r->fd,
                                            .name = slash == NULL ? r->file->path : slash + 1,
-                                           .ocr = r->ocr,
+                                           .ocr = r->options.ocr,
                                            .on_scan = on_scan };
     enum shoal_err rc = SHOAL_OK;
     const bool is_older = r->file->copy == NULL &&
@@ -160,12 +187,12 @@ static void tell(struct file_reading *r, enum shoal_err rc, const struct errbuf 
     sender_skip(r->sender, r->file);
 }
 
-bool read_and_send(struct sender *s, struct ingest_file *file, const char *ocr)
+bool read_and_send(struct sender *s, struct ingest_file *file, struct read_options options)
 {
     struct errbuf why = { 0 };
     struct stat before;
     struct file_reading r = {
-        .sender = s, .file = file, .ocr = ocr, .before = &before, .fd = open_file(file)
+        .sender = s, .file = file, .options = options, .before = &before, .fd = open_file(file)
     };
     enum shoal_err rc = r.fd < 0 || fstat(r.fd, &before) != 0
                             ? err_errno(&why, errno, "cannot read it")

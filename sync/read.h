@@ -11,8 +11,14 @@
 
 /* Fills in file->hash. False: it cannot be read, which was told. */
 bool read_hash(struct ingest_file *file, struct ingest_report *report);
+
+struct read_options {
+    const char *ocr; /* as in struct extract_source */
+    bool keep_originals;
+};
+
 /* Sends the file, which has its id. What is wrong with it is told. False: nothing can be stored any
- * more, whatever the file. `ocr` is as in struct extract_source. */
-bool read_and_send(struct sender *s, struct ingest_file *file, const char *ocr);
+ * more, whatever the file. */
+bool read_and_send(struct sender *s, struct ingest_file *file, struct read_options options);
 
 #endif

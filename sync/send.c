@@ -1,5 +1,6 @@
 #include "sync/send.h"
 
+#include "base/base64.h"
 #include "base/patience.h"
 #include "slm/hub/pull.h"
 #include "sync/shard_key.h"
@@ -68,6 +69,16 @@ void sender_skip(struct sender *s, struct ingest_file *file)
 
 /* --- one request ---------------------------------------------------------------------------- */
 
+static void put_original(struct json_writer *w, struct slice bytes)
+{
+    struct buf text;
+    buf_init(&text, BODY_MAX);
+    base64_encode(bytes, &text);
+    json_member_string(w, "file", buf_slice(&text));
+    w->out->failed = w->out->failed != SHOAL_OK ? w->out->failed : text.failed;
+    buf_release(&text);
+}
+
 static void put_document(const struct sender *s, struct json_writer *w, const struct send_text *t)
 {
     json_begin_object(w);
@@ -87,6 +98,10 @@ static void put_document(const struct sender *s, struct json_writer *w, const st
     }
     if (t->reader.len > 0 && !s->is_old_server) {
         json_member_string(w, "reader", buf_slice(&t->reader));
+        json_member_u64(w, "pages", t->pages);
+    }
+    if (t->original.len > 0 && !s->is_old_server) {
+        put_original(w, buf_slice(&t->original));
     }
     if (t->warnings.len > 0 && !s->is_old_server) {
         json_key(w, "warnings");
@@ -118,6 +133,18 @@ static void print_body(struct sender *s, const struct send_text *texts, size_t l
     json_end_object(&w);
 }
 
+static void check_original(struct sender *s, const struct send_text *t, struct json_value result)
+{
+    struct json_value kept;
+    if (t->original.len > 0 && t->file->chunks > 0 && !json_get(result, "file", &kept) &&
+        !s->has_told_of_originals) {
+        report_note(s->report, NULL,
+                    "no originals are kept, and each run sends them again: the collection's "
+                    "keep_originals is false, or a server has an earlier version");
+        s->has_told_of_originals = true;
+    }
+}
+
 static void take_result(struct sender *s, const struct send_text *t, struct json_value v)
 {
     struct ingest_file *file = t->file;
@@ -142,6 +169,7 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
     file->chunks += chunks;
     if (t->is_last && !file->is_refused) {
         report_warnings(s->report, file->path, buf_slice(&t->warnings));
+        check_original(s, t, v);
         if (file->chunks == 0 && file->was_stored) {
             report_note(s->report, file->path,
                         "it has no text any more, so its document was removed");
@@ -293,6 +321,7 @@ static void release_text(struct send_text *t)
     buf_release(&t->text);
     buf_release(&t->warnings);
     buf_release(&t->reader);
+    buf_release(&t->original);
 }
 
 static void clear(struct send_batch *b)
@@ -432,7 +461,7 @@ bool sender_add(struct sender *s, const struct send_text *text, const struct ext
         return false;
     }
     b->len++;
-    b->bytes += part->text.len;
+    b->bytes += part->text.len + t->original.len;
     return b->len < SEND_TEXTS_MAX && b->bytes < SEND_BYTES_MAX ? true : hand_over(s);
 }
 

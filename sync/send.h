@@ -30,7 +30,9 @@ struct send_text {
     struct buf text;
     struct buf warnings; /* these two as in struct extract_part */
     struct buf reader;
-    uint32_t line; /* of the file, with which it begins; 0: not known */
+    struct buf original; /* the file's bytes, in its last part; empty: they are not to be kept */
+    uint32_t pages;      /* as in struct extract_part */
+    uint32_t line;       /* of the file, with which it begins; 0: not known */
     bool is_part;
     uint32_t part;
     bool is_last;
@@ -63,15 +65,17 @@ struct sender {
     /* the thread's */
     bool has_collection;
     bool has_stored;
-    bool is_old_server; /* It keeps neither the reader nor the warnings. */
-    unsigned refused;   /* documents, before the first that was stored */
+    bool is_old_server;         /* It keeps neither the reader nor the warnings. */
+    bool has_told_of_originals; /* that the collection does not keep them */
+    unsigned refused;           /* documents, before the first that was stored */
 };
 
 /* The store outlives it. Of the files those will be sent that are not settled.
  * SHOAL_ENOMEM, SHOAL_EBUSY no thread. */
 SHOAL_MUST_CHECK enum shoal_err sender_start(struct sender *s, const struct document_store *to,
                                              const struct ingest_files *files, struct errbuf *why);
-/* Fills the buffers of `text` from the part. False: nothing can be stored any more. */
+/* Takes over the original of `text`, and fills its other buffers from the part. False: nothing can
+ * be stored any more. */
 bool sender_add(struct sender *s, const struct send_text *text, const struct extract_part *part);
 /* Tells that OCR begins a page. That is slow, so what was added before is sent meanwhile. False:
  * nothing can be stored any more. */

@@ -12,6 +12,11 @@
 /* A request may take so long: it embeds a batch, and may be the first that needs the model. */
 #define STORE_TIMEOUT_MS 600000
 
+/* A collection keeps the original of a file up to this size. In base64 it fits one request, and as
+ * it is one entry of a shard's log. */
+#define STORE_ORIGINAL_BYTES_MAX (16u << 20)
+#define STORE_ORIGINAL_TOO_LARGE "its original is not kept: the limit is 16 MiB"
+
 /* Requests and replies have the schemas of list_documents, put_documents and delete_documents. */
 enum store_operation { STORE_LIST, STORE_PUT, STORE_DELETE };
 

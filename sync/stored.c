@@ -106,19 +106,19 @@ static bool keep(struct stored *s, const struct ingest_files *files, struct json
     }
     struct stored_document *d = &s->list[s->len++];
     const struct slice source = json_string_or(v, "source", "");
+    struct json_value file;
     *d = (struct stored_document){ .id = copy(json_string_or(v, "id", "")),
                                    .address = copy(source),
                                    .hash = copy(json_string_or(v, "hash", "")),
                                    .reader = copy(json_string_or(v, "reader", "")) };
-    for (size_t i = 0; i < files->folders_len; i++) {
-        const struct ingest_folder *folder = &files->folders[i];
-        const size_t len = strlen(folder->path);
-        d->is_in_folder |= source.len > 0
-                               ? address_is_below(source, slice_from_str(folder->address))
-                               : d->id != NULL && strncmp(d->id, folder->path, len) == 0 &&
-                                     d->id[len] == '/';
+    if (d->id == NULL || d->address == NULL || d->hash == NULL || d->reader == NULL) {
+        return false;
     }
-    return d->id != NULL && d->address != NULL && d->hash != NULL && d->reader != NULL;
+    d->has_original = json_get(v, "file", &file);
+    for (size_t i = 0; i < files->folders_len; i++) {
+        d->is_in_folder |= stored_is_below(d, &files->folders[i]);
+    }
+    return true;
 }
 
 static void print_body(const struct stored_request *r, const char *offset, struct buf *out)
@@ -255,6 +255,14 @@ struct stored_document *stored_by_address(const struct stored *s, const char *ad
         to = order < 0 ? to : middle;
     }
     return NULL;
+}
+
+bool stored_is_below(const struct stored_document *d, const struct ingest_folder *folder)
+{
+    const size_t len = strlen(folder->path);
+    return d->address[0] != '\0'
+               ? address_is_below(slice_from_str(d->address), slice_from_str(folder->address))
+               : strncmp(d->id, folder->path, len) == 0 && d->id[len] == '/';
 }
 
 bool stored_is_gone(const struct stored_document *d)

@@ -19,6 +19,7 @@ struct stored_document {
     char *address;     /* empty: none */
     char *hash;        /* empty: it is not whole */
     char *reader;      /* extract/reader.h; empty: not known */
+    bool has_original; /* The collection keeps its file's bytes. */
     bool has_file;     /* one of the files at hand */
     bool is_in_folder; /* of those that were given */
     bool is_copied;    /* a new file has the same bytes: it may have been moved */
@@ -43,6 +44,7 @@ SHOAL_MUST_CHECK enum shoal_err stored_load_copied(struct stored *s,
 /* NULL: none. */
 struct stored_document *stored_by_id(const struct stored *s, const char *id);
 struct stored_document *stored_by_address(const struct stored *s, const char *address);
+bool stored_is_below(const struct stored_document *d, const struct ingest_folder *folder);
 /* Whether the file that the document was made from is not there any more. */
 bool stored_is_gone(const struct stored_document *d);
 void stored_release(struct stored *s);

@@ -42,17 +42,30 @@ int shoal_ingest_matching(struct shoal *db, const char *collection, const struct
                           bool (*event)(void *arg, const struct shoal_ingest_event *event),
                           void *arg, struct shoal_ingested *out, char *why)
 {
+    const struct shoal_ingest_options options = { .patterns = *patterns };
+    return shoal_ingest_with(db, collection, what, &options, event, arg, out, why);
+}
+
+int shoal_ingest_with(struct shoal *db, const char *collection, const struct shoal_ingest *what,
+                      const struct shoal_ingest_options *options,
+                      bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+                      struct shoal_ingested *out, char *why)
+{
     struct ingest in;
     struct errbuf err = { 0 };
     struct shoal patient = *db;
     patient.timeout_ms = db->timeout_ms > STORE_TIMEOUT_MS ? db->timeout_ms : STORE_TIMEOUT_MS;
     const struct collection_store to = collection_store_of(&patient, collection, what->shard_key,
                                                            what->shards);
-    const struct ingest_paths paths = { .paths = what->paths,
-                                        .paths_len = what->paths_len,
-                                        .sync = what->sync,
-                                        .include = patterns->include,
-                                        .exclude = patterns->exclude };
+    const struct ingest_paths paths = {
+        .paths = what->paths,
+        .paths_len = what->paths_len,
+        .sync = what->sync,
+        .force = (options->flags & SHOAL_INGEST_FORCE) != 0,
+        .keep_originals = (options->flags & SHOAL_INGEST_KEEP_ORIGINALS) != 0,
+        .include = options->patterns.include,
+        .exclude = options->patterns.exclude,
+    };
     struct ingest_listener listener = { event, arg };
     ingest_init(&in, &to.store, &paths, event == NULL ? NULL : pass_on, &listener);
     const enum shoal_err rc = ingest_pass(&in, &err);

@@ -24,6 +24,7 @@ CUT = "the embedder has cut "
 WARNING = "warning: "
 #: A note about what patterns have left out of the folders begins with this (sync/selection.c).
 IGNORED = "left out "
+KEEP_ORIGINALS, FORCE = 1, 2  # enum shoal_ingest_flag
 
 
 def ingest(
@@ -36,6 +37,9 @@ def ingest(
     progress: bool | None,
     include: str | Sequence[str],
     exclude: str | Sequence[str],
+    *,
+    keep_originals: bool,
+    force: bool,
 ) -> Ingested:
     names = [os.fsencode(os.path.expanduser(path)) for path in paths]
     what = _library.Ingest(
@@ -47,14 +51,15 @@ def ingest(
     )
 
     patterns = _library.Patterns(_lines(include), _lines(exclude))
+    options = _library.IngestOptions(patterns, KEEP_ORIGINALS * keep_originals | FORCE * force)
 
     def run(tell: Callable[[_Told], bool]) -> _library.Ingested:
         on_event = _library.OnIngest(lambda _, event: tell(_Told(event.contents)))
         sums, why = _library.Ingested(), Why()
         with connection as handle:
             name = collection.encode()
-            status = lib.shoal_ingest_matching(
-                handle, name, what, patterns, on_event, None, byref(sums), why
+            status = lib.shoal_ingest_with(
+                handle, name, what, options, on_event, None, byref(sums), why
             )
             check(status, why)
         return sums

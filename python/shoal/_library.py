@@ -110,6 +110,10 @@ class Patterns(ctypes.Structure):
     _fields_ = [("include", c_char_p), ("exclude", c_char_p)]
 
 
+class IngestOptions(ctypes.Structure):
+    _fields_ = [("patterns", Patterns), ("flags", c_uint32)]
+
+
 class Ingested(ctypes.Structure):
     _fields_ = [
         (name, c_uint64)
@@ -171,13 +175,13 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_hits_free": (None, [POINTER(Hits)]),
     "shoal_ask": (c_int, [Handle, c_char_p, c_char_p, OnAnswer, c_void_p, Why]),
     "shoal_ask_traced": (c_int, [Handle, c_char_p, c_char_p, OnAnswer, c_void_p, Why]),
-    "shoal_ingest_matching": (
+    "shoal_ingest_with": (
         c_int,
         [
             Handle,
             c_char_p,
             POINTER(Ingest),
-            POINTER(Patterns),
+            POINTER(IngestOptions),
             OnIngest,
             c_void_p,
             POINTER(Ingested),

@@ -155,6 +155,8 @@ class Collection:
         progress: bool | None = None,
         include: str | Sequence[str] = (),
         exclude: str | Sequence[str] = (),
+        keep_originals: bool = False,
+        force: bool = False,
     ) -> Ingested:
         """Stores files and folders: PDF, Office, mail, web pages, Markdown, text and many more.
 
@@ -170,9 +172,23 @@ class Collection:
         :param include: patterns as in a ``.gitignore``. Of a folder only what matches is stored,
             even if its ``.gitignore`` or ``.shoalignore`` names it.
         :param exclude: patterns of what is left out. ``ignored`` of the result says what was.
+        :param keep_originals: the collection also keeps each file of up to 16 MiB, so that the
+            console can show the pages of a PDF file.
+        :param force: ``sync`` also removes the documents of a folder that is empty. Without it the
+            folder is named in ``problems``, since a disk that is not mounted looks the same.
         """
         return _ingest.ingest(
-            self._connection, self.name, paths, sync, shard_key, shards, progress, include, exclude
+            self._connection,
+            self.name,
+            paths,
+            sync,
+            shard_key,
+            shards,
+            progress,
+            include,
+            exclude,
+            keep_originals=keep_originals,
+            force=force,
         )
 
     def add(

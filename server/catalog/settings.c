@@ -373,6 +373,8 @@ static const struct json_key collection_keys[] = {
                        embedder_config, settings_embedder_table) },
     { JSON_KEEP(bool, "?local_only", struct collection_settings, local_only,
                 settings_take_stored_flag, json_put_kept_bool) },
+    { JSON_KEEP(bool, "?keep_originals", struct collection_settings, keep_originals,
+                settings_take_stored_flag, json_put_kept_bool) },
 };
 static const struct json_table collection_table = OWN_TABLE(struct collection_settings,
                                                             collection_keys);

@@ -202,6 +202,7 @@ struct collection_settings {
     struct slice embedder; /* the model that makes vectors of texts */
     struct embedder_settings *embedder_config;
     bool local_only;              /* Its texts never go to a provider of models. */
+    bool keep_originals;          /* of uploaded files; true where it is not given */
     struct json_record *metadata; /* the users' own */
     uint64_t replicas;            /* of each shard */
     uint64_t write_replicas;      /* no effect, as all below */

@@ -149,6 +149,9 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
         .passage_prefix = embedding->passage_prefix,
         .fingerprint = embedding->fingerprint,
         .local_only = settings.local_only,
+        .drops_originals = !settings.keep_originals &&
+                           json_record_has(&settings,
+                                           offsetof(struct collection_settings, keep_originals)),
         .schema = &c->schema,
         .idf = idf_spaces(&c->schema, &c->options),
         .shards_len = shards_len,

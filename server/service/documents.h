@@ -17,7 +17,8 @@ struct show_request {
 extern const struct json_type documents_put_type, documents_check_type, documents_delete_type;
 extern const struct json_type documents_query_type, show_request_type;
 
-extern const struct json_type documents_stored_type, documents_unchanged_type;
+extern const struct json_type documents_stored_type, document_outcome_type,
+    documents_unchanged_type;
 extern const struct json_type documents_deleted_type; /* a uint64_t */
 extern const struct json_type documents_page_type, document_view_type;
 

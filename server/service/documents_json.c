@@ -26,6 +26,17 @@ static const struct json_type kept_texts = {
     .schema = "{\"type\":\"array\",\"items\":{\"type\":\"string\"}}",
     .write = write_kept,
 };
+static const struct json_type kept_file = {
+    .size = sizeof(struct slice),
+    .schema = "{\"type\":\"object\",\"properties\":{\"size\":{\"type\":\"integer\"},"
+              "\"type\":{\"type\":\"string\"}}}",
+    .write = write_kept,
+};
+static const struct json_type kept_objects = {
+    .size = sizeof(struct slice),
+    .schema = "{\"type\":\"array\",\"items\":{\"type\":\"object\"}}",
+    .write = write_kept,
+};
 
 /* --- one document of a request ---------------------------------------------------------------- */
 
@@ -113,6 +124,13 @@ static enum shoal_err take_line(struct json_reader *r, struct json_value v, void
     return SHOAL_OK;
 }
 
+static enum shoal_err take_pages(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    d->has_pages = true;
+    return take_line(r, v, &d->pages);
+}
+
 static const struct json_key document_keys[] = {
     { JSON_TO_TEXT("id", struct document_in, id) },
     { JSON_TO_TEXT("hash", struct document_in, hash) },
@@ -131,6 +149,9 @@ static const struct json_key document_keys[] = {
     { JSON_TO_TEXT("reader", struct document_in, reader) },
     { JSON_TO(struct slice, "warnings", struct document_in, warnings, take_warnings),
       .type = &kept_texts },
+    { JSON_BY("pages", take_pages), .type = &json_u32_type },
+    { JSON_TO(struct slice, "file", struct document_in, file, take_data),
+      .type = &json_slice_type },
     { JSON_BY("part", take_part), .max = DOCUMENT_PARTS_MAX },
     { JSON_TO_BOOL("last", struct document_in, is_last) },
     { JSON_TO(uint64_t, "size", struct document_in, size, take_size), .type = &json_u64_type },
@@ -315,14 +336,15 @@ static const struct json_key outcome_keys[] = {
     { JSON_OUT("truncated", struct document_outcome, truncated), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_AS("warnings", struct document_outcome, warnings, kept_texts),
       .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_AS("file", struct document_outcome, file, kept_file), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("error", struct document_outcome, error), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("code", struct document_outcome, code), .if_empty = JSON_LEFT_OUT },
 };
-static const struct json_type outcome_type = { JSON_OBJECT_TYPE(struct document_outcome,
-                                                                outcome_keys) };
+const struct json_type document_outcome_type = { JSON_OBJECT_TYPE(struct document_outcome,
+                                                                  outcome_keys) };
 
 static const struct json_key stored_keys[] = {
-    { JSON_OUT_LIST("documents", struct documents_stored, list, len, outcome_type) },
+    { JSON_OUT_LIST("documents", struct documents_stored, list, len, document_outcome_type) },
     { JSON_OUT("chunks", struct documents_stored, chunks) },
     { JSON_OUT("tokens", struct documents_stored, tokens) },
 };
@@ -352,6 +374,7 @@ static const struct json_key info_keys[] = {
     { KEPT(struct document_info, chunks, kept_number) },
     { KEPT(struct document_info, reader, kept_text) },
     { KEPT(struct document_info, warnings, kept_texts) },
+    { KEPT(struct document_info, file, kept_file) },
     { JSON_OUT("whole", struct document_info, is_whole) },
     { KEPT(struct document_info, original, kept_object) },
 };
@@ -377,6 +400,7 @@ static const struct json_key chunk_keys[] = {
     { KEPT(struct document_chunk, text, kept_text) },
     { KEPT(struct document_chunk, page, kept_number) },
     { KEPT(struct document_chunk, line, kept_number) },
+    { KEPT(struct document_chunk, boxes, kept_objects) },
     { KEPT(struct document_chunk, ocr, kept_flag) },
     { KEPT(struct document_chunk, begin, kept_number) },
     { KEPT(struct document_chunk, end, kept_number) },

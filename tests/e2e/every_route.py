@@ -145,6 +145,12 @@ CHAT = {"messages": [{"role": "system", "content": "Be brief."},
 
 FORM = ('--line\r\nContent-Disposition: form-data; name="snapshot"; filename="s"\r\n'
         "Content-Type: application/octet-stream\r\n\r\n$FILE\r\n--line--\r\n")
+PDF = ("%PDF-1.4\n1 0 obj <</Type/Catalog/Pages 2 0 R>> endobj\n"
+       "2 0 obj <</Type/Pages/Count 1/Kids[3 0 R]>> endobj\n"
+       "3 0 obj <</Type/Page/Parent 2 0 R/MediaBox[0 0 400 20]/Contents 4 0 R/Resources<</Font"
+       "<</F<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>>>>>>> endobj\n"
+       "4 0 obj <</Length 37>> stream\nBT /F 9 Tf 9 9 Td (One page.) Tj ET\nendstream endobj\n"
+       "trailer <</Root 1 0 R>>\n")
 
 C = "/collections/victim"
 SHARD = "/collections/single/shards/0"
@@ -304,6 +310,10 @@ MODEL_REQUESTS = {
         "/v1/collections/docs/documents/show", {"document": "b", "offset": 0}),
     "POST /v1/collections/{c}/documents/delete": ("/v1/collections/docs/documents/delete",
                                                   {"documents": ["a", "c"]}),
+    "PUT /v1/collections/{c}/files/{id}": ("/v1/collections/docs/files/a.pdf?timeout=20", PDF),
+    "GET /v1/collections/{c}/files/{id}": ("/v1/collections/docs/files/a.pdf", None),
+    "GET /v1/collections/{c}/files/{id}/pages/{page}": (
+        "/v1/collections/docs/files/a.pdf/pages/1", None),
     "POST /v1/collections/{c}/search": (
         "/v1/collections/docs/search", {"text": "a sentence", "limit": 2, "rerank": True,
                                         "filter": {"must": [{"key": "document",

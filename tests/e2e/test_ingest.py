@@ -219,6 +219,21 @@ def test_what_is_gone_is_named_and_removed_on_demand(here):
     assert set(here.stored()) == {"notes/boiler.txt", "other/x.txt", "notes"}
 
 
+def test_a_folder_that_has_come_back_empty_loses_its_documents_only_by_force(here):
+    here.write(disk__a_txt="Apples.", disk__b__c_txt="Cherries.", notes__x_txt="X.",
+               notes__y_txt="Y.")
+    here.ingest("disk", "notes")
+    (here.path / "disk").rename(here.path / "unmounted")
+    (here.path / "disk").mkdir()
+    (here.path / "notes/x.txt").unlink()
+    out, err = here.ingest("--sync", "disk", "notes", code=1)
+    assert "disk: it is empty" in err and "2 documents" in err and "--force" in err
+    assert "1 removed" in out
+    assert set(here.stored()) == {"disk/a.txt", "disk/b/c.txt", "notes/y.txt"}
+    assert "2 removed" in here.ingest("--sync", "--force", "disk")[0]
+    assert here.ingest("--sync", "disk")[1] == ""
+
+
 def test_what_was_moved_is_named(here):
     here.write(old__a_txt="Apples are red.", old__b_txt="Bread is brown.")
     here.ingest("old")

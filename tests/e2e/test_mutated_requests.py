@@ -53,7 +53,8 @@ def test_every_route_has_its_requests(victims):
 def test_every_operation_of_v1_has_a_schema(victims):
     own = [o for name, o in victims.operations.items() if " /v1/" in name]
     assert len(own) > 30
-    assert [o["name"] for o in own if "reply" not in o and "not_supported" not in o] == []
+    assert [o["name"] for o in own if "reply" not in o and "not_supported" not in o] == [
+        "get_file", "get_page"]  # Their replies are bytes.
 
 
 def elsewhere(r, target):
@@ -133,7 +134,7 @@ def check_valid(victims, table):
     for name, (target, *bodies) in table.items():
         for body in bodies:
             text = body if body is None else unchanged(body).encode()
-            if body is not None and " /v1/" in name:
+            if body is not None and " /v1/" in name and not isinstance(body, str):
                 assert not faults(victims.operations[name]["request"], json.loads(text)), name
             if isinstance(body, dict) and name != "PUT /quotas":  # That one has an unknown key.
                 assert not api.request_faults(name, body), name

@@ -101,6 +101,9 @@
     X("get_openapi", rest_get_openapi, ROUTE_BARE, openapi_handler)                \
     X("get_console", rest_get_console, ROUTE_BARE, console_handler)                \
     X("get_console_file", rest_get_console, ROUTE_BARE, console_file_handler)      \
+    X("put_file", rest_put_file, ROUTE_RESULT, put_file_handler)                   \
+    X("get_file", rest_get_file, ROUTE_BARE, get_file_handler)                     \
+    X("get_page", rest_get_page, ROUTE_BARE, get_page_handler)                     \
     /* OpenAI's API */                                                             \
     X("chat", rest_openai_chunks, ROUTE_OPENAI, openai_chat_handler)               \
     X("complete", rest_openai_chunks, ROUTE_OPENAI, openai_completions_handler)    \

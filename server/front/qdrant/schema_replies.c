@@ -128,6 +128,7 @@ static const struct json_key config_keys[] = {
     { JSON_MAY_HAVE("embedder", &json_slice_type) },
     { JSON_MAY_HAVE("embedder_config", &qdrant_embedder_type) },
     { JSON_MAY_HAVE("local_only", &json_bool_type) },
+    { JSON_MAY_HAVE("keep_originals", &json_bool_type) },
     { JSON_MAY_HAVE("shoal", &qdrant_tuning_type) },
 };
 static const struct json_type config_type = { .name = "CollectionConfig", JSON_KEYS(config_keys) };

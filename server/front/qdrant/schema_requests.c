@@ -190,6 +190,7 @@ static const struct json_key change_keys[] = {
     { JSON_MAY_HAVE("shoal", &qdrant_tuning_type) },
     { JSON_MAY_HAVE("embedder_config", &qdrant_embedder_type) },
     { JSON_MAY_HAVE("local_only", &json_bool_type) },
+    { JSON_MAY_HAVE("keep_originals", &json_bool_type) },
 };
 const struct json_type qdrant_settings_change_type = { JSON_KEYS(change_keys) };
 

@@ -288,7 +288,7 @@ static enum shoal_err take_embedder(struct json_reader *r, struct json_value v, 
                : json_wrong(r, v, "the name of a model");
 }
 
-static enum shoal_err take_local_only(struct json_reader *r, struct json_value v, void *bool_out)
+static enum shoal_err take_flag(struct json_reader *r, struct json_value v, void *bool_out)
 {
     const struct settings_reading *reading = r->context;
     return (reading->is_stored ? settings_take_stored_flag : json_take_bool)(r, v, bool_out);
@@ -357,7 +357,9 @@ static const struct json_key keys[] = {
     { JSON_KEEP_RECORD(struct embedder_settings, "embedder_config", struct collection_settings,
                        embedder_config, settings_embedder_table),
       .type = &qdrant_embedder_type },
-    { JSON_KEEP(bool, "local_only", struct collection_settings, local_only, take_local_only,
+    { JSON_KEEP(bool, "local_only", struct collection_settings, local_only, take_flag,
+                json_put_kept_bool) },
+    { JSON_KEEP(bool, "keep_originals", struct collection_settings, keep_originals, take_flag,
                 json_put_kept_bool) },
     { JSON_BY("init_from", take_unsupported), .type = JSON_TYPE(.schema = "{\"const\":{}}") },
 };
@@ -493,6 +495,7 @@ static const char *const changeable[] = {
     "shoal",
     "embedder_config",
     "local_only",
+    "keep_originals",
     "params",
     NULL,
 };

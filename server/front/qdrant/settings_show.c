@@ -142,6 +142,7 @@ void rest_put_config(struct json_writer *w, const struct collection_settings *s)
     put_given(w, s, "embedder");
     put_given(w, s, "embedder_config");
     put_given(w, s, "local_only");
+    put_given(w, s, "keep_originals");
     put_given(w, s, "shoal");
     json_end_object(w);
 }

@@ -7,6 +7,7 @@
 #include "server/models/model_router.h"
 #include "server/rag/ingest/documents_embed.h"
 #include "server/rag/ingest/documents_head.h"
+#include "server/rag/ingest/documents_original.h"
 #include "server/rag/ingest/documents_parts.h"
 #include "server/rag/ingest/documents_store.h"
 #include "server/rag/retrieve/passages.h"
@@ -98,7 +99,10 @@ static enum shoal_err list_outcomes(const struct documents_batch *b, struct docu
         out->list[d->place] = (struct document_outcome){ .id = d->id,
                                                          .chunks = d->chunks_len,
                                                          .truncated = d->chunks_truncated,
-                                                         .warnings = d->warnings };
+                                                         .file = d->kept_file };
+        if (documents_warn_of_original(b, d, &out->list[d->place].warnings) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
     }
     for (const struct document_refused *d = in->refused; d < in->refused + in->refused_len; d++) {
         out->list[d->place] =

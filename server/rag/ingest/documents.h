@@ -31,6 +31,7 @@ struct document_outcome {
     uint64_t chunks;
     uint64_t truncated;       /* chunks whose end the embedder has not read */
     struct slice warnings;    /* a JSON array; empty: none */
+    struct slice file;        /* a JSON object; empty: the original is not kept */
     const char *error, *code; /* why it was skipped; NULL: it is stored */
 };
 
@@ -42,12 +43,24 @@ struct documents_stored {
 };
 
 /* Stores the documents in the place of their former versions. Errors as documents_prepare(). A
- * request that comes again with its `op_id` changes nothing, here and in documents_delete(). */
+ * request that comes again with its `op_id` changes nothing, here and in documents_delete().
+ * `progress` may be NULL if the request tells none. */
 SHOAL_MUST_CHECK enum shoal_err documents_put(struct gateway *g, struct document_progress *progress,
                                               struct strict_request r,
                                               const struct documents_request *request,
                                               const uint8_t op_id[OP_ID_LEN],
                                               struct documents_stored *out);
+
+/* Reads a file and stores it as `shoal ingest` does, and keeps its original. The id's ending helps
+ * to tell its kind. SHOAL_EVALIDATION: it cannot be read. Else the errors are those of
+ * documents_put() and extract_file(); some parts of a large file may be stored then. */
+SHOAL_MUST_CHECK enum shoal_err documents_put_file(struct gateway *g, struct strict_request r,
+                                                   struct slice id, struct slice bytes,
+                                                   const uint8_t op_id[OP_ID_LEN],
+                                                   struct document_outcome *out);
+/* Turns the errors by which extract/ refuses a file into SHOAL_EVALIDATION. They would look like a
+ * wrong key, a missing feature or bad JSON. */
+enum shoal_err documents_refuse_file(enum shoal_err rc, struct errbuf *why);
 
 /* Deletes the documents of the request's ids with all their chunks, and counts those that existed.
  */
@@ -76,13 +89,13 @@ SHOAL_MUST_CHECK enum shoal_err documents_check(struct strict_request r,
  * member that the payload lacks is empty. */
 struct document_info {
     struct slice id; /* the text itself, not JSON */
-    struct slice title, pages, size, stored, hash, source, metadata, chunks, reader, warnings;
+    struct slice title, pages, size, stored, hash, source, metadata, chunks, reader, warnings, file;
     bool is_whole;         /* All its parts have come. */
     struct slice original; /* only documents_show() sets it */
 };
 
 struct document_chunk {
-    struct slice chunk, section, text, page, line, ocr, begin, end;
+    struct slice chunk, section, text, page, line, boxes, ocr, begin, end;
 };
 
 #define DOCUMENTS_LIST_DEFAULT 100
@@ -114,5 +127,11 @@ struct document_view {
 /* Reads one document with the chunks of one of its parts. SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err documents_show(struct strict_request r, struct slice id,
                                                uint32_t part, struct document_view *out);
+
+/* Reads the bytes of the document's file. SHOAL_ENOTFOUND: it is not stored, or they are not kept.
+ */
+SHOAL_MUST_CHECK enum shoal_err documents_get_original(struct strict_request r, struct slice id,
+                                                       struct slice *out);
+bool documents_is_pdf(struct slice id, struct slice file);
 
 #endif

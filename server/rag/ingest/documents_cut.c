@@ -5,10 +5,8 @@
 #include "server/rag/ingest/documents_head.h"
 #include "shard/state/op.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #define METADATA_MAX (8u << 20)
@@ -137,11 +135,13 @@ struct file_cutting {
     struct document_in *document;
 };
 
-static enum shoal_err keep_reading(struct document_in *d, const struct extract_part *last,
-                                   struct arena *arena)
+enum shoal_err documents_keep_reading(struct document_in *d, const struct extract_part *last,
+                                      struct arena *arena)
 {
     struct buf text;
     struct json_writer w;
+    d->pages = last->pages;
+    d->has_pages = true;
     d->reader = slice_make(arena_strndup(arena, last->reader.data, last->reader.len),
                            last->reader.len);
     if (d->reader.data == NULL) {
@@ -166,24 +166,11 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
     }
     rc = parse(f->cutter, &job, 1, why);
     if (rc == SHOAL_OK && part->is_last) {
-        rc = keep_reading(f->document, part, f->cutter->ctx->arena);
+        rc = documents_keep_reading(f->document, part, f->cutter->ctx->arena);
     }
     return rc == SHOAL_OK
                ? add_text(f->document, &job, part->number, part->line, f->cutter->ctx->arena, why)
                : rc;
-}
-
-static enum shoal_err put_bytes(int fd, struct slice bytes, struct errbuf *why)
-{
-    while (bytes.len > 0) {
-        const ssize_t n = write(fd, bytes.data, bytes.len);
-        if (n < 0 && errno != EINTR) {
-            return err_errno(why, errno, "data");
-        }
-        const size_t done = n < 0 ? 0 : (size_t)n;
-        bytes = slice_make(bytes.data + done, bytes.len - done);
-    }
-    return lseek(fd, 0, SEEK_SET) == 0 ? SHOAL_OK : err_errno(why, errno, "data");
 }
 
 static enum shoal_err cut_file(const struct documents_cutter *cutter, struct document_in *d,
@@ -192,13 +179,10 @@ static enum shoal_err cut_file(const struct documents_cutter *cutter, struct doc
     const struct query_context *ctx = cutter->ctx;
     struct arena *arena = ctx->arena;
     struct file_cutting c = { .cutter = cutter, .document = d };
-    const int fd = memfd_create("document", MFD_CLOEXEC);
-    if (fd < 0) {
-        return err_errno(why, errno, "data");
-    }
-    enum shoal_err rc = put_bytes(fd, d->data, why);
+    int fd = -1;
+    enum shoal_err rc = extract_open_bytes(d->data, &fd, why);
     if (rc != SHOAL_OK) {
-        goto done;
+        return rc;
     }
     char *name = arena_strndup(arena, d->name.data, d->name.len);
     char *type = d->type.len == 0 ? NULL : arena_strndup(arena, d->type.data, d->type.len);
@@ -207,7 +191,6 @@ static enum shoal_err cut_file(const struct documents_cutter *cutter, struct doc
     rc = name == NULL || (d->type.len > 0 && type == NULL) || (d->ocr.len > 0 && ocr == NULL)
              ? SHOAL_ENOMEM
              : extract_file(&source, ctx->clock, ctx->deadline_ns, on_part, &c, why);
-done:
     (void)close(fd);
     return rc;
 }

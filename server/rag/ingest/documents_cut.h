@@ -9,6 +9,7 @@
 #ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_CUT_H
 #define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_CUT_H
 
+#include "extract/extract.h"
 #include "extract/parser/pool.h"
 #include "server/rag/ingest/documents_prepare.h"
 
@@ -35,6 +36,11 @@ SHOAL_MUST_CHECK enum shoal_err documents_cut_begin(struct documents_cutter *out
  * SHOAL_ENOMEM, and those of extract_file(). */
 SHOAL_MUST_CHECK enum shoal_err documents_cut(const struct documents_cutter *c,
                                               struct document_in *d, struct errbuf *why);
+
+/* Gives the document what the last part says of its file. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_keep_reading(struct document_in *d,
+                                                       const struct extract_part *last,
+                                                       struct arena *arena);
 
 /* The members of both JSON objects, either of which may be empty; those of `over` win. */
 SHOAL_MUST_CHECK enum shoal_err documents_merge(struct slice under, struct slice over,

@@ -150,6 +150,7 @@ static enum shoal_err read_head(struct slice payload, struct arena *arena,
     if (json_get(root, "parts", &v) && json_u64(v, &parts) && parts > 1 && parts <= UINT32_MAX) {
         out->parts = (uint32_t)parts;
     }
+    out->has_file = json_get(root, "file", &v);
     read_next(root, out);
     rc = read_points(root, arena, out);
     const struct {

@@ -12,6 +12,8 @@
  *     "warnings"   what was not read of it
  *     "embedder"   the model that made the vectors
  *     "original"   the object that the client gave under this name, if any
+ *     "file"       {"size", "type"}: the file's bytes are this point's attachment
+ *                  (documents_original.h)
  *     "revision"   names the write that has begun to replace or delete the document and has more to
  *                  do; "chunk_ids" then has old points, too
  *
@@ -68,7 +70,8 @@ struct documents_head {
     struct slice embedder; /* empty: not known */
     struct slice title;
     struct slice metadata; /* JSON object; empty: none */
-    uint32_t parts;        /* 1.. */
+    bool has_file;
+    uint32_t parts; /* 1.. */
     uint64_t next_chunk, next_begin;
     struct point_id *points;
     size_t points_len;

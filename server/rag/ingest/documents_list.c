@@ -40,10 +40,10 @@ static enum shoal_err read_info(struct slice payload, bool with_original, struct
                                 struct document_info *out)
 {
     const struct kept_member members[] = {
-        { "title", &out->title },       { "pages", &out->pages },       { "size", &out->size },
-        { "stored", &out->stored },     { "hash", &out->hash },         { "source", &out->source },
-        { "metadata", &out->metadata }, { "chunks", &out->chunks },     { "reader", &out->reader },
-        { "warnings", &out->warnings }, { "original", &out->original },
+        { "title", &out->title },       { "pages", &out->pages },   { "size", &out->size },
+        { "stored", &out->stored },     { "hash", &out->hash },     { "source", &out->source },
+        { "metadata", &out->metadata }, { "chunks", &out->chunks }, { "reader", &out->reader },
+        { "warnings", &out->warnings }, { "file", &out->file },     { "original", &out->original },
     };
     const size_t len = sizeof(members) / sizeof(members[0]) - !with_original;
     const enum shoal_err rc = read_payload(payload, members, len, arena, &out->id);
@@ -67,7 +67,7 @@ static enum shoal_err read_chunks(const struct query_records *found, struct aren
         const struct kept_member members[] = {
             { "chunk", &c->chunk }, { "section", &c->section }, { "text", &c->text },
             { "page", &c->page },   { "line", &c->line },       { "begin", &c->begin },
-            { "end", &c->end },     { "ocr", &c->ocr },
+            { "end", &c->end },     { "ocr", &c->ocr },         { "boxes", &c->boxes },
         };
         struct slice id = { NULL, 0 };
         rc = read_payload(found->records[i].payload, members, sizeof(members) / sizeof(members[0]),

@@ -151,21 +151,29 @@ static enum shoal_err claim_part(struct documents_writer *w, struct document_in 
 static enum shoal_err announce_part(struct documents_writer *w, const struct document_in *d,
                                     const struct documents_head *document, struct errbuf *why)
 {
+    static const char *const outdated[] = { "hash", "pages", "file" };
     struct slice json;
     struct buf text;
     struct json_writer members;
+    enum shoal_err rc = document->has_file ? documents_attach(w, document, SLICE_LIT(""), why)
+                                           : SHOAL_OK;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     buf_init(&text, DOCUMENTS_PAYLOAD_MAX);
     json_writer_init(&members, &text);
     json_begin_object(&members);
-    json_key(&members, "hash");
-    json_put_null(&members);
+    for (size_t i = 0; i < sizeof(outdated) / sizeof(outdated[0]); i++) {
+        json_key(&members, outdated[i]);
+        json_put_null(&members);
+    }
     if (d->part == 0) {
         documents_put_uploads(&members, d, document);
     } else if (d->part >= document->parts && d->chunks_len > 0) {
         json_member_u64(&members, "parts", d->part + 1);
     }
     json_end_object(&members);
-    const enum shoal_err rc = buf_keep(&text, &w->scratch, &json);
+    rc = buf_keep(&text, &w->scratch, &json);
     return rc == SHOAL_OK ? documents_set_members(w, document, json, why) : rc;
 }
 

@@ -67,8 +67,10 @@ void documents_put_whole(struct json_writer *w, const struct documents_batch *b,
     json_print_time(clock_wall_ns(gateway_clock(b->gateway)) / 1000000000u, stored);
     json_member_string(w, "hash", d->hash);
     json_member_u64(w, "size", d->size);
-    if (d->chunks_len > 0 && d->chunks[d->chunks_len - 1].page > 0) {
-        json_member_u64(w, "pages", d->chunks[d->chunks_len - 1].page);
+    const uint32_t last_page = d->chunks_len > 0 ? d->chunks[d->chunks_len - 1].page : 0;
+    const uint32_t pages = d->has_pages ? d->pages : last_page;
+    if (pages > 0) {
+        json_member_u64(w, "pages", pages);
     }
     json_member_str(w, "stored", stored);
     /* The head of a document in parts may still have those of the former version. */

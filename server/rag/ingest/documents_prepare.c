@@ -62,6 +62,10 @@ static enum shoal_err complete(struct document_in *d, struct arena *arena, struc
     if (d->original.len > 0 && d->is_part) {
         return err_set(why, SHOAL_EINVAL, "original: a document in parts cannot have one");
     }
+    if (d->file.len > 0 && (d->data.data != NULL || (d->is_part && !d->is_last))) {
+        return err_set(why, SHOAL_EINVAL, "file: it comes with a text, or with the last part");
+    }
+    d->file = d->data.data != NULL ? d->data : d->file;
     const enum shoal_err rc = document_check_lengths(d, why);
     if (rc != SHOAL_OK) {
         return rc;

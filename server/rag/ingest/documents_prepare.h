@@ -25,13 +25,16 @@ struct document_in {
     struct slice text;
     struct slice data;     /* a file of any format, in the place of a text */
     struct slice name;     /* of that file */
+    struct slice file;     /* the bytes to keep, beside a text that was read from them */
     struct slice metadata; /* a JSON object; empty: none */
     struct slice original; /* a JSON object that the head keeps for the client; empty: none */
     struct slice source;   /* the file's address; empty: none */
     struct slice ocr;      /* the setting of OCR for `data`; empty: the server's */
-    /* These two count in the last part. With `data` the server sets them. */
+    /* These three count in the last part. With `data` the server sets them. */
     struct slice reader;   /* how the file was read (extract/reader.h); empty: not known */
     struct slice warnings; /* a JSON array of what was not read; empty: none */
+    uint32_t pages;        /* of the file, if `has_pages` */
+    bool has_pages;        /* Otherwise the page of the last chunk is taken. */
     uint64_t size;         /* the file's bytes; 0: those of the text are taken */
     uint32_t line;         /* the line of the file with which the text begins; 0: not known */
     bool is_part;
@@ -55,7 +58,8 @@ struct document_in {
     bool lacks_vectors;   /* It was stored when the others were embedded. */
     uint64_t first_chunk; /* the number and the offset with which a part begins */
     uint64_t first_begin;
-    bool was_there; /* A former version existed. */
+    struct slice kept_file; /* what the head says of the original (JSON); empty: it is not kept */
+    bool was_there;         /* A former version existed. */
 };
 
 struct documents_request {

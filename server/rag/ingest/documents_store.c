@@ -1,6 +1,7 @@
 #include "server/rag/ingest/documents_store.h"
 
 #include "base/digest.h"
+#include "server/rag/ingest/documents_original.h"
 #include "server/rag/ingest/documents_parts.h"
 #include "server/rag/ingest/documents_write.h"
 
@@ -166,6 +167,9 @@ static enum shoal_err write_group(const struct documents_batch *b, const struct 
     }
     for (size_t i = 0; i < b->in.len && rc == SHOAL_OK; i++) {
         rc = is_stored_as_part(&b->in.list[i]) ? write_part(b, c, &b->in.list[i], why) : SHOAL_OK;
+    }
+    for (size_t i = 0; i < b->in.len && rc == SHOAL_OK; i++) {
+        rc = documents_keep_original(b, c, &b->in.list[i], why);
     }
     return rc;
 }

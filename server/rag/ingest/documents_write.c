@@ -102,6 +102,16 @@ enum shoal_err documents_set_members(struct documents_writer *w, const struct do
     return write_op(w, op, NULL, (struct guard_list){ .list = &guard, .len = 1 }, why);
 }
 
+enum shoal_err documents_attach(struct documents_writer *w, const struct documents_head *head,
+                                struct slice bytes, struct errbuf *why)
+{
+    const struct shard_guard guard = { .id = head->id, .version = head->version };
+    const struct op op = {
+        .kind = OP_ATTACH, .points_len = 1, .points = &head->id, .payloads = &bytes
+    };
+    return write_op(w, op, NULL, (struct guard_list){ .list = &guard, .len = 1 }, why);
+}
+
 enum shoal_err documents_reserve(struct documents_writer *w, struct point_id id, struct errbuf *why)
 {
     static const struct vectors no_vectors;

@@ -93,6 +93,10 @@ SHOAL_MUST_CHECK enum shoal_err documents_delete_parts(struct documents_writer *
 SHOAL_MUST_CHECK enum shoal_err documents_set_members(struct documents_writer *w,
                                                       const struct documents_head *head,
                                                       struct slice json, struct errbuf *why);
+/* Gives a head that is there these bytes as its attachment. Its version stays. */
+SHOAL_MUST_CHECK enum shoal_err documents_attach(struct documents_writer *w,
+                                                 const struct documents_head *head,
+                                                 struct slice bytes, struct errbuf *why);
 /* Writes a blank point with an id that no point has yet. */
 SHOAL_MUST_CHECK enum shoal_err documents_reserve(struct documents_writer *w, struct point_id id,
                                                   struct errbuf *why);
