@@ -14,11 +14,16 @@ export class ApiError extends Error {
   }
 }
 
+/** @type {string | undefined} */
+let keyOfPage;
+
+/** A page keeps the key that it began with, so an upload that is under way never goes on under another. */
 export function storedKey() {
-  return sessionStorage.getItem(KEY) ?? "";
+  keyOfPage ??= sessionStorage.getItem(KEY) ?? "";
+  return keyOfPage;
 }
 
-/** @param {string} key an empty one signs out */
+/** @param {string} key for the next page that is loaded; an empty one signs out */
 export function storeKey(key) {
   if (key) sessionStorage.setItem(KEY, key);
   else sessionStorage.removeItem(KEY);

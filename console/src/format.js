@@ -52,6 +52,17 @@ export function plain(value) {
 }
 
 /**
+ * Returns indented JSON, in which a list of numbers takes one line.
+ * @param {unknown} value
+ */
+export function json(value) {
+  return JSON.stringify(value, null, 2).replace(
+    /\[\n([-+\d\s.,e]+)\]/g,
+    (_, list) => `[${list.trim().replace(/\s+/g, " ")}]`,
+  );
+}
+
+/**
  * Says where in its document a passage stands.
  * @param {Passage} passage
  */

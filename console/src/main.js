@@ -161,7 +161,7 @@ async function onAddress() {
   if (isAnother) /** @type {HTMLElement} */ (main.querySelector("[data-first]") ?? main).focus();
 }
 
-/** A key in the fragment signs in. A fragment reaches no server, and it is taken out of the history. */
+/** A key in the fragment signs in. A fragment reaches no server, and it is taken out of the address. */
 function takeKeyFromAddress() {
   if (!location.hash.startsWith("#key=")) return;
   storeKey(new URLSearchParams(location.hash.slice(1).replaceAll("+", "%2B")).get("key") ?? "");

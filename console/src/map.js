@@ -10,7 +10,7 @@ const SAMPLE = 600;
 const [WIDTH, HEIGHT, MARGIN] = [900, 620, 24];
 const COLOURS = 8;
 /** The layout works so long between two pictures. */
-const SLICE_MS = 25;
+const SLICE_MS = 50;
 
 /**
  * @param {Float64Array} xy

@@ -1,6 +1,6 @@
 // The reader beside a screen: a document's text as it was read, or the pages of its PDF file, with a cited
 // place marked.
-import { ApiError, call, path, send } from "./api.js";
+import { call, path, send } from "./api.js";
 import { fill, h } from "./dom.js";
 import { bytes, count, date, place } from "./format.js";
 import { button, download, failure, iconButton, later, notice, waiting } from "./widgets.js";
@@ -119,10 +119,10 @@ function boxView({ left, top, right, bottom }) {
 }
 
 /**
- * A document does not tell its last page for sure, so the end is where the server has no next one.
  * @param {Reading} reading
+ * @param {number} pages
  */
-function pagesView({ collection, citation, signal }) {
+function pagesView({ collection, citation, signal }, pages) {
   const { document: id, boxes = [], quote } = citation;
   const sheet = h("div", {}, waiting("Drawing the page"));
   const label = h("span", { role: "status" });
@@ -135,17 +135,13 @@ function pagesView({ collection, citation, signal }) {
     await picture.decode().finally(() => URL.revokeObjectURL(src));
     current = page;
     back.ariaDisabled = String(page === 1);
-    fill(label, `Page ${page}`);
+    forth.ariaDisabled = String(page >= pages);
+    fill(label, `${page} of ${pages}`);
     fill(sheet, h("div.sheet", {}, picture, boxes.filter((box) => box.page === page).map(boxView)));
     showMark(sheet);
   }
-  /** @param {unknown} error */
-  function atEnd(error) {
-    if (!(error instanceof ApiError && error.status === 404)) throw error;
-    fill(label, `Page ${current}, the last one`);
-  }
   const back = iconButton("left", "Previous page", () => current > 1 && show(current - 1));
-  const forth = iconButton("right", "Next page", () => show(current + 1).catch(atEnd));
+  const forth = iconButton("right", "Next page", () => current < pages && show(current + 1));
   show(current).catch((error) => fill(sheet, failure(error)));
   return [h("div.row.pager", {}, quote && h("q", { dir: "auto" }, quote), back, label, forth), sheet];
 }
@@ -157,10 +153,10 @@ function pagesView({ collection, citation, signal }) {
 async function documentView(reading, tools) {
   const { collection, citation, signal } = reading;
   const first = await loadPart(reading, 0);
-  const { chunks, size, stored, file, warnings = [] } = first;
+  const { pages, chunks, size, stored, file, warnings = [] } = first;
   const body = h("div.stack");
   const views = {
-    Pages: () => pagesView(reading),
+    Pages: () => pagesView(reading, pages ?? 1),
     Text: () => later(textView(reading, first), "Finding the place"),
   };
   const hasPages = file?.type === "application/pdf";
@@ -182,7 +178,12 @@ async function documentView(reading, tools) {
     file && iconButton("download", "Download the original", save),
   );
   choose(hasPages ? "Pages" : "Text");
-  const facts = [chunks && count(chunks, "passage"), size && bytes(size), date(stored)];
+  const facts = [
+    pages && count(pages, "page"),
+    chunks && count(chunks, "passage"),
+    size && bytes(size),
+    date(stored),
+  ];
   return [
     h("small", {}, facts.filter(Boolean).join(" · ")),
     warnings.map((text) => notice("warn", text)),

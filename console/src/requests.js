@@ -1,7 +1,7 @@
 // The screen API: tries any request of /openapi.json with the user's key.
 import { call, keyHeader, parseJson, pieces, storedKey } from "./api.js";
 import { fill, h } from "./dom.js";
-import { bytes, duration } from "./format.js";
+import { bytes, duration, json } from "./format.js";
 import { endpoints, example, resolve, typeOf } from "./openapi.js";
 import { params, remember } from "./route.js";
 import {
@@ -17,6 +17,8 @@ import {
   later,
   table,
 } from "./widgets.js";
+
+/** @typedef {string | File | FormData | undefined} Payload */
 
 /** JSON that is longer than this is shown as it came, without colours. */
 const PRETTY_MAX = 300_000;
@@ -35,15 +37,18 @@ function shellWord(text) {
  * The command names a variable in the place of the key, so it is safe to pass on.
  * @param {string} method
  * @param {string} target
- * @param {string | File | undefined} body
+ * @param {Payload} body
  */
 function curl(method, target, body) {
-  const key = storedKey() && '-H "api-key: $SHOAL_API_KEY"';
-  const json = typeof body === "string" && `-H 'Content-Type: application/json' -d ${shellWord(body)}`;
-  const file = body instanceof File && `--data-binary ${shellWord(`@${body.name}`)}`;
-  return [`curl -X ${method}`, shellWord(location.origin + target), key, json, file]
-    .filter(Boolean)
-    .join(" ");
+  const words = [`curl -X ${method}`, shellWord(location.origin + target)];
+  if (storedKey()) words.push('-H "api-key: $SHOAL_API_KEY"');
+  if (typeof body === "string") words.push("-H 'Content-Type: application/json' -d", shellWord(body));
+  if (body instanceof File) words.push("--data-binary", shellWord(`@${body.name}`));
+  if (body instanceof FormData) {
+    for (const [name, file] of body)
+      words.push("-F", shellWord(`${name}=@${/** @type {File} */ (file).name}`));
+  }
+  return words.join(" ");
 }
 
 /**
@@ -106,18 +111,30 @@ function fieldsView(api, schema) {
 /**
  * @param {OpenApi} api
  * @param {Endpoint} endpoint
- * @returns {{ view: Child, value: () => string | File | undefined }}
+ * @returns {{ view: Child, value: () => Payload }}
  */
 function bodyEditor(api, { requestBody }) {
   if (!requestBody) return { view: null, value: () => undefined };
-  const json = requestBody.content["application/json"];
-  if (!json) {
+  const { content } = requestBody;
+  if (!content["application/json"]) {
     const file = h("input", { type: "file", required: true });
-    return { view: field("Body", file), value: () => file.files?.[0] };
+    const [part] = Object.keys(resolve(api, content["multipart/form-data"]?.schema ?? {}).properties ?? {});
+    function value() {
+      const chosen = file.files?.[0];
+      if (!part || !chosen) return chosen;
+      const form = new FormData();
+      form.append(part, chosen);
+      return form;
+    }
+    return { view: field("Body", file), value };
   }
-  const initial = JSON.stringify(json.example ?? example(api, json.schema ?? {}), null, 2);
-  const text = h("textarea.code", { rows: 7, spellcheck: "false", autocapitalize: "none" }, initial);
-  return { view: [field("Body", text), fieldsView(api, json.schema ?? {})], value: () => text.value };
+  const { schema = {}, example: given } = content["application/json"];
+  const text = h(
+    "textarea.code",
+    { rows: 7, spellcheck: "false", autocapitalize: "none" },
+    json(given ?? example(api, schema)),
+  );
+  return { view: [field("Body", text), fieldsView(api, schema)], value: () => text.value };
 }
 
 /**
@@ -161,20 +178,17 @@ function requestForm(api, endpoint, { signal }) {
       ...keyHeader(),
       ...(typeof content === "string" && { "Content-Type": "application/json" }),
     };
-    const form = new FormData();
-    const isForm = content instanceof File && endpoint.requestBody?.content["multipart/form-data"];
-    if (isForm) form.append("snapshot", content);
-    return responseView(
-      await fetch(target(), { method, headers, body: isForm ? form : content, signal }),
-      began,
-    );
+    return responseView(await fetch(target(), { method, headers, body: content, signal }), began);
   }
   /** @param {SubmitEvent} event */
   async function onsubmit(event) {
     event.preventDefault();
     const warning = { title: "Send this request?", verb: "Delete", danger: true, action() {} };
     if (method === "DELETE" && !(await dialog(warning, h("code", {}, `DELETE ${target()}`)))) return;
-    fill(result, later(send(), "Waiting for the response"));
+    const response = send();
+    fill(result, later(response, "Waiting for the response"));
+    await Promise.allSettled([response]);
+    result.scrollIntoView({ block: "nearest" });
   }
   /** @param {KeyboardEvent} event */
   function onkeydown(event) {

@@ -1,7 +1,7 @@
 // Lays vectors out in two dimensions so that neighbours stay neighbours: exact t-SNE (van der Maaten and
 // Hinton, 2008). Its time grows with the square of the number of vectors, so it is for a sample.
 
-const ROUNDS = 400;
+const ROUNDS = 300;
 /** In the first rounds neighbours attract each other more, so that groups form before they spread. */
 const EARLY_ROUNDS = 100;
 const EXAGGERATION = 8;
@@ -46,31 +46,40 @@ function squaredDistance(a, b) {
 
 /**
  * Returns the gradient of the divergence between the affinities and those of the layout.
- * @param {Float64Array[]} chances
+ * @param {Float64Array[]} joint the affinity of each point with each earlier one
  * @param {Float64Array} xy
  * @param {number} exaggeration
  */
-function gradient(chances, xy, exaggeration) {
-  const n = chances.length;
-  const pull = new Float64Array(2 * n);
-  const push = new Float64Array(2 * n);
+function gradient(joint, xy, exaggeration) {
+  const pull = new Float64Array(xy.length);
+  const push = new Float64Array(xy.length);
   let total = 0;
-  for (let i = 0; i < n; i++) {
+  for (let i = 0; i < joint.length; i++) {
+    const row = joint[i];
+    const x = xy[2 * i];
+    const y = xy[2 * i + 1];
+    let pullX = 0;
+    let pullY = 0;
+    let pushX = 0;
+    let pushY = 0;
     for (let j = 0; j < i; j++) {
-      const dx = xy[2 * i] - xy[2 * j];
-      const dy = xy[2 * i + 1] - xy[2 * j + 1];
+      const dx = x - xy[2 * j];
+      const dy = y - xy[2 * j + 1];
       const q = 1 / (1 + dx * dx + dy * dy);
-      const p = ((chances[i][j] + chances[j][i]) / (2 * n)) * q;
+      const attraction = row[j] * q;
+      const repulsion = q * q;
       total += 2 * q;
-      pull[2 * i] += p * dx;
-      pull[2 * j] -= p * dx;
-      pull[2 * i + 1] += p * dy;
-      pull[2 * j + 1] -= p * dy;
-      push[2 * i] += q * q * dx;
-      push[2 * j] -= q * q * dx;
-      push[2 * i + 1] += q * q * dy;
-      push[2 * j + 1] -= q * q * dy;
+      pullX += attraction * dx;
+      pullY += attraction * dy;
+      pushX += repulsion * dx;
+      pushY += repulsion * dy;
+      pull[2 * j] -= attraction * dx;
+      pull[2 * j + 1] -= attraction * dy;
+      push[2 * j] -= repulsion * dx;
+      push[2 * j + 1] -= repulsion * dy;
     }
+    pull.set([pullX, pullY], 2 * i);
+    push.set([pushX, pushY], 2 * i);
   }
   return pull.map((force, k) => 4 * (exaggeration * force - push[k] / total));
 }
@@ -88,6 +97,7 @@ export function* tsne(vectors) {
   });
   yield xy;
   if (n < 3) return;
+  /** @type {Float64Array[]} */
   const chances = [];
   for (const vector of vectors) {
     const distances = Float64Array.from(vectors, (other) =>
@@ -96,11 +106,14 @@ export function* tsne(vectors) {
     chances.push(affinities(distances, Math.min(PERPLEXITY, Math.max((n - 1) / 3, 1.5))));
     yield xy;
   }
+  const joint = chances.map((row, i) =>
+    row.slice(0, i).map((chance, j) => (chance + chances[j][i]) / (2 * n)),
+  );
   const velocity = new Float64Array(2 * n);
   for (let round = 0; round < ROUNDS; round++) {
     const isEarly = round < EARLY_ROUNDS;
     const exaggeration = isEarly ? EXAGGERATION : 1;
-    const slope = gradient(chances, xy, exaggeration);
+    const slope = gradient(joint, xy, exaggeration);
     for (let k = 0; k < 2 * n; k++) {
       velocity[k] = (isEarly ? 0.5 : 0.8) * velocity[k] - (n / exaggeration / 4) * slope[k];
       xy[k] += velocity[k];

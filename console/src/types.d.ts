@@ -121,6 +121,7 @@ interface Citation extends Passage {
 interface DocumentInfo {
   id: string;
   title?: string;
+  pages?: number;
   size?: number;
   stored?: string;
   chunks?: number;

@@ -175,7 +175,10 @@ class Uploads {
       drawRow(row, id, badge(warnings.length > 0 ? "warn" : "good", count(chunks, "passage")), warnings);
       return "stored";
     } catch (error) {
-      const mayPass = error instanceof ApiError && [0, 408, 429, 503].includes(error.status);
+      const status = error instanceof ApiError ? error.status : undefined;
+      const mayPass = status !== undefined && [0, 408, 429, 503].includes(status);
+      const reasons = [messageOf(error)];
+      if (status === 413) reasons.push("The command “shoal ingest” stores a large file in parts.");
       const retry = () => {
         row.remove();
         this.#counts.all--;
@@ -183,7 +186,7 @@ class Uploads {
         this.add([{ id, file }]);
       };
       row.className = "troubled";
-      drawRow(row, id, [mayPass && button("Try again", retry), badge("bad", "Failed")], [messageOf(error)]);
+      drawRow(row, id, [mayPass && button("Try again", retry), badge("bad", "Failed")], reasons);
       return "failed";
     }
   }

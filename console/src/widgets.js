@@ -1,5 +1,6 @@
 // The small parts that several screens are made of.
 import { fill, h, icon } from "./dom.js";
+import { json } from "./format.js";
 
 /** @import { Icon } from "./dom.js" */
 
@@ -257,10 +258,7 @@ export function dialog({ title, verb, danger, action }, ...children) {
  * @param {unknown} value
  */
 export function jsonView(value) {
-  const text = JSON.stringify(value, null, 2).replace(/\[\n[-+\d\s.,e]+\]/g, (list) =>
-    list.replace(/\s+/g, " "),
-  );
-  const tokens = text
+  const tokens = json(value)
     .split(/("(?:[^"\\]|\\.)*":?)/)
     .map((token, i) =>
       i % 2 === 0 ? token : h("span", { class: token.endsWith(":") ? "name" : "string" }, token),

@@ -72,7 +72,7 @@ enum shoal_err rest_get_console(struct rest_call *call)
     }
     http_response_field(call->res, "Content-Security-Policy", content_security_policy);
     http_response_field(call->res, "X-Content-Type-Options", "nosniff");
-    http_response_field(call->res, "Referrer-Policy", "no-referrer");
+    http_response_field(call->res, "Referrer-Policy", "same-origin");
     /* A browser asks each time whether its copy is current, so an upgrade shows at once. */
     http_response_field(call->res, "Cache-Control", "no-cache");
     http_response_field(call->res, "ETag", file->etag);

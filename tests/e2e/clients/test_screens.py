@@ -9,6 +9,7 @@ import random
 import re
 import shutil
 import subprocess
+import zipfile
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -247,6 +248,93 @@ def test_a_citation_finds_its_place_in_a_later_part(server: Shoald, visit: Visit
     button(page, "Show the part before").click()
     expect(page.locator(".reader .passage")).to_contain_text(texts[0])
     expect(page.locator(".reader .cited")).to_have_count(0)
+
+
+def test_a_citation_marks_its_lines_on_the_page_of_a_pdf_file(server: Shoald, visit: Visit,
+                                                              tmp_path: pathlib.Path) -> None:
+    operate(server, "PUT", "/v1/collections/papers")
+    page = visit(server, "collection=papers&screen=documents")
+    paper = page.context.new_page()
+    paper.set_content(f"""<body style="margin: 0"><p>{"Diesel is sold at the pontoon. " * 30}</p>
+        <h1 style="break-before: page; margin: 0; padding-top: 470px">Hours</h1>
+        <p>The harbour opens at 6 in the morning.</p>""")
+    paper.pdf(path=tmp_path / "guide.pdf", width="800px", height="1000px")
+    paper.close()
+    choose(page, "Choose files", tmp_path / "guide.pdf")
+    follow(page, "Ask a question")
+    ask(page, "When does the harbour open?").locator(".source").first.click()
+    picture = page.get_by_role("img", name="Page 2 of guide.pdf")
+    expect(picture).to_be_visible()
+    sheet, mark = picture.bounding_box(), page.locator(".box").last.bounding_box()
+    assert sheet and mark
+    assert 0.45 < (mark["y"] - sheet["y"]) / sheet["height"] < 0.55
+    assert mark["height"] < sheet["height"] / 8 and mark["width"] < sheet["width"] / 2
+    expect(button(page, "Next page")).to_be_disabled()
+    button(page, "Previous page").click()
+    expect(page.get_by_role("img", name="Page 1 of guide.pdf")).to_be_visible()
+    with page.expect_download() as download:
+        button(page, "Download the original").click()
+    assert download.value.path().read_bytes() == (tmp_path / "guide.pdf").read_bytes()
+    button(page, "Text").click()
+    expect(page.locator(".reader mark")).to_contain_text("opens at 6")
+
+
+# --- Documents ---
+
+
+def choose(page: Page, name: str, path: pathlib.Path) -> None:
+    with page.expect_file_chooser() as chooser:
+        button(page, name).press("Enter")
+    chooser.value.set_files(path)
+
+
+def drop(page: Page, path: pathlib.Path) -> None:
+    """Drags as the desktop does, so that the page gets a folder's entries."""
+    zone = page.locator(".drop").bounding_box()
+    assert zone
+    session = page.context.new_cdp_session(page)
+    for step in ("dragEnter", "dragOver", "drop"):
+        session.send("Input.dispatchDragEvent", {
+            "type": step, "x": zone["x"] + 20, "y": zone["y"] + 20,
+            "data": {"items": [], "files": [str(path)], "dragOperationsMask": 1}})
+
+
+@pytest.mark.parametrize("way", ["dropped", "chosen"])
+def test_each_file_of_a_folder_is_stored_or_has_a_reason(server: Shoald, visit: Visit,
+                                                         tmp_path: pathlib.Path, way: str) -> None:
+    folder = tmp_path / "boat"
+    for name, content in {"hours.md": DOCUMENTS["hours.md"], "deep/fuel.md": DOCUMENTS["fuel.md"],
+                          ".git/config": "[core]", "hours.md~": "An old copy.",
+                          "broken.pdf": "%PDF-1.4\n"}.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(content)
+    with zipfile.ZipFile(folder / "both.zip", "w") as archive:
+        archive.writestr("kettle.md", DOCUMENTS["kettle.md"])
+        archive.writestr("inner.pdf", "%PDF-1.4\n")
+    page = visit(server)
+    settle(page)
+    button(page, "New collection").press("Enter")
+    page.keyboard.type(way)
+    page.keyboard.press("Enter")
+    expect(page.get_by_text("No documents yet. To keep")).to_be_visible()
+    if way == "dropped":
+        drop(page, folder)
+    else:
+        choose(page, "Choose a folder", folder)
+    uploads = page.get_by_role("region", name="Uploads")
+    expect(uploads.get_by_role("heading")).to_have_text("3 stored, 1 failed, 2 left out")
+    for name, told in {"broken.pdf": r"Failed.*PDF", "both.zip": r"inner\.pdf", ".git": "hidden",
+                       "hours.md~": "editor's copy"}.items():
+        expect(uploads.locator("li", has_text=f"boat/{name}")).to_contain_text(re.compile(told))
+    names = page.locator("td .link")
+    expect(names).to_have_text(["boat/both.zip", "boat/deep/fuel.md", "boat/hours.md"])
+    expect(page.get_by_role("row", name="both.zip")).to_contain_text("1 warning")
+    button(page, "boat/deep/fuel.md").click()
+    expect(page.locator(".reader")).to_contain_text("Diesel is sold at the east pontoon.")
+    button(page, "Delete boat/deep/fuel.md").click()
+    confirm(page, "Delete")
+    expect(names).to_have_count(2)
+    assert len(operate(server, "GET", f"/v1/collections/{way}/documents")["documents"]) == 2
 
 
 # --- Search ---
@@ -514,11 +602,20 @@ def test_hostile_text_stays_text(server: Shoald, visit: Visit) -> None:
     operate(server, "PUT", "/v1/collections/hostile/documents", {"documents": [
         {"id": name, "title": markup, "text": text, "source": "javascript:alert(4)",
          "warnings": [markup], "metadata": {markup: markup}}]})
-    page = visit(server, "collection=hostile")
+    page = visit(server, "collection=hostile&screen=documents")
     settle(page)
     page.evaluate("""() => new MutationObserver(() => {
         if (document.querySelector("#planted, body script, [href^=javascript]")) alert("planted");
     }).observe(document.body, { childList: true, subtree: true })""")
+    with page.expect_file_chooser() as chooser:
+        button(page, "Choose files").click()
+    file = "<img id=planted src=x onerror=alert(5)>?#%.html"
+    chooser.value.set_files({"name": file, "mimeType": "text/html",
+                             "buffer": b"<p>A page.</p><script>alert(6)</script>"})
+    button(page, file).click()
+    with page.expect_download():
+        button(page, "Download the original").click()
+    follow(page, "Ask")
     seen = walk(page, f"What is the code of the gate? {markup}")
     assert text in seen and name in seen
     # The policy is a second guard: the browser itself refuses to parse a text as markup.
