@@ -236,6 +236,15 @@ def test_an_answer_shows_as_it_comes_and_can_be_stopped(server: Shoald, visit: V
     expect(page.get_by_text("You stopped this answer")).to_be_visible()
 
 
+def test_each_point_of_a_summary_opens_its_own_source(server: Shoald, visit: Visit) -> None:
+    page = visit(server, "collection=notes")
+    button(page, "What are these documents about?").click()
+    for name in DOCUMENTS:
+        page.get_by_role("button", name=re.compile(rf"Source \d: {name}")).click()
+        expect(page.locator(".reader h2")).to_have_text(name)
+        expect(page.locator(".reader mark")).to_be_visible()
+
+
 def test_a_citation_finds_its_place_in_a_later_part(server: Shoald, visit: Visit) -> None:
     operate(server, "PUT", "/v1/collections/parts")
     texts = ["Diesel is sold at the east pontoon.", "The harbour opens at 6 in the morning."]
@@ -335,6 +344,20 @@ def test_each_file_of_a_folder_is_stored_or_has_a_reason(server: Shoald, visit: 
     confirm(page, "Delete")
     expect(names).to_have_count(2)
     assert len(operate(server, "GET", f"/v1/collections/{way}/documents")["documents"]) == 2
+
+
+def test_a_file_over_a_rate_limit_can_be_sent_again(server: Shoald, visit: Visit,
+                                                    tmp_path: pathlib.Path) -> None:
+    operate(server, "PUT", "/v1/collections/metered")
+    key = new_key(server, "finn")["key"]
+    operate(server, "PATCH", "/v1/tenants/finn", {"limits": "tiny=bytes_written:20/24h"})
+    (tmp_path / "hours.md").write_text(DOCUMENTS["hours.md"])
+    page = visit(server, "collection=metered&screen=documents", key=key)
+    choose(page, "Choose files", tmp_path / "hours.md")
+    expect(page.locator(".uploads li")).to_contain_text('the limit "tiny"')
+    operate(server, "PATCH", "/v1/tenants/finn", {"limits": ""})
+    button(page, "Try again").click()
+    expect(page.locator(".uploads h2")).to_have_text("1 stored")
 
 
 # --- Search ---
@@ -488,6 +511,23 @@ def test_a_shard_moves_in_the_picture_of_the_cluster(tmp_path: pathlib.Path, vis
         confirm(page, "Go ahead")
         expect(button(page, f"books/0 on {target}: active")).to_be_visible()
         expect(page.locator(".tile")).to_have_count(1)
+        page.close()
+
+
+def test_a_node_that_is_away_shows_and_so_do_missing_results(tmp_path: pathlib.Path,
+                                                             visit: Visit) -> None:
+    with processes(tmp_path, 2) as (a, b):
+        until(lambda: len(a.ok("GET", "/v1/cluster")["nodes"]) == 2)
+        a.ok("PUT", "/collections/books", {"vectors": {"size": 2, "distance": "Dot"},
+                                           "replication_factor": 1, "shard_number": 2})
+        a.ok("PUT", "/collections/books/points?wait=true",
+             {"points": [{"id": i, "vector": [i, 1]} for i in range(20)]})
+        page = visit(a, "screen=operate&tab=cluster", key=None)
+        expect(page.locator(".tile.active")).to_have_count(2)
+        b.kill()
+        expect(page.locator(".node", has_text=b.nng)).to_contain_text("away")
+        page.goto("/dashboard?collection=books&screen=search&tab=map")
+        expect(page.get_by_text("Some shards did not answer")).to_be_visible()
         page.close()
 
 
