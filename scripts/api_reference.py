@@ -53,6 +53,8 @@ def bounds(schema: Json) -> str:
 def kind_of(kind: str, schema: Json) -> str:
     """Words one of the values of "type"."""
     values = schema.get("additionalProperties")
+    if 0 in (schema.get("maxItems"), schema.get("maxProperties")):
+        return "`[]`" if kind == "array" else "`{}`"
     if kind == "array" and "items" in schema:
         return f"array of {grouped(schema['items'])}"
     if kind == "object" and isinstance(values, dict):
@@ -144,13 +146,12 @@ def schemas(document: Json) -> Iterator[str]:
         yield f"### {name}"
         if "description" in schema:
             yield schema["description"]
-        if "oneOf" not in schema and (schema.get("type") != "object" or "properties" not in schema):
+        if "properties" not in schema:
             yield f"Type: {type_of(schema)}."
-        for variant in schema.get("oneOf", [schema]):
-            rows = list(fields(variant))
-            width = 3 if any(row[2] for row in rows) else 2
-            if rows:
-                yield table(["field", "type", "meaning"][:width], [row[:width] for row in rows])
+        rows = list(fields(schema))
+        width = 3 if any(row[2] for row in rows) else 2
+        if rows:
+            yield table(["field", "type", "meaning"][:width], [row[:width] for row in rows])
 
 
 def page_of(document: Json) -> str:

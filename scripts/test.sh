@@ -166,7 +166,7 @@ ubsan | tsan)
     ;;
 clients)
     must "Python packages" \
-        python_packages tests/e2e/clients/{client_1_9,frameworks,model_clients}.txt
+        python_packages tests/e2e/clients/{client_1_9,frameworks,model_clients,openapi}.txt
     deps/npm.sh build tests/e2e/clients/js >/dev/null || exit 1
     must "Chromium" deps/apt.sh apt_browser.txt
     must "Playwright" deps/venv.sh build tests/e2e/clients/browser.txt

@@ -212,6 +212,7 @@ shoal_client_test(python_1_9 client e2e/clients/client_1_9.txt CONFIGURATIONS cl
 shoal_client_test(js js requirements.txt CONFIGURATIONS clients)
 shoal_client_test(console screens e2e/clients/browser.txt CONFIGURATIONS clients)
 shoal_client_test(providers providers requirements.txt CONFIGURATIONS clients)
+shoal_client_test(openapi_tools openapi_tools e2e/clients/openapi.txt CONFIGURATIONS clients)
 shoal_client_test(limits limits requirements.txt CONFIGURATIONS clients)
 foreach(name langchain llama_index haystack mem0 python_package)
     shoal_client_test(${name} ${name} e2e/clients/frameworks.txt CONFIGURATIONS clients)

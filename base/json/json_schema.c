@@ -5,6 +5,7 @@
 #include "base/json/json_record.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,32 +18,61 @@ static void put_object(struct json_writer *w, const struct json_type *t, const c
 
 /* --- components ------------------------------------------------------------------------------- */
 
-static const char *find_name(const struct json_components *c, const struct json_type *t)
+static const char *find_name(const struct json_components *c, const struct json_type *t,
+                             const struct json_key *variant)
 {
     for (size_t i = 0; i < c->len; i++) {
-        if (c->list[i].type == t) {
+        if (c->list[i].type == t && c->list[i].variant == variant) {
             return c->list[i].name;
         }
     }
     return NULL;
 }
 
-static void add(struct json_components *c, const struct json_type *t, const char *name)
+/* Appends the words of a text, each with a capital. */
+static void append_words(char name[JSON_COMPONENT_NAME_MAX], const char *text)
 {
-    if (find_name(c, t) != NULL) {
-        return;
+    size_t len = strlen(name);
+    for (size_t i = 0; text[i] != '\0'; i++) {
+        const int letter = (unsigned char)text[i];
+        if (isalnum(letter)) {
+            assert(len + 1 < JSON_COMPONENT_NAME_MAX);
+            name[len++] = (char)(i > 0 && isalnum((unsigned char)text[i - 1]) ? letter
+                                                                              : toupper(letter));
+        }
     }
-    assert(c->len < JSON_COMPONENTS_MAX && strlen(name) < JSON_COMPONENT_NAME_MAX);
-    struct json_component *added = &c->list[c->len++];
-    added->type = t;
-    (void)snprintf(added->name, sizeof(added->name), "%s", name);
+    name[len] = '\0';
 }
 
-void json_components_add(struct json_components *c, const struct json_type *t, const char *name)
+/* Returns the component's name, which is the one that it had if it is there already. */
+static const char *add(struct json_components *c, const struct json_type *t,
+                       const struct json_key *variant, const char *first, const char *second)
+{
+    const char *known = find_name(c, t, variant);
+    if (known != NULL) {
+        return known;
+    }
+    assert(c->len < JSON_COMPONENTS_MAX);
+    struct json_component *added = &c->list[c->len++];
+    *added = (struct json_component){ .type = t, .variant = variant };
+    append_words(added->name, first);
+    append_words(added->name, second);
+    return added->name;
+}
+
+void json_components_add(struct json_components *c, const struct json_type *t, const char *first,
+                         const char *second)
 {
     if (t->name == NULL && t->in_full == NULL) {
-        add(c, t, name);
+        (void)add(c, t, NULL, first, second);
     }
+}
+
+static void put_reference(struct json_writer *w, const char *name)
+{
+    char reference[32 + JSON_COMPONENT_NAME_MAX];
+    (void)snprintf(reference, sizeof(reference), "#/components/schemas/%s", name);
+    json_member_str(w, "$ref", reference);
 }
 
 /* --- keys ------------------------------------------------------------------------------------- */
@@ -127,13 +157,23 @@ static void put_value(struct json_writer *w, const struct json_key *key, struct 
     }
 }
 
-/* A record shows a null that it was given. */
-static void write_property(struct json_writer *w, const struct json_key *key,
-                           struct json_components *c)
+/* A record shows a null that it was given, unless its taker demands a value. */
+static bool may_be_null(const struct json_type *t, const struct json_key *key)
+{
+    for (const char *const *name = t->required; name != NULL && *name != NULL; name++) {
+        if (strcmp(*name, key->name) == 0) {
+            return false;
+        }
+    }
+    return key->if_empty == JSON_AS_NULL || key->put != NULL;
+}
+
+static void write_property(struct json_writer *w, const struct json_type *t,
+                           const struct json_key *key, struct json_components *c)
 {
     json_key(w, key->name);
     json_begin_object(w);
-    if (key->if_empty == JSON_AS_NULL || key->put != NULL) {
+    if (may_be_null(t, key)) {
         json_key(w, "anyOf");
         json_begin_array(w);
         json_begin_object(w);
@@ -165,7 +205,7 @@ static void write_properties(struct json_writer *w, const struct json_type *t,
         if (key->name == NULL) {
             write_properties(w, key->type, c);
         } else if (key->take != NULL || key->type != NULL) {
-            write_property(w, key, c);
+            write_property(w, t, key, c);
         }
     }
 }
@@ -220,14 +260,21 @@ static void put_object(struct json_writer *w, const struct json_type *t, const c
 
 /* --- types ------------------------------------------------------------------------------------ */
 
+/* The variants of a component are components too, so that generated clients have names for them. */
 static void put_variants(struct json_writer *w, const struct json_type *t,
                          struct json_components *c)
 {
+    const char *name = c == NULL ? NULL : find_name(c, t, NULL);
     json_key(w, "oneOf");
     json_begin_array(w);
     for (size_t i = 0; i < t->variants_len; i++) {
+        const struct json_key *variant = &t->variants[i];
         json_begin_object(w);
-        put_object(w, t->variants[i].type, t->variants[i].name, c);
+        if (name != NULL) {
+            put_reference(w, add(c, t, variant, name, variant->name));
+        } else {
+            put_object(w, variant->type, variant->name, c);
+        }
         json_end_object(w);
     }
     json_end_array(w);
@@ -273,16 +320,14 @@ static void put_type(struct json_writer *w, const struct json_type *t, struct js
 {
     t = c != NULL && t->in_full != NULL ? t->in_full : t;
     if (c != NULL && t->name != NULL) {
-        add(c, t, t->name);
+        (void)add(c, t, NULL, t->name, "");
     }
-    const char *name = c == NULL ? NULL : find_name(c, t);
-    if (name == NULL) {
+    const char *name = c == NULL ? NULL : find_name(c, t, NULL);
+    if (name != NULL) {
+        put_reference(w, name);
+    } else {
         put_definition(w, t, c);
-        return;
     }
-    char reference[32 + JSON_COMPONENT_NAME_MAX];
-    (void)snprintf(reference, sizeof(reference), "#/components/schemas/%s", name);
-    json_member_str(w, "$ref", reference);
 }
 
 void json_schema_write(struct json_writer *w, const struct json_type *t, struct json_components *c)
@@ -295,11 +340,16 @@ void json_schema_write(struct json_writer *w, const struct json_type *t, struct 
 void json_components_write(struct json_writer *w, struct json_components *c)
 {
     for (size_t i = 0; i < c->len; i++) { /* The list grows meanwhile. */
-        json_key(w, c->list[i].name);
+        const struct json_component *one = &c->list[i];
+        json_key(w, one->name);
         json_begin_object(w);
-        put_definition(w, c->list[i].type, c);
-        if (c->list[i].type->description != NULL) {
-            json_member_str(w, "description", c->list[i].type->description);
+        if (one->variant != NULL) {
+            put_object(w, one->variant->type, one->variant->name, c);
+        } else {
+            put_definition(w, one->type, c);
+        }
+        if (one->variant == NULL && one->type->description != NULL) {
+            json_member_str(w, "description", one->type->description);
         }
         json_end_object(w);
     }

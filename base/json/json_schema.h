@@ -27,14 +27,16 @@
 struct json_components {
     struct json_component {
         const struct json_type *type;
+        const struct json_key *variant; /* NULL: the whole type */
         char name[JSON_COMPONENT_NAME_MAX];
     } list[JSON_COMPONENTS_MAX];
     size_t len;
 };
 
-/* Makes a component of a type that has no name. Does nothing if the type has one or is a component
- * already. */
-void json_components_add(struct json_components *c, const struct json_type *t, const char *name);
+/* Makes a component of a type, and names it by the words of two texts: "put_file" and "request"
+ * give "PutFileRequest". Does nothing if the type has a name or is a component already. */
+void json_components_add(struct json_components *c, const struct json_type *t, const char *first,
+                         const char *second);
 /* Writes each component as a member of the open object, also those that only components name. */
 void json_components_write(struct json_writer *w, struct json_components *c);
 

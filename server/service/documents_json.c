@@ -340,8 +340,9 @@ static const struct json_key outcome_keys[] = {
     { JSON_OUT("error", struct document_outcome, error), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("code", struct document_outcome, code), .if_empty = JSON_LEFT_OUT },
 };
-const struct json_type document_outcome_type = { JSON_OBJECT_TYPE(struct document_outcome,
-                                                                  outcome_keys) };
+const struct json_type document_outcome_type = {
+    .name = "DocumentOutcome", JSON_OBJECT_TYPE(struct document_outcome, outcome_keys)
+};
 
 static const struct json_key stored_keys[] = {
     { JSON_OUT_LIST("documents", struct documents_stored, list, len, document_outcome_type) },

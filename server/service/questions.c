@@ -52,11 +52,13 @@ static enum shoal_err take_rerank(struct json_reader *r, struct json_value v, vo
 
 static const struct json_key search_keys[] = {
     { JSON_TO(struct slice, "text", struct passages_query, text, take_text),
-      .type = &json_slice_type },
+      .type = &json_slice_type, .description = "What to look for. It must be given." },
     { JSON_TO(uint32_t, "limit", struct passages_query, limit, take_limit), .min = 1,
-      .max = PASSAGES_MAX },
+      .max = PASSAGES_MAX, .description = "How many passages are wanted; 5 by default." },
     { REQUEST_FILTER("filter", struct passages_query, filter) },
-    { JSON_BY("rerank", take_rerank), .type = &json_bool_type },
+    { JSON_BY("rerank", take_rerank), .type = &json_bool_type,
+      .description = "With `true` a model reads the ten best passages, with `false` none. By "
+                     "default it reads those close to the best." },
     { REQUEST_SHARD_KEY },
 };
 
@@ -239,14 +241,19 @@ static enum shoal_err take_temperature(struct json_reader *r, struct json_value 
 
 static const struct json_key ask_keys[] = {
     { JSON_TO(struct slice, "question", struct ask_body, ask.question, take_question),
-      .type = &json_slice_type },
-    { JSON_BY("messages", take_messages), .type = &message_type, .form = JSON_LIST },
+      .type = &json_slice_type, .description = "Either this or `messages` must be given." },
+    { JSON_BY("messages", take_messages), .type = &message_type, .form = JSON_LIST,
+      .description = "A conversation that ends with the question." },
     { JSON_TO(enum ask_effort, "effort", struct ask_body, ask.effort, take_effort),
-      .type = &effort_type },
-    { TO_NUMBER("limit", ask.limit, PASSAGES_MAX), .min = 1 },
+      .type = &effort_type,
+      .description = "A language model is never asked with `quick`, always with `thorough`, and "
+                     "with `auto` if no other answer is verified." },
+    { TO_NUMBER("limit", ask.limit, PASSAGES_MAX), .min = 1,
+      .description = "How many passages are retrieved; 5 by default." },
     { TO_NUMBER("max_tokens", ask.max_tokens, ANSWER_TOKENS_MAX) },
     { TO_NUMBER("seed", ask.seed, UINT32_MAX) },
-    { JSON_TO_BOOL("stream", struct ask_body, stream) },
+    { JSON_TO_BOOL("stream", struct ask_body, stream),
+      .description = "Sends the answer as server-sent events." },
     { REQUEST_FILTER("filter", struct ask_body, ask.filter) },
     { JSON_TO(float, "temperature", struct ask_body, ask.temperature, take_temperature),
       .type = &json_f32_type },

@@ -59,14 +59,14 @@ static void test_a_component_is_written_once_and_may_contain_itself(void **state
     assert_non_null(components);
     buf_init(&text, 1U << 16);
     json_writer_init(&w, &text);
-    json_components_add(components, &forest_type, "Forest");
-    json_components_add(components, &forest_type, "Wood");
-    json_components_add(components, &tree_type, "Oak");
+    json_components_add(components, &forest_type, "oak_forest", "reply");
+    json_components_add(components, &forest_type, "wood", "");
+    json_components_add(components, &tree_type, "oak", "");
     json_begin_object(&w);
     json_components_write(&w, components);
     json_end_object(&w);
     mem_free(components);
-    expect_text(&text, "{'Forest':{'anyOf':[{'type':'string','enum':['none']},"
+    expect_text(&text, "{'OakForestReply':{'anyOf':[{'type':'string','enum':['none']},"
                        "{'type':'array','items':{'$ref':'#/components/schemas/Tree'}}]},"
                        "'Tree':{'type':'object','properties':{"
                        "'size':{'type':'integer','format':'int64','description':'Bytes.'},"
@@ -100,10 +100,10 @@ static void test_a_record_is_described_by_its_table_and_may_show_nulls(void **st
         { JSON_KEEP_RECORD(struct lamp, "lamp", struct room, lamp, lamp_table) },
     };
     expect_alone(JSON_TYPE(JSON_KEYS(room_keys), .required = JSON_NAMES("lamp")),
-                 "{'type':'object','properties':{'lamp':{'anyOf':[{'type':'object','properties':{"
+                 "{'type':'object','properties':{'lamp':{'type':'object','properties':{"
                  "'colour':{'anyOf':[{'type':'string','enum':['red','blue']},{'type':'null'}]},"
                  "'hours':{'anyOf':[{'type':'integer','minimum':0},{'type':'null'}]}},"
-                 "'required':[]},{'type':'null'}]}},'required':['lamp']}");
+                 "'required':[]}},'required':['lamp']}");
 }
 
 int main(void)

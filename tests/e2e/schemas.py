@@ -9,7 +9,8 @@ import json
 KINDS = {"object": dict, "array": list, "string": str, "boolean": bool, "null": type(None),
          "integer": int, "number": (int, float)}
 KEYWORDS = {"type", "properties", "required", "items", "enum", "const", "anyOf", "oneOf", "minimum",
-            "maximum", "format", "description", "additionalProperties"}
+            "maximum", "format", "description", "additionalProperties", "maxItems",
+            "maxProperties"}
 
 
 def is_of(kind, value):
@@ -38,6 +39,9 @@ def faults(schema, value, at="$"):
         each = [faults(one, value, at) for one in schema[keyword]]
         if [] not in each or (keyword == "oneOf" and each.count([]) > 1):
             return [f"{at} does not fit {keyword}: {each}"]
+    most = schema.get("maxProperties" if isinstance(value, dict) else "maxItems")
+    if isinstance(value, (dict, list)) and most is not None and len(value) > most:
+        return [f"{at} is too long: {value!r}"]
     if isinstance(value, dict):
         return object_faults(schema, value, at)
     if isinstance(value, list):

@@ -20,7 +20,7 @@ struct ollama_reply {
 
 /* --- the form --------------------------------------------------------------------------------- */
 
-CONSTANT_TYPE(const_zero, "0");
+FIXED_TYPE(const_zero, "0", "{\"type\":\"integer\",\"enum\":[0]}");
 CONSTANT_TYPE(const_assistant, "\"assistant\"");
 
 static const struct json_key function_keys[] = {

@@ -72,7 +72,7 @@ static void describe(const struct call *call, const struct model_entry *entry,
 
 CONSTANT_TYPE(const_zero, "0");
 CONSTANT_TYPE(const_unknown, "\"\"");
-CONSTANT_TYPE(const_none, "[]");
+EMPTY_LIST_TYPE(const_none);
 CONSTANT_TYPE(const_shoal, "\"shoal\"");
 CONSTANT_TYPE(const_version, OLLAMA_VERSION);
 

@@ -8,8 +8,8 @@
 #define REPEAT_PENALTY_MAX 10
 
 const struct json_type openai_unused_type = { .schema = "{\"description\":\"It has no effect.\"}" };
-const struct json_type openai_empty_type = { .schema = "{\"enum\":[\"\",[],{}]}" };
-const struct json_type openai_false_type = { .schema = "{\"const\":false}" };
+const struct json_type openai_empty_type = { .schema = "{\"anyOf\":[" OPENAI_EMPTY_SCHEMAS "]}" };
+const struct json_type openai_false_type = { .schema = "{\"type\":\"boolean\",\"enum\":[false]}" };
 const struct json_type openai_texts_type = {
     .schema = "{\"type\":[\"string\",\"array\"],\"items\":{\"type\":\"string\"}}"
 };

@@ -107,4 +107,9 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
     { OPENAI_UNUSED("prompt_cache_retention") }
 /* clang-format on */
 
+/* The schemas of "", [] and {}. Generators of clients take no "enum" of several types. */
+#define OPENAI_EMPTY_SCHEMAS                                             \
+    "{\"const\":\"\"},{\"type\":\"array\",\"items\":{},\"maxItems\":0}," \
+    "{\"type\":\"object\",\"maxProperties\":0}"
+
 #endif

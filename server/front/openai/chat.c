@@ -86,7 +86,7 @@ static const struct json_type request_type = { JSON_OBJECT_TYPE(struct openai_re
 
 /* --- the reply -------------------------------------------------------------------------------- */
 
-CONSTANT_TYPE(const_null, "null");
+NULL_TYPE(const_null);
 CONSTANT_TYPE(const_assistant, "\"assistant\"");
 CONSTANT_TYPE(const_function, "\"function\"");
 CONSTANT_TYPE(const_completion, "\"chat.completion\"");

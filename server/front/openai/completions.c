@@ -32,7 +32,7 @@ static enum shoal_err take_best_of(struct json_reader *r, struct json_value v, v
     return n == 1 ? SHOAL_OK : openai_refuse(r, " other than 1");
 }
 
-static const struct json_type one_type = { .schema = "{\"const\":1}" };
+static const struct json_type one_type = { .schema = "{\"type\":\"integer\",\"enum\":[1]}" };
 
 static const struct json_key request_keys[] = {
     OPENAI_REQUEST_KEYS,

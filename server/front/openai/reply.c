@@ -92,14 +92,16 @@ static const struct json_key token_keys[] = {
     { JSON_OUT("logprob", struct token_logprob, logprob) },
     { JSON_OUT_AS("bytes", struct token_logprob, bytes, bytes_type) },
 };
-static const struct json_type token_type = { JSON_OBJECT_TYPE(struct token_logprob, token_keys) };
+static const struct json_type token_type = { .name = "TopLogprob",
+                                             JSON_OBJECT_TYPE(struct token_logprob, token_keys) };
 
 static const struct json_key logprobs_keys[] = {
     { JSON_OUT_AS(NULL, struct token_logprobs, chosen, token_type) },
     { JSON_OUT_LIST("top_logprobs", struct token_logprobs, top, top_len, token_type) },
 };
-const struct json_type openai_logprobs_type = { JSON_OBJECT_TYPE(struct token_logprobs,
-                                                                 logprobs_keys) };
+const struct json_type openai_logprobs_type = {
+    .name = "TokenLogprob", JSON_OBJECT_TYPE(struct token_logprobs, logprobs_keys)
+};
 
 /* --- a stream of chunks ----------------------------------------------------------------------- */
 

@@ -8,13 +8,22 @@
 #include "server/service/chat.h"
 
 /* Defines the type of a member that always has this JSON text. */
-#define CONSTANT_TYPE(name, json)                                       \
+#define CONSTANT_TYPE(name, json) FIXED_TYPE(name, json, "{\"const\":" json "}")
+/* Generators of clients take no null, array or object for a "const". */
+#define CONSTANT_OBJECT_TYPE(name, key, json)                                           \
+    FIXED_TYPE(name, "{\"" key "\":" json "}",                                          \
+               "{\"type\":\"object\",\"required\":[\"" key "\"],\"properties\":{\"" key \
+               "\":{\"const\":" json "}}}")
+#define NULL_TYPE(name) FIXED_TYPE(name, "null", "{\"type\":\"null\"}")
+#define EMPTY_LIST_TYPE(name) \
+    FIXED_TYPE(name, "[]", "{\"type\":\"array\",\"items\":{},\"maxItems\":0}")
+#define FIXED_TYPE(name, json, text)                                    \
     static void write_##name(struct json_writer *w, const void *unused) \
     {                                                                   \
         (void)unused;                                                   \
         json_put_raw(w, SLICE_LIT(json));                               \
     }                                                                   \
-    static const struct json_type name = { .schema = "{\"const\":" json "}", .write = write_##name }
+    static const struct json_type name = { .schema = (text), .write = write_##name }
 
 /* Defines the type of a uint64_t that is written in hex digits behind a prefix. */
 #define ID_TYPE(name, prefix)                                                 \

@@ -64,15 +64,15 @@ struct response_event {
 /* --- items ------------------------------------------------------------------------------------ */
 
 CONSTANT_TYPE(const_zero, "0");
-CONSTANT_TYPE(const_null, "null");
+NULL_TYPE(const_null);
 CONSTANT_TYPE(const_false, "false");
-CONSTANT_TYPE(const_empty, "[]");
+EMPTY_LIST_TYPE(const_empty);
 CONSTANT_TYPE(const_assistant, "\"assistant\"");
 CONSTANT_TYPE(const_output_text, "\"output_text\"");
 CONSTANT_TYPE(const_response, "\"response\"");
 CONSTANT_TYPE(const_disabled, "\"disabled\"");
 CONSTANT_TYPE(const_server_error, "\"server_error\"");
-CONSTANT_TYPE(const_cut, "{\"reason\":\"max_output_tokens\"}");
+CONSTANT_OBJECT_TYPE(const_cut, "reason", "\"max_output_tokens\"");
 ID_TYPE(response_id_type, "resp_");
 ID_TYPE(message_id_type, "msg_");
 ID_TYPE(call_id_type, "fc_");
@@ -125,7 +125,7 @@ static const struct json_key input_details_keys[] = {
 };
 static const struct json_type input_details_type = { JSON_OBJECT_TYPE(struct chat_usage,
                                                                       input_details_keys) };
-CONSTANT_TYPE(output_details_type, "{\"reasoning_tokens\":0}");
+CONSTANT_OBJECT_TYPE(output_details_type, "reasoning_tokens", "0");
 
 static const struct json_key usage_keys[] = {
     { JSON_OUT("input_tokens", struct chat_usage, prompt_tokens) },

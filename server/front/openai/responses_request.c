@@ -130,7 +130,9 @@ static enum shoal_err take_stored(struct json_reader *r, struct json_value v, vo
     return is_wanted && !openai_is_empty(v) ? openai_refuse(r, NOT_STORED) : SHOAL_OK;
 }
 
-static const struct json_type stored_type = { .schema = "{\"enum\":[false,\"\",[],{}]}" };
+static const struct json_type stored_type = {
+    .schema = "{\"anyOf\":[{\"type\":\"boolean\",\"enum\":[false]}," OPENAI_EMPTY_SCHEMAS "]}"
+};
 
 static const struct json_key text_keys[] = {
     { JSON_BY("format", openai_take_format), .type = &openai_format_type },

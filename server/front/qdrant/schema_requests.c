@@ -1,6 +1,7 @@
 /* The schemas of the values that are parsed by hand, without a table of keys. */
 #include "server/front/qdrant/schemas.h"
 
+#include "server/catalog/settings.h"
 #include "server/front/http/upload.h"
 
 /* --- points ----------------------------------------------------------------------------------- */
@@ -155,6 +156,16 @@ const struct json_type qdrant_field_schema_type = { JSON_CHOICES(&qdrant_field_k
 
 /* --- collections ------------------------------------------------------------------------------ */
 
+#define WORDS(title, words)                           \
+    .name = (title), .bare = &(const struct json_key) \
+    {                                                 \
+        .put = json_put_kept_word, .of = &(words)     \
+    }
+const struct json_type qdrant_distance_type = { WORDS("Distance", settings_distances) };
+const struct json_type qdrant_datatype_type = { WORDS("Datatype", settings_elements) };
+const struct json_type qdrant_memory_type = { WORDS("Memory", settings_memory),
+                                              .description = "`pinned` is for indexes alone." };
+
 const struct json_type qdrant_vectors_config_type = {
     .name = "VectorsConfig",
     .description = "The vector without a name, or vectors by their names.",
@@ -250,5 +261,6 @@ const struct json_type qdrant_cluster_change_type = { .description = "It has one
 
 const struct json_type qdrant_quota_config_type = {
     .name = "QuotaConfig",
-    JSON_MEMBERS({ JSON_MAY_HAVE("enabled", JSON_TYPE(.schema = "{\"const\":false}")) }),
+    JSON_MEMBERS({ JSON_MAY_HAVE("enabled",
+                                 JSON_TYPE(.schema = "{\"type\":\"boolean\",\"enum\":[false]}")) }),
 };

@@ -38,8 +38,9 @@ extern const struct json_type qdrant_dense_type, qdrant_dense_change_type, qdran
 extern const struct json_type qdrant_limit_type, qdrant_share_type, qdrant_ids_type,
     qdrant_payload_type, qdrant_with_payload_type, qdrant_with_vector_type, qdrant_vector_type,
     qdrant_vectors_type, qdrant_input_type, qdrant_formula_type, qdrant_field_kind_type,
-    qdrant_field_params_type, qdrant_field_schema_type, qdrant_vectors_config_type,
-    qdrant_embedder_type, qdrant_settings_change_type, qdrant_new_vector_type, qdrant_alias_type,
+    qdrant_field_params_type, qdrant_field_schema_type, qdrant_distance_type, qdrant_datatype_type,
+    qdrant_memory_type, qdrant_vectors_config_type, qdrant_embedder_type,
+    qdrant_settings_change_type, qdrant_new_vector_type, qdrant_alias_type,
     qdrant_alias_changes_type, qdrant_recover_type, qdrant_upload_type, qdrant_cluster_change_type,
     qdrant_quota_config_type;
 

@@ -39,8 +39,9 @@ static enum shoal_err take_sparse_datatype(struct json_reader *r, struct json_va
                          settings_elements.list[*word]);
 }
 
-#define DATATYPE(s, taker) \
-    JSON_KEEP(unsigned, "datatype", s, element, taker, json_put_kept_word), .of = &settings_elements
+#define DATATYPE(s, taker)                                                  \
+    JSON_KEEP(unsigned, "datatype", s, element, taker, json_put_kept_word), \
+        .of = &settings_elements, .type = &qdrant_datatype_type
 
 static const char *const comparator_words[] = { "max_sim" };
 static const struct json_words comparators = JSON_WORDS(comparator_words, "\"max_sim\"");
@@ -50,9 +51,10 @@ static const struct json_key multivector_keys[] = {
 static const struct json_table multivector_table = { JSON_TABLE(struct multivector_settings,
                                                                 multivector_keys) };
 
-#define DISTANCE                                                                         \
-    {                                                                                    \
-        JSON_KEEP_WORD("distance", struct vector_settings, distance, settings_distances) \
+#define DISTANCE                                                                          \
+    {                                                                                     \
+        JSON_KEEP_WORD("distance", struct vector_settings, distance, settings_distances), \
+            .type = &qdrant_distance_type                                                 \
     }
 #define VECTOR_HNSW                                                                           \
     {                                                                                         \
@@ -361,7 +363,9 @@ static const struct json_key keys[] = {
                 json_put_kept_bool) },
     { JSON_KEEP(bool, "keep_originals", struct collection_settings, keep_originals, take_flag,
                 json_put_kept_bool) },
-    { JSON_BY("init_from", take_unsupported), .type = JSON_TYPE(.schema = "{\"const\":{}}") },
+    { JSON_BY("init_from", take_unsupported),
+      .type = JSON_TYPE(.schema = "{\"type\":\"object\",\"maxProperties\":0}"),
+      .description = "Not supported." },
 };
 const struct json_table rest_settings_table = { JSON_TABLE(struct collection_settings, keys) };
 const struct json_type qdrant_settings_type = { JSON_KEYS(keys) };

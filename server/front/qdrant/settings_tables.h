@@ -23,12 +23,13 @@ extern const struct json_table rest_payload_table;
 extern const struct json_table rest_strict_table;
 extern const struct json_table rest_own_table;
 
-#define REST_KEEP_MEMORY(s) JSON_KEEP_WORD("memory", s, memory, settings_memory)
+#define REST_KEEP_MEMORY(s) \
+    JSON_KEEP_WORD("memory", s, memory, settings_memory), .type = &qdrant_memory_type
 /* Of vectors and payloads. */
 json_take_fn rest_take_storage_memory;
 #define REST_KEEP_STORAGE_MEMORY(s)                                                         \
     JSON_KEEP(unsigned, "memory", s, memory, rest_take_storage_memory, json_put_kept_word), \
-        .of = &settings_memory
+        .of = &settings_memory, .type = &qdrant_memory_type
 
 /* quantization_config; for all vectors, and in a change, it may be "Disabled". */
 json_take_fn rest_take_codes;

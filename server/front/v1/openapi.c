@@ -9,7 +9,6 @@
 #include "server/rag/retrieve/passages.h"
 #include "wire/session.h"
 
-#include <assert.h>
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -96,20 +95,9 @@ static const struct json_type envelope_type = {
 static void name_type(struct json_components *c, const struct operation *op,
                       const struct json_type *t, const char *suffix)
 {
-    char name[JSON_COMPONENT_NAME_MAX];
-    size_t len = 0;
-    if (t == NULL || (t->keys == NULL && t->variants == NULL)) {
-        return;
+    if (t != NULL && (t->keys != NULL || t->variants != NULL)) {
+        json_components_add(c, t, op->name, suffix);
     }
-    assert(strlen(op->name) + strlen(suffix) < sizeof(name));
-    for (const char *at = op->name; *at != '\0'; at++) {
-        if (*at != '_') {
-            name[len++] = (char)(at == op->name || at[-1] == '_' ? toupper((unsigned char)*at)
-                                                                 : *at);
-        }
-    }
-    (void)snprintf(name + len, sizeof(name) - len, "%s", suffix);
-    json_components_add(c, t, name);
 }
 
 static void put_media(struct json_writer *w, const char *media, const struct json_type *t,
@@ -225,6 +213,10 @@ static void put_responses(struct json_writer *w, const struct entry *e, struct j
     json_begin_object(w);
     if (e->types->missing == NULL) {
         put_success(w, e, c);
+    }
+    if (strcmp(e->op->path, "/") == 0) {
+        json_member_raw(w, "302",
+                        SLICE_LIT("{\"description\":\"A browser is led to /dashboard.\"}"));
     }
     /* Only the work on snapshots can be told not to wait, and has no order. */
     if ((e->op->options & (OPTION_WAIT | OPTION_ORDERING)) == OPTION_WAIT) {

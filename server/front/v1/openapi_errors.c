@@ -59,7 +59,7 @@ const struct json_type *openapi_stream_error(enum route_form form)
 
 /* --- statuses --------------------------------------------------------------------------------- */
 
-enum status_scope { OF_ALL, OF_KEYED, OF_BODIES, OF_WRITES, OF_CLUSTERS };
+enum status_scope { OF_ALL, OF_KEYED, OF_BLOCKING, OF_BODIES, OF_WRITES, OF_CLUSTERS };
 
 static const struct status {
     const char *number;
@@ -72,17 +72,17 @@ static const struct status {
     { "401", "Unauthorized", OF_KEYED, true, "A valid key is needed." },
     { "403", "Forbidden", OF_ALL, true,
       "The key does not allow this, or the request came from a foreign web page." },
-    { "404", "NotFound", OF_KEYED, false, "The request names something that does not exist." },
+    { "404", "NotFound", OF_BLOCKING, false, "The request names something that does not exist." },
     { "405", "OnlyOneNode", OF_CLUSTERS, false, "There is only one node." },
-    { "408", "Timeout", OF_KEYED, true, "The time was up. A write may still be applied." },
-    { "409", "Conflict", OF_KEYED, false,
+    { "408", "Timeout", OF_BLOCKING, true, "The time was up. A write may still be applied." },
+    { "409", "Conflict", OF_BLOCKING, false,
       "The name is taken, another change came first, or the session is unknown." },
     { "413", "TooBig", OF_BODIES, true, "The request is over a size limit." },
     { "415", "UnknownEncoding", OF_BODIES, true, "The body's Content-Encoding is unknown." },
-    { "422", "OutOfRange", OF_KEYED, false, "A value is out of its range." },
+    { "422", "OutOfRange", OF_BLOCKING, false, "A value is out of its range." },
     { "429", "RateLimited", OF_KEYED, false, "The request is over a rate limit; see Retry-After." },
-    { "500", "ServerFault", OF_KEYED, false, "The server has failed." },
-    { "501", "NotSupported", OF_KEYED, false, "The feature does not exist here." },
+    { "500", "ServerFault", OF_BLOCKING, false, "The server has failed." },
+    { "501", "NotSupported", OF_BLOCKING, false, "The feature does not exist here." },
     { "503", "Unavailable", OF_ALL, true,
       "The server is overloaded or stopping, or a shard is away; see Retry-After." },
     { "507", "StorageFull", OF_WRITES, false, "There is no disk space." },
@@ -93,6 +93,7 @@ static bool is_in_scope(const struct operation *op, enum status_scope scope)
 {
     switch (scope) {
     case OF_KEYED: return op->right != NEEDS_NOTHING;
+    case OF_BLOCKING: return (op->flags & OPERATION_INLINE) == 0;
     case OF_BODIES: return op->method[0] == 'P'; /* POST, PUT and PATCH */
     case OF_WRITES: return (op->flags & OPERATION_READS) == 0;
     case OF_CLUSTERS: return (op->flags & OPERATION_CLUSTER) != 0;

@@ -115,16 +115,22 @@ static const struct json_type timeout_type = {
     .schema = "{\"type\":\"integer\",\"minimum\":1,\"maximum\":3600}"
 };
 
+static const struct json_type ordering_type = { .name = "Ordering",
+                                                .words = JSON_NAMES("weak", "medium", "strong") };
+static const struct json_type consistency_type = {
+    .name = "Consistency", .words = JSON_NAMES("one", "majority", "leader", "quorum", "all")
+};
+
 /* These stand in the order of option_names, which has their names. */
 static const struct parameter options[] = {
     { .type = &json_bool_type,
       .description = "With `true`, a write returns when searches see it. Otherwise it returns when "
                      "it is durable, and also visible unless that takes over a second. With "
                      "`false`, work on a snapshot goes on after the reply." },
-    { .type = JSON_ENUM("weak", "medium", "strong"),
+    { .type = &ordering_type,
       .description = "Each shard gives its writes one order, so all three always hold." },
     { .type = &timeout_type, .description = "Seconds until the request fails." },
-    { .type = JSON_ANY_OF(JSON_ENUM("one", "majority", "leader", "quorum", "all"), &from_1_type),
+    { .type = JSON_ANY_OF(&consistency_type, &from_1_type),
       .description = "With `one` or 1, the default, a read sees what the answering replica has. "
                      "Otherwise it sees every write that was acknowledged before it began." },
     { .type = JSON_ENUM("no_sync", "snapshot", "replica"), .description = "It has no effect." },

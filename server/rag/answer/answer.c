@@ -100,7 +100,7 @@ static const struct json_key trace_keys[] = {
     { JSON_OUT_LIST("candidates", struct trace_step, candidates, candidates_len, candidate_type),
       .if_empty = JSON_LEFT_OUT },
 };
-static const struct json_type trace_type = { .name = "AnswerStep",
+static const struct json_type trace_type = { .name = "TraceStep",
                                              JSON_OBJECT_TYPE(struct trace_step, trace_keys) };
 
 /* --- the end ---------------------------------------------------------------------------------- */
