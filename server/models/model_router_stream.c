@@ -3,6 +3,7 @@
 #include "base/json/json_members.h"
 #include "server/models/generate_json.h"
 #include "server/models/model_router_private.h"
+#include "server/models/provider_private.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -312,6 +313,9 @@ enum shoal_err model_router_generate(struct model_router *router,
     }
     if (!s.has_ended) { /* The worker has told no count, but each piece is at least one token. */
         stats->generated_tokens = s.pieces;
+    }
+    if (s.pieces > 0 && stats->prompt_tokens == 0) { /* It has read the prompt all the same. */
+        stats->prompt_tokens = provider__estimate_tokens(request->json.len);
     }
     stats->generated_tokens += s.earlier;
     stats->total_ns = clock_mono_ns(clock) - s.begun_ns;
