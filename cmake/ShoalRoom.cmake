@@ -3,8 +3,7 @@
 # One room, one static library: shoal_<name> from the *.c and *.cpp of the current directory, seeing
 # only the rooms and libraries named here. main_<program>.c is a program's entry, never a part of
 # the library. A room without sources is skipped, and whoever depends on it gets nothing from it.
-# HOT: optimised in debug builds, too, since tests spend most of their time in it; and with
-# SHOAL_QUICK.
+# HOT: optimised in debug builds, too, since tests spend most of their time in it.
 function(shoal_room name)
     cmake_parse_arguments(ARG "HOT" "" "DEPENDS;LINKS;EXCLUDE" ${ARGN})
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c *.cpp)
@@ -20,7 +19,7 @@ function(shoal_room name)
     target_link_libraries(shoal_${name} PRIVATE shoal_flags)
     if(ARG_HOT AND CMAKE_BUILD_TYPE STREQUAL "Debug")
         target_compile_options(shoal_${name} PRIVATE -O2)
-    elseif(ARG_HOT AND SHOAL_QUICK)
+    elseif(ARG_HOT AND SHOAL_QUICK AND name STREQUAL "base") # It hashes and parses the models.
         target_compile_options(shoal_${name} PRIVATE -O1)
     endif()
     if(SHOAL_QUICK OR SHOAL_SANITIZE) # a quarter of the time goes into reading these

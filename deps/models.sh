@@ -6,7 +6,7 @@
 #   models.sh fetch           fetches the weights ahead, while there is no program yet
 #   models.sh build PROGRAM   makes it when it is not there; PROGRAM is a built `shoal`
 #
-# With SHOAL_QUICK=ON the language model is left out. The next build without it adds that model.
+# SHOAL_QUICK=ON leaves out the marked models. The next build without it adds them.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 listed() {
@@ -17,7 +17,7 @@ listed() {
 missing() {
     local model sha256 mark
     while read -r model sha256 mark; do
-        [[ $mark != chat || $SHOAL_QUICK != ON ]] || continue
+        [[ -z $mark || $SHOAL_QUICK != ON ]] || continue
         grep -qsF "\"${model%@*}" "$1/models.json" || echo "$model $sha256 $mark"
     done < <(listed)
 }
@@ -61,7 +61,7 @@ fetch_ahead() {
 build_models() {
     local log="$SHOAL_CACHE/logs/models-$KEY.log"
     if [ -d "$FINAL" ]; then
-        [ -z "$(missing "$FINAL")" ] || run_logged "language model" "$log" pull_all "$1" "$FINAL"
+        [ -z "$(missing "$FINAL")" ] || run_logged "further models" "$log" pull_all "$1" "$FINAL"
         return
     fi
     # What an interrupted run has fetched is gone on with.

@@ -19,7 +19,7 @@ COLLECTION=debian
 START_WAIT_S=60
 # A short chapter, and a question that it answers.
 FIRST_CHAPTER=ch03.en.html
-FIRST_QUESTION="Where are the system logs kept?"
+FIRST_QUESTION="Which service logs kernel and system messages?"
 SECOND_QUESTION="What does the command du report?"
 LAST_QUESTION="What does umask do?"
 
@@ -118,7 +118,9 @@ wait_for_models() {
 ask() {
     headline "$1"
     shoal ask "$COLLECTION" "$1" | tee "$DATA/answer.txt"
-    if ! grep -q '^\[1\] ' "$DATA/answer.txt"; then
+    # A refusal shows the nearest passage in the form of a citation.
+    if grep -q '^The documents do not say' "$DATA/answer.txt" ||
+        ! grep -q '^\[1\] ' "$DATA/answer.txt"; then
         printf 'demo: this answer came without citations\n' >&2
         FAILED=1
     fi

@@ -63,8 +63,8 @@ set_target_properties(ggml ggml-base ggml-cpu PROPERTIES UNITY_BUILD ON UNITY_BU
 target_compile_options(ggml PRIVATE -O0)
 target_compile_options(ggml-base PRIVATE -O0)
 target_compile_options(ggml-cpu PRIVATE -O0)
-quickly(-O1 ggml.c ggml-alloc.c ggml-quants.c ggml-cpu/ops.cpp ggml-cpu/unary-ops.cpp
-    ggml-cpu/binary-ops.cpp)
+quickly(-O1 ggml.c ggml-alloc.c ggml-quants.c ggml-cpu/ops.cpp)
+quickly(-O0 ggml-cpu/unary-ops.cpp ggml-cpu/binary-ops.cpp)
 quickly(-O3 ggml-cpu/ggml-cpu.c ggml-cpu/vec.cpp ggml-cpu/arch/x86/quants.c)
 
 # The default models have no weights that would be repacked, slm/backend/ multiplies their matrices
