@@ -57,6 +57,8 @@ WORDS = {
     "is_pair": 1,
     "follows_up": 0,
     "not_prose": 0,
+    "uncalculated": -1,
+    "is_foreign": 1,
     "is_open": 0,
     "question_words": 0,
     "answer_bytes": 0,
@@ -95,6 +97,8 @@ HOP = {
     "rest_overlap": 1,
     "follows_up": 0,
     "words_unfit": -1,
+    "not_prose": -1,
+    "uncalculated": -1,
 }
 YES_NO = {
     "bias": 0,

@@ -44,6 +44,8 @@
     X(NAMES_MISSING, names_missing) /* the share of the question's names that it lacks */         \
     X(HAS_CODE, has_code)           /* It has the question's version or part number. */           \
     X(NOT_PROSE, not_prose)         /* It is a row, an item or a command. */                      \
+    X(UNCALCULATED, uncalculated)   /* It is of a table, and the question wants arithmetic. */    \
+    X(IS_FOREIGN, is_foreign)       /* One of the question and its passage is English. */         \
     X(IS_OPEN, is_open)             /* The question wants steps or an explanation. */             \
     X(QUESTION_WORDS, question_words) /* the logarithm of their number */                         \
     X(ANSWER_BYTES, answer_bytes)     /* the logarithm of its length, in hundreds of bytes */     \
@@ -127,9 +129,11 @@ struct calibration {
         float rival_min;       /* and with this confidence it is shown if it disagrees. */
     } reading;
 
-    /* These judge a sentence of a language model (answer/verify.c). */
+    /* These choose what a language model reads, and judge its sentences (answer/write.c, verify.c).
+     */
     struct {
-        float entailed_min;     /* It is supported if a passage entails it so likely. */
+        float passage_margin; /* It reads the passages whose logits are so near the first one's. */
+        float entailed_min;   /* It is supported if a passage entails it so likely. */
         float contradicted_min; /* It is left out if its passage contradicts it so likely, */
         float overlap_min;      /* or if it is not supported and its passages have less of it. */
     } support;

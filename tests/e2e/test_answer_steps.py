@@ -29,6 +29,8 @@ FILES = {
     "Kristiansund.\n",
     "mooring.md": "# Mooring\n\nThe mooring fee is 300 crowns.\n\n[struck out: The mooring "
     "fee is 250 crowns.]\n",
+    "widget.md": "# Widget\n\n## Tests\n\nTo run the tests, first fetch the tools:\n\n```\nmake "
+    "tools\n```\n\nThen start them:\n\n```\nmake check\n```\n",
     "printer.md": "# Printer\n\nThe password of the printer is on the sticker under the lid.\n",
     "bibliothek.md": "# Bibliothek\n\nDie Bibliothek liegt am Marktplatz. Bücher dürfen vier "
     "Wochen lang ausgeliehen werden. Im Lesesaal ist das Essen verboten.\n",
@@ -91,10 +93,9 @@ def model_says(running):
     provider = running[1]
     provider.requests.clear()
 
-    def plan(text):
-        provider.plan(
-            "chat/completions", stream(chunk(content=text), chunk("stop"), b"data: [DONE]\n\n")
-        )
+    def plan(*pieces):
+        chunks = [chunk(content=piece) for piece in pieces]
+        provider.plan("chat/completions", stream(*chunks, chunk("stop"), b"data: [DONE]\n\n"))
         return provider
 
     return plan
@@ -136,6 +137,11 @@ def test_the_path_tells_whose_fact_it_is(ask):
 def test_a_heading_that_is_the_answer_is_said(ask):
     answer = ask("In which version did the calendar get week numbers?")
     assert "2.3.0" in answer["answer"] and "2.4.0" not in answer["answer"]
+
+
+def test_steps_are_told_to_their_end(ask):
+    answer = ask("How do I run the tests of Widget?")["answer"]
+    assert "make tools" in answer and "make check" in answer
 
 
 def test_what_is_struck_out_is_no_answer(ask):
@@ -226,6 +232,33 @@ def test_a_sentence_of_the_model_is_said_if_a_passage_entails_it(ask, model_says
     answer = ask("Who built Selma?", effort="thorough")
     assert answer["generated"] == is_said == (written in answer["answer"])
     assert "Westfjord Marine" in answer["answer"]
+
+
+def test_a_refusal_in_the_models_own_words_is_a_refusal(ask, model_says):
+    model_says("No, the documents do not say how many passengers the ferry Selma carries.")
+    answer = ask("How many passengers does the ferry carry?", effort="auto")
+    assert answer["verdict"] == "no_answer" and answer["model"] == "big-chat"
+
+
+def test_nothing_is_said_after_a_first_sentence_that_does_not_hold(ask, model_says):
+    model_says("Selma was built by Harland [1]. Selma is the car ferry to the island of Hitra [1].")
+    answer = ask("Who built Selma?", effort="thorough")
+    assert not answer["generated"] and "Westfjord Marine" in answer["answer"]
+    assert answer["finish"] == "stop"
+
+
+def test_a_citation_that_comes_in_pieces_stays_with_its_sentence(ask, model_says):
+    model_says("Westfjord Marine built Selma.", " [", "1", "]")
+    answer = ask("Who built Selma?", effort="thorough")
+    assert [s["text"] for s in answer["sentences"]] == ["Westfjord Marine built Selma. [1]"]
+
+
+def test_the_models_no_stands_though_its_reason_does_not(ask, model_says):
+    provider = model_says("No, since 1972 they are only for members [1].")
+    answer = ask("Can visitors use the showers?", effort="auto")
+    assert answer["answer"].startswith("No. ") and "1972" not in answer["answer"]
+    assert answer["verdict"] == "unverified"
+    assert provider.sent("chat/completions")[0]["messages"][1]["content"].endswith("Yes or No.")
 
 
 def test_a_true_sentence_beside_the_point_is_not_supported(ask, model_says):

@@ -3,6 +3,9 @@
 #include "server/rag/answer/quote.h"
 #include "server/rag/answer/statement.h"
 #include "server/rag/answer/verify.h"
+#include "server/rag/compute/table.h"
+#include "server/rag/compute/terms.h"
+#include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 #include "text/code.h"
 #include "text/overlap.h"
@@ -137,6 +140,19 @@ static enum shoal_err are_words_unfit(const struct candidates *all, struct slice
     return rc;
 }
 
+static bool role_calculates(enum word_role role)
+{
+    return role == ROLE_AVERAGE || (role >= ROLE_DIFFERENCE && role <= ROLE_SHARE);
+}
+
+/* The step "compute" has had its turn, so a row has at best the operands. */
+static bool is_uncalculated(const struct candidates *all, const struct passage *p)
+{
+    struct question_terms terms;
+    return table_is_in(p->text) && terms_read(all->asking, &terms) &&
+           terms_where(&terms, role_calculates) != 0;
+}
+
 static enum shoal_err describe(const struct candidates *all, struct answer_candidate *c)
 {
     struct arena *arena = all->ctx->arena;
@@ -160,6 +176,8 @@ static enum shoal_err describe(const struct candidates *all, struct answer_candi
     if (rc != SHOAL_OK) {
         return rc;
     }
+    f[FEATURE_UNCALCULATED] = (float)is_uncalculated(all, c->quotes[0].passage);
+    f[FEATURE_IS_FOREIGN] = (float)(english_is(all->question) != english_is(whole));
     f[FEATURE_FOLLOWS_UP] = (float)all->follows_up;
     f[FEATURE_BIAS] = 1;
     f[FEATURE_COSINE] = c->quotes[0].passage->score;

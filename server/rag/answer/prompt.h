@@ -36,6 +36,9 @@ struct prompt_passage {
 
 struct prompt_config {
     struct slice question;
+    /* What this answer must be like; may be empty. A small model heeds it better behind the
+     * question than as a condition in the instruction. */
+    struct slice form;
     const struct chat_message *history; /* the messages before it, oldest first */
     size_t history_len;
     const struct prompt_passage *passages;

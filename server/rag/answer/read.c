@@ -267,6 +267,21 @@ static bool is_as_likely(const struct passage_reading *r, const struct read_sent
     return false;
 }
 
+/* Steps are often told as "First do this:", a command, "Then do that:" and another command. Returns
+ * the part that introduces the last of those that follow part `last`. */
+static size_t last_step(const struct parts *p, size_t first, size_t last)
+{
+    while (p->list[last].introduces && last + 1 < p->len) {
+        const size_t next = parts_block_end(p, last + 1);
+        if (next + 1 >= p->len || !p->list[next].introduces || p->list[next].is_heading ||
+            parts_bytes(p, first, parts_block_end(p, next + 1) - 1) > FOCUS_BYTES_MAX) {
+            break;
+        }
+        last = next;
+    }
+    return last;
+}
+
 static enum shoal_err widen(const struct passage_reading *r, const struct read_sentence *s,
                             bool is_pointed, struct slice *out)
 {
@@ -292,6 +307,9 @@ static enum shoal_err widen(const struct passage_reading *r, const struct read_s
             break;
         }
         last++;
+    }
+    if (r->all->kind == ANSWER_KIND_STEPS) {
+        last = last_step(p, first, last);
     }
     return focus_around(p->text, p->list[first].begin, p->list[last].end, r->all->ctx->arena, out);
 }

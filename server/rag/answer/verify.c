@@ -176,8 +176,9 @@ enum shoal_err verify_sentence(const struct verify_request *r, struct verificati
     out->passage = grounds.passages[0];
     out->quote = grounds.parts[0];
     const bool is_english = english_is(claim);
-    const bool is_translated = is_english != english_is(out->quote);
-    if (is_english && !is_translated) {
+    const bool is_as_passage = is_english == english_is(out->quote);
+    const bool is_translated = !is_as_passage && is_english == english_is(r->question);
+    if (is_english && is_as_passage) {
         rc = judge(r, claim, &grounds, &verdict, why);
         out->is_judged = rc == SHOAL_OK;
         rc = candidates_can_do_without(rc, why) ? SHOAL_OK : rc;

@@ -1,9 +1,12 @@
-/* What a language model says, sentence by sentence as far as a passage bears it out. */
+/* What a language model says, sentence by sentence as far as a passage bears it out. Its first
+ * sentence is the answer, so the model is stopped if that one does not hold. */
 #include "server/models/metered.h"
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/candidate.h"
 #include "server/rag/answer/prompt.h"
+#include "server/rag/answer/quote.h"
 #include "server/rag/answer/verify.h"
+#include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 #include "text/sentence.h"
 
@@ -15,6 +18,7 @@
 /* The model gets what this machine reads in so long. */
 #define AUTO_READ_MS 5000u
 #define THOROUGH_READ_MS 20000u
+#define PASSAGES_MIN 2
 #define CHECK_ARENA_MAX (16u << 20)
 
 /* A provider that does not tell the size of its model has a large one. */
@@ -56,6 +60,8 @@ bool answer__choose_writer(struct answer_run *a)
 struct model_writing {
     struct answer_run *run;
     size_t passages_len; /* The model has read the first so many of the draft's. */
+    bool is_yes_no;
+    bool is_over; /* Nothing more of what it writes is wanted. */
     struct buf written;
     size_t judged;   /* bytes of what is written */
     size_t left_out; /* sentences */
@@ -105,17 +111,66 @@ static bool begins_with(struct slice text, const char *words)
            memcmp(text.data, words, strlen(words)) == 0;
 }
 
+/* Returns "Yes." or "No." if the sentence begins with that word and a stop, or else NULL. */
+static const char *opening_of(struct slice sentence)
+{
+    if (begins_with(sentence, "Yes.") || begins_with(sentence, "Yes,")) {
+        return "Yes.";
+    }
+    return begins_with(sentence, "No.") || begins_with(sentence, "No,") ? "No." : NULL;
+}
+
 /* Returns the sentence without a "Yes" or "No" before it, which claims nothing by itself. */
 static struct slice claim_of(struct slice sentence)
 {
-    static const char *const openings[] = { "Yes.", "Yes,", "No.", "No," };
-    for (size_t i = 0; i < sizeof(openings) / sizeof(openings[0]); i++) {
-        if (begins_with(sentence, openings[i])) {
-            const size_t len = strlen(openings[i]);
-            return slice_make(sentence.data + len, sentence.len - len);
+    const char *opening = opening_of(sentence);
+    const size_t len = opening == NULL ? 0 : strlen(opening);
+    return slice_make(sentence.data + len, sentence.len - len);
+}
+
+static bool has_phrase(struct slice text, const char *phrase)
+{
+    return memmem(text.data, text.len, phrase, strlen(phrase)) != NULL;
+}
+
+/* Models put the refusal that they are told to use into words of their own. */
+static bool is_refusal(struct slice sentence)
+{
+    static const char *const denials[] = { " not say",     " not mention", " not provide",
+                                           " not specify", " not contain", " not state" };
+    bool denies = false;
+    for (size_t i = 0; i < sizeof(denials) / sizeof(denials[0]); i++) {
+        denies = denies || has_phrase(sentence, denials[i]);
+    }
+    return denies && (has_phrase(sentence, "ocument") || has_phrase(sentence, "assage"));
+}
+
+static bool is_only_marks(struct slice text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if (strchr("[]0123456789,. \n", text.data[i]) == NULL) {
+            return false;
         }
     }
-    return sentence;
+    return text.len == 0 || has_phrase(text, "[");
+}
+
+/* A large model tells yes from no better than the small ones, even where its reasons do not hold.
+ * Then its word is said with the sentence that the draft has. */
+static enum shoal_err say_opening(struct model_writing *w, const char *opening)
+{
+    const struct answer_run *a = w->run;
+    const struct verification ground = { .finding = FINDING_PLAUSIBLE,
+                                         .support = calibration.support.entailed_min,
+                                         .passage = a->draft.sentences[0].citation,
+                                         .quote = a->draft.sentences[0].quote };
+    struct slice said;
+    struct buf text;
+    buf_init(&text, ANSWER_BYTES_MAX);
+    (void)buf_printf(&text, "%s ", opening);
+    quote_put_line(ground.quote, &text);
+    const enum shoal_err rc = buf_keep(&text, a->ctx->arena, &said);
+    return rc == SHOAL_OK ? say_sentence(w, said, &ground) : rc;
 }
 
 static enum shoal_err judge_sentence(struct model_writing *w, struct slice sentence)
@@ -135,23 +190,27 @@ static enum shoal_err judge_sentence(struct model_writing *w, struct slice sente
     const enum shoal_err rc = verify_sentence(&request, &ground, w->why);
     arena_release(&arena);
     /* What the entailment model has not confirmed does not push a draft aside that would do. */
-    const bool must_be_entailed = ground.is_judged && a->out->sentences_len == 0 &&
+    const bool is_first = a->out->sentences_len == 0;
+    const bool must_be_entailed = ground.is_judged && is_first &&
                                   a->draft.confidence >= calibration.fitted.answer_min;
-    if (rc != SHOAL_OK ||
-        ground.finding < (must_be_entailed ? FINDING_ENTAILED : FINDING_PLAUSIBLE)) {
-        w->left_out++;
+    if (rc != SHOAL_OK) {
         return rc;
     }
-    return say_sentence(w, sentence, &ground);
+    if (ground.finding >= (must_be_entailed ? FINDING_ENTAILED : FINDING_PLAUSIBLE)) {
+        return say_sentence(w, sentence, &ground);
+    }
+    w->left_out++;
+    w->is_over = is_first;
+    const bool decides = is_first && w->is_yes_no && opening_of(sentence) != NULL &&
+                         a->draft.step == ANSWER_STEP_ENTAIL;
+    return decides ? say_opening(w, opening_of(sentence)) : SHOAL_OK;
 }
 
 /* Says the sentences that hold. One is whole when another follows, or at the end. A bare "Yes." is
- * judged with the sentence behind it. */
+ * judged with the sentence behind it, and a citation with the one before it. */
 static enum shoal_err judge_written(struct model_writing *w, bool at_end)
 {
-    char refusal[] = ASK_ABSTAIN_TEXT;
-    refusal[sizeof(refusal) - 2] = '\0'; /* It may go on without its full stop. */
-    for (;;) {
+    while (!w->is_over) {
         const struct slice rest = buf_part(&w->written, w->judged, w->written.len - w->judged);
         struct sentence_iter it = sentence_iter(rest);
         struct sentence s;
@@ -163,20 +222,22 @@ static enum shoal_err judge_written(struct model_writing *w, bool at_end)
             sentence_next(&it, &next)) {
             s.end = next.end;
         }
-        if (!at_end && !sentence_next(&it, &next)) {
+        if (!at_end && (!sentence_next(&it, &next) ||
+                        is_only_marks(slice_make(rest.data + next.begin, rest.len - next.begin)))) {
             return SHOAL_OK;
         }
         const struct slice sentence = slice_make(rest.data + s.begin, s.end - s.begin);
         w->judged += s.end;
-        if (begins_with(sentence, refusal)) {
-            w->run->model_refuses = w->run->out->sentences_len == 0;
+        if (is_refusal(sentence)) {
+            w->is_over = w->run->model_refuses = w->run->out->sentences_len == 0;
+            continue;
         }
-        const bool is_skipped = w->run->model_refuses || begins_with(sentence, refusal);
-        const enum shoal_err rc = is_skipped ? SHOAL_OK : judge_sentence(w, sentence);
+        const enum shoal_err rc = is_only_marks(sentence) ? SHOAL_OK : judge_sentence(w, sentence);
         if (rc != SHOAL_OK) {
             return rc;
         }
     }
+    return SHOAL_OK;
 }
 
 static bool on_piece(void *arg, struct slice piece)
@@ -184,7 +245,7 @@ static bool on_piece(void *arg, struct slice piece)
     struct model_writing *w = arg;
     w->rc = buf_append_slice(&w->written, piece);
     w->rc = w->rc == SHOAL_OK ? judge_written(w, false) : w->rc;
-    return w->rc == SHOAL_OK && !w->run->stopped;
+    return w->rc == SHOAL_OK && !w->run->stopped && !w->is_over;
 }
 
 static bool is_gone(void *arg)
@@ -196,9 +257,31 @@ static bool is_gone(void *arg)
 
 /* --- the whole -------------------------------------------------------------------------------- */
 
-static enum shoal_err build_prompt(const struct answer_run *a, const struct served_model *model,
+/* Passages that the reranker finds far worse than the best cost time, and mislead a small model. */
+static size_t count_worth_reading(const struct answer_run *a)
+{
+    const struct passages *found = &a->out->passages;
+    const float least = found->list[0].logit - calibration.support.passage_margin;
+    size_t len = found->len;
+    while (found->is_scored && a->request->effort != ASK_EFFORT_THOROUGH && len > PASSAGES_MIN &&
+           len > a->draft.cited_len && found->list[len - 1].logit < least) {
+        len--;
+    }
+    return len;
+}
+
+static struct slice form_of(const struct model_writing *w)
+{
+    if (w->is_yes_no) {
+        return SLICE_LIT("Begin with Yes or No.");
+    }
+    return slice_from_str(english_is(w->run->question) ? "" : "Answer in the same language.");
+}
+
+static enum shoal_err build_prompt(const struct model_writing *w, const struct served_model *model,
                                    struct prompt *out, struct errbuf *why)
 {
+    const struct answer_run *a = w->run;
     const struct passages *found = &a->out->passages;
     struct prompt_passage *list = arena_array(a->ctx->arena, found->len, sizeof(*list));
     if (list == NULL) {
@@ -212,10 +295,11 @@ static enum shoal_err build_prompt(const struct answer_run *a, const struct serv
     const bool is_thorough = a->request->effort == ASK_EFFORT_THOROUGH;
     const struct prompt_config config = {
         .question = a->request->question,
+        .form = form_of(w),
         .history = a->request->history,
         .history_len = a->request->history_len,
         .passages = list,
-        .passages_len = found->len,
+        .passages_len = count_worth_reading(a),
         .model = { .context_tokens = model->context,
                    .read_tokens_per_s = model->read_tokens_per_s },
         .read_ms = is_thorough ? THOROUGH_READ_MS : AUTO_READ_MS,
@@ -249,7 +333,7 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
     struct answer_run *a = w->run;
     struct prompt prompt;
     const uint64_t begun_ns = answer__now_ns(a);
-    enum shoal_err rc = build_prompt(a, model, &prompt, w->why);
+    enum shoal_err rc = build_prompt(w, model, &prompt, w->why);
     a->out->prompt_ns = answer__now_ns(a) - begun_ns;
     if (rc != SHOAL_OK) {
         return rc;
@@ -265,6 +349,10 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
     const bool is_own = model->provider[0] == '\0' && a->request->effort == ASK_EFFORT_THOROUGH;
     rc = metered_chat(a->models, a->ctx, slice_from_str(is_own ? model->name : ""), &chat,
                       &listener, &a->out->generation, w->why);
+    if (w->is_over) {
+        memcpy(a->out->generation.finish, "stop",
+               sizeof("stop")); /* The caller has not canceled. */
+    }
     if (rc == SHOAL_EUNAVAILABLE && a->out->generation.is_at_provider &&
         a->out->sentences_len == 0) {
         (void)err_set(&a->model_trouble, rc, "%s", err_why(w->why, rc));
@@ -281,6 +369,8 @@ enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
 {
     const struct served_model *model = &a->writer;
     struct model_writing w = { .run = a, .support = 1, .why = why };
+    struct slice asking;
+    w.is_yes_no = answer_kind_of(a->question, &asking) == ANSWER_KIND_YES_NO;
     buf_init(&w.written, ANSWER_BYTES_MAX);
     enum shoal_err rc = generate(&w, model);
     if (rc == SHOAL_OK && a->out->sentences_len > 0) {
