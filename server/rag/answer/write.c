@@ -130,7 +130,7 @@ static struct slice claim_of(struct slice sentence)
 
 static bool has_phrase(struct slice text, const char *phrase)
 {
-    return memmem(text.data, text.len, phrase, strlen(phrase)) != NULL;
+    return text.data != NULL && memmem(text.data, text.len, phrase, strlen(phrase)) != NULL;
 }
 
 /* Models put the refusal that they are told to use into words of their own. */
@@ -229,7 +229,9 @@ static enum shoal_err judge_written(struct model_writing *w, bool at_end)
         const struct slice sentence = slice_make(rest.data + s.begin, s.end - s.begin);
         w->judged += s.end;
         if (is_refusal(sentence)) {
-            w->is_over = w->run->model_refuses = w->run->out->sentences_len == 0;
+            /* "No, the documents do not say so" speaks no more against a draft than for it. */
+            w->is_over = w->run->out->sentences_len == 0;
+            w->run->model_refuses = w->is_over && !(w->is_yes_no && opening_of(sentence) != NULL);
             continue;
         }
         const enum shoal_err rc = is_only_marks(sentence) ? SHOAL_OK : judge_sentence(w, sentence);
