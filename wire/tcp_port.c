@@ -3,13 +3,15 @@
  *
  * One more thread, the keeper, does what is rare: it accepts, calls back who waits for room, from
  * an epoll of their own, and cuts connections that are over their time. It looks for these once a
- * second while there are connections.
+ * second while there are connections. Where sockets may be diverted, it also waits for their first
+ * bytes, which it only peeks at.
  *
  * No wait is ever taken back. Whoever wants one to end shuts the socket down, which is an event. */
 #include "wire/tcp_port.h"
 
 #include "base/mem.h"
 #include "base/thread.h"
+#include "wire/first_bytes.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -19,6 +21,7 @@
 #include <nng/nng.h>
 #include <poll.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -32,6 +35,8 @@
 #define NS_PER_MS UINT64_C(1000000)
 #define NOT_WAITING 0u
 #define NEVER UINT64_MAX
+/* So many sockets wait for their first bytes. One more ends the wait of the oldest. */
+#define ARRIVALS_MAX 256u
 
 struct tcp_watch {
     bool added; /* to its epoll */
@@ -47,6 +52,12 @@ struct tcp_conn {
     struct tcp_conn *prev, *next; /* guarded by the port's mutex */
 };
 
+struct tcp_arrival {
+    int fd;
+    size_t seen; /* of its first bytes */
+    uint64_t until_ns;
+};
+
 struct tcp_port {
     struct tcp_port_config config; /* without the URL */
     unsigned number;
@@ -55,7 +66,9 @@ struct tcp_port {
     int end_fd;            /* an eventfd in both, readable when the threads are to end */
     atomic_bool stopped;
     struct mutex mutex;
-    struct tcp_conn *conns; /* guarded by mutex */
+    struct tcp_conn *conns;                    /* guarded by mutex */
+    struct tcp_arrival arrivals[ARRIVALS_MAX]; /* the keeper's, the oldest first */
+    size_t arrivals_len;
     struct thread keeper;
     struct thread readers[];
 };
@@ -171,6 +184,79 @@ static void read_all(void *arg)
     }
 }
 
+struct tcp_conn *tcp_port_adopt(struct tcp_port *port, int fd)
+{
+    struct tcp_conn *c = mem_calloc(1, sizeof(*c));
+    if (c == NULL) {
+        return NULL;
+    }
+    c->port = port;
+    c->fd = fd;
+    mutex_lock(&port->mutex);
+    c->next = port->conns;
+    if (c->next != NULL) {
+        c->next->prev = c;
+    }
+    port->conns = c;
+    mutex_unlock(&port->mutex);
+    return c;
+}
+
+/* False when memory ran out. */
+static bool hand_over(struct tcp_port *port, int fd)
+{
+    struct tcp_conn *c = tcp_port_adopt(port, fd);
+    if (c == NULL) {
+        (void)close(fd);
+        return false;
+    }
+    port->config.accepted(port->config.arg, c);
+    return true;
+}
+
+/* The socket counts as readable when it has so many bytes. */
+static bool set_low_water(int fd, size_t bytes)
+{
+    const int mark = (int)bytes;
+    return setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &mark, sizeof(mark)) == 0;
+}
+
+/* Passes an arrival on, unless it may wait and more of its first bytes are to come. A socket that
+ * is readable without new bytes has ended. */
+static void sort_arrival(struct tcp_port *port, size_t index, bool may_wait)
+{
+    char bytes[FIRST_BYTES_MAX];
+    struct tcp_arrival *arrival = &port->arrivals[index];
+    const int fd = arrival->fd;
+    const ssize_t n = recv(fd, bytes, sizeof(bytes), MSG_PEEK);
+    const struct slice first = slice_make(bytes, n > 0 ? (size_t)n : 0);
+    const size_t needed = first_bytes_needed(first);
+    if (may_wait && first.len > arrival->seen && first.len < needed && set_low_water(fd, needed)) {
+        arrival->seen = first.len;
+        return;
+    }
+    if (arrival->seen > 0) {
+        (void)set_low_water(fd, 1); /* It was possible before. */
+    }
+    port->arrivals_len--;
+    memmove(arrival, arrival + 1, (port->arrivals_len - index) * sizeof(*arrival));
+    if (!port->config.divert(port->config.arg, fd, first)) {
+        (void)hand_over(port, fd);
+    }
+}
+
+/* `polled` has an entry for each arrival. */
+static void sort_arrivals(struct tcp_port *port, const struct pollfd *polled)
+{
+    const uint64_t now_ns = clock_mono_ns(port->config.clock);
+    for (size_t i = port->arrivals_len; i-- > 0;) {
+        const bool may_wait = now_ns < port->arrivals[i].until_ns;
+        if (polled[i].revents != 0 || !may_wait) {
+            sort_arrival(port, i, may_wait);
+        }
+    }
+}
+
 /* False when memory or descriptors ran out. Of other failures the caller sees its connection
  * lost. */
 static bool accept_one(struct tcp_port *port)
@@ -181,24 +267,19 @@ static bool accept_one(struct tcp_port *port)
         const int rv = from_errno(errno);
         return rv != NNG_ENOMEM && rv != NNG_ENOFILES;
     }
-    struct tcp_conn *c = mem_calloc(1, sizeof(*c));
-    if (c == NULL) {
-        (void)close(fd);
-        return false;
-    }
     /* It works without either. */
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-    c->port = port;
-    c->fd = fd;
-    mutex_lock(&port->mutex);
-    c->next = port->conns;
-    if (c->next != NULL) {
-        c->next->prev = c;
+    if (port->config.divert == NULL) {
+        return hand_over(port, fd);
     }
-    port->conns = c;
-    mutex_unlock(&port->mutex);
-    port->config.accepted(port->config.arg, c);
+    if (port->arrivals_len == ARRIVALS_MAX) {
+        sort_arrival(port, 0, false);
+    }
+    port->arrivals[port->arrivals_len++] = (struct tcp_arrival){
+        .fd = fd,
+        .until_ns = clock_mono_ns(port->config.clock) + port->config.silence_ms * NS_PER_MS
+    };
     return true;
 }
 
@@ -229,10 +310,15 @@ static void keep(void *arg)
     bool rests = false;
     do {
         const bool accepts = !rests && !atomic_load(&port->stopped);
-        struct pollfd fds[] = { { .fd = port->room_fd, .events = POLLIN },
-                                { .fd = accepts ? port->fd : -1, .events = POLLIN } };
-        const bool some = sweep(port);
-        const int n = poll(fds, 2, rests ? REST_MS : some ? SWEEP_MS : -1);
+        struct pollfd fds[2 + ARRIVALS_MAX] = { { .fd = port->room_fd, .events = POLLIN },
+                                                { .fd = accepts ? port->fd : -1,
+                                                  .events = POLLIN } };
+        for (size_t i = 0; i < port->arrivals_len; i++) {
+            fds[2 + i] = (struct pollfd){ .fd = port->arrivals[i].fd, .events = POLLIN };
+        }
+        const bool some = sweep(port) || port->arrivals_len > 0;
+        const int n = poll(fds, 2 + port->arrivals_len, rests ? REST_MS : some ? SWEEP_MS : -1);
+        sort_arrivals(port, fds + 2);
         rests = n > 0 && fds[1].revents != 0 && !accept_one(port);
     } while (take_event(port->room_fd, 0));
 }
@@ -292,8 +378,7 @@ static bool open_epoll(const struct tcp_port *port, int *fd)
     return *fd >= 0 && epoll_ctl(*fd, EPOLL_CTL_ADD, port->end_fd, &end) == 0;
 }
 
-/* The keeper is the last, so that nothing is accepted by a port that then fails. */
-static int start(struct tcp_port *port, const char *url)
+static int listen_on(struct tcp_port *port, const char *url)
 {
     struct addrinfo *addresses = NULL;
     int rv = resolve(url, &addresses);
@@ -302,6 +387,14 @@ static int start(struct tcp_port *port, const char *url)
     }
     rv = listen_at(port, addresses);
     freeaddrinfo(addresses);
+    return rv;
+}
+
+/* The keeper is the last, so that nothing is accepted by a port that then fails. */
+static int start(struct tcp_port *port, const char *url)
+{
+    char name[16];
+    const int rv = url == NULL ? 0 : listen_on(port, url);
     if (rv != 0) {
         return rv;
     }
@@ -310,12 +403,14 @@ static int start(struct tcp_port *port, const char *url)
         !open_epoll(port, &port->room_fd)) {
         return from_errno(errno);
     }
+    (void)snprintf(name, sizeof(name), "%s-read", port->config.name);
     for (unsigned i = 0; i < port->config.readers; i++) {
-        if (thread_start(&port->readers[i], "nng-read", read_all, port, NULL) != SHOAL_OK) {
+        if (thread_start(&port->readers[i], name, read_all, port, NULL) != SHOAL_OK) {
             return NNG_ENOMEM;
         }
     }
-    return thread_start(&port->keeper, "nng-port", keep, port, NULL) == SHOAL_OK ? 0 : NNG_ENOMEM;
+    (void)snprintf(name, sizeof(name), "%s-port", port->config.name);
+    return thread_start(&port->keeper, name, keep, port, NULL) == SHOAL_OK ? 0 : NNG_ENOMEM;
 }
 
 int tcp_port_open(const struct tcp_port_config *config, struct tcp_port **out)
@@ -363,6 +458,9 @@ void tcp_port_free(struct tcp_port *port)
         thread_join(&port->readers[i]);
     }
     assert(port->conns == NULL);
+    for (size_t i = 0; i < port->arrivals_len; i++) {
+        (void)close(port->arrivals[i].fd);
+    }
     const int fds[] = { port->fd, port->bytes_fd, port->room_fd, port->end_fd };
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++) {
         if (fds[i] >= 0) {

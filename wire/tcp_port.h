@@ -11,6 +11,7 @@
 #define SHOAL_WIRE_TCP_PORT_H
 
 #include "base/clock.h"
+#include "base/slice.h"
 
 #include <stddef.h>
 
@@ -21,11 +22,18 @@ struct tcp_port;
 struct tcp_conn;
 
 struct tcp_port_config {
-    const char *url;  /* tcp://HOST:PORT; without a host, or with *, all addresses */
+    /* tcp://HOST:PORT; without a host, or with *, all addresses. NULL: the port does not listen,
+     * and gets its connections by tcp_port_adopt. */
+    const char *url;
+    const char *name; /* of its threads */
     unsigned readers; /* threads that call back when a connection can be read; at least 1 */
     const struct clock *clock;
     /* The connection is the callee's. Must not block. */
     void (*accepted)(void *arg, struct tcp_conn *c);
+    /* If set, a socket is first offered to this, with the first bytes that first_bytes.h needs, or
+     * with what has come in `silence_ms`. If it returns true, the socket is the callee's. */
+    bool (*divert)(void *arg, int fd, struct slice first);
+    uint32_t silence_ms;
     void *arg;
 };
 
@@ -33,6 +41,9 @@ struct tcp_port_config {
 int tcp_port_open(const struct tcp_port_config *config, struct tcp_port **out);
 /* The one that was taken, where the URL has 0. */
 unsigned tcp_port_number(const struct tcp_port *port);
+/* Makes a connection of a socket that does not block. NULL without memory; the socket then stays
+ * the caller's. */
+struct tcp_conn *tcp_port_adopt(struct tcp_port *port, int fd);
 /* Refuses connections from now on; one that was just accepted may still be handed over. */
 void tcp_port_stop(struct tcp_port *port);
 /* Waits for the callbacks under way. No connection is left when these have returned. NULL is
@@ -45,7 +56,7 @@ int tcp_conn_send(struct tcp_conn *c, const void *bytes, size_t bytes_len, size_
 
 enum tcp_wait {
     TCP_WAIT_IDLE, /* for bytes, however long it takes */
-    TCP_WAIT_REST, /* for bytes; after TCP_STALLED_MS the connection is cut */
+    TCP_WAIT_REST, /* for bytes; after TCP_STALLED_MS a port that listens cuts the connection */
     TCP_WAIT_ROOM  /* until more can be sent; likewise. Its callback must not block */
 };
 /* Calls `ready` once, on a thread of the port, also when the connection has ended; after an error

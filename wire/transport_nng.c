@@ -115,6 +115,13 @@ void transport_nng_set_secret(struct transport *transport, struct slice secret)
     t->secret_len = TRANSPORT_NNG_SECRET_LEN;
 }
 
+void transport_nng_share_ports(struct transport *transport, transport_on_http2 *on_http2, void *arg)
+{
+    struct nng_transport *t = (struct nng_transport *)transport;
+    t->on_http2 = on_http2;
+    t->http2_arg = arg;
+}
+
 enum shoal_err transport_nng_new(unsigned lent, const struct clock *clock, struct transport **out,
                                  struct errbuf *why)
 {

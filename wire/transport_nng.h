@@ -8,6 +8,7 @@
 #ifndef SHOAL_WIRE_TRANSPORT_NNG_H
 #define SHOAL_WIRE_TRANSPORT_NNG_H
 
+#include "wire/port_sharing.h"
 #include "wire/transport.h"
 
 #include <nng/nng.h>
@@ -26,7 +27,9 @@ struct nng_transport {
     /* Goes before the id of each request, as if it had passed devices with these ids: a listener
      * without a secret, and NNG's own sockets, repeat them and think no more of it. */
     char secret[TRANSPORT_NNG_SECRET_LEN];
-    size_t secret_len; /* 0: there is none */
+    size_t secret_len;            /* 0: there is none */
+    transport_on_http2 *on_http2; /* NULL: its ports are not shared */
+    void *http2_arg;
 };
 
 enum shoal_err transport_nng__err(int rv);
@@ -43,6 +46,12 @@ int transport_nng__secure_dialer(const struct nng_transport *t, nng_stream_diale
                                  const char *url, uint64_t *version);
 int transport_nng__secure_listener(const struct nng_transport *t, nng_stream_listener *listener,
                                    uint64_t *version);
+/* A listener of TLS for sockets that were accepted elsewhere. Returns NNG's error; *out is the
+ * caller's to free also then. */
+int transport_nng__socket_listener(const char *url, nng_stream_listener **out);
+/* Begins TLS on a socket, which it takes over also on failure. One thread at a time; it waits for
+ * one of NNG's. Returns NNG's error. */
+int transport_nng__secure_socket(nng_stream_listener *listener, int fd, nng_stream **out);
 void transport_nng__tls_free(struct nng_tls *tls); /* NULL is fine */
 
 /* Their contracts are those of struct transport_ops. */

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/secret.h"
 #include "base/thread.h"
+#include "wire/first_bytes.h"
 #include "wire/frame.h"
 #include "wire/handshake.h"
 #include "wire/transport_nng_pipe.h"
@@ -24,7 +25,7 @@ struct listener {
     const char *scheme; /* all of the URL that pipes want; its port may still change */
     transport_on_request *on_request;
     void *arg;
-    struct tcp_port *port; /* for tcp://; the next four are for ipc:// and TLS */
+    struct tcp_port *port; /* for tcp:// and shared ports; the next four: ipc:// and TLS */
     nng_stream_listener *stream;
     nng_aio *accept;
     bool resting;           /* `accept` only waits: memory or descriptors ran out */
@@ -231,6 +232,27 @@ static void on_conn(void *arg, struct tcp_conn *conn)
     connect(arg, (struct pipe_link){ .conn = conn });
 }
 
+/* A shared port gives HTTP/2 away. Under TLS it gives all other sockets to NNG. */
+static bool divert(void *arg, int fd, struct slice first)
+{
+    struct listener *l = arg;
+    const struct nng_transport *t = (const struct nng_transport *)l->base.transport;
+    const enum first_bytes protocol = first_bytes_judge(first);
+    nng_stream *stream = NULL;
+    if (protocol != FIRST_BYTES_OTHER) {
+        t->on_http2(t->http2_arg, fd, protocol == FIRST_BYTES_HTTP2_TLS);
+        return true;
+    }
+    if (l->stream == NULL) {
+        return false;
+    }
+    (void)transport_nng__secure_listener(t, l->stream, &l->tls); /* The last files stay. */
+    if (transport_nng__secure_socket(l->stream, fd, &stream) == 0) {
+        connect(l, (struct pipe_link){ .stream = stream });
+    }
+    return true;
+}
+
 /* New files that don't serve were refused before: the last ones stay. */
 static void accept_next(struct listener *l)
 {
@@ -264,11 +286,10 @@ const char *transport_nng__listener_url(const struct transport_listener *l)
 void transport_nng__listener_free(struct transport_listener *listener)
 {
     struct listener *l = (struct listener *)listener;
-    if (l->stream != NULL) {
-        nng_stream_listener_close(l->stream);
-    }
     if (l->port != NULL) {
-        tcp_port_stop(l->port);
+        tcp_port_stop(l->port); /* Its thread may still use the stream. */
+    } else if (l->stream != NULL) {
+        nng_stream_listener_close(l->stream);
     }
     nng_aio_stop(l->accept); /* NULL is fine */
     mutex_lock(&l->mutex);
@@ -304,8 +325,16 @@ static int name_port(struct listener *l, unsigned port)
 static int start_tcp(struct listener *l)
 {
     const struct nng_transport *t = (const struct nng_transport *)l->base.transport;
+    const bool tls = l->stream != NULL; /* Then NNG's threads read. */
     const struct tcp_port_config config = {
-        .url = l->url, .readers = t->base.lent + 1, .clock = t->clock, .accepted = on_conn, .arg = l
+        .url = l->url,
+        .name = "nng",
+        .readers = tls ? 1 : t->base.lent + 1,
+        .clock = t->clock,
+        .accepted = on_conn,
+        .divert = t->on_http2 == NULL ? NULL : divert,
+        .silence_ms = tls ? SHARING_SILENCE_TLS_MS : SHARING_SILENCE_MS,
+        .arg = l,
     };
     const int rv = tcp_port_open(&config, &l->port);
     return rv == 0 ? name_port(l, tcp_port_number(l->port)) : rv;
@@ -344,6 +373,10 @@ static int start(struct listener *l)
     }
     const bool ipc = transport_nng__has_scheme(l->url, "ipc://");
     l->scheme = ipc ? "ipc://" : "tls+tcp://";
+    if (!ipc && ((const struct nng_transport *)l->base.transport)->on_http2 != NULL) {
+        const int rv = transport_nng__socket_listener(l->url, &l->stream);
+        return rv == 0 ? start_tcp(l) : rv;
+    }
     int rv = nng_stream_listener_alloc(&l->stream, l->url);
     if (rv != 0) {
         return rv;

@@ -13,6 +13,7 @@
 #include <assert.h>
 #include <nng/supplemental/tls/tls.h>
 #include <string.h>
+#include <unistd.h>
 
 #define FILE_BYTES_MAX (1u << 20)
 
@@ -194,5 +195,56 @@ int transport_nng__secure_listener(const struct nng_transport *t, nng_stream_lis
         rv = nng_stream_listener_set_ptr(listener, NNG_OPT_TLS_CONFIG, config);
         nng_tls_config_free(config); /* the listener holds it */
     }
+    return rv;
+}
+
+/* --- sockets that were accepted elsewhere ----------------------------------------------------- */
+
+/* NNG has a listener for such sockets, but its API puts TLS only over its own listener of TCP. So
+ * that one is replaced before it has listened. This needs a private constructor, which a static
+ * library has, and the beginning of a private struct (supplemental/tls/tls_common.c). */
+_Static_assert(NNG_MAJOR_VERSION == 1 && NNG_MINOR_VERSION == 12,
+               "compare struct nng_tls_listener with the tls_listener of this NNG");
+struct nng_tls_listener {
+    void (*ops[6])(void);
+    nng_stream_listener *below;
+};
+int nni_sfd_listener_alloc(nng_stream_listener **out, const nng_url *url);
+
+int transport_nng__socket_listener(const char *url, nng_stream_listener **out)
+{
+    nng_stream_listener *sockets = NULL;
+    int rv = nng_stream_listener_alloc(out, url);
+    if (rv == 0) {
+        rv = nni_sfd_listener_alloc(&sockets, NULL);
+    }
+    if (rv != 0) {
+        return rv;
+    }
+    struct nng_tls_listener *tls = (void *)*out;
+    nng_stream_listener_free(tls->below);
+    tls->below = sockets;
+    return 0;
+}
+
+/* The accept is begun first, because NNG 1.12 mixes up sockets that wait in the listener. */
+int transport_nng__secure_socket(nng_stream_listener *listener, int fd, nng_stream **out)
+{
+    nng_aio *accept = NULL;
+    int rv = nng_aio_alloc(&accept, NULL, NULL);
+    if (rv != 0) {
+        (void)close(fd);
+        return rv;
+    }
+    nng_stream_listener_accept(listener, accept);
+    if (!nng_aio_busy(accept) ||
+        nng_stream_listener_set_int(listener, NNG_OPT_SOCKET_FD, fd) != 0) {
+        (void)close(fd);
+        nng_aio_cancel(accept);
+    }
+    nng_aio_wait(accept);
+    rv = nng_aio_result(accept);
+    *out = rv == 0 ? nng_aio_get_output(accept, 0) : NULL;
+    nng_aio_free(accept);
     return rv;
 }

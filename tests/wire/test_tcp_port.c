@@ -36,9 +36,12 @@ static int rig_open(struct rig *r, const char *url)
     *r = (struct rig){ .len = 0 };
     clock_manual_init(&r->clock, 1);
     gate_init(&r->accepted);
-    const struct tcp_port_config config = {
-        .url = url, .readers = 2, .clock = &r->clock.clock, .accepted = on_accepted, .arg = r
-    };
+    const struct tcp_port_config config = { .url = url,
+                                            .name = "test",
+                                            .readers = 2,
+                                            .clock = &r->clock.clock,
+                                            .accepted = on_accepted,
+                                            .arg = r };
     return tcp_port_open(&config, &r->port);
 }
 
