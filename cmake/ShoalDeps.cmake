@@ -12,7 +12,7 @@ execute_process(
     COMMAND "${PROJECT_SOURCE_DIR}/deps/install.sh" paths
     OUTPUT_VARIABLE _paths OUTPUT_STRIP_TRAILING_WHITESPACE
     COMMAND_ERROR_IS_FATAL ANY)
-foreach(name native llama pdfium models)
+foreach(name native llama pdfium qdrant models)
     string(REGEX MATCH "(^|\n)${name}=([^\n]*)" _ "${_paths}")
     string(TOUPPER ${name} upper)
     set(SHOAL_${upper}_DIR "${CMAKE_MATCH_2}")
@@ -31,7 +31,7 @@ foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY 
 endforeach()
 foreach(file native/Cargo.lock native/CMakeLists.txt native/no_fused.cpp native.sh llama.txt
         llama/CMakeLists.txt llama/cpu.c llama/quick.cmake llama.sh pdfium.txt pdfium.sh
-        models.txt models.sh lib.sh install.sh)
+        qdrant.txt qdrant.sh models.txt models.sh lib.sh install.sh)
     set_property(DIRECTORY APPEND PROPERTY
         CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/deps/${file}")
 endforeach()
@@ -50,7 +50,7 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 set(_libraries Lmdb OpenBlas Microhttpd Gnutls Deflate Zstd Simdjson Mpack Roaring Xxhash Utf8proc
     Stemmer Sqlite CmarkExtensions Cmark Gumbo Nettle Curl Hiredis Expat Minizip Pdfium Faiss Nng
-    Llama)
+    Llama Nghttp2)
 if(SHOAL_TESTS)
     list(APPEND _libraries Cmocka)
 endif()

@@ -15,7 +15,7 @@
 # it. Those that take longest begin first.
 missing() {
     local step steps=(llama "face raft" native "face parquet" "face encoding" "face compound"
-        pdfium)
+        pdfium qdrant)
     [ "${SHOAL_PARQUET:-ON}" = ON ] || unset 'steps[3]'
     [ -z "$("$DEPS_DIR/apt.sh" missing)" ] || echo apt-install
     for step in "${steps[@]}"; do
@@ -47,6 +47,7 @@ paths)
     echo "native=$("$DEPS_DIR/native.sh" path)"
     echo "llama=$("$DEPS_DIR/llama.sh" path)"
     echo "pdfium=$("$DEPS_DIR/pdfium.sh" path)"
+    echo "qdrant=$("$DEPS_DIR/qdrant.sh" path)"
     echo "models=$("$DEPS_DIR/models.sh" path)"
     ;;
 all) build_all ;;

@@ -6,7 +6,7 @@
 # stands here.
 
 declare -rA STEP_COSTS=([apt-install]=20 [native]=55 [llama]=400 [raft]=30 [parquet]=66
-    [encoding]=10 [compound]=6 [pdfium]=2 [shoal]=170 [models]=10 [answer]=8
+    [encoding]=10 [compound]=6 [pdfium]=2 [qdrant]=2 [shoal]=170 [models]=10 [answer]=8
     [vulkan]=420 [cuda]=3000 [llama_server]=400
     [native-quick]=30 [llama-quick]=125 [raft-quick]=22 [encoding-quick]=4 [compound-quick]=3
     [shoal-quick]=65)

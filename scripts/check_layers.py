@@ -38,6 +38,7 @@ DIRECTORIES = {
     "server": ("catalog", "directory", "collection", "node", "gateway", "cluster", "auth", "limits",
                "models", "rag", "rag/retrieve", "rag/ingest", "rag/compute", "rag/answer",
                "snapshot", "backup", "", "service", "front/nng", "front/http", "front/qdrant",
+               "front/grpc",
                "front/v1", "front/openai", "front/ollama", "front/cohere", "front/console",
                "front", "process"),
 }
@@ -66,6 +67,7 @@ THIRD_PARTY = {
     "curl/": ("limit", "slm", "client", "server"),
     "microhttpd.h": "server",
     "gnutls/": "server",
+    "nghttp2/": "server",
     "libdeflate.h": ("server", "extract"),
     "zstd.h": "server",
     "sqlite3.h": "server",

@@ -1,6 +1,25 @@
 shoal_room(server
     DEPENDS query limit slm text extract_pool sync shard wire index base
-    LINKS Shoal::microhttpd Shoal::gnutls Shoal::curl Shoal::deflate Shoal::zstd Shoal::sqlite)
+    LINKS Shoal::microhttpd Shoal::gnutls Shoal::curl Shoal::deflate Shoal::zstd Shoal::sqlite
+        Shoal::nghttp2)
+
+# The tables of gRPC, from Qdrant's .proto files.
+set(ShoalQdrant_PROTO_DIR "" CACHE PATH "Qdrant's .proto files; empty: those of deps/qdrant.sh")
+set(protos "${SHOAL_QDRANT_DIR}")
+if(ShoalQdrant_PROTO_DIR)
+    set(protos "${ShoalQdrant_PROTO_DIR}")
+endif()
+if(NOT EXISTS "${protos}/points.proto")
+    message(FATAL_ERROR "Qdrant's .proto files are not here: run deps/install.sh (or `make deps`), "
+        "or set ShoalQdrant_PROTO_DIR.")
+endif()
+set(grpc "${CMAKE_CURRENT_SOURCE_DIR}/front/grpc")
+add_custom_command(
+    OUTPUT grpc_schema.c
+    COMMAND python3 -B "${grpc}/make_schema.py" "${protos}" grpc_schema.c
+    DEPENDS "${grpc}/make_schema.py" "${grpc}/dialect.py" "${protos}/points.proto"
+    VERBATIM)
+target_sources(shoal_server PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/grpc_schema.c")
 
 # The console's files become a part of the library as they are, so the build needs no Node.
 set(console_files html css js svg)

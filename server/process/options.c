@@ -99,6 +99,13 @@ static const struct config_option table[] = {
       .min = 1,
       .max = 1000000,
       .help = "HTTP connections at once from one address; one beyond it is hung up on." },
+    { .key = "grpc",
+      .kind = CONFIG_BOOL,
+      .value = "[true|false]",
+      .section = "Network",
+      .help =
+          "A process with an HTTP API also serves Qdrant's gRPC, on the --nng port. false turns "
+          "that off." },
     { .key = "cors",
       .kind = CONFIG_BOOL,
       .value = "[true|false]",
@@ -582,6 +589,7 @@ static void take(struct options *o)
     o->body_bytes_max = config_u64(c, "body-max");
     o->connections_max = config_u64(c, "connections");
     o->connections_per_address_max = config_u64(c, "connections-per-address");
+    o->grpc = config_bool(c, "grpc") || !config_is_set(c, "grpc");
     o->cors = config_bool(c, "cors") || !config_is_set(c, "cors");
     o->allow_hosts = config_bool(c, "cors") ? "*" : config_string(c, "allow-hosts");
     o->drain_ms = config_u64(c, "drain");

@@ -47,6 +47,7 @@ struct options {
     uint64_t body_bytes_max;
     uint64_t connections_max;
     uint64_t connections_per_address_max;
+    bool grpc;
     bool cors;
     const char *allow_hosts; /* NULL: none; "*" when --cors is given as true */
     uint64_t drain_ms;

@@ -26,6 +26,7 @@
 #include "server/backup/backups.h"
 #include "server/cluster/cluster_view.h"
 #include "server/engine.h"
+#include "server/front/grpc/grpc.h"
 #include "server/front/http/http.h"
 #include "server/front/http/http_tls.h"
 #include "server/front/http/rest.h"
@@ -42,6 +43,7 @@
 #include "server/process/exposure.h"
 #include "slm/gpu.h"
 #include "wire/breaker.h"
+#include "wire/port_sharing.h"
 #include "wire/streams.h"
 
 #include <assert.h>
@@ -51,6 +53,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define NNG_QUEUE_MAX 1024
 /* Tenants with buckets of their own. */
@@ -78,6 +81,7 @@ struct process {
     struct rest *rest;
     struct request_log *request_log;
     struct http_server *_Atomic http; /* asked for by its own threads before it is returned */
+    struct grpc_server *_Atomic grpc; /* the NNG port listens before it is there */
     struct child *child;
     struct model_worker *role; /* instead of all from `peers` on */
     struct models models;
@@ -172,6 +176,22 @@ static enum shoal_err open_generator(struct process *p, struct errbuf *why)
 
 /* --- a process with data, a gateway or both -------------------------------------------------- */
 
+static bool serves_grpc(const struct options *o)
+{
+    return o->grpc && o->http != NULL && (o->roles & ROLE_GATEWAY) != 0;
+}
+
+static void take_http2(void *arg, int fd, bool is_tls)
+{
+    const struct process *p = arg;
+    struct grpc_server *grpc = p->grpc;
+    if (grpc != NULL) {
+        grpc_server_take(grpc, fd, is_tls);
+    } else {
+        (void)close(fd);
+    }
+}
+
 static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
 {
     const struct options *o = p->options;
@@ -184,6 +204,9 @@ static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
                                             .clock = p->clock,
                                             .metrics = p->metrics };
     p->transport->shakes_hands = true;
+    if (serves_grpc(o)) {
+        transport_nng_share_ports(p->transport, take_http2, p);
+    }
     enum shoal_err rc = breaker_new(&breaker, &p->breaker, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -375,6 +398,18 @@ static enum shoal_err open_http(struct process *p, struct errbuf *why)
     struct http_server *http = NULL;
     enum shoal_err rc = http_server_new(&config, &http, why);
     p->http = http;
+    if (rc != SHOAL_OK || !serves_grpc(o)) {
+        return rc;
+    }
+    /* Its clients show no certificate, so they must not get past --tls-ca without a key. */
+    const struct grpc_config over_grpc = { .http = http,
+                                           .service = p->service,
+                                           .has_certificate = o->tls_cert != NULL,
+                                           .needs_tls = o->http_tls || o->tls_ca != NULL,
+                                           .needs_key = o->tls_ca != NULL };
+    struct grpc_server *grpc = NULL;
+    rc = grpc_server_new(&over_grpc, &grpc);
+    p->grpc = grpc;
     return rc;
 }
 
@@ -615,6 +650,7 @@ static void end_waits_and_requests(struct process *p)
     }
     child_stop(p->child);
     p->child = NULL;
+    grpc_server_stop(p->grpc, grace_ns);
     if (p->http != NULL) {
         http_server_stop(p->http, grace_ns);
     }
@@ -638,8 +674,9 @@ void process_close(struct process *p)
         return;
     }
     end_waits_and_requests(p);
-    http_server_free(p->http);
     front_nng_close(p->front);
+    grpc_server_free(p->grpc);
+    http_server_free(p->http);
     rest_free(p->rest);
     service_free(p->service);
     request_log_free(p->request_log);

@@ -9,6 +9,7 @@ import pathlib
 import sys
 
 import pytest
+from grpc_calls import Grpc, pb
 from shoald import SLOWDOWN, Shoald, until
 
 pytestmark = pytest.mark.skipif(SLOWDOWN > 1, reason="Python would need the sanitizer, too")
@@ -17,7 +18,7 @@ OPERATOR, READER = "operators-key", "readers-key"
 OK, INVALID, NOT_FOUND, LIMITED, DENIED, NO_KEY = 0, 2, 7, 15, 16, 21
 SETTINGS = {"vectors": {"size": 2, "distance": "Dot"}, "shard_number": 2,
             "strict_mode_config": {"enabled": True, "max_query_limit": 50}}
-OF_SERVERS = ["http json", "nng json", "nng binary"]
+OF_SERVERS = ["http json", "nng json", "nng binary", "grpc protobuf"]
 FRONTS = [*OF_SERVERS, "embedded json", "embedded binary"]
 
 
@@ -86,6 +87,40 @@ class BinaryFront(JsonFront):
         return status, result
 
 
+class GrpcFront(JsonFront):
+    """Writes and searches over gRPC. The other routes are called over HTTP."""
+
+    def __init__(self, c, url, key, server):
+        super().__init__(c, url, key)
+        self.grpc = Grpc(server, key)
+
+    def close(self):
+        self.grpc.close()
+        super().close()
+
+    def ask(self, call, request):
+        status, reply = self.grpc.call(call, request)
+        return {"OK": OK, "INVALID_ARGUMENT": INVALID, "NOT_FOUND": NOT_FOUND,
+                "RESOURCE_EXHAUSTED": LIMITED, "PERMISSION_DENIED": DENIED,
+                "UNAUTHENTICATED": NO_KEY}[status], reply
+
+    def upsert(self, name, number, vector, payload):
+        point = {"id": {"num": number}, "vectors": {"vector": {"dense": {"data": vector}}},
+                 "payload": {key: pb.Value(string_value=text) for key, text in payload.items()}}
+        return self.ask("Points/Upsert",
+                        pb.UpsertPoints(collection_name=name, wait=True, points=[point]))[0], None
+
+    def search(self, name, vector, limit=10, where=None):
+        must = [{"field": {"key": one["key"], "match": {"keyword": one["match"]["value"]}}}
+                for one in (where["must"] if where else [])]
+        status, reply = self.ask("Points/Search", pb.SearchPoints(
+            collection_name=name, vector=vector, limit=limit, filter={"must": must},
+            with_payload={"enable": True}))
+        return status, reply and [
+            (h.id.num, h.score, {key: value.string_value for key, value in h.payload.items()})
+            for h in reply.result]
+
+
 @pytest.fixture
 def server(tmp_path):
     with Shoald(tmp_path / "data", args=[
@@ -103,9 +138,11 @@ def connect(c, front, request, tmp_path):
     has_keys = carrier != "embedded"
     if has_keys:
         server = request.getfixturevalue("server")
-        url = f"http://{server.http}" if carrier == "http" else server.nng.replace("tcp", "shoal")
+        url = f"http://{server.http}" if carrier != "nng" else server.nng.replace("tcp", "shoal")
     with contextlib.ExitStack() as opened:
         def open_handle(key):
+            if carrier == "grpc":
+                return opened.enter_context(contextlib.closing(GrpcFront(c, url, key, server)))
             kind = JsonFront if encoding == "json" else BinaryFront
             return opened.enter_context(contextlib.closing(kind(c, url, key if has_keys else None)))
 

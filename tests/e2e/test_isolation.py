@@ -1,7 +1,7 @@
 """Two tenants share a collection and have the same vectors. One asks every route for what is the
-other's: by names, ids, cursors and filters, over HTTP and NNG. No answer has a byte of it, and none
-of it changes, also while nodes fail. SHOAL_TEST_SEED repeats a run; SHOAL_TEST_ROUNDS sends 5,000
-requests each."""
+other's: by names, ids, cursors and filters, over HTTP, NNG and gRPC. No answer has a byte of it,
+and none of it changes, also while nodes fail. SHOAL_TEST_SEED repeats a run; SHOAL_TEST_ROUNDS
+sends 5,000 requests each."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+import grpc_calls
 import pytest
 from every_route import COLLECTION, FIELDS, POINTS, REQUESTS, requests_of
 from mutate import mutated, unchanged
@@ -183,6 +184,35 @@ def reach_at_random(tenants: Tenants, count: int, others: list[Shoald]) -> None:
 
 def test_no_route_shows_or_changes_what_is_anothers(tenants: Tenants) -> None:
     reach_at_random(tenants, 700, [])
+
+
+def reach_over_grpc(r: random.Random, text: str) -> str:
+    """As `reach`, in the text of a message."""
+    text = re.sub(r"num: \d+", lambda m: f'uuid: "{r.choice(IDS)}"' if r.random() < 0.2 else m[0],
+                  text)
+    text = re.sub(r'"victim"', lambda m: f'"{r.choice(NAMES)}"' if r.random() < 0.15 else m[0],
+                  text)
+    bobs = 'field { key: "tenant" match { keyword: "bob" } }'
+    wanted = r.choice(["", f"should {{ {bobs} }}", f"must {{ {bobs} }}"])
+    return text.replace(grpc_calls.FILTER, r.choice([grpc_calls.FILTER, f"filter {{ {wanted} }}"]))
+
+
+def test_nor_does_any_call_of_grpc(tenants: Tenants) -> None:
+    r = random.Random(SEED)
+    ada = grpc_calls.Grpc(tenants.server, tenants.ada)
+    answered = set()
+    for turn in range(100 * ROUNDS or 6):
+        tenants.renew()
+        for call, text in grpc_calls.REQUESTS.items():
+            asked = reach_over_grpc(r, text) if turn > 0 else text
+            status, reply = ada.call(call, asked)
+            said = f"{ada.details} {ada.trailers} {reply}"
+            assert not foreign(said, asked), f"{call} {asked}\n{status} {said[:3000]}"
+            if status == "OK":
+                answered.add(call)
+    ada.close()
+    assert tenants.state() == tenants.before
+    assert answered >= {*grpc_calls.READS, "Points/Upsert", "Points/Delete", "Collections/Get"}
 
 
 def test_nor_does_any_while_nodes_fail(tmp_path: pathlib.Path) -> None:

@@ -251,7 +251,7 @@ enum shoal_err rest_run(struct rest_call *call)
     static const struct call_front front = { .emit = emit, .is_abandoned = is_abandoned };
     struct call *base = &call->base;
     base->front = &front;
-    base->request_bytes = call->req->body.len;
+    base->request_bytes = call->req->packed.len > 0 ? call->req->packed.len : call->req->body.len;
     base->wants_events = call->stream != NULL;
     rest_take_write_id(call);
     const enum shoal_err rc = rest_args_parse(call->req, base->operation->options, &base->options,

@@ -297,7 +297,7 @@ const char *http_server_address(const struct http_server *s)
 void http_server_observe(struct http_server *s)
 {
     mutex_lock(&s->conns_mutex);
-    size_t conns = s->conns_len;
+    size_t conns = s->conns_len + s->guests_len;
     size_t exchanges = s->exchanges;
     mutex_unlock(&s->conns_mutex);
     metric_set(s->connections_gauge, (double)conns);

@@ -71,6 +71,25 @@ static void uncount_peer(struct http_server *s, const char *name)
     }
 }
 
+bool http_guest_enter(struct http_server *s, const char peer[INET6_ADDRSTRLEN])
+{
+    mutex_lock(&s->conns_mutex);
+    const bool may = s->conns_len + s->guests_len < s->config.connections_max &&
+                     count_peer(s, peer);
+    s->guests_len += may;
+    mutex_unlock(&s->conns_mutex);
+    return may;
+}
+
+void http_guest_leave(struct http_server *s, const char *peer)
+{
+    mutex_lock(&s->conns_mutex);
+    s->guests_len--;
+    uncount_peer(s, peer);
+    cond_signal(&s->conn_left);
+    mutex_unlock(&s->conns_mutex);
+}
+
 /* --- connections ------------------------------------------------------------------------------ */
 
 /* A thread of its own, or else the shared one with the fewest connections. Only the accepting
@@ -205,7 +224,7 @@ void http__accept(void *server)
     struct http_server *s = server;
     mutex_lock(&s->conns_mutex);
     while (!s->acceptor_ends) {
-        if (s->conns_len >= s->config.connections_max) {
+        if (s->conns_len + s->guests_len >= s->config.connections_max) {
             cond_wait(&s->conn_left, &s->conns_mutex);
             continue;
         }

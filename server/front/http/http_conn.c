@@ -67,7 +67,7 @@ void http__conn_expire_in(struct http_conn *c, uint64_t ms)
 
 /* --- exchanges ------------------------------------------------------------------------------ */
 
-static uint64_t make_trace_id(struct http_server *s)
+uint64_t http_guest_trace_id(struct http_server *s)
 {
     /* A bijection of the counter (the finaliser of splitmix64), so that ids of one process differ
      * and those of two rarely agree. */
@@ -93,7 +93,7 @@ void http__exchange_begin(struct http_conn *c, const char *target)
     c->req = (struct http_request){
         .arrived_ns = now,
         .deadline_ns = now + s->config.request_ms * UINT64_C(1000000),
-        .trace_id = make_trace_id(s),
+        .trace_id = http_guest_trace_id(s),
         .peer = c->peer,
         .arena = &c->arena,
     };

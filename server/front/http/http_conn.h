@@ -15,6 +15,7 @@
 #include "base/thread.h"
 #include "server/front/http/http.h"
 #include "server/front/http/http_coding.h"
+#include "server/front/http/http_guest.h"
 #include "server/front/http/http_origin.h"
 
 #include <netinet/in.h>
@@ -28,6 +29,9 @@ struct MHD_Response;
  * connections may rest; what a busy one allocates anew with each request costs it less than a
  * microsecond. */
 #define HTTP_KEEP_BYTES (1u << 10)
+
+/* A smaller body does not count in its tenant's share, which saves most requests a lock. */
+#define HTTP_BODY_SMALL_BYTES (16u << 10)
 
 #define HTTP_PEER_CHAINS 512
 
@@ -120,6 +124,7 @@ struct http_server {
     /* guarded by conns_mutex */
     struct http_conn *conns;
     size_t conns_len;
+    size_t guests_len;                         /* connections of other carriers */
     struct http_conn *coming;                  /* those that libmicrohttpd has not taken up yet */
     struct http_peer *peers[HTTP_PEER_CHAINS]; /* addresses that have connections, by hash */
     size_t exchanges; /* requests between their first line and the end of their answer */

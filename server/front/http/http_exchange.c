@@ -54,10 +54,7 @@ static void refuse_overloaded(struct http_conn *c)
 
 static struct pool *lane_pool(const struct http_conn *c)
 {
-    if (c->lane == HTTP_LANE_GENERATE) {
-        return c->server->generate;
-    }
-    return c->lane == HTTP_LANE_SLOW ? c->server->slow : c->server->fast;
+    return http_guest_pool(c->server, c->lane);
 }
 
 static void refuse_busy(struct http_conn *c, enum shoal_err rc)
@@ -274,14 +271,11 @@ static bool begin(struct http_conn *c, const char *method)
 
 /* --- the body ------------------------------------------------------------------------------- */
 
-/* A smaller body does not count in its tenant's share, which saves most requests a lock. */
-#define BODY_SMALL_BYTES (16u << 10)
-
 static bool fits_share(struct http_conn *c)
 {
     const size_t held = c->body_claim.amount;
     const size_t bytes = c->body.cap < c->body.max ? c->body.cap : c->body.max;
-    return c->req.flow == 0 || bytes <= BODY_SMALL_BYTES || bytes <= held ||
+    return c->req.flow == 0 || bytes <= HTTP_BODY_SMALL_BYTES || bytes <= held ||
            shares_take(&c->server->body_shares, c->req.flow, bytes - held, &c->body_claim) ==
                SHOAL_OK;
 }

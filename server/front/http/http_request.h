@@ -48,8 +48,10 @@ struct http_request {
     const struct http_field *fields; /* header fields, in their order */
     size_t fields_len;
     struct slice body;
+    struct slice packed;          /* the message of gRPC that the body was made of; else empty */
     uint64_t arrived_ns;          /* real monotonic clock: when the request line was read */
     uint64_t deadline_ns;         /* the server's default; the application may move it */
+    bool deadline_is_given;       /* by the client, so it is not moved */
     uint64_t begin_at_ns;         /* set in admit(): not handled before; 0: at once */
     uint64_t trace_id;            /* never 0 */
     uint64_t flow;                /* set in admit(): whom it takes turns with (pool.h) */

@@ -34,6 +34,7 @@ static void begin_as(struct rest *r, const struct http_request *req, const struc
     call->base.start_ns = req->arrived_ns;
     call->base.ctx.trace_id = req->trace_id;
     call->base.peer = req->peer;
+    call->base.deadline_is_given = req->deadline_is_given;
     call->base.method = req->head ? "HEAD" : http_method_name(req->method);
     call->base.target = req->target;
 }
@@ -191,7 +192,7 @@ static void http_handle(void *arg, struct http_request *req, struct http_respons
     (void)arg;
     call->res = res;
     call->body = &res->body;
-    call->base.is_on_fast_lane = res->conn != NULL && !req->may_wait;
+    call->base.is_on_fast_lane = (res->conn != NULL || req->pool != NULL) && !req->may_wait;
     (void)http_request_field(req, SESSION_FIELD, &call->base.session);
     const enum shoal_err rc = rest_run(call);
     if (call->base.is_deferred) {

@@ -50,6 +50,7 @@ struct rest_scope {
     struct rest_documents *documents;    /* gets those of the body; NULL: refuses them */
     rest_lookup_fn *lookup;              /* NULL: there are no other collections */
     void *lookup_arg;
+    struct slice packed; /* what vectors may refer to (packed.h) */
 };
 
 static inline const struct rest_scope *rest_scope(const struct json_reader *r)

@@ -2,6 +2,7 @@
 
 #include "index/sparse/sparse.h"
 #include "server/front/qdrant/order.h"
+#include "server/front/qdrant/packed.h"
 
 static enum shoal_err lookup(void *arg, struct slice name, const struct collection **out,
                              struct errbuf *why)
@@ -25,7 +26,8 @@ enum shoal_err rest_points_begin(struct rest_call *call, struct rest_points *out
                                       .collection = all,
                                       .documents = &out->documents,
                                       .lookup = lookup,
-                                      .lookup_arg = &call->base };
+                                      .lookup_arg = &call->base,
+                                      .packed = call->req->packed };
     out->reader = (struct json_reader){ .arena = call->base.arena,
                                         .why = &call->base.why,
                                         .ignored = &call->ignored,
@@ -68,39 +70,43 @@ static void put_sparse(struct json_writer *w, const struct sparse_vector *v)
     json_end_object(w);
 }
 
-static void put_vector(struct json_writer *w, const struct space *space, const float *vector,
+static void put_vector(struct rest_call *call, const struct space *space, const float *vector,
                        uint32_t len)
 {
+    struct json_writer *w = &call->w;
+    void (*put_row)(struct json_writer *, const float *,
+                    size_t) = call->req->packed.len > 0 ? rest_packed_put_floats : json_put_floats;
     if (space->kind == VECTOR_SPARSE) {
         const struct sparse_vector sparse = sparse_of_words(vector, len);
         put_sparse(w, &sparse);
         return;
     }
     if (space->kind == VECTOR_DENSE) {
-        json_put_floats(w, vector, space->dim);
+        put_row(w, vector, space->dim);
         return;
     }
     json_begin_array(w);
     for (uint32_t at = 0; at < len; at += space->dim) {
-        json_put_floats(w, vector + at, space->dim);
+        put_row(w, vector + at, space->dim);
     }
     json_end_array(w);
 }
 
 /* An array when there is the vector without a name alone; else a map of those there are. */
-static void put_vectors(struct json_writer *w, const struct schema *schema,
+static void put_vectors(struct rest_call *call, const struct schema *schema,
                         const struct vectors *vectors)
 {
+    struct json_writer *w = &call->w;
     uint32_t unnamed = 0;
     if (schema_find(schema, SLICE_LIT(""), &unnamed) && vectors_spaces(vectors) == 1u << unnamed) {
-        put_vector(w, &schema->spaces[unnamed], vectors->of[unnamed], vectors->len[unnamed]);
+        put_vector(call, &schema->spaces[unnamed], vectors->of[unnamed], vectors->len[unnamed]);
         return;
     }
     json_begin_object(w);
     for (uint32_t i = 0; i < schema->spaces_len; i++) {
         if (vectors->of[i] != NULL) {
             json_key(w, schema->spaces[i].name);
-            put_vector(w, &schema->spaces[i], vectors->of[i], vectors->len[i]);
+            put_vector(call, &schema->spaces[i], vectors->of[i], vectors->len[i]);
         }
     }
     json_end_object(w);
@@ -122,7 +128,7 @@ static enum shoal_err put_parts(struct rest_call *call, const struct collection 
     }
     if (vectors != NULL) {
         json_key(w, "vector");
-        put_vectors(w, &c->schema, vectors);
+        put_vectors(call, &c->schema, vectors);
     }
     if (c->shards[shard].key != NULL) {
         json_member_raw(w, "shard_key", slice_from_str(c->shards[shard].key));

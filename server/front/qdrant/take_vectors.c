@@ -4,6 +4,7 @@
 #include "base/point/distance.h"
 #include "index/sparse/sparse.h"
 #include "server/front/qdrant/bm25.h"
+#include "server/front/qdrant/packed.h"
 #include "server/front/qdrant/take.h"
 
 #include <assert.h>
@@ -132,6 +133,11 @@ struct row_form {
     enum element element;
 };
 
+static size_t row_len(const struct json_reader *r, struct json_value v)
+{
+    return rest_packed_len(rest_scope(r)->packed, v);
+}
+
 /* dim numbers, whose count is compared first, so that a short text cannot ask for much memory. */
 static enum shoal_err take_row(struct json_reader *r, struct json_value v, struct row_form form,
                                float *row)
@@ -140,10 +146,10 @@ static enum shoal_err take_row(struct json_reader *r, struct json_value v, struc
     if (json_kind(v) != JSON_ARRAY) {
         return json_wrong(r, v, "an array of numbers");
     }
-    if (json_len(v) != dim) {
-        return refuse_vector_dim(r->why, dim, json_len(v));
+    if (row_len(r, v) != dim) {
+        return refuse_vector_dim(r->why, dim, row_len(r, v));
     }
-    if (!json_floats(v, row, dim)) {
+    if (!rest_packed_floats(rest_scope(r)->packed, v, row, dim)) {
         return report_no_number(r, v);
     }
     if (form.element == ELEMENT_U8) {
@@ -166,7 +172,7 @@ static enum shoal_err keep_dense(struct json_reader *r, struct json_value v, str
     if (is_array_of_arrays(v)) {
         return err_set(r->why, SHOAL_EINVAL, "Conversion between multi and regular vectors failed");
     }
-    if (json_kind(v) == JSON_ARRAY && json_len(v) != form.dim) {
+    if (json_kind(v) == JSON_ARRAY && row_len(r, v) != form.dim) {
         return take_row(r, v, form, NULL); /* says so */
     }
     float *row = arena_array(r->arena, form.dim, sizeof(*row));
@@ -307,7 +313,7 @@ static enum shoal_err check_rows(struct json_reader *r, struct json_value v)
     struct json_value item;
     size_t dim = 0;
     for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
-        const size_t len = json_kind(item) == JSON_ARRAY ? json_len(item) : dim;
+        const size_t len = json_kind(item) == JSON_ARRAY ? row_len(r, item) : dim;
         if (json_kind(item) == JSON_ARRAY && len == 0) {
             return err_set(r->why, SHOAL_EVALIDATION, "all vectors must be non-empty");
         }

@@ -148,7 +148,7 @@ static void put_requests(struct rest_call *call)
     }
     json_end_object(w);
     json_end_object(w);
-    json_key(w, "grpc"); /* there is none, and clients expect to hear of it */
+    json_key(w, "grpc"); /* its calls are counted with those of REST */
     json_begin_object(w);
     json_key(w, "responses");
     json_begin_object(w);

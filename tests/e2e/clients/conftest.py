@@ -28,9 +28,11 @@ def url(server):
 
 
 @pytest.fixture(scope="module")
-def client(url):
+def client(server, url):
+    """SHOAL_TEST_GRPC=1 makes it prefer gRPC."""
     from qdrant_client import QdrantClient  # The clients of models have an environment without it.
 
-    made = QdrantClient(url=url, timeout=scaled(30))
+    made = QdrantClient(url=url, timeout=scaled(30), grpc_port=int(server.nng.rsplit(":", 1)[1]),
+                        prefer_grpc=os.environ.get("SHOAL_TEST_GRPC") == "1")
     yield made
     made.close()
