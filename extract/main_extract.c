@@ -6,7 +6,7 @@
  *     --parts-by-ocr=2 ..          the same with Tesseract
  *     --page=1 NUMBER ..           for extract_page(), likewise
  *     --languages=1                for extract_languages()
- *     --parse=2                    for parser/pool.h: parses and chunks batches of texts
+ *     --parse=3                    for parser/pool.h: parses and chunks batches of texts
  *
  * The file is mapped, not read: that needs no memory of our own, however large it is, and leaves no
  * descriptor of it. Then all rights go, and only then somebody looks at its bytes. */

@@ -17,9 +17,9 @@
 #include <string.h>
 
 #define LEVELS 6
-#define LISTS_MAX 8           /* deeper items stand in the innermost of these */
-#define OCR_PAGES 64          /* that a reader may be ahead of its blocks */
-#define BOXES_BYTES_MAX 2048u /* about 80; a longer block names its first ones */
+#define LISTS_MAX 8                 /* deeper items stand in the innermost of these */
+#define OCR_PAGES 64                /* that a reader may be ahead of its blocks */
+#define BOXES_BYTES_MAX (64u << 10) /* about 2,000; a longer block names its first ones */
 #define HEAD_BYTES_MAX (64u << 10)
 
 static const char html_type[] = "text/html";
@@ -341,6 +341,9 @@ void markup_box(struct markup *m, struct markup_box box)
         buf_printf(&m->boxes, "%s%" PRIu32 " %u %u %u %u", m->boxes.len > 0 ? "," : "", box.page,
                    ten_thousandths(box.left), ten_thousandths(box.top), ten_thousandths(box.right),
                    ten_thousandths(box.bottom));
+        if (box.end > 0) {
+            buf_printf(&m->boxes, " %" PRIu32, box.end);
+        }
     }
 }
 

@@ -8,7 +8,8 @@
  *     0: that is not known from there on. The first element of each part says one of them, by which
  *     the reader knows this HTML from a page of the web, with its menus and frames
  *     data-boxes="3 1176 905 8824 1432,4 ..." on a block: the rectangles that it fills, each as its
- *     page and its left, top, right and bottom in ten-thousandths of the page
+ *     page and its left, top, right and bottom in ten-thousandths of the page. A sixth number is
+ *     the `end` of struct markup_box
  *
  * A part begins with the title, the headings and the column names that hold at its beginning.
  *
@@ -69,6 +70,7 @@ struct markup_box {
     float top;
     float right;
     float bottom;
+    uint32_t end; /* of its text, in bytes of the block's; 0 where the block has only this box */
 };
 
 /* Adds a rectangle that the next heading, paragraph, item, listing or row fills. */

@@ -21,7 +21,7 @@
 #define PIPE_VERSION_OCR "--parts-by-ocr=2"
 #define PIPE_VERSION_PAGE "--page=1"
 #define PIPE_VERSION_LANGUAGES "--languages=1"
-#define PIPE_VERSION_WORKER "--parse=2"
+#define PIPE_VERSION_WORKER "--parse=3"
 
 enum pipe_kind {
     PIPE_PART = 1,     /* `code` is the number of its type, `flag` says whether it is the last */

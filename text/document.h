@@ -36,6 +36,9 @@ struct page_box {
     uint16_t top;
     uint16_t right;
     uint16_t bottom;
+    /* Where its text ends; it begins where that of the box before ends. In a document the ends
+     * ascend within a block, and only their ratios count. In a span see document_spans(). */
+    uint32_t end;
 };
 
 /* Where in the source file something stands. */
@@ -74,7 +77,7 @@ struct document {
     size_t sections_len;
     struct place_mark *places; /* in order; ask document_place() */
     size_t places_len;
-    struct page_box *boxes; /* ask document_boxes() */
+    struct page_box *boxes; /* ask document_spans() */
     struct group *groups;   /* by begin */
     size_t groups_len;
 };
@@ -89,13 +92,27 @@ struct place document_place(const struct document *document, size_t offset);
 /* Whether OCR has read any of document.text[begin..end). */
 bool document_has_ocr(const struct document *document, size_t begin, size_t end);
 
+#define DOCUMENT_BLOCK_BOXES_MAX 4096
+#define DOCUMENT_SPANS_MAX 256 /* more than a chunk has words */
 #define DOCUMENT_BOXES_MAX 64
 
-/* Writes the rectangles of the blocks that document.text[begin..end) has a part of, and returns
- * their number. Blocks below one another share one. Those beyond the limit widen the last one if
- * they are on its page, and else are left out. */
-size_t document_boxes(const struct document *document, size_t begin, size_t end,
-                      struct page_box out[DOCUMENT_BOXES_MAX]);
+/* Cuts document.text[begin..end) into *spans*, and returns their number. A span is a line or a row
+ * with its rectangle, or the text of one page with an empty rectangle; `end` counts from `begin`.
+ * Text without a page has page 0. There is no span if all is such text, and none beyond the limit.
+ *
+ * The parser adds and drops a few bytes of a block, so its lines are found only within about as
+ * many. */
+size_t document_spans(const struct document *document, size_t begin, size_t end,
+                      struct page_box out[DOCUMENT_SPANS_MAX]);
+/* Whether the text [begin, end) has enough of the span [from, to) to be sure that it stands there.
+ */
+bool page_span_overlaps(size_t from, size_t to, size_t begin, size_t end);
+bool page_box_is_empty(struct page_box box);
+
+/* Writes the rectangles of the spans, and returns their number. Those below one another share one.
+ * Those beyond the limit widen the last one if they are on its page, and else are left out. */
+size_t page_boxes_merge(const struct page_box *spans, size_t len,
+                        struct page_box out[DOCUMENT_BOXES_MAX]);
 bool page_box_is_valid(struct page_box box);
 
 #endif

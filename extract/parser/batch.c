@@ -56,7 +56,7 @@ void batch__put_result(const struct parser_job *job, struct buf *out)
         put_string(out, c->heading);
         put_string(out, c->text);
         (void)buf_append(out, numbers, sizeof(numbers));
-        put_string(out, slice_make(c->boxes, c->boxes_len * sizeof(*c->boxes)));
+        put_string(out, slice_make(c->spans, c->spans_len * sizeof(*c->spans)));
     }
 }
 
@@ -115,22 +115,22 @@ static void take_chunk(struct batch_reader *r, size_t text_len, struct text_chun
     r->is_bad |= c->begin >= c->end || c->end - c->begin > c->text.len;
 }
 
-static enum shoal_err take_boxes(struct batch_reader *r, struct arena *arena, struct text_chunk *c)
+static enum shoal_err take_spans(struct batch_reader *r, struct arena *arena, struct text_chunk *c)
 {
-    const size_t size = sizeof(*c->boxes);
-    const struct slice bytes = take_bytes(r, take_number(r, DOCUMENT_BOXES_MAX * size));
+    const size_t size = sizeof(*c->spans);
+    const struct slice bytes = take_bytes(r, take_number(r, DOCUMENT_SPANS_MAX * size));
     r->is_bad |= bytes.len % size != 0;
     if (bytes.len == 0 || r->is_bad) {
         return SHOAL_OK;
     }
-    void *boxes = arena_alloc(arena, bytes.len);
-    if (boxes == NULL) {
+    void *spans = arena_alloc(arena, bytes.len);
+    if (spans == NULL) {
         return SHOAL_ENOMEM;
     }
-    c->boxes = memcpy(boxes, bytes.data, bytes.len);
-    c->boxes_len = bytes.len / size;
-    for (size_t i = 0; i < c->boxes_len; i++) {
-        r->is_bad |= !page_box_is_valid(c->boxes[i]);
+    c->spans = memcpy(spans, bytes.data, bytes.len);
+    c->spans_len = bytes.len / size;
+    for (size_t i = 0; i < c->spans_len; i++) {
+        r->is_bad |= !page_box_is_valid(c->spans[i]);
     }
     return SHOAL_OK;
 }
@@ -167,7 +167,7 @@ static enum shoal_err take_result(struct batch_reader *r, struct arena *arena,
         }
         for (size_t i = 0; i < job->chunks_len; i++) {
             take_chunk(r, job->text_len, &job->chunks[i]);
-            if (take_boxes(r, arena, &job->chunks[i]) != SHOAL_OK) {
+            if (take_spans(r, arena, &job->chunks[i]) != SHOAL_OK) {
                 return SHOAL_ENOMEM;
             }
         }

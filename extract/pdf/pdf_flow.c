@@ -10,6 +10,7 @@
 #define SAME_SIZE 0.08f       /* of the size: fonts that differ less are one */
 #define NEXT_LINE 1.35f       /* usual distances between lines: a paragraph ends at more */
 #define INDENT 0.9f           /* sizes */
+#define LINE_BOXES_MAX 1000   /* further lines of a block share one box in each column */
 #define HEADING_BYTES_MAX 250 /* in a larger font */
 #define BOLD_HEADING_BYTES_MAX 120
 #define LOWER_HEADING_BYTES_MAX 30 /* that begins with a small letter: "set terminal" */
@@ -189,8 +190,12 @@ static void write_code(struct pdf_flow *f)
 
 static struct markup_box box_around(struct markup_box a, struct markup_box b)
 {
-    return (struct markup_box){ a.page, pdf_min(a.left, b.left), pdf_min(a.top, b.top),
-                                pdf_max(a.right, b.right), pdf_max(a.bottom, b.bottom) };
+    return (struct markup_box){ a.page,
+                                pdf_min(a.left, b.left),
+                                pdf_min(a.top, b.top),
+                                pdf_max(a.right, b.right),
+                                pdf_max(a.bottom, b.bottom),
+                                0 };
 }
 
 static void write_heading(struct pdf_flow *f)
@@ -207,7 +212,11 @@ static void write_heading(struct pdf_flow *f)
 /* Keeps the heading until the next block: "Chapter 3" is one with the larger "Storage" below it. */
 static void keep_heading(struct pdf_flow *f, unsigned level, struct slice text)
 {
-    const struct markup_box box = *(const struct markup_box *)(const void *)f->boxes.data;
+    const struct markup_box *lines = (const void *)f->boxes.data;
+    struct markup_box box = lines[0];
+    for (size_t i = 0; i < f->boxes.len / sizeof(box) && lines[i].page == box.page; i++) {
+        box = box_around(box, lines[i]);
+    }
     if (f->heading_level <= level || f->heading_page != f->text_page) {
         write_heading(f);
         f->heading_box = box;
@@ -234,10 +243,13 @@ void pdf_flow__end_text(struct buf *text, size_t begin)
 
 static void write_block(struct pdf_flow *f)
 {
+    struct markup_box *boxes = (void *)f->boxes.data;
+    const size_t boxes_len = f->boxes.len / sizeof(*boxes);
+    if (boxes_len > 1) {
+        boxes[boxes_len - 1].end = (uint32_t)f->text.len;
+    }
     pdf_flow__end_text(&f->text, 0);
     struct slice text = buf_slice(&f->text);
-    const struct markup_box *boxes = (const void *)f->boxes.data;
-    const size_t boxes_len = f->boxes.len / sizeof(*boxes);
     unsigned level = f->last.advance > 0 || boxes_len == 0 ? 0 : heading_level(f, text);
     if (level > 0) {
         keep_heading(f, level, text);
@@ -390,18 +402,21 @@ void pdf_flow__append_line(struct buf *text, size_t begin, struct slice line, ch
     buf_append_slice(text, line);
 }
 
-/* A line under the last one widens that one's box. */
+/* The line has just been appended. The text of the box before it ends where it begins. */
 static void add_box(struct pdf_flow *f, const struct pdf_line *line)
 {
     const struct markup_box box = pdf_page__shown(
         f->page, f->turn, pdf_box__of_text(line->x0, line->x1, line->y, line->size));
     struct markup_box *boxes = (void *)f->boxes.data;
     const size_t len = f->boxes.len / sizeof(box);
-    if (len > 0 && boxes[len - 1].page == box.page && line->y > f->last.y) {
+    if (len >= LINE_BOXES_MAX && boxes[len - 1].page == box.page && line->y > f->last.y) {
         boxes[len - 1] = box_around(boxes[len - 1], box);
-    } else {
-        buf_append(&f->boxes, &box, sizeof(box));
+        return;
     }
+    if (len > 0 && f->text.len > line->text.len) {
+        boxes[len - 1].end = (uint32_t)(f->text.len - line->text.len);
+    }
+    buf_append(&f->boxes, &box, sizeof(box));
 }
 
 void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)

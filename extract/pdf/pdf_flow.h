@@ -48,7 +48,7 @@ struct pdf_flow {
     bool has_no_headings;
     /* The block under way. */
     struct buf text;
-    struct buf boxes;   /* struct markup_box: one for each column that it stands in */
+    struct buf boxes;   /* struct markup_box: one for each of its lines */
     uint32_t text_page; /* on which it began */
     size_t lines;       /* 0: there is none */
     bool is_bold;       /* all of them */

@@ -204,6 +204,21 @@ def test_the_boxes_of_a_passage_lie_on_its_text_in_the_picture(server: Shoald) -
         200, 404, 404, 400]
 
 
+def test_a_citation_has_the_page_and_the_line_of_its_sentence(server: Shoald) -> None:
+    """It is one paragraph and one passage, whose last sentence is the second line of page 2."""
+    put(server, "a.pdf", pdf(
+        ["Guests arrive by the north gate and leave their bags in the long hall, where",
+         "a porter sorts them by their colour and by their weight, before he carries all"],
+        ["of them up the narrow stairs to the rooms that lie below the old slate roof.",
+         "The harbour opens at seven."]))
+    answer = server.ok("POST", f"{API}/ask", {"question": "When does the harbour open?"})
+    (passage,), (citation,) = answer["passages"], answer["citations"]
+    assert passage["page"] == 1 and [box["page"] for box in passage["boxes"]] == [1, 2]
+    (box,) = citation["boxes"]
+    assert citation["page"] == box["page"] == 2
+    assert 40 / 300 < box["top"] < 54 / 300 < box["bottom"] and box["right"] < 0.5
+
+
 def test_an_original_is_in_no_count_and_goes_with_its_document(nodes: list[Shoald],
                                                                server: Shoald) -> None:
     large = pdf_of_size(1 << 20)

@@ -103,7 +103,7 @@ def test_passages_and_citations_of_a_pdf_file_have_their_boxes(here):
     assert typed == pytest.approx(box, abs=0.01) and scanned["page"] == 2
     question = {"question": "How much is the rent?"}
     answer = here.server.call("POST", "/v1/collections/c/ask", question)[1]["result"]
-    assert answer["citations"][0]["boxes"] == [typed, scanned]
+    assert (answer["citations"][0]["page"], answer["citations"][0]["boxes"]) == (2, [scanned])
 
 
 def test_a_scan_warns_until_ocr_has_read_it_and_then_is_marked(here):

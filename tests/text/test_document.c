@@ -174,12 +174,14 @@ static void test_places(void **state)
 
 static void check_boxes(const struct document *d, const char *part, const char *expected)
 {
+    struct page_box spans[DOCUMENT_SPANS_MAX];
     struct page_box boxes[DOCUMENT_BOXES_MAX];
     char got[256] = "";
     const char *at = memmem(d->text.data, d->text.len, part, strlen(part));
     assert_non_null(at);
     const size_t begin = (size_t)(at - d->text.data);
-    const size_t len = document_boxes(d, begin, begin + strlen(part), boxes);
+    const size_t len = page_boxes_merge(
+        spans, document_spans(d, begin, begin + strlen(part), spans), boxes);
     for (const struct page_box *b = boxes; b < boxes + len; b++) {
         snprintf(got + strlen(got), sizeof(got) - strlen(got), "%u %u %u %u %u,", b->page, b->left,
                  b->top, b->right, b->bottom);
@@ -195,7 +197,8 @@ static void test_boxes(void **state)
         "<p data-boxes='1 100 250 950 300,2 100 100 900 150'>Two.</p>"
         "<table data-page=2><tr data-boxes='2 100 5000 900 5100'><td>Three<td>3"
         "<tr data-boxes='2 100 5100 900 5200'><td>Four<td>4</table>"
-        "<p data-boxes='2 100 100 10001 200'>Five.</p><p data-page=3>Six.</p>";
+        "<p data-boxes='2 100 100 10001 200'>Five.</p><p data-page=3>Six.</p>"
+        "<p data-boxes='3 1 10 9 20 6,3 1 20 9 30 13,4 1 10 9 20 19'>Seven, eight, nine.</p>";
     struct arena arena;
     struct document d;
     arena_init(&arena, ARENA_MAX);
@@ -205,6 +208,9 @@ static void test_boxes(void **state)
     check_boxes(&d, "One.\n\nTwo.", "1 100 100 950 300,2 100 100 900 150,");
     check_boxes(&d, "Four", "2 100 5100 900 5200,");
     check_boxes(&d, "Five.\n\nSix.", "");
+    check_boxes(&d, "Seven, eight,", "3 1 10 9 30,");
+    check_boxes(&d, "eight,", "3 1 20 9 30,");
+    check_boxes(&d, ", nine.", "4 1 10 9 20,");
     arena_release(&arena);
 }
 

@@ -77,15 +77,16 @@ static void put_chunk(struct cutter *c, struct slice heading, size_t begin, size
         .line = place.line,
         .is_ocr = document_has_ocr(c->document, begin, end),
     };
-    struct page_box boxes[DOCUMENT_BOXES_MAX];
-    made.boxes_len = document_boxes(c->document, begin, end, boxes);
-    if (made.boxes_len > 0) {
-        void *kept = arena_array(c->arena, made.boxes_len, sizeof(boxes[0]));
+    struct page_box spans[DOCUMENT_SPANS_MAX];
+    made.spans_len = document_spans(c->document, begin, end, spans);
+    if (made.spans_len > 0) {
+        void *kept = arena_array(c->arena, made.spans_len, sizeof(spans[0]));
         if (kept == NULL) {
             c->chunks.failed = SHOAL_ENOMEM;
             return;
         }
-        made.boxes = memcpy(kept, boxes, made.boxes_len * sizeof(boxes[0]));
+        made.spans = memcpy(kept, spans, made.spans_len * sizeof(spans[0]));
+        made.page = spans[0].page; /* Its first block may have begun on an earlier page. */
     }
     if (context != NULL && context->len > 0) {
         made.text = with_context(c, context, made.text);

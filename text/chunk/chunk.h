@@ -48,8 +48,8 @@ struct text_chunk {
     bool is_ocr;    /* OCR has read some of its own text. */
     uint32_t page;  /* of the source, from 1, where its own text begins; 0: unknown */
     uint32_t line;
-    const struct page_box *boxes; /* that its own text stands in; see document_boxes() */
-    size_t boxes_len;
+    const struct page_box *spans; /* of its own text; see document_spans() */
+    size_t spans_len;
 };
 
 /* All of *out lies in the arena; headings and most texts are the document's. SHOAL_EINVAL config;

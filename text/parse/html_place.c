@@ -1,7 +1,8 @@
 /* Converters write where in a file their HTML comes from: data-page="3", data-line="120", and for
  * Markdown data-sourcepos="12:1-14:20". It holds from there on. Without any of these the position
  * in the HTML itself counts. data-ocr="1" beside a page says that OCR has read it, and
- * data-boxes="3 1176 905 8824 1432,4 ..." lists the rectangles of a block (struct page_box). */
+ * data-boxes="3 1176 905 8824 1432,4 ..." lists the rectangles of a block (struct page_box), each
+ * perhaps with its `end` as a sixth number. */
 #include "text/parse/html.h"
 
 #include <stdlib.h>
@@ -70,19 +71,22 @@ static uint32_t fences_before(const GumboNode *node)
 static void read_boxes(struct html_walk *w, const char *text)
 {
     w->place.boxes_len = 0;
-    while (w->place.boxes_len < DOCUMENT_BOXES_MAX) {
+    for (uint32_t text_end = 0; w->place.boxes_len < DOCUMENT_BLOCK_BOXES_MAX;) {
         unsigned long n[5];
+        char *end;
         for (size_t i = 0; i < 5; i++) {
-            char *end;
             n[i] = strtoul(text, &end, 10);
             if (end == text || n[i] > (i == 0 ? UINT32_MAX : PAGE_BOX_UNITS)) {
                 return;
             }
-            text = end + (*end == ',');
+            text = end;
         }
+        const unsigned long given = strtoul(text, &end, 10);
+        text = end + (*end == ',');
+        text_end = given > text_end && given <= DOCUMENT_BYTES_MAX ? (uint32_t)given : text_end + 1;
         const struct page_box box = { (uint32_t)n[0], (uint16_t)n[1], (uint16_t)n[2],
-                                      (uint16_t)n[3], (uint16_t)n[4] };
-        if (!page_box_is_valid(box)) {
+                                      (uint16_t)n[3], (uint16_t)n[4], text_end };
+        if (box.page == 0 || !page_box_is_valid(box)) {
             return;
         }
         outline__box(w->outline, box, &w->place);

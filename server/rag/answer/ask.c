@@ -4,6 +4,7 @@
 #include "server/rag/answer/quote.h"
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents.h"
+#include "server/rag/retrieve/spans.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -149,6 +150,19 @@ static enum shoal_err add_notes(struct answer_run *a)
 
 /* --- the whole ------------------------------------------------------------------------------ */
 
+/* A citation names the place of its quote, and of those of the sentences that cite it. */
+static enum shoal_err locate_citation(struct answer *out, size_t citation, struct arena *arena)
+{
+    struct slice quotes[1 + ANSWER_SENTENCES_MAX] = { out->citations[citation].quote };
+    size_t len = 1;
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        if (out->sentences[i].citation == citation) {
+            quotes[len++] = out->sentences[i].quote;
+        }
+    }
+    return spans_narrow(&out->citations[citation], quotes, len, arena);
+}
+
 static enum shoal_err list_citations(struct answer_run *a)
 {
     struct answer *out = a->out;
@@ -160,6 +174,9 @@ static enum shoal_err list_citations(struct answer_run *a)
     for (size_t i = 0; i < len; i++) {
         out->citations[i] = a->draft.passages->list[i];
         out->citations[i].number = i + 1;
+        if (locate_citation(out, i, a->ctx->arena) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
     }
     out->citations_len = len;
     return SHOAL_OK;

@@ -29,6 +29,7 @@ static struct source_chunk chunk_of(const struct passage *p)
 {
     return (struct source_chunk){ .id = p->id,
                                   .text = p->text,
+                                  .spans = p->spans,
                                   .begin = p->begin,
                                   .end = p->end,
                                   .page = p->page,
@@ -75,6 +76,8 @@ static enum shoal_err keep_chunk(struct source_reader *s, struct slice payload,
         (void)json_get_u64(root, "page", &out->page);
         (void)json_get_u64(root, "line", &out->line);
         rc = passage_keep_text(root, "text", s->request->ctx->arena, &out->text);
+        rc = rc == SHOAL_OK ? passage_keep_text(root, "spans", s->request->ctx->arena, &out->spans)
+                            : rc;
         s->bytes += out->text.len;
     }
     json_free(doc);
@@ -251,6 +254,7 @@ struct passage table_source_passage(const struct table_source *s, struct slice l
     p.id = c->id;
     p.boxes_len = point_id_compare(&c->id, &s->passage.id) == 0 ? p.boxes_len : 0;
     p.text = c->text;
+    p.spans = c->spans;
     p.context = slice_make(c->text.data, c->text.len - own_text(c).len);
     p.begin = c->begin;
     p.end = c->end;

@@ -15,6 +15,7 @@
 struct source_chunk {
     struct point_id id;
     struct slice text; /* as it is stored; empty: the chunk was not read */
+    struct slice spans;
     uint64_t begin, end, page, line;
     size_t at; /* where its own text begins in that of the source */
 };

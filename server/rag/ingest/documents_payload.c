@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/json/json_type.h"
+#include "server/rag/retrieve/spans.h"
 #include "server/rag/retrieve/word_index.h"
 
 #include <inttypes.h>
@@ -118,12 +119,14 @@ static void put_head(struct json_writer *w, const struct documents_batch *b,
 
 static void put_boxes(struct json_writer *w, const struct text_chunk *c)
 {
-    if (c->boxes_len == 0) {
+    struct page_box boxes[DOCUMENT_BOXES_MAX];
+    const size_t len = page_boxes_merge(c->spans, c->spans_len, boxes);
+    if (len == 0) {
         return;
     }
     json_key(w, "boxes");
     json_begin_array(w);
-    for (const struct page_box *b = c->boxes; b < c->boxes + c->boxes_len; b++) {
+    for (const struct page_box *b = boxes; b < boxes + len; b++) {
         json_begin_object(w);
         json_member_u64(w, "page", b->page);
         json_member_f64(w, "left", (double)b->left / PAGE_BOX_UNITS);
@@ -162,6 +165,7 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
         json_member_u64(&w, "line", c->line);
     }
     put_boxes(&w, c);
+    spans_put(&w, c->spans, c->spans_len);
     if (c->is_ocr) {
         json_member_bool(&w, "ocr", true);
     }

@@ -96,9 +96,9 @@ static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
     (void)json_get_u64(payload, "line", &out->line);
     out->is_ocr = json_is_true(payload, "ocr");
     rc = read_boxes(payload, arena, out);
-    static const char *const keys[] = { "document", "title", "section", "text", "source" };
-    struct slice *const texts[] = { &out->document, &out->title, &out->section, &out->text,
-                                    &out->source };
+    static const char *const keys[] = { "document", "title", "section", "text", "source", "spans" };
+    struct slice *const texts[] = { &out->document, &out->title,  &out->section,
+                                    &out->text,     &out->source, &out->spans };
     for (size_t i = 0; rc == SHOAL_OK && i < sizeof(texts) / sizeof(*texts); i++) {
         rc = passage_keep_text(payload, keys[i], arena, texts[i]);
     }

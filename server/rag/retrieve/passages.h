@@ -39,8 +39,9 @@ struct passage {
     uint64_t begin, end;  /* of the text, without its context, in the document's plain text */
     uint64_t page, line;  /* of the source, from 1, where it begins; 0: not known */
     bool is_ocr;          /* OCR has read it from a picture, so letters may be wrong. */
-    const struct passage_box *boxes; /* of the paragraphs and rows that it has text of */
+    const struct passage_box *boxes; /* that its text fills; in a citation, its quotes */
     size_t boxes_len;
+    struct slice spans; /* as its payload has them (spans.h); empty: none */
     struct slice place; /* the words of its path, and its title, as the models are shown them */
     float overlap;      /* 0..1: how much of the question its place and text have */
     float topic;        /* 0..1: the same for the topic of the conversation */
