@@ -14,7 +14,19 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
-from playwright.sync_api import Browser, Locator, Page, expect, sync_playwright
+from console_steps import (
+    add_filter,
+    ask,
+    button,
+    choose,
+    confirm,
+    drop,
+    follow,
+    settle,
+    tab_to,
+    walk,
+)
+from playwright.sync_api import Browser, Page, expect, sync_playwright
 from shoald import ALL_ROLES, Shoald, processes, scaled, until
 
 ROOT = pathlib.Path(__file__).parents[3]
@@ -99,41 +111,6 @@ def visit(browser: Browser) -> Iterator[Visit]:
     for context in browser.contexts:
         context.close()
     assert problems == []
-
-
-def settle(page: Page) -> None:
-    expect(page.locator("main[data-screen]")).to_be_visible()
-    expect(page.locator(".waiting, [aria-busy]")).to_have_count(0)
-
-
-def button(within: Page | Locator, name: str) -> Locator:
-    return within.get_by_role("button", name=name, exact=True)
-
-
-def follow(page: Page, *names: str) -> None:
-    for name in names:
-        page.get_by_role("link", name=name, exact=True).click()
-        settle(page)
-
-
-def confirm(page: Page, verb: str) -> None:
-    button(page.get_by_role("dialog"), verb).click()
-
-
-def ask(page: Page, question: str) -> Locator:
-    page.get_by_label("Question").fill(question)
-    page.keyboard.press("Enter")
-    settle(page)
-    return page.locator(".reply").last
-
-
-def tab_to(page: Page, target: Locator, key: str = "Tab") -> None:
-    expect(target).to_be_visible()
-    for _ in range(40):
-        if target.evaluate("element => element === document.activeElement"):
-            return
-        page.keyboard.press(key)
-    pytest.fail(f"{key} does not reach {target}")
 
 
 # --- signing in ---
@@ -291,23 +268,6 @@ def test_a_citation_marks_its_lines_on_the_page_of_a_pdf_file(server: Shoald, vi
 # --- Documents ---
 
 
-def choose(page: Page, name: str, path: pathlib.Path) -> None:
-    with page.expect_file_chooser() as chooser:
-        button(page, name).press("Enter")
-    chooser.value.set_files(path)
-
-
-def drop(page: Page, path: pathlib.Path) -> None:
-    """Drags as the desktop does, so that the page gets a folder's entries."""
-    zone = page.locator(".drop").bounding_box()
-    assert zone
-    session = page.context.new_cdp_session(page)
-    for step in ("dragEnter", "dragOver", "drop"):
-        session.send("Input.dispatchDragEvent", {
-            "type": step, "x": zone["x"] + 20, "y": zone["y"] + 20,
-            "data": {"items": [], "files": [str(path)], "dragOperationsMask": 1}})
-
-
 @pytest.mark.parametrize("way", ["dropped", "chosen"])
 def test_each_file_of_a_folder_is_stored_or_has_a_reason(server: Shoald, visit: Visit,
                                                          tmp_path: pathlib.Path, way: str) -> None:
@@ -361,16 +321,6 @@ def test_a_file_over_a_rate_limit_can_be_sent_again(server: Shoald, visit: Visit
 
 
 # --- Search ---
-
-
-def add_filter(page: Page, field: str, condition: str, value: str) -> None:
-    button(page, "Filter").click()
-    page.get_by_role("dialog").get_by_label("Field").fill(field)
-    page.get_by_label("Condition").select_option(label=condition)
-    page.get_by_label("Value").fill(value)
-    confirm(page, "Add")
-    expect(page.get_by_role("dialog")).to_have_count(0)
-    settle(page)
 
 
 def test_words_vectors_and_the_reranker_stand_side_by_side(server: Shoald, visit: Visit) -> None:
@@ -570,38 +520,6 @@ def test_each_request_has_a_form(server: Shoald, visit: Visit) -> None:
 
 
 # --- tenants, and text that is hostile ---
-
-
-def walk(page: Page, question: str) -> str:
-    """Goes through all screens about a collection, and returns all the text that they had."""
-    texts = []
-
-    def look() -> None:
-        settle(page)
-        texts.append(page.locator("body").text_content())
-
-    look()
-    ask(page, question).locator(".source").first.click()
-    look()
-    follow(page, "Documents")
-    page.locator("td .link").first.click()
-    look()
-    follow(page, "Search")
-    page.get_by_label("Search for").fill(question)
-    page.keyboard.press("Enter")
-    look()
-    follow(page, "Points")
-    page.get_by_text("Payload and vectors").first.click()
-    expect(page.locator("pre")).to_be_visible()
-    look()
-    follow(page, "Map")
-    page.locator(".map").press("ArrowLeft")
-    look()
-    follow(page, "Operate")
-    for tab in page.locator(".tabs a").all_inner_texts():
-        follow(page, tab)
-        look()
-    return "\n".join(map(str, texts))
 
 
 def test_two_tenants_see_only_their_own_in_one_browser(server: Shoald, visit: Visit) -> None:
