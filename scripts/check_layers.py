@@ -40,7 +40,7 @@ DIRECTORIES = {
                "snapshot", "backup", "", "service", "front/nng", "front/http", "front/qdrant",
                "front/grpc",
                "front/v1", "front/openai", "front/ollama", "front/cohere", "front/console",
-               "front", "process"),
+               "front/mcp", "front", "process"),
 }
 EMBEDDED_CLIENT = {"server", "extract", "query", "shard", "index", "wire", "base"}
 PARSERS = ("text/parse/", "extract/parser/worker.c")
@@ -65,6 +65,7 @@ THIRD_PARTY = {
     "utf8proc.h": ("shard", "text", "slm", "extract"),
     "libstemmer.h": ("shard", "text"),
     "curl/": ("limit", "slm", "client", "server"),
+    "histedit.h": "client",
     "microhttpd.h": "server",
     "gnutls/": "server",
     "nghttp2/": "server",

@@ -130,7 +130,17 @@ const struct handler get_documents_handler = {
 static enum shoal_err show(struct call *call, const void *request, void *reply)
 {
     const struct show_request *r = request;
-    return documents_show(call_strict(call), r->document, r->part, reply);
+    struct document_view *view = reply;
+    const enum shoal_err rc = documents_show(call_strict(call), r->document, r->part, view);
+    if (rc != SHOAL_OK || r->skip >= view->chunks_len) {
+        view->chunks_len = 0;
+        return rc;
+    }
+    const size_t rest = view->chunks_len - r->skip;
+    view->chunks += r->skip;
+    view->chunks_len = r->limit > 0 && r->limit < rest ? r->limit : rest;
+    view->chunks_left = rest - view->chunks_len;
+    return SHOAL_OK;
 }
 
 const struct handler show_document_handler = {
@@ -152,7 +162,7 @@ static enum shoal_err get_document(struct call *call, const void *request, void 
          part.value.num > DOCUMENT_PARTS_MAX)) {
         return refuse_offset(call);
     }
-    const struct show_request r = { call->names[1], (uint32_t)part.value.num };
+    const struct show_request r = { .document = call->names[1], .part = (uint32_t)part.value.num };
     const enum shoal_err rc = call_collection(call, &c);
     return rc == SHOAL_OK ? show(call, &r, reply) : rc;
 }

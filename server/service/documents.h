@@ -11,6 +11,7 @@
 struct show_request {
     struct slice document;
     uint32_t part;
+    uint32_t skip, limit; /* of the part's passages; a limit of 0 is none */
 };
 
 /* Each of these three reads a struct documents_request. */

@@ -318,6 +318,8 @@ const struct json_type documents_query_type = {
 static const struct json_key show_keys[] = {
     { JSON_TO_TEXT("document", struct show_request, document), .required = true },
     { JSON_TO_U32("offset", struct show_request, part, 0, DOCUMENT_PARTS_MAX) },
+    { JSON_TO_U32("skip", struct show_request, skip, 0, UINT32_MAX) },
+    { JSON_TO_U32("limit", struct show_request, limit, 1, UINT32_MAX) },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type show_request_type = { JSON_OBJECT_TYPE(struct show_request, show_keys) };
@@ -411,6 +413,7 @@ static const struct json_type chunk_type = { JSON_OBJECT_TYPE(struct document_ch
 static const struct json_key view_keys[] = {
     { JSON_OUT_POINTER(NULL, struct document_view, info, info_type), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_LIST("passages", struct document_view, chunks, chunks_len, chunk_type) },
+    { JSON_OUT("passages_left", struct document_view, chunks_left), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("next_offset", struct document_view, next_part), .if_empty = JSON_AS_NULL },
 };
 const struct json_type document_view_type = { .name = "Document",

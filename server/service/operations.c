@@ -28,6 +28,7 @@ extern const struct handler list_limits_handler, check_limits_handler, settle_li
 extern const struct handler list_backups_handler, create_backup_handler, restore_backup_handler,
     delete_backup_handler;
 extern const struct handler get_status_handler, get_cluster_state_handler, change_cluster_handler;
+extern const struct handler list_collections_handler;
 extern const struct handler optimize_collection_handler, verify_collection_handler;
 extern const struct handler create_documents_handler, put_documents_handler,
     check_documents_handler, delete_documents_handler, get_documents_handler,
@@ -67,7 +68,8 @@ const struct operation operation_table[] = {
     { "get_openapi", "GET", "/openapi.json", NEEDS_READ, 0, READS | FREE, NULL },
 
     /* collections */
-    { "list_collections", "GET", "/collections", NEEDS_READ, OPTION_TIMEOUT, READS | LISTS, NULL },
+    { "list_collections", "GET", "/collections", NEEDS_READ, OPTION_TIMEOUT, READS | LISTS,
+      &list_collections_handler },
     { "get_collection", "GET", "/collections/{c}", NEEDS_READ, OPTION_TIMEOUT, READS, NULL },
     { "collection_exists", "GET", "/collections/{c}/exists", NEEDS_READ, OPTION_TIMEOUT,
       READS | LISTS, NULL },
@@ -284,6 +286,9 @@ const struct operation operation_table[] = {
       READS | SLOW, &search_passages_handler },
     { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_SEARCH,
       READS | SLOW | GENERATES, &ask_handler },
+
+    /* MCP. A tool is a call of its own operation, with that one's right and limits. */
+    { "mcp", "POST", "/mcp", NEEDS_READ, OPTION_TIMEOUT, READS | FREE | SLOW | GENERATES, NULL },
 
     /* OpenAI's API */
     { "chat", "POST", "/v1/chat/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW | GENERATES,

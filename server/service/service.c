@@ -138,14 +138,10 @@ static enum shoal_err limit(struct call *call)
     return rc;
 }
 
-enum shoal_err service_admit(struct call *call, struct slice credential, bool is_trusted)
+static enum shoal_err admit_caller(struct call *call)
 {
-    enum shoal_err rc = authenticate(call, credential, is_trusted);
-    if (rc != SHOAL_OK || call->operation == NULL) {
-        return rc == SHOAL_OK ? SHOAL_ENOTFOUND : rc;
-    }
     call->ctx.flow = call->caller->flow;
-    rc = service_authorise(call);
+    enum shoal_err rc = service_authorise(call);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -158,6 +154,22 @@ enum shoal_err service_admit(struct call *call, struct slice credential, bool is
         call->ctx.deadline_ns = call->start_ns + SERVICE_SLOW_TIMEOUT_MS * NS_PER_MS;
     }
     return limit(call);
+}
+
+enum shoal_err service_admit(struct call *call, struct slice credential, bool is_trusted)
+{
+    const enum shoal_err rc = authenticate(call, credential, is_trusted);
+    if (rc != SHOAL_OK || call->operation == NULL) {
+        return rc == SHOAL_OK ? SHOAL_ENOTFOUND : rc;
+    }
+    return admit_caller(call);
+}
+
+enum shoal_err service_admit_as(struct call *call, const struct caller *caller)
+{
+    call->caller = caller;
+    call->ctx.used = arena_array(call->arena, 1, sizeof(*call->ctx.used));
+    return call->ctx.used == NULL ? SHOAL_ENOMEM : admit_caller(call);
 }
 
 /* --- run -------------------------------------------------------------------------------------- */

@@ -81,6 +81,8 @@ void service_begin(struct service *s, struct call *call, const struct operation 
  * sender is known. */
 SHOAL_MUST_CHECK enum shoal_err service_admit(struct call *call, struct slice credential,
                                               bool is_trusted);
+/* As service_admit, for an operation that another call has brought, whose caller is known. */
+SHOAL_MUST_CHECK enum shoal_err service_admit_as(struct call *call, const struct caller *caller);
 /* The step of service_admit that decides whether call->caller may. SHOAL_EDENIED. */
 SHOAL_MUST_CHECK enum shoal_err service_authorise(struct call *call);
 /* The work decodes what is left to decode, calls the operation and encodes the reply. It may be run

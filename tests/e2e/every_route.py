@@ -166,6 +166,12 @@ REQUESTS = {
     "GET /telemetry": ("/telemetry?details_level=3", None),
     "POST /v1/cluster": ("/v1/cluster?timeout=9", {"rebalance": {}, "dry_run": True},
                          {"cancel": {}}),
+    "POST /mcp": ("/mcp?write=true", *[
+        {"jsonrpc": "2.0", "id": 1, "method": method, "params": params} for method, params in [
+            ("initialize", {"protocolVersion": "2025-11-25", "capabilities": {}}),
+            ("tools/list", {}), ("tools/call", {"name": "list_collections"}),
+            ("tools/call", {"name": "list_documents", "arguments": {
+                "collection": "victim", "limit": 5, "filter": FEW}})]]),
     "GET /collections": ("/collections?timeout=9", None),
     "GET /collections/{c}": (C, None), "GET /collections/{c}/exists": (f"{C}/exists", None),
     "PUT /collections/{c}": ("/collections/made?timeout=9", CREATE),

@@ -63,8 +63,9 @@ class OpenApi:
     def reply_faults(self, name, status, fields, reply):
         """`fields` and `reply` are what Shoald.call gives."""
         media = fields.get("Content-Type", "").partition(";")[0]
-        content = self.operations[shape(name)]["responses"].get(str(status), {}).get("content", {})
-        if "*/*" in content:
+        response = self.operations[shape(name)]["responses"].get(str(status), {})
+        content = response.get("content", {})
+        if "*/*" in content or (response and not content and not media and reply == ""):
             return []
         if media not in content:
             return [f"{name} has no reply {status} of the type {media}"]

@@ -59,7 +59,7 @@ def reply_faults(operation, reply):
         lines = [line.removeprefix("data: ") for line in reply.split("\n")]
         events = [json.loads(line) for line in lines if line.startswith("{")]
         return [fault for event in events for fault in faults(operation["event"], event)]
-    if "result" not in reply:  # The APIs of model servers have nothing around a reply.
+    if "result" not in reply or "jsonrpc" in reply:  # Model servers and MCP have no envelope.
         return faults(operation["reply"], reply)
     beside = {name: value for name, value in reply.items()
               if name not in ("result", "status", "time", "coverage")}

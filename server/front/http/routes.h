@@ -16,7 +16,6 @@
     X("get_metrics", rest_get_metrics, ROUTE_BARE)                               \
     X("get_telemetry", rest_get_telemetry, ROUTE_RESULT)                         \
     /* collections */                                                            \
-    X("list_collections", rest_list_collections, ROUTE_RESULT)                   \
     X("get_collection", rest_get_collection, ROUTE_RESULT)                       \
     X("collection_exists", rest_collection_exists, ROUTE_RESULT)                 \
     X("create_collection", rest_create_collection, ROUTE_RESULT)                 \
@@ -104,6 +103,7 @@
     X("put_file", rest_put_file, ROUTE_RESULT, put_file_handler)                   \
     X("get_file", rest_get_file, ROUTE_BARE, get_file_handler)                     \
     X("get_page", rest_get_page, ROUTE_BARE, get_page_handler)                     \
+    X("mcp", rest_mcp, ROUTE_BARE, mcp_handler)                                    \
     /* OpenAI's API */                                                             \
     X("chat", rest_openai_chunks, ROUTE_OPENAI, openai_chat_handler)               \
     X("complete", rest_openai_chunks, ROUTE_OPENAI, openai_completions_handler)    \

@@ -16,28 +16,6 @@
 
 /* --- names ---------------------------------------------------------------------------------- */
 
-enum shoal_err rest_list_collections(struct rest_call *call)
-{
-    struct json_writer *w = &call->w;
-    struct catalog_map *map = gateway_map(call->base.gateway);
-    json_begin_object(w);
-    json_key(w, "collections");
-    json_begin_array(w);
-    for (size_t i = 0; i < map->collections_len; i++) {
-        if (catalog_is_pending(map->collections[i]) ||
-            !caller_covers(call->base.caller, slice_from_str(map->collections[i]->name))) {
-            continue;
-        }
-        json_begin_object(w);
-        json_member_str(w, "name", map->collections[i]->name);
-        json_end_object(w);
-    }
-    json_end_array(w);
-    json_end_object(w);
-    catalog_map_unref(map);
-    return SHOAL_OK;
-}
-
 enum shoal_err rest_collection_exists(struct rest_call *call)
 {
     struct catalog_map *map = gateway_map(call->base.gateway);

@@ -27,8 +27,6 @@ static const struct {
       { .summary = "Shows this process, its requests and its collections.",
         .reply = &qdrant_telemetry_type } },
     /* collections */
-    { "list_collections",
-      { .summary = "Lists the names of the collections.", .reply = &qdrant_names_type } },
     { "get_collection",
       { .summary = "Shows a collection's state, counts, settings and payload indexes.",
         .reply = &qdrant_collection_type } },

@@ -84,11 +84,6 @@ const struct json_type qdrant_facets_type = {
 
 /* --- collections ------------------------------------------------------------------------------ */
 
-const struct json_type qdrant_names_type = {
-    JSON_MEMBERS({ JSON_HAS(
-        "collections", JSON_ARRAY_OF(JSON_OBJECT_OF({ JSON_HAS("name", &json_slice_type) }))) }),
-};
-
 const struct json_type qdrant_exists_type = {
     JSON_MEMBERS({ JSON_HAS("exists", &json_bool_type) }),
 };

@@ -47,9 +47,9 @@ extern const struct json_type qdrant_limit_type, qdrant_share_type, qdrant_ids_t
 /* Described by hand in schema_replies.c. */
 extern const struct json_type qdrant_written_type, qdrant_point_type, qdrant_hit_type,
     qdrant_page_type, qdrant_counted_type, qdrant_hits_type, qdrant_groups_type, qdrant_pairs_type,
-    qdrant_offsets_type, qdrant_facets_type, qdrant_names_type, qdrant_exists_type,
-    qdrant_aliases_type, qdrant_collection_type, qdrant_optimizations_type, qdrant_snapshot_type,
-    qdrant_recovered_type, qdrant_cluster_type, qdrant_placement_type, qdrant_shard_keys_type,
-    qdrant_root_type, qdrant_issues_type, qdrant_quotas_type, qdrant_telemetry_type;
+    qdrant_offsets_type, qdrant_facets_type, qdrant_exists_type, qdrant_aliases_type,
+    qdrant_collection_type, qdrant_optimizations_type, qdrant_snapshot_type, qdrant_recovered_type,
+    qdrant_cluster_type, qdrant_placement_type, qdrant_shard_keys_type, qdrant_root_type,
+    qdrant_issues_type, qdrant_quotas_type, qdrant_telemetry_type;
 
 #endif

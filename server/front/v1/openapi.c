@@ -37,6 +37,7 @@ static const struct openapi_tag {
     { "chat", "OpenAI", "Chats, completions and embeddings in the form of OpenAI's API." },
     { "rerank", "Cohere", "Reranking in the form of Cohere's and Jina's APIs." },
     { "ollama_chat", "Ollama", "Chats and embeddings in the form of Ollama's API." },
+    { "mcp", "MCP", "Tools for assistants, by the Model Context Protocol." },
     { "list_tenants", "Tenants", "Tenants and their keys." },
     { "list_limits", "Limits", "The use of rate limits, and the limiter for other programs." },
     { "list_backups", "Backups", "Backups in the backup store." },
@@ -228,6 +229,9 @@ static void put_responses(struct json_writer *w, const struct entry *e, struct j
         put_result(w, &json_null_type, NULL, c);
         json_end_object(w);
         json_end_object(w);
+    }
+    if (strcmp(e->op->name, "mcp") == 0) {
+        json_member_raw(w, "202", SLICE_LIT("{\"description\":\"A notification has no reply.\"}"));
     }
     openapi_put_errors(w, e->op, e->form);
     json_end_object(w);

@@ -36,10 +36,16 @@ static const struct json_type ollama_type = {
     JSON_MEMBERS({ JSON_HAS("error", &json_slice_type) }),
 };
 static const struct json_type either_type = { JSON_CHOICES(&error_type, &openai_type) };
+static const struct json_type rpc_type = {
+    .name = "JsonRpcError",
+    JSON_MEMBERS({ JSON_HAS("jsonrpc", &json_slice_type) }, { JSON_MAY_HAVE("id", &json_raw_type) },
+                 { JSON_HAS("error", &json_object_type) }),
+};
+static const struct json_type mcp_type = { JSON_CHOICES(&error_type, &rpc_type) };
 
 /* Until a request is authorised, its form is guessed from its path (server/front/http/rest.c). So
  * some errors of Shoal's own operations under /v1 come in OpenAI's form. */
-enum error_dialect { FORM_OWN, FORM_OPENAI, FORM_OLLAMA, FORM_EITHER, FORMS_LEN };
+enum error_dialect { FORM_OWN, FORM_OPENAI, FORM_OLLAMA, FORM_EITHER, FORM_MCP, FORMS_LEN };
 
 static const struct {
     const char *prefix;
@@ -47,7 +53,8 @@ static const struct {
 } forms[FORMS_LEN] = { { "", &error_type },
                        { "OpenAi", &openai_type },
                        { "Ollama", &ollama_type },
-                       { "Either", &either_type } };
+                       { "Either", &either_type },
+                       { "Mcp", &mcp_type } };
 
 const struct json_type *openapi_stream_error(enum route_form form)
 {
@@ -107,11 +114,19 @@ static bool is(const struct status *s, const char *number)
     return strcmp(s->number, number) == 0;
 }
 
+static bool is_of_rpc(const struct status *s)
+{
+    return is(s, "400") || is(s, "404");
+}
+
 static enum error_dialect form_of(const struct operation *op, enum route_form form,
                                   const struct status *s)
 {
     if (form == ROUTE_OPENAI || form == ROUTE_OLLAMA) {
         return form == ROUTE_OPENAI ? FORM_OPENAI : FORM_OLLAMA;
+    }
+    if (strcmp(op->name, "mcp") == 0 && is_of_rpc(s)) {
+        return FORM_MCP;
     }
     if (!s->is_early || strstr(op->path, "/v1/") != op->path ||
         strstr(op->path, "/collections") != NULL) {
@@ -167,7 +182,8 @@ void openapi_put_error_components(struct json_writer *w, struct json_components 
 {
     for (size_t form = 0; form < FORMS_LEN; form++) {
         for (const struct status *s = statuses; s < STATUSES_END; s++) {
-            if (form == FORM_EITHER && (!s->is_early || is(s, "401"))) {
+            if ((form == FORM_EITHER && (!s->is_early || is(s, "401"))) ||
+                (form == FORM_MCP && !is_of_rpc(s))) {
                 continue;
             }
             char name[48];

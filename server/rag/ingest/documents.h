@@ -121,7 +121,8 @@ struct document_view {
     const struct document_info *info; /* NULL: the document was deleted while it was read */
     struct document_chunk *chunks;
     size_t chunks_len;
-    uint32_t next_part; /* 0: there is none */
+    uint64_t chunks_left; /* of this part, behind those that are shown */
+    uint32_t next_part;   /* 0: there is none */
 };
 
 /* Reads one document with the chunks of one of its parts. SHOAL_ENOTFOUND. */

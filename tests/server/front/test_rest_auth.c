@@ -74,6 +74,7 @@ static bool changes_something(const struct operation *r)
         "/v1/rerank",
         "/v2/rerank",
         "/api/",
+        "/mcp", /* Each tool is authorised as its own operation. */
         "/v1/limits/check",
         "/v1/limits/settle",
     };

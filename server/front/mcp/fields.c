@@ -1,0 +1,193 @@
+#include "server/front/mcp/fields.h"
+
+#include "base/json/json_body.h"
+#include "base/json/json_read.h"
+
+#include <assert.h>
+
+/* --- schemas ---------------------------------------------------------------------------------- */
+
+static struct json_value member_of(struct json_value schema, const char *key)
+{
+    struct json_value member = schema;
+    const bool is_there = json_get(schema, key, &member);
+    assert(is_there && "a tool shows only what its operation has");
+    (void)is_there;
+    return member;
+}
+
+static bool is_required_by(struct json_value schema, const char *name)
+{
+    struct json_value v;
+    struct slice text;
+    for (struct json_iter it = json_iter(member_of(schema, "required"));
+         json_next(&it, NULL, &v);) {
+        if (json_string(v, &text) && slice_is(text, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Some providers of models refuse a schema that has an "enum" and no "type". */
+static void copy_schema(struct json_writer *w, struct json_value schema)
+{
+    struct slice key;
+    struct json_value v;
+    if (json_get(schema, "enum", &v) && !json_get(schema, "type", &v)) {
+        json_member_str(w, "type", "string");
+    }
+    for (struct json_iter it = json_iter(schema); json_next(&it, &key, &v);) {
+        if (!slice_is(key, "description") && !slice_is(key, "default")) {
+            json_key_slice(w, key);
+            json_put_value(w, v);
+        }
+    }
+}
+
+static void describe_field(struct json_writer *w, const struct mcp_field *f,
+                           struct json_value schema)
+{
+    struct json_value items;
+    json_open_object(w, f->name);
+    if (f->members == NULL) {
+        copy_schema(w, schema);
+    } else if (json_get(schema, "items", &items)) {
+        json_member_str(w, "type", "array");
+        json_open_object(w, "items");
+        mcp_fields_describe(w, f->members, items, NULL);
+        json_end_object(w);
+    } else {
+        mcp_fields_describe(w, f->members, schema, NULL);
+    }
+    if (f->description != NULL) {
+        json_member_str(w, "description", f->description);
+    }
+    if (f->fallback > 0) {
+        json_member_u64(w, "default", f->fallback);
+    }
+    json_end_object(w);
+}
+
+void mcp_fields_describe(struct json_writer *w, const struct mcp_field *fields,
+                         struct json_value schema, const struct mcp_field *also)
+{
+    json_member_str(w, "type", "object");
+    json_open_object(w, "properties");
+    if (also != NULL) {
+        json_open_object(w, also->name);
+        json_member_str(w, "type", "string");
+        json_member_str(w, "description", also->description);
+        json_end_object(w);
+    }
+    for (const struct mcp_field *f = fields; f->name != NULL; f++) {
+        describe_field(w, f, member_of(member_of(schema, "properties"), f->name));
+    }
+    json_end_object(w);
+    json_open_array(w, "required");
+    if (also != NULL) {
+        json_put_str(w, also->name);
+    }
+    for (const struct mcp_field *f = fields; f->name != NULL; f++) {
+        if (f->is_required || is_required_by(schema, f->name)) {
+            json_put_str(w, f->name);
+        }
+    }
+    json_end_array(w);
+    json_member_bool(w, "additionalProperties", false);
+}
+
+/* --- replies ---------------------------------------------------------------------------------- */
+
+void mcp_fields_write(struct json_writer *w, const struct mcp_field *fields, struct json_value v)
+{
+    struct json_value member;
+    if (fields != NULL && json_kind(v) == JSON_ARRAY) {
+        json_begin_array(w);
+        for (struct json_iter it = json_iter(v); json_next(&it, NULL, &member);) {
+            mcp_fields_write(w, fields, member);
+        }
+        json_end_array(w);
+    } else if (fields != NULL && json_kind(v) == JSON_OBJECT) {
+        json_begin_object(w);
+        for (const struct mcp_field *f = fields; f->name != NULL; f++) {
+            if (json_get(v, f->name, &member)) {
+                json_key(w, f->name);
+                mcp_fields_write(w, f->members, member);
+            }
+        }
+        json_end_object(w);
+    } else {
+        json_put_value(w, v);
+    }
+}
+
+/* --- arguments -------------------------------------------------------------------------------- */
+
+static enum shoal_err check_names(const struct mcp_field *fields, struct json_value arguments,
+                                  const struct mcp_field *also, struct errbuf *why)
+{
+    struct slice key;
+    struct json_value v;
+    for (struct json_iter it = json_iter(arguments); json_next(&it, &key, &v);) {
+        const struct mcp_field *f = fields;
+        while (f->name != NULL && !slice_is(key, f->name)) {
+            f++;
+        }
+        if (f->name == NULL && (also == NULL || !slice_is(key, also->name))) {
+            return err_set(why, SHOAL_EINVAL, "unknown argument \"%.*s\"",
+                           (int)(key.len < JSON_QUOTE_MAX ? key.len : JSON_QUOTE_MAX), key.data);
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* A value of the wrong kind is passed on, since the operation says best what is wrong with it. */
+static enum shoal_err take_value(struct json_writer *w, const struct mcp_field *fields,
+                                 struct json_value v, struct errbuf *why)
+{
+    struct json_value item;
+    if (fields != NULL && json_kind(v) == JSON_OBJECT) {
+        return mcp_fields_take(w, fields, v, NULL, why);
+    }
+    if (fields == NULL || json_kind(v) != JSON_ARRAY) {
+        json_put_value(w, v);
+        return SHOAL_OK;
+    }
+    json_begin_array(w);
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
+        const enum shoal_err rc = take_value(w, fields, item, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    json_end_array(w);
+    return SHOAL_OK;
+}
+
+enum shoal_err mcp_fields_take(struct json_writer *w, const struct mcp_field *fields,
+                               struct json_value arguments, const struct mcp_field *also,
+                               struct errbuf *why)
+{
+    struct json_value v;
+    enum shoal_err rc = check_names(fields, arguments, also, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_begin_object(w);
+    for (const struct mcp_field *f = fields; f->name != NULL; f++) {
+        if (json_given(arguments, f->name, &v)) {
+            json_key(w, f->name);
+            rc = take_value(w, f->members, v, why);
+            if (rc != SHOAL_OK) {
+                return err_at(why, rc, "%s", f->name);
+            }
+        } else if (f->is_required) {
+            return err_set(why, SHOAL_EINVAL, "the argument \"%s\" is missing", f->name);
+        } else if (f->fallback > 0) {
+            json_member_u64(w, f->name, f->fallback);
+        }
+    }
+    json_end_object(w);
+    return SHOAL_OK;
+}

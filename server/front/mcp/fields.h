@@ -1,0 +1,37 @@
+/* Fields: the members of an operation's request or reply that a tool shows.
+ *
+ * An assistant pays for each token that it reads, so a tool leaves out seeds, timings, hashes and
+ * the like. One list of fields narrows both a value and its schema, so the two cannot drift apart.
+ * A list that is applied to an array is applied to each of its items.
+ *
+ * Threads: pure functions. */
+#ifndef SHOAL_SERVER_FRONT_MCP_FIELDS_H
+#define SHOAL_SERVER_FRONT_MCP_FIELDS_H
+
+#include "base/json/json.h"
+
+/* A list of these ends with one that has no name. */
+struct mcp_field {
+    const char *name;                /* The operation's schema must have it. */
+    const char *description;         /* for the assistant; may be NULL */
+    const struct mcp_field *members; /* NULL: the whole value is shown */
+    bool is_required;                /* even if the operation's schema does not say so */
+    uint32_t fallback;               /* stands in for an argument that is not given; 0: nothing */
+};
+
+/* Writes the members of the schema of an object with these fields, into the object that is open.
+ * `also` is a required text that the operation's schema does not have, or NULL. */
+void mcp_fields_describe(struct json_writer *w, const struct mcp_field *fields,
+                         struct json_value schema, const struct mcp_field *also);
+
+/* Writes the value with these fields alone. */
+void mcp_fields_write(struct json_writer *w, const struct mcp_field *fields, struct json_value v);
+
+/* Writes arguments as the body of a request, without `also`. A member that is null counts as not
+ * given. SHOAL_EINVAL: a member is unknown, or a required one is missing. */
+SHOAL_MUST_CHECK enum shoal_err mcp_fields_take(struct json_writer *w,
+                                                const struct mcp_field *fields,
+                                                struct json_value arguments,
+                                                const struct mcp_field *also, struct errbuf *why);
+
+#endif

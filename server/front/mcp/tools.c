@@ -1,0 +1,283 @@
+#include "server/front/mcp/tools.h"
+
+#include "base/json/json_body.h"
+
+#define SCHEMA_BYTES_MAX (1U << 20)
+/* So many passages are about 10,000 tokens, and clients cut results of 25,000. */
+#define PASSAGES_AT_ONCE 40
+
+#define FILTER                                                                                 \
+    .name = "filter",                                                                          \
+    .description = "Keeps to some documents, in Qdrant's filter language: {\"must\": "         \
+                   "[{\"key\": \"document\", \"match\": {\"value\": \"notes/plan.md\"}}]}. A " \
+                   "member of a document's metadata has the key \"metadata.NAME\"."
+
+static const struct mcp_field collection_field = {
+    .name = "collection", .description = "The collection of documents; see list_collections."
+};
+static const struct mcp_field no_fields[] = { { 0 } };
+
+/* --- search ----------------------------------------------------------------------------------- */
+
+static const struct mcp_field search_arguments[] = {
+    { .name = "text", .description = "A question or some words.", .is_required = true },
+    { .name = "limit", .description = "How many passages to return." },
+    { FILTER },
+    { 0 },
+};
+static const struct mcp_field passage_fields[] = {
+    { .name = "document" },
+    { .name = "title" },
+    { .name = "section" },
+    { .name = "page" },
+    { .name = "line" },
+    { .name = "source", .description = "The address of the document's file." },
+    { .name = "relevance", .description = "How likely it is that the passage answers, 0 to 1." },
+    { .name = "text" },
+    { 0 },
+};
+static const struct mcp_field search_results[] = {
+    { .name = "passages", .members = passage_fields },
+    { .name = "truncated", .description = "The text was too long to be embedded whole." },
+    { 0 },
+};
+
+/* --- ask -------------------------------------------------------------------------------------- */
+
+static const struct mcp_field ask_arguments[] = {
+    { .name = "question",
+      .description = "One question that is clear without the conversation.",
+      .is_required = true },
+    { .name = "effort", .description = "How much work the answer may take." },
+    { FILTER },
+    { 0 },
+};
+static const struct mcp_field citation_fields[] = {
+    { .name = "number", .description = "The number by which the answer refers to it." },
+    { .name = "document" },
+    { .name = "title" },
+    { .name = "section" },
+    { .name = "page" },
+    { .name = "line" },
+    { .name = "source", .description = "The address of the document's file." },
+    { .name = "quote", .description = "The document's own words." },
+    { 0 },
+};
+static const struct mcp_field sentence_fields[] = {
+    { .name = "text" },
+    { .name = "passage", .description = "The number of its citation." },
+    { .name = "supported", .description = "The citation bears the sentence out." },
+    { 0 },
+};
+static const struct mcp_field ask_results[] = {
+    { .name = "answer" },
+    { .name = "verdict",
+      .description = "verified: the citations bear the answer out. unverified: check it against "
+                     "them. conflicting: the documents disagree. no_answer: none was found." },
+    { .name = "confidence", .description = "How likely it is that the answer is right, 0 to 1." },
+    { .name = "citations", .members = citation_fields },
+    { .name = "sentences", .members = sentence_fields },
+    { .name = "nearest",
+      .description = "The nearest passage, if there is no answer.",
+      .members = citation_fields },
+    { 0 },
+};
+
+/* --- documents -------------------------------------------------------------------------------- */
+
+static const struct mcp_field get_arguments[] = {
+    { .name = "document",
+      .description = "The id, as search, ask and list_documents give it.",
+      .is_required = true },
+    { .name = "offset", .description = "Which part of a long document to read, from 0." },
+    { .name = "skip", .description = "How many passages of that part to pass over." },
+    { .name = "limit",
+      .description = "How many passages to return.",
+      .fallback = PASSAGES_AT_ONCE },
+    { 0 },
+};
+static const struct mcp_field chunk_fields[] = {
+    { .name = "section" }, { .name = "page" }, { .name = "line" }, { .name = "text" }, { 0 },
+};
+static const struct mcp_field get_results[] = {
+    { .name = "id" },
+    { .name = "title" },
+    { .name = "source" },
+    { .name = "pages" },
+    { .name = "metadata" },
+    { .name = "warnings", .description = "What of the file was not read." },
+    { .name = "passages", .members = chunk_fields },
+    { .name = "passages_left" },
+    { .name = "next_offset" },
+    { 0 },
+};
+
+static const struct mcp_field list_arguments[] = {
+    { .name = "limit", .description = "How many documents to return." },
+    { .name = "offset", .description = "The next_offset of the page before." },
+    { FILTER },
+    { 0 },
+};
+static const struct mcp_field listed_fields[] = {
+    { .name = "id" }, { .name = "title" }, { .name = "pages" }, { .name = "metadata" }, { 0 },
+};
+static const struct mcp_field list_results[] = {
+    { .name = "documents", .members = listed_fields },
+    { .name = "next_offset" },
+    { 0 },
+};
+static const struct mcp_field collections_results[] = { { .name = "collections" }, { 0 } };
+
+static const struct mcp_field stored_fields[] = {
+    { .name = "id", .description = "Any name, such as a path.", .is_required = true },
+    { .name = "text", .is_required = true },
+    { .name = "title" },
+    { .name = "type", .description = "text/plain, text/markdown or text/html." },
+    { .name = "metadata", .description = "Any members, by which searches can filter." },
+    { 0 },
+};
+static const struct mcp_field put_arguments[] = {
+    { .name = "documents", .members = stored_fields, .is_required = true },
+    { 0 },
+};
+static const struct mcp_field put_results[] = { { .name = "documents" }, { 0 } };
+
+static const struct mcp_field delete_arguments[] = {
+    { .name = "documents", .description = "Their ids.", .is_required = true },
+    { 0 },
+};
+static const struct mcp_field delete_results[] = { { .name = "deleted" }, { 0 } };
+
+/* --- the table -------------------------------------------------------------------------------- */
+
+static const struct mcp_tool tools[] = {
+    { "search", "Search the documents",
+      "Finds the passages of the user's documents that fit a text, by meaning and by words, best "
+      "first. Use it to gather sources, and whenever you want to reason over them yourself.",
+      "search_passages", search_arguments, search_results },
+    { "ask", "Ask the documents",
+      "Answers a factual question from the user's documents. The answer cites and quotes them, and "
+      "its verdict says whether the citations bear it out. It also counts and adds the rows of "
+      "tables. If the verdict is not \"verified\", use search and read the passages.",
+      "ask", ask_arguments, ask_results },
+    { "get_document", "Read a document",
+      "Returns the text of one document as passages in their order; neighbours may overlap. While "
+      "the result has passages_left, call again with a higher skip. After that, if next_offset is "
+      "not null, call again with that offset and without skip.",
+      "show_document", get_arguments, get_results },
+    { "list_documents", "List the documents",
+      "Lists the ids and titles of the documents, a page at a time.", "list_documents",
+      list_arguments, list_results },
+    { "list_collections", "List the collections",
+      "Lists the names of the collections, which the other tools need.", "list_collections",
+      no_fields, collections_results },
+    { "put_documents", "Store documents",
+      "Stores texts as documents. Each replaces the document that has its id.", "put_documents",
+      put_arguments, put_results },
+    { "delete_documents", "Delete documents", "Deletes documents by their ids.", "delete_documents",
+      delete_arguments, delete_results },
+};
+#define TOOLS_LEN (sizeof(tools) / sizeof(tools[0]))
+
+static bool only_reads(const struct mcp_tool *tool)
+{
+    return (operation_named(tool->operation)->flags & OPERATION_READS) != 0;
+}
+
+static bool is_in_collection(const struct mcp_tool *tool)
+{
+    return operation_named(tool->operation)->handler->in_collection;
+}
+
+static bool is_offered(const struct mcp_tool *tool, const struct mcp_scope *scope)
+{
+    return (scope->may_write || only_reads(tool)) &&
+           (scope->collection.len == 0 || is_in_collection(tool));
+}
+
+enum shoal_err mcp_tool_find(struct slice name, const struct mcp_scope *scope,
+                             const struct mcp_tool **out, struct errbuf *why)
+{
+    *out = NULL;
+    for (const struct mcp_tool *tool = tools; tool < tools + TOOLS_LEN; tool++) {
+        if (slice_is(name, tool->name) && is_offered(tool, scope)) {
+            *out = tool;
+            return SHOAL_OK;
+        }
+        if (slice_is(name, tool->name) && !only_reads(tool)) {
+            return err_set(why, SHOAL_ENOTFOUND,
+                           "the tool %s writes, which is off; connect to /mcp?write=true, or give "
+                           "`shoal mcp` the option --write",
+                           tool->name);
+        }
+    }
+    return err_set(why, SHOAL_ENOTFOUND, "unknown tool \"%.*s\"",
+                   (int)(name.len < JSON_QUOTE_MAX ? name.len : JSON_QUOTE_MAX), name.data);
+}
+
+const struct mcp_field *mcp_tool_collection(const struct mcp_tool *tool,
+                                            const struct mcp_scope *scope)
+{
+    return scope->collection.len == 0 && is_in_collection(tool) ? &collection_field : NULL;
+}
+
+/* --- listing ---------------------------------------------------------------------------------- */
+
+/* `type` is NULL for an operation without a body. */
+static enum shoal_err write_schema(struct json_writer *w, const char *key,
+                                   const struct json_type *type, const struct mcp_field *fields,
+                                   const struct mcp_field *also)
+{
+    struct buf text;
+    struct json_writer whole;
+    struct json_doc *doc = NULL;
+    buf_init(&text, SCHEMA_BYTES_MAX);
+    json_writer_init(&whole, &text);
+    if (type != NULL) {
+        json_type_describe(&whole, type);
+    } else {
+        json_put_raw(&whole, SLICE_LIT("{}"));
+    }
+    const enum shoal_err rc = text.failed != SHOAL_OK ? text.failed
+                                                      : json_parse(buf_slice(&text), &doc, NULL);
+    if (rc == SHOAL_OK) {
+        json_open_object(w, key);
+        mcp_fields_describe(w, fields, json_root(doc), also);
+        json_end_object(w);
+    }
+    json_free(doc);
+    buf_release(&text);
+    return rc;
+}
+
+static enum shoal_err write_tool(struct json_writer *w, const struct mcp_tool *tool,
+                                 const struct mcp_scope *scope)
+{
+    const struct handler *h = operation_named(tool->operation)->handler;
+    json_begin_object(w);
+    json_member_str(w, "name", tool->name);
+    json_member_str(w, "title", tool->title);
+    json_member_str(w, "description", tool->description);
+    enum shoal_err rc = write_schema(w, "inputSchema", h->request, tool->arguments,
+                                     mcp_tool_collection(tool, scope));
+    rc = rc == SHOAL_OK ? write_schema(w, "outputSchema", h->reply, tool->results, NULL) : rc;
+    json_open_object(w, "annotations");
+    json_member_bool(w, "readOnlyHint", only_reads(tool));
+    json_member_bool(w, "destructiveHint", !only_reads(tool));
+    json_member_bool(w, "idempotentHint", true);
+    json_member_bool(w, "openWorldHint", false);
+    json_end_object(w);
+    json_end_object(w);
+    return rc;
+}
+
+enum shoal_err mcp_tools_write(struct json_writer *w, const struct mcp_scope *scope)
+{
+    enum shoal_err rc = SHOAL_OK;
+    json_begin_array(w);
+    for (size_t i = 0; i < TOOLS_LEN && rc == SHOAL_OK; i++) {
+        rc = is_offered(&tools[i], scope) ? write_tool(w, &tools[i], scope) : SHOAL_OK;
+    }
+    json_end_array(w);
+    return rc;
+}
