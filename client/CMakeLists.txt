@@ -62,5 +62,5 @@ endif()
 shoal_program(shoal
     SOURCES ${cli}
     ROOMS client extract
-    LINKS ${parquet})
+    LINKS ${parquet} Shoal::edit)
 shoal_install(shoal "${CMAKE_INSTALL_BINDIR}")

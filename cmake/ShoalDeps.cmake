@@ -50,7 +50,7 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 set(_libraries Lmdb OpenBlas Microhttpd Gnutls Deflate Zstd Simdjson Mpack Roaring Xxhash Utf8proc
     Stemmer Sqlite CmarkExtensions Cmark Gumbo Nettle Curl Hiredis Expat Minizip Pdfium Faiss Nng
-    Llama Nghttp2)
+    Llama Nghttp2 Edit)
 if(SHOAL_TESTS)
     list(APPEND _libraries Cmocka)
 endif()

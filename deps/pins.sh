@@ -22,7 +22,7 @@ for name in deps/tools python/wheel scripts/linters tests/requirements \
     )
 done
 NODE=$("$DEPS_DIR/venv.sh" build "$ROOT/$CLIENTS/js/node.txt")
-for name in $CLIENTS/js console; do
+for name in $CLIENTS/{js,mcp_js} console; do
     run_logged "$name/package-lock.json" "$SCRATCH/npm.log" env PATH="$NODE/bin:$PATH" npm install \
         --prefix "$ROOT/$name" --package-lock-only --omit-lockfile-registry-resolved \
         --ignore-scripts --no-audit --no-fund

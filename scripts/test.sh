@@ -168,6 +168,7 @@ clients)
     must "Python packages" \
         python_packages tests/e2e/clients/{client_1_9,frameworks,model_clients,openapi}.txt
     deps/npm.sh build tests/e2e/clients/js >/dev/null || exit 1
+    deps/npm.sh build tests/e2e/clients/mcp_js >/dev/null || exit 1
     must "Chromium" deps/apt.sh apt_browser.txt
     must "Playwright" deps/venv.sh build tests/e2e/clients/browser.txt
     must "llama-server and Ollama" deps/providers.sh build

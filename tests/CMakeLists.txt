@@ -227,6 +227,11 @@ endforeach()
 foreach(name model_clients langchain_chat)
     shoal_client_test(${name} ${name} e2e/clients/model_clients.txt CONFIGURATIONS clients)
 endforeach()
+execute_process(
+    COMMAND "${CMAKE_SOURCE_DIR}/deps/npm.sh" path "${CMAKE_CURRENT_SOURCE_DIR}/e2e/clients/mcp_js"
+    OUTPUT_VARIABLE npm_mcp OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+shoal_client_test(mcp mcp_clients e2e/clients/model_clients.txt CONFIGURATIONS clients)
+set_property(TEST clients_mcp APPEND PROPERTY ENVIRONMENT SHOAL_NPM_MCP=${npm_mcp})
 
 file(GLOB targets CONFIGURE_DEPENDS fuzz/fuzz_*.c)
 foreach(source IN LISTS targets)

@@ -1,7 +1,9 @@
 /* shoal ask */
 #include "client/cli/ask.h"
 
+#include "base/mem.h"
 #include "client/cli/cite.h"
+#include "client/cli/terminal.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -40,14 +42,40 @@ static void print_place(struct slice title, struct slice section)
     cli_put_line(section);
 }
 
+static void set_style(enum terminal_style style)
+{
+    fputs(terminal_style(stdout, style), stdout);
+}
+
+/* People get the link first, and the measure of fit that `shoal search` has. */
+static void print_head(struct json_value v)
+{
+    const struct slice title = cli_text(v, "title", "");
+    const struct slice section = cli_text(v, "section", "");
+    if (!terminal_is(stdout)) {
+        print_place(title, section);
+        printf("  (score %.3f)\n    ", cli_number(v, "score"));
+        cite_put(v);
+        return;
+    }
+    cite_put(v);
+    set_style(STYLE_DIM);
+    if (cli_number(v, "relevance") > 0) {
+        printf("  (fits %.0f %%)", 100 * cli_number(v, "relevance"));
+    }
+    if (title.len + section.len > 0) {
+        printf("\n    ");
+        print_place(title, section);
+    }
+    set_style(STYLE_PLAIN);
+}
+
 /* As a citation: the number is what the answer's text refers to. */
 static void print_passage(struct json_value v)
 {
     const struct slice quote = cli_text(v, "quote", "");
     printf("[%.0f] ", cli_number(v, "number"));
-    print_place(cli_text(v, "title", ""), cli_text(v, "section", ""));
-    printf("  (score %.3f)\n    ", cli_number(v, "score"));
-    cite_put(v);
+    print_head(v);
     printf("\n");
     if (quote.len > 0) {
         printf("    \"");
@@ -57,7 +85,10 @@ static void print_passage(struct json_value v)
 }
 
 struct printed_answer {
+    struct ask_outcome *outcome;
     bool json;
+    bool is_verbose; /* as for scripts: with timings and confidence */
+    bool has_passages;
     bool in_line; /* the answer's text has not ended its line */
 };
 
@@ -82,14 +113,19 @@ static void print_citations(struct json_value v)
 }
 
 /* A verified answer needs no remark. */
-static void print_verdict(struct json_value v)
+static void print_verdict(struct json_value v, bool is_verbose)
 {
     struct json_value nearest;
+    const char *warning = terminal_style(stdout, STYLE_WARNING);
+    const char *plain = terminal_style(stdout, STYLE_PLAIN);
     if (json_has_string(v, "verdict", "unverified")) {
-        printf("    not verified (confidence %.2f): check it against the documents\n",
-               cli_number(v, "confidence"));
+        printf("    %snot verified", warning);
+        if (is_verbose) {
+            printf(" (confidence %.2f)", cli_number(v, "confidence"));
+        }
+        printf(": check it against the documents%s\n", plain);
     } else if (json_has_string(v, "verdict", "conflicting")) {
-        printf("    the documents disagree\n");
+        printf("    %sthe documents disagree%s\n", warning, plain);
     } else if (json_get(v, "nearest", &nearest)) {
         printf("\nThe nearest passage:\n");
         print_passage(nearest);
@@ -151,62 +187,101 @@ static void print_timings(struct json_value v)
     printf(", merge %.2f ms, prompt %.1f ms, first token %.0f ms", cli_number(t, "merge_ms"),
            cli_number(t, "prompt_ms"), cli_number(t, "first_token_ms"));
     if (cli_number(t, "tokens") > 0) { /* a model wrote it */
-        printf(", %.0f tokens at %.1f/s", cli_number(t, "tokens"),
-               cli_number(t, "tokens_per_second"));
+        printf(", %.0f token%s at %.1f/s", cli_number(t, "tokens"),
+               terminal_plural(cli_number(t, "tokens")), cli_number(t, "tokens_per_second"));
     }
     printf("\n");
+}
+
+static void print_event(struct printed_answer *a, struct json_value v)
+{
+    const struct slice type = cli_text(v, "type", "");
+    if (slice_is(type, "token")) {
+        set_style(STYLE_BOLD);
+        cli_put(cli_text(v, "text", ""));
+        set_style(STYLE_PLAIN);
+        a->in_line = true;
+    } else if (slice_is(type, "citations")) {
+        end_line(a);
+        print_citations(v);
+    } else if (slice_is(type, "done")) {
+        end_line(a);
+        print_verdict(v, a->is_verbose);
+        set_style(STYLE_DIM);
+        print_writer(v);
+        if (a->is_verbose) {
+            print_timings(v);
+        }
+        set_style(STYLE_PLAIN);
+        print_trace(v);
+    }
 }
 
 static bool on_event(void *arg, const char *json)
 {
     struct printed_answer *a = arg;
     struct json_doc *doc = NULL;
+    struct json_value passages;
+    if (a->outcome->is_canceled != NULL && a->outcome->is_canceled(NULL)) {
+        return false;
+    }
     if (a->json) {
         printf("%s\n", json);
-        fflush(stdout);
     }
-    if (json_parse(slice_from_str(json), &doc, NULL) != SHOAL_OK) {
-        return true;
+    if (json_parse(slice_from_str(json), &doc, NULL) == SHOAL_OK) {
+        const struct json_value v = json_root(doc);
+        if (json_get(v, "passages", &passages) && json_len(passages) > 0) {
+            a->has_passages = true;
+        }
+        if (json_has_string(v, "type", "done") && a->outcome->answer == NULL) {
+            const struct slice text = cli_text(v, "answer", "");
+            a->outcome->answer = mem_strndup(text.data, text.len);
+        }
+        if (!a->json) {
+            print_event(a, v);
+        }
     }
-    struct json_value v = json_root(doc);
-    struct slice type = cli_text(v, "type", "");
-    if (!a->json && slice_is(type, "token")) {
-        cli_put(cli_text(v, "text", ""));
-        fflush(stdout);
-        a->in_line = true;
-    } else if (!a->json && slice_is(type, "citations")) {
-        end_line(a);
-        print_citations(v);
-    } else if (!a->json && slice_is(type, "done")) {
-        end_line(a);
-        print_verdict(v);
-        print_writer(v);
-        print_timings(v);
-        print_trace(v);
-    }
+    fflush(stdout);
     json_free(doc);
     return true;
+}
+
+int ask_print(const struct cli *cli, struct json_writer *request, struct ask_outcome *outcome)
+{
+    struct errbuf why = { 0 };
+    struct printed_answer a = {
+        .outcome = outcome,
+        .json = config_bool(cli->options, "json"),
+        .is_verbose = config_bool(cli->options, "verbose") || !terminal_is(stdout),
+    };
+    const enum shoal_err rc = ask_send(cli, request, on_event, &a, &why);
+    end_line(&a);
+    if (rc == SHOAL_OK && !a.has_passages) {
+        cli_hint_if_empty(cli);
+    }
+    return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
 }
 
 static int run_ask(struct cli *cli)
 {
     if (cli->words_len != 2) {
-        return cli_usage("ask NAME QUESTION");
+        return cli_usage("ask NAME QUESTION, or shoal ask FOLDER QUESTION");
     }
-    struct errbuf why = { 0 };
     struct json_writer w;
     struct buf body;
-    struct printed_answer a = { .json = config_bool(cli->options, "json") };
+    struct ask_outcome outcome = { .answer = NULL };
     json_begin_body(&w, &body, BODY_MAX);
     json_member_str(&w, "question", cli->words[1]);
-    const enum shoal_err rc = ask_send(cli, &w, on_event, &a, &why);
+    int code = cli_refresh(cli, NULL);
+    code = code == CLI_OK ? ask_print(cli, &w, &outcome) : code;
+    mem_free(outcome.answer);
     buf_release(&body);
-    end_line(&a);
-    return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
+    return code;
 }
 
 static const struct command_usage usages[] = {
-    { "ask NAME QUESTION", "answers from the documents, with citations" },
+    { "ask FOLDER QUESTION", "answers from a folder, such as ./notes, with citations" },
+    { "ask NAME QUESTION", "answers from the documents of a collection" },
 };
 
 const struct cli_command cli_ask_command = {
@@ -215,4 +290,5 @@ const struct cli_command cli_ask_command = {
     COMMAND_USAGES(usages),
     .name_at = 1,
     .takes_text = true,
+    .takes_folder = true,
 };

@@ -1,9 +1,10 @@
 #include "client/cli/cite.h"
 
+#include "client/cli/terminal.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #define ADDRESS_MAX 16500
 
@@ -35,20 +36,20 @@ static void find_place(struct json_value passage, struct cited_place *out)
     }
     (void)snprintf(out->address, ADDRESS_MAX, "%.*s%s", is_plain ? (int)source.len : 0, source.data,
                    is_plain ? behind : "");
-    out->is_link = is_plain && isatty(STDOUT_FILENO) == 1;
+    out->is_link = is_plain && terminal_has_escapes(stdout);
 }
 
 static void begin_link(const struct cited_place *p)
 {
     if (p->is_link) {
-        printf("\033]8;;%s\033\\", p->address);
+        printf("%s\033]8;;%s\033\\", terminal_style(stdout, STYLE_LINK), p->address);
     }
 }
 
 static void end_link(const struct cited_place *p)
 {
     if (p->is_link) {
-        printf("\033]8;;\033\\");
+        printf("\033]8;;\033\\%s", terminal_style(stdout, STYLE_PLAIN));
     }
 }
 

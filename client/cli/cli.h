@@ -11,8 +11,13 @@
 #include "base/json/json_body.h"
 #include "client/shoal.h"
 
+struct folder;
+struct folder_listener;
+
 struct cli {
-    struct shoal *db;
+    struct shoal *db;      /* of a folder: NULL until cli_refresh */
+    struct folder *folder; /* NULL: the command was given none */
+    uint32_t timeout_ms;
     const struct clock *clock;
     const struct config *options;
     const char *const *words; /* after the command's name */
@@ -43,6 +48,8 @@ struct cli_command {
     uint32_t timeout_ms; /* unless another is given; 0: the option's own default */
     size_t name_at;      /* which word is a collection's name; 0: none */
     bool takes_text;     /* behind the name; it needs no quotation marks */
+    bool takes_folder;   /* in the place of the name, which is its first word */
+    bool lasts;          /* Models are fetched while it runs, so its end waits for none. */
 };
 #define COMMAND_USAGES(array) .usages = (array), .usages_len = sizeof(array) / sizeof((array)[0])
 
@@ -58,6 +65,16 @@ void cli_finish_fetch(const struct cli *cli);
 bool cli_tenant_path(char out[CLI_PATH_MAX], const char *tenant, size_t len, const char *rest);
 int cli_refuse_tenant_name(void);
 
+/* If the command was given a folder, brings its index up to date and connects to it. `listener` may
+ * be NULL. Gives the exit code. */
+int cli_refresh(struct cli *cli, const struct folder_listener *listener);
+/* Fails unless the collection of the first word exists, and says so if it is empty. */
+int cli_check_collection(struct cli *cli);
+/* Says so if that collection is empty. Call it when nothing was found. */
+void cli_hint_if_empty(const struct cli *cli);
+
+/* Prints "shoal: <text>" to standard error. */
+void cli_note(const char *text);
 /* Prints "shoal: <why>" and gives CLI_FAILED. */
 int cli_fail(const char *why);
 /* Prints how the command is used and gives CLI_USAGE. */
@@ -71,6 +88,11 @@ int cli_call(struct cli *cli, const char *method, const char *path, const char *
 int cli_show(struct cli *cli, const char *path, int (*print)(struct json_value result));
 /* "/<prefix>/collections/<name><rest>" with the name percent-encoded; false when too long. */
 bool cli_path(char *out, size_t out_len, const char *prefix, const char *name, const char *rest);
+/* Percent-encodes a name; false when it is too long. */
+bool cli_escape(char *out, size_t out_len, const char *name);
+/* Reads a line of standard input, without its end. False: there is none. A line that is too long
+ * for `line` is read to its end, and sets line->failed. */
+bool cli_read_line(struct buf *line);
 /* The member as text, or `fallback`; borrowed from the document. */
 struct slice cli_text(struct json_value v, const char *key, const char *fallback);
 double cli_number(struct json_value v, const char *key);

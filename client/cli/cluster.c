@@ -2,6 +2,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/recover.h"
 #include "client/cli/table.h"
+#include "client/cli/terminal.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -70,7 +71,8 @@ static void put_node(struct cli_table *t, struct json_value v)
     const struct slice state = cli_text(v, "state", "?");
     table_put(t, SLICE_LIT("node"));
     table_put(t, cli_text(v, "name", "?"));
-    table_printf(t, "%.*s, %.0f shards", (int)state.len, state.data, cli_number(v, "shards"));
+    table_printf(t, "%.*s, %.0f shard%s", (int)state.len, state.data, cli_number(v, "shards"),
+                 terminal_plural(cli_number(v, "shards")));
     table_put_bytes(t, cli_number(v, "bytes"));
 }
 

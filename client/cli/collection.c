@@ -1,5 +1,6 @@
 /* shoal collection ... */
 #include "client/cli/cli.h"
+#include "client/cli/terminal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -83,8 +84,9 @@ static void print_pending(struct json_value result)
         const double segments = cli_number(shoal, "pending_segments");
         const double indexes = cli_number(shoal, "pending_indexes");
         if (rows + segments + indexes > 0) {
-            printf("to do: %.0f rows to seal, %.0f segments to merge, %.0f indexes to build anew\n",
-                   rows, segments, indexes);
+            printf("to do: %.0f row%s to seal, %.0f segment%s to merge, %.0f %s to build anew\n",
+                   rows, terminal_plural(rows), segments, terminal_plural(segments), indexes,
+                   *terminal_plural(indexes) == 's' ? "indexes" : "index");
         }
     }
     if (json_get(result, "optimizer_status", &optimizer) && json_kind(optimizer) == JSON_OBJECT) {
@@ -128,10 +130,12 @@ static int info(struct cli *cli, const char *name)
             code = cli_print_json(result, INFO_BYTES_MAX);
         } else {
             struct slice status = cli_text(result, "status", "?");
-            printf("%s: %.*s, %.0f points, %.0f indexed, %.0f segments\n", name, (int)status.len,
-                   status.data, cli_number(result, "points_count"),
-                   cli_number(result, "indexed_vectors_count"),
-                   cli_number(result, "segments_count"));
+            const double points = cli_number(result, "points_count");
+            const double segments = cli_number(result, "segments_count");
+            printf("%s: %.*s, %.0f point%s, %.0f indexed, %.0f segment%s\n", name, (int)status.len,
+                   status.data, points, terminal_plural(points),
+                   cli_number(result, "indexed_vectors_count"), segments,
+                   terminal_plural(segments));
             print_indexes(result);
             print_pending(result);
         }

@@ -6,6 +6,7 @@
  * written meanwhile may be in the file or not; a snapshot is what has one moment of a shard. */
 #include "client/cli/progress.h"
 #include "client/cli/sink.h"
+#include "client/cli/terminal.h"
 #include "client/cli/transfer.h"
 
 #include "base/disk.h"
@@ -158,9 +159,9 @@ static void show(struct export *e, bool last)
 {
     const uint64_t n = e->sink->written;
     const bool all = config_string(e->cli->options, "filter") == NULL;
-    progress_show(&e->progress, n, all ? e->spaces.points : 0, last,
-                  "%" PRIu64 " points, %.0f points/s", n,
-                  (double)n / progress_seconds(&e->progress));
+    progress_show(
+        &e->progress, n, all ? e->spaces.points : 0, last, "%" PRIu64 " point%s, %.0f points/s", n,
+        terminal_is(stderr) ? plural((double)n) : "s", (double)n / progress_seconds(&e->progress));
 }
 
 static int export_pages(struct export *e)

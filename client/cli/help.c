@@ -1,6 +1,7 @@
 #include "client/cli/help.h"
 
 #include "client/cli/cli.h"
+#include "client/cli/terminal.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -47,11 +48,31 @@ static void print_usage(FILE *to, const struct command_usage *u)
     fputc('\n', to);
 }
 
+void help_print_first_screen(FILE *to)
+{
+    static const struct command_usage examples[] = {
+        { "ask ./notes \"When does the harbour open?\"", "Ask a folder, and get a cited answer" },
+        { "chat ./notes", "Hold a conversation about it" },
+        { "ui ./notes", "Open it in the browser" },
+        { "mcp ./notes", "Let an assistant search it, as an MCP server" },
+        { "ingest handbook ./notes", "Store it in a collection of a running shoald" },
+    };
+    fputs("Usage: shoal [OPTIONS] COMMAND\n\n"
+          "Shoal answers questions from your documents, and cites them.\n",
+          to);
+    for (size_t i = 0; i < sizeof(examples) / sizeof(examples[0]); i++) {
+        fprintf(to, "\n%s:\n  %sshoal %s%s\n", examples[i].help, terminal_style(to, STYLE_BOLD),
+                examples[i].words, terminal_style(to, STYLE_PLAIN));
+    }
+    fputs("\n`shoal help` lists all commands, and `shoal help ask` explains one.\n", to);
+}
+
 void help_print_commands(FILE *to)
 {
     fputs("Usage: shoal [OPTIONS] COMMAND\n\n"
           "The command line of Shoal, a vector database that answers questions from documents. It\n"
-          "asks a running shoald, or opens a directory of data that none uses.\n\n"
+          "asks a running shoald, or opens a directory of data that none uses. A FOLDER has\n"
+          "a slash in it, as ./notes has, and needs neither; a NAME is a collection's.\n\n"
           "Commands:\n",
           to);
     for (size_t i = 0; usage_at(i) != NULL; i++) {
@@ -201,7 +222,8 @@ static void print_words(const struct config *c, const char *const *words, size_t
             continue;
         }
         last = word;
-        if (slice_is(word, "NAME") && !(words_len > 0 && strcmp(words[0], "model") == 0)) {
+        const bool is_name = slice_is(word, "NAME") || (slice_is(word, "[NAME]") && words_len == 1);
+        if (is_name && !(words_len > 0 && strcmp(words[0], "model") == 0)) {
             print_collections(c);
         } else if (is_literal(word)) { /* of several commands the first word has no help */
             const bool is_group = *rest >= 'a' && *rest <= 'z';

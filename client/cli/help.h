@@ -9,6 +9,8 @@
 
 #include <stdio.h>
 
+/* What `shoal` alone shows: the five things that most people want, with examples. */
+void help_print_first_screen(FILE *to);
 /* What the program does, and its commands: the part of --help above the options. */
 void help_print_commands(FILE *to);
 

@@ -6,6 +6,7 @@
 #include "client/cli/import.h"
 #include "base/scan.h"
 #include "client/cli/import_list.h"
+#include "client/cli/terminal.h"
 #include "client/cli/transfer.h"
 
 #include <errno.h>
@@ -15,9 +16,9 @@
 void import_show(struct import *in, bool last)
 {
     const uint64_t n = in->batch.stored;
-    progress_show(&in->progress, in->batch.last, in->total, last,
-                  "%" PRIu64 " points, %.0f points/s", n,
-                  (double)n / progress_seconds(&in->progress));
+    progress_show(
+        &in->progress, in->batch.last, in->total, last, "%" PRIu64 " point%s, %.0f points/s", n,
+        terminal_is(stderr) ? plural((double)n) : "s", (double)n / progress_seconds(&in->progress));
 }
 
 int import_fail(const struct errbuf *why, enum shoal_err rc)

@@ -6,6 +6,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/ingest_watch.h"
 #include "client/cli/progress.h"
+#include "client/cli/terminal.h"
 #include "client/ingest/collection_store.h"
 #include "extract/extract.h"
 #include "sync/address.h"
@@ -114,9 +115,11 @@ static int tell_sums(const struct said *said, const struct ingest_sums *sums)
     if (said->left_out > LIST_NAMED) {
         fprintf(stderr, "shoal: and %zu more files of other kinds\n", said->left_out - LIST_NAMED);
     }
-    printf("%" PRIu64 " documents stored in %" PRIu64 " chunks, %" PRIu64 " unchanged, %" PRIu64
-           " files of other kinds left out",
-           sums->stored, sums->chunks, sums->unchanged, sums->left_out);
+    printf("%" PRIu64 " document%s stored in %" PRIu64 " chunk%s, %" PRIu64 " unchanged, %" PRIu64
+           " file%s of other kinds left out",
+           sums->stored, terminal_plural((double)sums->stored), sums->chunks,
+           terminal_plural((double)sums->chunks), sums->unchanged, sums->left_out,
+           terminal_plural((double)sums->left_out));
     const struct {
         uint64_t n;
         const char *what;

@@ -3,7 +3,10 @@
 #include "base/mem.h"
 #include "base/typo.h"
 #include "client/cli/cli.h"
+#include "client/cli/folder.h"
 #include "client/cli/help.h"
+#include "client/cli/progress.h"
+#include "client/cli/terminal.h"
 #include "client/handle.h"
 #include "sync/shard_key.h"
 
@@ -13,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define ENV_PREFIX "SHOALC_"
@@ -48,13 +52,16 @@ static const struct config_option table[] = {
               "show "
               "all that anybody was told is written." },
     { FLAG("json"), .help = "Prints answers as JSON." },
+    { FLAG("verbose"), .help = "ask, chat: shows timings and confidence on a terminal, too." },
+    { FLAG("write"), .help = "mcp: also offers the tools that store and delete documents." },
     { FLAG("dry-run"), .help = "cluster: shows what would happen, and changes nothing." },
     { FLAG("yes"), .help = "cluster recover: does not ask first." },
     { OPTION("limit", CONFIG_U64, "N", "5"), .min = 1, .max = 1000,
-      .help = "search, ask, eval: how many results or passages." },
+      .help = "search, ask, chat, eval: how many results or passages." },
     { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
-      .help = "ask, eval: quick, auto or thorough; how much work an answer may take." },
-    { FLAG("trace"), .help = "ask, eval: shows the steps that an answer took; eval saves them." },
+      .help = "ask, chat, eval: quick, auto or thorough; how much work an answer may take." },
+    { FLAG("trace"),
+      .help = "ask, chat, eval: shows the steps that an answer took; eval saves them." },
     { OPTION("save", CONFIG_STRING, "FILE", NULL),
       .help = "eval: appends each response and its judgement to this file, as a line of JSON." },
     { OPTION("shards", CONFIG_U64, "N", "1"), .min = 1, .max = 256,
@@ -139,22 +146,38 @@ static const struct config_option table[] = {
 extern const struct cli_command cli_collection_command, cli_ingest_command, cli_documents_command,
     cli_export_command, cli_import_command, cli_search_command, cli_ask_command, cli_eval_command,
     cli_snapshot_command, cli_model_command, cli_status_command, cli_cluster_command,
-    cli_limits_command, cli_tenant_command, cli_key_command;
+    cli_limits_command, cli_tenant_command, cli_key_command, cli_chat_command, cli_ui_command,
+    cli_mcp_command;
 
 const struct cli_command *const cli_commands[] = {
-    &cli_collection_command, &cli_ingest_command, &cli_documents_command, &cli_export_command,
-    &cli_import_command,     &cli_search_command, &cli_ask_command,       &cli_eval_command,
-    &cli_snapshot_command,   &cli_model_command,  &cli_status_command,    &cli_cluster_command,
-    &cli_limits_command,     &cli_tenant_command, &cli_key_command,
+    &cli_ask_command,        &cli_chat_command,   &cli_ui_command,        &cli_mcp_command,
+    &cli_search_command,     &cli_ingest_command, &cli_documents_command, &cli_eval_command,
+    &cli_collection_command, &cli_export_command, &cli_import_command,    &cli_snapshot_command,
+    &cli_model_command,      &cli_status_command, &cli_cluster_command,   &cli_limits_command,
+    &cli_tenant_command,     &cli_key_command,
 };
 const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 
+/* On a terminal a line of progress may stand there, which has not ended. */
+static void tell(enum terminal_style style, const char *text)
+{
+    flockfile(stderr);
+    progress_erase();
+    fprintf(stderr, "%sshoal:%s ", terminal_style(stderr, style),
+            terminal_style(stderr, STYLE_PLAIN));
+    cli_put_error(slice_from_str(text));
+    fputc('\n', stderr);
+    funlockfile(stderr);
+}
+
+void cli_note(const char *text)
+{
+    tell(STYLE_DIM, text);
+}
+
 int cli_fail(const char *why)
 {
-    /* On a terminal a line of progress may stand there, which has not ended. */
-    fprintf(stderr, "%sshoal: ", isatty(STDERR_FILENO) == 1 ? "\r\033[K" : "");
-    cli_put_error(slice_from_str(why));
-    fputc('\n', stderr);
+    tell(STYLE_ERROR, why);
     return CLI_FAILED;
 }
 
@@ -193,6 +216,27 @@ bool cli_path(char *out, size_t out_len, const char *prefix, const char *name, c
     char path[HANDLE_PATH_MAX];
     return handle__path(path, name, rest, NULL) == SHOAL_OK &&
            (size_t)snprintf(out, out_len, "%s%s", prefix, path) < out_len;
+}
+
+bool cli_escape(char *out, size_t out_len, const char *name)
+{
+    char path[HANDLE_PATH_MAX];
+    return handle__path(path, name, "", NULL) == SHOAL_OK &&
+           (size_t)snprintf(out, out_len, "%s", strrchr(path, '/') + 1) < out_len;
+}
+
+bool cli_read_line(struct buf *line)
+{
+    int c = getchar();
+    const bool is_there = c != EOF;
+    buf_reset(line);
+    for (; c != EOF && c != '\n'; c = getchar()) {
+        (void)buf_append_char(line, (char)c);
+    }
+    if (line->len > 0 && line->data[line->len - 1] == '\r') {
+        line->len--;
+    }
+    return is_there;
 }
 
 int cli_show(struct cli *cli, const char *path, int (*print)(struct json_value result))
@@ -269,18 +313,28 @@ static int refuse_command(const char *name)
     return CLI_USAGE;
 }
 
-/* "ask notes When does it open" is the same as with quotation marks. */
-static enum shoal_err join_text(struct cli *cli, struct buf *text, const char *joined[2])
+/* "ask notes When does it open" is the same as with quotation marks. A folder's path gives way to
+ * the name of its collection. */
+static int run_with_words(struct cli *cli, const struct cli_command *command)
 {
-    for (size_t i = 1; i < cli->words_len; i++) {
-        (void)buf_append_str(text, i > 1 ? " " : "");
-        (void)buf_append_str(text, cli->words[i]);
+    struct cli own = *cli;
+    const char *words[2] = { cli->folder != NULL ? FOLDER_COLLECTION : NULL, NULL };
+    struct buf text;
+    buf_init(&text, TEXT_BYTES_MAX);
+    for (size_t i = 1; command->takes_text && i < cli->words_len; i++) {
+        (void)buf_append_str(&text, i > 1 ? " " : "");
+        (void)buf_append_str(&text, cli->words[i]);
     }
-    joined[0] = cli->words[0];
-    joined[1] = buf_cstr(text);
-    cli->words = joined;
-    cli->words_len = 2;
-    return text->failed;
+    if (cli->folder != NULL || (command->takes_text && cli->words_len > 2)) {
+        words[0] = words[0] != NULL ? words[0] : cli->words[0];
+        words[1] = buf_cstr(&text);
+        own.words = words;
+        own.words_len = cli->words_len < 2 ? cli->words_len : 2;
+    }
+    const int code = text.failed == SHOAL_OK ? command->run(&own) : cli_fail(err_text(text.failed));
+    cli->db = own.db;
+    buf_release(&text);
+    return code;
 }
 
 /* What reads would find an empty database in any directory whose name is mistyped. */
@@ -318,12 +372,65 @@ const char *cli_api_key(const struct config *options)
     return key != NULL || strncmp(url, "http", 4) != 0 ? key : config_string(options, "api-key");
 }
 
+static int run_on_folder(struct cli *cli, const struct cli_command *command)
+{
+    struct errbuf why = { 0 };
+    const enum shoal_err rc = folder_new(cli->words[0], cli->options, cli->clock, &cli->folder,
+                                         &why);
+    if (rc != SHOAL_OK) {
+        return cli_fail(err_why(&why, rc));
+    }
+    const int code = run_with_words(cli, command);
+    if (cli->db != NULL && !command->lasts) {
+        cli_finish_fetch(cli);
+    }
+    (void)fflush(stdout);
+    shoal_close(cli->db);
+    folder_free(cli->folder);
+    return code;
+}
+
+static int run_on_url(struct cli *cli, const struct cli_command *command)
+{
+    const char *url = config_string(cli->options, "url");
+    const struct shoal_options settings = { .timeout_ms = cli->timeout_ms,
+                                            .api_key = cli_api_key(cli->options) };
+    char why[SHOAL_WHY_MAX];
+    if (!begins_database(cli, command) && !has_database(url)) {
+        (void)snprintf(
+            why, sizeof(why),
+            "%s: no database is there; `collection create`, `ingest` and `import` make one", url);
+        return cli_fail(why);
+    }
+    if (shoal_open(url, &settings, &cli->db, why) != SHOAL_E_OK) {
+        return cli_fail(why);
+    }
+    shoal_read_latest(cli->db, cli->latest);
+    const int code = run_with_words(cli, command);
+    if (strncmp(url, "file://", strlen("file://")) == 0 && !command->lasts) {
+        cli_finish_fetch(cli);
+    }
+    shoal_close(cli->db);
+    return code;
+}
+
+static void hint_at_folder(const char *name)
+{
+    struct stat st;
+    char hint[2 * CLI_PATH_MAX];
+    if (stat(name, &st) == 0) {
+        (void)snprintf(hint, sizeof(hint), "%s was taken as a collection; for the %s write ./%s",
+                       name, S_ISDIR(st.st_mode) ? "folder" : "file", name);
+        cli_note(hint);
+    }
+}
+
 static int run_command(const struct config *options)
 {
     const char *const *words = NULL;
     size_t n = config_args(options, &words);
     if (n == 0) {
-        help_print_commands(stderr);
+        help_print_first_screen(stderr);
         return CLI_USAGE;
     }
     const struct cli_command *command = find_command(words[0]);
@@ -334,15 +441,14 @@ static int run_command(const struct config *options)
         fputs("shoal: the collection's name is empty\n", stderr);
         return CLI_USAGE;
     }
-    const char *url = config_string(options, "url");
-    struct shoal_options settings = { .timeout_ms = (uint32_t)config_u64(options, "timeout"),
-                                      .api_key = cli_api_key(options) };
+    struct cli cli = { .clock = clock_real(),
+                       .options = options,
+                       .timeout_ms = (uint32_t)config_u64(options, "timeout"),
+                       .words = words + 1,
+                       .words_len = n - 1 };
     if (command->timeout_ms != 0 && !config_is_set(options, "timeout")) {
-        settings.timeout_ms = command->timeout_ms;
+        cli.timeout_ms = command->timeout_ms;
     }
-    struct cli cli = {
-        .clock = clock_real(), .options = options, .words = words + 1, .words_len = n - 1
-    };
     if (command == &cli_model_command) { /* files, and no server */
         return command->run(&cli);
     }
@@ -353,29 +459,14 @@ static int run_command(const struct config *options)
         (config_bool(options, "local-only") || config_is_set(options, "embedder"))) {
         return cli_fail("give --local-only and --embedder to `shoal collection create` first");
     }
-    char why[SHOAL_WHY_MAX];
-    if (!begins_database(&cli, command) && !has_database(url)) {
-        (void)snprintf(
-            why, sizeof(why),
-            "%s: no database is there; `collection create`, `ingest` and `import` make one", url);
-        return cli_fail(why);
+    const bool may_be_folder = command->takes_folder && n > 1;
+    if (may_be_folder && folder_is_path(words[1])) {
+        return run_on_folder(&cli, command);
     }
-    if (shoal_open(url, &settings, &cli.db, why) != SHOAL_E_OK) {
-        return cli_fail(why);
+    const int code = run_on_url(&cli, command);
+    if (code == CLI_FAILED && may_be_folder) {
+        hint_at_folder(words[1]);
     }
-    shoal_read_latest(cli.db, cli.latest);
-    const char *joined[2];
-    struct buf text;
-    buf_init(&text, TEXT_BYTES_MAX);
-    const enum shoal_err rc = command->takes_text && cli.words_len > 2
-                                  ? join_text(&cli, &text, joined)
-                                  : SHOAL_OK;
-    const int code = rc == SHOAL_OK ? command->run(&cli) : cli_fail(err_text(rc));
-    buf_release(&text);
-    if (strncmp(url, "file://", strlen("file://")) == 0) {
-        cli_finish_fetch(&cli);
-    }
-    shoal_close(cli.db);
     return code;
 }
 

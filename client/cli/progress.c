@@ -1,9 +1,10 @@
 #include "client/cli/progress.h"
 
+#include "client/cli/terminal.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #define BAR 30
 #define TTY_EVERY_NS 100000000u
@@ -14,7 +15,7 @@
 void progress_begin(struct progress *p, const struct clock *clock)
 {
     const uint64_t now = clock_mono_ns(clock);
-    const bool tty = isatty(STDERR_FILENO) == 1;
+    const bool tty = terminal_has_escapes(stderr);
     *p = (struct progress){ .clock = clock,
                             .begun_ns = now,
                             .shown_ns = now,
@@ -51,4 +52,9 @@ void progress_show(struct progress *p, uint64_t done, uint64_t total, bool last,
     vfprintf(stderr, fmt, args);
     va_end(args);
     fputs(p->tty && !last ? "\033[K" : p->tty ? "\033[K\n" : "\n", stderr);
+}
+
+void progress_erase(void)
+{
+    fputs(terminal_has_escapes(stderr) ? "\r\033[K" : "", stderr);
 }

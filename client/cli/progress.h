@@ -22,5 +22,7 @@ double progress_seconds(const struct progress *p);
 /* A bar and the text, when it is time for them or it is the last. total 0: unknown, no bar. */
 void progress_show(struct progress *p, uint64_t done, uint64_t total, bool last, const char *fmt,
                    ...) SHOAL_PRINTF(5, 6);
+/* Takes a line that has not ended off a terminal. */
+void progress_erase(void);
 
 #endif

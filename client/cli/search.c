@@ -139,6 +139,7 @@ static int print_answer(struct cli *cli, struct json_value result)
     }
     if (json_len(list) == 0) {
         printf("Nothing found.\n");
+        cli_hint_if_empty(cli);
         return CLI_OK;
     }
     return has_passages ? print_passages(list) : print_points(list);
@@ -177,6 +178,9 @@ static int run_search(struct cli *cli)
     if (!make_path(cli, by_vector, path)) {
         return cli_fail("the collection's name is too long");
     }
+    if (cli_refresh(cli, NULL) != CLI_OK) {
+        return CLI_FAILED;
+    }
     struct buf body;
     struct json_writer w;
     buf_init(&body, BODY_MAX);
@@ -206,7 +210,8 @@ static int run_search(struct cli *cli)
 }
 
 static const struct command_usage usages[] = {
-    { "search NAME TEXT", "finds the passages nearest in meaning" },
+    { "search FOLDER TEXT", "finds the passages of a folder that fit best" },
+    { "search NAME TEXT", "finds those of a collection" },
     { "search NAME --vector JSON", "finds the points nearest to a vector" },
 };
 
@@ -216,4 +221,5 @@ const struct cli_command cli_search_command = {
     COMMAND_USAGES(usages),
     .name_at = 1,
     .takes_text = true,
+    .takes_folder = true,
 };

@@ -1,6 +1,7 @@
 /* shoal status: the server, its nodes, its models and its collections. */
 #include "client/cli/cli.h"
 #include "client/cli/table.h"
+#include "client/cli/terminal.h"
 
 #include <stdio.h>
 
@@ -28,7 +29,8 @@ static void put_node(struct cli_table *t, struct json_value v)
     begin_row(t, "node", v);
     const struct slice state = cli_text(v, "state", "up"); /* a server of before tells none */
     const struct slice url = cli_text(v, "url", "");
-    table_printf(t, "%.0f shards", cli_number(v, "shards"));
+    table_printf(t, "%.0f shard%s", cli_number(v, "shards"),
+                 terminal_plural(cli_number(v, "shards")));
     struct buf text;
     buf_init(&text, STATUS_BYTES_MAX);
     if (!slice_is(state, "up")) {
@@ -45,10 +47,12 @@ static void put_collection(struct cli_table *t, struct json_value v)
     const struct slice trouble = cli_text(v, "trouble", "");
     struct buf text;
     begin_row(t, "collection", v);
-    table_printf(t, "%.0f points", cli_number(v, "points"));
+    table_printf(t, "%.0f point%s", cli_number(v, "points"),
+                 terminal_plural(cli_number(v, "points")));
     buf_init(&text, STATUS_BYTES_MAX);
-    (void)buf_printf(&text, "%.*s %.0f of %.0f shards", (int)status.len, status.data,
-                     cli_number(v, "shards_answered"), cli_number(v, "shards_asked"));
+    (void)buf_printf(&text, "%.*s %.0f of %.0f shard%s", (int)status.len, status.data,
+                     cli_number(v, "shards_answered"), cli_number(v, "shards_asked"),
+                     terminal_plural(cli_number(v, "shards_asked")));
     if (cli_number(v, "shards_short_of_copies") > 0) {
         (void)buf_printf(&text, ", %.0f short of copies", cli_number(v, "shards_short_of_copies"));
     }
@@ -74,7 +78,8 @@ static void put_model(struct cli_table *t, struct json_value v)
     if (provider.len > 0 && cli_number(v, "context") == 0) {
         table_put(t, SLICE_LIT("? tokens"));
     } else {
-        table_printf(t, "%.0f tokens", cli_number(v, "context"));
+        table_printf(t, "%.0f token%s", cli_number(v, "context"),
+                     terminal_plural(cli_number(v, "context")));
     }
     const struct slice kind = cli_text(v, "kind", "?");
     const struct slice fetch = cli_text(v, "fetch", "");

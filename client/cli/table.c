@@ -1,6 +1,7 @@
 #include "client/cli/table.h"
 
 #include "client/cli/cli.h"
+#include "client/cli/terminal.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -145,7 +146,8 @@ static size_t widest(const struct cli_table *t, const size_t *widths)
     size_t found = t->columns_len;
     size_t most = 0;
     for (size_t i = 0; i < t->columns_len; i++) {
-        const size_t counts = i + 1 == t->columns_len ? widths[i] / 2 : widths[i];
+        const bool is_read = i + 1 == t->columns_len || t->columns[i].cut == TABLE_CUT_BEGINNING;
+        const size_t counts = is_read ? widths[i] / 2 : widths[i];
         if (t->columns[i].cut != TABLE_WHOLE && widths[i] > NARROWEST && counts > most) {
             most = counts;
             found = i;
@@ -207,16 +209,19 @@ static size_t print_cut(struct slice text, size_t width, size_t room, enum table
 }
 
 static void print_cell(const struct cli_table *t, size_t column, const struct cli_cell *cell,
-                       size_t room, bool is_terminal)
+                       size_t room, bool has_links)
 {
-    const bool is_link = is_terminal && cell->address_len > 0;
+    const bool is_link = has_links && cell->address_len > 0;
     if (is_link) {
         const struct slice address = buf_part(&t->texts, cell->at + cell->len, cell->address_len);
-        printf("\033]8;;%.*s\033\\", (int)address.len, address.data);
+        printf("%s\033]8;;%.*s\033\\", terminal_style(stdout, STYLE_LINK), (int)address.len,
+               address.data);
     }
     const size_t shown = print_cut(buf_part(&t->texts, cell->at, cell->len), cell->width, room,
                                    t->columns[column].cut);
-    printf("%s", is_link ? "\033]8;;\033\\" : "");
+    if (is_link) {
+        printf("\033]8;;\033\\%s", terminal_style(stdout, STYLE_PLAIN));
+    }
     if (column + 1 == t->columns_len) {
         putchar('\n');
     } else {
@@ -235,6 +240,7 @@ int table_print(struct cli_table *t)
     const enum shoal_err rc = t->texts.failed != SHOAL_OK ? t->texts.failed : t->cells.failed;
     const size_t cells_len = t->cells.len / sizeof(struct cli_cell);
     const size_t room = terminal_width();
+    const bool has_links = terminal_has_escapes(stdout);
     size_t widths[COLUMNS_MAX] = { 0 };
     if (rc != SHOAL_OK) {
         goto done;
@@ -249,7 +255,7 @@ int table_print(struct cli_table *t)
     for (size_t i = 0; i < cells_len; i++) {
         const struct cli_cell cell = cell_at(t, i);
         const size_t column = i % t->columns_len;
-        print_cell(t, column, &cell, widths[column], room != SIZE_MAX);
+        print_cell(t, column, &cell, widths[column], has_links);
     }
 done:
     table_release(t);

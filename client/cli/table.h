@@ -1,8 +1,8 @@
 /* Table: rows of texts in columns.
  *
  * On a terminal a table is as wide as that: a text without room is cut, and "..." tells so. The
- * column that is widest gives way first; the last one, which has the text that people read, is held
- * to be half as wide as it is. Elsewhere every text is whole.
+ * column that is widest gives way first; one with paths, and the last one, which has the text that
+ * people read, are held to be half as wide as they are. Elsewhere every text is whole.
  *
  * Threads: one. */
 #ifndef SHOAL_CLIENT_CLI_TABLE_H

@@ -202,6 +202,7 @@ static int run_server(const struct program *program)
     const uint64_t start_ms = clock_mono_ms(clock);
     supervisor_find();
     enum shoal_err rc = signals_take(&why);
+    rc = rc == SHOAL_OK ? supervisor_follow_users(&why) : rc;
     if (rc != SHOAL_OK) {
         goto unopened;
     }

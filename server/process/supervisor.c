@@ -1,8 +1,11 @@
 #include "server/process/supervisor.h"
 
 #include "base/log.h"
+#include "base/thread.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +14,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-static char path[256]; /* immutable after supervisor_find */
+/* Both are immutable after supervisor_find. */
+static char path[256];
+static int users_fd = -1;
 
 static int send_to(const struct sockaddr_un *to, socklen_t to_len, const char *state)
 {
@@ -33,6 +38,33 @@ void supervisor_find(void)
         (void)snprintf(path, sizeof(path), "%s", found);
         (void)unsetenv("NOTIFY_SOCKET");
     }
+    found = getenv("SHOAL_USERS_LOCK_FD");
+    if (found != NULL) {
+        const int fd = (int)strtol(found, NULL, 10);
+        users_fd = fcntl(fd, F_SETFD, FD_CLOEXEC) == 0 ? fd : -1;
+        (void)unsetenv("SHOAL_USERS_LOCK_FD");
+    }
+}
+
+static void await_last_user(void *arg)
+{
+    struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = 1 };
+    (void)arg;
+    while (fcntl(users_fd, F_OFD_SETLKW, &lock) != 0 && errno == EINTR) {
+    }
+    (void)kill(getpid(), SIGTERM);
+}
+
+enum shoal_err supervisor_follow_users(struct errbuf *why)
+{
+    struct thread thread = { .started = false };
+    const enum shoal_err rc = users_fd < 0
+                                  ? SHOAL_OK
+                                  : thread_start(&thread, "users", await_last_user, NULL, why);
+    if (thread.started) { /* It may wait for longer than the process lives. */
+        (void)pthread_detach(thread.t);
+    }
+    return rc;
 }
 
 void supervisor_tell(const char *state)

@@ -6,11 +6,13 @@ import importlib
 import json
 import os
 import pathlib
+import subprocess
 import sys
 
 import pytest
 from grpc_calls import Grpc, pb
-from shoald import SLOWDOWN, Shoald, until
+from mcp_messages import message, post
+from shoald import BIN, SLOWDOWN, Shoald, scaled, until
 
 pytestmark = pytest.mark.skipif(SLOWDOWN > 1, reason="Python would need the sanitizer, too")
 
@@ -221,3 +223,53 @@ def test_keys_limits_and_log_lines(connect, front, server, tmp_path):
         ("operator", "PUT", points, 200), (who, "PUT", points, 200), refused[0],
         (who, "POST", f"{points}/search", 200), *refused[1:]]
     assert db.counted() == {("PUT", 200): 2, ("POST", 200): 1, ("POST", 429): 1}
+
+
+def over_mcp(front, server, key, tool, **arguments):
+    """Returns a tool's result, or the word of its refusal."""
+    body = message("tools/call", name=tool, arguments=arguments)
+    if front == "mcp http":
+        status, reply = post(server, body, "/mcp?write=true", {"Authorization": f"Bearer {key}"})
+        if status == 401:
+            return "no key"
+    else:
+        command = [BIN / "shoal", "--url", server.nng.replace("tcp", "shoal"), "--key", key]
+        done = subprocess.run([*command, "mcp", "--write"], input=json.dumps(body), text=True,
+                              capture_output=True, check=True, timeout=scaled(60))
+        reply = json.loads(done.stdout)
+        if "key" in done.stderr:
+            return "no key"
+    result = reply["result"]
+    return result.get("structuredContent") or result["content"][0]["text"].split(":")[0]
+
+
+# MCP has tools for documents and none for points.
+@pytest.mark.parametrize("front", ["mcp http", "mcp stdio"])
+def test_a_tool_has_the_keys_limits_and_log_lines_of_its_operation(front, server, tmp_path):
+    def operate(method, path, body=None):
+        return server.ok(method, path, body, headers={"api-key": OPERATOR})
+
+    def delete(key, name="notes"):
+        return over_mcp(front, server, key, "delete_documents", collection=name, documents=["a"])
+
+    def lines(name):
+        found = map(json.loads, (tmp_path / name).read_text().split("\n")[:-1])
+        return [(line["who"], line["path"], line["status"]) for line in found
+                if "/documents" in line["path"] or line["status"] == 401]
+
+    operate("PUT", "/collections/notes", SETTINGS)
+    operate("PUT", "/v1/tenants/ada", {"limits": "all=requests:2/h"})
+    key = operate("POST", "/v1/tenants/ada/keys", {"access": "write", "collections": ["notes"]})
+    ada = key["key"]
+    assert [delete(ada), delete(ada, "other"), delete(ada), delete(ada), delete(READER),
+            delete("guessed")] == [{"deleted": 0}, "denied", {"deleted": 0}, "rate_limited",
+                                   "denied", "no key"]
+    who, path = f"ada/{key['id']}", "/v1/collections/notes/documents/delete"
+    refused = [(who, path.replace("notes", "other"), 403), (who, path, 429), ("reader", path, 403),
+               ("unknown", "/mcp", 401)]
+    until(lambda: len(lines("requests")) == 6 and len(lines("audit")) == 4)
+    assert lines("audit") == refused
+    assert lines("requests") == [(who, path, 200), refused[0], (who, path, 200), *refused[1:]]
+    counted = operate("GET", "/telemetry?details_level=3")["requests"]["rest"]["responses"]
+    (deletions,) = [statuses for route, statuses in counted.items() if route.endswith("/delete")]
+    assert {status: n["count"] for status, n in deletions.items()} == {"200": 2, "429": 1}

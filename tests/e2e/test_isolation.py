@@ -19,8 +19,9 @@ from typing import Any
 import grpc_calls
 import pytest
 from every_route import COLLECTION, FIELDS, POINTS, REQUESTS, requests_of
+from mcp_messages import call_tool, message, post
 from mutate import mutated, unchanged
-from shoald import Shoald, processes, scaled
+from shoald import ALL_ROLES, Shoald, processes, scaled, until
 
 from wire import KINDS, Requester, frame
 
@@ -268,3 +269,48 @@ def test_what_would_take_or_give_a_point_is_refused(tenants: Tenants) -> None:
                              headers={"api-key": tenants.ada})
     assert kept["payload"] == {"tenant": "ada"}
     assert tenants.state() == tenants.before
+
+
+def test_no_tool_of_mcp_shows_or_changes_what_is_anothers(tmp_path: pathlib.Path) -> None:
+    with Shoald(tmp_path / "data", roles=ALL_ROLES, kinds=["embedder"],
+                args=["--api-key", OPERATOR["api-key"]]) as server:
+        until(lambda: server.ok("GET", "/v1/status", headers=OPERATOR)["models"], [server])
+        keys = {}
+        for name in ("victim", "bobs"):
+            server.ok("PUT", f"/v1/collections/{name}", {}, headers=OPERATOR)
+        for tenant, names in (("ada", ["victim"]), ("bob", ["victim", "bobs"])):
+            server.ok("PUT", f"/v1/tenants/{tenant}", headers=OPERATOR)
+            keys[tenant] = server.ok("POST", f"/v1/tenants/{tenant}/keys", {"collections": names},
+                                     headers=OPERATOR)["key"]
+
+        def use(tenant: str, tool: str, **arguments: object) -> Any:
+            return call_tool(server, tool, arguments, "/mcp?write=true", {"api-key": keys[tenant]})
+
+        def of_bob() -> list[Any]:
+            return [use("bob", "get_document", collection=name, document="code")["content"]
+                    for name in ("victim", "bobs")]
+
+        for name in ("victim", "bobs"):
+            use("bob", "put_documents", collection=name,
+                documents=[{"id": id, "title": CANARY, "text": f"The code of the gate is {CANARY}."}
+                           for id in ("code", CANARY)])
+        before = of_bob()
+        assert all(CANARY in str(one) for one in before)
+        bobs = {"should": [{"key": "tenant", "match": {"value": "bob"}}]}
+        calls = [("list_documents", {}), ("list_documents", {"filter": bobs}),
+                 ("get_document", {"document": "code"}), ("search", {"text": "code of the gate"}),
+                 ("search", {"text": "gate", "filter": bobs}),
+                 ("ask", {"question": "What is the code of the gate?"}),
+                 ("delete_documents", {"documents": ["code"]}),
+                 ("put_documents", {"documents": [{"id": "code", "text": "The gate is open."}]})]
+        offered = post(server, message("tools/list"), "/mcp?write=true", OPERATOR)[1]["result"]
+        assert {t["name"] for t in offered["tools"]} == {"list_collections", *dict(calls)}
+        for name in ("victim", "bobs"):
+            for tool, arguments in calls:
+                result = use("ada", tool, collection=name, **arguments)
+                assert CANARY not in str(result), (name, tool)
+                assert result["isError"] == (name == "bobs" or tool == "get_document"), result
+        assert use("ada", "list_collections")["structuredContent"] == {
+            "collections": [{"name": "victim"}]}
+        assert "is open" in str(use("ada", "search", collection="victim", text="gate"))
+        assert of_bob() == before

@@ -16,6 +16,8 @@ def test_the_wheel_stands_alone(tmp_path):
     assert int(re.search(r"manylinux_2_(\d+)", wheel.name)[1]) <= 35  # as Ubuntu 22.04 has
     home = Home(tmp_path, "--no-index", wheel)
     assert "harbour.txt" in home.run(home.python, "-c", SEARCH)
+    command = home.python.parent / "shoal"
+    assert "notes/harbour.txt" in home.run(command, "ask", "./notes", "When does the harbour open?")
 
     programs = [file for folder in ("bin", "lib", "libexec/shoal")
                 for file in (home.packages / "shoal/native" / folder).iterdir()]

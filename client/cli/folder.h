@@ -1,0 +1,54 @@
+/* Folder: a folder or a file that a command is given in the place of a collection. Its index lies
+ * in the user's data directory, and is served by a server of its own (folder_server.h).
+ *
+ * Threads: folder_connect from any; all else from one at a time. */
+#ifndef SHOAL_CLIENT_CLI_FOLDER_H
+#define SHOAL_CLIENT_CLI_FOLDER_H
+
+#include "base/config.h"
+#include "client/cli/folder_server.h"
+#include "client/shoal.h"
+
+/* The one collection of a folder's server. */
+#define FOLDER_COLLECTION "documents"
+
+struct folder;
+
+/* Returns whether the word is a path. A collection's name never is one. */
+bool folder_is_path(const char *word);
+/* Gives the path of `name` in ~/.local/share/shoal, or where XDG_DATA_HOME says. */
+SHOAL_MUST_CHECK enum shoal_err folder_data_path(const char *name, char out[DISK_PATH_MAX],
+                                                 struct errbuf *why);
+
+/* Starts nothing and stores nothing. It makes the folder's parent the working directory, so that
+ * documents have the same ids from wherever they are asked. The arguments outlive the folder. */
+SHOAL_MUST_CHECK enum shoal_err folder_new(const char *path, const struct config *options,
+                                           const struct clock *clock, struct folder **out,
+                                           struct errbuf *why);
+/* Close its handles first. NULL is fine. */
+void folder_free(struct folder *f);
+/* Returns the directory of the index. */
+const char *folder_index_dir(const struct folder *f);
+
+/* Gives a new handle of the folder's server, which is started if none runs. `address` may be NULL.
+ */
+SHOAL_MUST_CHECK enum shoal_err folder_connect(struct folder *f, uint32_t timeout_ms,
+                                               struct shoal **out, struct folder_address *address,
+                                               struct errbuf *why);
+
+/* Each member may be NULL. They are called from any thread, one call at a time. */
+struct folder_listener {
+    bool (*is_canceled)(void *arg);
+    void (*on_folder)(void *arg, const char *path); /* before each folder is read */
+    void (*on_stored)(void *arg);                   /* once, when a long pass has stored some */
+    void *arg;
+};
+
+/* Brings the index up to date: stores the files that are new or changed, and removes those that are
+ * gone. What it does goes to standard error, and it is silent if nothing has changed. A file that
+ * cannot be read is no failure. SHOAL_ENOTFOUND: no file has ever been stored. SHOAL_ECANCELED. */
+SHOAL_MUST_CHECK enum shoal_err folder_sync(struct folder *f,
+                                            const struct folder_listener *listener,
+                                            struct errbuf *why);
+
+#endif

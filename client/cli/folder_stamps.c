@@ -1,0 +1,85 @@
+/* After the head, each line has a file's time, its size and its address, in the order of the
+ * addresses. An address has no blanks. */
+#include "client/cli/folder_stamps.h"
+
+#include "base/mem.h"
+#include "extract/extract.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define STAMPS_BYTES_MAX (1U << 30)
+#define NS_PER_DAY (UINT64_C(86400) * 1000000000)
+
+enum shoal_err folder_stamps_init(struct folder_stamps *s, const char *dir, const char *ocr,
+                                  const struct clock *clock)
+{
+    struct stat program;
+    const int64_t built_ns = stat("/proc/self/exe", &program) == 0 ? files_changed_ns(&program) : 0;
+    (void)snprintf(s->head, sizeof(s->head), "day %" PRIu64 ", program %" PRId64 ", OCR %.150s\n",
+                   clock_wall_ns(clock) / NS_PER_DAY, built_ns, extract_ocr(ocr));
+    return disk_join(s->path, sizeof(s->path), dir, "stamps");
+}
+
+static void read_lines(const char *text, struct ingest_files *before)
+{
+    size_t lines = 0;
+    for (const char *at = text; *at != '\0'; at++) {
+        lines += *at == '\n';
+    }
+    before->list = mem_calloc(lines + 1, sizeof(*before->list));
+    before->cap = before->list == NULL ? 0 : lines;
+    while (before->len < before->cap) {
+        struct ingest_file *file = &before->list[before->len];
+        char *at = NULL;
+        file->changed_ns = strtoll(text, &at, 10);
+        file->bytes = strtoull(at, &at, 10);
+        const char *end = strchr(at, '\n');
+        if (*at != ' ' || end == NULL) {
+            return;
+        }
+        file->address = mem_strndup(at + 1, (size_t)(end - at - 1));
+        if (file->address == NULL) {
+            return;
+        }
+        file->is_settled = true;
+        before->len++;
+        text = end + 1;
+    }
+}
+
+void folder_stamps_load(const struct folder_stamps *s, struct ingest_files *before)
+{
+    const struct disk *disk = disk_real();
+    struct buf file;
+    buf_init(&file, STAMPS_BYTES_MAX);
+    const char *text = disk->read_whole(disk->arg, s->path, &file, NULL) == SHOAL_OK
+                           ? buf_cstr(&file)
+                           : NULL;
+    if (text != NULL && strncmp(text, s->head, strlen(s->head)) == 0) {
+        read_lines(text + strlen(s->head), before);
+    }
+    buf_release(&file);
+}
+
+enum shoal_err folder_stamps_save(const struct folder_stamps *s, const struct ingest_files *files,
+                                  struct errbuf *why)
+{
+    const struct disk *disk = disk_real();
+    struct buf text;
+    buf_init(&text, STAMPS_BYTES_MAX);
+    (void)buf_append_str(&text, s->head);
+    for (size_t i = 0; i < files->len; i++) {
+        const struct ingest_file *f = &files->list[i];
+        if (f->is_settled) {
+            (void)buf_printf(&text, "%" PRId64 " %" PRIu64 " %s\n", f->changed_ns, f->bytes,
+                             f->address);
+        }
+    }
+    const enum shoal_err rc = text.failed != SHOAL_OK
+                                  ? text.failed
+                                  : disk->write_whole(disk->arg, s->path, text.data, text.len, why);
+    buf_release(&text);
+    return rc;
+}
