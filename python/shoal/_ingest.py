@@ -24,6 +24,10 @@ CUT = "the embedder has cut "
 WARNING = "warning: "
 #: A note about what patterns have left out of the folders begins with this (sync/selection.c).
 IGNORED = "left out "
+#: The refusal to sync an empty folder ends with this (sync/ingest.c).
+UNFORCED = "sync with --force"
+#: A note begins with this if the collection does not take originals (sync/send.c).
+NOT_KEPT = "no originals are kept"
 KEEP_ORIGINALS, FORCE = 1, 2  # enum shoal_ingest_flag
 
 
@@ -71,7 +75,10 @@ def ingest(
     try:
         with _bar(progress) as bar, _download.Progress() as download:
             for event in events:
-                if event.kind == FAILED:
+                if event.kind == FAILED and event.text.endswith(UNFORCED):
+                    problems[event.path] = event.text.replace("--force", "force=True")
+                    warnings.warn(f"{event.path}: {problems[event.path]}", stacklevel=3)
+                elif event.kind == FAILED:
                     problems[event.path] = event.text
                 elif event.text.startswith(WARNING):
                     text = event.text[len(WARNING) :]
@@ -79,6 +86,8 @@ def ingest(
                     warnings.warn(f"{event.path}: {text}", stacklevel=3)
                 elif event.text.startswith(CUT):
                     warnings.warn(f"{event.path}: {event.text}", stacklevel=3)
+                elif event.text.startswith(NOT_KEPT):
+                    warnings.warn(event.text, stacklevel=3)
                 elif not event.path and event.text.startswith(IGNORED):
                     ignored.append(event.text.replace("; --include ", "; include=")
                                    .replace(", --include ", ", include="))

@@ -257,6 +257,25 @@ def test_patterns_choose_the_files_of_a_folder(shoal, tmp_path):
     assert made.ignored[0] == f"left out by --exclude: {folder}/b c.md"
 
 
+def test_originals_are_kept_and_an_empty_folder_is_synced_on_demand(shoal, tmp_path):
+    folder = tmp_path / "disk"
+    folder.mkdir()
+    (folder / "a.md").write_text("Short.")
+    with shoal.open("kept") as db:
+        db.ingest(folder, keep_originals=True)
+        (listed,) = db.call("GET", "/v1/collections/documents/documents")["documents"]
+        assert listed["file"]["size"] == 6
+        db.call("PATCH", "/collections/documents", {"keep_originals": False})
+        (folder / "a.md").write_text("Shorter.")
+        with pytest.warns(UserWarning, match="keep_originals is false"):
+            db.ingest(folder, keep_originals=True)
+        (folder / "a.md").unlink()
+        with pytest.warns(UserWarning, match="it is empty.*force=True"):
+            made = db.ingest(folder, sync=True)
+        assert made.removed == 0 and str(folder) in made.problems
+        assert db.ingest(folder, sync=True, force=True).removed == 1
+
+
 # --- the first download ---
 
 

@@ -208,6 +208,11 @@ static void test_boxes(void **state)
     check_boxes(&d, "One.\n\nTwo.", "1 100 100 950 300,2 100 100 900 150,");
     check_boxes(&d, "Four", "2 100 5100 900 5200,");
     check_boxes(&d, "Five.\n\nSix.", "");
+    struct page_box spans[DOCUMENT_SPANS_MAX];
+    const char *five = memmem(d.text.data, d.text.len, "Five.", 5);
+    const size_t begin = (size_t)(five - d.text.data);
+    assert_int_equal(document_spans(&d, begin, begin + strlen("Five.\n\nSix."), spans), 2);
+    assert_true(spans[0].page == 2 && spans[0].end == strlen("Five.\n\n") && spans[1].page == 3);
     check_boxes(&d, "Seven, eight,", "3 1 10 9 30,");
     check_boxes(&d, "eight,", "3 1 20 9 30,");
     check_boxes(&d, ", nine.", "4 1 10 9 20,");
