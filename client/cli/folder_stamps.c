@@ -1,5 +1,5 @@
-/* After the head, each line has a file's time, its size and its address, in the order of the
- * addresses. An address has no blanks. */
+/* The head is followed by a line with compared_ns. Each further line has a file's time, its size
+ * and its address, in the order of the addresses. An address has no blanks. */
 #include "client/cli/folder_stamps.h"
 
 #include "base/mem.h"
@@ -17,8 +17,10 @@ enum shoal_err folder_stamps_init(struct folder_stamps *s, const char *dir, cons
 {
     struct stat program;
     const int64_t built_ns = stat("/proc/self/exe", &program) == 0 ? files_changed_ns(&program) : 0;
-    (void)snprintf(s->head, sizeof(s->head), "day %" PRIu64 ", program %" PRId64 ", OCR %.150s\n",
-                   clock_wall_ns(clock) / NS_PER_DAY, built_ns, extract_ocr(ocr));
+    (void)snprintf(s->head, sizeof(s->head), "program %" PRId64 ", OCR %.200s\n", built_ns,
+                   extract_ocr(ocr));
+    s->now_ns = clock_wall_ns(clock);
+    s->compared_ns = s->now_ns;
     return disk_join(s->path, sizeof(s->path), dir, "stamps");
 }
 
@@ -49,7 +51,7 @@ static void read_lines(const char *text, struct ingest_files *before)
     }
 }
 
-void folder_stamps_load(const struct folder_stamps *s, struct ingest_files *before)
+void folder_stamps_load(struct folder_stamps *s, struct ingest_files *before)
 {
     const struct disk *disk = disk_real();
     struct buf file;
@@ -58,7 +60,12 @@ void folder_stamps_load(const struct folder_stamps *s, struct ingest_files *befo
                            ? buf_cstr(&file)
                            : NULL;
     if (text != NULL && strncmp(text, s->head, strlen(s->head)) == 0) {
-        read_lines(text + strlen(s->head), before);
+        char *end = NULL;
+        const uint64_t compared_ns = strtoull(text + strlen(s->head), &end, 10);
+        if (*end == '\n' && s->now_ns - compared_ns < NS_PER_DAY) {
+            s->compared_ns = compared_ns;
+            read_lines(end + 1, before);
+        }
     }
     buf_release(&file);
 }
@@ -69,7 +76,7 @@ enum shoal_err folder_stamps_save(const struct folder_stamps *s, const struct in
     const struct disk *disk = disk_real();
     struct buf text;
     buf_init(&text, STAMPS_BYTES_MAX);
-    (void)buf_append_str(&text, s->head);
+    (void)buf_printf(&text, "%s%" PRIu64 "\n", s->head, s->compared_ns);
     for (size_t i = 0; i < files->len; i++) {
         const struct ingest_file *f = &files->list[i];
         if (f->is_settled) {

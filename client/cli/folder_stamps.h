@@ -18,13 +18,15 @@
 struct folder_stamps {
     char path[DISK_PATH_MAX];
     char head[STAMPS_HEAD_MAX]; /* the first line, which says for what they hold */
+    uint64_t now_ns;
+    uint64_t compared_ns; /* when all contents were last compared */
 };
 
 /* `ocr` is as in struct ingest. SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err folder_stamps_init(struct folder_stamps *s, const char *dir,
                                                    const char *ocr, const struct clock *clock);
 /* Fills the empty `before` of an ingest. It stays empty if there are no stamps that hold. */
-void folder_stamps_load(const struct folder_stamps *s, struct ingest_files *before);
+void folder_stamps_load(struct folder_stamps *s, struct ingest_files *before);
 /* Keeps the stamps of the files that are settled. */
 SHOAL_MUST_CHECK enum shoal_err folder_stamps_save(const struct folder_stamps *s,
                                                    const struct ingest_files *files,

@@ -69,8 +69,9 @@ class User:
         found = []
         for words in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
             with contextlib.suppress(OSError):
-                if f"--data={self.home}/".encode() in words.read_bytes():
-                    found.append(int(words.parent.name))
+                pid = int(words.parent.name)  # A child has its parent's words until it has begun.
+                if f"--data={self.home}/".encode() in words.read_bytes() and os.getsid(pid) == pid:
+                    found.append(pid)
         return found
 
 
@@ -152,6 +153,9 @@ def test_two_commands_at_once_answer_and_leave_nothing_running(user):
     assert "at nine" in out and "at six" not in out and "bread.txt" not in out
     # The file of another kind was not opened again.
     assert err.splitlines()[-1] == "shoal: 1 file read, 1 removed" and "noise" not in err
+    stamps = user.index() / "stamps"
+    stamps.write_text(re.sub(r"\n\d+\n", "\n1\n", stamps.read_text()))  # They are old now.
+    assert "noise.bin" in user.run("search", "./notes", "harbour")[1]
 
 
 def test_commands_share_the_server_of_an_assistant(user):
