@@ -7,6 +7,7 @@
 #include "client/cli/progress.h"
 #include "client/cli/terminal.h"
 #include "client/ingest/collection_store.h"
+#include "slm/hub/pull.h"
 #include "sync/ingest.h"
 
 #include <ctype.h>
@@ -270,6 +271,9 @@ static bool on_event(void *arg, const struct ingest_event *e)
         (void)buf_append(&p->held, e->text, strlen(e->text) + 1);
     } else if (e->kind == INGEST_NOTE && strcmp(e->text, CREATED_NOTE) == 0) {
         return true;
+    } else if (e->kind == INGEST_NOTE && e->path == NULL &&
+               strstr(e->text, PULL_UNDER_WAY) != NULL) {
+        progress_show(&p->progress, 0, 0, false, "%s", e->text);
     } else if (e->kind == INGEST_NOTE || e->kind == INGEST_FAILED) {
         tell_of_file(e->path, e->text, strlen(e->text));
     } else if (e->kind == INGEST_LEFT_OUT && p->left_out++ < LEFT_OUT_NAMED) {
