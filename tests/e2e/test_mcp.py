@@ -3,6 +3,7 @@ conformance suite are in clients/test_mcp_clients.py; keys and limits are in tes
 tenants in test_isolation.py."""
 
 import json
+import socket
 import subprocess
 
 import pytest
@@ -194,9 +195,16 @@ def test_a_cancelled_request_gets_no_reply(server):
     assert [json.loads(line)["id"] for line in rest.splitlines()] == ["1"]
 
 
-def test_a_server_that_has_gone_is_an_error_of_the_request(tmp_path):
-    with Shoald(tmp_path / "data") as gone:
+def test_a_server_that_is_away_is_an_error_of_the_request():
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        url = f"http://127.0.0.1:{closed.getsockname()[1]}"
+        replies = relay(url, [message("tools/list"), {**message("tools/call", name="a"), "id": 2}])
+    assert replies[1]["error"]["code"] == -32603 and replies[2]["result"]["isError"]
+
+
+def test_a_data_directory_is_served_without_a_server(tmp_path):
+    with Shoald(tmp_path / "data"):
         pass
-    assert "error" in relay(f"http://{gone.http}", [message("tools/list")])[1]
-    listed = relay(f"file://{gone.data}", [message("tools/call", name="list_collections")])
+    listed = relay(f"file://{tmp_path}/data", [message("tools/call", name="list_collections")])
     assert listed[1]["result"]["structuredContent"] == {"collections": []}
