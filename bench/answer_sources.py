@@ -10,7 +10,7 @@ SOURCES is a folder with these files, which keep their own licences:
     hotpot.json          HotpotQA (Yang and others, 2018), in its own form: two hops
     mtrag.json           MTRAG (Katsis and others, 2025), its subset with human evaluations
     cmrc2018_trial.json  CMRC 2018 (Cui and others, 2019), in the form of SQuAD: Chinese
-    xquad.LANGUAGE.json  XQuAD (Artetxe, Ruder and Yogatama, 2020), for de, es and ru
+    xquad.LANGUAGE.json  XQuAD (Artetxe, Ruder and Yogatama, 2020), for de, en, es and ru
 
 OUT gets the folders `fit` and `judge`, which share no document, each with a folder for every set.
 """
@@ -24,6 +24,7 @@ import re
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from functools import partial
 from itertools import groupby, islice
 from pathlib import Path
 from typing import Any
@@ -143,8 +144,15 @@ def mtrag(path: Path) -> Iterator[Group]:
         )
 
 
-def squad(path: Path) -> Iterator[Group]:
-    """One question of each article. One without an answer has lost the sentences that had it."""
+def squad(path: Path, asked_in: str = "") -> Iterator[Group]:
+    """One question of each article. One without an answer has lost the sentences that had it.
+    `asked_in` names a translation of the file, from which the questions are taken."""
+    wording = {
+        q["id"]: q["question"]
+        for article in load(path.with_name(asked_in or path.name))["data"]
+        for paragraph in article["paragraphs"]
+        for q in paragraph["qas"]
+    }
     for number, article in enumerate(shuffled(load(path)["data"])):
         paragraph = shuffled(article["paragraphs"])[0]
         asked = paragraph["qas"][-1]
@@ -156,7 +164,7 @@ def squad(path: Path) -> Iterator[Group]:
         if text.strip() and (has or answer not in text):
             yield Group(
                 [document(name, article["title"].replace("_", " "), text)],
-                [question(asked["question"], [answer] * has, [name])],
+                [question(wording[asked["id"]], [answer] * has, [name])],
             )
 
 
@@ -170,6 +178,10 @@ SETS: list[tuple[str, Callable[[Path], Iterator[Group]], str, int]] = [
     *(
         (f"xquad-{language}", squad, f"xquad.{language}.json", 40)
         for language in ("de", "es", "ru")
+    ),
+    *(
+        (f"xquad-{q}-{d}", partial(squad, asked_in=f"xquad.{q}.json"), f"xquad.{d}.json", 40)
+        for q, d in (("de", "en"), ("es", "en"), ("en", "de"))
     ),
 ]
 

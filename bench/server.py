@@ -52,7 +52,7 @@ class Server:
         request = urllib.request.Request(
             self.http + path, method=method, data=data,
             headers={"Content-Type": "application/json"})
-        with urllib.request.urlopen(request, timeout=120) as answer:
+        with urllib.request.urlopen(request, timeout=900) as answer:
             return json.load(answer)["result"]
 
     def wait_models(self, wait_s: float = 120) -> None:

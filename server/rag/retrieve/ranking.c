@@ -15,9 +15,12 @@
 #define READ_MAX 8
 #define READ_ALWAYS 10
 /* The model reads so many snippets of one passage, and so many in all: of 200 questions the snippet
- * that answers best was among the first twelve as often as among all eighty. */
+ * that answers best was among the first twelve as often as among all eighty. Where the question is
+ * in another language than the passages, shared words do not tell which those are, so it reads
+ * more. */
 #define SNIPPETS_EACH 4
-#define SNIPPETS_MAX 12
+#define SNIPPETS_USUAL_MAX 12
+#define SNIPPETS_MAX 28
 #define READ_BYTES 400 /* of a text that is no passage */
 /* The answer should begin within a second, unless all were to be read. */
 #define READ_MS 500
@@ -310,7 +313,10 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
     }
     const size_t most = SNIPPETS_EACH * (to - from);
     len = len < most ? len : most;
-    len = len < SNIPPETS_MAX ? len : SNIPPETS_MAX;
+    const bool reads_more = r->query->rerank == PASSAGES_RERANK &&
+                            english_is(r->query->text) != english_is(r->list[0].passage.text);
+    const size_t limit = reads_more ? SNIPPETS_MAX : SNIPPETS_USUAL_MAX;
+    len = len < limit ? len : limit;
     for (size_t i = 0; i < len; i++) {
         rc = snippet_join(&pieces[i].snippet, r->ctx->arena, &texts[i]);
         if (rc != SHOAL_OK) {
