@@ -23,6 +23,12 @@ def words(text):
     return models.SparseVector(indices=indices, values=values)
 
 
+def are_words(vector, text):
+    """Over gRPC the values come back as floats of 32 bits."""
+    wanted = words(text)
+    return vector.indices == wanted.indices and vector.values == pytest.approx(wanted.values)
+
+
 def identity(i):
     """Numbers and UUIDs."""
     return i if i % 2 else str(uuid.UUID(int=i + 1))
@@ -134,7 +140,7 @@ def test_points_are_read(filled):
     records = filled.retrieve(NAME, asked, with_payload=["text"], with_vectors=["words"])
     assert [r.id for r in records] == asked
     assert [r.payload for r in records] == [{"text": TEXTS[i]} for i in (4, 1, 0)]
-    assert records[0].vector["words"] == words(TEXTS[4])
+    assert are_words(records[0].vector["words"], TEXTS[4])
 
 
 def test_points_change_and_go(filled):
@@ -148,7 +154,7 @@ def test_points_change_and_go(filled):
     changed = filled.retrieve(NAME, [identity(1), identity(2)], with_vectors=True)
     assert changed[0].payload == {"only": 1}
     assert changed[1].payload == {"text": TEXTS[2], "kind": DOCUMENTS[2]["kind"]}
-    assert changed[1].vector["words"] == words(TEXTS[2])  # stays
+    assert are_words(changed[1].vector["words"], TEXTS[2])  # stays
     gone = models.Filter(
         must=[models.FieldCondition(key="kind", match=models.MatchValue(value="gone"))]
     )

@@ -146,6 +146,7 @@ INDEX_SCHEMAS = [
     {"type": "integer", "lookup": False, "range": True}, {"type": "datetime", "is_principal": True},
     {"type": "text", "tokenizer": "whitespace", "lowercase": False, "stopwords": "english",
      "stemmer": {"type": "snowball", "language": "english"}, "scoring": {"type": "bm25"}},
+    {"type": "text", "tokenizer": "word", "stemmer": {"type": "none"}},
 ]
 
 
