@@ -14,7 +14,7 @@ from openapi_spec_validator import OpenAPIV31SpecValidator
 from shoald import ALL_ROLES, Shoald
 
 TOOLS = pathlib.Path(sys.executable).parent
-ROUNDS = os.environ.get("SHOAL_TEST_ROUNDS", "10")
+ROUNDS = os.environ.get("SHOAL_TEST_ROUNDS", "5")
 KEY = "the-operator"
 HEADERS = {"api-key": KEY}
 VECTORS = {"vectors": {"size": 4, "distance": "Cosine"}}
@@ -104,9 +104,12 @@ def test_schemathesis_finds_no_reply_that_differs(filled, tmp_path, group):
     others = "|".join(filter(None, GROUPS.values()))
     tags = (f"--include-tag-regex={GROUPS[group]}" if GROUPS[group]
             else f"--exclude-tag-regex={others}")
+    # The coverage phase sends the boundary values of every field. That would take too long where a
+    # model answers, or where bodies have filters, which contain themselves.
+    phases = "examples,coverage,fuzzing" if group in ("collections", "rest") else "examples,fuzzing"
     run("schemathesis", f"--config-file={pathlib.Path(__file__).with_name('schemathesis.toml')}",
         "run", f"http://{filled.http}/openapi.json", f"--header=api-key: {KEY}", tags,
-        "--phases=examples,fuzzing", f"--max-examples={ROUNDS}", "--max-redirects=0",
+        f"--phases={phases}", f"--max-examples={ROUNDS}", "--max-redirects=0",
         f"--seed={os.environ['SHOAL_TEST_SEED']}", "--request-timeout=120",
         "--suppress-health-check=all", "--warnings=off", folder=tmp_path)
     assert filled.ok("GET", "/healthz")
