@@ -336,10 +336,7 @@ int shoal_ingest_matching(struct shoal *db, const char *collection, const struct
 
 enum shoal_ingest_flag {
     /* The collection keeps each file of up to 16 MiB, so that it can show a PDF's pages. */
-    SHOAL_INGEST_KEEP_ORIGINALS = 1,
-    /* `sync` also removes the documents of a folder that is empty. Without this flag that is an
-     * event of the kind SHOAL_INGEST_FAILED, since a disk that is not mounted looks the same. */
-    SHOAL_INGEST_FORCE = 2
+    SHOAL_INGEST_KEEP_ORIGINALS = 1
 };
 
 struct shoal_ingest_options {

@@ -232,21 +232,18 @@ static size_t count_if_emptied(const struct ingest *in, const struct ingest_fold
 }
 
 /* A disk that is not mounted looks like a folder whose files were all deleted. */
-static void spare_if_emptied(struct ingest *in, const struct ingest_folder *folder)
+static void tell_if_emptied(struct ingest *in, const struct ingest_folder *folder)
 {
     char text[ERRBUF_TEXT_MAX];
     const size_t len = count_if_emptied(in, folder);
     if (len == 0) {
         return;
     }
-    for (size_t i = 0; i < in->stored.len; i++) {
-        in->stored.list[i].is_in_folder &= !stored_is_below(&in->stored.list[i], folder);
-    }
     (void)snprintf(text, sizeof(text),
-                   "it is empty, as if its disk were not mounted, so its %zu document%s not "
-                   "removed; if the files are gone for good, sync with --force",
+                   "it is empty, so its %zu document%s removed; if its disk is only not mounted, "
+                   "ingest it again when it is",
                    len, len == 1 ? " is" : "s are");
-    report_failed(&in->report, folder->path, text);
+    report_note(&in->report, folder->path, text);
 }
 
 static enum shoal_err remove_gone(struct ingest *in, struct errbuf *why)
@@ -254,8 +251,8 @@ static enum shoal_err remove_gone(struct ingest *in, struct errbuf *why)
     const char *ids[REMOVE_AT_ONCE];
     size_t len = 0;
     enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < in->files.folders_len && !in->what->force; i++) {
-        spare_if_emptied(in, &in->files.folders[i]);
+    for (size_t i = 0; i < in->files.folders_len; i++) {
+        tell_if_emptied(in, &in->files.folders[i]);
     }
     for (size_t i = 0; i < in->stored.len && rc == SHOAL_OK; i++) {
         const struct stored_document *d = &in->stored.list[i];

@@ -24,7 +24,6 @@ struct ingest_paths {
     const char *const *paths; /* files and folders; also FIFOs */
     size_t paths_len;
     bool sync;           /* removes the documents whose files are gone from the folders */
-    bool force;          /* also if a folder is empty, as that of a disk is which is not mounted */
     bool keep_originals; /* sends the bytes of each file too, for the collection to keep */
     /* Patterns for what lies in the folders, one a line (selection.h); NULL: none. */
     const char *include;

@@ -313,7 +313,6 @@ static enum shoal_err run_pass(struct folder *f, const struct document_store *st
     const struct ingest_paths what = { .paths = &f->name,
                                        .paths_len = 1,
                                        .sync = true,
-                                       .force = true,
                                        .keep_originals = true, /* for the console's pages */
                                        .include = config_string(f->options, "include"),
                                        .exclude = config_string(f->options, "exclude") };

@@ -92,10 +92,6 @@ static const struct config_option table[] = {
     { FLAG("sync"),
       .help =
           "ingest: removes the documents whose files are gone from the folders that are named." },
-    { FLAG("force"),
-      .help =
-          "ingest: --sync also removes the documents of a folder that is empty. Without it that "
-          "is refused, since a disk that is not mounted looks the same." },
     { FLAG("keep-originals"),
       .help = "ingest: the collection also keeps each file of up to 16 MiB, so that the console "
               "can show the pages of a PDF file." },

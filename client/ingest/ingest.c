@@ -61,7 +61,6 @@ int shoal_ingest_with(struct shoal *db, const char *collection, const struct sho
         .paths = what->paths,
         .paths_len = what->paths_len,
         .sync = what->sync,
-        .force = (options->flags & SHOAL_INGEST_FORCE) != 0,
         .keep_originals = (options->flags & SHOAL_INGEST_KEEP_ORIGINALS) != 0,
         .include = options->patterns.include,
         .exclude = options->patterns.exclude,

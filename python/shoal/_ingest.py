@@ -24,11 +24,9 @@ CUT = "the embedder has cut "
 WARNING = "warning: "
 #: A note about what patterns have left out of the folders begins with this (sync/selection.c).
 IGNORED = "left out "
-#: The refusal to sync an empty folder ends with this (sync/ingest.c).
-UNFORCED = "sync with --force"
 #: A note begins with this if the collection does not take originals (sync/send.c).
 NOT_KEPT = "no originals are kept"
-KEEP_ORIGINALS, FORCE = 1, 2  # enum shoal_ingest_flag
+KEEP_ORIGINALS = 1  # enum shoal_ingest_flag
 
 
 def ingest(
@@ -43,7 +41,6 @@ def ingest(
     exclude: str | Sequence[str],
     *,
     keep_originals: bool,
-    force: bool,
 ) -> Ingested:
     names = [os.fsencode(os.path.expanduser(path)) for path in paths]
     what = _library.Ingest(
@@ -55,7 +52,7 @@ def ingest(
     )
 
     patterns = _library.Patterns(_lines(include), _lines(exclude))
-    options = _library.IngestOptions(patterns, KEEP_ORIGINALS * keep_originals | FORCE * force)
+    options = _library.IngestOptions(patterns, KEEP_ORIGINALS * keep_originals)
 
     def run(tell: Callable[[_Told], bool]) -> _library.Ingested:
         on_event = _library.OnIngest(lambda _, event: tell(_Told(event.contents)))
@@ -75,10 +72,7 @@ def ingest(
     try:
         with _bar(progress) as bar, _download.Progress() as download:
             for event in events:
-                if event.kind == FAILED and event.text.endswith(UNFORCED):
-                    problems[event.path] = event.text.replace("--force", "force=True")
-                    warnings.warn(f"{event.path}: {problems[event.path]}", stacklevel=3)
-                elif event.kind == FAILED:
+                if event.kind == FAILED:
                     problems[event.path] = event.text
                 elif event.text.startswith(WARNING):
                     text = event.text[len(WARNING) :]

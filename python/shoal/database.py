@@ -156,7 +156,6 @@ class Collection:
         include: str | Sequence[str] = (),
         exclude: str | Sequence[str] = (),
         keep_originals: bool = False,
-        force: bool = False,
     ) -> Ingested:
         """Stores files and folders: PDF, Office, mail, web pages, Markdown, text and many more.
 
@@ -174,8 +173,6 @@ class Collection:
         :param exclude: patterns of what is left out. ``ignored`` of the result says what was.
         :param keep_originals: the collection also keeps each file of up to 16 MiB, so that the
             console can show the pages of a PDF file.
-        :param force: ``sync`` also removes the documents of a folder that is empty. Without it the
-            folder is named in ``problems``, since a disk that is not mounted looks the same.
         """
         return _ingest.ingest(
             self._connection,
@@ -188,7 +185,6 @@ class Collection:
             include,
             exclude,
             keep_originals=keep_originals,
-            force=force,
         )
 
     def add(

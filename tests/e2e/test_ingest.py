@@ -219,18 +219,16 @@ def test_what_is_gone_is_named_and_removed_on_demand(here):
     assert set(here.stored()) == {"notes/boiler.txt", "other/x.txt", "notes"}
 
 
-def test_a_folder_that_has_come_back_empty_loses_its_documents_only_by_force(here):
+def test_a_folder_that_has_come_back_empty_loses_its_documents_with_a_word(here):
     here.write(disk__a_txt="Apples.", disk__b__c_txt="Cherries.", notes__x_txt="X.",
                notes__y_txt="Y.")
     here.ingest("disk", "notes")
     (here.path / "disk").rename(here.path / "unmounted")
     (here.path / "disk").mkdir()
     (here.path / "notes/x.txt").unlink()
-    out, err = here.ingest("--sync", "disk", "notes", code=1)
-    assert "disk: it is empty" in err and "2 documents" in err and "--force" in err
-    assert "1 removed" in out
-    assert set(here.stored()) == {"disk/a.txt", "disk/b/c.txt", "notes/y.txt"}
-    assert "2 removed" in here.ingest("--sync", "--force", "disk")[0]
+    out, err = here.ingest("--sync", "disk", "notes")
+    assert "disk: it is empty" in err and "2 documents" in err and "notes: it is" not in err
+    assert "3 removed" in out and set(here.stored()) == {"notes/y.txt"}
     assert here.ingest("--sync", "disk")[1] == ""
 
 

@@ -270,10 +270,7 @@ def test_originals_are_kept_and_an_empty_folder_is_synced_on_demand(shoal, tmp_p
         with pytest.warns(UserWarning, match="keep_originals is false"):
             db.ingest(folder, keep_originals=True)
         (folder / "a.md").unlink()
-        with pytest.warns(UserWarning, match="it is empty.*force=True"):
-            made = db.ingest(folder, sync=True)
-        assert made.removed == 0 and str(folder) in made.problems
-        assert db.ingest(folder, sync=True, force=True).removed == 1
+        assert db.ingest(folder, sync=True).removed == 1
 
 
 # --- the first download ---
