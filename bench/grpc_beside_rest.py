@@ -102,16 +102,21 @@ def measure(server: Server, options: argparse.Namespace) -> None:
             ("bare", "gRPC"): bare_grpc(address, *given)}
     times: dict[tuple[str, str, str], list[list[float]]] = {}
     found = []
+    pid = server.process.pid
     for _ in range(options.rounds):
-        for (sender, api), (upload, search) in ways.items():
+        for (sender, api), works in ways.items():
             rest.delete_collection(NAME)
             rest.create_collection(
                 NAME, models.VectorParams(size=options.dim, distance=models.Distance.DOT))
-            for what, work, count in (("upload", upload, options.points),
-                                      ("search", search, options.queries)):
-                result, took = timed(work, server.process.pid, count)
-                times.setdefault((what, sender, api), []).append(took)
-            found.append(result)
+            took = timed(works[0], pid, options.points)[1]
+            times.setdefault(("upload", sender, api), []).append(took)
+    server.call("POST", f"/v1/collections/{NAME}/optimize")  # No builder runs beside the searches.
+    server.wait_green(NAME)
+    for _ in range(options.rounds):
+        for (sender, api), works in ways.items():
+            hits, took = timed(works[1], pid, options.queries)
+            times.setdefault(("search", sender, api), []).append(took)
+            found.append(hits)
     if any(hits != found[0] for hits in found):
         raise SystemExit("the searches have found different points")
     print("us for a point or a search, medians: REST, gRPC, REST / gRPC (least..greatest)")
