@@ -107,7 +107,9 @@ def measure(server: Server, options: argparse.Namespace) -> None:
         for (sender, api), works in ways.items():
             rest.delete_collection(NAME)
             rest.create_collection(
-                NAME, models.VectorParams(size=options.dim, distance=models.Distance.DOT))
+                NAME, models.VectorParams(size=options.dim, distance=models.Distance.DOT),
+                optimizers_config=models.OptimizersConfigDiff(indexing_threshold=0)
+                if options.index_later else None)
             took = timed(works[0], pid, options.points)[1]
             times.setdefault(("upload", sender, api), []).append(took)
     server.call("POST", f"/v1/collections/{NAME}/optimize")  # No builder runs beside the searches.
@@ -136,6 +138,8 @@ def main() -> None:
     parser.add_argument("--points", type=int, default=1024)
     parser.add_argument("--queries", type=int, default=300)
     parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--index-later", action="store_true",
+                        help="build no index while uploading, as for a bulk load")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as scratch:
         server = Server(options.shoald, Path(scratch) / "data")
