@@ -169,6 +169,7 @@ static bool goes_without(struct catalog_seat *s, enum shoal_err rc, struct errbu
 /* The one that it had, or the first one of a cluster. */
 static enum shoal_err open_first(struct catalog_seat *s, struct errbuf *why)
 {
+    err_clear(why); /* An earlier cause would be taken for that of a missing copy. */
     enum shoal_err rc = is_in(s->joined_dir) ? open_copy(s, true, NULL, NULL, why)
                                              : SHOAL_ENOTFOUND;
     if (!goes_without(s, rc, why)) {
