@@ -323,6 +323,15 @@ def test_a_short_script_shows_the_download_and_finishes_it(hub, tmp_path):
     assert fetched(tmp_path) == ALL_FETCHED
 
 
+def test_an_answer_names_the_model_that_it_lacks(hub, tmp_path):
+    env = new_user(tmp_path, hub)
+    (tmp_path / "list/models.json").write_text(json.dumps([
+        {"name": "tiny-bert", "kind": "embedder", "source": BERT, "dims": 64},
+        {"name": "lost-reader", "kind": "reader", "source": "nobody/lost-reader", "dims": 64}]))
+    program = "import shoal; db = shoal.open('data'); db.add('a b'); print(db.ask('Who?').notes)"
+    assert "made without the model lost-reader" in script(env, tmp_path, program)
+
+
 def test_the_model_under_way_is_shown_before_those_that_wait(shoal, capsys):
     told = [{"models": [{"name": "a", "fetch": "waiting to be fetched"},
                         {"name": "b", "fetch": "converting"}]},

@@ -106,6 +106,31 @@ static enum shoal_err note(struct answer_run *a, const char *text)
     return rc == SHOAL_OK ? answer__say(a, a->out->notes[a->out->notes_len - 1]) : rc;
 }
 
+/* An answer is worse while a model that would have read the passages is still on its way. */
+static enum shoal_err note_download(struct answer_run *a)
+{
+    const size_t max = model_router_list_max(a->models);
+    struct served_model *list = arena_array(a->ctx->arena, max, sizeof(*list));
+    if (list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const size_t len = model_router_list(a->models, list, max);
+    for (const struct served_model *m = list; m < list + len; m++) {
+        const bool is_for_english = m->kind != MODEL_RERANKER ||
+                                    strcmp(m->name, calibration.multilingual_reranker) != 0;
+        if (m->fetch[0] != '\0' && m->kind != MODEL_EMBEDDER && m->kind != MODEL_GENERATOR &&
+            is_for_english == a->out->passages.is_english) {
+            char text[sizeof(m->name) + sizeof(m->fetch) + 96];
+            (void)snprintf(text, sizeof(text),
+                           "(This answer was made without the model %s, which would make it "
+                           "better. Its download: %s.)",
+                           m->name, m->fetch);
+            return note(a, text);
+        }
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err add_notes(struct answer_run *a)
 {
     const struct query_coverage *coverage = &a->out->passages.coverage;
@@ -116,6 +141,9 @@ static enum shoal_err add_notes(struct answer_run *a)
     enum shoal_err rc = has_note ? note(a, a->draft.note.data) : SHOAL_OK;
     if (rc == SHOAL_OK && a->out->passages.truncated) {
         rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
+    }
+    if (rc == SHOAL_OK && a->out->confidence < calibration.fitted.verified_min) {
+        rc = note_download(a);
     }
     if (rc != SHOAL_OK) {
         return rc;
