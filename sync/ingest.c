@@ -26,6 +26,9 @@ static enum shoal_err find_files(struct ingest *in)
     if (rc != SHOAL_OK) {
         return rc;
     }
+    if (in->what->mirror) {
+        selection_obey_ignore_files(in->selection);
+    }
     in->files.selection = in->selection;
     for (size_t i = 0; i < in->what->paths_len; i++) {
         const char *path = in->what->paths[i];
@@ -43,9 +46,11 @@ static enum shoal_err find_files(struct ingest *in)
 static enum shoal_err find_stored(struct ingest *in, struct errbuf *why)
 {
     const enum shoal_err rc = in->store->find(in->store, &in->has_collection, why);
-    return rc == SHOAL_OK && in->has_collection
-               ? stored_load(&in->stored, in->store, &in->files, why)
-               : rc;
+    if (rc != SHOAL_OK || !in->has_collection) {
+        return rc;
+    }
+    return in->what->mirror ? stored_load_all(&in->stored, in->store, &in->files, why)
+                            : stored_load(&in->stored, in->store, &in->files, why);
 }
 
 /* --- comparing ------------------------------------------------------------------------------ */
@@ -123,10 +128,17 @@ static bool is_done(struct ingest *in, struct ingest_file *file)
     return true;
 }
 
-/* What the pass before has settled and nobody has touched since. */
-static bool is_settled(const struct ingest *in, const struct ingest_file *file)
+/* What the pass before has settled and nobody has touched since. A mirror must also still have
+ * its document. */
+static bool is_settled(const struct ingest *in, struct ingest_file *file)
 {
     const struct ingest_file *before = files_find(&in->before, file->address);
+    if (in->what->mirror) {
+        file->was_stored = stored_by_address(&in->stored, file->address) != NULL;
+        if (before != NULL && before->was_stored && !file->was_stored) {
+            return false;
+        }
+    }
     return before != NULL && before->is_settled && before->changed_ns == file->changed_ns &&
            before->bytes == file->bytes;
 }
@@ -181,6 +193,12 @@ done:
 static bool is_gone(const struct stored_document *d)
 {
     return !d->has_file && stored_is_gone(d);
+}
+
+static bool is_unwanted(const struct ingest *in, const struct stored_document *d)
+{
+    return in->what->mirror ? !d->has_file && files_find(&in->files, d->address) == NULL
+                            : d->is_in_folder && is_gone(d);
 }
 
 static enum shoal_err remove_some(struct ingest *in, const char *const *ids, size_t len,
@@ -256,7 +274,7 @@ static enum shoal_err remove_gone(struct ingest *in, struct errbuf *why)
     }
     for (size_t i = 0; i < in->stored.len && rc == SHOAL_OK; i++) {
         const struct stored_document *d = &in->stored.list[i];
-        if (d->is_in_folder && is_gone(d)) {
+        if (is_unwanted(in, d)) {
             ids[len++] = d->id;
         }
         if (len == REMOVE_AT_ONCE) {
@@ -321,6 +339,10 @@ enum shoal_err ingest_pass(struct ingest *in, struct errbuf *why)
     rc = compare(in, &changed, why);
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (in->what->mirror) {
+        rc = remove_gone(in, why);
+        return rc == SHOAL_OK && changed > 0 ? store(in, why) : rc;
     }
     if (changed > 0) {
         rc = store(in, why);

@@ -25,6 +25,9 @@ struct ingest_paths {
     size_t paths_len;
     bool sync;           /* removes the documents whose files are gone from the folders */
     bool keep_originals; /* sends the bytes of each file too, for the collection to keep */
+    /* With `sync`: the collection is a copy of these files and has nothing else. Any other document
+     * is removed before anything is stored, and `include` does not overrule ignore files. */
+    bool mirror;
     /* Patterns for what lies in the folders, one a line (selection.h); NULL: none. */
     const char *include;
     const char *exclude;

@@ -43,6 +43,7 @@ struct file_selection {
     struct ingest_report *report;
     struct ignore_list include;
     struct ignore_list exclude;
+    bool obeys_ignore_files;
     struct selection_folder *folder; /* the innermost */
     struct selection_folder *named;  /* those further out lie above it in its repository */
     struct selection_folder next;    /* what selection_takes() found of the last folder */
@@ -94,6 +95,11 @@ void selection_free(struct file_selection *s)
         buf_release(&s->left_out[i].names);
     }
     mem_free(s);
+}
+
+void selection_obey_ignore_files(struct file_selection *s)
+{
+    s->obeys_ignore_files = true;
 }
 
 /* --- folders -------------------------------------------------------------------------------- */
@@ -282,6 +288,9 @@ bool selection_takes(struct file_selection *s, const char *path, bool is_folder)
     if (is_matched(s, &s->exclude, path, is_folder)) {
         return leave_out(s, BY_EXCLUDE, path, is_folder);
     }
+    if (s->obeys_ignore_files && verdict == IGNORE_MATCHED) {
+        return leave_out(s, rule, path, is_folder);
+    }
     s->next = (struct selection_folder){ .is_included = true, .rule = RULES };
     if (is_matched(s, &s->include, path, is_folder)) {
         return true;
@@ -321,7 +330,7 @@ void selection_report(struct file_selection *s)
         if (count > 0 && hash != s->reported) {
             (void)snprintf(line, sizeof(line), "left out %s: %.*s%s%s", wordings[i].by,
                            (int)names->len, names->len == 0 ? "" : names->data, more,
-                           wordings[i].remedy);
+                           s->obeys_ignore_files ? "" : wordings[i].remedy);
             report_note(s->report, NULL, line);
         }
         buf_reset(names);

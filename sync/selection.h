@@ -26,6 +26,8 @@ SHOAL_MUST_CHECK enum shoal_err selection_new(const char *include, const char *e
                                               struct ingest_report *report,
                                               struct file_selection **out);
 void selection_free(struct file_selection *s);
+/* From now on, what an ignore file names is left out even if the caller includes it. */
+void selection_obey_ignore_files(struct file_selection *s);
 
 /* Reads the ignore files of a folder, until selection_leave(). The outermost folder is a named one;
  * each other is one that selection_takes() has just taken. False: the folder must not be read,

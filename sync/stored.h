@@ -35,6 +35,10 @@ struct stored {
 /* Asks the collection for them. */
 SHOAL_MUST_CHECK enum shoal_err stored_load(struct stored *s, const struct document_store *from,
                                             const struct ingest_files *files, struct errbuf *why);
+/* Asks for every document of the collection instead. */
+SHOAL_MUST_CHECK enum shoal_err stored_load_all(struct stored *s, const struct document_store *from,
+                                                const struct ingest_files *files,
+                                                struct errbuf *why);
 /* Adds those with the bytes of a file that is not settled, whose hashes are known. They are marked,
  * and the documents that were there before may have moved in the list. */
 SHOAL_MUST_CHECK enum shoal_err stored_load_copied(struct stored *s,

@@ -9,6 +9,8 @@
 #include <string.h>
 
 #define BODY_MAX (1u << 20)
+/* Less would show as 0 %. Such a passage is cited for another reason, as the rows of a sum are. */
+#define FIT_SHOWN_ABOVE 0.005
 
 enum shoal_err ask_send(const struct cli *cli, struct json_writer *request,
                         bool (*event)(void *arg, const char *json), void *arg, struct errbuf *why)
@@ -60,7 +62,7 @@ static void print_head(struct json_value v)
     }
     cite_put(v);
     set_style(STYLE_DIM);
-    if (cli_number(v, "relevance") > 0) {
+    if (cli_number(v, "relevance") > FIT_SHOWN_ABOVE) {
         printf("  (fits %.0f %%)", 100 * cli_number(v, "relevance"));
     }
     if (title.len + section.len > 0) {
@@ -273,6 +275,7 @@ static int run_ask(struct cli *cli)
     json_begin_body(&w, &body, BODY_MAX);
     json_member_str(&w, "question", cli->words[1]);
     int code = cli_refresh(cli, NULL);
+    code = code == CLI_OK ? cli_await_models(cli, NULL) : code;
     code = code == CLI_OK ? ask_print(cli, &w, &outcome) : code;
     mem_free(outcome.answer);
     buf_release(&body);

@@ -190,6 +190,7 @@ static int take_turn(struct chat_session *s, char *question)
     put_message(&w, "user", question);
     json_end_array(&w);
     int code = cli_refresh(s->cli, &listener);
+    code = code == CLI_OK ? cli_await_models(s->cli, is_interrupted) : code;
     code = code == CLI_OK ? ask_print(s->cli, &w, &outcome) : code;
     buf_release(&body);
     if (outcome.answer == NULL) {

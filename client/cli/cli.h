@@ -60,6 +60,9 @@ extern const size_t cli_commands_len;
 /* Waits for the models that the engine of a directory is fetching: that would end with the program.
  */
 void cli_finish_fetch(const struct cli *cli);
+/* If the command was given a folder, waits until the models that answer have come or have failed.
+ * `is_canceled` may be NULL. Gives the exit code. */
+int cli_await_models(const struct cli *cli, bool (*is_canceled)(void *arg));
 
 /* "/v1/tenants/<tenant><rest>"; false: no tenant has such a name, as the next call tells. */
 bool cli_tenant_path(char out[CLI_PATH_MAX], const char *tenant, size_t len, const char *rest);

@@ -399,7 +399,8 @@ static int for_each(struct cli *cli, int (*what)(struct cli *cli, const char *id
 static int run_documents(struct cli *cli)
 {
     if (cli->words_len == 1) {
-        return list_documents(cli);
+        const int code = cli_refresh(cli, NULL);
+        return code == CLI_OK ? list_documents(cli) : code;
     }
     if (cli->words_len > 2 && strcmp(cli->words[1], "show") == 0) {
         return for_each(cli, show_document);
@@ -407,11 +408,12 @@ static int run_documents(struct cli *cli)
     if (cli->words_len > 2 && strcmp(cli->words[1], "delete") == 0) {
         return for_each(cli, delete_document);
     }
-    return cli_usage("documents NAME [show ID... | delete ID...]");
+    return cli_usage("documents NAME [show ID... | delete ID...], or shoal documents FOLDER");
 }
 
 static const struct command_usage usages[] = {
     { "documents NAME", "lists the documents of a collection" },
+    { "documents FOLDER", "lists those that were read of a folder" },
     { "documents NAME show ID...", "shows what is stored of one" },
     { "documents NAME delete ID...", "removes them" },
 };
@@ -421,4 +423,5 @@ const struct cli_command cli_documents_command = {
     .run = run_documents,
     COMMAND_USAGES(usages),
     .name_at = 1,
+    .takes_folder = true,
 };

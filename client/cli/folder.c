@@ -87,12 +87,25 @@ static enum shoal_err resolve(const char *given, char out[PATH_MAX], struct errb
                : err_set(why, SHOAL_EINVAL, "%s is neither a folder nor a file", given);
 }
 
+static void mix_in(char digest[DIGEST_HEX_LEN + 1], const char *patterns)
+{
+    char both[2 * DIGEST_HEX_LEN + 1];
+    const struct slice text = slice_from_str(patterns == NULL ? "" : patterns);
+    memcpy(both, digest, DIGEST_HEX_LEN);
+    digest_of(text.data, text.len, both + DIGEST_HEX_LEN);
+    digest_of(both, sizeof(both) - 1, digest);
+}
+
+/* Each choice of files has its own index, so that no command finds what it excludes, whatever other
+ * commands read meanwhile. */
 static enum shoal_err choose_index_dir(struct folder *f, struct errbuf *why)
 {
     char digest[DIGEST_HEX_LEN + 1];
     char shown[NAME_SHOWN_MAX + 1];
     char name[sizeof(shown) + DIGEST_SHOWN + 16];
     digest_of(f->path, strlen(f->path), digest);
+    mix_in(digest, config_string(f->options, "include"));
+    mix_in(digest, config_string(f->options, "exclude"));
     (void)snprintf(shown, sizeof(shown), "%s", f->name);
     for (char *c = shown; *c != '\0'; c++) {
         *c = isascii(*c) && isalnum((unsigned char)*c) ? *c : '_';
@@ -313,6 +326,7 @@ static enum shoal_err run_pass(struct folder *f, const struct document_store *st
     const struct ingest_paths what = { .paths = &f->name,
                                        .paths_len = 1,
                                        .sync = true,
+                                       .mirror = true,
                                        .keep_originals = true, /* for the console's pages */
                                        .include = config_string(f->options, "include"),
                                        .exclude = config_string(f->options, "exclude") };
@@ -337,7 +351,8 @@ static enum shoal_err run_pass(struct folder *f, const struct document_store *st
         rc = folder_stamps_save(&stamps, &in.files, why);
     }
     if (rc == SHOAL_OK && !has_collection && sums.stored == 0) {
-        rc = err_set(why, SHOAL_ENOTFOUND, "%s has no file with text that can be read", f->path);
+        rc = err_set(why, SHOAL_ENOTFOUND, "%s has no %stext that can be read", f->path,
+                     in.files.folders_len > 0 ? "file with " : "");
     }
     ingest_release(&in);
     buf_release(&p.held);

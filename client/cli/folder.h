@@ -45,8 +45,9 @@ struct folder_listener {
 };
 
 /* Brings the index up to date: stores the files that are new or changed, and removes those that are
- * gone. What it does goes to standard error, and it is silent if nothing has changed. A file that
- * cannot be read is no failure. SHOAL_ENOTFOUND: no file has ever been stored. SHOAL_ECANCELED. */
+ * gone or ignored. What it does goes to standard error, and it is silent if nothing has changed. A
+ * file that cannot be read is no failure. SHOAL_ENOTFOUND: no file has ever been stored.
+ * SHOAL_ECANCELED. */
 SHOAL_MUST_CHECK enum shoal_err folder_sync(struct folder *f,
                                             const struct folder_listener *listener,
                                             struct errbuf *why);

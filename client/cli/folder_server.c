@@ -17,6 +17,7 @@
 #define LINE_BYTES_MAX 512
 /* The server finds its description of the lock file here (server/process/supervisor.h). */
 #define SERVER_LOCK_FD 3
+#define OWN_VARIABLES 4
 
 enum folder_lock {
     LOCK_USERS,  /* Commands share it. The server waits to have it alone, and then ends. */
@@ -107,6 +108,7 @@ static bool read_address(const struct folder_server *s, struct folder_address *o
     char line[LINE_BYTES_MAX];
     read_end(s, "ready", line, sizeof(line));
     read_end(s, "key", out->key, sizeof(out->key));
+    digest_of(out->key, strlen(out->key), out->read_key);
     return strchr(line, '\n') != NULL && take_word(line, " http=", out->http) &&
            take_word(line, " nng=tcp://", out->nng);
 }
@@ -156,11 +158,14 @@ static bool has_same_name(const char *variable, const char *other)
 static int run_shoald(struct folder_server *s, char *program, const char *key, const int fds[3])
 {
     char data[DISK_PATH_MAX + 16];
-    char ours[3][DIGEST_HEX_LEN + 32];
+    char read_key[DIGEST_HEX_LEN + 1];
+    char ours[OWN_VARIABLES][DIGEST_HEX_LEN + 32];
+    digest_of(key, strlen(key), read_key);
     (void)snprintf(data, sizeof(data), "--data=%s/data", s->dir);
     (void)snprintf(ours[0], sizeof(ours[0]), "SHOALD_API_KEY=%s", key);
     (void)snprintf(ours[1], sizeof(ours[1]), "SHOALD_CLUSTER_SECRET=%s", key);
     (void)snprintf(ours[2], sizeof(ours[2]), "SHOAL_USERS_LOCK_FD=%d", SERVER_LOCK_FD);
+    (void)snprintf(ours[3], sizeof(ours[3]), "SHOALD_READ_ONLY_API_KEY=%s", read_key);
     char *const argv[] = { program,
                            data,
                            "--roles=gateway,node,catalog,generator",
@@ -173,16 +178,19 @@ static int run_shoald(struct folder_server *s, char *program, const char *key, c
     while (environ[len] != NULL) {
         len++;
     }
-    char **envp = mem_calloc(len + 4, sizeof(*envp));
+    char **envp = mem_calloc(len + OWN_VARIABLES + 1, sizeof(*envp));
     if (envp == NULL) {
         return ENOMEM;
     }
-    for (len = 0; len < 3; len++) {
+    for (len = 0; len < OWN_VARIABLES; len++) {
         envp[len] = ours[len];
     }
     for (char **e = environ; *e != NULL; e++) {
-        if (!has_same_name(*e, ours[0]) && !has_same_name(*e, ours[1]) &&
-            !has_same_name(*e, ours[2])) {
+        bool is_ours = false;
+        for (size_t i = 0; i < OWN_VARIABLES; i++) {
+            is_ours = is_ours || has_same_name(*e, ours[i]);
+        }
+        if (!is_ours) {
             envp[len++] = *e;
         }
     }

@@ -26,6 +26,7 @@ struct folder_address {
     char http[FOLDER_ADDRESS_MAX]; /* HOST:PORT, as is `nng` */
     char nng[FOLDER_ADDRESS_MAX];
     char key[DIGEST_HEX_LEN + 1];
+    char read_key[DIGEST_HEX_LEN + 1]; /* It changes nothing, and is the digest of `key`. */
 };
 
 struct folder_server {

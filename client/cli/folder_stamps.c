@@ -1,5 +1,6 @@
-/* The head is followed by a line with compared_ns. Each further line has a file's time, its size
- * and its address, in the order of the addresses. An address has no blanks. */
+/* The head is followed by a line with compared_ns. Each further line has a file's time, its size,
+ * 1 if it has a document or else 0, and its address, in the order of the addresses. An address has
+ * no blanks. */
 #include "client/cli/folder_stamps.h"
 
 #include "base/mem.h"
@@ -37,6 +38,7 @@ static void read_lines(const char *text, struct ingest_files *before)
         char *at = NULL;
         file->changed_ns = strtoll(text, &at, 10);
         file->bytes = strtoull(at, &at, 10);
+        file->was_stored = strtoull(at, &at, 10) != 0;
         const char *end = strchr(at, '\n');
         if (*at != ' ' || end == NULL) {
             return;
@@ -80,8 +82,8 @@ enum shoal_err folder_stamps_save(const struct folder_stamps *s, const struct in
     for (size_t i = 0; i < files->len; i++) {
         const struct ingest_file *f = &files->list[i];
         if (f->is_settled) {
-            (void)buf_printf(&text, "%" PRId64 " %" PRIu64 " %s\n", f->changed_ns, f->bytes,
-                             f->address);
+            (void)buf_printf(&text, "%" PRId64 " %" PRIu64 " %d %s\n", f->changed_ns, f->bytes,
+                             f->was_stored || (f->chunks > 0 && !f->is_refused), f->address);
         }
     }
     const enum shoal_err rc = text.failed != SHOAL_OK

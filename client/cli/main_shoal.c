@@ -460,7 +460,7 @@ static int run_command(const struct config *options)
         return run_on_folder(&cli, command);
     }
     const int code = run_on_url(&cli, command);
-    if (code == CLI_FAILED && may_be_folder) {
+    if (code == CLI_FAILED && may_be_folder && (n == 2 || command->takes_text)) {
         hint_at_folder(words[1]);
     }
     return code;

@@ -1,5 +1,5 @@
-/* shoal model: the models on this machine. No server is asked: they are files. Also the end of
- * their first download, for commands on a directory. */
+/* shoal model: the models on this machine. No server is asked: they are files. Also the waits
+ * for their first download, for commands on a directory or a folder. */
 #include "client/cli/cli.h"
 
 #include "base/mem.h"
@@ -14,6 +14,8 @@
 
 #define LIST_BYTES_MAX (1u << 20)
 #define FETCH_LOOK_NS UINT64_C(250000000)
+#define LISTED_LOOK_NS UINT64_C(10000000)
+#define LISTED_WAIT_NS UINT64_C(10000000000)
 
 static enum shoal_err own_dir(const struct cli *cli, char out[DISK_PATH_MAX], struct errbuf *why)
 {
@@ -168,26 +170,36 @@ static int remove_model(const struct cli *cli)
 
 /* --- the first download ----------------------------------------------------------------------- */
 
-/* Shows the model that is being fetched. False when none is, and none waits for its turn. */
-static bool show_fetch(const struct cli *cli, struct progress *progress)
+enum fetch_state {
+    FETCH_OVER,     /* No model is being fetched, and none waits for its turn. */
+    FETCH_UNLISTED, /* The server lists no model. */
+    FETCH_UNDER_WAY
+};
+
+/* Shows the model that is being fetched. */
+static enum fetch_state show_fetch(const struct cli *cli, bool with_generators,
+                                   struct progress *progress)
 {
     char *json = NULL;
     struct json_doc *doc = NULL;
     struct json_value models;
     struct json_value v;
-    bool is_coming = false;
+    enum fetch_state found = FETCH_OVER;
     if (shoal_call(cli->db, "GET", "/v1/status", NULL, &json, NULL) != SHOAL_E_OK ||
         json_parse(slice_from_str(json), &doc, NULL) != SHOAL_OK ||
         !json_get(json_root(doc), "result", &v) || !json_get(v, "models", &models)) {
         goto done;
     }
+    found = json_len(models) == 0 ? FETCH_UNLISTED : FETCH_OVER;
     for (struct json_iter it = json_iter(models); json_next(&it, NULL, &v);) {
         const struct slice name = cli_text(v, "name", "");
         const struct slice state = cli_text(v, "fetch", "");
         if (state.len == 0 || slice_is(state, PULL_GIVEN_UP)) {
             continue;
         }
-        is_coming = true;
+        if (with_generators || !json_has_string(v, "kind", model_kind_word(MODEL_GENERATOR))) {
+            found = FETCH_UNDER_WAY;
+        }
         if (!slice_is(state, PULL_WAITING)) {
             progress_show(progress, 0, 0, false, "%.*s: %.*s (Ctrl-C leaves it for the next time)",
                           (int)name.len, name.data, (int)state.len, state.data);
@@ -196,7 +208,7 @@ static bool show_fetch(const struct cli *cli, struct progress *progress)
 done:
     json_free(doc);
     shoal_text_free(json);
-    return is_coming;
+    return found;
 }
 
 void cli_finish_fetch(const struct cli *cli)
@@ -205,13 +217,42 @@ void cli_finish_fetch(const struct cli *cli)
     bool waited = false;
     (void)fflush(stdout);
     progress_begin(&progress, cli->clock);
-    while (show_fetch(cli, &progress)) {
+    while (show_fetch(cli, true, &progress) == FETCH_UNDER_WAY) {
         waited = true;
         clock_pause_until(cli->clock, clock_mono_ns(cli->clock) + FETCH_LOOK_NS);
     }
     if (waited) {
         progress_show(&progress, 0, 0, true, "%s", "the download has ended");
     }
+}
+
+int cli_await_models(const struct cli *cli, bool (*is_canceled)(void *arg))
+{
+    struct progress progress;
+    const bool is_thorough = strcmp(config_string(cli->options, "effort"), "thorough") == 0;
+    if (cli->folder == NULL) {
+        return CLI_OK;
+    }
+    progress_begin(&progress, cli->clock);
+    /* A server that has just begun lists its models a moment after it is ready. */
+    const uint64_t listed_by_ns = clock_mono_ns(cli->clock) + LISTED_WAIT_NS;
+    for (bool is_told = false;;) {
+        const enum fetch_state state = show_fetch(cli, is_thorough, &progress);
+        const uint64_t now_ns = clock_mono_ns(cli->clock);
+        if (state == FETCH_OVER || (state == FETCH_UNLISTED && now_ns >= listed_by_ns)) {
+            break;
+        }
+        if (is_canceled != NULL && is_canceled(NULL)) {
+            return cli_fail(err_text(SHOAL_ECANCELED));
+        }
+        if (state == FETCH_UNDER_WAY && !is_told) {
+            is_told = true;
+            cli_note("the question waits for the models that answer it, which are fetched once");
+        }
+        clock_pause_until(cli->clock, now_ns + (is_told ? FETCH_LOOK_NS : LISTED_LOOK_NS));
+    }
+    progress_erase();
+    return CLI_OK;
 }
 
 static int run_model(struct cli *cli)

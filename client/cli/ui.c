@@ -94,7 +94,7 @@ static enum shoal_err open_by_file(const struct folder *folder, const char *url,
     return rc;
 }
 
-/* Opens the console once for each server. */
+/* Opens the console once for each server. Its key only reads, since the index follows the files. */
 static void show_console(void *arg)
 {
     struct ui_folder *u = arg;
@@ -107,7 +107,7 @@ static void show_console(void *arg)
     if (rc == SHOAL_OK && strcmp(address.key, u->shown_key) != 0) {
         memcpy(u->shown_key, address.key, sizeof(u->shown_key));
         (void)snprintf(url, sizeof(url), "http://%s/dashboard?collection=%s#key=%s", address.http,
-                       FOLDER_COLLECTION, address.key);
+                       FOLDER_COLLECTION, address.read_key);
         cli_note("the console is at this address, and follows the folder until Ctrl-C:");
         print_url(url);
         rc = open_by_file(u->cli->folder, url, &why);
@@ -173,13 +173,32 @@ static bool find_http(const char *url, char out[URL_MAX])
                     url + scheme_len) < URL_MAX;
 }
 
+/* A server that wants a key will do if none was given, since the console asks for one. */
+static int check_server(struct cli *cli)
+{
+    char why[SHOAL_WHY_MAX];
+    char *json = NULL;
+    const int status = shoal_call(cli->db, "GET", "/collections", NULL, &json, why);
+    shoal_text_free(json);
+    if (status == SHOAL_E_DENIED && cli_api_key(cli->options) == NULL) {
+        cli_note("the server wants a key, which the console asks for");
+        return CLI_OK;
+    }
+    if (status == SHOAL_E_OK) {
+        return cli->words_len == 1 ? cli_check_collection(cli) : CLI_OK;
+    }
+    (void)cli_fail(why);
+    if (status == SHOAL_E_UNAVAILABLE && cli->words_len == 0) {
+        cli_note("a folder needs no server: shoal ui ./notes");
+    }
+    return CLI_FAILED;
+}
+
 static int open_server(struct cli *cli)
 {
     char server[URL_MAX];
     char name[CLI_PATH_MAX] = "";
     char url[URL_MAX + CLI_PATH_MAX + 32];
-    struct json_doc *doc = NULL;
-    struct json_value result;
     if (!find_http(config_string(cli->options, "url"), server)) {
         return cli_fail("the console is on a server's HTTP port: give --url http://HOST:PORT, or "
                         "a folder such as ./notes");
@@ -187,10 +206,7 @@ static int open_server(struct cli *cli)
     if (cli->words_len == 1 && !cli_escape(name, sizeof(name), cli->words[0])) {
         return cli_fail("the collection's name is too long");
     }
-    const int code = cli->words_len == 1
-                         ? cli_check_collection(cli)
-                         : cli_call(cli, "GET", "/collections", NULL, &doc, &result);
-    json_free(doc);
+    const int code = check_server(cli);
     if (code == CLI_OK) {
         (void)snprintf(url, sizeof(url), "%s/dashboard%s%s", server,
                        name[0] == '\0' ? "" : "?collection=", name);

@@ -9,6 +9,7 @@ import pathlib
 import re
 import select
 import signal
+import socket
 import stat
 import subprocess
 import termios
@@ -16,6 +17,7 @@ import urllib.error
 import urllib.request
 
 import pytest
+from hub import Hub, tiny_bert
 from mcp_messages import message
 from shoald import BIN, MODELS, link_models, scaled, until
 
@@ -229,8 +231,9 @@ def test_the_console_needs_its_key_and_follows_the_folder(user):
         opened = until(lambda: (f := user.home / "opened").exists() and f.read_text().strip())
         assert key not in opened and url in pathlib.Path(opened).read_text()
 
-        def get(path, key):
-            request = urllib.request.Request(server + path, headers={"api-key": key})
+        def get(path, key, body=None):
+            request = urllib.request.Request(server + path, body and json.dumps(body).encode(),
+                                             {"api-key": key, "Content-Type": "application/json"})
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as got:
                 return got.read().decode()
 
@@ -243,6 +246,68 @@ def test_the_console_needs_its_key_and_follows_the_folder(user):
         assert original == (user.notes / "bread.txt").read_text()
         user.write("ferry.txt", "The ferry leaves at noon.")
         until(lambda: "notes/ferry.txt" in get(f"{collection}/documents", key))
+        user.write(".shoalignore", "ferry.txt\n")
+        until(lambda: "notes/ferry.txt" not in get(f"{collection}/documents", key))
+
+        assert "at six" in get(f"{collection}/ask", key, {"question": HARBOUR})
+        bread = {"documents": ["notes/bread.txt"]}
+        with pytest.raises(urllib.error.HTTPError, match="403"):
+            get(f"{collection}/documents/delete", key, bread)
+
+        # What is changed with the server's own key is undone by the next pass.
+        own_key = (user.index() / "key").read_text()
+        get(f"{collection}/documents/delete", own_key, bread)
+        user.run("--url", server, "--key", own_key, "ingest", "documents", "-", text="A stranger.")
+        listed = user.run("documents", "./notes")[0]
+        assert "notes/bread.txt" in listed and "stdin" not in listed
+
+        keyless = user.run("--url", server, "ui", "documents")
+        assert keyless[0] == f"{server}/dashboard?collection=documents\n" and "key" in keyless[1]
+        assert not user.run("--url", server, "--key", "wrong", "ui", code=1)[0]
+
+
+def test_what_is_left_out_is_not_found(user):
+    with user.running("mcp", "./notes") as assistant:
+        assert len(documents(assistant)) == 2
+        with user.running("mcp", "--exclude", "bread*", "./notes") as other:
+            assert documents(other) == ["notes/harbour.txt"]
+            assert len(documents(assistant)) == 2
+        user.write(".shoalignore", "harbour.txt\n")
+        assert documents(assistant) == ["notes/bread.txt"]
+        assert "harbour.txt" not in user.run("--include", "*.txt", "documents", "./notes")[0]
+        (user.notes / ".shoalignore").unlink()
+        assert len(documents(assistant)) == 2
+
+
+def test_a_question_waits_for_the_models_that_can_be_had(user):
+    """The hub holds a model back, and in the end it is of no use."""
+    listing = user.home / "models/models.json"
+    late = {"name": "late", "kind": "reranker", "source": "someone/Late", "dims": 64}
+    listing.write_text(json.dumps([*json.loads(listing.read_text()), late]))
+    with Hub({"someone/Late": tiny_bert()}) as hub:
+        user.env |= {"HF_ENDPOINT": hub.url, "no_proxy": "*"}
+        hub.weights_given.clear()
+        try:
+            with contextlib.closing(Terminal(user, "chat", "./notes")) as chat:
+                chat.read("> ")
+                chat.type(HARBOUR + "\r")
+                chat.read("the question waits")
+                os.write(chat.master, b"\x03")
+                assert "at six" not in chat.read("> ")
+            until(lambda: not user.servers())
+            with user.running("ask", "./notes", HARBOUR) as ask:
+                assert any("the question waits" in line for line in ask.stderr)
+                assert not select.select([ask.stdout], [], [], 0.3)[0]
+                hub.weights_given.set()
+                assert "at six" in ask.stdout.read() and ask.wait() == 0
+        finally:
+            hub.weights_given.set()
+
+
+def test_the_rows_of_a_sum_show_no_fit(user):
+    user.write("costs.csv", "item,price\nrope,10\nsail,200\noar,35\n")
+    shown = on_terminal(user, "ask", "./notes", "What is the total price?")
+    assert "245" in shown and "costs.csv" in shown and "fits 0 %" not in shown
 
 
 def test_mistakes_are_explained(user):
@@ -255,6 +320,13 @@ def test_mistakes_are_explained(user):
     (user.home / "empty").mkdir()
     without_models = {"SHOALD_MODELS": "off"}
     assert "no file with text" in user.run("ask", "./empty", HARBOUR, code=1, env=without_models)[1]
+    user.write("blank.txt", "")
+    told = user.run("ask", "notes/blank.txt", HARBOUR, code=1)[1]
+    assert "blank.txt has no text" in told
+    with socket.socket() as deaf:
+        deaf.bind(("127.0.0.1", 0))
+        url = f"http://127.0.0.1:{deaf.getsockname()[1]}"
+        assert "shoal ui ./notes" in user.run("--url", url, "ui", code=1)[1]
 
 
 def test_first_screen_plurals_and_empty_collections(user):
