@@ -125,7 +125,7 @@ function draw({ status, metrics, latencies }) {
       "div.figures",
       {},
       figure("This process", status.ready ? "Ready" : "Not ready", `${status.name} · ${status.version}`),
-      figure("Nodes", `${up} of ${status.nodes.length}`, "are up"),
+      figure("Nodes", `${up} of ${status.nodes.length}`, up === 1 ? "is up" : "are up"),
       figure("Points", number(points), `in ${count(status.collections.length, "collection")}`),
       figure(
         "Live recall",

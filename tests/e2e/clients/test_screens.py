@@ -386,6 +386,7 @@ def test_the_overview_counts_searches_with_their_latency_and_recall(server: Shoa
             {"batch": {"ids": list(range(len(vectors))), "vectors": vectors}})
     operate(server, "POST", "/v1/collections/large/optimize")
     page = visit(server, "screen=operate")
+    expect(page.locator(".figure", has_text="1 of 1")).to_contain_text("is up")
     row = page.get_by_role("row", name="large")
     expect(row).to_contain_text("No search by an index yet")
 
