@@ -127,7 +127,7 @@ static enum shoal_err take_shard_keys(struct json_reader *r, struct json_value v
         }
     }
     return out->len > 0 ? SHOAL_OK
-                        : err_set(r->why, SHOAL_EINVAL, "Empty shard choice_keys selection");
+                        : err_set(r->why, SHOAL_EINVAL, "Empty shard keys selection");
 }
 
 enum shoal_err request_read_part(struct json_reader *r, struct json_value body,
