@@ -485,10 +485,15 @@ static bool plan_operation(struct query_planner *p, size_t opener, size_t subjec
                                        : plan_lookup(p, opener, subject);
 }
 
-/* "How does revenue change" asks for a number all the same. */
+/* "What does umask do?" asks for prose. "How does revenue change" asks for a number all the same.
+ */
 static bool asks_for_prose(struct query_planner *p)
 {
     const size_t term = planner__find(p, ROLE_PROSE);
+    if (p->question->language == IN_ENGLISH && p->question->roles[0] == ROLE_WHAT &&
+        slice_is(token_slice(&p->question->tokens[p->question->len - 1]), "do")) {
+        return true;
+    }
     if (term == 0 && terms_count(p->question->phrases[0]) == 2 && p->question->dates_len > 1 &&
         slice_is(token_slice(&p->question->tokens[0]), "how") && planner__has(p, ROLE_CHANGE)) {
         p->out->used |= p->question->phrases[0];

@@ -156,6 +156,7 @@ static void test_what_a_table_does_not_say_is_not_answered(void **state)
         { "How many orders were cancelled?", NULL },
         { "What is the total amount for Rose Garden?", NULL },
         { "Why is order 1004 overdue?", NULL },
+        { "What does order 1004 do?", NULL },
         { "Is order 1004 paid?", NULL },
         { "What is the median amount?", NULL },
         { "Where is Harbour Inn?", NULL },
