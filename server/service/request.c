@@ -126,8 +126,7 @@ static enum shoal_err take_shard_keys(struct json_reader *r, struct json_value v
             return rc;
         }
     }
-    return out->len > 0 ? SHOAL_OK
-                        : err_set(r->why, SHOAL_EINVAL, "Empty shard keys selection");
+    return out->len > 0 ? SHOAL_OK : err_set(r->why, SHOAL_EINVAL, "Empty shard keys selection");
 }
 
 enum shoal_err request_read_part(struct json_reader *r, struct json_value body,
