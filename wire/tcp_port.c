@@ -257,8 +257,8 @@ static void sort_arrivals(struct tcp_port *port, const struct pollfd *polled)
     }
 }
 
-/* False when memory or descriptors ran out. Of other failures the caller sees its connection
- * lost. */
+/* Returns false if memory or descriptors ran out. After any other failure the peer sees its
+ * connection closed. */
 static bool accept_one(struct tcp_port *port)
 {
     const int on = 1;

@@ -351,9 +351,8 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
     const bool is_own = model->provider[0] == '\0' && a->request->effort == ASK_EFFORT_THOROUGH;
     rc = metered_chat(a->models, a->ctx, slice_from_str(is_own ? model->name : ""), &chat,
                       &listener, &a->out->generation, w->why);
-    if (w->is_over) {
-        memcpy(a->out->generation.finish, "stop",
-               sizeof("stop")); /* The caller has not canceled. */
+    if (w->is_over) { /* The model was stopped here, and not canceled by the caller. */
+        memcpy(a->out->generation.finish, "stop", sizeof("stop"));
     }
     if (rc == SHOAL_EUNAVAILABLE && a->out->generation.is_at_provider &&
         a->out->sentences_len == 0) {

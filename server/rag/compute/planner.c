@@ -485,8 +485,7 @@ static bool plan_operation(struct query_planner *p, size_t opener, size_t subjec
                                        : plan_lookup(p, opener, subject);
 }
 
-/* "What does umask do?" asks for prose. "How does revenue change" asks for a number all the same.
- */
+/* "What does umask do?" asks for prose, but "How does revenue change" asks for a number. */
 static bool asks_for_prose(struct query_planner *p)
 {
     const size_t term = planner__find(p, ROLE_PROSE);
