@@ -46,3 +46,11 @@ struct trace_step *answer__trace(struct answer_run *a, enum answer_step step, co
     a->step_ns = now_ns;
     return entry;
 }
+
+const struct served_model *answer__list_models(const struct answer_run *a, size_t *len)
+{
+    const size_t max = model_router_list_max(a->models);
+    struct served_model *list = arena_array(a->ctx->arena, max, sizeof(*list));
+    *len = list == NULL ? 0 : model_router_list(a->models, list, max);
+    return list;
+}

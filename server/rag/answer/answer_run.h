@@ -47,6 +47,9 @@ SHOAL_MUST_CHECK enum shoal_err answer__say(struct answer_run *a, struct slice t
 struct trace_step *answer__trace(struct answer_run *a, enum answer_step step, const char *format,
                                  ...) SHOAL_PRINTF(3, 4);
 
+/* Returns the models that the collection may use, in the arena, or NULL if there is no memory. */
+const struct served_model *answer__list_models(const struct answer_run *a, size_t *len);
+
 /* Runs the steps up to "read", and leaves the best draft in a->draft. */
 SHOAL_MUST_CHECK enum shoal_err answer__draft(struct answer_run *a, struct errbuf *why);
 

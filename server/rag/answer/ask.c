@@ -109,12 +109,11 @@ static enum shoal_err note(struct answer_run *a, const char *text)
 /* An answer is worse while a model that would have read the passages is still on its way. */
 static enum shoal_err note_download(struct answer_run *a)
 {
-    const size_t max = model_router_list_max(a->models);
-    struct served_model *list = arena_array(a->ctx->arena, max, sizeof(*list));
+    size_t len = 0;
+    const struct served_model *list = answer__list_models(a, &len);
     if (list == NULL) {
         return SHOAL_ENOMEM;
     }
-    const size_t len = model_router_list(a->models, list, max);
     for (const struct served_model *m = list; m < list + len; m++) {
         const bool is_for_english = m->kind != MODEL_RERANKER ||
                                     strcmp(m->name, calibration.multilingual_reranker) != 0;

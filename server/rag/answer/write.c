@@ -31,9 +31,8 @@ static uint64_t parameters_of(const struct served_model *model)
 /* The default generator is the operator's choice. Only one of the cluster's own takes its place. */
 static void take_largest(const struct answer_run *a, struct served_model *best)
 {
-    const size_t max = model_router_list_max(a->models);
-    struct served_model *list = arena_array(a->ctx->arena, max, sizeof(*list));
-    const size_t len = list == NULL ? 0 : model_router_list(a->models, list, max);
+    size_t len = 0;
+    const struct served_model *list = answer__list_models(a, &len);
     for (size_t i = 0; i < len && best->provider[0] == '\0'; i++) {
         if (list[i].kind == MODEL_GENERATOR && list[i].provider[0] == '\0' &&
             list[i].fetch[0] == '\0' && list[i].parameters > best->parameters) {
