@@ -38,9 +38,9 @@
 #include "server/models/model_worker.h"
 #include "server/models/models.h"
 #include "server/models/provider_registry.h"
-#include "server/process/child.h"
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
+#include "server/process/worker_child.h"
 #include "slm/gpu.h"
 #include "wire/breaker.h"
 #include "wire/port_sharing.h"
@@ -48,7 +48,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -415,33 +414,10 @@ static enum shoal_err open_http(struct process *p, struct errbuf *why)
 
 /* --- the generator's process ----------------------------------------------------------------- */
 
-#define MODEL_OPTIONS_LEN 6
-#define MODEL_OPTION_MAX 48
-
-/* Prints the numbers that the generator's process takes over, as words of its command line. */
-static void print_model_options(const struct options *o, char words[][MODEL_OPTION_MAX])
-{
-    const struct {
-        const char *key;
-        uint64_t value;
-        const char *unit;
-    } all[MODEL_OPTIONS_LEN] = {
-        { "model-threads", o->model_threads, "" }, { "model-idle", o->model_idle_ms, "ms" },
-        { "model-context", o->model_context, "" }, { "model-slots", o->model_slots, "" },
-        { "model-draft", o->model_draft, "" },     { "prompt-cache", o->prompt_cache_bytes, "" },
-    };
-    for (size_t i = 0; i < MODEL_OPTIONS_LEN; i++) {
-        snprintf(words[i], MODEL_OPTION_MAX, "--%s=%" PRIu64 "%s", all[i].key, all[i].value,
-                 all[i].unit);
-    }
-}
-
 static enum shoal_err start_generator(struct process *p, const char *program, struct errbuf *why)
 {
     const struct options *o = p->options;
-    char url[CHILD_URL_MAX];
     char name[MODEL_ROUTER_NAME_MAX + 1];
-    char words[MODEL_OPTIONS_LEN][MODEL_OPTION_MAX];
     if ((o->roles & MODEL_WORKER) == 0) {
         return SHOAL_OK;
     }
@@ -450,55 +426,17 @@ static enum shoal_err start_generator(struct process *p, const char *program, st
                                       : "no models found: no texts are embedded or generated here");
         return SHOAL_OK;
     }
-    child_url(o->data, "generator.sock", url);
     snprintf(name, sizeof(name), "%.100s-generator", p->name);
-    print_model_options(o, words);
-    const char *argv[CHILD_ARGS_MAX] = {
-        program,
-        "--roles",
-        "generator",
-        "--join",
+    const struct worker_child_config config = {
+        .options = o,
+        .program = program,
+        .name = name,
         /* Over TLS by the name that the certificate has. */
-        o->tls_ca != NULL && o->advertise != NULL ? o->advertise : front_nng_url(p->front),
-        "--nng",
-        url,
-        "--advertise", /* another may be in the environment or the file */
-        "off",
-        "--http",
-        "off",
-        "--name",
-        name,
-        "--log-level",
-        o->log_level,
-        "--log-format",
-        o->log_format,
+        .join = o->tls_ca != NULL && o->advertise != NULL ? o->advertise : front_nng_url(p->front),
+        .clock = p->clock,
     };
-    size_t n = 17;
-    for (size_t i = 0; i < MODEL_OPTIONS_LEN; i++) {
-        argv[n++] = words[i];
-    }
-    argv[n++] = "--provider=off";
-    argv[n++] = "--gpu";
-    argv[n++] = o->gpu;
-    if (o->models != NULL) {
-        argv[n++] = "--models";
-        argv[n++] = o->models;
-    }
-    if (o->model != NULL) {
-        argv[n++] = "--model";
-        argv[n++] = o->model;
-    }
-    if (o->tls_ca != NULL) {
-        argv[n++] = "--tls-cert";
-        argv[n++] = o->tls_cert;
-        argv[n++] = "--tls-key";
-        argv[n++] = o->tls_key;
-        argv[n++] = "--tls-ca";
-        argv[n++] = o->tls_ca;
-    }
-    argv[n] = NULL;
     model_router_expect(p->model_router, name);
-    return child_start("generator", CHILD_SELF, argv, p->clock, &p->child, why);
+    return worker_child_start(&config, &p->child, why);
 }
 
 /* --- life ------------------------------------------------------------------------------------ */
