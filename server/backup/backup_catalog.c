@@ -3,6 +3,7 @@
 #include "server/backup/backup_quotas.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_ledger.h"
+#include "server/catalog/catalog_records.h"
 #include "server/catalog/catalog_tenants.h"
 
 #include <string.h>
@@ -42,6 +43,7 @@ static enum shoal_err gather(const struct backups_config *config, const struct c
         goto done;
     }
     rc = catalog_tenants_copy(saved, now);
+    rc = rc != SHOAL_OK ? rc : catalog_records_copy(saved, now);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -65,6 +67,7 @@ static enum shoal_err write_object(struct backup_store *store, const struct cata
     json_key(&w, "tenants");
     catalog_tenants_print(&w, saved);
     catalog_ledger_print(&w, saved);
+    catalog_records_print(&w, saved);
     json_end_object(&w);
     enum shoal_err rc = text.failed;
     if (rc == SHOAL_OK) {
@@ -88,7 +91,8 @@ enum shoal_err backup_catalog_save(const struct backups_config *config, struct b
     rc = gather(config, first, backup, deadline_ns, saved, why);
     backup->aliases = saved->aliases_len;
     backup->tenants = saved->tenants_len;
-    if (rc == SHOAL_OK && (backup->aliases > 0 || backup->tenants > 0 || saved->ledger != NULL)) {
+    if (rc == SHOAL_OK && (backup->aliases > 0 || backup->tenants > 0 || saved->ledger != NULL ||
+                           saved->records_len > 0)) {
         rc = write_object(store, saved, backup, why);
     }
     catalog_map_unref(saved);
@@ -117,7 +121,8 @@ static enum shoal_err read_object(struct json_value root, struct catalog_map *m)
             return rc;
         }
     }
-    const enum shoal_err rc = catalog_tenants_parse(tenants, m);
+    enum shoal_err rc = catalog_tenants_parse(tenants, m);
+    rc = rc != SHOAL_OK ? rc : catalog_records_parse(root, m);
     return rc == SHOAL_OK ? catalog_ledger_parse(root, m) : rc;
 }
 

@@ -3,6 +3,7 @@
  *     aliases   that lead to its collections
  *     tenants   with their limits and keys, of which the catalog has only the SHA-256 sums
  *     ledger    how much is used of the quotas of days and months
+ *     records   of server/catalog/catalog_records.h
  *
  * A backup of one collection has its aliases alone. In memory all this is a catalog_map without
  * nodes and collections.

@@ -161,7 +161,7 @@ static uint64_t retry_ms(const struct backups *b)
 static bool has_nothing(struct backups *b)
 {
     struct catalog_map *m = directory_map(b->config.directory);
-    const bool is_empty = m->collections_len == 0 && m->tenants_len == 0;
+    const bool is_empty = m->collections_len == 0 && m->tenants_len == 0 && m->records_len == 0;
     catalog_map_unref(m);
     return is_empty;
 }

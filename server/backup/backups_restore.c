@@ -81,7 +81,8 @@ static bool carries_line_on(const struct restore *r)
     const struct backup *latest = backup_owner_latest(&r->work.index, r->work.owner.cluster,
                                                       SLICE_LIT(""));
     const bool has_all = r->report->collections_len == backup_stored_len(r->backup) &&
-                         (r->request->collection.len == 0 || r->saved->tenants_len == 0);
+                         (r->request->collection.len == 0 ||
+                          r->saved->tenants_len + r->saved->records_len == 0);
     return has_all && !r->backup->is_detached && !backup_is_empty(r->backup) &&
            (r->backup->is_of_all || r->backup == latest);
 }
@@ -224,6 +225,9 @@ static enum shoal_err bring_back(struct restore *r, struct errbuf *why)
     rc = catalog_restore_aliases(&catalog, r->request->collection, why);
     if (rc == SHOAL_OK && r->request->collection.len == 0) {
         rc = restore_access(r, &catalog, why);
+    }
+    if (rc == SHOAL_OK && r->request->collection.len == 0) {
+        rc = catalog_restore_records(&catalog, why);
     }
     return rc == SHOAL_OK ? rc : err_prefix(why, rc, "only the collections are restored");
 }

@@ -2,6 +2,7 @@
 
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
+#include "server/directory/record_change.h"
 #include "server/directory/tenant_change.h"
 
 #include <string.h>
@@ -78,6 +79,31 @@ enum shoal_err catalog_restore_aliases(const struct catalog_restore *r, struct s
     backup_report_names(r->report, "these aliases were not restored, as their names are in use",
                         &taken);
     return rc == SHOAL_OK ? rc : err_prefix(why, rc, "aliases");
+}
+
+/* --- records ---------------------------------------------------------------------------------- */
+
+enum shoal_err catalog_restore_records(const struct catalog_restore *r, struct errbuf *why)
+{
+    struct name_list kept = { .count = 0 };
+    struct catalog_map *m = directory_map(r->directory);
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < r->saved->records_len && rc == SHOAL_OK; i++) {
+        const struct catalog_record *saved = r->saved->records[i];
+        const struct slice name = slice_from_str(saved->name);
+        const struct catalog_record *now = catalog_records_find(m, saved->kind, name);
+        if (now == NULL) {
+            rc = record_put(r->directory, saved->kind, name, saved->value, 0, r->deadline_ns, why);
+        } else if (!slice_equal(now->value, saved->value)) {
+            name_list_add(&kept, saved->name);
+        }
+        if (rc != SHOAL_OK) {
+            (void)err_prefix(why, rc, "%s %s", saved->kind, saved->name);
+        }
+    }
+    catalog_map_unref(m);
+    backup_report_names(r->report, "these have other settings here, and keep them", &kept);
+    return rc;
 }
 
 /* --- tenants ---------------------------------------------------------------------------------- */

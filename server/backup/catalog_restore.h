@@ -25,6 +25,9 @@ struct catalog_restore {
 SHOAL_MUST_CHECK enum shoal_err catalog_restore_aliases(const struct catalog_restore *r,
                                                         struct slice collection,
                                                         struct errbuf *why);
+/* Makes the records that the cluster lacks. */
+SHOAL_MUST_CHECK enum shoal_err catalog_restore_records(const struct catalog_restore *r,
+                                                        struct errbuf *why);
 /* Makes the tenants that the cluster lacks. */
 SHOAL_MUST_CHECK enum shoal_err catalog_restore_tenants(const struct catalog_restore *r,
                                                         struct errbuf *why);

@@ -162,6 +162,10 @@ struct catalog_map {
     size_t tenants_len;
     struct catalog_tenant **tenants; /* sorted by name (catalog_tenants.h) */
     uint64_t tenants_sum;            /* of their records, as the catalog's file has it */
+    size_t records_len;
+    size_t records_cap;
+    struct catalog_record **records; /* sorted by kind and name (catalog_records.h) */
+    uint64_t records_sum;            /* as the catalog's file has it */
     struct catalog_ledger *ledger;   /* of copies of the catalog; NULL: empty (catalog_ledger.h) */
     uint64_t ledger_sum;             /* likewise */
     bool can_grow;                   /* it came from a catalog that can have several copies */

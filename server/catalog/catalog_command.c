@@ -15,6 +15,7 @@
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_plan.h"
+#include "server/catalog/catalog_records.h"
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_schema.h"
@@ -458,6 +459,7 @@ static const struct {
     { "delete", apply_delete },
     { "drop_key", catalog_keys_drop },
     { "aliases", apply_aliases },
+    { "record", catalog_records_apply },
     { "seats", catalog_group_apply },
     { "recover", catalog_recovery_apply },
 };

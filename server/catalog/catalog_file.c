@@ -1,10 +1,11 @@
-/* catalog.mdb has four tables:
+/* catalog.mdb has five tables:
  *
  *     catalog       "map"      the map without its collections and tenants, as JSON
  *                   "applied"  index of the last entry applied, then a checksum
  *     collections   name    -> checksum, then the collection as JSON
  *     tenants       name    -> the tenant as JSON; the map has the sum of all of them
  *     ledger        budget and end -> how much is taken; likewise
+ *     records       kind/name -> the record as JSON; likewise
  *
  * A change is one transaction, under full sync, that writes the records it is about. The checksum
  * of "applied" is over the index, the text of the map, and the sum of all records' checksums, so
@@ -20,9 +21,11 @@
 #include "base/mem.h"
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_map.h"
+#include "server/catalog/catalog_records.h"
 #include "server/catalog/catalog_tenants.h"
 #include "shard/store/store.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define FILE_BYTES_MAX (1u << 30)
@@ -30,7 +33,7 @@
 #define INDEX_BYTES 8u
 #define APPLIED_BYTES (INDEX_BYTES + CHECK_BYTES)
 #define ENTRY_KEY_BYTES 16u
-#define TABLES 4u
+#define TABLES 5u
 
 struct catalog_file {
     struct store *store;
@@ -38,6 +41,7 @@ struct catalog_file {
     store_table records;
     store_table tenants;
     store_table ledger;
+    store_table named;        /* the table "records" */
     struct catalog_map *kept; /* whose collections and tenants the records are */
     uint64_t rest_hash;       /* of the text under "map" */
     uint64_t sum;             /* of the records' checksums */
@@ -104,6 +108,18 @@ static enum shoal_err save_tenant(void *arg, const struct catalog_tenant *was,
                                   slice_make(is->text, is->text_len), why);
 }
 
+/* A record_change_fn. */
+static enum shoal_err save_named(void *arg, const struct catalog_record *was,
+                                 const struct catalog_record *is, struct errbuf *why)
+{
+    const struct saving *s = arg;
+    const struct catalog_record *r = is == NULL ? was : is;
+    char key[RECORD_KIND_MAX + RECORD_NAME_MAX + 2];
+    snprintf(key, sizeof(key), "%s/%s", r->kind, r->name);
+    return is == NULL ? store_delete(s->txn, s->file->named, slice_from_str(key), why)
+                      : store_put(s->txn, s->file->named, slice_from_str(key), is->text, why);
+}
+
 /* A ledger_change_fn. */
 static enum shoal_err save_entry(void *arg, const struct catalog_ledger_entry *was,
                                  const struct catalog_ledger_entry *is, struct errbuf *why)
@@ -132,6 +148,10 @@ static enum shoal_err save_in_txn(void *arg, struct store_txn *txn, struct errbu
             return rc;
         }
         rc = catalog_tenants_compare(s->file->kept, s->map, save_tenant, s, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        rc = catalog_records_compare(s->file->kept, s->map, save_named, s, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -237,19 +257,20 @@ static enum shoal_err sum_records(struct catalog_file *f, struct store_txn *txn,
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
 
-static enum shoal_err load_tenants(struct catalog_file *f, struct store_txn *txn,
-                                   struct catalog_map *m, struct errbuf *why)
+static enum shoal_err load_texts(struct store_txn *txn, store_table table,
+                                 enum shoal_err (*parse)(struct slice, struct catalog_map *),
+                                 struct catalog_map *m, struct errbuf *why)
 {
     struct store_cursor *cursor = NULL;
     struct slice name;
     struct slice text;
-    enum shoal_err rc = store_cursor_open(txn, f->tenants, &cursor, why);
+    enum shoal_err rc = store_cursor_open(txn, table, &cursor, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     rc = store_cursor_seek(cursor, SLICE_LIT(""), &name, &text);
     while (rc == SHOAL_OK) {
-        rc = catalog_tenants_parse_record(text, m);
+        rc = parse(text, m);
         if (rc == SHOAL_OK) {
             rc = store_cursor_next(cursor, &name, &text);
         }
@@ -258,8 +279,22 @@ static enum shoal_err load_tenants(struct catalog_file *f, struct store_txn *txn
     if (rc != SHOAL_ENOTFOUND && rc != SHOAL_ECORRUPT) {
         return rc;
     }
-    return rc == SHOAL_ENOTFOUND && catalog_tenants_sum(m) == m->tenants_sum ? SHOAL_OK
-                                                                             : damaged(why);
+    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : damaged(why);
+}
+
+static enum shoal_err load_tenants_and_records(struct catalog_file *f, struct store_txn *txn,
+                                               struct catalog_map *m, struct errbuf *why)
+{
+    enum shoal_err rc = load_texts(txn, f->tenants, catalog_tenants_parse_record, m, why);
+    if (rc == SHOAL_OK) {
+        rc = load_texts(txn, f->named, catalog_records_parse_one, m, why);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return catalog_tenants_sum(m) == m->tenants_sum && catalog_records_sum(m) == m->records_sum
+               ? SHOAL_OK
+               : damaged(why);
 }
 
 static enum shoal_err read_ledger(struct store_cursor *cursor, struct catalog_ledger_entry *out,
@@ -326,7 +361,7 @@ static enum shoal_err load_map(struct catalog_file *f, struct store_txn *txn, st
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = load_tenants(f, txn, *map, why);
+    rc = load_tenants_and_records(f, txn, *map, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -397,7 +432,8 @@ static enum shoal_err open_store(struct catalog_file *f, const char *dir, struct
         .sync = STORE_SYNC_FULL,
         .tables_max = TABLES,
     };
-    static const char *const names[TABLES] = { "catalog", "collections", "tenants", "ledger" };
+    static const char *const names[TABLES] = { "catalog", "collections", "tenants", "ledger",
+                                               "records" };
     store_table tables[TABLES] = { 0 };
     rc = store_open(&config, &f->store, why);
     if (rc != SHOAL_OK) {
@@ -408,6 +444,7 @@ static enum shoal_err open_store(struct catalog_file *f, const char *dir, struct
     f->records = tables[1];
     f->tenants = tables[2];
     f->ledger = tables[3];
+    f->named = tables[4];
     return rc;
 }
 

@@ -15,6 +15,7 @@
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_plan.h"
+#include "server/catalog/catalog_records.h"
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_schema.h"
@@ -36,6 +37,9 @@
 #define SPLIT_MAP_VERSION 8u
 /* Where it counts quotas: earlier versions would begin them anew. */
 #define LEDGER_REST_VERSION 9u
+/* Where it has records, which earlier versions would drop. The state that one copy sends to another
+ * has this number too. */
+#define RECORDS_REST_VERSION 10u
 /* The same with settings of the earlier form (settings_parse_earlier). */
 #define EARLIER_MAP_VERSION 1u
 #define EARLIER_REST_VERSION 2u
@@ -129,7 +133,7 @@ enum shoal_err catalog_map_seal(struct catalog_map *m)
         }
         m->text_len += c->text_len + 1;
     }
-    m->text_len += catalog_tenants_text_len(m);
+    m->text_len += catalog_tenants_text_len(m) + catalog_records_text_len(m);
     return SHOAL_OK;
 }
 
@@ -200,9 +204,10 @@ static enum shoal_err print_map(const struct catalog_map *m, bool earlier, bool 
     json_writer_init(&w, out);
     json_begin_object(&w);
     print_head(&w, m,
-               is_split(m) ? SPLIT_MAP_VERSION
-               : earlier   ? EARLIER_MAP_VERSION
-                           : MAP_VERSION);
+               for_copy && m->records_len > 0 ? RECORDS_REST_VERSION
+               : is_split(m)                  ? SPLIT_MAP_VERSION
+               : earlier                      ? EARLIER_MAP_VERSION
+                                              : MAP_VERSION);
     json_key(&w, "collections");
     json_begin_array(&w);
     for (size_t i = 0; i < m->collections_len; i++) {
@@ -222,6 +227,7 @@ static enum shoal_err print_map(const struct catalog_map *m, bool earlier, bool 
         json_key(&w, "tenants");
         catalog_tenants_print(&w, m);
     }
+    catalog_records_print(&w, m);
     if (for_copy) {
         print_done(&w, m);
         catalog_ledger_print(&w, m);
@@ -244,6 +250,9 @@ enum shoal_err catalog_map_print_state(const struct catalog_map *m, struct buf *
 
 static uint64_t rest_version(const struct catalog_map *m)
 {
+    if (m->records_len > 0) {
+        return RECORDS_REST_VERSION;
+    }
     if (m->ledger != NULL) {
         return LEDGER_REST_VERSION;
     }
@@ -264,6 +273,9 @@ enum shoal_err catalog_map_print_rest(const struct catalog_map *m, struct buf *o
     print_head(&w, m, rest_version(m));
     if (m->tenants_len > 0) {
         json_member_u64(&w, "tenants_sum", catalog_tenants_sum(m));
+    }
+    if (m->records_len > 0) {
+        json_member_u64(&w, "records_sum", catalog_records_sum(m));
     }
     if (m->ledger != NULL) {
         json_member_u64(&w, "ledger_sum", m->ledger->sum);
@@ -448,13 +460,15 @@ static enum shoal_err parse_records(catalog_next_fn *next, void *arg, struct cat
     }
 }
 
-/* Where they are kept apart, only their sum is here, as that of the ledger. */
+/* Where they are kept apart, only their sum is here, as those of ledger and records. */
 static enum shoal_err parse_tenants(struct json_value root, struct catalog_map *m)
 {
     struct json_value list;
     (void)get_u64(root, "tenants_sum", UINT64_MAX, &m->tenants_sum);
     (void)get_u64(root, "ledger_sum", UINT64_MAX, &m->ledger_sum);
-    const enum shoal_err rc = catalog_ledger_parse(root, m);
+    (void)get_u64(root, "records_sum", UINT64_MAX, &m->records_sum);
+    enum shoal_err rc = catalog_ledger_parse(root, m);
+    rc = rc != SHOAL_OK ? rc : catalog_records_parse(root, m);
     return rc == SHOAL_OK && json_get(root, "tenants", &list) ? catalog_tenants_parse(list, m) : rc;
 }
 
@@ -523,10 +537,11 @@ enum shoal_err catalog_map_load(struct slice json, catalog_next_fn *next, void *
     uint64_t version = 0; /* before there were versions */
     (void)get_u64(json_root(doc), "version", UINT64_MAX, &version);
     const bool is_rest = ((version >= REST_VERSION && version <= SPLIT_REST_VERSION) ||
-                          version == LEDGER_REST_VERSION || version == EARLIER_REST_VERSION) &&
+                          version == LEDGER_REST_VERSION || version == RECORDS_REST_VERSION ||
+                          version == EARLIER_REST_VERSION) &&
                          next != NULL;
     if (version != MAP_VERSION && version != SPLIT_MAP_VERSION && version != EARLIER_MAP_VERSION &&
-        !is_rest) {
+        version != RECORDS_REST_VERSION && !is_rest) {
         rc = err_set(why, SHOAL_EUNSUPPORTED,
                      "the catalog's map, format %" PRIu64 ", was written by %s version of the "
                      "program: open it with that one",

@@ -11,6 +11,7 @@
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_plan.h"
+#include "server/catalog/catalog_records.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_tenants.h"
 
@@ -78,6 +79,7 @@ void catalog_map_unref(struct catalog_map *m)
     }
     catalog_aliases_release(m);
     catalog_tenants_release(m);
+    catalog_records_release(m);
     catalog_ledger_release(m);
     catalog_group_release(&m->group);
     mem_free(m->steps);
@@ -408,6 +410,7 @@ enum shoal_err catalog_map_copy(const struct catalog_map *m, struct catalog_map 
         goto fail;
     }
     rc = catalog_tenants_copy(copy, m);
+    rc = rc != SHOAL_OK ? rc : catalog_records_copy(copy, m);
     if (rc != SHOAL_OK) {
         goto fail;
     }

@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "server/catalog/catalog.h"
 #include "server/catalog/catalog_command.h"
+#include "server/catalog/catalog_records.h"
 #include "server/catalog/catalog_tenants.h"
 #include "shard/log/log_store.h"
 #include "shard/store/store.h"
@@ -352,6 +353,40 @@ static void test_tenants_outlive_the_process(void **state)
     test_dir_remove(dir);
 }
 
+static void propose_record(struct catalog *c, const char *name, const char *json)
+{
+    struct buf command;
+    uint64_t value = 0;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_record(&command, "pin", slice_from_str(name), slice_from_str(json),
+                                 RECORD_ANY);
+    assert_int_equal(propose(c, &command, &value), SHOAL_OK);
+}
+
+static void test_records_outlive_the_process(void **state)
+{
+    char dir[512];
+    struct log_store *log = NULL;
+    (void)state;
+    assert_int_equal(test_dir_make(dir, sizeof(dir)), 0);
+    struct catalog *c = open_catalog(dir, 0, &log);
+    propose_record(c, "a", "1");
+    propose_record(c, "b", "2");
+    propose_record(c, "c", "3");
+    propose_record(c, "a", "");
+    propose_record(c, "c", "4");
+    catalog_close(c);
+    log_store_close(log);
+    c = open_catalog(dir, 0, &log);
+    struct catalog_map *map = catalog_map_get(c);
+    assert_int_equal(map->records_len, 2);
+    assert_string_equal(catalog_records_find(map, "pin", SLICE_LIT("c"))->value.data, "4");
+    catalog_map_unref(map);
+    catalog_close(c);
+    log_store_close(log);
+    test_dir_remove(dir);
+}
+
 /* An empty map in the place of a lost one would have all collections removed. */
 static void test_a_map_that_is_gone_is_missed(void **state)
 {
@@ -386,6 +421,7 @@ int main(void)
         cmocka_unit_test(test_a_full_catalog_goes_on),
         cmocka_unit_test(test_changes_outlive_the_process),
         cmocka_unit_test(test_tenants_outlive_the_process),
+        cmocka_unit_test(test_records_outlive_the_process),
         cmocka_unit_test(test_a_map_that_is_gone_is_missed),
         cmocka_unit_test(test_a_collection_that_is_gone_or_changed_is_missed),
         cmocka_unit_test(test_a_map_that_was_kept_whole_is_read),

@@ -3,6 +3,7 @@
 #include "server/catalog/catalog_done.h"
 #include "server/catalog/catalog_group.h"
 #include "server/directory/directory.h"
+#include "server/directory/record_change.h"
 #include "tests/server/catalog/catalog_fixture.h"
 #include "tests/support/dir.h"
 #include "tests/support/until.h"
@@ -452,6 +453,9 @@ static void test_earlier_nodes_are_known_until_the_last_is_upgraded(void **state
     struct directory *d = open_directory("tcp://a", NULL);
     assert_int_equal(directory_wait(d, 0, in(60 * SECONDS)), SHOAL_OK);
     assert_true(directory_has_earlier_nodes(d));
+    assert_int_equal(
+        record_put(d, "pin", SLICE_LIT("a"), SLICE_LIT("1"), 0, in(60 * SECONDS), NULL),
+        SHOAL_EUNSUPPORTED);
     directory_gossip(d);
     die('c');
     mutex_lock(&world.mutex);

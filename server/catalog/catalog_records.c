@@ -1,0 +1,361 @@
+#include "server/catalog/catalog_records.h"
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "server/catalog/catalog_command.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <string.h>
+
+/* A name may take two bytes for each of its own when it is escaped. */
+#define RECORD_TEXT_MAX (RECORD_VALUE_MAX + 2 * RECORD_NAME_MAX + RECORD_KIND_MAX + 128)
+
+/* --- one record ------------------------------------------------------------------------------- */
+
+static void record_unref(struct catalog_record *r)
+{
+    if (atomic_fetch_sub_explicit(&r->refs, 1, memory_order_acq_rel) == 1) {
+        mem_free(r);
+    }
+}
+
+static enum shoal_err read_key(struct json_value v, struct slice *kind, struct slice *name,
+                               struct errbuf *why)
+{
+    bool fits = json_get_string(v, "kind", kind) && kind->len > 0 && kind->len <= RECORD_KIND_MAX;
+    for (size_t i = 0; fits && i < kind->len; i++) {
+        fits = (kind->data[i] >= 'a' && kind->data[i] <= 'z') || kind->data[i] == '_';
+    }
+    if (!fits) {
+        return err_set(why, SHOAL_EVALIDATION, "a record's kind has 1 to %d small letters or '_'",
+                       RECORD_KIND_MAX);
+    }
+    fits = json_get_string(v, "name", name) && name->len > 0 && name->len <= RECORD_NAME_MAX;
+    for (size_t i = 0; fits && i < name->len; i++) {
+        fits = !iscntrl((unsigned char)name->data[i]);
+    }
+    return fits ? SHOAL_OK
+                : err_set(why, SHOAL_EVALIDATION,
+                          "name: must be 1 to %d bytes, without control characters",
+                          RECORD_NAME_MAX);
+}
+
+/* Copies a string to *at, with a NUL, and moves *at behind it. */
+static const char *keep(char **at, struct slice s)
+{
+    char *copy = memcpy(*at, s.data, s.len);
+    copy[s.len] = '\0';
+    *at += s.len + 1;
+    return copy;
+}
+
+/* The value travels as a string, so that no process prints it anew, perhaps in other digits. */
+static enum shoal_err record_new(struct slice kind, struct slice name, struct slice value,
+                                 uint64_t revision, struct catalog_record **out)
+{
+    struct buf text;
+    struct json_writer w;
+    buf_init(&text, (size_t)2 * RECORD_TEXT_MAX);
+    json_writer_init(&w, &text);
+    json_begin_object(&w);
+    json_member_string(&w, "kind", kind);
+    json_member_string(&w, "name", name);
+    json_member_u64(&w, "revision", revision);
+    json_member_string(&w, "value", value);
+    json_end_object(&w);
+    struct catalog_record *r = text.failed != SHOAL_OK
+                                   ? NULL
+                                   : mem_alloc(sizeof(*r) + kind.len + name.len + value.len +
+                                               text.len + 4);
+    if (r != NULL) {
+        char *at = r->strings;
+        atomic_init(&r->refs, 1);
+        r->revision = revision;
+        r->kind = keep(&at, kind);
+        r->name = keep(&at, name);
+        r->value = slice_make(keep(&at, value), value.len);
+        r->text = slice_make(keep(&at, buf_slice(&text)), text.len);
+    }
+    buf_release(&text);
+    *out = r;
+    return r == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+/* --- the list --------------------------------------------------------------------------------- */
+
+static int compare(struct slice kind, struct slice name, const struct catalog_record *r)
+{
+    const int order = slice_compare(kind, slice_from_str(r->kind));
+    return order != 0 ? order : slice_compare(name, slice_from_str(r->name));
+}
+
+static size_t place(const struct catalog_map *m, struct slice kind, struct slice name)
+{
+    size_t lo = 0;
+    size_t hi = m->records_len;
+    while (lo < hi) {
+        const size_t mid = lo + ((hi - lo) / 2);
+        if (compare(kind, name, m->records[mid]) > 0) {
+            lo = mid + 1;
+        } else {
+            hi = mid;
+        }
+    }
+    return lo;
+}
+
+static struct catalog_record *find(const struct catalog_map *m, struct slice kind,
+                                   struct slice name)
+{
+    const size_t at = place(m, kind, name);
+    return at < m->records_len && compare(kind, name, m->records[at]) == 0 ? m->records[at] : NULL;
+}
+
+/* No name is empty, and none has the byte 0xff, as names are UTF-8. */
+static size_t span_of(const struct catalog_map *m, struct slice kind, size_t *first)
+{
+    *first = place(m, kind, SLICE_LIT(""));
+    return place(m, kind, SLICE_LIT("\xff")) - *first;
+}
+
+const struct catalog_record *catalog_records_find(const struct catalog_map *m, const char *kind,
+                                                  struct slice name)
+{
+    return find(m, slice_from_str(kind), name);
+}
+
+struct catalog_record *const *catalog_records_list(const struct catalog_map *m, const char *kind,
+                                                   size_t *len)
+{
+    size_t first = 0;
+    *len = span_of(m, slice_from_str(kind), &first);
+    return *len == 0 ? NULL : &m->records[first];
+}
+
+static enum shoal_err reserve(struct catalog_map *m, size_t cap)
+{
+    struct catalog_record **list = (struct catalog_record **)mem_realloc(
+        (void *)m->records, cap * sizeof(struct catalog_record *));
+    if (list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    m->records = list;
+    m->records_cap = cap;
+    return SHOAL_OK;
+}
+
+/* Adds a record whose name is free. */
+static enum shoal_err add(struct catalog_map *m, struct slice kind, struct slice name,
+                          struct slice value, uint64_t revision)
+{
+    struct catalog_record *r = NULL;
+    enum shoal_err rc = m->records_len < m->records_cap ? SHOAL_OK
+                                                        : reserve(m, (2 * m->records_len) + 1);
+    if (rc == SHOAL_OK) {
+        rc = record_new(kind, name, value, revision, &r);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const size_t at = place(m, kind, name);
+    memmove((void *)&m->records[at + 1], (void *)&m->records[at],
+            (m->records_len - at) * sizeof(struct catalog_record *));
+    m->records[at] = r;
+    m->records_len++;
+    return SHOAL_OK;
+}
+
+static void drop(struct catalog_map *m, size_t at)
+{
+    record_unref(m->records[at]);
+    m->records_len--;
+    memmove((void *)&m->records[at], (void *)&m->records[at + 1],
+            (m->records_len - at) * sizeof(struct catalog_record *));
+}
+
+enum shoal_err catalog_records_copy(struct catalog_map *to, const struct catalog_map *from)
+{
+    assert(to->records == NULL);
+    const enum shoal_err rc = from->records_len == 0 ? SHOAL_OK
+                                                     : reserve(to, from->records_len + 1);
+    for (size_t i = 0; rc == SHOAL_OK && i < from->records_len; i++) {
+        atomic_fetch_add_explicit(&from->records[i]->refs, 1, memory_order_relaxed);
+        to->records[to->records_len++] = from->records[i];
+    }
+    return rc;
+}
+
+void catalog_records_release(struct catalog_map *m)
+{
+    for (size_t i = 0; i < m->records_len; i++) {
+        record_unref(m->records[i]);
+    }
+    mem_free((void *)m->records);
+    m->records = NULL;
+    m->records_len = 0;
+    m->records_cap = 0;
+}
+
+/* --- the command ------------------------------------------------------------------------------ */
+
+enum shoal_err catalog_command_record(struct buf *out, const char *kind, struct slice name,
+                                      struct slice value, uint64_t revision)
+{
+    struct json_writer w;
+    catalog_command_begin(&w, out, "record");
+    json_member_str(&w, "kind", kind);
+    json_member_string(&w, "name", name);
+    json_member_u64(&w, "revision", revision);
+    json_member_string(&w, "value", value);
+    json_end_object(&w);
+    return out->failed;
+}
+
+static enum shoal_err check_value(struct slice value, struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    if (value.len > RECORD_VALUE_MAX) {
+        return err_set(why, SHOAL_EVALIDATION, "the record has %zu bytes; at most %u are kept",
+                       value.len, RECORD_VALUE_MAX);
+    }
+    const enum shoal_err rc = json_parse(value, &doc, why);
+    json_free(doc);
+    return rc == SHOAL_EPARSE ? err_prefix(why, SHOAL_EVALIDATION, "the record's value") : rc;
+}
+
+enum shoal_err catalog_records_apply(struct catalog_map *m, struct json_value command,
+                                     struct errbuf *why)
+{
+    struct slice kind = { 0 };
+    struct slice name = { 0 };
+    struct slice value = { 0 };
+    uint64_t revision = 0;
+    size_t first = 0;
+    if (!json_get_u64(command, "revision", &revision) ||
+        !json_get_string(command, "value", &value)) {
+        return err_set(why, SHOAL_EPROTO, "the command of a record lacks its revision or value");
+    }
+    enum shoal_err rc = read_key(command, &kind, &name, why);
+    if (rc == SHOAL_OK && value.len > 0) {
+        rc = check_value(value, why);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct catalog_record *old = find(m, kind, name);
+    if (old == NULL && value.len == 0) {
+        return err_set(why, SHOAL_ENOTFOUND, "there is no %.*s \"%.*s\"", (int)kind.len, kind.data,
+                       (int)name.len, name.data);
+    }
+    if (revision != RECORD_ANY && revision != (old == NULL ? 0 : old->revision)) {
+        return err_set(why, SHOAL_ECONFLICT,
+                       "\"%.*s\" was changed by somebody else meanwhile; repeat the request",
+                       (int)name.len, name.data);
+    }
+    if (old != NULL) {
+        drop(m, place(m, kind, name));
+    }
+    if (span_of(m, kind, &first) >= RECORDS_OF_KIND_MAX) {
+        return err_set(why, SHOAL_EFULL, "there are %d of the kind %.*s already; delete one first",
+                       RECORDS_OF_KIND_MAX, (int)kind.len, kind.data);
+    }
+    return value.len == 0 ? SHOAL_OK : add(m, kind, name, value, m->epoch + 1);
+}
+
+/* --- keeping ---------------------------------------------------------------------------------- */
+
+void catalog_records_print(struct json_writer *w, const struct catalog_map *m)
+{
+    if (m->records_len == 0) {
+        return;
+    }
+    json_key(w, "records");
+    json_begin_array(w);
+    for (size_t i = 0; i < m->records_len; i++) {
+        json_put_raw(w, m->records[i]->text);
+    }
+    json_end_array(w);
+}
+
+static enum shoal_err parse(struct json_value v, struct catalog_map *m)
+{
+    struct slice kind = { 0 };
+    struct slice name = { 0 };
+    struct slice value = { 0 };
+    uint64_t revision = 0;
+    if (read_key(v, &kind, &name, NULL) != SHOAL_OK || !json_get_u64(v, "revision", &revision) ||
+        !json_get_string(v, "value", &value) || value.len == 0 || value.len > RECORD_VALUE_MAX ||
+        find(m, kind, name) != NULL) {
+        return SHOAL_ECORRUPT;
+    }
+    return add(m, kind, name, value, revision);
+}
+
+enum shoal_err catalog_records_parse(struct json_value root, struct catalog_map *m)
+{
+    struct json_value list;
+    struct json_value v;
+    if (!json_get(root, "records", &list)) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = json_kind(list) == JSON_ARRAY ? SHOAL_OK : SHOAL_ECORRUPT;
+    for (struct json_iter it = json_iter(list); rc == SHOAL_OK && json_next(&it, NULL, &v);) {
+        rc = parse(v, m);
+    }
+    return rc;
+}
+
+enum shoal_err catalog_records_parse_one(struct slice text, struct catalog_map *m)
+{
+    struct json_doc *doc = NULL;
+    enum shoal_err rc = json_parse(text, &doc, NULL);
+    if (rc != SHOAL_OK) {
+        return rc == SHOAL_EPARSE ? SHOAL_ECORRUPT : rc;
+    }
+    rc = parse(json_root(doc), m);
+    json_free(doc);
+    return rc;
+}
+
+enum shoal_err catalog_records_compare(const struct catalog_map *was, const struct catalog_map *is,
+                                       record_change_fn *each, void *arg, struct errbuf *why)
+{
+    size_t w = 0;
+    size_t i = 0;
+    enum shoal_err rc = SHOAL_OK;
+    while (rc == SHOAL_OK && (w < was->records_len || i < is->records_len)) {
+        const struct catalog_record *old = w < was->records_len ? was->records[w] : NULL;
+        const struct catalog_record *new = i < is->records_len ? is->records[i] : NULL;
+        int order = old == NULL ? 1 : -1; /* Below 0, only `was` has the next name. */
+        if (old == new) {
+            order = 0;
+        } else {
+            if (old != NULL && new != NULL) {
+                order = compare(slice_from_str(old->kind), slice_from_str(old->name), new);
+            }
+            rc = each(arg, order <= 0 ? old : NULL, order >= 0 ? new : NULL, why);
+        }
+        w += order <= 0;
+        i += order >= 0;
+    }
+    return rc;
+}
+
+uint64_t catalog_records_sum(const struct catalog_map *m)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < m->records_len; i++) {
+        sum += hash64(m->records[i]->text.data, m->records[i]->text.len);
+    }
+    return sum;
+}
+
+size_t catalog_records_text_len(const struct catalog_map *m)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < m->records_len; i++) {
+        len += m->records[i]->text.len + 1;
+    }
+    return len;
+}
