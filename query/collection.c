@@ -103,6 +103,7 @@ enum shoal_err collection_new(const struct collection_config *config, struct col
     }
     c->name = mem_strndup(config->name.data, config->name.len);
     c->local_only = config->local_only;
+    c->zones = config->zones;
     c->drops_originals = config->drops_originals;
     c->shards_len = config->shards_len;
     c->shards = mem_calloc(config->shards_len, sizeof(*c->shards));

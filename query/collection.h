@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/point/point_id.h"
 #include "base/pool.h"
+#include "base/zone.h"
 #include "query/channel.h"
 #include "shard/field/schema.h"
 
@@ -62,8 +63,9 @@ struct collection {
     char *embedder;       /* the model that makes its vectors of texts; "": none is named */
     /* These are as in the collection's settings, and never NULL. */
     char *query_prefix, *passage_prefix, *fingerprint;
-    bool local_only;      /* Its texts never go to a provider of models. */
-    bool drops_originals; /* Uploaded files are not kept beside their text. */
+    bool local_only;       /* Its texts never go to a provider of models. */
+    bool drops_originals;  /* Uploaded files are not kept beside their text. */
+    struct zone_set zones; /* where its data may go */
     struct collection_source source;
     void *rules; /* the maker's own, as in the configuration */
     void (*free_rules)(void *rules);
@@ -76,6 +78,7 @@ struct collection_config {
     struct slice name;
     struct slice embedder, query_prefix, passage_prefix, fingerprint;
     bool local_only, drops_originals;
+    struct zone_set zones;
     const struct schema *schema;
     uint32_t idf;
     size_t shards_len;                     /* 1..COLLECTION_SHARDS_MAX */
@@ -99,6 +102,7 @@ static inline void collection_share_models(struct collection *part, const struct
     part->passage_prefix = whole->passage_prefix;
     part->fingerprint = whole->fingerprint;
     part->local_only = whole->local_only;
+    part->zones = whole->zones;
     part->drops_originals = whole->drops_originals;
 }
 

@@ -32,6 +32,7 @@
 
 struct budget;
 struct limit_cost;
+struct model_trail;
 
 /* What the shards have told of a request so far. Its threads share it. */
 struct query_stats {
@@ -55,6 +56,8 @@ struct query_context {
     struct budget *budget; /* who pays for what is done on the way (limit/budget.h); NULL: nobody */
     struct limit_cost *used;   /* grows by the tokens that models read and write; NULL: not told */
     struct query_stats *stats; /* NULL: not told */
+    const struct zone_set *zones; /* where the tenant's texts may go; NULL: anywhere */
+    struct model_trail *trail;    /* notes the places that models ran at; NULL: not told */
 };
 
 /* A search by one vector, the simplest of plans. */

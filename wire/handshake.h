@@ -10,17 +10,22 @@
  * it wants. The reply has the same form. Earlier versions and generators return a ping unchanged,
  * which proves nothing; they are taken for whom the address names. Clients send no handshake.
  *
+ * A process that is in a trust zone (base/zone.h) puts its name behind the numbers, padded with
+ * zeros to 32 bytes; a generator in one answers too. An address that ends in `~` and a zone carries
+ * no call until the listener has shown that zone.
+ *
  * Threads: pure functions. */
 #ifndef SHOAL_WIRE_HANDSHAKE_H
 #define SHOAL_WIRE_HANDSHAKE_H
 
 #include "base/buf.h"
 #include "base/slice.h"
+#include "base/zone.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A URL, the `#`, an id, and the final zero. */
+/* A URL, the `#`, an id, the `~`, a zone, and the final zero. */
 #define ADDRESS_MAX 320u
 
 struct address {
@@ -29,6 +34,12 @@ struct address {
 
 /* Returns the address of one data directory. A URL that is too long to dial stays too long. */
 struct address address_make(const char *url, const char *identity);
+/* Returns the address at which only a process of the zone may answer. An empty zone changes
+ * nothing.
+ */
+struct address address_in_zone(const char *address, const char *zone);
+/* Returns the zone that the address names, within its text, or an empty one. */
+const char *address_zone(const char *address);
 /* Returns the URL of an address, without its id. */
 struct address address_url(const char *address);
 /* Returns the id that the address names, or 0 if any process may answer there. */
@@ -40,7 +51,11 @@ struct handshake {
     uint64_t cluster; /* 0: the sender belongs to none yet */
     uint64_t node;    /* the sender's data directory; 0: the sender is still starting */
     uint64_t wanted;  /* 0: any */
+    char zone[ZONE_NAME_MAX + 1];
 };
+
+/* A generator shows this in the place of a data directory. */
+#define HANDSHAKE_NO_DIRECTORY UINT64_MAX
 
 enum handshake_verdict {
     HANDSHAKE_ACCEPTED,

@@ -1,5 +1,6 @@
 /* The tables of all messages (message_table.h). Rows are in the order in which they are sent. */
 #include "base/point/distance.h"
+#include "base/zone.h"
 #include "wire/message_table.h"
 
 #include <assert.h>
@@ -84,7 +85,7 @@ static const struct message_table facet_value = { TABLE(facet_value_rows, 6) };
 static const struct message_row call_rows[] = {
     FIELD(op, WIRE_OP_MAX),           FIELD(json, WIRE_MESSAGE_MAX),
     FIELD(session, SESSION_TEXT_MAX), FIELD(credential, WIRE_CREDENTIAL_MAX),
-    FIELD(flow, UINT64_MAX),
+    FIELD(flow, UINT64_MAX),          FIELD(zones, ZONE_LIST_MAX),
 };
 static const struct message_table call = { TABLE(call_rows, 2) };
 #undef OF
@@ -539,6 +540,7 @@ static const struct message_row embed_rows[] = {
     FIELD(model, WIRE_NAME_MAX),
     LIST(texts, texts_len, WIRE_TEXTS_MAX, text),
     FIELD(flow, UINT64_MAX),
+    FIELD(zones, ZONE_LIST_MAX),
 };
 static const struct message_table embed = { TABLE(embed_rows, 2) };
 #undef OF

@@ -43,6 +43,7 @@ struct wire_call {
     struct slice credential; /* an access key; empty: none, as below */
     uint64_t
         flow; /* of calls of models: whom it takes turns with (base/flows.h); 0: nobody special */
+    struct slice zones; /* where a gateway may pass a model's call on (base/zone.h); empty: any */
 };
 /* What a route answers, where the session went on: as one JSON text, with this behind it. */
 struct wire_answer {
@@ -141,6 +142,7 @@ struct wire_embed {
     uint32_t texts_len;
     const struct slice *texts;
     uint64_t flow; /* as of a call */
+    struct slice zones;
 };
 
 struct wire_embed_reply {

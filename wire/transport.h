@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/thread.h"
+#include "base/zone.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -77,6 +78,10 @@ struct transport {
     bool shakes_hands;
     _Atomic uint64_t cluster;
     _Atomic uint64_t node;
+    /* The process's trust zone, which the handshake shows too, is set as early. If its certificate
+     * names the zone, it believes only the certificates of others. */
+    char zone[ZONE_NAME_MAX + 1];
+    bool is_zone_certified;
 };
 
 struct transport_listener {
@@ -91,6 +96,7 @@ struct transport_peer {
 struct transport_exchange {
     struct transport *transport;
     bool is_stranger; /* whoever asks has not the secret that transport_nng_set_secret has set */
+    const char *zone; /* the zone that the asker has shown; NULL or empty: none */
 };
 
 struct transport_reply {
@@ -137,6 +143,9 @@ struct transport_tls {
 SHOAL_MUST_CHECK enum shoal_err transport_nng_set_tls(struct transport *t,
                                                       const struct transport_tls *files,
                                                       struct errbuf *why);
+
+/* A certificate names a zone by a URI among its subject's alternative names. */
+#define TRANSPORT_ZONE_URI "urn:shoal:zone:"
 
 /* What the processes of a cluster know each other by: each request of this transport has it, and of
  * requests that come without it the exchange says so. Before the first dial and listen. At least

@@ -52,6 +52,9 @@ int transport_nng__socket_listener(const char *url, nng_stream_listener **out);
 /* Begins TLS on a socket, which it takes over also on failure. One thread at a time; it waits for
  * one of NNG's. Returns NNG's error. */
 int transport_nng__secure_socket(nng_stream_listener *listener, int fd, nng_stream **out);
+/* Returns whether the certificate of the other side names a zone. *zone is then its name, or empty
+ * if it names several, or one that is malformed. */
+bool transport_nng__certified_zone(nng_stream *stream, char zone[ZONE_NAME_MAX + 1]);
 void transport_nng__tls_free(struct nng_tls *tls); /* NULL is fine */
 
 /* Their contracts are those of struct transport_ops. */

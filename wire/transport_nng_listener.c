@@ -87,8 +87,10 @@ static void answer_handshake(struct listener *l, struct transport_exchange *x,
                              const struct handshake *dialer)
 {
     const struct transport *t = l->base.transport;
-    const struct handshake own = { .node = atomic_load(&t->node),
-                                   .cluster = atomic_load(&t->cluster) };
+    struct handshake own = { .node = t->shakes_hands ? atomic_load(&t->node)
+                                                     : HANDSHAKE_NO_DIRECTORY,
+                             .cluster = atomic_load(&t->cluster) };
+    memcpy(own.zone, t->zone, sizeof(own.zone));
     if (!x->is_stranger && dialer->wanted != 0 &&
         handshake_judge(dialer, &own) == HANDSHAKE_OTHER_CLUSTER &&
         !atomic_exchange(&l->has_warned, true)) {
@@ -109,8 +111,10 @@ static void take_request(struct pipe *p, struct message *m)
     m->as.exchange.is_stranger = !knows_secret((const struct nng_transport *)l->base.transport,
                                                transport_nng__ids_of(m));
     transport_nng__pipe_hold(p); /* until it is answered */
-    if (l->base.transport->shakes_hands &&
+    m->as.exchange.zone = transport_nng__pipe_zone(p);
+    if ((l->base.transport->shakes_hands || l->base.transport->zone[0] != '\0') &&
         handshake_decode(transport_nng__frame_of(m), false, &dialer)) {
+        transport_nng__pipe_take_zone(p, dialer.zone);
         answer_handshake(l, &m->as.exchange, &dialer);
         return;
     }

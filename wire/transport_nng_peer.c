@@ -45,7 +45,8 @@ struct nng_call {
 struct nng_peer {
     struct transport_peer base;
     char url[TRANSPORT_NNG_URL_MAX];
-    uint64_t wanted; /* the data directory that is to answer; 0: any */
+    uint64_t wanted;                     /* the data directory that is to answer; 0: any */
+    char wanted_zone[ZONE_NAME_MAX + 1]; /* empty: any */
     nng_stream_dialer *dialer;
     nng_aio *dial; /* dials, and waits between two tries */
     bool resting;  /* it waits */
@@ -193,9 +194,11 @@ static void take_calls(struct nng_peer *peer, struct pipe *p)
 static struct handshake own_handshake(const struct nng_peer *peer)
 {
     const struct transport *t = peer->base.transport;
-    return (struct handshake){ .cluster = atomic_load(&t->cluster),
-                               .node = atomic_load(&t->node),
-                               .wanted = peer->wanted };
+    struct handshake own = { .cluster = atomic_load(&t->cluster),
+                             .node = atomic_load(&t->node),
+                             .wanted = peer->wanted };
+    memcpy(own.zone, t->zone, sizeof(own.zone));
+    return own;
 }
 
 /* The handshake is the only request on its connection, so its id need not tell it from others. */
@@ -232,6 +235,16 @@ static void end_handshake(struct nng_peer *peer, struct pipe *p, struct slice re
     enum handshake_verdict verdict = reply.len == 0 ? HANDSHAKE_STARTING : HANDSHAKE_ACCEPTED;
     if (handshake_decode(reply, true, &listener)) {
         verdict = handshake_judge(&own, &listener);
+        transport_nng__pipe_take_zone(p, listener.zone);
+    }
+    if (verdict == HANDSHAKE_ACCEPTED && peer->wanted_zone[0] != '\0' &&
+        strcmp(peer->wanted_zone, transport_nng__pipe_zone(p)) != 0) {
+        verdict = HANDSHAKE_OTHER_NODE;
+        if (!peer->is_mistaken) {
+            log_warn("a process does not show the zone that it is known by, and gets no calls",
+                     LOG_STR("url", peer->url), LOG_STR("zone", peer->wanted_zone),
+                     LOG_STR("shown", transport_nng__pipe_zone(p)));
+        }
     }
     if (verdict == HANDSHAKE_ACCEPTED) {
         take_calls(peer, p);
@@ -254,7 +267,8 @@ static void greeted(struct pipe *p)
 {
     struct nng_peer *peer = transport_nng__pipe_owner(p);
     mutex_lock(&peer->mutex);
-    if (peer->base.transport->shakes_hands) {
+    const struct transport *t = peer->base.transport;
+    if (t->shakes_hands || t->zone[0] != '\0' || peer->wanted_zone[0] != '\0') {
         begin_handshake(peer, p);
     } else {
         take_calls(peer, p);
@@ -610,6 +624,8 @@ enum shoal_err transport_nng__dial(struct transport *t, const char *address,
     peer->base = (struct transport_peer){ .transport = t, .url = peer->url };
     peer->patient_until_ns = now_ns(peer) + TRANSPORT_PATIENCE_MS * NS_PER_MS;
     peer->wanted = address_node(address);
+    (void)slice_put(peer->wanted_zone, sizeof(peer->wanted_zone), 0,
+                    slice_from_str(address_zone(address)));
     peer->timer_ns = NEVER;
     int rv = start(peer);
     if (rv != 0) {

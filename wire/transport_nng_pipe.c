@@ -71,6 +71,9 @@ struct pipe {
     atomic_bool parted; /* said goodbye */
     atomic_bool over;   /* nobody reads any more */
     atomic_bool cut;
+    atomic_bool has_claimed; /* a zone */
+    atomic_bool has_zone;    /* The next is set, and never changes. */
+    char zone[ZONE_NAME_MAX + 1];
     bool started;
     /* the reader's */
     bool greeted;
@@ -118,6 +121,23 @@ static void pipe_free(struct pipe *p)
 void transport_nng__pipe_hold(struct pipe *p)
 {
     (void)atomic_fetch_add(&p->holds, 1);
+}
+
+void transport_nng__pipe_take_zone(struct pipe *p, const char *claimed)
+{
+    if (atomic_exchange(&p->has_claimed, true)) {
+        return;
+    }
+    const bool is_certified = p->tls && transport_nng__certified_zone(p->link.stream, p->zone);
+    if (!is_certified && !(p->tls && p->transport->is_zone_certified)) {
+        (void)slice_put(p->zone, sizeof(p->zone), 0, slice_from_str(claimed));
+    }
+    atomic_store(&p->has_zone, true);
+}
+
+const char *transport_nng__pipe_zone(const struct pipe *p)
+{
+    return atomic_load(&p->has_zone) ? p->zone : "";
 }
 
 static struct parcel *hello_new(const char *hello)

@@ -74,6 +74,11 @@ void transport_nng__pipe_cut(struct pipe *p);
 void transport_nng__pipe_hold(struct pipe *p);
 void transport_nng__pipe_release(struct pipe *p); /* the last one frees it */
 void *transport_nng__pipe_owner(const struct pipe *p);
+/* Notes the zone of the other side, which has claimed one in its handshake. Its certificate counts
+ * before its word. Only the first call has an effect. */
+void transport_nng__pipe_take_zone(struct pipe *p, const char *claimed);
+/* Returns that zone, which lives as long as the pipe, or an empty one. */
+const char *transport_nng__pipe_zone(const struct pipe *p);
 /* NNG's error that ended the reading; for `over`. */
 int transport_nng__pipe_failure(const struct pipe *p);
 

@@ -12,6 +12,7 @@
 
 #include <assert.h>
 #include <nng/supplemental/tls/tls.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -196,6 +197,28 @@ int transport_nng__secure_listener(const struct nng_transport *t, nng_stream_lis
         nng_tls_config_free(config); /* the listener holds it */
     }
     return rv;
+}
+
+bool transport_nng__certified_zone(nng_stream *stream, char zone[ZONE_NAME_MAX + 1])
+{
+    const size_t prefix_len = strlen(TRANSPORT_ZONE_URI);
+    void *option = NULL;
+    size_t found = 0;
+    zone[0] = '\0';
+    if (nng_stream_get_ptr(stream, NNG_OPT_TLS_PEER_ALT_NAMES, &option) != 0 || option == NULL) {
+        return false;
+    }
+    char **names = option;
+    for (size_t i = 0; names[i] != NULL; i++) {
+        if (strncmp(names[i], TRANSPORT_ZONE_URI, prefix_len) == 0) {
+            const struct slice name = slice_from_str(names[i] + prefix_len);
+            const bool counts = ++found == 1 && zone_is_name(name);
+            (void)slice_put(zone, ZONE_NAME_MAX + 1, 0, counts ? name : SLICE_LIT(""));
+        }
+        free(names[i]); /* style: NNG has allocated the names with malloc */
+    }
+    free(option); /* style: and the list */
+    return found > 0;
 }
 
 /* --- sockets that were accepted elsewhere ----------------------------------------------------- */

@@ -90,7 +90,7 @@ enum shoal_err metered_embed(struct model_router *router, const struct query_con
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = model_router_embed(model_router_for(router, c), &request, ctx->arena, out, why);
+    rc = model_router_embed(model_router_for(router, ctx, c), &request, ctx->arena, out, why);
     settle_embedded(ctx, &guess, out->tokens);
     return rc;
 }

@@ -3,8 +3,8 @@
 #include "base/json/json_members.h"
 #include "base/mem.h"
 #include "base/thread.h"
-#include "query/collection.h"
 #include "server/models/model_router_private.h"
+#include "wire/handshake.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -17,6 +17,7 @@
 struct worker_entry {
     char name[MODEL_ROUTER_NAME_MAX + 1];
     char url[256];
+    char zone[ZONE_NAME_MAX + 1];
     struct channel_peer peer;
     struct served_model models[MODEL_WORKER_MODELS_MAX];
     size_t models_len;
@@ -58,7 +59,8 @@ enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
                                              .providers = providers,
                                              .fingerprints = &r->fingerprints,
                                              .peers = peers,
-                                             .clock = clock };
+                                             .clock = clock,
+                                             .zones.is_limited = i == REACH_NOWHERE };
     }
     r->peers = peers;
     r->clock = clock;
@@ -93,15 +95,9 @@ void model_router_free(struct model_router *router)
     mem_free(r);
 }
 
-struct model_router *model_router_local(struct model_router *router)
+struct model_router *model_router__view(struct model_router *router, enum router_reach reach)
 {
-    return &router->registry->views[REACH_FORWARDED];
-}
-
-struct model_router *model_router_for(struct model_router *router, const struct collection *c)
-{
-    return &router->registry
-                ->views[c != NULL && c->local_only ? REACH_LOCAL_ONLY : REACH_PROVIDERS];
+    return &router->registry->views[reach];
 }
 
 const struct placement_policy *model_router__policy(struct model_router *router)
@@ -180,7 +176,11 @@ static bool parse_registration(struct json_value v, struct worker_entry *out)
     if (json_get(v, "more_models", &list)) {
         (void)parse_models(list, out);
     }
-    return true;
+    (void)json_copy_string(v, "zone", out->zone, sizeof(out->zone));
+    for (size_t i = 0; !out->is_remote && i < out->models_len; i++) {
+        (void)snprintf(out->models[i].zones, sizeof(out->models[i].zones), "%s", out->zone);
+    }
+    return out->zone[0] == '\0' || zone_is_name(slice_from_str(out->zone));
 }
 
 /* The new worker takes the place of one that is idle and has long been silent, if there is one. */
@@ -198,7 +198,8 @@ static enum shoal_err add_worker(struct worker_registry *r, const struct worker_
         return SHOAL_EFULL;
     }
     *worker = *seen;
-    const enum shoal_err rc = peers_get(r->peers, worker->url, &worker->peer, why);
+    const enum shoal_err rc = peers_get(r->peers, address_in_zone(worker->url, worker->zone).text,
+                                        &worker->peer, why);
     if (rc != SHOAL_OK) {
         mem_free(worker);
         return rc;
@@ -224,7 +225,9 @@ static enum shoal_err take_registration(struct worker_registry *r, struct json_v
     mutex_lock(&r->mutex);
     for (size_t i = 0; i < r->len; i++) {
         if (strcmp(r->workers[i]->url, seen.url) == 0) {
-            known = r->workers[i];
+            /* In another zone it is another worker, whose connection has to show that zone. */
+            r->workers[i]->is_lost = strcmp(r->workers[i]->zone, seen.zone) != 0;
+            known = r->workers[i]->is_lost ? known : r->workers[i];
         }
     }
     if (known != NULL) {
@@ -259,7 +262,8 @@ static bool is_usable(const struct model_router *router, const struct worker_ent
                       uint64_t now_ns)
 {
     return !worker->is_lost && now_ns <= worker->seen_ns + STALE_NS &&
-           !(router->reach == REACH_FORWARDED && worker->is_remote);
+           !(router->reach == REACH_FORWARDED && worker->is_remote) &&
+           zone_set_allows(&router->zones, worker->zone);
 }
 
 size_t model_router__list_workers(struct model_router *router, struct served_model *out, size_t max)
@@ -271,6 +275,9 @@ size_t model_router__list_workers(struct model_router *router, struct served_mod
     for (size_t i = 0; i < r->len; i++) {
         const struct worker_entry *worker = r->workers[i];
         for (size_t k = 0; k < worker->models_len && is_usable(router, worker, now_ns); k++) {
+            if (!zone_set_allows_any(&router->zones, worker->models[k].zones)) {
+                continue;
+            }
             size_t at = 0;
             while (at < len && strcmp(out[at].name, worker->models[k].name) != 0) {
                 at++;
@@ -279,6 +286,7 @@ size_t model_router__list_workers(struct model_router *router, struct served_mod
                 out[at].version = out[at].version > worker->models[k].version
                                       ? out[at].version
                                       : worker->models[k].version;
+                served_model_add_zones(&out[at], worker->models[k].zones);
                 out[at].asleep = out[at].asleep && worker->models[k].asleep;
                 if (out[at].device[0] == '\0') {
                     memcpy(out[at].device, worker->models[k].device, sizeof(out[at].device));
@@ -293,13 +301,14 @@ size_t model_router__list_workers(struct model_router *router, struct served_mod
 }
 
 void model_router_print(struct model_router *local, const char *name, const char *url,
-                        struct json_writer *w)
+                        const char *zone, struct json_writer *w)
 {
     struct served_model models[MODEL_WORKER_MODELS_MAX];
     const size_t len = model_router__list_workers(local, models, MODEL_WORKER_MODELS_MAX);
     json_begin_object(w);
     json_member_str(w, "name", name);
     json_member_str(w, "url", url);
+    json_member_str(w, "zone", zone);
     /* An earlier version refuses a first list that has a later kind, and ignores the second. */
     for (int is_later = 0; is_later < 2; is_later++) {
         json_key(w, is_later ? "more_models" : "models");
@@ -328,12 +337,14 @@ static bool is_named(struct slice name, const char *model)
            strncasecmp(name.data + before, model, name.len - before) == 0;
 }
 
-static const struct served_model *find_model(const struct worker_entry *worker,
+static const struct served_model *find_model(const struct model_router *router,
+                                             const struct worker_entry *worker,
                                              enum model_kind kind, struct slice name)
 {
     for (size_t i = 0; i < worker->models_len; i++) {
         const struct served_model *m = &worker->models[i];
-        if (m->kind == kind && (name.len == 0 || is_named(name, m->name))) {
+        if (m->kind == kind && (name.len == 0 || is_named(name, m->name)) &&
+            zone_set_allows_any(&router->zones, m->zones)) {
             return m;
         }
     }
@@ -353,7 +364,7 @@ static struct worker_entry *choose_worker(const struct model_router *router,
     assert(mutex_is_held(&r->mutex));
     for (size_t i = 0; i < r->len; i++) {
         struct worker_entry *worker = r->workers[i];
-        const struct served_model *model = find_model(worker, wanted->kind, wanted->model);
+        const struct served_model *model = find_model(router, worker, wanted->kind, wanted->model);
         if (model != NULL && model->version >= wanted->version &&
             is_usable(router, worker, now_ns)) {
             entries[len] = worker;
@@ -432,11 +443,14 @@ static struct worker_entry *open_route(struct model_router *router, const struct
         run->is_over = !in_time && wanted->model.len == 0;
         return NULL;
     }
-    const struct served_model *model = find_model(worker, wanted->kind, wanted->model);
-    const struct served_model *first = find_model(worker, wanted->kind, SLICE_LIT(""));
+    const struct served_model *model = find_model(router, worker, wanted->kind, wanted->model);
+    const struct served_model *first = find_model(&r->views[REACH_WORKERS], worker, wanted->kind,
+                                                  SLICE_LIT(""));
     worker->requests++;
     *out = (struct model_route){ .worker = worker->name,
                                  .peer = worker->peer.peer,
+                                 .zone = worker->zone,
+                                 .is_remote = worker->is_remote,
                                  .model = *model,
                                  .name = out->model.name,
                                  .is_default = strcmp(first->name, model->name) == 0,

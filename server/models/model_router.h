@@ -45,6 +45,7 @@ struct metrics;
 struct model_router;
 struct provider_registry;
 struct placement_policy;
+struct query_context;
 
 /* The peers and the clock outlive the router. All deadlines are times of this clock. */
 SHOAL_MUST_CHECK enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
@@ -52,14 +53,19 @@ SHOAL_MUST_CHECK enum shoal_err model_router_new(struct peers *peers, const stru
 /* No call may be under way. NULL is fine. */
 void model_router_free(struct model_router *router);
 
-/* The router itself uses only workers. These return other views of it, which live as long.
+/* The router itself uses only workers, and knows no zones, so it must not get users' texts. These
+ * return other views of it. A view that is made for a context lives in its arena, keeps to its
+ * zones and writes its trail. Without memory it reaches no place.
  *
- * The first is for the texts of a collection, or with NULL for texts that belong to none. It also
- * uses providers, unless the collection is local_only. */
-struct model_router *model_router_for(struct model_router *router, const struct collection *c);
-/* This view is for calls of other processes. It leaves out remote workers, and uses a provider only
- * for a name of the form MODEL@PROVIDER. */
+ * The first is for the texts of a collection, or with NULL for texts that belong to none. It keeps
+ * to the collection's zones too. It also uses providers, unless the collection is local_only. */
+struct model_router *model_router_for(struct model_router *router, const struct query_context *ctx,
+                                      const struct collection *c);
+/* These views are for calls of other processes. They leave out remote workers, and use a provider
+ * only for a name of the form MODEL@PROVIDER. */
 struct model_router *model_router_local(struct model_router *router);
+struct model_router *model_router_forwarded(struct model_router *router,
+                                            const struct query_context *ctx);
 struct provider_registry *model_router_providers(struct model_router *router);
 
 /* Later requests are placed by this policy, which outlives the router. */
@@ -85,9 +91,10 @@ SHOAL_MUST_CHECK enum shoal_err model_router_register(struct model_router *route
 /* Registers another gateway as a remote worker, by what its model_router_print has printed. */
 enum shoal_err model_router_register_remote(struct model_router *router, struct json_value arg,
                                             struct errbuf *why);
-/* Prints a registration with this gateway's name and address, and the models of its local view. */
+/* Prints a registration with this gateway's name, address and zone, and the models of its local
+ * view. */
 void model_router_print(struct model_router *local, const char *name, const char *url,
-                        struct json_writer *w);
+                        const char *zone, struct json_writer *w);
 
 /* Finds the model that a call would use now. An empty name means the default of the kind. A name
  * matches in any case, with or without its owner ("sentence-transformers/.."). Like the calls

@@ -16,7 +16,9 @@ enum shoal_err model_route__call(struct model_route *route, struct slice op, str
 {
     json_end_object(w);
     const struct wire_meta meta = model_route__meta(route);
-    const struct wire_call call = { .op = op, .json = buf_slice(w->out), .flow = flow };
+    const struct wire_call call = {
+        .op = op, .json = buf_slice(w->out), .flow = flow, .zones = route->zones
+    };
     struct slice bytes = { 0 };
     enum shoal_err rc = w->out->failed != SHOAL_OK
                             ? w->out->failed

@@ -19,7 +19,8 @@ static enum shoal_err embed_at_worker(struct model_route *route, const struct em
     const struct wire_embed request = { .model = slice_from_str(route->name),
                                         .texts_len = (uint32_t)r->len,
                                         .texts = r->texts,
-                                        .flow = r->wait.flow };
+                                        .flow = r->wait.flow,
+                                        .zones = route->zones };
     struct wire_embed_reply got;
     struct slice reply = { 0 };
     enum shoal_err rc = model_route__send(
@@ -228,6 +229,7 @@ enum shoal_err model_router_find(struct model_router *router, enum model_kind ki
     const struct model_call call = { .wanted = { .kind = kind, .model = name },
                                      .deadline_ns = UINT64_MAX,
                                      .is_lookup = true,
+                                     .is_query = true,
                                      .attempt = attempt_find,
                                      .arg = &l };
     return model_router__run(router, &call, why);
@@ -243,6 +245,7 @@ enum shoal_err model_router_fingerprint(struct model_router *router, struct slic
     const struct model_call call = { .wanted = { .kind = MODEL_EMBEDDER, .model = name },
                                      .deadline_ns = wait.deadline_ns,
                                      .is_lookup = true,
+                                     .is_query = true,
                                      .attempt = attempt_find,
                                      .arg = &l };
     model->name[0] = '\0';

@@ -5,9 +5,55 @@
  *     3. any other provider.
  *
  * A call that fails goes on down this list, and only ever to a model of the same name. This file is
- * the only way to a provider, and takes it only for a view of the router that allows it. */
+ * the only way to a provider, and takes it only for a view of the router that allows it.
+ *
+ * A place outside the view's zones is never on the list. Every attempt passes through this file,
+ * which checks that once more and notes the place in the request's trail. */
 #include "base/log.h"
+#include "query/query.h"
 #include "server/models/model_router_private.h"
+#include "server/models/model_trail.h"
+#include "wire/handshake.h"
+
+/* --- views ------------------------------------------------------------------------------------ */
+
+static struct model_router *view_for(struct model_router *router, enum router_reach reach,
+                                     const struct query_context *ctx, const struct zone_set *zones)
+{
+    struct model_router *plain = model_router__view(router, reach);
+    const struct zone_set both = zone_set_intersect(zones, ctx->zones);
+    if (!both.is_limited && ctx->trail == NULL) {
+        return plain;
+    }
+    struct model_router *view = arena_alloc(ctx->arena, sizeof(*view));
+    if (view == NULL) {
+        return model_router__view(router, REACH_NOWHERE);
+    }
+    *view = *plain;
+    view->zones = both;
+    view->trail = ctx->trail;
+    return view;
+}
+
+struct model_router *model_router_for(struct model_router *router, const struct query_context *ctx,
+                                      const struct collection *c)
+{
+    return view_for(router, c != NULL && c->local_only ? REACH_LOCAL_ONLY : REACH_PROVIDERS, ctx,
+                    c == NULL ? NULL : &c->zones);
+}
+
+struct model_router *model_router_local(struct model_router *router)
+{
+    return model_router__view(router, REACH_FORWARDED);
+}
+
+struct model_router *model_router_forwarded(struct model_router *router,
+                                            const struct query_context *ctx)
+{
+    return view_for(router, REACH_FORWARDED, ctx, NULL);
+}
+
+/* --- attempts --------------------------------------------------------------------------------- */
 
 static void pin(struct served_model *model)
 {
@@ -19,6 +65,21 @@ void model_router__attempt(const struct model_router *router, const struct model
                            struct model_route *route, struct model_run *run, struct errbuf *why)
 {
     err_clear(why);
+    if (!zone_set_allows(&router->zones, route->zone)) {
+        run->rc = err_set(why, SHOAL_EUNAVAILABLE, "%s is outside the zones [%s]", route->worker,
+                          router->zones.list);
+        run->was_tried = run->is_over = route->is_last = true;
+        return;
+    }
+    route->zones = slice_from_str(router->zones.list);
+    if (!call->is_query) {
+        const bool is_provider = route->model.provider[0] != '\0';
+        model_trail_add(router->trail,
+                        is_provider        ? "provider"
+                        : route->is_remote ? "gateway"
+                                           : "worker",
+                        route->worker, route->zone);
+    }
     model_meter_begin(&route->meter, call->is_lookup ? NULL : router->metrics, router->clock,
                       &route->model);
     const enum shoal_err rc = call->attempt(route, call->arg, why);
@@ -45,16 +106,21 @@ static void attempt_at(struct model_router *router, const struct model_call *cal
                                     .deadline_ns = call->deadline_ns };
     struct channel_peer gateway = { .peer = NULL };
     if (found->provider == NULL) {
-        run->rc = peers_get(router->peers, found->gateway_url, &gateway, why);
+        run->rc = peers_get(router->peers,
+                            address_in_zone(found->gateway_url, found->status.gateway_zone).text,
+                            &gateway, why);
         run->was_tried = true;
         if (run->rc != SHOAL_OK) {
             return;
         }
+        model_trail_add(call->is_query ? NULL : router->trail, "gateway", found->status.gateway,
+                        found->status.gateway_zone);
     }
     pin(&pinned);
     struct model_route route = { .worker = pinned.provider,
                                  .provider = found->provider != NULL ? &direct : NULL,
                                  .peer = gateway.peer,
+                                 .zone = found->status.zone,
                                  .model = found->model.served,
                                  .name = pinned.name,
                                  .is_pinned = found->is_pinned,
@@ -117,6 +183,17 @@ static enum shoal_err explain(struct model_router *router, const struct placemen
                        "a local %s, or set local_only to false",
                        kind, model.name, model.provider, kind);
     }
+    if (router->reach == REACH_NOWHERE) {
+        return err_set(why, SHOAL_ENOMEM, "no memory for a call of a model");
+    }
+    if (router->zones.is_limited) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "no %s%s%.*s is running in the zones [%s], and the texts may not leave "
+                       "them: start a generator there (--zone), or name a provider with zone=",
+                       kind, name.len > 0 ? " " : "",
+                       (int)(name.len < MODEL_NAME_MAX ? name.len : MODEL_NAME_MAX),
+                       name.len > 0 ? name.data : "", router->zones.list);
+    }
     if (router->reach != REACH_PROVIDERS) {
         return SHOAL_EUNAVAILABLE;
     }
@@ -149,6 +226,7 @@ enum shoal_err model_router__run(struct model_router *router, const struct model
                            (router->reach == REACH_PROVIDERS || (is_forwarded && names_place));
     struct provider_search search = { .only_defaults = !names_place,
                                       .is_forwarded = is_forwarded,
+                                      .zones = &router->zones,
                                       .policy = model_router__policy(router),
                                       .deadline_ns = call->deadline_ns };
     struct model_run run = { .wanted = call->wanted, .rc = SHOAL_EUNAVAILABLE };
@@ -162,6 +240,11 @@ enum shoal_err model_router__run(struct model_router *router, const struct model
         search.only_defaults = false;
         run_at_providers(router, call, &search, &run, why);
     }
+    if (run.was_tried && !run.is_over && run.rc == SHOAL_EUNAVAILABLE && router->zones.is_limited &&
+        !is_forwarded) {
+        return err_prefix(why, run.rc, "no other %s is left in the zones [%s]",
+                          model_kind_word(call->wanted.kind), router->zones.list);
+    }
     return run.was_tried || run.is_over || run.rc != SHOAL_EUNAVAILABLE
                ? run.rc
                : explain(router, &call->wanted, why);
@@ -172,8 +255,8 @@ enum shoal_err model_router__run(struct model_router *router, const struct model
 size_t model_router_list_max(struct model_router *router)
 {
     return MODEL_ROUTER_LISTED_MAX +
-           provider_registry_models(router->providers, true, NULL, SIZE_MAX) +
-           provider_registry_models(router->providers, false, NULL, SIZE_MAX);
+           provider_registry_models(router->providers, &router->zones, true, NULL, SIZE_MAX) +
+           provider_registry_models(router->providers, &router->zones, false, NULL, SIZE_MAX);
 }
 
 size_t model_router_list(struct model_router *router, struct served_model *out, size_t max)
@@ -181,10 +264,11 @@ size_t model_router_list(struct model_router *router, struct served_model *out, 
     if (router->reach != REACH_PROVIDERS) {
         return model_router__list_workers(router, out, max);
     }
-    const size_t defaults = provider_registry_models(router->providers, true, out, max);
+    const size_t defaults = provider_registry_models(router->providers, &router->zones, true, out,
+                                                     max);
     const size_t workers = model_router__list_workers(router, out + defaults, max - defaults);
     size_t len = defaults + workers;
-    len += provider_registry_models(router->providers, false, out + len, max - len);
+    len += provider_registry_models(router->providers, &router->zones, false, out + len, max - len);
     for (size_t i = 0; i < len; i++) {
         for (size_t k = 0; out[i].provider[0] != '\0' && (k < i || k < defaults + workers); k++) {
             if (k != i && strcmp(out[k].name, out[i].name) == 0) {

@@ -29,6 +29,7 @@ enum router_reach {
     REACH_LOCAL_ONLY, /* to workers too, but a refusal names the collection's setting */
     REACH_PROVIDERS,  /* to workers and providers */
     REACH_FORWARDED,  /* as model_router_local says */
+    REACH_NOWHERE,    /* It stands in for a view that found no memory. */
     REACHES_LEN
 };
 
@@ -41,6 +42,8 @@ struct model_router {
     struct peers *peers;
     struct metrics *metrics; /* NULL: its calls are not counted */
     const struct clock *clock;
+    struct zone_set zones;     /* where its calls may go */
+    struct model_trail *trail; /* may be NULL */
 };
 
 /* The way to the place that was chosen for one attempt. It is valid during that attempt. */
@@ -49,6 +52,9 @@ struct model_route {
     /* A provider of this process is called by this. All else is reached by frames to the peer. */
     struct provider_call *provider;
     struct transport_peer *peer;
+    const char *zone;   /* of the worker, gateway or provider */
+    bool is_remote;     /* The worker is another gateway. */
+    struct slice zones; /* Frames carry these, so that a gateway passes them on only there. */
     struct served_model model; /* the model that it shall use */
     const char *name;          /* what frames call that model */
     bool is_pinned;            /* The request has named the model's provider. */
@@ -66,6 +72,7 @@ struct model_call {
     struct placement_request wanted;
     uint64_t deadline_ns;
     bool is_lookup; /* It is not counted as a call of the model. */
+    bool is_query;  /* It only asks about the model, and sends none of the request's texts. */
     /* Makes the call at one place. After SHOAL_EUNAVAILABLE it may run again for another. */
     enum shoal_err (*attempt)(struct model_route *route, void *arg, struct errbuf *why);
     /* Runs after the last attempt, while its route is still valid. May be NULL. */
@@ -92,6 +99,8 @@ void model_router__run_at_workers(struct model_router *router, const struct mode
                                   struct model_run *run, struct errbuf *why);
 size_t model_router__list_workers(struct model_router *router, struct served_model *out,
                                   size_t max);
+/* Returns the view of this reach that has no zones and no trail. */
+struct model_router *model_router__view(struct model_router *router, enum router_reach reach);
 const struct placement_policy *model_router__policy(struct model_router *router);
 
 /* Returns the result of the last attempt, or an error of model_router_find. */

@@ -79,7 +79,8 @@ static enum shoal_err open_stream(struct generation_stream *s, struct model_rout
         const struct wire_meta meta = model_route__meta(route);
         const struct wire_call call = { .op = SLICE_LIT("generate"),
                                         .json = buf_slice(&json),
-                                        .flow = s->request->flow };
+                                        .flow = s->request->flow,
+                                        .zones = route->zones };
         rc = wire_encode_call(&route->request, WIRE_STREAM_OPEN, &meta, &call);
     }
     buf_release(&json);

@@ -290,6 +290,7 @@ static void print_registration(struct model_worker *r, struct buf *out)
     json_writer_init(&w, out);
     json_begin_object(&w);
     json_member_str(&w, "name", r->name);
+    json_member_str(&w, "zone", r->listener->transport->zone);
     json_member_str(&w, "url",
                     r->advertise != NULL ? r->advertise : transport_listener_url(r->listener));
     json_key(&w, "models");

@@ -166,6 +166,7 @@ static enum shoal_err add_direct(struct provider_registry *r, const struct provi
     e->is_starting = true;
     memcpy(e->status.name, spec->name, sizeof(spec->name));
     memcpy(e->status.url, spec->url, sizeof(spec->url));
+    memcpy(e->status.zone, spec->zone, sizeof(spec->zone));
     enum shoal_err rc = provider_new(spec, r->clock, &e->provider, why);
     rc = rc == SHOAL_OK ? provider_assume_models(e->provider, &e->models) : rc;
     rc = rc == SHOAL_OK ? thread_start(&e->thread, "provider", watch, e, why) : rc;
@@ -201,6 +202,13 @@ static bool is_live(const struct provider_entry *e)
            clock_mono_ns(e->registry->clock) <= e->asked_ns + MODEL_ROUTER_STALE_MS * NS_PER_MS;
 }
 
+/* A relayed call passes through the provider's gateway, which must be in the zones too. */
+static bool is_usable(const struct provider_entry *e, const struct zone_set *zones)
+{
+    return is_live(e) && zone_set_allows(zones, e->status.zone) &&
+           (e->provider != NULL || zone_set_allows(zones, e->status.gateway_zone));
+}
+
 void provider_registry_print(struct provider_registry *r, struct json_writer *w)
 {
     mutex_lock(&r->mutex);
@@ -215,6 +223,7 @@ void provider_registry_print(struct provider_registry *r, struct json_writer *w)
         json_begin_object(w);
         json_member_str(w, "name", e->status.name);
         json_member_str(w, "url", e->status.url);
+        json_member_str(w, "zone", e->status.zone);
         json_member_bool(w, "up", e->status.is_up);
         json_member_str(w, "trouble", e->status.trouble);
         json_key(w, "models");
@@ -258,6 +267,8 @@ static enum shoal_err take_relayed(struct provider_registry *r, struct json_valu
     struct provider_status *status = &told.status;
     struct json_value list;
     (void)json_copy_string(gateway, "name", status->gateway, sizeof(status->gateway));
+    (void)json_copy_string(gateway, "zone", status->gateway_zone, sizeof(status->gateway_zone));
+    (void)json_copy_string(v, "zone", status->zone, sizeof(status->zone));
     (void)json_copy_string(v, "url", status->url, sizeof(status->url));
     (void)json_copy_string(v, "trouble", status->trouble, sizeof(status->trouble));
     if (!json_copy_string(gateway, "url", told.gateway_url, sizeof(told.gateway_url)) ||
@@ -323,11 +334,12 @@ static struct provider_model *model_named(const struct provider_entry *e, const 
 }
 
 /* Gateways with the same options all tell the same provider. */
-static bool is_listed_before(const struct provider_registry *r, size_t at, const char *model)
+static bool is_listed_before(const struct provider_registry *r, const struct zone_set *zones,
+                             size_t at, const char *model)
 {
     for (size_t i = 0; i < at; i++) {
         const struct provider_entry *e = r->entries[i];
-        if (strcmp(e->status.name, r->entries[at]->status.name) == 0 && is_live(e) &&
+        if (strcmp(e->status.name, r->entries[at]->status.name) == 0 && is_usable(e, zones) &&
             model_named(e, model) != NULL) {
             return true;
         }
@@ -335,17 +347,17 @@ static bool is_listed_before(const struct provider_registry *r, size_t at, const
     return false;
 }
 
-size_t provider_registry_models(struct provider_registry *r, bool defaults,
-                                struct served_model *out, size_t max)
+size_t provider_registry_models(struct provider_registry *r, const struct zone_set *zones,
+                                bool defaults, struct served_model *out, size_t max)
 {
     size_t len = 0;
     mutex_lock(&r->mutex);
     for (size_t i = 0; i < r->len; i++) {
         const struct provider_models *models = &r->entries[i]->models;
-        const size_t models_len = is_live(r->entries[i]) ? models->len : 0;
+        const size_t models_len = is_usable(r->entries[i], zones) ? models->len : 0;
         for (size_t k = 0; k < models_len && len < max; k++) {
             const struct served_model *m = &models->list[k].served;
-            if (m->is_default != defaults || is_listed_before(r, i, m->name)) {
+            if (m->is_default != defaults || is_listed_before(r, zones, i, m->name)) {
                 continue;
             }
             if (out != NULL) {
@@ -375,7 +387,7 @@ static const struct provider_model *find_model(const struct provider_entry *e,
                                                const struct provider_search *s, struct slice name)
 {
     const bool is_pinned = unpin(&name, e->status.name);
-    if (!is_live(e) || (s->is_forwarded && (!is_pinned || e->provider == NULL))) {
+    if (!is_usable(e, s->zones) || (s->is_forwarded && (!is_pinned || e->provider == NULL))) {
         return NULL;
     }
     for (size_t k = 0; k < e->models.len; k++) {
@@ -400,7 +412,7 @@ static struct slice name_meant(const struct provider_registry *r, const struct p
     }
     for (size_t i = 0; s->wanted.model.len == 0 && !s->only_defaults && i < r->len; i++) {
         const struct provider_models *models = &r->entries[i]->models;
-        const size_t len = is_live(r->entries[i]) ? models->len : 0;
+        const size_t len = is_usable(r->entries[i], s->zones) ? models->len : 0;
         for (size_t k = 0; k < len; k++) {
             const struct served_model *m = &models->list[k].served;
             if (m->kind == s->wanted.kind && !slice_is(name, m->name)) {
@@ -462,6 +474,9 @@ static bool expects_list(struct provider_registry *r, const struct provider_sear
     bool is_expected = false;
     for (size_t i = 0; i < r->len && r->entries[i]->provider != NULL; i++) {
         struct provider_entry *e = r->entries[i];
+        if (!is_usable(e, s->zones)) {
+            continue;
+        }
         const bool is_old = wants_newer && e->asked_ns + PAUSE_MIN_MS * NS_PER_MS < begun_ns;
         if (is_old && !e->is_wanted) {
             e->is_wanted = true;
@@ -493,6 +508,7 @@ bool provider_registry_open(struct provider_registry *r, struct provider_search 
         struct slice name = search->wanted.model;
         *out = (struct provider_route){ .at = at,
                                         .provider = e->provider,
+                                        .status = e->status,
                                         .model = *model,
                                         .is_pinned = unpin(&name, e->status.name) };
         memcpy(out->gateway_url, e->gateway_url, sizeof(e->gateway_url));

@@ -23,8 +23,10 @@ struct provider_status {
     char name[PROVIDER_NAME_MAX + 1];
     char url[PROVIDER_URL_MAX + 1];
     char gateway[MODEL_ROUTER_NAME_MAX + 1]; /* which relays it; empty: it is direct */
-    bool is_up;                              /* It has told its models when it was last asked. */
-    char trouble[ERRBUF_TEXT_MAX];           /* why it is not up, or a remark; may be empty */
+    char zone[ZONE_NAME_MAX + 1];
+    char gateway_zone[ZONE_NAME_MAX + 1];
+    bool is_up;                    /* It has told its models when it was last asked. */
+    char trouble[ERRBUF_TEXT_MAX]; /* why it is not up, or a remark; may be empty */
 };
 
 /* The clock outlives the registry. */
@@ -46,9 +48,10 @@ enum shoal_err provider_registry_take(struct provider_registry *r, struct json_v
 
 /* Fills up to PROVIDERS_MAX entries, and returns how many. */
 size_t provider_registry_statuses(struct provider_registry *r, struct provider_status *out);
-/* Lists up to `max` models, either the defaults or the others. With `out` NULL it only counts. */
-size_t provider_registry_models(struct provider_registry *r, bool defaults,
-                                struct served_model *out, size_t max);
+/* Lists up to `max` models in the zones, either the defaults or the others. With `out` NULL it only
+ * counts. */
+size_t provider_registry_models(struct provider_registry *r, const struct zone_set *zones,
+                                bool defaults, struct served_model *out, size_t max);
 
 /* --- routes ----------------------------------------------------------------------------------- */
 
@@ -59,7 +62,8 @@ struct provider_search {
     bool only_defaults;
     /* Another process asks. It gets only a direct provider, and only one that it has named. */
     bool is_forwarded;
-    uint64_t tried; /* a bit for each provider that was chosen before */
+    const struct zone_set *zones; /* of the provider and of a gateway that relays it; NULL: any */
+    uint64_t tried;               /* a bit for each provider that was chosen before */
     const struct placement_policy *policy;
     uint64_t deadline_ns;
 };
@@ -68,6 +72,7 @@ struct provider_route {
     size_t at;
     struct provider *provider; /* NULL: it is relayed by the gateway at this URL */
     char gateway_url[256];
+    struct provider_status status;
     struct provider_model model;
     bool is_pinned; /* The name has said at which provider. */
 };

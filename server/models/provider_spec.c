@@ -115,6 +115,7 @@ static enum shoal_err take_setting(const char *text, struct provider_spec *out, 
 {
     const struct spec_setting settings[] = {
         { "name", out->name, NULL, sizeof(out->name) },
+        { "zone", out->zone, NULL, sizeof(out->zone) },
         { "key-env", out->key_env, NULL, sizeof(out->key_env) },
         { "key-file", out->key_file, NULL, sizeof(out->key_file) },
         { "generator", out->defaults[0], NULL, sizeof(out->defaults[0]) },
@@ -131,8 +132,8 @@ static enum shoal_err take_setting(const char *text, struct provider_spec *out, 
         }
     }
     return err_set(why, SHOAL_EINVAL,
-                   "a setting is not known; there are name=, key-env=, key-file=, generator=, "
-                   "embedder=, reranker=, context=, batch= and timeout=");
+                   "a setting is not known; there are name=, zone=, key-env=, key-file=, "
+                   "generator=, embedder=, reranker=, context=, batch= and timeout=");
 }
 
 static enum shoal_err parse_spec(struct slice spec, struct provider_spec *out, struct errbuf *why)
@@ -154,6 +155,9 @@ static enum shoal_err parse_spec(struct slice spec, struct provider_spec *out, s
     if ((out->login[0] != '\0') + (out->key_env[0] != '\0') + (out->key_file[0] != '\0') > 1) {
         return err_set(why, SHOAL_EINVAL,
                        "give only one of key-env, key-file and a password in the URL");
+    }
+    if (out->zone[0] != '\0' && zone_check_name(slice_from_str(out->zone), why) != SHOAL_OK) {
+        return err_prefix(why, SHOAL_EINVAL, "zone");
     }
     for (size_t k = 0; k < PROVIDER_KINDS_LEN; k++) {
         if (strlen(out->defaults[k]) + 1 + strlen(out->name) > MODEL_NAME_MAX) {

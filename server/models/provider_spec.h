@@ -23,6 +23,7 @@ extern const enum model_kind provider_kinds[PROVIDER_KINDS_LEN];
 struct provider_spec {
     char name[PROVIDER_NAME_MAX + 1]; /* By default it is the URL's host and port. */
     char url[PROVIDER_URL_MAX + 1];   /* The routes follow it. It has no user and no password. */
+    char zone[ZONE_NAME_MAX + 1];     /* empty: none */
     bool is_loopback;
     char login[512]; /* "USER:PASSWORD" from the URL, decoded; may be empty, as are the next */
     char key_env[128];

@@ -2,6 +2,18 @@
 
 #include "base/json/json_members.h"
 
+void served_model_add_zones(struct served_model *model, const char *list)
+{
+    struct zone_set all = zone_set_parse(slice_from_str(model->zones));
+    struct slice name;
+    for (struct slice rest = slice_from_str(list); zone_list_next(&rest, &name);) {
+        if (zone_set_add(&all, name, NULL) != SHOAL_OK) {
+            break;
+        }
+    }
+    memcpy(model->zones, all.list, sizeof(model->zones));
+}
+
 void served_model_put(struct json_writer *w, const struct served_model *model)
 {
     json_begin_object(w);
@@ -29,6 +41,9 @@ void served_model_put(struct json_writer *w, const struct served_model *model)
     if (model->device[0] != '\0') {
         json_member_str(w, "device", model->device);
     }
+    if (model->zones[0] != '\0') {
+        json_member_str(w, "zones", model->zones);
+    }
     json_end_object(w);
 }
 
@@ -42,6 +57,7 @@ bool served_model_parse(struct json_value v, struct served_model *out)
                                   .asleep = json_is_true(v, "asleep") };
     (void)json_copy_string(v, "fetch", out->fetch, sizeof(out->fetch));
     (void)json_copy_string(v, "device", out->device, sizeof(out->device));
+    (void)json_copy_string(v, "zones", out->zones, sizeof(out->zones));
     (void)json_copy_string(v, "provider", out->provider, sizeof(out->provider));
     out->is_default = json_is_true(v, "default");
     (void)json_copy_string(v, "query_prefix", out->prefixes.query, sizeof(out->prefixes.query));

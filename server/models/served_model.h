@@ -5,6 +5,7 @@
 #define SHOAL_SERVER_MODELS_SERVED_MODEL_H
 
 #include "base/json/json.h"
+#include "base/zone.h"
 #include "slm/embedder_prefixes.h"
 #include "slm/inference.h"
 
@@ -31,6 +32,7 @@ struct served_model {
     char provider[PROVIDER_NAME_MAX + 1];
     bool is_default; /* The provider's spec names it as the default of its kind. */
     struct embedder_prefixes prefixes; /* what an embedder wants before its texts */
+    char zones[ZONE_LIST_MAX + 1];     /* of the workers that have it, as a zone_set lists them */
 };
 
 /* Returns whether its place knows all of model_worker_calls.h. A worker of the first version knows
@@ -39,6 +41,9 @@ static inline bool served_model_knows_calls(const struct served_model *model)
 {
     return model->version >= 2 && model->provider[0] == '\0';
 }
+
+/* Adds a list of zones to the model's. A zone that finds no room is not offered. */
+void served_model_add_zones(struct served_model *model, const char *list);
 
 void served_model_put(struct json_writer *w, const struct served_model *model);
 /* Returns false if the name is missing, the kind is unknown, or a worker's embedder has no

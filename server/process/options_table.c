@@ -158,6 +158,11 @@ const struct config_option options_table[] = {
       .help = "Certificates of those who sign for this cluster, in PEM. The --nng port then speaks "
               "TLS, and lets in only who has a certificate of theirs: the same option for every "
               "process." },
+    { .key = "zone",
+      .kind = CONFIG_STRING,
+      .value = "NAME",
+      .section = "Access",
+      .help = "Trust zone of this process, unless its certificate names one." },
     { .key = "limits",
       .kind = CONFIG_STRING,
       .value = "RULES",

@@ -40,6 +40,7 @@
 #include "server/models/provider_registry.h"
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
+#include "server/process/own_zone.h"
 #include "server/process/worker_child.h"
 #include "slm/gpu.h"
 #include "wire/breaker.h"
@@ -139,7 +140,8 @@ static enum shoal_err open_common(struct process *p, struct errbuf *why)
     if (o->cluster_secret != NULL) {
         transport_nng_set_secret(p->transport, slice_from_str(o->cluster_secret));
     }
-    return load_tls(p, why);
+    rc = load_tls(p, why);
+    return rc == SHOAL_OK ? own_zone_set(o, p->transport, why) : rc;
 }
 
 /* --- a process with the generator alone ------------------------------------------------------ */
@@ -492,6 +494,7 @@ static enum shoal_err open_server(struct process *p, const char *program, struct
         .streams = p->streams,
         .routes = p->rest == NULL ? NULL : rest_front_routes(p->rest),
         .lease_client = p->lease_client,
+        .log = p->request_log,
     };
     front_nng_serve(p->front, &parts);
     rc = open_http(p, why);
@@ -544,7 +547,8 @@ void process_reload(struct process *p, const struct options *options)
         request_log_reopen(p->request_log);
     }
     struct errbuf why = { 0 };
-    const enum shoal_err rc = load_tls(p, &why);
+    enum shoal_err rc = own_zone_check(p->options, p->transport, &why);
+    rc = rc == SHOAL_OK ? load_tls(p, &why) : rc;
     if (rc != SHOAL_OK) {
         log_error("the files of TLS stay as they were read before", LOG_ERR(rc, &why));
     }

@@ -54,6 +54,10 @@ enum shoal_err worker_child_start(const struct worker_child_config *config, stru
         argv[n++] = "--model";
         argv[n++] = o->model;
     }
+    if (o->zone != NULL) {
+        argv[n++] = "--zone";
+        argv[n++] = o->zone;
+    }
     if (o->tls_ca != NULL) {
         argv[n++] = "--tls-cert";
         argv[n++] = o->tls_cert;

@@ -396,7 +396,8 @@ static enum shoal_err check_request(const struct chat_request *r, struct errbuf 
 }
 
 /* Returns a reference to the caller's collection that the name may mean, or NULL. Ollama's clients
- * add ":latest", which must not lead a question past a local_only collection to a provider. */
+ * add ":latest", which must not lead a question past a collection that is local_only or has zones.
+ */
 static struct collection *collection_named(struct call *call, struct slice name)
 {
     const struct slice tag = SLICE_LIT(":latest");
@@ -409,7 +410,7 @@ static struct collection *collection_named(struct call *call, struct slice name)
         slice_equal(slice_make(name.data + name.len - tag.len, tag.len), tag) &&
         caller_collection(call->caller, call->gateway, slice_make(name.data, name.len - tag.len),
                           &c, NULL) == SHOAL_OK &&
-        !c->local_only) {
+        !c->local_only && !c->zones.is_limited) {
         collection_unref(c);
         return NULL;
     }
@@ -427,8 +428,12 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
     }
     struct collection *c = collection_named(call, name);
     const bool is_default = slice_is(name, "default");
-    const bool stays_local = c != NULL && (c->local_only || !is_default);
-    run->models = stays_local ? gateway_model_router(call->gateway) : models_router(call);
+    const bool stays_local = c != NULL && (c->local_only || c->zones.is_limited || !is_default);
+    run->models = models_router(call);
+    if (stays_local) {
+        const struct collection local = { .local_only = true, .zones = c->zones };
+        run->models = model_router_for(gateway_model_router(call->gateway), &call->ctx, &local);
+    }
     const enum shoal_err rc = stays_local ? model_router_find(run->models, MODEL_GENERATOR,
                                                               is_default ? SLICE_LIT("") : name,
                                                               model, NULL)

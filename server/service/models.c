@@ -24,7 +24,7 @@ static int quoted(struct slice name)
 
 struct model_router *models_router(struct call *call)
 {
-    return model_router_for(gateway_model_router(call->gateway), call->collection);
+    return model_router_for(gateway_model_router(call->gateway), &call->ctx, call->collection);
 }
 
 enum shoal_err models_choose(struct call *call, enum model_kind kind, struct slice name,
@@ -38,6 +38,11 @@ enum shoal_err models_choose(struct call *call, enum model_kind kind, struct sli
     if (rc != SHOAL_EUNAVAILABLE || name.len == 0 ||
         model_router_provider_may_have(router, kind, name) ||
         model_router_find(router, kind, any, &other, NULL) != SHOAL_OK) {
+        return rc;
+    }
+    struct served_model outside; /* The refusal has named the zones that keep the call from it. */
+    if (model_router_find(gateway_model_router(call->gateway), kind, name, &outside, NULL) ==
+        SHOAL_OK) {
         return rc;
     }
     for (size_t i = 0; i < KINDS_LEN; i++) {

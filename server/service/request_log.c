@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "server/models/model_trail.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -15,7 +16,7 @@
 
 /* Of a path so much is written down. */
 #define PATH_BYTES_MAX 1000u
-#define LINE_BYTES_MAX 8192u
+#define LINE_BYTES_MAX (256u << 10) /* It may name every node and every worker. */
 
 /* The number of an open file stays the same, whatever file it stands for: writers need no lock. */
 struct request_file {
@@ -120,6 +121,20 @@ static void put_tokens(struct json_writer *w, const struct limit_cost *used)
     }
 }
 
+static void put_places(struct json_writer *w, const struct request_note *n)
+{
+    struct slice name;
+    json_key(w, "zones");
+    json_begin_array(w);
+    for (struct slice list = slice_from_str(n->zones->list); zone_list_next(&list, &name);) {
+        json_put_string(w, name);
+    }
+    json_end_array(w);
+    if (n->trail != NULL) {
+        model_trail_print(n->trail, w);
+    }
+}
+
 static void put_line(struct buf *out, const struct request_note *n, uint64_t now_s,
                      uint64_t left_out)
 {
@@ -137,6 +152,9 @@ static void put_line(struct buf *out, const struct request_note *n, uint64_t now
     json_member_u64(&w, "status", n->status);
     json_member_f64(&w, "ms", (double)(n->took_ns / 1000) / 1000);
     put_tokens(&w, n->used);
+    if (n->zones != NULL) {
+        put_places(&w, n);
+    }
     if (left_out > 0) {
         json_member_u64(&w, "left_out", left_out);
     }
@@ -166,6 +184,11 @@ static bool take_room(struct request_log *l, uint64_t now_s, uint64_t *left_out)
     return has_room;
 }
 
+bool request_log_audits(const struct request_log *l)
+{
+    return l != NULL && l->audit.path != NULL;
+}
+
 void request_log_add(struct request_log *l, const struct request_note *note)
 {
     if (l == NULL) {
@@ -174,7 +197,7 @@ void request_log_add(struct request_log *l, const struct request_note *note)
     const uint64_t now_s = clock_wall_ns(l->config.clock) / 1000000000u;
     const bool refused = note->status == 401 || note->status == 403 || note->status == 429;
     uint64_t left_out = 0;
-    const bool audited = l->audit.path != NULL && (note->rules || refused) &&
+    const bool audited = l->audit.path != NULL && (note->rules || refused || note->zones != NULL) &&
                          (!refused || take_room(l, now_s, &left_out));
     const bool sampled = l->requests.path != NULL && !note->is_probe &&
                          (l->config.every == 1 || rand_u64(l->config.rand) % l->config.every == 0);

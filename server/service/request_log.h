@@ -2,7 +2,7 @@
  * operator's.
  *
  *     audit      calls that change what only operators and managers of collections may change, and
- *                all that was refused for its key or for a limit
+ *                all that was refused for its key or for a limit, and all about data with zones
  *     requests   all requests, or one of so many; but those that need no key, as probes
  *
  *     {"time": "2026-12-24T08:00:00Z", "who": "ada/3f9a1c2b", "from": "10.0.0.7",
@@ -28,7 +28,9 @@
  * Anybody can send them, and fill the disk. */
 #define REQUEST_LOG_REFUSED_MAX 100
 
+struct model_trail;
 struct request_log;
+struct zone_set;
 
 struct request_log_config {
     const char *audit;    /* a file; NULL: none */
@@ -48,6 +50,9 @@ struct request_note {
     unsigned status;
     uint64_t took_ns;
     const struct limit_cost *used; /* tokens; NULL: none */
+    /* A request about data with zones is audited, with the places that its data went to. */
+    const struct zone_set *zones; /* NULL: it is about none */
+    const struct model_trail *trail;
 };
 
 /* The strings are borrowed. SHOAL_EIO: a file cannot be opened. */
@@ -57,6 +62,7 @@ SHOAL_MUST_CHECK enum shoal_err request_log_new(const struct request_log_config 
 void request_log_reopen(struct request_log *l);
 /* NULL is fine, also below. */
 void request_log_free(struct request_log *l);
+bool request_log_audits(const struct request_log *l);
 void request_log_add(struct request_log *l, const struct request_note *note);
 
 #endif

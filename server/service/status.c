@@ -132,7 +132,8 @@ static enum shoal_err get_status(struct call *call, const void *request, void *r
     struct process_status *out = reply;
     struct cluster_view v;
     const struct catalog_map *m = call_map(call);
-    struct model_router *router = model_router_for(gateway_model_router(call->gateway), NULL);
+    struct model_router *router = model_router_for(gateway_model_router(call->gateway), &call->ctx,
+                                                   NULL);
     const size_t models_max = model_router_list_max(router);
     (void)request;
     out->models = arena_array(call->arena, models_max, sizeof(*out->models));

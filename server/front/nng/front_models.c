@@ -2,12 +2,75 @@
 
 #include "base/json/json_members.h"
 #include "base/mem.h"
+#include "query/query.h"
+#include "server/models/model_trail.h"
 #include "server/models/model_worker_generate.h"
+#include "server/service/service.h"
 
 #include <stdio.h>
 #include <string.h>
 
-enum shoal_err front_models_embed(struct model_router *own, const struct frame *f,
+/* This is room for a view of the router. */
+#define FORWARDING_ARENA_MAX (1u << 20)
+
+/* A call of another gateway, while it is under way. */
+struct forwarding {
+    const struct front_nng_parts *parts;
+    struct zone_set zones;
+    struct model_trail trail;
+    struct arena arena;
+    uint64_t start_ns;
+};
+
+static uint64_t now_ns(const struct forwarding *f)
+{
+    return clock_mono_ns(f->parts->clock);
+}
+
+/* Returns the view for the call. */
+static struct model_router *forwarding_begin(struct forwarding *f,
+                                             const struct front_nng_parts *parts,
+                                             struct zone_set zones)
+{
+    f->parts = parts;
+    f->zones = zones;
+    f->start_ns = now_ns(f);
+    model_trail_init(&f->trail);
+    arena_init(&f->arena, FORWARDING_ARENA_MAX);
+    const struct query_context ctx = { .arena = &f->arena,
+                                       .zones = &f->zones,
+                                       .trail = zones.is_limited ? &f->trail : NULL };
+    return model_router_forwarded(parts->model_router, &ctx);
+}
+
+static void forwarding_end(struct forwarding *f, struct slice op, enum shoal_err rc)
+{
+    const struct request_note note = { .who = "cluster",
+                                       .from = "nng",
+                                       .method = "FORWARD",
+                                       .target = op,
+                                       .status = service_status(rc),
+                                       .took_ns = now_ns(f) - f->start_ns,
+                                       .zones = &f->zones,
+                                       .trail = &f->trail };
+    if (f->zones.is_limited) {
+        request_log_add(f->parts->log, &note);
+    }
+    arena_release(&f->arena);
+}
+
+enum shoal_err front_models_call(const struct front_nng_parts *parts, const struct wire_call *call,
+                                 uint64_t deadline_ns, struct buf *json, struct errbuf *why)
+{
+    struct forwarding forwarding;
+    struct model_router *own = forwarding_begin(&forwarding, parts, zone_set_parse(call->zones));
+    const struct model_wait wait = { deadline_ns, call->flow };
+    const enum shoal_err rc = model_router_forward(own, call->op, call->json, wait, json, why);
+    forwarding_end(&forwarding, call->op, rc);
+    return rc;
+}
+
+enum shoal_err front_models_embed(const struct front_nng_parts *parts, const struct frame *f,
                                   uint64_t deadline_ns, struct arena *arena, struct buf *reply,
                                   struct errbuf *why)
 {
@@ -21,7 +84,10 @@ enum shoal_err front_models_embed(struct model_router *own, const struct frame *
                                            .len = msg.texts_len,
                                            .wait = { deadline_ns, msg.flow } };
     struct embed_result result;
+    struct forwarding forwarding;
+    struct model_router *own = forwarding_begin(&forwarding, parts, zone_set_parse(msg.zones));
     rc = model_router_embed(own, &request, arena, &result, why);
+    forwarding_end(&forwarding, SLICE_LIT("embed"), rc);
     const struct wire_embed_reply out = { .texts_len = msg.texts_len,
                                           .dim = result.dim,
                                           .vectors = result.vectors,
@@ -34,7 +100,8 @@ enum shoal_err front_models_embed(struct model_router *own, const struct frame *
 
 struct passing {
     struct pool_job job;
-    struct model_router *own;
+    const struct front_nng_parts *parts;
+    struct zone_set zones;
     struct stream *stream;
     uint64_t deadline_ns;
     size_t len;
@@ -79,7 +146,10 @@ static void run(void *arg)
         (void)json_get_string(json_root(doc), "model", &request.model);
         (void)json_get_u64(json_root(doc), "max_tokens", &request.max_tokens);
         (void)json_get_u32(json_root(doc), "version", &request.version);
-        rc = model_router_generate(p->own, &request, &listener, &stats, &why);
+        struct forwarding forwarding;
+        struct model_router *own = forwarding_begin(&forwarding, p->parts, p->zones);
+        rc = model_router_generate(own, &request, &listener, &stats, &why);
+        forwarding_end(&forwarding, SLICE_LIT("generate"), rc);
     }
     if (rc != SHOAL_OK) {
         (void)snprintf(stats.finish, sizeof(stats.finish), "failed");
@@ -89,17 +159,20 @@ static void run(void *arg)
     mem_free(p);
 }
 
-enum shoal_err front_models_generate(struct model_router *own, struct slice json,
-                                     struct model_wait wait, struct streams *streams,
+enum shoal_err front_models_generate(const struct front_nng_parts *parts,
+                                     const struct wire_call *call, uint64_t deadline_ns,
                                      struct pool *pool, uint64_t *id, struct errbuf *why)
 {
+    const struct slice json = call->json;
+    struct streams *streams = parts->streams;
     struct passing *p = mem_alloc(sizeof(*p) + json.len);
     if (p == NULL) {
         return SHOAL_ENOMEM;
     }
-    *p = (struct passing){ .job = { .turn.flow = wait.flow, .run = run, .arg = p },
-                           .own = own,
-                           .deadline_ns = wait.deadline_ns,
+    *p = (struct passing){ .job = { .turn.flow = call->flow, .run = run, .arg = p },
+                           .parts = parts,
+                           .zones = zone_set_parse(call->zones),
+                           .deadline_ns = deadline_ns,
                            .len = json.len };
     memcpy(p->json, json.data, json.len);
     enum shoal_err rc = json.len > 2 ? stream_open(streams, &p->stream, id)

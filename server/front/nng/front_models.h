@@ -6,18 +6,24 @@
 #define SHOAL_SERVER_FRONT_NNG_FRONT_MODELS_H
 
 #include "base/pool.h"
-#include "server/models/model_router.h"
+#include "server/front/nng/front_nng.h"
 #include "wire/message.h"
-#include "wire/streams.h"
 
-/* `own`: model_router_local(), so that nothing is passed on in circles. */
-SHOAL_MUST_CHECK enum shoal_err front_models_embed(struct model_router *own, const struct frame *f,
-                                                   uint64_t deadline_ns, struct arena *arena,
-                                                   struct buf *reply, struct errbuf *why);
+/* A call stays with this gateway's own workers, so that nothing is passed on in circles, and in the
+ * zones that it names. One that names any is written to the audit log. */
+SHOAL_MUST_CHECK enum shoal_err front_models_embed(const struct front_nng_parts *parts,
+                                                   const struct frame *f, uint64_t deadline_ns,
+                                                   struct arena *arena, struct buf *reply,
+                                                   struct errbuf *why);
+/* As model_router_forward. */
+SHOAL_MUST_CHECK enum shoal_err front_models_call(const struct front_nng_parts *parts,
+                                                  const struct wire_call *call,
+                                                  uint64_t deadline_ns, struct buf *json,
+                                                  struct errbuf *why);
 /* Opens a stream, whose text is generated on a thread of the pool. */
-SHOAL_MUST_CHECK enum shoal_err front_models_generate(struct model_router *own, struct slice json,
-                                                      struct model_wait wait,
-                                                      struct streams *streams, struct pool *pool,
+SHOAL_MUST_CHECK enum shoal_err front_models_generate(const struct front_nng_parts *parts,
+                                                      const struct wire_call *call,
+                                                      uint64_t deadline_ns, struct pool *pool,
                                                       uint64_t *id, struct errbuf *why);
 
 #endif

@@ -117,11 +117,10 @@ static enum shoal_err run_model_call(struct front_nng *front, const struct frame
     if (slice_is(call->op, "generator.list")) {
         struct json_writer w;
         json_writer_init(&w, json);
-        model_router_print(own, front->parts.name, front->parts.url, &w);
+        model_router_print(own, front->parts.name, front->parts.url, front->transport->zone, &w);
         return json->failed;
     }
-    const struct model_wait wait = { deadline_of(front, f), call->flow };
-    return model_router_forward(own, call->op, call->json, wait, json, why);
+    return front_models_call(&front->parts, call, deadline_of(front, f), json, why);
 }
 
 /* A route, with the session that the call came with. */
@@ -251,9 +250,8 @@ static enum shoal_err open_stream(struct front_nng *front, const struct frame *f
     }
     uint64_t id = 0;
     if (slice_is(call.op, "generate") && front->parts.model_router != NULL) {
-        const struct model_wait wait = { deadline_of(front, f), call.flow };
-        rc = front_models_generate(model_router_local(front->parts.model_router), call.json, wait,
-                                   front->parts.streams, front->generations, &id, why);
+        rc = front_models_generate(&front->parts, &call, deadline_of(front, f), front->generations,
+                                   &id, why);
         return rc == SHOAL_OK ? wire_reply_stream_id(reply, f->kind, f->trace_id, &id) : rc;
     }
     struct session session;
@@ -295,9 +293,8 @@ static void do_embed(struct front_nng *front, struct transport_exchange *x, cons
     buf_init(&reply, WIRE_MESSAGE_MAX);
     const enum shoal_err rc = front->parts.model_router == NULL
                                   ? err_set(&why, SHOAL_EUNSUPPORTED, "no models here")
-                                  : front_models_embed(
-                                        model_router_local(front->parts.model_router), f,
-                                        deadline_of(front, f), &arena, &reply, &why);
+                                  : front_models_embed(&front->parts, f, deadline_of(front, f),
+                                                       &arena, &reply, &why);
     answer(x, f, rc, &reply, &why);
     buf_release(&reply);
     arena_release(&arena);
@@ -566,6 +563,7 @@ void front_nng_serve(struct front_nng *f, const struct front_nng_parts *parts)
     assert(parts->engine != NULL && parts->streams != NULL);
     assert(!atomic_load(&f->serving));
     f->parts = *parts;
+    f->parts.clock = f->clock;
     atomic_store_explicit(&f->serving, true, memory_order_release);
 }
 

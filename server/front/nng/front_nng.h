@@ -34,6 +34,7 @@
 
 struct frame;
 struct front_nng;
+struct request_log;
 
 struct front_nng_config {
     struct transport *transport; /* outlives the front */
@@ -49,10 +50,12 @@ struct front_nng_parts {
     struct model_router *model_router; /* NULL: generators cannot register here */
     const char *name; /* of this process, and where others reach it; with generators */
     const char *url;
+    const struct clock *clock; /* front_nng_serve sets it */
     struct streams *streams;
     /* Serves "METHOD /path" calls, streams included; NULL: not offered. */
     const struct front_routes *routes;
     struct lease_client *lease_client; /* NULL: this process owns no limits */
+    struct request_log *log;           /* for calls of models with zones; may be NULL */
 };
 
 struct front_request {

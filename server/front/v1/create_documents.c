@@ -12,7 +12,8 @@ static enum shoal_err find_embedder(struct call *call, struct json_value body, s
                                     struct served_model *model, struct embedder_fingerprint *out)
 {
     const struct collection future = { .local_only = json_is_true(body, "local_only") };
-    struct model_router *router = model_router_for(gateway_model_router(call->gateway), &future);
+    struct model_router *router = model_router_for(gateway_model_router(call->gateway), &call->ctx,
+                                                   &future);
     const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
     const uint64_t left_ns = now_ns < call->ctx.deadline_ns ? call->ctx.deadline_ns - now_ns : 0;
     const struct model_wait wait = { now_ns + left_ns / 2, call->ctx.flow };

@@ -279,7 +279,7 @@ enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
         return SHOAL_ENOMEM;
     }
     *a = (struct answer_run){ .gateway = g,
-                              .models = model_router_for(gateway_model_router(g), c),
+                              .models = model_router_for(gateway_model_router(g), ctx, c),
                               .collection = c,
                               .ingests = ingests,
                               .ctx = ctx,

@@ -199,7 +199,8 @@ enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
     if (b->in.chunks_len == 0) {
         return SHOAL_OK;
     }
-    struct model_router *models = model_router_for(gateway_model_router(b->gateway), b->collection);
+    struct model_router *models = model_router_for(gateway_model_router(b->gateway), b->ctx,
+                                                   b->collection);
     enum shoal_err rc = model_router_find(models, MODEL_EMBEDDER, embedder, &model, why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -100,9 +100,9 @@ enum shoal_err documents_split(struct documents_batch *b, const struct served_mo
     if (first == NULL || !served_model_knows_calls(embedder)) {
         return SHOAL_OK;
     }
-    struct splitter s = {
-        .batch = b, .router = model_router_for(gateway_model_router(b->gateway), b->collection)
-    };
+    struct splitter s = { .batch = b,
+                          .router = model_router_for(gateway_model_router(b->gateway), b->ctx,
+                                                     b->collection) };
     buf_init(&s.texts, COUNTED_BYTES_MAX + TEXT_BYTES_MAX);
     const enum shoal_err rc = run_rounds(&s, first, why);
     buf_release(&s.texts);

@@ -282,7 +282,8 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
         len += is_passage;
     }
     const uint64_t found_ns = clock_mono_ns(clock);
-    rc = ranking_sort(model_router_for(gateway_model_router(g), c), ctx, q, list, len, out, why);
+    rc = ranking_sort(model_router_for(gateway_model_router(g), ctx, c), ctx, q, list, len, out,
+                      why);
     out->rank_ns = clock_mono_ns(clock) - found_ns;
     return rc;
 }

@@ -227,7 +227,7 @@ enum shoal_err spelling_mend(struct gateway *g, const struct collection *c,
     if (rc != SHOAL_OK || found->len == 0) {
         return rc;
     }
-    list_suspects(model_router_for(gateway_model_router(g), c), c, ctx, q->text, &words, &s);
+    list_suspects(model_router_for(gateway_model_router(g), ctx, c), c, ctx, q->text, &words, &s);
     if (s.len == 0) {
         return SHOAL_OK;
     }

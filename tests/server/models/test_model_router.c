@@ -102,7 +102,7 @@ static void test_other_gateways_get_later_kinds_in_the_second_list(void **state)
         SHOAL_OK);
     buf_init(&text, 1u << 16);
     json_writer_init(&w, &text);
-    model_router_print(model_router_local(f->model_router), "here", "tcp://127.0.0.1:2", &w);
+    model_router_print(model_router_local(f->model_router), "here", "tcp://127.0.0.1:2", "", &w);
     const char *second = strstr(buf_cstr(&text), "more_models");
     assert_non_null(second);
     assert_true(strstr(text.data, "generator") < second &&
