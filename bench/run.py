@@ -23,6 +23,7 @@
     overwrite   recall and disk after every point was written five times more
     memory      ten minutes of writes, deletes and searches, with a plot of the memory
     answers     questions to documents: passages found, answers right, mistakes marked
+    hybrid      local, provider and local first: right answers, latency, cost, bytes that left
     encoders    the embedder, the reranker and the reader beside ONNX Runtime
     generators  reading prompts, writing, four clients and a long chat beside llama-server
     schemas     200 public JSON schemas: which are accepted, and whether the output is valid
@@ -73,6 +74,7 @@ PARTS = {
     "overwrite": ("part_overwrite", "run"),
     "memory": ("part_memory", "run"),
     "answers": ("part_answers", "run"),
+    "hybrid": ("part_hybrid", "run"),
     "encoders": ("part_encoders", "run"),
     "generators": ("part_generators", "run"),
     "schemas": ("part_schemas", "run"),
@@ -176,6 +178,8 @@ def parse() -> argparse.Namespace:
                         help="of answers: a set of documents and questions; left out if not there")
     parser.add_argument("--answer-questions", type=int, default=50, metavar="N",
                         help="of answers: a sample of each set")
+    parser.add_argument("--provider-model", type=Path, metavar="GGUF",
+                        help="of hybrid: the larger model; left out if not given")
     parser.add_argument("--generator-tokens", type=int, default=1024, metavar="N",
                         help="of generators: the long prompt; the other lengths follow it")
     parser.add_argument("--schemas", type=Path, metavar="DIR",

@@ -271,6 +271,7 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
     if (rc != SHOAL_OK) {
         return rc;
     }
+    model_router_set_directory(e->model_router, engine_directory(e->engine));
     return engine_wait_ready(e->engine, deadline_in(e, OPEN_TIMEOUT_MS), why);
 }
 

@@ -1,6 +1,7 @@
 #include "limit/budget.h"
 
 #include "limit/lease.h"
+#include "limit/money.h"
 
 #include <assert.h>
 
@@ -166,6 +167,38 @@ void budget_settle(struct budget *b, struct limit_reservation *reservation,
     if (b != NULL) {
         limiter_settle(b->limiter, b->who, reservation, actual, clock_mono_ns(b->clock));
     }
+}
+
+void budget_forget_refusal(struct budget *b)
+{
+    if (b != NULL) {
+        b->told.allowed = true;
+        b->told.refused_by = NULL;
+        b->told.retry_after_ms = 0;
+    }
+}
+
+enum shoal_err budget_check_money(struct budget *b, uint64_t millionths, struct errbuf *why)
+{
+    const struct limit_cost one = { .amount = { [LIMIT_MONEY] = 1 } };
+    const struct limit_cost nothing = { .amount = { 0 } };
+    struct limit_decision d;
+    if (b == NULL || millionths == 0) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = check(b, &one, &d, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    budget_settle(b, &d.reservation, &nothing);
+    for (size_t i = 0; i < d.statuses_len; i++) {
+        const struct limit_status *s = &d.statuses[i];
+        if (!s->rule->dry_run && s->remaining + 1 < millionths) {
+            return err_set(why, SHOAL_ELIMITED, "the limit \"%s\" has less than %s in money left",
+                           s->rule->name, money_print_millionths(millionths).text);
+        }
+    }
+    return SHOAL_OK;
 }
 
 enum shoal_err budget_spend(struct budget *b, enum limit_unit unit, uint64_t amount,

@@ -58,6 +58,11 @@ SHOAL_MUST_CHECK enum shoal_err budget_take(struct budget *b, const struct limit
                                             struct limit_reservation *out, struct errbuf *why);
 void budget_settle(struct budget *b, struct limit_reservation *reservation,
                    const struct limit_cost *actual);
+/* For a request that goes on in another way after a refusal, which its answer must not tell of. */
+void budget_forget_refusal(struct budget *b);
+/* Takes nothing. SHOAL_ELIMITED: a rule of money has fewer than so many millionths left. */
+SHOAL_MUST_CHECK enum shoal_err budget_check_money(struct budget *b, uint64_t millionths,
+                                                   struct errbuf *why);
 /* What is known exactly. */
 SHOAL_MUST_CHECK enum shoal_err budget_spend(struct budget *b, enum limit_unit unit,
                                              uint64_t amount, struct errbuf *why);

@@ -161,6 +161,7 @@ static bool calendar_wants(const struct limit_rule *rule, void *state, uint64_t 
                            uint64_t now_ns)
 {
     struct calendar *c = state;
+    amount = some ? limit__least(amount, rule->quota) : amount;
     if (amount > rule->quota || amount <= calendar_left(rule, state, now_ns) ||
         is_refused(c, amount, now_ns)) {
         return false;

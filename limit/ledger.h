@@ -50,6 +50,8 @@ struct ledger_grant {
     uint64_t left; /* of the quota, to be borrowed by anybody */
 };
 
+/* Returns the budget of a name's rule, which is the same for each quota that the rule may have. */
+uint64_t ledger_budget(enum limit_kind kind, struct slice name, const struct limit_rule *rule);
 /* Sets budget, ends_s and quota of a name's rule, and zeroes the rest. False: the rule is not of a
  * day or a month. */
 bool ledger_name_budget(enum limit_kind kind, struct slice name, const struct limit_rule *rule,

@@ -12,8 +12,7 @@
 /* Bytes of a digest that name a budget: too many for anybody to find a name that has them, too. */
 #define BUDGET_DIGITS 16
 
-/* The same for each quota that the rule may have. */
-static uint64_t budget_of(enum limit_kind kind, struct slice name, const struct limit_rule *rule)
+uint64_t ledger_budget(enum limit_kind kind, struct slice name, const struct limit_rule *rule)
 {
     char text[64 + LIMIT_NAME_MAX];
     struct digest d;
@@ -33,7 +32,7 @@ static uint64_t budget_of(enum limit_kind kind, struct slice name, const struct 
 static uint64_t share_of(struct slice guest)
 {
     static const struct limit_rule guests = { .name = "(guests)" };
-    return budget_of(LIMIT_TENANT, limit__tenant_of(guest), &guests);
+    return ledger_budget(LIMIT_TENANT, limit__tenant_of(guest), &guests);
 }
 
 bool ledger_name_budget(enum limit_kind kind, struct slice name, const struct limit_rule *rule,
@@ -42,7 +41,7 @@ bool ledger_name_budget(enum limit_kind kind, struct slice name, const struct li
     if (rule->algorithm != &limit_calendar) {
         return false;
     }
-    *out = (struct ledger_ask){ .budget = budget_of(kind, name, rule),
+    *out = (struct ledger_ask){ .budget = ledger_budget(kind, name, rule),
                                 .ends_s = calendar_end_s(rule, now_s),
                                 .quota = rule->quota };
     return true;
@@ -68,7 +67,7 @@ static void ask_of(struct ledger_round *r, struct local_bucket *p)
             !calendar_ask(rule, state, r->now_ns, r->now_s, r->all, ask)) {
             continue;
         }
-        ask->budget = budget_of(p->kind, slice_make(p->name, p->name_len), rule);
+        ask->budget = ledger_budget(p->kind, slice_make(p->name, p->name_len), rule);
         ask->share = p->kind == LIMIT_GUEST ? share_of(slice_make(p->name, p->name_len)) : 0;
         r->places[r->len++] = (struct ledger_place){
             .hash = p->hash, .serial = p->serial, .rule = i, .ends_s = ask->ends_s

@@ -67,7 +67,8 @@
     X(LIMIT_POINTS_WRITTEN, "points_written")           /* or changed, or deleted */    \
     X(LIMIT_BYTES_WRITTEN, "bytes_written")             /* of the bodies of requests */ \
     X(LIMIT_BYTES_READ, "bytes_read")                   /* of the bodies of answers */  \
-    X(LIMIT_CONCURRENT_REQUESTS, "concurrent_requests") /* given back at their end */
+    X(LIMIT_CONCURRENT_REQUESTS, "concurrent_requests") /* given back at their end */   \
+    X(LIMIT_MONEY, "money")                             /* in millionths (limit/money.h) */
 #define LIMIT_UNIT_ENUM(name, text) name,
 enum limit_unit { LIMIT_UNIT_LIST(LIMIT_UNIT_ENUM) LIMIT_UNITS_LEN };
 #undef LIMIT_UNIT_ENUM
@@ -130,6 +131,7 @@ struct limit_cost {
      * the reservation. */
     uint64_t least;
     enum limit_unit some;
+    uint64_t money; /* the exact cost by prices (limit/money.h), which the limiter does not read */
 };
 
 /* One rule's answer. Times count from the check's now_ns and are rounded up. */
@@ -182,6 +184,8 @@ struct limit_decision {
  *                                                   limit/algorithm.h
  *            | "exact"                            in a cluster: limit/lease.h
  *            | "dry_run"
+ *
+ * Amounts of money may have six decimals.
  *
  * Empty text gives no rules. SHOAL_EPARSE (says where and what is allowed), SHOAL_EVALIDATION (a
  * number out of range, a name twice), SHOAL_EUNSUPPORTED (an algorithm that is not built),

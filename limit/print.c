@@ -1,4 +1,5 @@
 #include "limit/algorithm.h"
+#include "limit/money.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -101,14 +102,23 @@ static const char *period_of(const struct limit_rule *rule)
     return rule->window_s == LIMIT_MONTH_S ? "month" : "day";
 }
 
+/* Returns an amount as a rule's text has it. */
+static struct money_text spell(const struct limit_rule *rule, uint64_t amount)
+{
+    struct money_text out;
+    (void)snprintf(out.text, sizeof(out.text), "%" PRIu64, amount);
+    return rule->unit == LIMIT_MONEY ? money_print_millionths(amount) : out;
+}
+
 enum shoal_err limit_print_rule(const struct limit_rule *rule, struct buf *out)
 {
-    (void)buf_printf(out, "%s=%s:%" PRIu64, rule->name, limit_unit_name(rule->unit), rule->quota);
+    (void)buf_printf(out, "%s=%s:%s", rule->name, limit_unit_name(rule->unit),
+                     spell(rule, rule->quota).text);
     if (rule->algorithm == &limit_calendar) {
         (void)buf_printf(out, "/%s", period_of(rule));
     } else if (rule->window_s > 0) {
-        (void)buf_printf(out, "/%" PRIu32 "s,burst=%" PRIu64 ",algorithm=%s", rule->window_s,
-                         rule->burst, rule->algorithm->name);
+        (void)buf_printf(out, "/%" PRIu32 "s,burst=%s,algorithm=%s", rule->window_s,
+                         spell(rule, rule->burst).text, rule->algorithm->name);
     }
     return buf_printf(out, "%s%s", rule->is_exact ? ",exact" : "", rule->dry_run ? ",dry_run" : "");
 }
@@ -127,7 +137,7 @@ enum shoal_err limit_refuse(const struct limit_decision *d, struct errbuf *why)
     assert(!d->allowed && d->refused_by != NULL && d->refused_at < d->statuses_len);
     const struct limit_status *s = &d->statuses[d->refused_at];
     const struct limit_rule *rule = s->rule;
-    const char *unit = limit_unit_name(rule->unit);
+    const char *unit = rule->unit == LIMIT_MONEY ? "in money" : limit_unit_name(rule->unit);
     char whose[32] = "the ";
     if (needs_kind(s->kind)) {
         (void)snprintf(whose, sizeof(whose), "the %s's ", limit_kind_name(s->kind));
@@ -141,12 +151,12 @@ enum shoal_err limit_refuse(const struct limit_decision *d, struct errbuf *why)
     const uint64_t wait_s = limit_retry_after_s(d);
     if (wait_s == 0) {
         return err_set(why, SHOAL_ELIMITED,
-                       "%slimit \"%s\" never holds the %" PRIu64 " %s that this takes: it holds "
-                       "%" PRIu64,
-                       whose, rule->name, s->asked, unit, rule->burst);
+                       "%slimit \"%s\" never holds the %s %s that this takes: it holds %s", whose,
+                       rule->name, spell(rule, s->asked).text, unit, spell(rule, rule->burst).text);
     }
     return err_set(why, SHOAL_ELIMITED,
-                   "%slimit \"%s\" of %" PRIu64 " %s %s has %" PRIu64
-                   " left, and this takes %" PRIu64 "; repeat in %" PRIu64 " s",
-                   whose, rule->name, rule->quota, unit, time, s->remaining, s->asked, wait_s);
+                   "%slimit \"%s\" of %s %s %s has %s left, and this takes %s; repeat in %" PRIu64
+                   " s",
+                   whose, rule->name, spell(rule, rule->quota).text, unit, time,
+                   spell(rule, s->remaining).text, spell(rule, s->asked).text, wait_s);
 }

@@ -4,6 +4,7 @@
 #include "limit/store.h"
 
 #include "base/hash.h"
+#include "limit/money.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -35,7 +36,7 @@ static const struct limit_algorithm *const algorithms[] = {
 };
 #define UNITS                                                                                      \
     "a unit: requests, generated_tokens, prompt_tokens, embedded_tokens, tokens, points_written, " \
-    "bytes_written, bytes_read or concurrent_requests"
+    "bytes_written, bytes_read, concurrent_requests or money"
 #define ALGORITHMS \
     "token_bucket, leaky_bucket, leaky_queue, fixed_window, sliding_counter or sliding_log"
 
@@ -83,8 +84,8 @@ enum shoal_err limit__rule_check(const struct limit_rule *rule, struct errbuf *w
     }
     if (!in_bounds(rule->quota) || !in_bounds(rule->burst)) {
         return err_set(why, SHOAL_EVALIDATION,
-                       "rule \"%s\": quota and burst are from 1 to %" PRIu64, rule->name,
-                       LIMIT_AMOUNT_MAX);
+                       "rule \"%s\": quota and burst are from 1 to %" PRIu64 "%s", rule->name,
+                       LIMIT_AMOUNT_MAX, rule->unit == LIMIT_MONEY ? " millionths" : "");
     }
     if (rule->unit == LIMIT_CONCURRENT_REQUESTS) {
         return rule->algorithm == &limit_holds && rule->burst == rule->quota
@@ -229,6 +230,25 @@ static bool take_number(struct rules_reader *c, uint64_t *out)
     return c->at > start;
 }
 
+/* Money is written in units, and counted in millionths. */
+static bool take_amount(struct rules_reader *c, enum limit_unit unit, uint64_t *out)
+{
+    const bool has_number = take_number(c, out);
+    if (!has_number || unit != LIMIT_MONEY) {
+        return has_number;
+    }
+    *out = money_add(0, *out, MONEY_MILLION);
+    if (c->at == c->text.len || c->text.data[c->at] != '.') {
+        return true;
+    }
+    c->at++;
+    for (uint64_t worth = MONEY_MILLION / 10;
+         worth > 0 && c->at < c->text.len && is_digit(c->text.data[c->at]); worth /= 10) {
+        *out = money_add(*out, (uint64_t)(c->text.data[c->at++] - '0'), worth);
+    }
+    return true;
+}
+
 /* --- productions ------------------------------------------------------------------------------ */
 
 static enum shoal_err take_name(struct rules_reader *c, struct limit_rule *rule)
@@ -332,8 +352,9 @@ static enum shoal_err take_option(struct rules_reader *c, struct limit_rule *rul
         return SHOAL_OK;
     }
     if (slice_is(word, "burst")) {
-        return take_char(c, '=') && take_number(c, &rule->burst) ? SHOAL_OK
-                                                                 : expected(c, "burst=TOKENS");
+        return take_char(c, '=') && take_amount(c, rule->unit, &rule->burst)
+                   ? SHOAL_OK
+                   : expected(c, "burst=TOKENS");
     }
     if (slice_is(word, "algorithm")) {
         return take_char(c, '=') ? take_algorithm(c, rule) : expected(c, "algorithm=NAME");
@@ -344,7 +365,7 @@ static enum shoal_err take_option(struct rules_reader *c, struct limit_rule *rul
 
 static enum shoal_err take_amounts(struct rules_reader *c, struct limit_rule *rule)
 {
-    if (!take_char(c, ':') || !take_number(c, &rule->quota)) {
+    if (!take_char(c, ':') || !take_amount(c, rule->unit, &rule->quota)) {
         return expected(c, "':' and a number after the unit");
     }
     rule->burst = rule->quota;

@@ -165,6 +165,9 @@ static void print_writer(struct json_value v)
     cli_put_line(cli_text(v, "model", ""));
     printf(" at ");
     cli_put_line(cli_text(v, "place", "?"));
+    if (cli_number(v, "cost") > 0) {
+        printf(", for %.6f", cli_number(v, "cost"));
+    }
     printf("\n");
 }
 

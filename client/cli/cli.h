@@ -57,6 +57,8 @@ struct cli_command {
 extern const struct cli_command *const cli_commands[];
 extern const size_t cli_commands_len;
 
+/* Returns whether this subcommand of `shoal model` needs a server. */
+bool cli_model_asks_server(const struct cli *cli);
 /* Waits for the models that the engine of a directory is fetching: that would end with the program.
  */
 void cli_finish_fetch(const struct cli *cli);

@@ -1,5 +1,6 @@
 /* shoal limits: who has used most of what the rate limits hold. */
 #include "client/cli/cli.h"
+#include "client/cli/model_alias.h"
 #include "client/cli/table.h"
 
 #include <stdio.h>
@@ -19,8 +20,9 @@ static void put_use(struct cli_table *t, struct json_value use)
     const uint64_t full_ms = json_u64_or(use, "reset_after_ms", 0);
     table_put(t, cli_text(use, "who", "?"));
     table_put(t, cli_text(limit, "name", "?"));
-    table_printf(t, "%llu", (unsigned long long)(holds > left ? holds - left : 0));
-    table_printf(t, "%llu", (unsigned long long)holds);
+    const double one = json_has_string(limit, "unit", "money") ? 1e6 : 1;
+    table_printf(t, "%.13g", (double)(holds > left ? holds - left : 0) / one);
+    table_printf(t, "%.13g", (double)holds / one);
     table_put(t, cli_text(limit, "unit", "?"));
     if (full_ms > 0) {
         table_printf(t, "%llu s", (unsigned long long)((full_ms + 999) / 1000));
@@ -54,7 +56,10 @@ static int run_limits(struct cli *cli)
         !cli_tenant_path(path, cli->words[0], strlen(cli->words[0]), "/limits")) {
         return cli_refuse_tenant_name();
     }
-    return cli_show(cli, path, print_uses);
+    const int code = cli_show(cli, path, print_uses);
+    return code != CLI_OK || config_bool(cli->options, "json")
+               ? code
+               : model_costs_append(cli, cli->words_len == 1 ? cli->words[0] : NULL);
 }
 
 static const struct command_usage usages[] = {

@@ -445,7 +445,7 @@ static int run_command(const struct config *options)
     if (command->timeout_ms != 0 && !config_is_set(options, "timeout")) {
         cli.timeout_ms = command->timeout_ms;
     }
-    if (command == &cli_model_command) { /* files, and no server */
+    if (command == &cli_model_command && !cli_model_asks_server(&cli)) { /* files, and no server */
         return command->run(&cli);
     }
     if (!take_consistency(&cli)) {

@@ -3,6 +3,7 @@
 #include "client/cli/cli.h"
 
 #include "base/mem.h"
+#include "client/cli/model_alias.h"
 #include "client/cli/progress.h"
 #include "client/cli/table.h"
 #include "slm/hub/pull.h"
@@ -255,8 +256,37 @@ int cli_await_models(const struct cli *cli, bool (*is_canceled)(void *arg))
     return CLI_OK;
 }
 
+/* These subcommands ask a server, and not the files. */
+static const struct {
+    const char *verb;
+    int (*run)(struct cli *cli);
+} served_verbs[] = {
+    { "alias", model_alias_run },
+    { "price", model_price_run },
+    { "costs", model_costs_run },
+};
+#define SERVED_VERBS_LEN (sizeof(served_verbs) / sizeof(served_verbs[0]))
+
+static size_t find_served_verb(const struct cli *cli)
+{
+    size_t at = 0;
+    while (at < SERVED_VERBS_LEN &&
+           (cli->words_len == 0 || strcmp(cli->words[0], served_verbs[at].verb) != 0)) {
+        at++;
+    }
+    return at;
+}
+
+bool cli_model_asks_server(const struct cli *cli)
+{
+    return find_served_verb(cli) < SERVED_VERBS_LEN;
+}
+
 static int run_model(struct cli *cli)
 {
+    if (cli_model_asks_server(cli)) {
+        return served_verbs[find_served_verb(cli)].run(cli);
+    }
     const char *verb = cli->words_len == 0 ? "" : cli->words[0];
     if (strcmp(verb, "list") == 0 && cli->words_len == 1) {
         return list(cli);
@@ -274,6 +304,13 @@ static const struct command_usage usages[] = {
     { "model list", "names the models on this machine" },
     { "model pull ORG/NAME", "fetches one from huggingface.co; needs no server" },
     { "model remove NAME", "deletes one that was pulled" },
+    { "model alias list", "shows the aliases of models" },
+    { "model alias set NAME MODEL...", "has the first of these answer whose conditions hold" },
+    { "model alias remove NAME", "deletes an alias" },
+    { "model price list", "shows what a million tokens cost" },
+    { "model price set MODEL IN [OUT]", "sets that for the tokens that it reads and writes" },
+    { "model price remove MODEL", "makes a model free again" },
+    { "model costs [TENANT]", "shows what requests have cost, by month" },
 };
 
 const struct cli_command cli_model_command = {

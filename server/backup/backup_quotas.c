@@ -2,30 +2,11 @@
 
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_tenants.h"
+#include "server/limits/cost_tally.h"
 
-#include <assert.h>
 #include <stdio.h>
 
 #define NS_PER_S UINT64_C(1000000000)
-
-/* Sets `taken` of each entry as the cluster counts it, by borrowing nothing of an endless quota. */
-static enum shoal_err ask_taken(struct directory *d, struct catalog_ledger_entry *entries,
-                                size_t len, uint64_t deadline_ns, struct errbuf *why)
-{
-    struct ledger_ask asks[LEDGER_ASKS_MAX] = { 0 };
-    struct ledger_grant grants[LEDGER_ASKS_MAX];
-    assert(len <= LEDGER_ASKS_MAX);
-    for (size_t i = 0; i < len; i++) {
-        asks[i] = (struct ledger_ask){ .budget = entries[i].budget,
-                                       .ends_s = entries[i].ends_s,
-                                       .quota = UINT64_MAX };
-    }
-    const enum shoal_err rc = directory_lend(d, asks, len, deadline_ns, grants, why);
-    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
-        entries[i].taken = UINT64_MAX - grants[i].left;
-    }
-    return rc;
-}
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
@@ -42,6 +23,17 @@ static void add_budgets(struct buf *entries, enum limit_kind kind, const char *n
     }
 }
 
+static void add_costs(struct buf *entries, const struct catalog_map *m, const char *tenant,
+                      uint64_t now_s)
+{
+    for (unsigned ago = 0; m->records_len > 0 && ago < COST_MONTHS;
+         ago++) { /* Prices are records. */
+        const struct catalog_ledger_entry e = cost_tally_entry(slice_from_str(tenant), now_s, ago,
+                                                               NULL);
+        (void)buf_append(entries, &e, sizeof(e));
+    }
+}
+
 static enum shoal_err list_budgets(const struct backups_config *config, const struct catalog_map *m,
                                    struct buf *entries)
 {
@@ -49,8 +41,10 @@ static enum shoal_err list_budgets(const struct backups_config *config, const st
     const uint64_t now_s = clock_wall_ns(config->clock) / NS_PER_S;
     const struct limiter *limiter = gateway_limiter(config->gateway);
     const struct limit_rules *fallback = limiter == NULL ? NULL : limiter_rules(limiter);
+    add_costs(entries, m, "", now_s);
     for (size_t i = 0; i < m->tenants_len; i++) {
         const struct catalog_tenant *t = m->tenants[i];
+        add_costs(entries, m, t->name, now_s);
         add_budgets(entries, LIMIT_TENANT, t->name, t->rules != NULL ? t->rules : fallback, now_s);
         add_budgets(entries, LIMIT_ORGANISATION, t->name, t->rules, now_s);
         for (size_t k = 0; k < t->keys_len; k++) {
@@ -69,9 +63,8 @@ static enum shoal_err ask_for_tenants(const struct backups_config *config, uint6
     enum shoal_err rc = list_budgets(config, saved, &list);
     struct catalog_ledger_entry *entries = (void *)list.data;
     const size_t len = list.len / sizeof(*entries);
-    for (size_t at = 0; at < len && rc == SHOAL_OK; at += LEDGER_ASKS_MAX) {
-        const size_t n = len - at < LEDGER_ASKS_MAX ? len - at : LEDGER_ASKS_MAX;
-        rc = ask_taken(config->directory, entries + at, n, deadline_ns, why);
+    if (rc == SHOAL_OK) {
+        rc = directory_read_ledger(config->directory, entries, len, deadline_ns, why);
     }
     if (rc == SHOAL_OK && len > 0) {
         rc = catalog_ledger_set(saved, entries, len);
@@ -102,7 +95,7 @@ static enum shoal_err raise_taken(struct directory *d, const struct catalog_map 
 {
     struct ledger_ask asks[LEDGER_ASKS_MAX];
     struct ledger_grant grants[LEDGER_ASKS_MAX];
-    const enum shoal_err rc = ask_taken(d, entries, len, deadline_ns, why);
+    const enum shoal_err rc = directory_read_ledger(d, entries, len, deadline_ns, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -234,6 +234,33 @@ enum shoal_err catalog_ledger_lend(const struct catalog_map *m, const struct led
     return rc == SHOAL_OK ? command->failed : rc;
 }
 
+enum shoal_err catalog_command_charge(struct buf *out, const struct catalog_ledger_entry *serial,
+                                      const struct catalog_ledger_entry *entries, size_t len,
+                                      uint64_t now_s)
+{
+    struct json_writer w;
+    assert(len < LEDGER_ASKS_MAX);
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    json_member_str(&w, "do", "ledger");
+    json_member_u64(&w, "now", now_s);
+    json_key(&w, "takings");
+    json_begin_array(&w);
+    const struct ledger_ask once = { .budget = serial->budget,
+                                     .ends_s = serial->ends_s,
+                                     .quota = serial->taken };
+    put_taking(&w, &once, 1);
+    for (size_t i = 0; i < len; i++) {
+        const struct ledger_ask ask = { .budget = entries[i].budget,
+                                        .ends_s = entries[i].ends_s,
+                                        .owed = entries[i].taken };
+        put_taking(&w, &ask, 0);
+    }
+    json_end_array(&w);
+    json_end_object(&w);
+    return out->failed;
+}
+
 bool catalog_ledger_is_command(struct slice what)
 {
     return slice_is(what, "ledger");

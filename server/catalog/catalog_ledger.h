@@ -45,6 +45,12 @@ SHOAL_MUST_CHECK enum shoal_err catalog_ledger_lend(const struct catalog_map *m,
                                                     const struct ledger_ask *asks, size_t len,
                                                     uint64_t now_s, struct ledger_grant *grants,
                                                     struct buf *command, struct errbuf *why);
+/* Prints the command that adds the `taken` of fewer than LEDGER_ASKS_MAX entries to the ledger's.
+ * `serial` names an entry of the sender's own, and its `taken` counts the sender's commands from 1.
+ * So a command that was applied before is refused with SHOAL_ECONFLICT. */
+enum shoal_err catalog_command_charge(struct buf *out, const struct catalog_ledger_entry *serial,
+                                      const struct catalog_ledger_entry *entries, size_t len,
+                                      uint64_t now_s);
 bool catalog_ledger_is_command(struct slice what);
 /* SHOAL_ECONFLICT: others were faster, and there is less left. SHOAL_EFULL, SHOAL_EPROTO. */
 SHOAL_MUST_CHECK enum shoal_err catalog_ledger_apply(struct catalog_map *m, struct json_value v,

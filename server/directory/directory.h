@@ -136,6 +136,13 @@ SHOAL_MUST_CHECK enum shoal_err directory_lend(struct directory *d, const struct
                                                size_t len, uint64_t deadline_ns,
                                                struct ledger_grant *grants, struct errbuf *why);
 
+/* Sets `taken` of each entry as the catalog counts it. Errors are those of directory_lend. */
+struct catalog_ledger_entry;
+SHOAL_MUST_CHECK enum shoal_err directory_read_ledger(struct directory *d,
+                                                      struct catalog_ledger_entry *entries,
+                                                      size_t len, uint64_t deadline_ns,
+                                                      struct errbuf *why);
+
 /* Answers the calls of other processes:
  *     catalog.watch    the map, when it is another one than the asker's
  *     catalog.propose  a change, whoever leads

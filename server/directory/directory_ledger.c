@@ -61,6 +61,28 @@ enum shoal_err directory_lend(struct directory *d, const struct ledger_ask *asks
     return rc;
 }
 
+/* It borrows nothing of an endless quota. */
+enum shoal_err directory_read_ledger(struct directory *d, struct catalog_ledger_entry *entries,
+                                     size_t len, uint64_t deadline_ns, struct errbuf *why)
+{
+    struct ledger_ask asks[LEDGER_ASKS_MAX] = { 0 };
+    struct ledger_grant grants[LEDGER_ASKS_MAX];
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t at = 0; at < len && rc == SHOAL_OK; at += LEDGER_ASKS_MAX) {
+        const size_t n = len - at < LEDGER_ASKS_MAX ? len - at : LEDGER_ASKS_MAX;
+        for (size_t i = 0; i < n; i++) {
+            asks[i] = (struct ledger_ask){ .budget = entries[at + i].budget,
+                                           .ends_s = entries[at + i].ends_s,
+                                           .quota = UINT64_MAX };
+        }
+        rc = directory_lend(d, asks, n, deadline_ns, grants, why);
+        for (size_t i = 0; i < n && rc == SHOAL_OK; i++) {
+            entries[at + i].taken = UINT64_MAX - grants[i].left;
+        }
+    }
+    return rc;
+}
+
 /* --- the copy that leads ---------------------------------------------------------------------- */
 
 bool directory__is_lend(struct slice command)
@@ -105,6 +127,33 @@ static enum shoal_err read_asks(struct slice command, struct ledger_ask *asks, s
                 : err_set(why, SHOAL_EPROTO, "the command that asks for quotas is malformed");
 }
 
+static bool only_reads(const struct ledger_ask *asks, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (asks[i].quota != UINT64_MAX ||
+            (asks[i].back | asks[i].owed | asks[i].need | asks[i].want) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Nothing is written for a read, which would make an entry of each budget that it names. */
+static enum shoal_err read_left(struct catalog *c, const struct ledger_ask *asks, size_t len,
+                                uint64_t deadline_ns, struct directory_answer *out,
+                                struct errbuf *why)
+{
+    const enum shoal_err rc = catalog_read(c, deadline_ns, why);
+    struct catalog_map *m = catalog_map_get(c);
+    for (size_t i = 0; i < len; i++) {
+        const uint64_t taken = catalog_ledger_taken(m, asks[i].budget, asks[i].ends_s);
+        out->grants[i] = (struct ledger_grant){ .left = UINT64_MAX - taken };
+    }
+    catalog_map_unref(m);
+    out->grants_len = rc == SHOAL_OK ? len : 0;
+    return rc;
+}
+
 enum shoal_err directory__lend(struct directory *d, struct catalog *c, struct slice command,
                                uint64_t deadline_ns, struct directory_answer *out,
                                struct errbuf *why)
@@ -117,6 +166,9 @@ enum shoal_err directory__lend(struct directory *d, struct catalog *c, struct sl
     }
     if (catalog_leads(c) == 0) {
         return err_set(why, SHOAL_ENOTLEADER, "another copy of the catalog leads");
+    }
+    if (only_reads(asks, len)) {
+        return read_left(c, asks, len, deadline_ns, out, why);
     }
     do { /* others may take what was left meanwhile */
         struct buf taking;

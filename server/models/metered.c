@@ -2,6 +2,7 @@
 
 #include "limit/budget.h"
 #include "server/models/generate_json.h"
+#include "server/models/model_bill.h"
 #include "server/models/provider.h"
 
 static void count(const struct query_context *ctx, const struct limit_cost *used)
@@ -18,6 +19,20 @@ static uint64_t bytes_of(const struct slice *texts, size_t len)
         bytes += texts[i].len;
     }
     return bytes;
+}
+
+static enum shoal_err reserve_texts(struct model_bill *bill, struct slice model, uint64_t bytes,
+                                    struct limit_reservation *guess, struct errbuf *why)
+{
+    uint32_t output_max = 0;
+    enum shoal_err rc = model_bill_open(bill, model, bytes, &output_max, why);
+    if (rc == SHOAL_OK) {
+        rc = budget_take_texts(bill->ctx->budget, LIMIT_EMBEDDED_TOKENS, bytes, guess, why);
+    }
+    if (rc != SHOAL_OK) {
+        model_bill_close(bill, 0, 0, 0);
+    }
+    return rc;
 }
 
 static void settle_embedded(const struct query_context *ctx, struct limit_reservation *guess,
@@ -85,13 +100,16 @@ enum shoal_err metered_embed(struct model_router *router, const struct query_con
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = budget_take_texts(ctx->budget, LIMIT_EMBEDDED_TOKENS, bytes_of(request.texts, texts->len),
-                           &guess, why);
+    struct model_bill bill = { .router = model_router_for(router, ctx, c),
+                               .ctx = ctx,
+                               .kind = MODEL_EMBEDDER };
+    rc = reserve_texts(&bill, request.model, bytes_of(request.texts, texts->len), &guess, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = model_router_embed(model_router_for(router, ctx, c), &request, ctx->arena, out, why);
+    rc = model_router_embed(bill.router, &request, ctx->arena, out, why);
     settle_embedded(ctx, &guess, out->tokens);
+    model_bill_close(&bill, out->tokens, 0, 0);
     return rc;
 }
 
@@ -120,12 +138,15 @@ enum shoal_err metered_rank(struct model_router *router, const struct query_cont
     }
     const uint64_t bytes = request->len * request->question.len +
                            bytes_of(request->texts, request->len);
-    enum shoal_err rc = budget_take_texts(ctx->budget, LIMIT_EMBEDDED_TOKENS, bytes, &guess, why);
+    struct model_bill bill = { .router = router, .ctx = ctx, .kind = MODEL_RERANKER };
+    enum shoal_err rc = reserve_texts(&bill, request->model, bytes, &guess, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     rc = model_router_rank(router, request, wait, scores, stats, why);
     settle_embedded(ctx, &guess, stats->tokens);
+    model_bill_set_model(&bill, stats->model, stats->is_at_provider ? stats->place : "");
+    model_bill_close(&bill, stats->tokens, 0, 0);
     return rc;
 }
 
@@ -135,27 +156,43 @@ enum shoal_err metered_chat(struct model_router *router, const struct query_cont
                             struct errbuf *why)
 {
     struct limit_reservation guess;
+    struct model_bill bill = { .router = router, .ctx = ctx, .kind = MODEL_GENERATOR };
+    struct generator_request granted = *chat;
+    const uint32_t wanted = chat->max_tokens > 0 ? chat->max_tokens : GENERATOR_TOKENS_DEFAULT;
+    uint32_t affordable = wanted;
     struct buf json;
     buf_init(&json, (size_t)4 * GENERATOR_PROMPT_BYTES_MAX);
     generate_json_print(chat, &json);
+    const size_t bytes = json.len - chat->tenant.len;
     enum shoal_err rc = json.failed != SHOAL_OK
                             ? json.failed
-                            : budget_take_texts(ctx->budget, LIMIT_PROMPT_TOKENS,
-                                                json.len - chat->tenant.len, &guess, why);
+                            : model_bill_open(&bill, model, bytes, &affordable, why);
+    if (rc == SHOAL_OK && affordable < wanted) {
+        granted.max_tokens = affordable;
+        buf_reset(&json);
+        generate_json_print(&granted, &json);
+        rc = json.failed;
+    }
+    if (rc == SHOAL_OK) {
+        rc = budget_take_texts(ctx->budget, LIMIT_PROMPT_TOKENS, bytes, &guess, why);
+    }
     if (rc != SHOAL_OK) {
+        model_bill_close(&bill, 0, 0, 0);
         buf_release(&json);
         return rc;
     }
     const struct generate_request request = { .model = model,
                                               .json = buf_slice(&json),
                                               .version = generate_json_version(chat),
-                                              .max_tokens = chat->max_tokens,
+                                              .max_tokens = granted.max_tokens,
                                               .deadline_ns = ctx->deadline_ns,
                                               .flow = ctx->flow };
     rc = model_router_generate(router, &request, listener, stats, why);
     const struct limit_cost used = { .amount = { [LIMIT_PROMPT_TOKENS] = stats->prompt_tokens } };
     count(ctx, &used);
     budget_settle(ctx->budget, &guess, &used);
+    model_bill_set_model(&bill, stats->model, stats->is_at_provider ? stats->place : "");
+    model_bill_close(&bill, stats->prompt_tokens, stats->cached_tokens, stats->generated_tokens);
     buf_release(&json);
     return rc;
 }

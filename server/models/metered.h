@@ -1,6 +1,6 @@
 /* Metered inference: calls of the model router that are paid from the request's budget. Before a
  * call, tokens are reserved by the length of its texts. Afterwards the model's own count is
- * charged.
+ * charged, and its price (model_bill.h).
  *
  * Threads: the request's thread. */
 #ifndef SHOAL_SERVER_MODELS_METERED_H
@@ -37,10 +37,10 @@ SHOAL_MUST_CHECK enum shoal_err metered_rank(struct model_router *router,
                                              const struct query_context *ctx,
                                              const struct rank_request *request, float *scores,
                                              struct rank_stats *stats, struct errbuf *why);
-/* Has the model continue a chat. The callbacks, the flow and the deadline of `chat` are not
- * read. The prompt is paid here, while the caller has reserved what will be generated
- * (call_reserve_tokens). Errors are those of model_router_generate, SHOAL_ELIMITED and
- * SHOAL_ETOOBIG. */
+/* Has the model continue a chat; alias_chat.h does so for a name that may be an alias. The
+ * callbacks, the flow and the deadline of `chat` are not read. The prompt is paid here, while the
+ * caller has reserved what will be generated (call_reserve_tokens). Errors are those of
+ * model_router_generate, SHOAL_ELIMITED and SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err metered_chat(struct model_router *router,
                                              const struct query_context *ctx, struct slice model,
                                              const struct generator_request *chat,

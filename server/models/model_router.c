@@ -30,6 +30,7 @@ struct worker_entry {
 struct worker_registry {
     struct model_router views[REACHES_LEN];
     struct fingerprint_cache fingerprints;
+    struct generation_list generations;
     struct peers *peers;
     const struct clock *clock;
     enum shoal_err (*start)(void *arg, struct errbuf *why); /* may be NULL */
@@ -58,6 +59,7 @@ enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
                                              .registry = r,
                                              .providers = providers,
                                              .fingerprints = &r->fingerprints,
+                                             .generations = &r->generations,
                                              .peers = peers,
                                              .clock = clock,
                                              .zones.is_limited = i == REACH_NOWHERE };
@@ -67,6 +69,7 @@ enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
     mutex_init(&r->mutex);
     cond_init(&r->changed);
     mutex_init(&r->fingerprints.mutex);
+    mutex_init(&r->generations.mutex);
     *out = &r->views[REACH_WORKERS];
     model_router_set_policy(*out, &placement_fewest_requests);
     return SHOAL_OK;
@@ -90,6 +93,7 @@ void model_router_free(struct model_router *router)
     }
     provider_registry_free(router->providers);
     mutex_release(&r->fingerprints.mutex);
+    mutex_release(&r->generations.mutex);
     cond_release(&r->changed);
     mutex_release(&r->mutex);
     mem_free(r);
@@ -124,6 +128,16 @@ void model_router_set_metrics(struct model_router *router, struct metrics *metri
 {
     for (size_t i = 0; i < REACHES_LEN; i++) {
         router->registry->views[i].metrics = i == REACH_FORWARDED ? NULL : metrics;
+    }
+}
+
+/* A call that another gateway forwards names a real model, and is paid there. */
+void model_router_set_directory(struct model_router *router, struct directory *directory)
+{
+    for (size_t i = 0; i < REACHES_LEN; i++) {
+        if (i != REACH_FORWARDED) {
+            router->registry->views[i].directory = directory;
+        }
     }
 }
 

@@ -41,6 +41,7 @@
 #define MODEL_ROUTER_LISTED_MAX 64 /* models of workers in a list for clients */
 
 struct collection;
+struct directory;
 struct metrics;
 struct model_router;
 struct provider_registry;
@@ -74,6 +75,9 @@ void model_router_set_policy(struct model_router *router, const struct placement
 /* Has calls counted there (model_meter.h), except those that other gateways forward and count. The
  * metrics outlive all calls. Call this before the first request. */
 void model_router_set_metrics(struct model_router *router, struct metrics *metrics);
+
+/* Has aliases and prices read from there. Call this before the first request. */
+void model_router_set_directory(struct model_router *router, struct directory *directory);
 
 /* From now on requests wait for the worker of this name while it is missing. */
 void model_router_expect(struct model_router *router, const char *name);

@@ -214,8 +214,8 @@ static enum shoal_err explain(struct model_router *router, const struct placemen
 
 /* --- the whole -------------------------------------------------------------------------------- */
 
-enum shoal_err model_router__run(struct model_router *router, const struct model_call *call,
-                                 struct errbuf *why)
+enum shoal_err model_router__run_model(struct model_router *router, const struct model_call *call,
+                                       struct errbuf *why)
 {
     const bool is_forwarded = router->reach == REACH_FORWARDED;
     /* Another process reaches a provider only by "MODEL@PROVIDER", which its router sends only for

@@ -23,6 +23,12 @@ struct fingerprint_cache {
     struct seen_fingerprint list[FINGERPRINTS_SEEN_MAX];
 };
 
+/* The generations that are under way, for the queues of aliases (alias_chat.c). */
+struct generation_list {
+    struct mutex mutex;
+    struct generation_entry *first;
+};
+
 /* Where the calls of a view may go. */
 enum router_reach {
     REACH_WORKERS,
@@ -39,6 +45,8 @@ struct model_router {
     struct worker_registry *registry;
     struct provider_registry *providers;
     struct fingerprint_cache *fingerprints;
+    struct generation_list *generations;
+    struct directory *directory; /* NULL: it knows no aliases and prices */
     struct peers *peers;
     struct metrics *metrics; /* NULL: its calls are not counted */
     const struct clock *clock;
@@ -107,6 +115,10 @@ const struct placement_policy *model_router__policy(struct model_router *router)
 SHOAL_MUST_CHECK enum shoal_err model_router__run(struct model_router *router,
                                                   const struct model_call *call,
                                                   struct errbuf *why);
+/* The same for a name that is not looked up among the aliases. */
+SHOAL_MUST_CHECK enum shoal_err model_router__run_model(struct model_router *router,
+                                                        const struct model_call *call,
+                                                        struct errbuf *why);
 const struct clock *model_router__clock(const struct model_router *router);
 
 /* Returns the head of a frame that has the time until the deadline, rounded up. */

@@ -32,6 +32,7 @@
 #include "server/front/http/rest.h"
 #include "server/front/http/routes.h"
 #include "server/front/nng/front_nng.h"
+#include "server/limits/cost_tally.h"
 #include "server/limits/lease_client.h"
 #include "server/limits/quota_client.h"
 #include "server/models/model_discovery.h"
@@ -76,6 +77,7 @@ struct process {
     struct model_discovery *finder;
     struct lease_client *lease_client;
     struct quota_client *quota_client;
+    struct cost_tally *costs;
     struct backups *backups;
     struct service *service;
     struct rest *rest;
@@ -363,6 +365,7 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
         .snapshots = engine_snapshots(p->engine),
         .backups = p->backups,
         .usage = lease_client_usage(p->lease_client),
+        .costs = p->costs,
         .version = SHOAL_VERSION,
         .name = p->name,
         .roles = p->roles,
@@ -451,12 +454,16 @@ static enum shoal_err open_lease_client(struct process *p, struct errbuf *why)
                                                 .redis = p->options->limits_store,
                                                 .clock = p->clock,
                                                 .rand = rand_system() };
-    const enum shoal_err rc = lease_client_new(&config, &p->lease_client, why);
+    enum shoal_err rc = lease_client_new(&config, &p->lease_client, why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_EINVAL ? err_prefix(why, rc, "--limits-store") : rc;
     }
-    return quota_client_new(p->limiter, engine_directory(p->engine), p->clock, &p->quota_client,
-                            why);
+    struct directory *directory = engine_directory(p->engine);
+    model_router_set_directory(p->model_router, directory);
+    rc = cost_tally_new(directory, p->clock, &p->costs, why);
+    return rc != SHOAL_OK
+               ? rc
+               : quota_client_new(p->limiter, directory, p->clock, &p->quota_client, why);
 }
 
 static enum shoal_err open_server(struct process *p, const char *program, struct errbuf *why)
@@ -584,6 +591,7 @@ static void end_waits_and_requests(struct process *p)
     if (p->quota_client != NULL) {
         quota_client_drain(p->quota_client); /* while the catalog can be asked */
     }
+    cost_tally_drain(p->costs);
     if (p->engine != NULL) {
         engine_stop(p->engine);
     }
@@ -596,6 +604,7 @@ static void end_waits_and_requests(struct process *p)
     if (p->http != NULL) {
         http_server_stop(p->http, grace_ns);
     }
+    cost_tally_drain(p->costs); /* of the requests that were under way */
     if (p->engine != NULL) {
         engine_resign(p->engine);
     }
@@ -623,6 +632,7 @@ void process_close(struct process *p)
     service_free(p->service);
     request_log_free(p->request_log);
     model_discovery_free(p->finder);
+    cost_tally_free(p->costs);
     quota_client_free(p->quota_client);
     lease_client_free(p->lease_client);
     backups_free(p->backups);

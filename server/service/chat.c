@@ -1,6 +1,6 @@
 #include "server/service/chat.h"
 
-#include "server/models/metered.h"
+#include "server/models/alias_chat.h"
 #include "server/service/models.h"
 #include "server/service/questions.h"
 
@@ -164,14 +164,16 @@ static bool end_choice(struct chat_run *run, enum chat_finish finish)
     return tell(run, (struct chat_event){ .kind = CHAT_CHOICE_ENDS });
 }
 
-static void count(struct chat_completion *out, const struct generate_stats *stats)
+static void count(struct chat_run *run, const struct generate_stats *stats)
 {
+    struct chat_completion *out = run->out;
     const uint64_t first_ns = stats->first_token_ns < stats->total_ns ? stats->first_token_ns
                                                                       : stats->total_ns;
     out->usage.prompt_tokens += stats->prompt_tokens;
     out->usage.cached_tokens += stats->cached_tokens;
     out->usage.completion_tokens += stats->generated_tokens;
     out->usage.total_tokens += stats->prompt_tokens + stats->generated_tokens;
+    out->usage.cost = run->call->ctx.used->money;
     out->prompt_ns += first_ns;
     out->generation_ns += stats->total_ns - first_ns;
 }
@@ -246,22 +248,27 @@ static enum shoal_err answer_by_model(struct chat_run *run)
     if (stats == NULL) {
         return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = call_reserve_tokens(call, wanted * len, &granted);
+    struct alias_plan plan;
+    enum shoal_err rc = alias_plan_make(run->models, MODEL_GENERATOR,
+                                        slice_from_str(run->out->model), &plan, &call->why);
+    rc = rc == SHOAL_OK ? call_reserve_tokens(call, wanted * len, &granted) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
     chat.max_tokens = granted >= len ? granted / len : 1;
     run->out->place = stats->place;
+    if (plan.alias[0] != '\0' || plan.len > 1) {
+        run->out->model = stats->model;
+    }
     for (uint32_t i = 0; i < len && rc == SHOAL_OK && run->rc == SHOAL_OK; i++, chat.seed++) {
         begin_choice(run);
         if (r->prompts_len > 0) {
             chat.prompt = r->prompts[i / answers_each(r)];
             run->choice->prompt = chat.prompt;
         }
-        *stats = (struct generate_stats){ 0 };
-        rc = metered_chat(run->models, &call->ctx, slice_from_str(run->out->model), &chat,
-                          &listener, stats, &call->why);
-        count(run->out, stats);
+        rc = alias_chat(run->models, &call->ctx, &plan, &chat, &listener, stats, &call->why);
+        plan.len = plan.at + 1; /* The reply names one model, so that one writes all answers. */
+        count(run, stats);
         if (rc == SHOAL_OK) {
             (void)end_choice(run, finish_of(stats));
         }
@@ -361,7 +368,7 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
                                   ? SHOAL_ENOMEM
                                   : service_ask(run->call, &question, on_answer_event, run, a);
     if (rc == SHOAL_OK) {
-        count(out, &a->generation);
+        count(run, &a->generation);
         out->generator = a->generation.model;
         out->place = a->generation.place;
         out->citations = a->citations;
@@ -434,10 +441,10 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
         const struct collection local = { .local_only = true, .zones = c->zones };
         run->models = model_router_for(gateway_model_router(call->gateway), &call->ctx, &local);
     }
-    const enum shoal_err rc = stays_local ? model_router_find(run->models, MODEL_GENERATOR,
-                                                              is_default ? SLICE_LIT("") : name,
-                                                              model, NULL)
-                                          : models_choose(call, MODEL_GENERATOR, name, model);
+    const enum shoal_err rc = stays_local
+                                  ? alias_plan_find(run->models, is_default ? SLICE_LIT("") : name,
+                                                    model, NULL)
+                                  : models_choose(call, MODEL_GENERATOR, name, model);
     *out = model->name;
     if (rc == SHOAL_OK || c == NULL) {
         collection_unref(c);

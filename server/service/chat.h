@@ -67,6 +67,7 @@ struct chat_choice {
 struct chat_usage {
     uint64_t prompt_tokens, completion_tokens, total_tokens;
     uint64_t cached_tokens; /* those of the prompt that did not have to be read again */
+    uint64_t cost;          /* limit/money.h */
 };
 
 struct chat_completion {

@@ -76,6 +76,7 @@ enum shoal_err embeddings_create(struct call *call, const struct embeddings_requ
         struct embed_result got;
         rc = embed_batch(call, &out->model, request->inputs + at, len, &got);
         out->tokens += got.tokens;
+        out->cost = call->ctx.used->money;
         rc = rc == SHOAL_OK && request->refuses_cuts ? refuse_cuts(call, &out->model, &got, at)
                                                      : rc;
         if (rc != SHOAL_OK) {

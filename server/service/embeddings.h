@@ -33,6 +33,7 @@ struct embeddings_reply {
     size_t len;
     struct served_model model;
     uint64_t tokens;
+    uint64_t cost;      /* limit/money.h */
     uint64_t truncated; /* how many of the texts */
     struct slice ignored;
 };

@@ -1,5 +1,7 @@
 #include "server/service/models.h"
 
+#include "server/models/alias_plan.h"
+#include "server/models/model_price.h"
 #include "server/models/provider.h"
 
 /* An error's text repeats at most so many bytes of a name. */
@@ -27,6 +29,12 @@ struct model_router *models_router(struct call *call)
     return model_router_for(gateway_model_router(call->gateway), &call->ctx, call->collection);
 }
 
+static bool is_alias(struct model_router *router, enum model_kind kind, struct slice name)
+{
+    struct alias_plan plan;
+    return alias_plan_make(router, kind, name, &plan, NULL) == SHOAL_OK && plan.alias[0] != '\0';
+}
+
 enum shoal_err models_choose(struct call *call, enum model_kind kind, struct slice name,
                              struct served_model *out)
 {
@@ -34,8 +42,10 @@ enum shoal_err models_choose(struct call *call, enum model_kind kind, struct sli
     const struct slice any = { NULL, 0 };
     struct served_model other;
     name = slice_is(name, "default") ? any : name;
-    const enum shoal_err rc = model_router_find(router, kind, name, out, &call->why);
-    if (rc != SHOAL_EUNAVAILABLE || name.len == 0 ||
+    const enum shoal_err rc = kind == MODEL_GENERATOR
+                                  ? alias_plan_find(router, name, out, &call->why)
+                                  : model_router_find(router, kind, name, out, &call->why);
+    if (rc != SHOAL_EUNAVAILABLE || name.len == 0 || is_alias(router, kind, name) ||
         model_router_provider_may_have(router, kind, name) ||
         model_router_find(router, kind, any, &other, NULL) != SHOAL_OK) {
         return rc;
@@ -81,6 +91,53 @@ static enum shoal_err list_served(struct call *call, size_t more, struct model_l
     return SHOAL_OK;
 }
 
+static const struct model_entry *find_entry(const struct model_list *list, struct slice name)
+{
+    for (size_t i = 0; i < list->len; i++) {
+        if (slice_is(name, list->entries[i].name)) {
+            return &list->entries[i];
+        }
+    }
+    return NULL;
+}
+
+enum shoal_err models_list_served(struct call *call, struct model_list *out)
+{
+    return list_served(call, 0, out);
+}
+
+const struct model_entry *models_find_target(const struct model_list *served, const char *target)
+{
+    const char *at = strchr(target, '@');
+    for (size_t i = 0; i < served->len; i++) {
+        const struct model_entry *e = &served->entries[i];
+        if (model_names_match(e->name, target) &&
+            (at == NULL || strcmp(at + 1, e->provider) == 0)) {
+            return e;
+        }
+    }
+    return NULL;
+}
+
+/* An alias is shown as its first target that is served. Returns false if none is. */
+static bool show_alias(const struct model_list *served, const struct catalog_record *record,
+                       struct model_entry *out)
+{
+    struct model_alias alias;
+    if (record == NULL || model_alias_parse(record, &alias, NULL) != SHOAL_OK) {
+        return false;
+    }
+    for (size_t i = 0; i < alias.len; i++) {
+        const struct model_entry *e = models_find_target(served, alias.targets[i].model);
+        if (e != NULL && e->served->kind == alias.kind) {
+            *out = *e;
+            out->name = record->name;
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A collection of documents names the model that makes its vectors. */
 static bool has_documents(struct call *call, const char *name)
 {
@@ -97,8 +154,19 @@ static bool has_documents(struct call *call, const char *name)
 enum shoal_err models_list(struct call *call, struct model_list *out)
 {
     const struct catalog_map *map = call_map(call);
-    if (map == NULL || list_served(call, map->collections_len, out) != SHOAL_OK) {
+    if (map == NULL ||
+        list_served(call, map->collections_len + map->records_len, out) != SHOAL_OK) {
         return SHOAL_ENOMEM;
+    }
+    const struct model_list served = *out;
+    size_t aliases_len = 0;
+    struct catalog_record *const *aliases = catalog_records_list(map, MODEL_ALIAS_KIND,
+                                                                 &aliases_len);
+    for (size_t i = 0; i < aliases_len; i++) {
+        if (find_entry(&served, slice_from_str(aliases[i]->name)) == NULL &&
+            show_alias(&served, aliases[i], &out->entries[out->len])) {
+            out->len++;
+        }
     }
     for (size_t i = 0; i < map->collections_len; i++) {
         const struct catalog_collection *c = map->collections[i];
@@ -108,16 +176,6 @@ enum shoal_err models_list(struct call *call, struct model_list *out)
         }
     }
     return SHOAL_OK;
-}
-
-static const struct model_entry *find_entry(const struct model_list *list, struct slice name)
-{
-    for (size_t i = 0; i < list->len; i++) {
-        if (slice_is(name, list->entries[i].name)) {
-            return &list->entries[i];
-        }
-    }
-    return NULL;
 }
 
 bool models_is_served(struct call *call, struct slice name)
@@ -163,6 +221,9 @@ enum shoal_err models_get(struct call *call, struct slice name, struct model_ent
         return SHOAL_ENOMEM;
     }
     const struct model_entry *found = find_entry(&served, name);
+    if (found == NULL && show_alias(&served, model_alias_find(call_map(call), name), out)) {
+        return SHOAL_OK;
+    }
     if (found == NULL &&
         caller_collection(call->caller, call->gateway, name, &call->collection, NULL) == SHOAL_OK) {
         *out = (struct model_entry){ call->collection->name, "collection", NULL, "", 0, 0 };

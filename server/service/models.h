@@ -22,9 +22,13 @@ struct model_list {
     size_t len;
 };
 
-/* Lists the served models, and then the caller's collections of documents. Chat models come first,
- * because many programs chat with the first entry. */
+/* Lists the served models, their aliases, and the caller's collections of documents. Chat models
+ * come first, because many programs chat with the first entry. */
 SHOAL_MUST_CHECK enum shoal_err models_list(struct call *call, struct model_list *out);
+/* Lists the served models alone. */
+SHOAL_MUST_CHECK enum shoal_err models_list_served(struct call *call, struct model_list *out);
+/* Returns the entry of that list which an alias's target means, or NULL. */
+const struct model_entry *models_find_target(const struct model_list *served, const char *target);
 /* Finds the model or the collection that has exactly this name. Otherwise "default" means the
  * default language model, and case and ":latest" do not matter. It never waits. SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err models_get(struct call *call, struct slice name,

@@ -25,6 +25,10 @@ extern const struct handler list_tenants_handler, get_tenant_handler, create_ten
     revoke_key_handler;
 extern const struct handler get_caller_handler, list_own_limits_handler;
 extern const struct handler list_limits_handler, check_limits_handler, settle_limits_handler;
+extern const struct handler list_model_aliases_handler, put_model_alias_handler,
+    delete_model_alias_handler, list_prices_handler, put_price_handler, delete_price_handler;
+extern const struct handler list_costs_handler, list_costs_of_tenant_handler,
+    list_own_costs_handler;
 extern const struct handler list_backups_handler, create_backup_handler, restore_backup_handler,
     delete_backup_handler;
 extern const struct handler get_status_handler, get_cluster_state_handler, change_cluster_handler;
@@ -228,6 +232,26 @@ const struct operation operation_table[] = {
       &check_limits_handler },
     { "settle_limits", "POST", "/v1/limits/settle", NEEDS_READ, OPTION_TIMEOUT, READS | FREE,
       &settle_limits_handler },
+
+    /* aliases, prices and costs of models */
+    { "list_model_aliases", "GET", "/v1/model-aliases", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      READS | FREE | LISTS, &list_model_aliases_handler },
+    { "put_model_alias", "PUT", "/v1/model-aliases/{m}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+      &put_model_alias_handler },
+    { "delete_model_alias", "DELETE", "/v1/model-aliases/{m}", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      WAITS, &delete_model_alias_handler },
+    { "list_prices", "GET", "/v1/prices", NEEDS_READ, OPTION_TIMEOUT, READS | FREE | LISTS,
+      &list_prices_handler },
+    { "put_price", "PUT", "/v1/prices/{m}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+      &put_price_handler },
+    { "delete_price", "DELETE", "/v1/prices/{m}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+      &delete_price_handler },
+    { "list_costs", "GET", "/v1/costs", NEEDS_OPERATOR, OPTIONS_PAGE, READS | FREE | WAITS,
+      &list_costs_handler },
+    { "list_costs_of_tenant", "GET", "/v1/tenants/{t}/costs", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      READS | FREE | WAITS, &list_costs_of_tenant_handler },
+    { "list_own_costs", "GET", "/v1/caller/costs", NEEDS_READ, OPTION_TIMEOUT, READS | WAITS,
+      &list_own_costs_handler },
 
     /* tenants and their keys */
     { "list_tenants", "GET", "/v1/tenants", NEEDS_OPERATOR, OPTIONS_PAGE, READS | FREE | LISTS,

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "limit/money.h"
 #include "server/models/model_trail.h"
 
 #include <assert.h>
@@ -152,6 +153,10 @@ static void put_line(struct buf *out, const struct request_note *n, uint64_t now
     json_member_u64(&w, "status", n->status);
     json_member_f64(&w, "ms", (double)(n->took_ns / 1000) / 1000);
     put_tokens(&w, n->used);
+    if (n->used != NULL && n->used->money > 0) {
+        json_key(&w, "cost");
+        json_type_write(&w, &money_type, &n->used->money);
+    }
     if (n->zones != NULL) {
         put_places(&w, n);
     }

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "limit/loans.h"
 #include "server/gateway/gateway_session.h"
+#include "server/limits/cost_tally.h"
 #include "server/models/provider.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"
@@ -253,11 +254,21 @@ static enum shoal_err run_work(struct call *call, service_work_fn *work)
     return rc;
 }
 
+struct slice service_payer(const struct call *call)
+{
+    return call->caller->kind == CALLER_TENANT ? call->caller->tenant : SLICE_LIT("");
+}
+
 static enum shoal_err run_in_budget(struct call *call, service_work_fn *work)
 {
     struct query_stats stats = { .work = 0 }; /* outside the call, which threads of a batch copy */
     call->ctx.stats = &stats;
+    const uint64_t cost_before = call->ctx.used->money; /* A deferred call runs twice. */
     const enum shoal_err rc = run_work(call, work);
+    if (call->ctx.used->money > cost_before && call->service->config.costs != NULL) {
+        cost_tally_add(call->service->config.costs, service_payer(call),
+                       call->ctx.used->money - cost_before);
+    }
     if (rc == SHOAL_ELIMITED && call->retry_after_s == 0) {
         call->retry_after_s = provider_retry_after_s(&call->why);
     }

@@ -26,11 +26,14 @@
 #define SERVICE_SLOW_TIMEOUT_MS 300000u
 
 /* What it points to outlives the service. */
+struct cost_tally;
+
 struct service_config {
     struct gateway *gateway;           /* brings limiter, models, metrics, clock and randomness */
     struct snapshots *snapshots;       /* NULL: this process keeps none */
     struct backups *backups;           /* NULL: this process keeps none */
     const struct usage_sources *usage; /* NULL: this process keeps no limits */
+    struct cost_tally *costs;          /* NULL: this process counts no costs by month */
     const char *version;               /* "0.1.0" */
     const char *name;                  /* of this process's node */
     const char *roles;                 /* "gateway,node", as the status tells them */
@@ -96,5 +99,8 @@ SHOAL_MUST_CHECK enum shoal_err service_call(struct call *call, struct slice cre
                                              bool is_trusted, service_work_fn *work);
 
 unsigned service_status(enum shoal_err rc);
+
+/* Returns the tenant whose costs the call's are, or an empty name if the caller is none. */
+struct slice service_payer(const struct call *call);
 
 #endif

@@ -353,7 +353,7 @@ MODEL_REQUESTS = {
 }
 
 # What stands for the parts in braces, and for the options, in a request that is made from a schema.
-PARTS = {"{c}": "victim", "{t}": "ada", "{k}": "$KEY", "{s}": "$BACKUP"}
+PARTS = {"{c}": "victim", "{t}": "ada", "{k}": "$KEY", "{s}": "$BACKUP", "{m}": "some-model"}
 OPTIONS = {"timeout": 9, "limit": 5}
 
 

@@ -1,5 +1,6 @@
 /* POST /api/chat and /api/generate. They differ only in where a reply has its text. The lines of a
  * stream have the form of a whole reply, and the last one is "done". */
+#include "limit/money.h"
 #include "server/front/http/routes.h"
 #include "server/front/ollama/chat_request.h"
 #include "server/front/ollama/models.h"
@@ -57,6 +58,8 @@ static const struct json_key counts_keys[] = {
     { JSON_OUT("prompt_eval_duration", struct chat_completion, prompt_ns) },
     { JSON_OUT("eval_count", struct chat_completion, usage.completion_tokens) },
     { JSON_OUT("eval_duration", struct chat_completion, generation_ns) },
+    { JSON_OUT_AS("cost", struct chat_completion, usage.cost, money_type),
+      .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_BY(NULL, openai_citations_type) },
     { JSON_OUT_BY(NULL, openai_ignored_type) },
 };

@@ -2,6 +2,7 @@
 #include "server/service/embeddings.h"
 
 #include "base/base64.h"
+#include "limit/money.h"
 #include "server/front/http/routes.h"
 #include "server/front/openai/arguments.h"
 #include "server/front/openai/reply.h"
@@ -92,6 +93,7 @@ static const struct json_type embedding_type = { JSON_OBJECT_TYPE(struct text_em
 static const struct json_key embeddings_usage_keys[] = {
     { JSON_OUT("prompt_tokens", struct embeddings_reply, tokens) },
     { JSON_OUT("total_tokens", struct embeddings_reply, tokens) },
+    { JSON_OUT_AS("cost", struct embeddings_reply, cost, money_type), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type embeddings_usage_type = { JSON_OBJECT_TYPE(struct embeddings_reply,
                                                                          embeddings_usage_keys) };

@@ -1,5 +1,6 @@
 #include "server/front/openai/reply.h"
 
+#include "limit/money.h"
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
 
@@ -54,6 +55,7 @@ static const struct json_key usage_keys[] = {
     { JSON_OUT("completion_tokens", struct chat_usage, completion_tokens) },
     { JSON_OUT("total_tokens", struct chat_usage, total_tokens) },
     { JSON_OUT_BY("prompt_tokens_details", details_type) },
+    { JSON_OUT_AS("cost", struct chat_usage, cost, money_type), .if_empty = JSON_LEFT_OUT },
 };
 const struct json_type openai_usage_type = { .name = "TokenUsage",
                                              JSON_OBJECT_TYPE(struct chat_usage, usage_keys) };

@@ -1,6 +1,7 @@
 /* POST /v1/responses. The output of a response is a list of items: each run of text is a message,
  * and each call of a tool is an item of its own. One item is open at a time. The events of the chat
  * open and close them, whether the response is streamed or not. */
+#include "limit/money.h"
 #include "server/front/http/routes.h"
 #include "server/front/openai/reply.h"
 #include "server/front/openai/responses_request.h"
@@ -133,6 +134,7 @@ static const struct json_key usage_keys[] = {
     { JSON_OUT("output_tokens", struct chat_usage, completion_tokens) },
     { JSON_OUT_BY("output_tokens_details", output_details_type) },
     { JSON_OUT("total_tokens", struct chat_usage, total_tokens) },
+    { JSON_OUT_AS("cost", struct chat_usage, cost, money_type), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type usage_type = { JSON_OBJECT_TYPE(struct chat_usage, usage_keys) };
 

@@ -39,6 +39,7 @@ static const struct openapi_tag {
     { "ollama_chat", "Ollama", "Chats and embeddings in the form of Ollama's API." },
     { "mcp", "MCP", "Tools for assistants, by the Model Context Protocol." },
     { "list_tenants", "Tenants", "Tenants and their keys." },
+    { "list_model_aliases", "Costs", "Aliases and prices of models, and what tenants have cost." },
     { "list_limits", "Limits", "The use of rate limits, and the limiter for other programs." },
     { "list_backups", "Backups", "Backups in the backup store." },
     { "list_full_snapshots", "Snapshots", "Snapshot files." },

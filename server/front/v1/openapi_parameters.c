@@ -54,6 +54,8 @@ static const struct {
     { "shards", { "shard", &from_0_type, NULL, "0" } },
     { "peer", { "peer", &from_1_type, "The node's id.", NULL } },
     { "tenants", { "tenant", &name_type, NULL, "\"ada\"" } },
+    { "model-aliases", { "alias", &name_type, NULL, "\"chat\"" } },
+    { "prices", { "model", &name_type, "MODEL, or MODEL@PROVIDER.", "\"large\"" } },
     { "keys", { "key", &name_type, "The key's id.", NULL } },
     { "documents",
       { "id", &name_type, "The document's id, with its slashes as `%2F`.", "\"harbour.md\"" } },

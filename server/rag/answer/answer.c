@@ -1,4 +1,5 @@
 #include "server/rag/answer/answer.h"
+#include "limit/money.h"
 
 static const char *const step_words[] = { "understand", "files",  "retrieve", "compute",
                                           "points",     "read",   "hop",      "entail",
@@ -146,6 +147,7 @@ static const struct json_key done_keys[] = {
     { JSON_OUT("generated", struct answer, is_generated) },
     { JSON_OUT("model", struct answer, generation.model), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("place", struct answer, generation.place), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT_AS("cost", struct answer, cost, money_type), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_BY("timings", timings_type) },
     { JSON_OUT_ARRAY("trace", struct answer, trace, trace_len, trace_type),
       .if_empty = JSON_LEFT_OUT },

@@ -115,6 +115,7 @@ struct answer {
     const char *finish;               /* "stop", "length", "canceled" or "abstained" */
     struct generate_stats generation; /* zero if no language model was asked */
     double tokens_per_second;
+    uint64_t cost; /* of all models that were asked (limit/money.h) */
     uint64_t prompt_ns;
     uint64_t first_token_ns, total_ns;         /* since the question came */
     struct trace_step trace[ANSWER_TRACE_MAX]; /* empty unless it was asked for */

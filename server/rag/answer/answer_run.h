@@ -26,6 +26,7 @@ struct answer_run {
     struct answer_draft draft; /* the best so far; its passages are set once ask_steps.c is done */
     bool has_writer;           /* The effort allows a language model, and there is one. */
     struct served_model writer;
+    struct alias_plan *plan;     /* the models that may write; see escalate.c */
     bool model_refuses;          /* The language model has found no answer. */
     struct errbuf model_trouble; /* why a provider has not written the answer; may be empty */
     struct buf text;             /* of the answer so far */
@@ -55,6 +56,10 @@ SHOAL_MUST_CHECK enum shoal_err answer__draft(struct answer_run *a, struct errbu
 
 /* Sets a->writer to the generator that the effort allows, and returns whether there is one. */
 bool answer__choose_writer(struct answer_run *a);
+/* Fills a->plan with that generator, or with the targets of its alias. */
+SHOAL_MUST_CHECK enum shoal_err answer__plan_writers(struct answer_run *a, struct errbuf *why);
+/* Makes the plan, and calls answer__write until an answer has the confidence that it demands. */
+SHOAL_MUST_CHECK enum shoal_err answer__write_in_turn(struct answer_run *a, struct errbuf *why);
 /* Has that model answer from the draft's passages, and says what these bear out. If it says
  * anything, it sets the answer's sentences and confidence, and the draft's number of citations. */
 SHOAL_MUST_CHECK enum shoal_err answer__write(struct answer_run *a, struct errbuf *why);

@@ -65,7 +65,7 @@ static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
     bool is_wanted = false;
     enum shoal_err rc = wants_writer(a, &is_wanted);
     if (rc == SHOAL_OK && is_wanted && a->has_writer) {
-        rc = answer__write(a, why);
+        rc = answer__write_in_turn(a, why);
         a->out->step = ANSWER_STEP_WRITE;
     }
     return rc != SHOAL_OK || a->stopped || a->out->is_generated ? rc : say_draft(a);
@@ -233,6 +233,7 @@ static enum shoal_err finish(struct answer_run *a)
     if (g->generated_tokens > 1 && writing_ns > 0) {
         out->tokens_per_second = (double)(g->generated_tokens - 1) * 1e9 / (double)writing_ns;
     }
+    out->cost = a->ctx->used == NULL ? 0 : a->ctx->used->money;
     out->total_ns = answer__now_ns(a) - a->start_ns;
     answer__emit(a, (struct answer_event){ .kind = ANSWER_CITATIONS });
     answer__emit(a, (struct answer_event){ .kind = ANSWER_DONE });

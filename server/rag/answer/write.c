@@ -1,6 +1,6 @@
 /* What a language model says, sentence by sentence as far as a passage bears it out. Its first
  * sentence is the answer, so the model is stopped if that one does not hold. */
-#include "server/models/metered.h"
+#include "server/models/alias_chat.h"
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/candidate.h"
 #include "server/rag/answer/prompt.h"
@@ -46,14 +46,26 @@ bool answer__choose_writer(struct answer_run *a)
     struct served_model *out = &a->writer;
     const struct slice any = { NULL, 0 };
     if (a->request->effort == ASK_EFFORT_QUICK ||
-        model_router_find(a->models, MODEL_GENERATOR, any, out, NULL) != SHOAL_OK) {
+        alias_plan_find(a->models, any, out, NULL) != SHOAL_OK) {
         return false;
     }
     if (a->request->effort == ASK_EFFORT_AUTO) {
         return parameters_of(out) >= LARGE_PARAMETERS;
     }
-    take_largest(a, out);
+    if (strcmp(out->name, MODEL_ALIAS_DEFAULT) != 0) {
+        take_largest(a, out);
+    }
     return true;
+}
+
+enum shoal_err answer__plan_writers(struct answer_run *a, struct errbuf *why)
+{
+    const bool is_thorough = a->request->effort == ASK_EFFORT_THOROUGH;
+    const char *name = is_thorough && a->writer.provider[0] == '\0' ? a->writer.name : "";
+    const enum shoal_err rc = alias_plan_make(a->models, MODEL_GENERATOR, slice_from_str(name),
+                                              a->plan, why);
+    a->plan->parameters_min = is_thorough ? 0 : LARGE_PARAMETERS;
+    return rc;
 }
 
 struct model_writing {
@@ -347,9 +359,7 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
                                             .temperature = a->request->temperature,
                                             .seed = a->request->seed };
     const struct generate_listener listener = { .piece = on_piece, .is_gone = is_gone, .arg = w };
-    const bool is_own = model->provider[0] == '\0' && a->request->effort == ASK_EFFORT_THOROUGH;
-    rc = metered_chat(a->models, a->ctx, slice_from_str(is_own ? model->name : ""), &chat,
-                      &listener, &a->out->generation, w->why);
+    rc = alias_chat(a->models, a->ctx, a->plan, &chat, &listener, &a->out->generation, w->why);
     if (w->is_over) { /* The model was stopped here, and not canceled by the caller. */
         memcpy(a->out->generation.finish, "stop", sizeof("stop"));
     }

@@ -2,7 +2,7 @@
 
 #include "base/json/json.h"
 #include "base/scan.h"
-#include "server/models/metered.h"
+#include "server/models/alias_chat.h"
 #include "text/utf8.h"
 
 #include <math.h>
@@ -147,8 +147,12 @@ static enum shoal_err generate(const struct compute_request *r, const struct tab
                                                 .is_gone = is_gone,
                                                 .arg = said };
     enum shoal_err rc = schema.failed != SHOAL_OK ? schema.failed : prompt.failed;
+    struct alias_plan plan;
+    rc = rc == SHOAL_OK ? alias_plan_make(r->models, MODEL_GENERATOR, SLICE_LIT(""), &plan, why)
+                        : rc;
     if (rc == SHOAL_OK) {
-        rc = metered_chat(r->models, r->ctx, SLICE_LIT(""), &chat, &listener, &stats, why);
+        plan.parameters_min = PARAMETERS_MIN;
+        rc = alias_chat(r->models, r->ctx, &plan, &chat, &listener, &stats, why);
     }
     buf_release(&schema);
     buf_release(&prompt);
@@ -330,7 +334,7 @@ enum shoal_err model_query_answer(const struct compute_request *r, const struct 
     if (beyond != 0 || t->columns_len > COLUMNS_MAX) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = model_router_find(r->models, MODEL_GENERATOR, SLICE_LIT(""), &model, why);
+    enum shoal_err rc = alias_plan_find(r->models, SLICE_LIT(""), &model, why);
     buf_init(&said, TEXT_BYTES_MAX);
     if (rc == SHOAL_OK && (model.parameters >= PARAMETERS_MIN ||
                            (model.parameters == 0 && model.provider[0] != '\0'))) {

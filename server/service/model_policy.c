@@ -1,0 +1,226 @@
+/* The operations on the aliases and prices of models. */
+#include "server/directory/record_change.h"
+#include "server/gateway/gateway_config.h"
+#include "server/models/model_alias.h"
+#include "server/models/model_price.h"
+#include "server/service/models.h"
+
+#include <string.h>
+
+static struct directory *directory_of(const struct call *call)
+{
+    return gateway_parts(call->gateway)->directory;
+}
+
+/* Makes `value` the record that the path names, unless `max` others of the kind are there. */
+static enum shoal_err put(struct call *call, const char *kind, size_t max,
+                          const struct json_type *type, const void *value)
+{
+    const struct catalog_map *m = call_map(call);
+    struct json_writer w;
+    struct buf text;
+    size_t len = 0;
+    if (m == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    (void)catalog_records_list(m, kind, &len);
+    if (len >= max && catalog_records_find(m, kind, call->names[0]) == NULL) {
+        return err_set(&call->why, SHOAL_EFULL, "there are %zu already; delete one first", max);
+    }
+    buf_init(&text, RECORD_VALUE_MAX);
+    json_writer_init(&w, &text);
+    json_type_write(&w, type, value);
+    const enum shoal_err rc = text.failed != SHOAL_OK
+                                  ? text.failed
+                                  : record_put(directory_of(call), kind, call->names[0],
+                                               buf_slice(&text), RECORD_ANY, call->ctx.deadline_ns,
+                                               &call->why);
+    buf_release(&text);
+    return rc;
+}
+
+static enum shoal_err drop(struct call *call, const char *kind, bool *reply)
+{
+    *reply = true;
+    return record_delete(directory_of(call), kind, call->names[0], RECORD_ANY,
+                         call->ctx.deadline_ns, &call->why);
+}
+
+static enum shoal_err keep_name(struct call *call, const char **out)
+{
+    const struct slice name = call->names[0];
+    *out = arena_strndup(call->arena, name.data, name.len);
+    if (*out == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    return name.len <= MODEL_NAME_MAX
+               ? SHOAL_OK
+               : err_set(&call->why, SHOAL_EVALIDATION, "name: over %d bytes", MODEL_NAME_MAX);
+}
+
+/* --- aliases ---------------------------------------------------------------------------------- */
+
+/* Marks the targets that are served now. The first of them gives the kind, unless it is known. */
+static void look_up_targets(const struct model_list *served, struct model_alias *alias)
+{
+    for (size_t i = 0; i < alias->len; i++) {
+        const struct model_entry *e = models_find_target(served, alias->targets[i].model);
+        const enum model_kind kind = e == NULL ? MODEL_READER : e->served->kind;
+        if (!alias->has_kind && kind != MODEL_READER && kind != MODEL_ENTAILMENT) {
+            alias->kind = kind;
+            alias->has_kind = true;
+        }
+        alias->targets[i].is_available = kind == alias->kind;
+    }
+}
+
+static enum shoal_err put_alias(struct call *call, const void *request, void *reply)
+{
+    struct model_alias *alias = reply;
+    struct model_list served;
+    *alias = *(const struct model_alias *)request;
+    enum shoal_err rc = keep_name(call, &alias->name);
+    if (rc == SHOAL_OK && strpbrk(alias->name, "@:") != NULL) {
+        rc = err_set(&call->why, SHOAL_EVALIDATION, "name: that of an alias has no '@' and no ':'");
+    }
+    rc = rc == SHOAL_OK ? models_list_served(call, &served) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    look_up_targets(&served, alias);
+    rc = model_alias_check(alias, &call->why);
+    return rc == SHOAL_OK ? put(call, MODEL_ALIAS_KIND, MODEL_ALIASES_MAX, &model_alias_type, alias)
+                          : rc;
+}
+
+const struct handler put_model_alias_handler = {
+    .summary = "Makes a name stand for a list of models, each with its conditions.",
+    .request = &model_alias_type,
+    .reply = &model_alias_reply_type,
+    .run = put_alias,
+    .example = "{\"targets\": [{\"model\": \"smollm3-3b\", \"max_queue\": 2}, "
+               "{\"model\": \"large@cloud\"}]}",
+};
+
+struct alias_list {
+    struct model_alias *list;
+    size_t len;
+};
+
+static const struct json_key aliases_key = { JSON_OUT_LIST(NULL, struct alias_list, list, len,
+                                                           model_alias_reply_type) };
+static const struct json_type aliases_type = { JSON_BARE_TYPE(struct alias_list, aliases_key) };
+
+static enum shoal_err list_aliases(struct call *call, const void *request, void *reply)
+{
+    struct alias_list *out = reply;
+    struct model_list served;
+    const struct catalog_map *m = call_map(call);
+    (void)request;
+    if (m == NULL || models_list_served(call, &served) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    struct catalog_record *const *records = catalog_records_list(m, MODEL_ALIAS_KIND, &out->len);
+    out->list = arena_array(call->arena, out->len + 1, sizeof(*out->list));
+    enum shoal_err rc = out->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    for (size_t i = 0; i < out->len && rc == SHOAL_OK; i++) {
+        rc = model_alias_parse(records[i], &out->list[i], &call->why);
+        look_up_targets(&served, &out->list[i]);
+    }
+    return rc;
+}
+
+const struct handler list_model_aliases_handler = {
+    .summary = "Lists the aliases of models, and which of their targets are served now.",
+    .reply = &aliases_type,
+    .run = list_aliases,
+};
+
+static enum shoal_err delete_alias(struct call *call, const void *request, void *reply)
+{
+    (void)request;
+    return drop(call, MODEL_ALIAS_KIND, reply);
+}
+
+const struct handler delete_model_alias_handler = {
+    .summary = "Deletes an alias of models.",
+    .reply = &json_bool_type,
+    .run = delete_alias,
+};
+
+/* --- prices ----------------------------------------------------------------------------------- */
+
+struct named_price {
+    const char *model;
+    struct model_price price;
+};
+
+static const struct json_key named_keys[] = {
+    { JSON_OUT("model", struct named_price, model) },
+    { JSON_OUT_AS(NULL, struct named_price, price, model_price_type) },
+};
+static const struct json_type named_type = { .name = "ModelPrice",
+                                             JSON_OBJECT_TYPE(struct named_price, named_keys) };
+
+static enum shoal_err put_price(struct call *call, const void *request, void *reply)
+{
+    struct named_price *out = reply;
+    out->price = *(const struct model_price *)request;
+    const enum shoal_err rc = keep_name(call, &out->model);
+    return rc == SHOAL_OK
+               ? put(call, MODEL_PRICE_KIND, MODEL_PRICES_MAX, &model_price_type, request)
+               : rc;
+}
+
+const struct handler put_price_handler = {
+    .summary = "Sets what a million tokens of a model cost, anywhere or as MODEL@PROVIDER.",
+    .request = &model_price_type,
+    .reply = &named_type,
+    .run = put_price,
+    .example = "{\"input\": 0.15, \"output\": 0.6}",
+};
+
+struct price_list {
+    struct named_price *list;
+    size_t len;
+};
+
+static const struct json_key prices_key = { JSON_OUT_LIST(NULL, struct price_list, list, len,
+                                                          named_type) };
+static const struct json_type prices_type = { JSON_BARE_TYPE(struct price_list, prices_key) };
+
+static enum shoal_err list_prices(struct call *call, const void *request, void *reply)
+{
+    struct price_list *out = reply;
+    const struct catalog_map *m = call_map(call);
+    (void)request;
+    if (m == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    struct catalog_record *const *records = catalog_records_list(m, MODEL_PRICE_KIND, &out->len);
+    out->list = arena_array(call->arena, out->len + 1, sizeof(*out->list));
+    enum shoal_err rc = out->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    for (size_t i = 0; i < out->len && rc == SHOAL_OK; i++) {
+        out->list[i].model = records[i]->name;
+        rc = model_price_parse(records[i], &out->list[i].price, &call->why);
+    }
+    return rc;
+}
+
+const struct handler list_prices_handler = {
+    .summary = "Lists the prices of models, each for a million tokens.",
+    .reply = &prices_type,
+    .run = list_prices,
+};
+
+static enum shoal_err delete_price(struct call *call, const void *request, void *reply)
+{
+    (void)request;
+    return drop(call, MODEL_PRICE_KIND, reply);
+}
+
+const struct handler delete_price_handler = {
+    .summary = "Deletes the price of a model.",
+    .reply = &json_bool_type,
+    .run = delete_price,
+};
