@@ -498,6 +498,7 @@ enum shoal_err wire_decode_sender(const struct frame *f, struct arena *arena,
         rc = wire_decode_embed(f, arena, &m.embed, NULL);
         *out = (struct wire_sender){ .flow = m.embed.flow };
         return rc;
+    case WIRE_WORKER_CALL: *out = (struct wire_sender){ .flow = 0 }; return SHOAL_OK;
     default:
         rc = wire_decode_shard(f, arena, &m.shard, NULL);
         *out = (struct wire_sender){ .flow = m.shard.flow };
@@ -543,6 +544,14 @@ static const struct message_row embed_rows[] = {
     FIELD(zones, ZONE_LIST_MAX),
 };
 static const struct message_table embed = { TABLE(embed_rows, 2) };
+#undef OF
+
+#define OF struct wire_worker_call
+static const struct message_row worker_call_rows[] = {
+    FIELD(op, WIRE_OP_MAX),           FIELD(to, WIRE_URL_MAX),        FIELD(json, WIRE_PAYLOAD_MAX),
+    FIELD(bytes.len, WIRE_PIECE_MAX), FIELD_AS(ROW_RAW_BYTES, bytes),
+};
+static const struct message_table worker_call = { TABLE(worker_call_rows, 4) };
 #undef OF
 
 #define OF struct wire_embed_reply

@@ -154,6 +154,16 @@ struct wire_embed_reply {
     struct slice truncated;
 };
 
+/* --- between model workers: WORKER_CALL, whose reply is a piece_reply ------------------------- */
+#define WIRE_URL_MAX 255
+
+struct wire_worker_call {
+    struct slice op;
+    struct slice to;    /* the URL of the worker that a gateway shall relay it to; empty: none */
+    struct slice json;  /* the argument */
+    struct slice bytes; /* up to WIRE_PIECE_MAX */
+};
+
 /* With the kinds that each is sent under: one, or two. */
 #define WIRE_MESSAGE_LIST(X)                                                    \
     X(call, struct wire_call, WIRE_CALL, WIRE_STREAM_OPEN)                      \
@@ -161,6 +171,7 @@ struct wire_embed_reply {
     X(search, struct wire_search, WIRE_SEARCH, WIRE_SHARD_SEARCH)               \
     X(piece, struct wire_piece, WIRE_SHARD_PIECE_GET, WIRE_SHARD_PIECE_PUT)     \
     X(stream_ref, struct wire_stream_ref, WIRE_STREAM_NEXT, WIRE_STREAM_CANCEL) \
+    X(worker_call, struct wire_worker_call, WIRE_WORKER_CALL, WIRE_WORKER_CALL) \
     X(embed, struct wire_embed, WIRE_EMBED, WIRE_EMBED)
 
 /* wire_encode_<name>(out, kind, meta, msg): a request frame.

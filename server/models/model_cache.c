@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "server/models/model_transfer.h"
 #include "slm/embedder.h"
 #include "slm/entailment.h"
 #include "slm/hub/pull.h"
@@ -55,6 +56,7 @@ struct model_cache {
     uint32_t threads;
     uint64_t idle_ms;
     struct generator_config generator;
+    struct worker_peers *peers;
     size_t first_len;           /* how many models there were at the start */
     char store[DISK_PATH_MAX];  /* empty: none */
     struct timespec store_seen; /* when its list last changed; only the tidying thread uses it */
@@ -172,6 +174,7 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
     cache->clock = config->clock;
     cache->threads = config->threads;
     cache->idle_ms = config->idle_ms;
+    cache->peers = config->peers;
     cache->generator = config->generator;
     cache->generator.clock = config->clock;
     cache->generator.threads = config->threads;
@@ -369,6 +372,17 @@ static bool is_pulled(const struct listed_model *file, struct listed_model *out)
     return has_file;
 }
 
+static enum shoal_err copy_from_peers(struct fetching *f, const char *dir, struct listed_model *out)
+{
+    const struct model_transfer_config config = { .peers = f->cache->peers,
+                                                  .name = f->model->file.name,
+                                                  .source = f->model->file.source,
+                                                  .dir = dir,
+                                                  .progress = on_progress,
+                                                  .arg = f };
+    return config.peers == NULL ? SHOAL_ENOTFOUND : model_transfer_fetch(&config, out, NULL);
+}
+
 /* Tries the download once; the next try resumes it. With `is_new` the store did not have the model
  * at the start, so a file that it has now was fetched by another process and will do. */
 static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m, bool is_new)
@@ -388,8 +402,11 @@ static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m
     if (rc != SHOAL_OK || (is_new && is_pulled(&m->file, pulled))) {
         goto done;
     }
-    log_info("fetching a model", LOG_STR("model", m->file.source), LOG_STR("to", dir));
-    rc = pull_model(&config, pulled, &why);
+    rc = is_new ? copy_from_peers(&fetching, dir, pulled) : SHOAL_ENOTFOUND;
+    if (rc != SHOAL_OK && rc != SHOAL_EBUSY && rc != SHOAL_ECANCELED) {
+        log_info("fetching a model", LOG_STR("model", m->file.source), LOG_STR("to", dir));
+        rc = pull_model(&config, pulled, &why);
+    }
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -554,6 +571,19 @@ void model_cache_tidy(struct model_cache *cache)
         cond_broadcast(&cache->changed);
     }
     mutex_unlock(&cache->lock);
+}
+
+bool model_cache_file(struct model_cache *cache, struct slice name, struct listed_model *out)
+{
+    bool is_found = false;
+    mutex_lock(&cache->lock);
+    for (size_t i = 0; i < cache->len && !is_found; i++) {
+        const struct model_cache_slot *m = &cache->models[i];
+        *out = m->file;
+        is_found = !m->removed && m->file.path[0] != '\0' && slice_is(name, m->file.name);
+    }
+    mutex_unlock(&cache->lock);
+    return is_found;
 }
 
 size_t model_cache_list(struct model_cache *cache, struct served_model *out)

@@ -22,6 +22,7 @@
 
 struct model_cache;
 struct model_cache_slot;
+struct worker_peers;
 
 /* A model in use, which is not evicted. Only the member of its kind is set. */
 struct model_handle {
@@ -43,6 +44,7 @@ struct model_cache_config {
     /* The directory of a store, or NULL. Its models enter and leave the cache as they are pulled
      * and removed. The text is copied. */
     const char *store;
+    struct worker_peers *peers; /* They are asked for a missing model first. May be NULL. */
 };
 
 /* Loads nothing yet. SHOAL_ENOMEM. */
@@ -70,6 +72,8 @@ void model_cache_tidy(struct model_cache *cache);
 /* Only follows the store, on the thread that tidies. Returns true if it has taken in a new list. */
 bool model_cache_follow_store(struct model_cache *cache);
 
+/* Finds the model of exactly this name. Returns false if its file is not on this machine. */
+bool model_cache_file(struct model_cache *cache, struct slice name, struct listed_model *out);
 /* Lists all models that can be asked for. `out` has room for MODELS_MAX. */
 size_t model_cache_list(struct model_cache *cache, struct served_model *out);
 

@@ -339,6 +339,56 @@ void model_router_print(struct model_router *local, const char *name, const char
     json_end_object(w);
 }
 
+/* --- calls between workers -------------------------------------------------------------------- */
+
+void model_router__print_peers(struct model_router *router, struct slice model,
+                               struct json_writer *w)
+{
+    struct worker_registry *r = router->registry;
+    const uint64_t now_ns = clock_mono_ns(r->clock);
+    json_begin_array(w);
+    mutex_lock(&r->mutex);
+    for (size_t i = 0; i < r->len; i++) {
+        const struct worker_entry *worker = r->workers[i];
+        bool has_file = model.len == 0;
+        for (size_t k = 0; k < worker->models_len; k++) {
+            const struct served_model *m = &worker->models[k];
+            has_file = has_file || (slice_is(model, m->name) && m->fetch[0] == '\0');
+        }
+        if (has_file && now_ns <= worker->seen_ns + STALE_NS) {
+            json_begin_object(w);
+            json_member_str(w, "name", worker->name);
+            json_member_str(w, "url", worker->url);
+            json_member_str(w, "zone", worker->zone);
+            json_member_bool(w, "is_gateway", worker->is_remote);
+            json_end_object(w);
+        }
+    }
+    mutex_unlock(&r->mutex);
+    json_end_array(w);
+}
+
+enum shoal_err model_router__send_to(struct model_router *router, struct slice url,
+                                     struct slice message, uint32_t timeout_ms,
+                                     transport_on_reply *on_reply, void *arg)
+{
+    struct worker_registry *r = router->registry;
+    const struct worker_entry *found = NULL;
+    mutex_lock(&r->mutex);
+    for (size_t i = 0; i < r->len; i++) {
+        const struct worker_entry *worker = r->workers[i];
+        if (!worker->is_remote && slice_is(url, worker->url) &&
+            (found == NULL || worker->seen_ns > found->seen_ns)) {
+            found = worker;
+        }
+    }
+    const enum shoal_err rc = found == NULL ? SHOAL_ENOTFOUND
+                                            : transport_call(found->peer.peer, message, timeout_ms,
+                                                             on_reply, arg);
+    mutex_unlock(&r->mutex);
+    return rc;
+}
+
 /* --- routing ---------------------------------------------------------------------------------- */
 
 /* "all-minilm-l6-v2" is also found as "sentence-transformers/all-MiniLM-L6-v2", which is how hubs

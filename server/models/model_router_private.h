@@ -111,6 +111,14 @@ size_t model_router__list_workers(struct model_router *router, struct served_mod
 struct model_router *model_router__view(struct model_router *router, enum router_reach reach);
 const struct placement_policy *model_router__policy(struct model_router *router);
 
+/* These serve worker_relay.h. The first prints its list. The second is transport_call to the own
+ * worker that has registered this URL; SHOAL_ENOTFOUND: there is none. */
+void model_router__print_peers(struct model_router *router, struct slice model,
+                               struct json_writer *w);
+SHOAL_MUST_CHECK enum shoal_err model_router__send_to(struct model_router *router, struct slice url,
+                                                      struct slice message, uint32_t timeout_ms,
+                                                      transport_on_reply *on_reply, void *arg);
+
 /* Returns the result of the last attempt, or an error of model_router_find. */
 SHOAL_MUST_CHECK enum shoal_err model_router__run(struct model_router *router,
                                                   const struct model_call *call,

@@ -10,6 +10,8 @@
 #include "server/models/model_cache.h"
 #include "server/models/model_worker_calls.h"
 #include "server/models/model_worker_generate.h"
+#include "server/models/model_worker_peer_calls.h"
+#include "server/models/worker_peers.h"
 #include "slm/embedder.h"
 #include "wire/json_call.h"
 #include "wire/streams.h"
@@ -32,10 +34,12 @@ struct model_worker {
     struct transport_peer *gateway;
     const char *name;
     const char *advertise; /* NULL: the listener's address */
+    struct worker_peers *peers;
     struct model_cache *cache;
     struct streams *streams;
     struct pool *pool;
     struct pool *openings;   /* of generations */
+    struct pool *peer_calls; /* of other workers, which must not wait for a model */
     struct thread loads;     /* It loads the default models, and ends. */
     struct thread registers; /* It registers every second. */
     struct mutex mutex;
@@ -161,6 +165,7 @@ static enum shoal_err do_request(struct model_worker *r, const struct frame *f, 
 {
     switch ((enum wire_kind)f->kind) {
     case WIRE_EMBED: return embed(r, f, arena, reply, why);
+    case WIRE_WORKER_CALL: return peer_call_answer(r->cache, f, arena, reply, why);
     case WIRE_CALL:
     case WIRE_STREAM_OPEN: return run_call(r, f, arena, reply, why);
     default: return err_set(why, SHOAL_EUNSUPPORTED, "a generator does not take such messages");
@@ -251,7 +256,8 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
                                  .worker = r,
                                  .exchange = x,
                                  .message = message };
-        rc = pool_submit(f.kind == WIRE_STREAM_OPEN ? r->openings : r->pool, &job->base);
+        struct pool *pool = f.kind == WIRE_WORKER_CALL ? r->peer_calls : r->pool;
+        rc = pool_submit(f.kind == WIRE_STREAM_OPEN ? r->openings : pool, &job->base);
     }
     if (rc != SHOAL_OK) {
         mem_free(job);
@@ -372,6 +378,7 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
                                                     .idle_ms = config->idle_ms,
                                                     .generator = config->generator,
                                                     .store = config->store,
+                                                    .peers = r->peers,
                                                     .clock = config->clock };
     enum shoal_err rc = model_cache_open(&model_cache, &r->cache);
     if (rc != SHOAL_OK) {
@@ -389,10 +396,15 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
     if (rc != SHOAL_OK) {
         return rc;
     }
+    rc = pool_new(&pool, &r->peer_calls, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     rc = transport_listen(config->transport, config->url, on_request, r, &r->listener, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
+    worker_peers_set_own_url(r->peers, r->advertise != NULL ? r->advertise : model_worker_url(r));
     rc = transport_dial(config->transport, config->join, &r->gateway, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -408,10 +420,8 @@ enum shoal_err model_worker_open(const struct model_worker_config *config,
                                  struct model_worker **out, struct errbuf *why)
 {
     *out = NULL;
-    const struct slice any = { NULL, 0 };
-    if (store_find(config->models, MODEL_EMBEDDER, any) == NULL &&
-        store_find(config->models, MODEL_GENERATOR, any) == NULL) {
-        return err_set(why, SHOAL_EINVAL, "no model to load; name their directory by --models");
+    if (config->models->len == 0) {
+        log_info("this worker has no models yet; --models names a directory of them");
     }
     struct model_worker *r = mem_calloc(1, sizeof(*r));
     if (r == NULL) {
@@ -423,7 +433,8 @@ enum shoal_err model_worker_open(const struct model_worker_config *config,
     r->advertise = config->advertise;
     mutex_init(&r->mutex);
     cond_init(&r->stop);
-    enum shoal_err rc = open_parts(r, config, why);
+    enum shoal_err rc = worker_peers_new(config->transport, config->rand, config->join, &r->peers);
+    rc = rc == SHOAL_OK ? open_parts(r, config, why) : rc;
     if (rc != SHOAL_OK) {
         model_worker_close(r);
         return rc;
@@ -449,6 +460,7 @@ void model_worker_close(struct model_worker *r)
     if (r->cache != NULL) {
         model_cache_stop(r->cache);
     }
+    worker_peers_stop(r->peers);
     transport_peer_close(r->gateway);
     thread_join(&r->registers);
     thread_join(&r->loads);
@@ -460,12 +472,17 @@ void model_worker_close(struct model_worker *r)
     if (r->openings != NULL) {
         pool_stop(r->openings);
     }
+    if (r->peer_calls != NULL) {
+        pool_stop(r->peer_calls);
+    }
     model_cache_close(r->cache);
+    worker_peers_free(r->peers);
     transport_peer_free(r->gateway);
     streams_free(r->streams);
     transport_listener_free(r->listener);
     pool_free(r->pool);
     pool_free(r->openings);
+    pool_free(r->peer_calls);
     cond_release(&r->stop);
     mutex_release(&r->mutex);
     mem_free(r);

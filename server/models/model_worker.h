@@ -7,6 +7,7 @@
  *     CALL "rank"               {"question", "texts", "within_ms"} -> {"scores"}
  *     STREAM_OPEN "generate"    model_worker_generate.h
  *     STREAM_NEXT, STREAM_CANCEL
+ *     WORKER_CALL               model_worker_peer_calls.h
  *
  * Threads: open and close from one thread. */
 #ifndef SHOAL_SERVER_MODELS_MODEL_WORKER_H
@@ -36,7 +37,7 @@ struct model_worker_config {
     const struct rand_source *rand; /* It is used from any thread. */
 };
 
-/* Does not wait for the models. SHOAL_EINVAL: there is none to embed or generate with. */
+/* Does not wait for the models. There may be none, since its peers can give it some. */
 SHOAL_MUST_CHECK enum shoal_err model_worker_open(const struct model_worker_config *config,
                                                   struct model_worker **out, struct errbuf *why);
 const char *model_worker_url(const struct model_worker *worker);

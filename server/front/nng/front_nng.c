@@ -7,6 +7,7 @@
 #include "server/cluster/recovery.h"
 #include "server/front/nng/front_models.h"
 #include "server/gateway/gateway_session.h"
+#include "server/models/worker_relay.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -332,6 +333,7 @@ static void dispatch(struct front_nng *front, struct transport_exchange *x, cons
     case WIRE_CALL: do_call(front, x, f); return;
     case WIRE_STREAM_OPEN: do_open(front, x, f); return;
     case WIRE_EMBED: do_embed(front, x, f); return;
+    case WIRE_WORKER_CALL: worker_relay_answer(front->parts.model_router, x, f); return;
     case WIRE_STREAM_NEXT:
     case WIRE_STREAM_CANCEL: streams_answer(front->parts.streams, x, f); return;
     case WIRE_UPSERT:
