@@ -4,6 +4,7 @@
 #   llama.sh path         prints their directory: lib/*.a and include/
 #   llama.sh build        makes it when it is not there
 #   llama.sh source DIR   unpacks llama.cpp's source tree there, for gpu.sh and peers.sh
+#   llama.sh rpc          prints a directory with the source of ggml's RPC back end, and makes it
 #   llama.sh arch         prints the compiler's flags that say which instructions it may use
 #
 # The sources are those of the pinned Python package, of which only llama.cpp is built. Static
@@ -41,9 +42,21 @@ unpack() {
     rm -r "$to/sdist"
 }
 
+# slm/split/rpc.cpp includes this source, and stands in for its transport.
+keep_rpc() {
+    [ ! -d "$RPC" ] || return 0
+    mkdir -p "$RPC.partial"
+    [ $# -gt 0 ] || unpack "$RPC.work" >&2
+    sed '/#include "transport.h"/d' "${1:-$RPC.work}/ggml/src/ggml-rpc/ggml-rpc.cpp" \
+        >"$RPC.partial/ggml-rpc-source.h"
+    rm -rf "$RPC.work"
+    publish "$RPC.partial" "$RPC"
+}
+
 compile() {
     local work=$1
     unpack "$work/source"
+    with_lock ggml_rpc keep_rpc "$work/source"
     cmake_build "$DEPS_DIR/llama" "$work/build" "$FINAL.partial" "$(arch)" \
         "-DLLAMA_SOURCE=$work/source" "-DCPU_LEVELS=$(levels)"
 }
@@ -62,10 +75,15 @@ if [ "$QUICK" = ON ]; then
     KEY=$(key_of "$KEY" "$(cat "$DEPS_DIR/llama/quick.cmake")")
     FINAL="$SHOAL_CACHE/llama-$KEY"
 fi
+RPC="$SHOAL_CACHE/ggml_rpc-$(key_of 1 "$(cat "$DEPS_DIR/llama.txt")")"
 case ${1:-} in
 path) echo "$FINAL" ;;
 build) [ -d "$FINAL" ] || with_lock "llama-$KEY" build_llama ;;
 source) unpack "$2" ;;
+rpc)
+    [ -d "$RPC" ] || with_lock ggml_rpc keep_rpc
+    echo "$RPC"
+    ;;
 arch) arch ;;
-*) die "usage: llama.sh path | build | source DIR | arch" ;;
+*) die "usage: llama.sh path | build | source DIR | rpc | arch" ;;
 esac

@@ -59,7 +59,8 @@ enum shoal_err decoder__init(struct decoder *d, const struct model *model,
         .spare = (llama_seq_id)config->sequences,
     };
     struct llama_context_params *p = &d->params;
-    p->n_ctx = cells_at_first(model, config->cells_max);
+    /* The parts of a split model have no room for two contexts, so it does not grow. */
+    p->n_ctx = model->split != NULL ? config->cells_max : cells_at_first(model, config->cells_max);
     p->n_batch = p->n_ubatch = config->batch_tokens_max;
     p->n_seq_max = config->sequences + (d->is_divisible ? 1 : 0);
     p->n_outputs_max = config->outputs_max > p->n_seq_max ? config->outputs_max : p->n_seq_max;

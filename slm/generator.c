@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "slm/slot.h"
+#include "slm/split/layer_split.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -213,6 +214,14 @@ static void fail_all(struct slot *const *slots, uint32_t len, enum shoal_err rc,
     }
 }
 
+/* Runs the batch. The parts of a split model would otherwise still be computing on return. */
+static int32_t decode(const struct model_context *context)
+{
+    const int32_t rc = llama_decode(context->ctx, context->batch);
+    llama_synchronize(context->ctx);
+    return rc;
+}
+
 /* Computes the tokens that the slots have chosen. */
 static void run_step(struct generator *g, struct slot *const *slots, uint32_t len)
 {
@@ -231,8 +240,13 @@ static void run_step(struct generator *g, struct slot *const *slots, uint32_t le
         slot__feed(slots[i]);
     }
     const uint64_t start_ns = now_ns(g);
-    const int32_t rc = llama_decode(context->ctx, context->batch);
+    const int32_t rc = decode(context);
     const uint64_t now = now_ns(g);
+    struct errbuf loss;
+    if (layer_split__check(g->model.split, &loss) != SHOAL_OK) {
+        fail_all(slots, len, loss.code, loss.text);
+        return;
+    }
     if (rc == DECODE_ABORTED) {
         return; /* closing: take_in ends them all */
     }
@@ -348,7 +362,7 @@ static uint64_t read_nothing(struct generator *g, int32_t len)
         model__batch_put(&context->batch, at % words, at, 0, false);
     }
     const uint64_t start_ns = now_ns(g);
-    const bool read = llama_decode(context->ctx, context->batch) == 0;
+    const bool read = decode(context) == 0;
     const uint64_t took_ns = now_ns(g) - start_ns;
     llama_memory_clear(llama_get_memory(context->ctx), false);
     return read ? took_ns : 0;
@@ -464,7 +478,7 @@ enum shoal_err generator_open(const struct generator_config *config, struct gene
     g->clock = config->clock;
     g->sequences_max = or_default(config->sequences_max, GENERATOR_SEQUENCES_DEFAULT);
     g->queue_len_max = or_default(config->queue_len_max, GENERATOR_QUEUE_DEFAULT);
-    rc = model__open(&config->model, &g->model, why);
+    rc = model__open_split(&config->model, config->split, &g->model, why);
     if (rc == SHOAL_OK) {
         rc = chat__open(&g->model, SLICE_LIT(""), &g->chat);
     }

@@ -37,9 +37,11 @@
 #define GENERATOR_PROMPT_BYTES_MAX (4 << 20)
 
 struct generator;
+struct layer_split;
 
 struct generator_config {
     struct model_file model;
+    struct layer_split *split; /* It outlives the generator. NULL: the model is whole. */
     const struct clock *clock; /* of all deadlines */
     uint32_t threads;          /* 1..MODEL_THREADS_MAX; 0: as many as the machine has cores */
     uint32_t sequences_max;    /* requests generating at once; 0: the default */

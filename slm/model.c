@@ -8,6 +8,7 @@
 #include "slm/encoder/bert.h"
 #include "slm/gpu.h"
 #include "slm/long_word.h"
+#include "slm/split/layer_split.h"
 
 #include <errno.h>
 #include <fnmatch.h>
@@ -244,7 +245,9 @@ static enum shoal_err load(const struct model_file *file, bool is_checked, FILE 
     ggml_backend_dev_t no_devices = NULL;
     params.devices = &no_devices;
     params.n_gpu_layers = 0;
-    if (gpu_in_use()) {
+    if (m->split != NULL) {
+        layer_split__place(m->split, &params);
+    } else if (gpu_in_use()) {
         use_gpu(file->path, m, &params);
     }
     params.check_tensors = !is_checked;
@@ -253,6 +256,10 @@ static enum shoal_err load(const struct model_file *file, bool is_checked, FILE 
     m->llama = is_first_part(file->path) ? llama_model_load_from_file(file->path, params)
                                          : llama_model_load_from_file_ptr(stream, params);
     take_reason(reason);
+    const enum shoal_err lost = layer_split__check(m->split, why);
+    if (lost != SHOAL_OK) {
+        return lost;
+    }
     if (m->llama == NULL) {
         return err_set(why, SHOAL_EINVAL, "libllama refuses the model: %s",
                        reason[0] == '\0' ? "it gave no reason" : reason);
@@ -268,10 +275,10 @@ static enum shoal_err load(const struct model_file *file, bool is_checked, FILE 
     return SHOAL_OK;
 }
 
-static enum shoal_err open_model(const struct model_file *file, bool is_encoder, struct model *out,
-                                 struct errbuf *why)
+static enum shoal_err open_model(const struct model_file *file, bool is_encoder,
+                                 struct layer_split *split, struct model *out, struct errbuf *why)
 {
-    *out = (struct model){ .llama = NULL };
+    *out = (struct model){ .split = split };
     if (file->path == NULL) {
         return err_set(why, SHOAL_EINVAL, "no model file given");
     }
@@ -310,13 +317,19 @@ done:
 
 enum shoal_err model__open(const struct model_file *file, struct model *out, struct errbuf *why)
 {
-    return open_model(file, false, out, why);
+    return open_model(file, false, NULL, out, why);
+}
+
+enum shoal_err model__open_split(const struct model_file *file, struct layer_split *split,
+                                 struct model *out, struct errbuf *why)
+{
+    return open_model(file, false, split, out, why);
 }
 
 enum shoal_err model__open_encoder(const struct model_file *file, struct model *out,
                                    struct errbuf *why)
 {
-    return open_model(file, true, out, why);
+    return open_model(file, true, NULL, out, why);
 }
 
 enum shoal_err model__open_head(const char *path, bool vocab_only, struct model *out,
@@ -367,6 +380,10 @@ enum shoal_err model__context_init(const struct model *m, const struct llama_con
     }
     out->ctx = llama_init_from_model(m->llama, fused);
     take_reason(reason);
+    const enum shoal_err lost = layer_split__check(m->split, why);
+    if (lost != SHOAL_OK) {
+        return lost;
+    }
     if (out->ctx == NULL) {
         return err_set(why, SHOAL_EINVAL, "libllama makes no context: %s", reason);
     }

@@ -15,7 +15,8 @@ struct model {
     struct llama_model *llama; /* owned */
     const struct llama_vocab *vocab;
     struct model_info info;
-    struct bert *bert; /* owned; if it is set, libllama has loaded only the vocabulary */
+    struct bert *bert;         /* owned; if it is set, libllama has loaded only the vocabulary */
+    struct layer_split *split; /* the parts that hold its last layers; NULL: it is whole */
 };
 
 /* Sets libllama up, once for all who call. Opening does it, too. */
@@ -24,6 +25,10 @@ void model__set_up(void);
 /* Checks and loads. On failure *out is zeroed. Errors as embedder_open's. */
 SHOAL_MUST_CHECK enum shoal_err model__open(const struct model_file *file, struct model *out,
                                             struct errbuf *why);
+/* Loads the last layers onto the split's parts. It outlives the model, and may be NULL. */
+SHOAL_MUST_CHECK enum shoal_err model__open_split(const struct model_file *file,
+                                                  struct layer_split *split, struct model *out,
+                                                  struct errbuf *why);
 /* Opens a model that computes in an encoder pass (encoder/encoder_pass.h) and nowhere else. */
 SHOAL_MUST_CHECK enum shoal_err model__open_encoder(const struct model_file *file,
                                                     struct model *out, struct errbuf *why);

@@ -21,7 +21,8 @@ enum made_up_kind {
     MADE_UP_RECURRENT,
     MADE_UP_KINDS,
     /* The plain one in 8 bits. Its rounding is too coarse for comparing probabilities. */
-    MADE_UP_QUANTIZED = MADE_UP_KINDS
+    MADE_UP_QUANTIZED = MADE_UP_KINDS,
+    MADE_UP_FOUR_BITS /* ggml repacks such weights. */
 };
 
 #define MADE_UP_CONTEXT 16384
@@ -192,21 +193,22 @@ static inline void made_up_add_tensors(struct made_up *m, enum made_up_kind kind
 {
     for (struct ggml_tensor *t = ggml_get_first_tensor(m->memory); t != NULL;
          t = ggml_get_next_tensor(m->memory, t)) {
-        if (kind != MADE_UP_QUANTIZED || t->ne[1] == 1 || t->type != GGML_TYPE_F32) {
+        if (kind < MADE_UP_QUANTIZED || t->ne[1] == 1 || t->type != GGML_TYPE_F32) {
             gguf_add_tensor(m->file, t);
             continue;
         }
         /* The loop comes to this copy later. */
-        struct ggml_tensor *copy = ggml_new_tensor_2d(m->memory, GGML_TYPE_Q8_0, t->ne[0],
-                                                      t->ne[1]);
+        const enum ggml_type type = kind == MADE_UP_QUANTIZED ? GGML_TYPE_Q8_0 : GGML_TYPE_Q4_0;
+        struct ggml_tensor *copy = ggml_new_tensor_2d(m->memory, type, t->ne[0], t->ne[1]);
         ggml_set_name(copy, t->name);
-        (void)ggml_quantize_chunk(GGML_TYPE_Q8_0, t->data, copy->data, 0, t->ne[1], t->ne[0], NULL);
+        (void)ggml_quantize_chunk(type, t->data, copy->data, 0, t->ne[1], t->ne[0], NULL);
     }
 }
 
 static inline bool made_up_generator_write(enum made_up_kind kind, const char *path)
 {
-    static const char *const archs[] = { "llama", "llama", "gemma3", "lfm2", "mamba", "llama" };
+    static const char *const archs[] = { "llama", "llama", "gemma3", "lfm2",
+                                         "mamba", "llama", "llama" };
     struct made_up m = { .file = gguf_init_empty(),
                          .memory = ggml_init((struct ggml_init_params){ .mem_size = 4u << 20 }),
                          .arch = archs[kind],
