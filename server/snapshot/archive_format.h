@@ -2,7 +2,7 @@
 #ifndef SHOAL_SERVER_ARCHIVE_FORMAT_H
 #define SHOAL_SERVER_ARCHIVE_FORMAT_H
 
-#include "server/snapshot/archive_tar.h"
+#include "base/tar.h"
 
 #include <stddef.h>
 

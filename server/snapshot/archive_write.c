@@ -1,9 +1,9 @@
 #include "base/hash.h"
 #include "base/json/json.h"
 #include "base/mem.h"
+#include "base/tar.h"
 #include "server/snapshot/archive.h"
 #include "server/snapshot/archive_format.h"
-#include "server/snapshot/archive_tar.h"
 
 #include <assert.h>
 #include <errno.h>

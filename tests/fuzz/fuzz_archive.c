@@ -2,8 +2,8 @@
  *
  * An even first byte: the rest is the file. An odd one: the rest is patches of a good file; the
  * sums of tar headers are then made to fit. */
+#include "base/tar.h"
 #include "server/snapshot/archive.h"
-#include "server/snapshot/archive_tar.h"
 #include "tests/fuzz/patch.h"
 
 #include <fcntl.h>

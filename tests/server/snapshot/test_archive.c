@@ -8,8 +8,8 @@
 
 #include "base/mem.h"
 #include "base/rand.h"
+#include "base/tar.h"
 #include "server/snapshot/archive.h"
-#include "server/snapshot/archive_tar.h"
 #include "tests/support/dir.h"
 #include "tests/support/heap.h"
 #include "tests/support/rounds.h"

@@ -1,4 +1,4 @@
-#include "server/snapshot/archive_tar.h"
+#include "base/tar.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,10 +1,10 @@
-/* Tar: the header of one plain member, as POSIX ustar has it. Private to archive*.c.
+/* Tar: the header of one plain member, as POSIX ustar has it.
  *
  *     0 name  100 mode  108 uid  116 gid  124 size  136 mtime  148 checksum  156 type  257 "ustar"
  *
  * Sizes beyond 8 GiB are written as GNU tar does, in base 256. */
-#ifndef SHOAL_SERVER_ARCHIVE_TAR_H
-#define SHOAL_SERVER_ARCHIVE_TAR_H
+#ifndef SHOAL_BASE_TAR_H
+#define SHOAL_BASE_TAR_H
 
 #include <stdbool.h>
 #include <stdint.h>
