@@ -12,15 +12,38 @@
 
 #define KEPT_MAX 1000
 
+#define SAMPLED_PAGES 256
+
 struct store_rescue {
     struct store_disk disk;
     uint64_t bytes;    /* of the file */
-    size_t page_bytes; /* as the files of this host have: the damaged one cannot be asked */
+    size_t page_bytes; /* of the host that made the file */
     uint8_t *page;
     uint16_t *starts;
     uint8_t *value; /* a long one */
     size_t value_cap;
 };
+
+/* A file may come from a host with other pages, and its head may be what is damaged. A page begins
+ * with its number, so the right size is the one at which the most pages do. */
+static size_t find_page_bytes(const struct store_rescue *r)
+{
+    size_t best = 4096;
+    size_t best_len = 0;
+    for (size_t bytes = 4096; bytes <= PAGE_BYTES_MAX; bytes *= 2) {
+        size_t len = 0;
+        for (uint64_t number = 1; number <= SAMPLED_PAGES; number++) {
+            uint8_t head[PAGE_HEAD];
+            len += pread(r->disk.fd, head, sizeof(head), (off_t)(number * bytes)) == PAGE_HEAD &&
+                   page_number(head) == number;
+        }
+        if (len > best_len) {
+            best = bytes;
+            best_len = len;
+        }
+    }
+    return best;
+}
 
 enum shoal_err store_rescue_open(const char *path, struct store_rescue **out, struct errbuf *why)
 {
@@ -39,7 +62,7 @@ enum shoal_err store_rescue_open(const char *path, struct store_rescue **out, st
         goto fail;
     }
     r->bytes = (uint64_t)st.st_size;
-    r->page_bytes = (size_t)sysconf(_SC_PAGESIZE);
+    r->page_bytes = find_page_bytes(r);
     r->page = mem_alloc(r->page_bytes);
     r->starts = mem_calloc(r->page_bytes / 2, sizeof(*r->starts));
     if (r->page == NULL || r->starts == NULL) {
