@@ -14,6 +14,8 @@ static bool has_avx_vnni(void)
     unsigned unused = 0;
     return __get_cpuid_count(7, 1, &eax, &unused, &unused, &unused) != 0 && (eax & 1u << 4) != 0;
 }
+#elif defined(__aarch64__)
+#include <sys/auxv.h>
 #endif
 
 const struct tile_kernels *tile_kernels_at(size_t level)
@@ -32,6 +34,11 @@ const struct tile_kernels *tile_kernels_at(size_t level)
     }
     if (__builtin_cpu_supports("avx512vnni")) {
         levels[len++] = &tile__avx512_vnni;
+    }
+#elif defined(__aarch64__)
+    levels[len++] = &tile__neon;
+    if ((getauxval(AT_HWCAP) & HWCAP_ASIMDDP) != 0) {
+        levels[len++] = &tile__neon_dotprod;
     }
 #endif
     return level < len ? levels[level] : NULL;

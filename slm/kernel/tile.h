@@ -142,6 +142,8 @@ extern const struct tile_kernels tile__ssse3;
 extern const struct tile_kernels tile__avx2;
 extern const struct tile_kernels tile__avx_vnni;
 extern const struct tile_kernels tile__avx512_vnni;
+extern const struct tile_kernels tile__neon;
+extern const struct tile_kernels tile__neon_dotprod;
 void tile__multiply_one(const struct tile_matrix *m, const void *codes, size_t lanes, float *out,
                         void *scratch);
 

@@ -6,6 +6,7 @@
  *     vec_pin(x)           may be left out; keeps the compiler from reading x from memory again
  *     float_of_half(h)
  *     vec_of_halves(p)     may be left out
+ *     WEIGHT_OFFSET        may be left out; 0 where the instructions take weights with their sign
  *     block_dots(a, w, dots)   for ROWS rows, the sums of a block's 32 products in each lane
  *
  * The level then names its table with TILE_KERNELS. */
@@ -17,6 +18,9 @@
 #include <assert.h>
 #include <math.h>
 
+#ifndef WEIGHT_OFFSET
+#define WEIGHT_OFFSET 128
+#endif
 #ifndef vec_pin
 #define vec_pin(x) (void)(x)
 #endif
@@ -181,7 +185,7 @@ INLINE void panel_fill(const struct tile_weights *rows, size_t blocks, struct pa
             struct panel_block *to = &panel[b * TILE_BLOCK + r];
 #pragma GCC unroll 16
             for (size_t i = 0; i < TILE_BLOCK / sizeof(bytes); i++) {
-                ((bytes *)to->quads)[i] = ((const bytes *)rows->values)[i] ^ 128;
+                ((bytes *)to->quads)[i] = ((const bytes *)rows->values)[i] ^ WEIGHT_OFFSET;
             }
             to->scale = float_of_half(rows->scale);
         }
