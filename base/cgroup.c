@@ -53,28 +53,45 @@ static double cores_v1(const char *group)
     return quota_us > 0 && period_us > 0 ? quota_us / period_us : 0;
 }
 
+/* "max" is no number, and so no limit. */
+static double memory_v2(const char *group)
+{
+    char line[64];
+    read_line(group, "memory.max", line, sizeof(line));
+    return strtod(line, NULL);
+}
+
+/* No limit is written as a number near 2 to the power of 63. */
+static double memory_v1(const char *group)
+{
+    char line[64];
+    read_line(group, "memory.limit_in_bytes", line, sizeof(line));
+    const double bytes = strtod(line, NULL);
+    return bytes < 0x1p62 ? bytes : 0;
+}
+
 /* The least limit of the group and of those above it. */
-static double least(const char *root, const char *path, double (*cores_of)(const char *group))
+static double least(const char *root, const char *path, double (*limit_of)(const char *group))
 {
     char group[DISK_PATH_MAX];
     const int len = snprintf(group, sizeof(group), "%s%s", root, path);
     if (len < 0 || (size_t)len >= sizeof(group)) {
         return 0;
     }
-    double cores = 0;
+    double limit = 0;
     for (char *end = group + len; end != NULL; end = strrchr(group + strlen(root), '/')) {
         *end = '\0';
-        const double own = cores_of(group);
-        cores = own > 0 && (cores == 0 || own < cores) ? own : cores;
+        const double own = limit_of(group);
+        limit = own > 0 && (limit == 0 || own < limit) ? own : limit;
     }
-    return cores;
+    return limit;
 }
 
-static bool has_cpu(const char *controllers)
+static bool has_controller(const char *controllers, const char *name)
 {
     for (const char *at = controllers; *at != '\0'; at += at[0] == ',') {
         const size_t len = strcspn(at, ",");
-        if (len == 3 && memcmp(at, "cpu", 3) == 0) {
+        if (len == strlen(name) && memcmp(at, name, len) == 0) {
             return true;
         }
         at += len;
@@ -82,15 +99,17 @@ static bool has_cpu(const char *controllers)
     return false;
 }
 
-double cgroup_cores(const char *of_process, const char *root)
+static double find_limit(const char *of_process, const char *root, const char *controller,
+                         double (*limit_v2)(const char *group),
+                         double (*limit_v1)(const char *group))
 {
     char line[LINE_MAX_BYTES];
-    double cores = 0;
+    double limit = 0;
     FILE *file = fopen(of_process, "re");
     if (file == NULL) {
         return 0;
     }
-    while (cores == 0 && fgets(line, sizeof(line), file) != NULL) {
+    while (limit == 0 && fgets(line, sizeof(line), file) != NULL) {
         line[strcspn(line, "\n")] = '\0';
         char *controllers = strchr(line, ':');
         char *path = controllers == NULL ? NULL : strchr(controllers + 1, ':');
@@ -100,14 +119,24 @@ double cgroup_cores(const char *of_process, const char *root)
         *controllers++ = '\0';
         *path++ = '\0';
         if (controllers[0] == '\0') {
-            cores = least(root, path, cores_v2);
-        } else if (has_cpu(controllers)) {
+            limit = least(root, path, limit_v2);
+        } else if (has_controller(controllers, controller)) {
             char hierarchy[DISK_PATH_MAX];
-            cores = disk_join(hierarchy, sizeof(hierarchy), root, "cpu") == SHOAL_OK
-                        ? least(hierarchy, path, cores_v1)
+            limit = disk_join(hierarchy, sizeof(hierarchy), root, controller) == SHOAL_OK
+                        ? least(hierarchy, path, limit_v1)
                         : 0;
         }
     }
     fclose(file);
-    return cores;
+    return limit;
+}
+
+double cgroup_cores(const char *of_process, const char *root)
+{
+    return find_limit(of_process, root, "cpu", cores_v2, cores_v1);
+}
+
+uint64_t cgroup_memory_bytes(const char *of_process, const char *root)
+{
+    return (uint64_t)find_limit(of_process, root, "memory", memory_v2, memory_v1);
 }

@@ -5,11 +5,15 @@
 #ifndef SHOAL_BASE_CGROUP_H
 #define SHOAL_BASE_CGROUP_H
 
+#include <stdint.h>
+
 /* Where the kernel shows them. Tests pass directories of their own. */
 #define CGROUP_OF_PROCESS "/proc/self/cgroup"
 #define CGROUP_ROOT "/sys/fs/cgroup"
 
 /* The CPU time that the group may use, in cores (1.5 is one and a half); 0: no limit. */
 double cgroup_cores(const char *of_process, const char *root);
+/* The memory that the group may use; 0: no limit. */
+uint64_t cgroup_memory_bytes(const char *of_process, const char *root);
 
 #endif

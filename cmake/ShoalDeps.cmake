@@ -31,6 +31,7 @@ foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY 
 endforeach()
 foreach(file native/Cargo.lock native/CMakeLists.txt native/no_fused.cpp native.sh llama.txt
         llama/CMakeLists.txt llama/cpu.c llama/quick.cmake llama.sh pdfium.txt pdfium.sh
+        llama/arm/CMakeLists.txt llama/arm/cpu.c
         qdrant.txt qdrant.sh models.txt models.sh lib.sh install.sh)
     set_property(DIRECTORY APPEND PROPERTY
         CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/deps/${file}")
@@ -50,7 +51,7 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 set(_libraries Lmdb OpenBlas Microhttpd Gnutls Deflate Zstd Simdjson Mpack Roaring Xxhash Utf8proc
     Stemmer Sqlite CmarkExtensions Cmark Gumbo Nettle Curl Hiredis Expat Minizip Pdfium Faiss Nng
-    Llama Nghttp2 Edit)
+    Llama Nghttp2 Edit Hogweed)
 if(SHOAL_TESTS)
     list(APPEND _libraries Cmocka)
 endif()

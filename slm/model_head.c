@@ -2,11 +2,16 @@
  * milliseconds, where loading the model takes seconds. */
 #include "slm/inference.h"
 #include "slm/model.h"
+#include "slm/model_memory.h"
 
 #include <gguf.h>
 
 #include <stdio.h>
 #include <string.h>
+
+/* libllama keeps each entry of a vocabulary in several tables. */
+#define VOCABULARY_ENTRY_BYTES 300
+#define COMPUTE_BYTES (UINT64_C(16) << 20)
 
 /* A whole number under "ARCH.name"; 0 when there is none. */
 static uint64_t number(const struct gguf_context *head, const char *arch, const char *name)
@@ -55,6 +60,46 @@ enum shoal_err model_peek(const char *path, struct model_info *out, struct errbu
     out->parameters = count_parameters(head);
     gguf_free(head);
     return SHOAL_OK;
+}
+
+/* Each layer keeps a key and a value of half floats for each of its heads of keys. */
+static uint64_t token_bytes(const struct gguf_context *head, const char *arch)
+{
+    const uint64_t heads = number(head, arch, "attention.head_count");
+    const uint64_t key_heads = number(head, arch, "attention.head_count_kv");
+    uint64_t key_len = number(head, arch, "attention.key_length");
+    if (key_len == 0 && heads > 0) {
+        key_len = number(head, arch, "embedding_length") / heads;
+    }
+    return number(head, arch, "block_count") * (key_heads > 0 ? key_heads : heads) * key_len * 2 *
+           sizeof(uint16_t);
+}
+
+struct model_memory model_memory_of(const char *path)
+{
+    struct model_memory memory = { .bytes = 0 };
+    model__set_up();
+    struct gguf_context *head = gguf_init_from_file(path,
+                                                    (struct gguf_init_params){ .no_alloc = true });
+    if (head == NULL) {
+        return memory;
+    }
+    memory.bytes = COMPUTE_BYTES;
+    for (int64_t i = 0; i < gguf_get_n_tensors(head); i++) {
+        memory.bytes += gguf_get_tensor_size(head, i);
+    }
+    const int64_t tokens = gguf_find_key(head, "tokenizer.ggml.tokens");
+    if (tokens >= 0 && gguf_get_kv_type(head, tokens) == GGUF_TYPE_ARRAY) {
+        memory.bytes += gguf_get_arr_n(head, tokens) * VOCABULARY_ENTRY_BYTES;
+    }
+    const int64_t arch = gguf_find_key(head, "general.architecture");
+    if (arch >= 0 && gguf_get_kv_type(head, arch) == GGUF_TYPE_STRING) {
+        const char *name = gguf_get_val_str(head, arch);
+        memory.token_bytes = token_bytes(head, name);
+        memory.context_tokens = (uint32_t)number(head, name, "context_length");
+    }
+    gguf_free(head);
+    return memory;
 }
 
 bool model__has_classifier(const char *path)

@@ -137,6 +137,10 @@ static const struct config_option table[] = {
       .help = "model: another directory than your own, ~/.local/share/shoal/models." },
     { OPTION("sha256", CONFIG_STRING, "HEX", NULL),
       .help = "model pull: refuses weights (model.safetensors or a GGUF file) with another sum." },
+    { OPTION("signing-key", CONFIG_STRING, "FILE", NULL),
+      .help = "model: signs with this private key, made by `ssh-keygen -t ed25519`." },
+    { OPTION("model-keys", CONFIG_STRING, "FILE", NULL),
+      .help = "model install: refuses models that none of these public keys has signed." },
 };
 
 extern const struct cli_command cli_collection_command, cli_ingest_command, cli_documents_command,

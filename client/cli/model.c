@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "client/cli/model_alias.h"
+#include "client/cli/model_bundle.h"
 #include "client/cli/progress.h"
 #include "client/cli/table.h"
 #include "slm/hub/pull.h"
@@ -26,6 +27,14 @@ static enum shoal_err own_dir(const struct cli *cli, char out[DISK_PATH_MAX], st
     }
     const int n = snprintf(out, DISK_PATH_MAX, "%s", given);
     return n < DISK_PATH_MAX ? SHOAL_OK : err_set(why, SHOAL_ETOOBIG, "--models: it is too long");
+}
+
+static int run_in_store(const struct cli *cli, int (*run)(const struct cli *cli, const char *dir))
+{
+    char dir[DISK_PATH_MAX];
+    struct errbuf why = { 0 };
+    const enum shoal_err rc = own_dir(cli, dir, &why);
+    return rc == SHOAL_OK ? run(cli, dir) : cli_fail(err_why(&why, rc));
 }
 
 /* --- list ------------------------------------------------------------------------------------- */
@@ -297,6 +306,15 @@ static int run_model(struct cli *cli)
     if (strcmp(verb, "remove") == 0 && cli->words_len == 2) {
         return remove_model(cli);
     }
+    if (strcmp(verb, "sign") == 0) {
+        return run_in_store(cli, model_sign_run);
+    }
+    if (strcmp(verb, "bundle") == 0) {
+        return run_in_store(cli, model_bundle_run);
+    }
+    if (strcmp(verb, "install") == 0) {
+        return run_in_store(cli, model_install_run);
+    }
     return cli_usage("model list | pull ORG/NAME | remove NAME");
 }
 
@@ -311,6 +329,9 @@ static const struct command_usage usages[] = {
     { "model price set MODEL IN [OUT]", "sets that for the tokens that it reads and writes" },
     { "model price remove MODEL", "makes a model free again" },
     { "model costs [TENANT]", "shows what requests have cost, by month" },
+    { "model sign [NAME...]", "signs these models, or all, with --signing-key" },
+    { "model bundle FILE [NAME...]", "writes them into one file, for a machine without a network" },
+    { "model install FILE", "checks the models of a bundle, and keeps them here" },
 };
 
 const struct cli_command cli_model_command = {

@@ -57,6 +57,8 @@ struct model_cache {
     uint64_t idle_ms;
     struct generator_config generator;
     struct worker_peers *peers;
+    const struct trusted_keys *keys;
+    const struct model_fit *fit;
     size_t first_len;           /* how many models there were at the start */
     char store[DISK_PATH_MAX];  /* empty: none */
     struct timespec store_seen; /* when its list last changed; only the tidying thread uses it */
@@ -92,7 +94,10 @@ static enum shoal_err load(const struct model_cache *cache, const struct listed_
     const struct entailment_config entailment = { .model = model,
                                                   .clock = clock,
                                                   .threads = threads };
-    enum shoal_err rc = SHOAL_EUNSUPPORTED;
+    enum shoal_err rc = signature_check(cache->keys, file, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     switch (file->kind) {
     case MODEL_EMBEDDER:
         rc = embedder_open(&embedder, &out->embedder, why);
@@ -175,6 +180,8 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
     cache->threads = config->threads;
     cache->idle_ms = config->idle_ms;
     cache->peers = config->peers;
+    cache->keys = config->keys;
+    cache->fit = config->fit;
     cache->generator = config->generator;
     cache->generator.clock = config->clock;
     cache->generator.threads = config->threads;
@@ -378,6 +385,7 @@ static enum shoal_err copy_from_peers(struct fetching *f, const char *dir, struc
                                                   .name = f->model->file.name,
                                                   .source = f->model->file.source,
                                                   .dir = dir,
+                                                  .keys = f->cache->keys,
                                                   .progress = on_progress,
                                                   .arg = f };
     return config.peers == NULL ? SHOAL_ENOTFOUND : model_transfer_fetch(&config, out, NULL);
@@ -403,7 +411,14 @@ static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m
         goto done;
     }
     rc = is_new ? copy_from_peers(&fetching, dir, pulled) : SHOAL_ENOTFOUND;
-    if (rc != SHOAL_OK && rc != SHOAL_EBUSY && rc != SHOAL_ECANCELED) {
+    const bool needs_hub = rc != SHOAL_OK && rc != SHOAL_EBUSY && rc != SHOAL_ECANCELED;
+    if (needs_hub && !trusted_keys_allow(cache->keys, "")) {
+        /* What comes from the hub is unsigned. */
+        rc = is_pulled(&m->file, pulled)
+                 ? SHOAL_OK
+                 : err_set(&why, SHOAL_EDENIED,
+                           "no worker has given a copy that --model-keys allows");
+    } else if (needs_hub) {
         log_info("fetching a model", LOG_STR("model", m->file.source), LOG_STR("to", dir));
         rc = pull_model(&config, pulled, &why);
     }
@@ -419,6 +434,7 @@ done:
     if (rc == SHOAL_OK) {
         memcpy(m->file.path, pulled->path, sizeof(m->file.path));
         memcpy(m->file.sha256, pulled->sha256, sizeof(m->file.sha256));
+        memcpy(m->file.signature, pulled->signature, sizeof(m->file.signature));
         m->state = SLOT_ASLEEP;
         m->fetch[0] = '\0';
         describe(cache, m);
@@ -505,7 +521,8 @@ static bool take_in(struct model_cache *cache, const struct listed_model *file)
         return true; /* There is no room, or a model that came with the program has the name. */
     }
     m->removed = false;
-    if (i < cache->len && strcmp(m->file.sha256, file->sha256) == 0) {
+    if (i < cache->len && strcmp(m->file.sha256, file->sha256) == 0 &&
+        strcmp(m->file.signature, file->signature) == 0) {
         return true;
     }
     if (i < cache->len && m->state != SLOT_ASLEEP) {
@@ -539,7 +556,8 @@ bool model_cache_follow_store(struct model_cache *cache)
         cache->models[i].removed = cache->models[i].in_store;
     }
     for (size_t i = 0; i < list->len; i++) {
-        if (!take_in(cache, &list->files[i])) {
+        if (!model_fit_leaves_out(cache->fit, list->files[i].name) &&
+            !take_in(cache, &list->files[i])) {
             cache->store_seen = (struct timespec){ .tv_sec = 0 }; /* The list is read again. */
         }
     }

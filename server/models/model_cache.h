@@ -9,9 +9,11 @@
 #define SHOAL_SERVER_MODELS_MODEL_CACHE_H
 
 #include "base/clock.h"
+#include "server/models/model_fit.h"
 #include "server/models/models.h"
 #include "server/models/served_model.h"
 #include "slm/generator.h"
+#include "slm/hub/signature.h"
 
 /* A model that could not be loaded is tried again after this time. */
 #define MODEL_CACHE_RETRY_MS 10000
@@ -45,6 +47,9 @@ struct model_cache_config {
      * and removed. The text is copied. */
     const char *store;
     struct worker_peers *peers; /* They are asked for a missing model first. May be NULL. */
+    /* Only the models that these have signed are loaded. They outlive the cache. May be NULL. */
+    const struct trusted_keys *keys;
+    const struct model_fit *fit; /* What it has left out stays out. It lives as `keys` does. */
 };
 
 /* Loads nothing yet. SHOAL_ENOMEM. */

@@ -4,6 +4,7 @@
 #include "base/json/json_members.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "slm/hub/signature.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -42,6 +43,7 @@ static enum shoal_err put_offer(const struct listed_model *file, struct buf *out
     json_member_u64(&w, "dims", file->dim);
     json_member_u64(&w, "context", file->context);
     json_member_str(&w, "source", file->source);
+    json_member_str(&w, "signature", file->signature);
     json_end_object(&w);
     return out->failed;
 }
@@ -125,6 +127,7 @@ static bool parse_offer(struct json_value v, struct model_fetch *t)
     *m = (struct listed_model){ .dim = json_u32_or(v, "dims", 0),
                                 .context = json_u32_or(v, "context", 0) };
     (void)json_copy_string(v, "source", m->source, sizeof(m->source));
+    (void)json_copy_string(v, "signature", m->signature, sizeof(m->signature));
     return json_copy_string(v, "name", m->name, sizeof(m->name)) &&
            strcmp(m->name, t->config->name) == 0 &&
            model_kind_of(json_string_or(v, "kind", ""), &m->kind) &&
@@ -153,7 +156,7 @@ static enum shoal_err take_offer(struct model_fetch *t, struct errbuf *why)
     if (t->config->source != NULL && strcasecmp(t->config->source, t->model.source) != 0) {
         return err_set(why, SHOAL_ENOTFOUND, "its model of this name has another source");
     }
-    return SHOAL_OK;
+    return signature_check(t->config->keys, &t->model, why);
 }
 
 static enum shoal_err tell_progress(struct model_fetch *t, const char *doing, struct errbuf *why)

@@ -379,6 +379,8 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
                                                     .generator = config->generator,
                                                     .store = config->store,
                                                     .peers = r->peers,
+                                                    .keys = config->keys,
+                                                    .fit = config->fit,
                                                     .clock = config->clock };
     enum shoal_err rc = model_cache_open(&model_cache, &r->cache);
     if (rc != SHOAL_OK) {

@@ -33,6 +33,8 @@ struct model_worker_config {
     uint32_t threads;                  /* for each model; 0: one per core */
     uint64_t idle_ms;                  /* as in model_cache.h */
     struct generator_config generator; /* as in model_cache.h */
+    const struct trusted_keys *keys;   /* as in model_cache.h */
+    const struct model_fit *fit;       /* as in model_cache.h */
     const struct clock *clock;
     const struct rand_source *rand; /* It is used from any thread. */
 };

@@ -197,6 +197,7 @@ static void take(struct options *o)
     o->join = config_string(c, "join");
     o->name = config_string(c, "name");
     o->models = config_string(c, "models");
+    o->model_keys = config_string(c, "model-keys");
     o->model = config_string(c, "model");
     o->providers = unless_off(config_string(c, "provider"));
     o->gpu = config_string(c, "gpu");

@@ -28,6 +28,7 @@ struct options {
     const char *model;     /* the generator's file; NULL: as listed there */
     const char *providers; /* as provider_spec.h says; NULL: none */
     const char *gpu;
+    const char *model_keys; /* a file; NULL: unsigned models are used too */
     uint64_t model_threads;
     uint64_t model_idle_ms; /* 0: they stay in memory */
     uint64_t model_context; /* 0: the model's own */

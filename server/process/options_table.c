@@ -223,6 +223,12 @@ const struct config_option options_table[] = {
       .section = "Models",
       .help = "The GPUs of the models, in a build that has GPU support: auto, off, or names such "
               "as Vulkan0 or CUDA0,CUDA1." },
+    { .key = "model-keys",
+      .kind = CONFIG_STRING,
+      .value = "FILE",
+      .section = "Models",
+      .help = "Public keys (ssh-ed25519), one a line. Only models that one of them has signed are "
+              "used." },
     { .key = "model-threads",
       .kind = CONFIG_U64,
       .fallback = "0",

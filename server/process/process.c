@@ -36,6 +36,7 @@
 #include "server/limits/lease_client.h"
 #include "server/limits/quota_client.h"
 #include "server/models/model_discovery.h"
+#include "server/models/model_fit.h"
 #include "server/models/model_worker.h"
 #include "server/models/models.h"
 #include "server/models/provider_registry.h"
@@ -44,6 +45,7 @@
 #include "server/process/own_zone.h"
 #include "server/process/worker_child.h"
 #include "slm/gpu.h"
+#include "slm/hub/signature.h"
 #include "wire/breaker.h"
 #include "wire/port_sharing.h"
 #include "wire/streams.h"
@@ -86,7 +88,9 @@ struct process {
     struct grpc_server *_Atomic grpc; /* the NNG port listens before it is there */
     struct child *child;
     struct model_worker *role; /* instead of all from `peers` on */
+    struct trusted_keys model_keys;
     struct models models;
+    struct model_fit fit;
     char name[MODEL_ROUTER_NAME_MAX + 1];
     char roles[64];
     char gateway_url[ADDRESS_MAX]; /* of a generator: the first one of --join */
@@ -125,6 +129,10 @@ static enum shoal_err open_common(struct process *p, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
+    rc = o->model_keys == NULL ? SHOAL_OK : trusted_keys_read(o->model_keys, &p->model_keys, why);
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, rc, "--model-keys");
+    }
     if ((o->roles & MODEL_WORKER) != 0) {
         rc = models_load(o->models, o->model, &p->models, why);
         if (rc == SHOAL_ENOTFOUND && o->model != NULL && o->providers != NULL) {
@@ -156,13 +164,15 @@ static enum shoal_err open_generator(struct process *p, struct errbuf *why)
                          store_own_dir(store, NULL) == SHOAL_OK;
     snprintf(p->name, sizeof(p->name), "%s", o->name == NULL ? "generator" : o->name);
     snprintf(p->gateway_url, sizeof(p->gateway_url), "%.*s", (int)strcspn(o->join, ","), o->join);
-    const struct model_worker_config config = {
+    struct model_worker_config config = {
         .transport = p->transport,
         .url = o->nng,
         .advertise = o->advertise,
         .join = p->gateway_url,
         .name = p->name,
         .models = &p->models,
+        .keys = &p->model_keys,
+        .fit = &p->fit,
         .store = follows ? store : NULL,
         .threads = (uint32_t)o->model_threads,
         .idle_ms = o->model_idle_ms,
@@ -174,6 +184,12 @@ static enum shoal_err open_generator(struct process *p, struct errbuf *why)
         .rand = rand_system(),
     };
     const enum shoal_err rc = gpu_choose(o->gpu, why);
+    if (rc == SHOAL_OK && !gpu_in_use()) {
+        const struct model_fit_config fit = { .budget_bytes = model_fit_budget(),
+                                              .is_generator_named = o->model != NULL,
+                                              .memory_of = model_memory_of };
+        model_fit_choose(&fit, &p->models, &config.generator, &p->fit);
+    }
     return rc != SHOAL_OK ? rc : model_worker_open(&config, &p->role, why);
 }
 

@@ -58,6 +58,10 @@ enum shoal_err worker_child_start(const struct worker_child_config *config, stru
         argv[n++] = "--zone";
         argv[n++] = o->zone;
     }
+    if (o->model_keys != NULL) {
+        argv[n++] = "--model-keys";
+        argv[n++] = o->model_keys;
+    }
     if (o->tls_ca != NULL) {
         argv[n++] = "--tls-cert";
         argv[n++] = o->tls_cert;

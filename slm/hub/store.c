@@ -13,8 +13,6 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#define LIST_MAX (1u << 20)
-
 /* --- reading ---------------------------------------------------------------------------------- */
 
 static bool take_model(struct json_value v, const char *dir, struct listed_model *out, char *kind,
@@ -26,7 +24,9 @@ static bool take_model(struct json_value v, const char *dir, struct listed_model
                                   .context = json_u32_or(v, "context", 0) };
     (void)json_copy_string(v, "source", out->source, sizeof(out->source));
     if (!json_copy_string(v, "name", out->name, sizeof(out->name)) ||
-        !json_copy_string(v, "kind", kind, kind_len)) {
+        !json_copy_string(v, "kind", kind, kind_len) ||
+        (json_get(v, "signature", &any) &&
+         !json_copy_string(v, "signature", out->signature, sizeof(out->signature)))) {
         return false;
     }
     if (!json_get(v, "file", &any)) {
@@ -76,29 +76,31 @@ static enum shoal_err take_list(struct json_value list, const char *dir, struct 
     return SHOAL_OK;
 }
 
+enum shoal_err store_parse(struct slice text, const char *dir, struct models *out,
+                           struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    enum shoal_err rc = json_parse(text, &doc, why);
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, rc, "%s/" STORE_LIST_NAME, dir);
+    }
+    rc = take_list(json_root(doc), dir, out, why);
+    json_free(doc);
+    return rc;
+}
+
 enum shoal_err store_read(const char *dir, struct models *out, struct errbuf *why)
 {
     const struct disk *disk = disk_shared();
     char path[DISK_PATH_MAX];
     struct buf text;
-    struct json_doc *doc = NULL;
     enum shoal_err rc = disk_join(path, sizeof(path), dir, STORE_LIST_NAME);
     if (rc != SHOAL_OK) {
         return err_set(why, rc, "the model directory's path is too long");
     }
-    buf_init(&text, LIST_MAX);
+    buf_init(&text, STORE_LIST_MAX);
     rc = disk->read_whole(disk->arg, path, &text, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = json_parse(buf_slice(&text), &doc, why);
-    rc = rc == SHOAL_OK ? rc : err_prefix(why, rc, "%s", path);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = take_list(json_root(doc), dir, out, why);
-done:
-    json_free(doc);
+    rc = rc == SHOAL_OK ? store_parse(buf_slice(&text), dir, out, why) : rc;
     buf_release(&text);
     return rc;
 }
@@ -164,6 +166,12 @@ const struct listed_model *store_find(const struct models *m, enum model_kind ki
     return NULL;
 }
 
+const struct listed_model *store_find_name(const struct models *m, const char *name)
+{
+    const size_t place = place_of(m, name);
+    return place < m->len ? &m->files[place] : NULL;
+}
+
 /* --- changing --------------------------------------------------------------------------------- */
 
 /* One process at a time reads the list, changes and writes it: it holds the directory locked, until
@@ -201,7 +209,22 @@ static void put_model(struct json_writer *w, const struct listed_model *m)
     json_member_u64(w, "dims", m->dim);
     json_member_u64(w, "context", m->context);
     json_member_str(w, "source", m->source);
+    if (m->signature[0] != '\0') {
+        json_member_str(w, "signature", m->signature);
+    }
     json_end_object(w);
+}
+
+enum shoal_err store_print(const struct models *m, struct buf *out)
+{
+    struct json_writer w;
+    json_writer_init(&w, out);
+    json_begin_array(&w);
+    for (size_t i = 0; i < m->len; i++) {
+        put_model(&w, &m->files[i]);
+    }
+    json_end_array(&w);
+    return out->failed;
 }
 
 static enum shoal_err write_list(const char *dir, const struct models *m, struct errbuf *why)
@@ -209,19 +232,12 @@ static enum shoal_err write_list(const char *dir, const struct models *m, struct
     const struct disk *disk = disk_shared();
     char path[DISK_PATH_MAX];
     struct buf text;
-    struct json_writer w;
     enum shoal_err rc = disk_join(path, sizeof(path), dir, STORE_LIST_NAME);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    buf_init(&text, LIST_MAX);
-    json_writer_init(&w, &text);
-    json_begin_array(&w);
-    for (size_t i = 0; i < m->len; i++) {
-        put_model(&w, &m->files[i]);
-    }
-    json_end_array(&w);
-    rc = text.failed;
+    buf_init(&text, STORE_LIST_MAX);
+    rc = store_print(m, &text);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -263,15 +279,18 @@ enum shoal_err store_add(const char *dir, const struct listed_model *model, stru
         mem_free(list);
         return rc;
     }
-    rc = read_without(dir, model->name, list, old, why);
-    if (rc != SHOAL_OK) {
+    rc = store_read(dir, list, why);
+    if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
         goto done;
     }
-    if (list->len == MODELS_MAX) {
+    const size_t place = place_of(list, model->name); /* The first of a kind stays the first. */
+    if (place == MODELS_MAX) {
         rc = err_set(why, SHOAL_EFULL, "%s has %d models already: remove one", dir, MODELS_MAX);
         goto done;
     }
-    list->files[list->len++] = *model;
+    memcpy(old, list->files[place].path, sizeof(old));
+    list->files[place] = *model;
+    list->len += place == list->len;
     rc = write_list(dir, list, why);
     if (rc != SHOAL_OK) {
         goto done;

@@ -1,7 +1,7 @@
 /* Store: directories of models. Each has a list, models.json:
  *
  *     [{"name", "kind": "embedder" | "generator" | "reader", "file", "sha256", "dims", "context",
- *       "source"}]
+ *       "source", "signature"}]
  *
  * One without a file is not here yet: a generator fetches it from its source into the user's own
  * store. So a package need not carry gigabytes.
@@ -26,6 +26,8 @@
 /* A running generator looks so often whether the list has changed. */
 #define STORE_LOOK_MS 100
 #define STORE_LIST_NAME "models.json"
+#define STORE_LIST_MAX (1u << 20) /* bytes */
+#define MODEL_SIGNATURE_MAX 255
 
 struct listed_model {
     char name[MODEL_NAME_MAX + 1];
@@ -34,7 +36,8 @@ struct listed_model {
     enum model_kind kind;
     uint32_t context;
     uint32_t dim;
-    char source[512]; /* where it is from: "ORG/NAME"; may be empty */
+    char source[512];                        /* where it is from: "ORG/NAME"; may be empty */
+    char signature[MODEL_SIGNATURE_MAX + 1]; /* as signature.h has it; "": it is not signed */
 };
 
 struct models {
@@ -49,6 +52,11 @@ SHOAL_MUST_CHECK enum shoal_err store_own_dir(char out[DISK_PATH_MAX], struct er
  * a later version are passed over. SHOAL_ENOTFOUND no list; SHOAL_EINVAL a malformed one;
  * SHOAL_EFULL. */
 SHOAL_MUST_CHECK enum shoal_err store_read(const char *dir, struct models *out, struct errbuf *why);
+/* Does what store_read does, with the text of the directory's list. */
+SHOAL_MUST_CHECK enum shoal_err store_parse(struct slice text, const char *dir, struct models *out,
+                                            struct errbuf *why);
+/* Appends the text of a list with these models. Returns out->failed. */
+SHOAL_MUST_CHECK enum shoal_err store_print(const struct models *m, struct buf *out);
 /* Appends the list beside the program, if there is one. */
 SHOAL_MUST_CHECK enum shoal_err store_read_beside_program(struct models *out, struct errbuf *why);
 
@@ -56,6 +64,8 @@ SHOAL_MUST_CHECK enum shoal_err store_read_beside_program(struct models *out, st
  * NULL when there is none. */
 const struct listed_model *store_find(const struct models *m, enum model_kind kind,
                                       struct slice name);
+/* Returns the model of exactly this name, whatever its kind, or NULL. */
+const struct listed_model *store_find_name(const struct models *m, const char *name);
 
 /* Puts the model on the directory's list, in the place of one of its name. Its file is there. */
 SHOAL_MUST_CHECK enum shoal_err store_add(const char *dir, const struct listed_model *model,

@@ -87,6 +87,26 @@ static void test_version_1_has_a_hierarchy_for_the_cpu(void **state)
     assert_true(cores(groups) == 3);
 }
 
+static uint64_t memory(const char *groups)
+{
+    char path[DISK_PATH_MAX];
+    put("", "groups", groups);
+    snprintf(path, sizeof(path), "%s/groups", root);
+    return cgroup_memory_bytes(path, root);
+}
+
+static void test_memory_has_a_limit_in_both_versions(void **state)
+{
+    (void)state;
+    put("/a/b", "memory.max", "max\n");
+    put("/memory/a", "memory.limit_in_bytes", "9223372036854771712\n");
+    assert_int_equal(memory("4:memory:/a\n0::/a/b\n"), 0);
+    put("/a", "memory.max", "1073741824\n");
+    assert_int_equal(memory("0::/a/b\n"), 1073741824);
+    put("/memory/a", "memory.limit_in_bytes", "5000000000\n");
+    assert_int_equal(memory("1:cpu:/\n4:memory:/a\n"), 5000000000);
+}
+
 static void test_a_process_has_a_core(void **state)
 {
     (void)state;
@@ -102,6 +122,7 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(test_version_1_has_a_hierarchy_for_the_cpu, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(test_memory_has_a_limit_in_both_versions, setup, teardown),
         cmocka_unit_test(test_a_process_has_a_core),
     };
     return cmocka_run_group_tests_name("cgroup", tests, NULL, NULL);

@@ -1,0 +1,199 @@
+"""Signatures and bundles of models. OpenSSH makes the keys, and is the peer for the format."""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import tarfile
+import textwrap
+
+import pytest
+from hub import tiny_bert, tiny_llama
+from shoald import ALL_ROLES, BIN, Shoald, scaled, until
+
+NAMES = ["first", "second", "writer"]
+
+
+def shoal(store, *words):
+    env = {**os.environ, "HF_HUB_OFFLINE": "1", "XDG_DATA_HOME": str(store.parent / "unused")}
+    return subprocess.run([BIN / "shoal", "--models", store, "model", *words], env=env, text=True,
+                          capture_output=True, check=False, timeout=scaled(60))
+
+
+def keygen(*words, text=None):
+    return subprocess.run(["ssh-keygen", "-q", *words], input=text, capture_output=True, text=True,
+                          check=True).stdout
+
+
+def listed(store):
+    return json.loads((store / "models.json").read_text())
+
+
+def edit(store, index, **members):
+    models = listed(store)
+    models[index].update(members)
+    (store / "models.json").write_text(json.dumps(models))
+
+
+def statement(model):
+    return "name {name}\nkind {kind}\nsha256 {sha256}\n".format(**model)
+
+
+def pull(store, name, files):
+    source = store.parent / "sources" / name
+    for file, content in files.items():
+        (source / file).parent.mkdir(parents=True, exist_ok=True)
+        (source / file).write_bytes(content if isinstance(content, bytes) else content.encode())
+    out = shoal(store, "pull", source)
+    assert out.returncode == 0, out.stderr
+
+
+def flip(path, at):
+    content = bytearray(path.read_bytes())
+    content[at] ^= 1
+    path.write_bytes(content)
+
+
+@pytest.fixture(scope="module")
+def made(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("made")
+    for key in "ours", "theirs":
+        keygen("-t", "ed25519", "-N", "", "-f", folder / key)
+    for name, files in zip(NAMES, [tiny_bert(), tiny_bert(), tiny_llama()]):
+        pull(folder / "store", name, files)
+    return folder
+
+
+@pytest.fixture
+def store(made, tmp_path):
+    return pathlib.Path(shutil.copytree(made / "store", tmp_path / "share/shoal/models"))
+
+
+def test_openssh_makes_and_accepts_the_same_signatures(made, store, tmp_path):
+    out = shoal(store, "sign", "first", "--signing-key", made / "ours")
+    assert keygen("-l", "-f", made / "ours.pub").split()[1] in out.stdout, out.stderr
+    first, second, _ = listed(store)
+    assert first["name"] == "first" and "signature" not in second
+    theirs = keygen("-Y", "sign", "-n", "shoal-model", "-f", made / "ours", text=statement(first))
+    begin, *lines, end = theirs.splitlines()
+    assert "".join(lines) == first["signature"]
+    (tmp_path / "sig").write_text("\n".join([begin, *textwrap.wrap(first["signature"]), end, ""]))
+    keygen("-Y", "check-novalidate", "-n", "shoal-model", "-s", tmp_path / "sig",
+           text=statement(first))
+
+
+def test_signing_refuses_bad_keys_and_changed_files(made, store, tmp_path):
+    keygen("-t", "ed25519", "-N", "secret", "-a", "1", "-f", tmp_path / "locked")
+    keygen("-t", "ecdsa", "-N", "", "-f", tmp_path / "ecdsa")
+    flip(store / "second.gguf", -1)
+    before = listed(store)
+    for key, cause in [(tmp_path / "locked", "passphrase"), (tmp_path / "ecdsa", "type ed25519"),
+                       (made / "ours.pub", "no private key"), (made / "ours", "was altered")]:
+        out = shoal(store, "sign", "--signing-key", key)
+        assert out.returncode == 1 and cause in out.stderr, out.stderr
+    assert listed(store) == before
+
+
+def test_a_server_with_keys_names_why_it_refuses_a_model(made, store, tmp_path):
+    model = listed(store)[0]
+    names = ["good", "unsigned", "foreign", "renamed", "changed", "garbled"]
+    for name in names:
+        shutil.copy(store / model["file"], store / f"{name}.gguf")
+    (store / "models.json").write_text(
+        json.dumps([{**model, "name": name, "file": f"{name}.gguf"} for name in names]))
+    assert shoal(store, "sign", "good", "changed", "--signing-key", made / "ours").returncode == 0
+    assert shoal(store, "sign", "foreign", "--signing-key", made / "theirs").returncode == 0
+    edit(store, 3, signature=listed(store)[0]["signature"])
+    edit(store, 5, signature=listed(store)[0]["signature"][:-8])
+    flip(store / "changed.gguf", -1)
+    causes = {"unsigned": "it is not signed", "renamed": "it was altered", "changed": "SHA-256 is",
+              "foreign": keygen("-l", "-f", made / "theirs.pub").split()[1],
+              "garbled": "its signature is damaged"}
+    with Shoald(tmp_path / "data", roles=ALL_ROLES, env={"XDG_DATA_HOME": str(tmp_path / "share")},
+                args=["--models", store, "--model-keys", made / "ours.pub"]) as server:
+        def embed(name):
+            return server.call("POST", "/v1/embeddings", {"model": name, "input": "a"})
+
+        until(lambda: embed("good")[0] == 200, [server])
+        for name, cause in causes.items():
+            status, body = embed(name)
+            assert status == 503 and cause in json.dumps(body), (name, body)
+        assert shoal(store, "sign", "unsigned", "--signing-key", made / "ours").returncode == 0
+        until(lambda: embed("unsigned")[0] == 200, [server])
+
+
+def test_a_signature_travels_to_a_peer_that_takes_nothing_unsigned(made, store, tmp_path):
+    assert shoal(store, "sign", "second", "--signing-key", made / "ours").returncode == 0
+    for i in range(2):
+        edit(store, i, source=f"someone/{NAMES[i]}")
+    wanted, home = tmp_path / "wanted", tmp_path / "home"
+    wanted.mkdir()
+    (wanted / "models.json").write_text(json.dumps(
+        [{key: model[key] for key in ("name", "kind", "dims", "source")}
+         for model in listed(store)[:2]]))
+    env = {"XDG_DATA_HOME": str(home), "HF_HUB_OFFLINE": "1"}
+    with Shoald(tmp_path / "a", roles=ALL_ROLES, args=["--models", store], env=env) as a:
+        a.wait_models()
+        with Shoald(tmp_path / "w", roles="generator", join=a.nng, http="off", env=env,
+                    args=["--models", wanted, "--model-keys", made / "ours.pub"]) as w:
+            until(lambda: w.times_logged("model copied"), [w])
+            assert w.times_logged("it is not signed") and w.times_logged("no worker has given")
+    assert listed(home / "shoal/models") == [listed(store)[1]]
+
+
+@pytest.mark.parametrize("text, cause", [("# none\n", "no key"), ("ssh-rsa AAAA\n", "line 1"),
+                                         ("\nssh-ed25519 AAAA\n", "line 2")])
+def test_a_bad_file_of_keys_stops_the_start(tmp_path, text, cause):
+    (tmp_path / "keys").write_text(text)
+    command = Shoald(tmp_path / "data", args=["--model-keys", tmp_path / "keys"]).command
+    out = subprocess.run(command, capture_output=True, text=True, check=False, timeout=scaled(30))
+    assert out.returncode != 0 and "--model-keys" in out.stderr and cause in out.stderr, out.stderr
+
+
+def test_a_bundle_installs_with_its_signatures(made, store, tmp_path):
+    bundle, there = tmp_path / "models.tar", tmp_path / "there"
+    assert shoal(store, "bundle", bundle, "--signing-key", made / "ours").returncode == 0
+    assert not any("signature" in model for model in listed(store))
+    with tarfile.open(bundle) as archive:
+        inside = json.load(archive.extractfile("models.json"))
+        assert archive.getnames()[1:] == [model["file"] for model in inside]
+    for _ in range(2):
+        out = shoal(there, "install", bundle, "--model-keys", made / "ours.pub")
+        assert out.returncode == 0 and out.stdout.count("signed by") == len(NAMES), out.stderr
+    assert shoal(store, "sign", "--signing-key", made / "ours").returncode == 0
+    assert listed(there) == listed(store)
+    for model in listed(store):
+        assert (there / model["file"]).read_bytes() == (store / model["file"]).read_bytes()
+
+
+def test_a_bad_bundle_changes_nothing(made, store, tmp_path):
+    bundle, there = tmp_path / "models.tar", tmp_path / "there"
+    assert shoal(store, "bundle", bundle, "--signing-key", made / "ours").returncode == 0
+    whole = bundle.read_bytes()
+    for content, words, cause in [
+        (whole, ["--model-keys", made / "theirs.pub"], "not in --model-keys"),
+        (whole[:-4000], [], "ends too early"),
+        (whole[:-4000] + bytes([whole[-4000] ^ 1]) + whole[-3999:], [], "writer: it was altered"),
+        (whole.replace(b'"name":"first"', b'"name":"other"'), [], "other: it was altered"),
+        (whole.replace(b'"name":"first"', b'"name":"../up"'), [], "no file can have"),
+        (b"no bundle", [], "no bundle"),
+    ]:
+        bundle.write_bytes(content)
+        out = shoal(there, "install", bundle, *words)
+        assert out.returncode == 1 and cause in out.stderr, out.stderr
+        assert not list(there.glob("[!.]*"))
+    flip(store / "writer.gguf", -1)
+    out = shoal(store, "bundle", bundle)
+    assert out.returncode == 1 and "writer: it was altered" in out.stderr, out.stderr
+    assert bundle.read_bytes() == b"no bundle"
+
+
+def test_a_bundle_does_not_replace_an_embedder_by_something_else(store, tmp_path):
+    other, bundle = tmp_path / "other/store", tmp_path / "models.tar"
+    pull(other, "first", tiny_llama())
+    assert shoal(other, "bundle", bundle).returncode == 0
+    before = listed(store)
+    out = shoal(store, "install", bundle)
+    assert out.returncode == 1 and "other vectors" in out.stderr, out.stderr
+    assert listed(store) == before
