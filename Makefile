@@ -19,7 +19,7 @@ export SHOAL_MARCH JOBS
 configure = cmake --preset release -DSHOAL_MARCH=$(SHOAL_MARCH) --log-level=WARNING
 build = cmake --build --preset release -j $(JOBS) --target $(1)
 
-.PHONY: all deps test-deps release portable deb demo run test test-sanitized test-clients test-packages test-publishers test-arm test-vnni test-gpu wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
+.PHONY: all deps test-deps release portable deb arm demo run test test-sanitized test-clients test-packages test-publishers test-arm test-vnni test-gpu wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -41,6 +41,9 @@ portable: ## one build for every x86-64 host, as packages carry it: build/portab
 
 deb: portable ## Debian packages with it, in build/packages
 	@packaging/deb.sh build/portable
+
+arm: ## all of Shoal for 64-bit ARM, with its Debian packages and its wheel: build/arm64/{bin,lib,packages}
+	@deps/arm.sh scripts/build_arm.sh
 
 demo: ## a cluster on this machine, a real corpus, three questions with cited answers
 	@scripts/demo.sh
@@ -68,7 +71,7 @@ test-publishers: test-deps release ## each family of models against transformers
 	@$(call build,bench_outputs)
 	@"$$(deps/venv.sh build bench/publishers.txt)/bin/python" bench/publishers.py $(MODELS)
 
-test-arm: ## the kernels for NEON against those in plain C, in an emulator
+test-arm: test-deps release arm ## those packages and the kernels for NEON, in an emulator
 	@scripts/test_arm.sh
 
 test-vnni: test-deps ## the models' kernels for AVX-VNNI and AVX-512, with emulated instructions

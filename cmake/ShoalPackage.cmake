@@ -29,7 +29,7 @@ foreach(SHOAL_MANUAL shoal.1 shoald.8)
     set(_page "${PROJECT_BINARY_DIR}/${SHOAL_MANUAL}.gz")
     add_custom_command(OUTPUT "${_page}"
         COMMAND Python3::Interpreter "${PROJECT_SOURCE_DIR}/packaging/man.py"
-            $<TARGET_FILE:${_program}> ${_section} "${_page}"
+            $<TARGET_FILE:${_program}> ${_section} "${_page}" ${CMAKE_CROSSCOMPILING_EMULATOR}
         DEPENDS ${_program} "${PROJECT_SOURCE_DIR}/packaging/man.py"
         VERBATIM)
     install(FILES "${_page}" DESTINATION "${CMAKE_INSTALL_MANDIR}/man${_section}")

@@ -15,6 +15,7 @@ SHOAL_QUICK=${SHOAL_QUICK:-OFF}
 SHOAL_PYTHON=${SHOAL_PYTHON:-python3}
 SHOAL_CC=${SHOAL_CC:-cc}
 SHOAL_CXX=${SHOAL_CXX:-c++}
+SHOAL_CROSS=${SHOAL_CROSS:-} # the target of a cross build, as arm.sh sets it
 
 . "$DEPS_DIR/plan.sh"
 
@@ -126,6 +127,20 @@ check_cargo() {
     [ "$minor" -ge "$CARGO_MIN_MINOR" ] ||
         die "cargo 1.$minor is too old for the pinned crates: Rust 1.$CARGO_MIN_MINOR is needed"
 }
+
+# In a cross build these names mean the target's tools, so that a script needs no cases for it. The
+# path cannot do that, since cargo also compiles for this machine. cargo puts what it builds for a
+# target into a directory of its own.
+if [ -n "$SHOAL_CROSS" ]; then
+    ld() { "$SHOAL_CROSS-ld" "$@"; }
+    ar() { "$SHOAL_CROSS-ar" "$@"; }
+    objcopy() { "$SHOAL_CROSS-objcopy" "$@"; }
+    cargo() {
+        command cargo "$@" || return
+        [ "$1" != build ] || ln -sf "$CARGO_TARGET_DIR/$CARGO_BUILD_TARGET"/release/*.a \
+            "$CARGO_TARGET_DIR/release"
+    }
+fi
 
 # cmake_build <source> <build> <prefix> <flags of the compiler> <cmake option>...: by make, which
 # shares the job server of steps.mk.

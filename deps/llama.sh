@@ -16,6 +16,7 @@
 levels() {
     case $SHOAL_MARCH in
     x86-64-v2) echo "v2;v3;v3_vnni;v4" ;;
+    armv8-a) echo "v8;dotprod;i8mm" ;;
     esac
 }
 
@@ -57,7 +58,7 @@ compile() {
     local work=$1
     unpack "$work/source"
     with_lock ggml_rpc keep_rpc "$work/source"
-    cmake_build "$DEPS_DIR/llama" "$work/build" "$FINAL.partial" "$(arch)" \
+    cmake_build "$PROJECT" "$work/build" "$FINAL.partial" "$(arch)" \
         "-DLLAMA_SOURCE=$work/source" "-DCPU_LEVELS=$(levels)"
 }
 
@@ -69,8 +70,14 @@ build_llama() {
     publish "$FINAL.partial" "$FINAL"
 }
 
-choose_entry llama 3 "$(cat "$DEPS_DIR"/{llama.txt,llama/CMakeLists.txt,llama/cpu.c})" "$(arch)" \
-    "$(levels)" "$(march_expanded)" "$(compiler_version)"
+PROJECT=$DEPS_DIR/llama
+FILES=("$DEPS_DIR"/{llama.txt,llama/CMakeLists.txt,llama/cpu.c})
+if [ "$SHOAL_MARCH" = armv8-a ]; then
+    PROJECT+=/arm
+    FILES+=("$PROJECT"/{CMakeLists.txt,cpu.c})
+fi
+choose_entry llama 3 "$(cat "${FILES[@]}")" "$(arch)" "$(levels)" "$(march_expanded)" \
+    "$(compiler_version)"
 if [ "$QUICK" = ON ]; then
     KEY=$(key_of "$KEY" "$(cat "$DEPS_DIR/llama/quick.cmake")")
     FINAL="$SHOAL_CACHE/llama-$KEY"

@@ -7,12 +7,21 @@
 #
 #   deb.sh BUILD [PACKAGE]...    all three unless some are named
 #
+# Below deps/arm.sh they are for ARM, and lie in BUILD/packages.
+#
 # Their maintainer is whoever builds them: DEBFULLNAME and DEBEMAIL, or as git knows them.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 umask 022
 BUILD=${1:?a directory that was built by the preset portable}
 OUT=build/packages
+STRIP=strip
+if [ -n "${SHOAL_CROSS:-}" ]; then
+    OUT=$BUILD/packages
+    STRIP=$SHOAL_CROSS-strip
+    # dpkg-shlibdeps finds the libraries in the sysroot, and their packages in its database.
+    export DEB_HOST_ARCH=arm64 DPKG_ADMINDIR=$SHOAL_SYSROOT/var/lib/dpkg
+fi
 FILES=packaging/debian
 STAGE=$(mktemp -d)
 trap 'rm -rf "$STAGE"' EXIT
@@ -45,7 +54,7 @@ put_documentation() {
 
 stage_shoal() {
     cmake --install "$BUILD" --prefix "$ROOT/usr" --component Unspecified >/dev/null
-    strip --strip-unneeded "$ROOT/usr/libexec/shoal/libpdfium.so"
+    "$STRIP" --strip-unneeded "$ROOT/usr/libexec/shoal/libpdfium.so"
     put packaging/systemd/shoald.service /usr/lib/systemd/system
     put "$FILES/shoald.conf" /etc/shoal
     # Debian's zsh looks there.

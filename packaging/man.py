@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes the manual page of a program from what it prints with --help.
 
-    man.py PROGRAM SECTION PAGE.gz
+    man.py PROGRAM SECTION PAGE.gz [EMULATOR...]
 
 The help has paragraphs, and parts that begin with a heading ("Options:"). In a part stand commands
 with what they do behind them, or options with their text below."""
@@ -53,9 +53,10 @@ def body(lines: list[str]) -> list[str]:
             if line != ".PP" or not behind.startswith((".SH", ".TP"))]
 
 
-def manual(program: Path, section: int) -> str:
+def manual(program: Path, section: int, emulator: list[str]) -> str:
     name = program.name
-    told = [subprocess.run([program, option], capture_output=True, text=True, check=True).stdout
+    told = [subprocess.run([*emulator, program, option], capture_output=True, text=True,
+                           check=True).stdout
             for option in ("--help", "--version")]
     usage, _, *lines = told[0].splitlines()
     synopsis = usage.removeprefix(f"Usage: {name} ")
@@ -70,8 +71,8 @@ def manual(program: Path, section: int) -> str:
 
 
 def main() -> None:
-    program, section, to = sys.argv[1:]
-    text = manual(Path(program), int(section)).encode()
+    program, section, to, *emulator = sys.argv[1:]
+    text = manual(Path(program), int(section), emulator).encode()
     Path(to).write_bytes(gzip.compress(text, compresslevel=9, mtime=0))
 
 

@@ -22,6 +22,15 @@ from auditwheel.libc import Libc
 from auditwheel.wheeltools import InWheel
 
 ROOT = Path(__file__).resolve().parents[1]
+#: In a cross build (deps/arm.sh): the target, the root of its libraries, and their folder.
+CROSS = os.environ.get("SHOAL_CROSS", "")
+SYSROOT = os.environ.get("SHOAL_SYSROOT", "")
+CROSS_LIBRARIES = f"{SYSROOT}/usr/lib/{CROSS}"
+DPKG_QUERY = ["dpkg-query", f"--admindir={SYSROOT}/var/lib/dpkg"]
+LDD = ["ldd"] if not CROSS else [
+    "qemu-aarch64", f"{CROSS_LIBRARIES}/ld-linux-aarch64.so.1", "--library-path", CROSS_LIBRARIES,
+    "--list",
+]
 #: What is left to the system: glibc, and the C++ runtime, of which a process can have only one.
 #: auditwheel would also leave libexpat and libz, which slim images need not have.
 OF_SYSTEM = re.compile(
@@ -61,7 +70,7 @@ def libraries_of(tree: Path) -> set[Path]:
         with file.open("rb") as opened:
             if opened.read(4) != b"\x7fELF":
                 continue
-        for name, place in re.findall(r"^\s*(\S+) => (\S+)", output_of("ldd", file), re.MULTILINE):
+        for name, place in re.findall(r"^\s*(\S+) => (\S+)", output_of(*LDD, file), re.MULTILINE):
             if place == "not":
                 sys.exit(f"{file.name} needs {name}, which is not found")
             if not OF_SYSTEM.match(name) and not Path(place).resolve().is_relative_to(tree):
@@ -72,7 +81,7 @@ def libraries_of(tree: Path) -> set[Path]:
 def package_of(library: Path) -> str:
     """dpkg knows some files below /usr/lib as being below /lib."""
     for name in str(library), str(library).removeprefix("/usr"):
-        owner = subprocess.run(["dpkg-query", "-S", name], check=False, capture_output=True)
+        owner = subprocess.run([*DPKG_QUERY, "-S", name], check=False, capture_output=True)
         if owner.returncode == 0:
             return owner.stdout.decode().partition(":")[0]
     sys.exit(f"{library} is of no Debian package, so its licence is not known")
@@ -85,10 +94,10 @@ def add_debian(libraries: set[Path], to: Path) -> list[str]:
         package = package_of(library)
         (to / "debian" / package).mkdir(parents=True, exist_ok=True)
         shutil.copyfile(
-            f"/usr/share/doc/{package}/copyright", to / "debian" / package / "copyright"
+            f"{SYSROOT}/usr/share/doc/{package}/copyright", to / "debian" / package / "copyright"
         )
         source = output_of(
-            "dpkg-query", "-W", "-f", "${source:Package} ${source:Version}\n", package
+            *DPKG_QUERY, "-W", "-f", "${source:Package} ${source:Version}\n", package
         )
         lines.append(f"debian/{package}/: {library.name}, of {source.splitlines()[0]}")
     return lines
@@ -97,7 +106,8 @@ def add_debian(libraries: set[Path], to: Path) -> list[str]:
 def crates_of(face: str) -> list[dict[str, str]]:
     manifest = ROOT / "deps" / face / "Cargo.toml"
     host = re.findall(r"^host: (\S+)", output_of("cargo", "-vV"), re.MULTILINE)[0]
-    options = ["--locked", "--format-version", "1", "--filter-platform", host]
+    target = os.environ.get("CARGO_BUILD_TARGET", host)
+    options = ["--locked", "--format-version", "1", "--filter-platform", target]
     told = json.loads(output_of("cargo", "metadata", *options, "--manifest-path", manifest))
     return [crate for crate in told["packages"] if crate["source"] is not None]
 
@@ -141,14 +151,15 @@ def add_licences(wheel: Path, out: Path) -> None:
 
 def relink_expat(to: Path) -> None:
     """Makes a libexpat that needs no newer glibc than the other libraries do."""
+    cc = [f"{CROSS}-gcc", f"--sysroot={SYSROOT}"] if CROSS else ["cc"]
     archive, shared = (
-        Path(output_of("cc", f"-print-file-name=libexpat.{kind}").strip()).resolve()
+        Path(output_of(*cc, f"-print-file-name=libexpat.{kind}").strip()).resolve()
         for kind in ("a", "so")
     )
     made = to / shared.name
     options = ["-shared", "-fPIC", "-O2", "-fvisibility=hidden", "-Wl,-soname,libexpat.so.1"]
     whole = ["-Wl,--whole-archive", str(archive), "-Wl,--no-whole-archive"]
-    output_of("cc", *options, "-o", made, ROOT / "python/arc4random.c", *whole)
+    output_of(*cc, *options, "-o", made, ROOT / "python/arc4random.c", *whole)
     (to / "libexpat.so.1").symlink_to(made)
 
 
@@ -160,7 +171,8 @@ def add_libraries(wheel: Path, folder: str, scratch: Path) -> int:
     policy._POLICY_JSON_MAP[Libc.GLIBC] = scratch / "policy.json"
     (scratch / "policy.json").write_text(json.dumps(policies))
     relink_expat(scratch)
-    os.environ["AUDITWHEEL_LD_LIBRARY_PATH"] = str(scratch)
+    places = f"{scratch}:{CROSS_LIBRARIES}" if CROSS else str(scratch)
+    os.environ["AUDITWHEEL_LD_LIBRARY_PATH"] = places
     sys.argv = ["auditwheel", "repair", "-w", folder, str(wheel)]
     return auditwheel.main() or 0
 
