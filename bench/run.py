@@ -16,6 +16,7 @@
     cold        from exec to the first answer, a million rows on disk
     cluster     three processes: what copies cost, and what a dead, stopped or slow one does
     move        a shard of 1 GB goes to another node, beside searches
+    zones       bytes of marked text outside their trust zone, while its workers die
     scale       searches a second of one to eight nodes, by a model and measured up to three
     limits      a check of a rate limit beside Go's x/time/rate and scripts in Redis
     shops       10,000 tenants with limits, while 20 of them ask for all they can
@@ -67,6 +68,7 @@ PARTS = {
     "cold": ("part_cold", "run"),
     "cluster": ("part_cluster", "run"),
     "move": ("part_move", "run"),
+    "zones": ("part_zones", "run"),
     "scale": ("part_scale", "run"),
     "limits": ("part_limits", "run"),
     "shops": ("part_shops", "run"),

@@ -213,6 +213,7 @@ static enum shoal_err open_gateway(struct engine *e, const struct engine_config 
         .directory = e->directory,
         .node = e->node,
         .peers = config->peers,
+        .zone = config->transport == NULL ? NULL : config->transport->zone,
         .limiter = config->limiter,
         .helpers = e->helpers,
         .model_router = config->model_router,

@@ -71,8 +71,10 @@ static void put_node(struct cli_table *t, struct json_value v)
     const struct slice state = cli_text(v, "state", "?");
     table_put(t, SLICE_LIT("node"));
     table_put(t, cli_text(v, "name", "?"));
-    table_printf(t, "%.*s, %.0f shard%s", (int)state.len, state.data, cli_number(v, "shards"),
-                 terminal_plural(cli_number(v, "shards")));
+    const struct slice zone = cli_text(v, "zone", "");
+    table_printf(t, "%.*s, %.0f shard%s%s%.*s", (int)state.len, state.data, cli_number(v, "shards"),
+                 terminal_plural(cli_number(v, "shards")), zone.len > 0 ? ", zone " : "",
+                 (int)zone.len, zone.data);
     table_put_bytes(t, cli_number(v, "bytes"));
 }
 

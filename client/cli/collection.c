@@ -1,6 +1,7 @@
 /* shoal collection ... */
 #include "client/cli/cli.h"
 #include "client/cli/terminal.h"
+#include "client/cli/zones.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,6 +27,7 @@ static const char *print_create(struct cli *cli, uint64_t dim, struct buf *out)
     if (config_bool(cli->options, "local-only")) {
         json_member_bool(&w, "local_only", true);
     }
+    cli_zones_put(cli, &w);
     if (config_string(cli->options, "embedder") != NULL) {
         json_member_str(&w, "embedder", config_string(cli->options, "embedder"));
     }

@@ -115,6 +115,9 @@ static const struct config_option table[] = {
       .help = "collection create: the model that embeds its documents, if not the default." },
     { OPTION("local-only", CONFIG_BOOL, NULL, "false"),
       .help = "collection create: none of its texts ever goes to a provider of models." },
+    { OPTION("zones", CONFIG_STRING, "NAMES", NULL),
+      .help = "collection create, tenant create, tenant update: the trust zones, with commas "
+              "between them, that its data must stay in." },
     { OPTION("limits", CONFIG_STRING, "RULES", NULL),
       .help = "tenant, key create: how much it may use, as `shoald --limits` takes it: "
               "search=requests:100/s." },
@@ -425,6 +428,13 @@ static void hint_at_folder(const char *name)
     }
 }
 
+/* Elsewhere the option would be passed over, and data go where its owner believes it cannot. */
+static bool takes_zones(const struct cli_command *command, const char *what)
+{
+    return command == &cli_tenant_command ||
+           (command == &cli_collection_command && strcmp(what, "create") == 0);
+}
+
 static int run_command(const struct config *options)
 {
     const char *const *words = NULL;
@@ -458,6 +468,9 @@ static int run_command(const struct config *options)
     if ((command == &cli_ingest_command || command == &cli_import_command) &&
         (config_bool(options, "local-only") || config_is_set(options, "embedder"))) {
         return cli_fail("give --local-only and --embedder to `shoal collection create` first");
+    }
+    if (config_is_set(options, "zones") && !takes_zones(command, n > 1 ? words[1] : "")) {
+        return cli_fail("--zones is for `shoal collection create` and `shoal tenant`");
     }
     const bool may_be_folder = command->takes_folder && n > 1;
     if (may_be_folder && folder_is_path(words[1])) {

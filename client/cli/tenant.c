@@ -1,6 +1,7 @@
 /* shoal tenant ... and shoal key ... */
 #include "client/cli/cli.h"
 #include "client/cli/table.h"
+#include "client/cli/zones.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -64,6 +65,7 @@ static int send_tenant(struct cli *cli, const char *method, const char *done)
     json_begin_body(&w, &body, BODY_MAX);
     put_option(&w, cli, "limits");
     put_option(&w, cli, "parent");
+    cli_zones_put(cli, &w);
     if (config_is_set(cli->options, "weight")) {
         json_member_u64(&w, "weight", config_u64(cli->options, "weight"));
     }
@@ -90,11 +92,10 @@ static int delete_tenant(struct cli *cli)
     return code;
 }
 
-static const struct table_column tenant_columns[] = { { "tenant", TABLE_WHOLE },
-                                                      { "parent", TABLE_WHOLE },
-                                                      { "keys", TABLE_WHOLE },
-                                                      { "weight", TABLE_WHOLE },
-                                                      { "limits", TABLE_CUT_END } };
+static const struct table_column tenant_columns[] = {
+    { "tenant", TABLE_WHOLE }, { "parent", TABLE_WHOLE },   { "keys", TABLE_WHOLE },
+    { "weight", TABLE_WHOLE }, { "limits", TABLE_CUT_END }, { "zones", TABLE_WHOLE }
+};
 static const struct table_column key_columns[] = {
     { "key", TABLE_WHOLE },     { "access", TABLE_WHOLE },        { "points", TABLE_WHOLE },
     { "expires", TABLE_WHOLE }, { "collections", TABLE_CUT_END }, { "limits", TABLE_CUT_END }
@@ -119,6 +120,11 @@ static void put_tenant(struct cli_table *t, struct json_value tenant)
     table_printf(t, "%zu", json_get(tenant, "keys", &keys) ? json_len(keys) : 0);
     table_printf(t, "%llu", (unsigned long long)weight);
     put_limits(t, tenant);
+    struct buf zones;
+    buf_init(&zones, BODY_MAX);
+    cli_zones_print(tenant, &zones);
+    table_put(t, buf_slice(&zones));
+    buf_release(&zones);
 }
 
 static void put_patterns(struct cli_table *t, struct json_value key)
@@ -216,9 +222,11 @@ static int run_tenant(struct cli *cli)
     if (strcmp(what, "update") == 0 && cli->words_len == 2) {
         if (config_string(cli->options, "limits") == NULL &&
             config_string(cli->options, "parent") == NULL &&
+            config_string(cli->options, "zones") == NULL &&
             !config_is_set(cli->options, "weight")) {
-            return cli_usage("tenant update NAME --limits RULES --parent TENANT --weight N: give "
-                             "at least one; an empty text takes limits or the parent away");
+            return cli_usage(
+                "tenant update NAME --limits RULES --parent TENANT --weight N --zones NAMES: give "
+                "at least one; an empty text takes limits, the parent or zones away");
         }
         return send_tenant(cli, "PATCH", "updated");
     }
@@ -233,7 +241,7 @@ static int run_tenant(struct cli *cli)
 
 static const struct command_usage tenant_usages[] = {
     { "tenant create NAME", "begins a tenant: who has keys, limits and points of its own" },
-    { "tenant update NAME", "changes its --limits, --parent or --weight" },
+    { "tenant update NAME", "changes its --limits, --parent, --weight or --zones" },
     { "tenant list", "names all tenants" },
     { "tenant delete NAME", "ends its keys; its points stay" },
 };

@@ -25,6 +25,24 @@ void auth__add_limits(struct caller *c, struct arena *arena, enum limit_kind kin
         (struct limit_level){ .kind = kind, .name = auth__copy(arena, name, ok), .rules = copy };
 }
 
+static const struct zone_set *zones_of(const struct catalog_tenant *t,
+                                       const struct catalog_tenant *parent, struct arena *arena,
+                                       bool *ok)
+{
+    const struct zone_set own = zone_set_parse(slice_from_str(t == NULL ? "" : t->zones));
+    const struct zone_set above = zone_set_parse(
+        slice_from_str(parent == NULL ? "" : parent->zones));
+    if (!own.is_limited && !above.is_limited) {
+        return NULL;
+    }
+    struct zone_set *both = arena_alloc(arena, sizeof(*both));
+    *ok = *ok && both != NULL;
+    if (both != NULL) {
+        *both = zone_set_intersect(&own, &above);
+    }
+    return both;
+}
+
 void auth__set_tenant(struct caller *c, const struct auth_request *request, struct slice name,
                       bool *ok)
 {
@@ -40,5 +58,6 @@ void auth__set_tenant(struct caller *c, const struct auth_request *request, stru
     }
     auth__add_limits(c, arena, LIMIT_TENANT, name, t == NULL ? NULL : t->rules, ok);
     c->tenant = c->who.levels[c->who.len - 1].name;
+    c->zones = zones_of(t, parent, arena, ok);
     c->flow = flow_make(hash64(name.data, name.len), t == NULL ? 1 : t->weight);
 }

@@ -78,6 +78,14 @@ enum shoal_err caller_collection(const struct caller *c, struct gateway *g, stru
     }
     const struct caller_grant *grant = c->kind == CALLER_TENANT ? find_grant(c, name) : NULL;
     rc = gateway_collection(g, name, &whole, why);
+    if (rc == SHOAL_OK && !zone_set_is_within(&whole->zones, c->zones)) {
+        rc = err_set(why, SHOAL_EDENIED,
+                     "the tenant's data must stay in the zones [%s], and the collection `%s` is "
+                     "not kept within them",
+                     c->zones->list, whole->name);
+        collection_unref(whole);
+        return rc;
+    }
     if (rc != SHOAL_OK || grant == NULL || grant->own.len == 0) {
         *out = whole;
         return rc;

@@ -70,6 +70,7 @@ struct caller {
     /* Whom its requests take turns with (base/flows.h): those of its tenant; 0: all who are none.
      */
     uint64_t flow;
+    const struct zone_set *zones; /* its tenant's and the parent's together; NULL: anywhere */
 };
 
 /* Whether caller_identify needs the catalog's map; else it may be NULL. */

@@ -34,6 +34,7 @@ struct backups;
 /* All outlive it. */
 struct backups_config {
     const char *url;   /* of the store; copied */
+    const char *zone;  /* of the store; NULL: none */
     uint64_t every_ms; /* of all collections; 0: only when asked */
     uint32_t keep;     /* of those made on schedule; 0: all */
     struct snapshots *snapshots;

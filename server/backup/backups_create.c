@@ -94,6 +94,22 @@ static enum shoal_err send_collection(struct backups *b, const struct backup *ba
     return rc;
 }
 
+/* SHOAL_EDENIED: the collection may not go to the store. */
+static enum shoal_err check_zones(struct backups *b, struct slice name, struct errbuf *why)
+{
+    struct catalog_map *m = directory_map(b->config.directory);
+    const struct catalog_collection *c = catalog_map_find(m, name);
+    const enum shoal_err rc =
+        c == NULL || zone_set_allows(&c->zones, b->config.zone == NULL ? "" : b->config.zone)
+            ? SHOAL_OK
+            : err_set(why, SHOAL_EDENIED,
+                      "collection %s must stay in the zones [%s], and the store of backups is "
+                      "outside them; if it is inside, say so by --backup-zone",
+                      c->name, c->zones.list);
+    catalog_map_unref(m);
+    return rc;
+}
+
 static bool is_dropped(struct backups *b, struct slice name)
 {
     struct catalog_map *m = directory_map(b->config.directory);
@@ -111,6 +127,9 @@ static enum shoal_err back_up_collection(struct backups *b, const struct backup 
     const struct slice name = slice_from_str(c->name);
     struct snapshot_file file;
     char path[DISK_PATH_MAX];
+    if (check_zones(b, name, why) != SHOAL_OK) {
+        return SHOAL_EDENIED;
+    }
     enum shoal_err rc = snapshots_take(b->config.snapshots, name, deadline_ns, path, &file, why);
     if (rc == SHOAL_ENOTFOUND && !is_dropped(b, name)) { /* It was made anew just now. */
         rc = snapshots_take(b->config.snapshots, name, deadline_ns, path, &file, why);

@@ -124,9 +124,12 @@ static enum shoal_err make_tenant(const struct catalog_restore *r, const struct 
     struct access_key keys[ACCESS_KEYS_MAX];
     struct buf command;
     uint64_t value = 0;
-    struct catalog_tenant made = {
-        .name = t->name, .parent = t->parent, .limits = t->limits, .weight = t->weight, .keys = keys
-    };
+    struct catalog_tenant made = { .name = t->name,
+                                   .parent = t->parent,
+                                   .limits = t->limits,
+                                   .zones = t->zones,
+                                   .weight = t->weight,
+                                   .keys = keys };
     for (size_t i = 0; i < t->keys_len; i++) {
         const struct access_key *key = last_known(r, t, i);
         if (key != NULL) {

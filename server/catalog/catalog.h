@@ -60,7 +60,8 @@ struct catalog_shard {
     bool restored;      /* made from a snapshot: when its files are missing it is not begun anew */
     uint32_t slots_end; /* as in struct collection_shard */
     uint32_t parts;     /* it is to be split into so many (catalog_split.h); 0: it is not */
-    uint64_t fills;     /* it is a part of this shard, and has not all of it yet; 0: it serves */
+    const struct zone_set *zones; /* its collection's; NULL: anywhere */
+    uint64_t fills; /* it is a part of this shard, and has not all of it yet; 0: it serves */
 };
 
 /* Maps share their collections: none is changed once it is in a map that others can see. */
@@ -75,8 +76,9 @@ struct catalog_collection {
     struct shard_options options;
     size_t shards_len; /* 1..COLLECTION_SHARDS_MAX of query/collection.h */
     struct catalog_shard *shards;
-    bool keyed;     /* those who write say by keys where points lie (query/collection.h) */
-    char *settings; /* as settings.h prints them */
+    bool keyed;            /* those who write say by keys where points lie (query/collection.h) */
+    char *settings;        /* as settings.h prints them */
+    struct zone_set zones; /* as the settings say */
 };
 
 /* A collection that is being restored stands in the map under a name that no user can give, so that
@@ -99,12 +101,13 @@ struct catalog_node {
     bool is_full;   /* it has no room for another shard */
     bool is_away;   /* set while a command is applied whose sender does not reach it */
     bool can_seat;  /* it can have a copy of the catalog; earlier versions cannot */
+    char zone[ZONE_NAME_MAX + 1]; /* its trust zone; empty: none */
 };
 
 /* Returns what is dialled to reach this node and no other process. */
 static inline struct address catalog_node_address(const struct catalog_node *n)
 {
-    return address_make(n->url, n->identity);
+    return address_in_zone(address_make(n->url, n->identity).text, n->zone);
 }
 
 /* Who has a copy of the catalog. */

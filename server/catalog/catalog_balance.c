@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/catalog_zones.h"
 
 /* What the fullest node may have more than the emptiest one, as a share of the average. */
 #define TOLERANCE 0.1
@@ -29,6 +30,7 @@ struct balance {
     const struct catalog_map *map;
     struct load *loads;
     size_t loads_len;
+    bool has_zones;
     double nodes[CATALOG_NODES_MAX][MEASURES];
 };
 
@@ -95,6 +97,7 @@ static void choose(const struct balance *b, size_t from, size_t to, struct balan
             moved += load->weights[k] * load->weights[k];
         }
         if (!load->is_fixed && moved < evened * (1 - TOLERANCE) && evened - moved > best->gain &&
+            catalog_zones_admit(load->shard, &b->map->nodes[to]) &&
             catalog_shard_on(load->shard, b->map->nodes[from].id) != NULL &&
             catalog_shard_on(load->shard, b->map->nodes[to].id) == NULL) {
             *best = (struct balance_move){
@@ -104,8 +107,9 @@ static void choose(const struct balance *b, size_t from, size_t to, struct balan
     }
 }
 
-/* From the fullest node to the emptiest one by this measure, unless they are alike. */
-static void even_out(const struct balance *b, size_t k, struct balance_move *best)
+/* From the fullest node to the emptiest one by this measure, unless they are alike. Only the nodes
+ * of the zone count, unless it is NULL. */
+static void even_out(const struct balance *b, const char *zone, size_t k, struct balance_move *best)
 {
     const struct catalog_map *m = b->map;
     size_t from = SIZE_MAX;
@@ -115,6 +119,9 @@ static void even_out(const struct balance *b, size_t k, struct balance_move *bes
         const struct catalog_node *n = &m->nodes[i];
         if (n->leaves || n->drains || n->is_lost) {
             continue; /* what is there is moved anyway */
+        }
+        if (zone != NULL && strcmp(n->zone, zone) != 0) {
+            continue;
         }
         nodes++;
         from = from == SIZE_MAX || b->nodes[i][k] > b->nodes[from][k] ? i : from;
@@ -130,7 +137,13 @@ static bool find_step(struct balance *b, struct catalog_step *out)
 {
     struct balance_move best = { .load = NULL };
     for (size_t k = 0; k < MEASURES; k++) {
-        even_out(b, k, &best);
+        even_out(b, NULL, k, &best);
+    }
+    /* Zones may keep every shard of the fullest node from the emptiest one. */
+    for (size_t i = 0; best.load == NULL && b->has_zones && i < b->map->nodes_len; i++) {
+        for (size_t k = 0; k < MEASURES; k++) {
+            even_out(b, b->map->nodes[i].zone, k, &best);
+        }
     }
     if (best.load == NULL) {
         return false;
@@ -149,7 +162,7 @@ static bool find_step(struct balance *b, struct catalog_step *out)
 enum shoal_err catalog_balance(const struct catalog_map *m, catalog_size_fn *size, void *arg,
                                struct catalog_step *steps, size_t max, size_t *len)
 {
-    struct balance b = { .map = m };
+    struct balance b = { .map = m, .has_zones = catalog_zones_in_use(m) };
     *len = 0;
     b.loads = mem_calloc(catalog_count_shards(m) + 1, sizeof(*b.loads));
     if (b.loads == NULL) {

@@ -21,6 +21,7 @@
 #include "server/catalog/catalog_schema.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_tenants.h"
+#include "server/catalog/catalog_zones.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/replica_placement.h"
 #include "server/catalog/settings_member.h"
@@ -298,6 +299,24 @@ static enum shoal_err read_shares(struct json_value v, bool keyed, struct catalo
                : err_set(why, SHOAL_EINVAL, "the shards are not those of one collection");
 }
 
+/* Of a snapshot a shard is made at one node. The shards get their zones with their collection. */
+static enum shoal_err deal(struct catalog_map *m, const struct catalog_create *c,
+                           const char *settings, struct catalog_shard *shards, struct errbuf *why)
+{
+    struct zone_set zones;
+    if (settings == NULL || settings_member_zones(settings, &zones) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    const size_t replicas_len = c->restored || c->replicas_len == 0 ? 1 : c->replicas_len;
+    if (!catalog_replicas_deal(m, &zones, NULL, 0, replicas_len, shards, c->shards_len)) {
+        return catalog_zones_refuse(&zones, why);
+    }
+    for (size_t i = 0; i < c->shards_len; i++) {
+        shards[i].zones = NULL;
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err apply_create(struct catalog_map *m, struct json_value v, bool restored,
                                    uint64_t *value, struct errbuf *why)
 {
@@ -319,9 +338,10 @@ static enum shoal_err apply_create(struct catalog_map *m, struct json_value v, b
     if (rc != SHOAL_OK) {
         goto done;
     }
-    /* Of a snapshot a shard is made at one node. */
-    catalog_replicas_deal(m, NULL, 0, restored || c.replicas_len == 0 ? 1 : c.replicas_len, shards,
-                          c.shards_len);
+    rc = deal(m, &c, buf_cstr(&text), shards, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
     *value = shards[0].id;
     c.settings = buf_slice(&text);
     for (size_t i = 0; i < c.shards_len; i++) {
@@ -357,6 +377,23 @@ static enum shoal_err check_update(const struct catalog_map *m, const struct cat
                          "are made");
 }
 
+/* A split copies points to its parts wherever they lie, so zones are not narrowed during one. */
+static enum shoal_err check_zones(const struct catalog_map *m, struct slice name,
+                                  const char *settings, struct errbuf *why)
+{
+    const struct catalog_collection *c = catalog_map_find(m, name);
+    struct zone_set zones;
+    if (settings == NULL || settings_member_zones(settings, &zones) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    if (zone_set_is_within(&c->zones, &zones)) {
+        return SHOAL_OK;
+    }
+    return catalog_serving_len(c) < c->shards_len
+               ? err_refuse(why, "a shard is being split; narrow the zones when that has ended")
+               : catalog_zones_check_nodes(m, &zones, why);
+}
+
 static enum shoal_err apply_update(struct catalog_map *m, struct json_value v, uint64_t *value,
                                    struct errbuf *why)
 {
@@ -373,6 +410,7 @@ static enum shoal_err apply_update(struct catalog_map *m, struct json_value v, u
         goto done;
     }
     rc = check_update(m, &u, why);
+    rc = rc == SHOAL_OK ? check_zones(m, u.name, buf_cstr(&text), why) : rc;
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -429,6 +467,10 @@ static enum shoal_err apply_install(struct catalog_map *m, struct json_value v, 
         return err_set(why, SHOAL_ECONFLICT,
                        "Collection `%.*s` was made anew or deleted meanwhile; nothing is restored",
                        (int)name.len, name.data);
+    }
+    if (old != NULL && !zone_set_is_within(&from->zones, &old->zones)) {
+        return err_set(why, SHOAL_ECONFLICT,
+                       "the zones of `%s` were narrowed meanwhile; nothing is restored", old->name);
     }
     *value = from->shards[0].id;
     return catalog_map_install(m, catalog_map_place(m, pending), name, m->epoch + 1);

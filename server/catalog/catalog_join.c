@@ -5,6 +5,7 @@
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_recovery.h"
+#include "server/catalog/catalog_zones.h"
 
 /* `wish` names a member that is set as well, or is NULL. */
 static enum shoal_err print_join(struct buf *out, const char *name, const char *identity,
@@ -41,12 +42,22 @@ enum shoal_err catalog_command_stay(struct buf *out, const char *name, const cha
     return print_join(out, name, identity, url, "stays");
 }
 
+enum shoal_err catalog_join_add_zone(struct buf *command, const char *zone)
+{
+    if (zone == NULL || zone[0] == '\0' || command->failed != SHOAL_OK) {
+        return command->failed;
+    }
+    command->len--; /* The member takes the place of the closing brace. A name needs no escapes. */
+    return buf_printf(command, ",\"zone\":\"%s\"}", zone);
+}
+
 /* --- applying --------------------------------------------------------------------------------- */
 
 struct join {
     struct slice name;
     struct slice identity;
     struct slice url;
+    char zone[ZONE_NAME_MAX + 1];
     bool can_seat; /* An earlier version does not say so. */
     bool renames;
     bool stays;
@@ -80,6 +91,10 @@ static enum shoal_err rename_node(struct catalog_map *m, size_t at, struct slice
 static enum shoal_err come_back(struct catalog_map *m, size_t at, const struct join *j,
                                 struct errbuf *why)
 {
+    if (catalog_zones_check_change(m, &m->nodes[at], j->zone, why) != SHOAL_OK) {
+        return SHOAL_EVALIDATION;
+    }
+    memcpy(m->nodes[at].zone, j->zone, sizeof(j->zone));
     m->nodes[at].can_seat = j->can_seat;
     m->nodes[at].is_lost = false;
     m->nodes[at].leaves = m->nodes[at].leaves && !j->stays;
@@ -105,6 +120,7 @@ static enum shoal_err admit(struct catalog_map *m, const struct join *j, uint64_
     const enum shoal_err rc = catalog_map_add_node(m, m->next_node, j->name, j->identity, j->url);
     if (rc == SHOAL_OK) {
         m->nodes[m->nodes_len - 1].can_seat = j->can_seat;
+        memcpy(m->nodes[m->nodes_len - 1].zone, j->zone, sizeof(j->zone));
         *value = m->next_node++;
     }
     return rc;
@@ -120,6 +136,10 @@ enum shoal_err catalog_join_apply(struct catalog_map *m, struct json_value comma
         j.name.len > CATALOG_NAME_MAX || !json_get_string(command, "identity", &j.identity) ||
         j.identity.len == 0 || !json_get_string(command, "url", &j.url)) {
         return err_set(why, SHOAL_EPROTO, "the join command lacks its name, identity or address");
+    }
+    struct slice zone;
+    if (json_get_string(command, "zone", &zone) && zone_is_name(zone)) {
+        (void)slice_put(j.zone, sizeof(j.zone), 0, zone);
     }
     const enum shoal_err rc = admit(m, &j, value, why);
     return rc == SHOAL_OK && catalog_is_expelled(m, catalog_map_node(m, *value)->identity)

@@ -11,4 +11,8 @@ enum shoal_err catalog_join_apply(struct catalog_map *m, struct json_value comma
 /* Returns SHOAL_ECONFLICT, with advice for a node whose name another one has. */
 enum shoal_err catalog_join_refuse_name(struct slice name, struct errbuf *why);
 
+/* Adds the node's trust zone to a printed command that joins. NULL or an empty name is none. Such a
+ * command is refused with SHOAL_EVALIDATION as catalog_zones_check_change says. */
+enum shoal_err catalog_join_add_zone(struct buf *command, const char *zone);
+
 #endif

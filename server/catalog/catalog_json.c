@@ -6,6 +6,7 @@
 #include "server/catalog/catalog_map.h"
 
 #include "base/json/json.h"
+#include "base/json/json_members.h"
 #include "base/mem.h"
 #include "query/collection.h"
 #include "server/catalog/catalog_aliases.h"
@@ -21,6 +22,7 @@
 #include "server/catalog/catalog_schema.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_tenants.h"
+#include "server/catalog/catalog_zones.h"
 #include "server/catalog/settings_member.h"
 
 #include <assert.h>
@@ -167,6 +169,9 @@ static void print_head(struct json_writer *w, const struct catalog_map *m, uint6
         if (m->nodes[i].can_seat) {
             json_member_bool(w, "can_seat", true);
         }
+        if (m->nodes[i].zone[0] != '\0') {
+            json_member_str(w, "zone", m->nodes[i].zone);
+        }
         json_end_object(w);
     }
     json_end_array(w);
@@ -203,11 +208,14 @@ static enum shoal_err print_map(const struct catalog_map *m, bool earlier, bool 
     struct json_writer w;
     json_writer_init(&w, out);
     json_begin_object(&w);
+    const bool has_zones = catalog_zones_in_use(m);
+    earlier = earlier && !has_zones;
     print_head(&w, m,
-               for_copy && m->records_len > 0 ? RECORDS_REST_VERSION
-               : is_split(m)                  ? SPLIT_MAP_VERSION
-               : earlier                      ? EARLIER_MAP_VERSION
-                                              : MAP_VERSION);
+               has_zones                        ? RECORDS_REST_VERSION
+               : for_copy && m->records_len > 0 ? RECORDS_REST_VERSION
+               : is_split(m)                    ? SPLIT_MAP_VERSION
+               : earlier                        ? EARLIER_MAP_VERSION
+                                                : MAP_VERSION);
     json_key(&w, "collections");
     json_begin_array(&w);
     for (size_t i = 0; i < m->collections_len; i++) {
@@ -250,6 +258,9 @@ enum shoal_err catalog_map_print_state(const struct catalog_map *m, struct buf *
 
 static uint64_t rest_version(const struct catalog_map *m)
 {
+    if (catalog_zones_in_use(m)) {
+        return RECORDS_REST_VERSION;
+    }
     if (m->records_len > 0) {
         return RECORDS_REST_VERSION;
     }
@@ -394,6 +405,7 @@ static enum shoal_err parse_node(struct json_value v, struct catalog_map *m)
         (void)json_get_bool(v, "leaves", &m->nodes[m->nodes_len - 1].leaves);
         (void)json_get_bool(v, "can_seat", &m->nodes[m->nodes_len - 1].can_seat);
         catalog_plan_parse_marks(v, &m->nodes[m->nodes_len - 1]);
+        (void)json_copy_string(v, "zone", m->nodes[m->nodes_len - 1].zone, ZONE_NAME_MAX + 1);
     }
     return rc;
 }

@@ -140,7 +140,8 @@ static enum shoal_err read_nodes(const struct catalog_map *m, struct json_value 
 }
 
 static enum shoal_err append(struct catalog_map *m, struct catalog_collection *c, const char *key,
-                             size_t len, const uint64_t *nodes, size_t nodes_len)
+                             size_t len, const uint64_t *nodes, size_t nodes_len,
+                             struct errbuf *why)
 {
     struct catalog_shard *shards = mem_realloc(c->shards, (c->shards_len + len) * sizeof(*shards));
     if (shards == NULL) {
@@ -150,8 +151,12 @@ static enum shoal_err append(struct catalog_map *m, struct catalog_collection *c
     /* A key that is to lie on some nodes stays there. */
     const size_t wanted = nodes_len > 0 && nodes_len < shards[0].wanted ? nodes_len
                                                                         : shards[0].wanted;
-    catalog_replicas_deal(m, nodes, nodes_len, wanted == 0 ? shards[0].replicas_len : wanted,
-                          shards + c->shards_len, len);
+    if (!catalog_replicas_deal(m, &c->zones, nodes, nodes_len,
+                               wanted == 0 ? shards[0].replicas_len : wanted,
+                               shards + c->shards_len, len)) {
+        return err_set(why, SHOAL_EINVAL,
+                       "placement: no such node is in the collection's zones [%s]", c->zones.list);
+    }
     for (size_t i = 0; i < len; i++) {
         shards[c->shards_len].wanted = wanted;
         shards[c->shards_len].key = mem_strdup(key);
@@ -199,7 +204,7 @@ enum shoal_err catalog_keys_add(struct catalog_map *m, struct json_value command
         goto done;
     }
     *value = m->next_shard;
-    rc = append(m, c, key, (size_t)len, nodes, nodes_len);
+    rc = append(m, c, key, (size_t)len, nodes, nodes_len, why);
 done:
     mem_free(key);
     return rc;

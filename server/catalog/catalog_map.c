@@ -14,6 +14,7 @@
 #include "server/catalog/catalog_records.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_tenants.h"
+#include "server/catalog/settings_member.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -279,9 +280,13 @@ static struct catalog_collection *collection_new(const struct catalog_create *cr
     c->settings = mem_strndup(create->settings.data, create->settings.len);
     c->keyed = create->keyed;
     if (c->name == NULL || c->shards == NULL || c->settings == NULL ||
-        copy_shards(c->shards, shards, c->shards_len) != SHOAL_OK) {
+        copy_shards(c->shards, shards, c->shards_len) != SHOAL_OK ||
+        settings_member_zones(c->settings, &c->zones) != SHOAL_OK) {
         catalog_collection_unref(c);
         return NULL;
+    }
+    for (size_t i = 0; i < c->shards_len; i++) {
+        c->shards[i].zones = &c->zones;
     }
     return c;
 }
@@ -334,6 +339,9 @@ enum shoal_err catalog_map_update_collection(struct catalog_map *m, size_t at,
     }
     mem_free(c->settings);
     c->settings = settings;
+    if (settings_member_zones(settings, &c->zones) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
     if (update->replicas_len > 0) {
         catalog_replicas_spread(m, c, update->replicas_len);
     }
@@ -396,6 +404,7 @@ enum shoal_err catalog_map_copy(const struct catalog_map *m, struct catalog_map 
         copy->nodes[i].is_lost = n->is_lost;
         copy->nodes[i].is_full = n->is_full;
         copy->nodes[i].can_seat = n->can_seat;
+        memcpy(copy->nodes[i].zone, n->zone, sizeof(n->zone));
     }
     rc = catalog_plan_set(copy, m->steps, m->steps_len);
     if (rc != SHOAL_OK) {

@@ -6,6 +6,7 @@
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_split.h"
+#include "server/catalog/catalog_zones.h"
 #include "server/catalog/refusals.h"
 
 #include <inttypes.h>
@@ -221,7 +222,9 @@ enum shoal_err catalog_plan_apply_cancel(struct catalog_map *m)
         }
         catalog_split_cancel(c);
         for (s = 0; s < c->shards_len; s++) {
-            turn_back(&c->shards[s]);
+            if (catalog_zones_outside(m, &c->shards[s]) == 0) { /* Such a move has to happen. */
+                turn_back(&c->shards[s]);
+            }
         }
         catalog_map_revise(m, c);
     }

@@ -6,6 +6,7 @@
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_split.h"
+#include "server/catalog/catalog_zones.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -230,15 +231,19 @@ static bool keep_heir(struct catalog_shard *shard, const struct catalog_recovery
     return is_found;
 }
 
-static void begin_empty(struct catalog_map *m, struct catalog_shard *shard)
+/* Returns false if no node is in the zones of the shard. */
+static bool begin_empty(struct catalog_map *m, struct catalog_shard *shard)
 {
     const struct catalog_shard lost = *shard;
     uint64_t members[CATALOG_REPLICAS_MAX];
     const size_t wanted = lost.wanted != 0 ? lost.wanted : catalog_shard_members(&lost, members);
-    catalog_replicas_deal(m, NULL, 0, wanted, shard, 1);
+    if (!catalog_replicas_deal(m, lost.zones, NULL, 0, wanted, shard, 1)) {
+        return false;
+    }
     shard->wanted = wanted;
     shard->key = lost.key;
     shard->slots_end = lost.slots_end;
+    return true;
 }
 
 /* The heirs of the command, taken one after the other. */
@@ -286,9 +291,10 @@ static enum shoal_err recover_collection(struct catalog_map *m, size_t at,
         if (!is_touched(r, shard)) {
             return refuse_changed(why);
         }
-        if (heirs->member == 0) {
-            begin_empty(m, shard);
-        } else if (!keep_heir(shard, r, heirs->member)) {
+        if (heirs->member == 0 && !begin_empty(m, shard)) {
+            return catalog_zones_refuse(&c->zones, why);
+        }
+        if (heirs->member != 0 && !keep_heir(shard, r, heirs->member)) {
             return refuse_changed(why);
         }
         next_heir(heirs);

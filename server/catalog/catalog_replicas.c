@@ -3,6 +3,7 @@
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_plan.h"
+#include "server/catalog/catalog_zones.h"
 #include "server/catalog/refusals.h"
 
 #include <assert.h>
@@ -25,7 +26,8 @@ static bool stays(const struct catalog_node *n)
 }
 
 /* Those that do not answer come last. *there: how many do; if none does, all count. */
-static size_t find_places(const struct catalog_map *m, const uint64_t *nodes, size_t nodes_len,
+static size_t find_places(const struct catalog_map *m, const struct zone_set *zones,
+                          const uint64_t *nodes, size_t nodes_len,
                           bool (*fits)(const struct catalog_node *n),
                           uint64_t among[CATALOG_NODES_MAX], size_t *there)
 {
@@ -33,6 +35,7 @@ static size_t find_places(const struct catalog_map *m, const uint64_t *nodes, si
     for (int away = 0; away < 2; away++) {
         for (size_t i = 0; i < m->nodes_len; i++) {
             if (m->nodes[i].is_away == (away == 1) && fits(&m->nodes[i]) &&
+                zone_set_allows(zones, m->nodes[i].zone) &&
                 is_among(m->nodes[i].id, nodes, nodes_len)) {
                 among[n++] = m->nodes[i].id;
             }
@@ -42,16 +45,20 @@ static size_t find_places(const struct catalog_map *m, const uint64_t *nodes, si
     return n;
 }
 
-void catalog_replicas_deal(struct catalog_map *m, const uint64_t *nodes, size_t nodes_len,
-                           size_t replicas_len, struct catalog_shard *shards, size_t len)
+bool catalog_replicas_deal(struct catalog_map *m, const struct zone_set *zones,
+                           const uint64_t *nodes, size_t nodes_len, size_t replicas_len,
+                           struct catalog_shard *shards, size_t len)
 {
     uint64_t among[CATALOG_NODES_MAX];
     size_t held[CATALOG_NODES_MAX] = { 0 };
     size_t at = 0;
     size_t n = 0;
-    size_t all = find_places(m, nodes, nodes_len, catalog_node_takes, among, &n);
+    size_t all = find_places(m, zones, nodes, nodes_len, catalog_node_takes, among, &n);
     if (all == 0) { /* a full one answers for itself */
-        all = find_places(m, nodes, nodes_len, stays, among, &n);
+        all = find_places(m, zones, nodes, nodes_len, stays, among, &n);
+    }
+    if (all == 0) {
+        return false;
     }
     assert(n > 0 && len > 0 && m->nodes_len <= CATALOG_NODES_MAX);
     const size_t most = all < 2 * n ? all : 2 * n - 1; /* the first n are a majority of so many */
@@ -61,7 +68,7 @@ void catalog_replicas_deal(struct catalog_map *m, const uint64_t *nodes, size_t 
     }
     for (size_t s = 0; s < len; s++) {
         struct catalog_shard *shard = &shards[s];
-        *shard = (struct catalog_shard){ .id = m->next_shard++ };
+        *shard = (struct catalog_shard){ .id = m->next_shard++, .zones = zones };
         for (size_t r = 0; r < replicas_len && r < most && r < CATALOG_REPLICAS_MAX; r++) {
             const size_t place = r < n ? (at + s + r) % n : n + (s + r) % (all - n);
             shard->replicas[shard->replicas_len++] = (struct catalog_replica){ .node = among[place],
@@ -69,6 +76,7 @@ void catalog_replicas_deal(struct catalog_map *m, const uint64_t *nodes, size_t 
         }
         shard->members = shard->replicas_len;
     }
+    return true;
 }
 
 /* The node without a replica that holds the fewest shards, which now is one more; 0: all have one.
@@ -79,6 +87,7 @@ static uint64_t choose_node(const struct catalog_map *m, const struct catalog_sh
     size_t chosen = SIZE_MAX;
     for (size_t i = 0; i < m->nodes_len; i++) {
         if (catalog_node_takes(&m->nodes[i]) && catalog_shard_on(shard, m->nodes[i].id) == NULL &&
+            catalog_zones_admit(shard, &m->nodes[i]) &&
             (chosen == SIZE_MAX || held[i] < held[chosen])) {
             chosen = i;
         }
@@ -203,7 +212,8 @@ static void spread(const struct catalog_map *m, struct catalog_shard *shard, siz
         }
     }
     for (size_t i = 0; i < shard->replicas_len && stay < len; i++) {
-        if (shard->replicas[i].leaves && !shard->replicas[i].is_gone) {
+        if (shard->replicas[i].leaves && !shard->replicas[i].is_gone &&
+            catalog_zones_admit(shard, catalog_map_node(m, shard->replicas[i].node))) {
             catalog_replica_keep(&shard->replicas[i]);
             stay++;
         }
@@ -376,6 +386,11 @@ static enum shoal_err move_to(const struct catalog_map *m, struct catalog_shard 
                               size_t number, uint64_t node, struct errbuf *why)
 {
     struct catalog_replica *r = replica_on(shard, node);
+    const struct catalog_node *n = catalog_map_node(m, node);
+    if (n != NULL && !catalog_zones_admit(shard, n)) {
+        return err_set(why, SHOAL_EINVAL, "node %s is outside the collection's zones [%s]", n->name,
+                       shard->zones->list);
+    }
     if (r != NULL && r->leaves && !r->is_gone) {
         catalog_replica_keep(r);
         return SHOAL_OK;
@@ -383,7 +398,6 @@ static enum shoal_err move_to(const struct catalog_map *m, struct catalog_shard 
     if (r != NULL) {
         return err_set(why, SHOAL_EINVAL, "Shard %zu is on peer %" PRIu64 " already", number, node);
     }
-    const struct catalog_node *n = catalog_map_node(m, node);
     if (n == NULL || n->leaves) {
         return refuse_no_node(why, node);
     }

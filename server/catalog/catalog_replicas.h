@@ -88,9 +88,11 @@ size_t catalog_shard_founders(const struct catalog_shard *shard, uint64_t member
 void catalog_replicas_avoid(struct catalog_map *m, const struct json_value *command);
 
 /* Gives each shard an id and as many replicas as there are nodes for, at most: round robin,
- * beginning at the node that holds the fewest; among `nodes` only, where there are any. */
-void catalog_replicas_deal(struct catalog_map *m, const uint64_t *nodes, size_t nodes_len,
-                           size_t replicas_len, struct catalog_shard *shards, size_t len);
+ * beginning at the node that holds the fewest; among `nodes` only, where there are any. The
+ * shards keep the pointer to the zones. Returns false if no such node is in them. */
+bool catalog_replicas_deal(struct catalog_map *m, const struct zone_set *zones,
+                           const uint64_t *nodes, size_t nodes_len, size_t replicas_len,
+                           struct catalog_shard *shards, size_t len);
 /* So many of each shard, as far as there are nodes: others come to those that hold the fewest, or
  * the last ones leave. */
 void catalog_replicas_spread(const struct catalog_map *m, struct catalog_collection *c, size_t len);

@@ -6,6 +6,7 @@
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/catalog_zones.h"
 #include "server/catalog/refusals.h"
 
 #include <assert.h>
@@ -275,7 +276,7 @@ static enum shoal_err apply_split(struct catalog_map *m, struct json_value comma
 }
 
 /* Parts of a key's shard stay on its nodes: it may have been given them on purpose. */
-static void deal_parts(struct catalog_map *m, const struct catalog_shard *shard,
+static bool deal_parts(struct catalog_map *m, const struct catalog_shard *shard,
                        struct catalog_shard *parts)
 {
     uint64_t nodes[CATALOG_REPLICAS_MAX];
@@ -283,14 +284,14 @@ static void deal_parts(struct catalog_map *m, const struct catalog_shard *shard,
     size_t nodes_len = 0;
     for (size_t i = 0; i < shard->replicas_len && shard->key != NULL; i++) {
         const struct catalog_node *n = catalog_map_node(m, shard->replicas[i].node);
-        if (n != NULL && catalog_node_takes(n)) {
+        if (n != NULL && catalog_node_takes(n) && catalog_zones_admit(shard, n)) {
             nodes[nodes_len++] = n->id;
         }
     }
-    catalog_replicas_deal(m, nodes, nodes_len,
-                          shard->wanted == 0 ? catalog_shard_members(shard, members)
-                                             : shard->wanted,
-                          parts, shard->parts);
+    return catalog_replicas_deal(m, shard->zones, nodes, nodes_len,
+                                 shard->wanted == 0 ? catalog_shard_members(shard, members)
+                                                    : shard->wanted,
+                                 parts, shard->parts);
 }
 
 static enum shoal_err apply_fill(struct catalog_map *m, struct json_value command, uint64_t *value,
@@ -314,7 +315,9 @@ static enum shoal_err apply_fill(struct catalog_map *m, struct json_value comman
     }
     c->shards = shards;
     *value = m->next_shard;
-    deal_parts(m, &shards[at], shards + c->shards_len);
+    if (!deal_parts(m, &shards[at], shards + c->shards_len)) {
+        return catalog_zones_refuse(&c->zones, why);
+    }
     for (size_t i = 0; i < len; i++) {
         struct catalog_shard *part = &shards[c->shards_len];
         part->fills = shards[at].id;

@@ -61,6 +61,7 @@ struct catalog_tenant {
     const char *name;
     const char *parent; /* empty: none */
     const char *limits; /* as those of a key */
+    const char *zones;  /* as a zone_set lists them; empty, or in a command NULL: anywhere */
     const struct limit_rules *rules;
     uint32_t weight; /* where its requests wait (base/flows.h); in a command 0 stands for 1 */
     size_t keys_len;

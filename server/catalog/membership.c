@@ -4,6 +4,7 @@
 #include "server/catalog/catalog_join.h"
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/catalog_zones.h"
 #include "server/catalog/replica_placement.h"
 
 #include <stdio.h>
@@ -53,6 +54,7 @@ static enum membership_step join_as(const struct membership *ms, const char *nam
                                     struct buf *command)
 {
     (void)catalog_command_join(command, name, ms->identity, ms->url);
+    (void)catalog_join_add_zone(command, ms->zone);
     return MEMBERSHIP_JOIN;
 }
 
@@ -109,7 +111,7 @@ static bool is_refilled(const struct catalog_map *m, const struct catalog_shard 
     catalog_shard_health(m, shard, &health);
     bool has_place = catalog_shard_moves(shard);
     for (size_t i = 0; i < m->nodes_len && !has_place; i++) {
-        has_place = catalog_node_takes(&m->nodes[i]) &&
+        has_place = catalog_node_takes(&m->nodes[i]) && catalog_zones_admit(shard, &m->nodes[i]) &&
                     catalog_shard_on(shard, m->nodes[i].id) == NULL;
     }
     const bool is_pair = shard->replicas_len == 2 && health.there == 1;
@@ -150,10 +152,15 @@ enum membership_step membership_next(struct membership *ms, const struct catalog
     if (!ms->has_joined || (m->can_grow && !self->can_seat && catalog_url_is_open(ms->url))) {
         return join_as(ms, self->name, command);
     }
+    if (ms->zone != NULL && strcmp(self->zone, ms->zone) != 0 && now_ns >= ms->rename_ns) {
+        ms->rename_ns = now_ns + RENAME_NS; /* A catalog of an earlier version keeps no zone. */
+        return join_as(ms, self->name, command);
+    }
     const bool is_interim = strcmp(self->name, interim_name(ms->name, ms->identity).text) == 0;
     const struct catalog_node *predecessor = find_predecessor(ms, m, is_interim);
     if (predecessor != NULL && self->leaves && has_same_url(ms, predecessor)) {
         (void)catalog_command_stay(command, self->name, ms->identity, ms->url);
+        (void)catalog_join_add_zone(command, ms->zone);
         return MEMBERSHIP_JOIN;
     }
     if (predecessor != NULL) {
@@ -165,6 +172,7 @@ enum membership_step membership_next(struct membership *ms, const struct catalog
     if (is_interim && find_namesake(ms, m) == NULL && now_ns >= ms->rename_ns) {
         ms->rename_ns = now_ns + RENAME_NS;
         (void)catalog_command_rename(command, ms->name, ms->identity, ms->url);
+        (void)catalog_join_add_zone(command, ms->zone);
         return MEMBERSHIP_JOIN;
     }
     return MEMBERSHIP_REST;

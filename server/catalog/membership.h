@@ -23,6 +23,7 @@ struct membership {
     const char *name;
     const char *identity;
     const char *url;
+    const char *zone;                                 /* NULL: none */
     bool (*is_there)(void *arg, const char *address); /* may block for a moment */
     void *arg;
     bool is_new;     /* the cluster did not know this data directory at the start */

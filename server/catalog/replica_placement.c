@@ -3,6 +3,7 @@
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/catalog_zones.h"
 
 #include <assert.h>
 #include <string.h>
@@ -24,6 +25,11 @@ static const struct catalog_node *node_of(const struct catalog_map *m,
     return n;
 }
 
+static bool must_go(const struct catalog_shard *shard, const struct catalog_node *n)
+{
+    return n->leaves || n->drains || !catalog_zones_admit(shard, n);
+}
+
 static struct replica_counts count(const struct catalog_map *m, const struct catalog_shard *shard)
 {
     struct replica_counts c = { 0 };
@@ -31,10 +37,10 @@ static struct replica_counts count(const struct catalog_map *m, const struct cat
         const struct catalog_replica *r = &shard->replicas[i];
         const struct catalog_node *n = node_of(m, r);
         c.stay += !r->leaves;
-        c.sound += !r->leaves && !n->is_lost && !n->leaves && !n->drains;
+        c.sound += !r->leaves && !n->is_lost && !must_go(shard, n);
     }
     for (size_t i = 0; i < m->nodes_len; i++) {
-        c.free += catalog_node_takes(&m->nodes[i]) &&
+        c.free += catalog_node_takes(&m->nodes[i]) && catalog_zones_admit(shard, &m->nodes[i]) &&
                   catalog_shard_on(shard, m->nodes[i].id) == NULL;
     }
     return c;
@@ -47,7 +53,7 @@ void catalog_shard_health(const struct catalog_map *m, const struct catalog_shar
     size_t voters = 0;
     *out = (struct catalog_health){ .wanted = shard->wanted };
     for (size_t i = 0; i < m->nodes_len; i++) {
-        nodes += !m->nodes[i].leaves && !m->nodes[i].drains;
+        nodes += !must_go(shard, &m->nodes[i]);
     }
     for (size_t i = 0; i < shard->replicas_len; i++) {
         const struct catalog_replica *r = &shard->replicas[i];
@@ -84,7 +90,7 @@ static enum urgency judge(const struct catalog_map *m, const struct catalog_shar
     }
     for (size_t i = 0; i < shard->replicas_len; i++) {
         const struct catalog_node *n = node_of(m, &shard->replicas[i]);
-        if ((n->leaves || n->drains) && !shard->replicas[i].leaves && c.sound > 0) {
+        if (must_go(shard, n) && !shard->replicas[i].leaves && c.sound > 0) {
             return MISPLACED; /* nobody takes it, and others have the same */
         }
     }
@@ -99,7 +105,7 @@ static struct catalog_replica *find_unsound(const struct catalog_map *m,
     for (size_t i = 0; i < shard->replicas_len; i++) {
         struct catalog_replica *r = &shard->replicas[i];
         const struct catalog_node *n = node_of(m, r);
-        if (r->leaves || (!n->is_lost && !n->leaves && !n->drains)) {
+        if (r->leaves || (!n->is_lost && !must_go(shard, n))) {
             continue;
         }
         found = found == NULL || n->is_lost ? r : found;
@@ -136,7 +142,7 @@ static bool turn_aside(const struct catalog_map *m, struct catalog_shard *shard)
     for (size_t i = 0; i < shard->replicas_len; i++) {
         struct catalog_replica *r = &shard->replicas[i];
         const struct catalog_node *n = node_of(m, r);
-        if (r->comes && r->joined && (n->is_lost || n->leaves || n->drains)) {
+        if (r->comes && r->joined && (n->is_lost || must_go(shard, n))) {
             catalog_replica_let_go(r);
             changes = true;
         }
@@ -216,6 +222,7 @@ static bool find_planned(struct catalog_map *m, size_t *collection, size_t *shar
             const struct catalog_collection *c = m->collections[i];
             for (size_t s = 0; s < c->shards_len; s++) {
                 if (c->shards[s].id == out->shard && !catalog_is_pending(c) &&
+                    catalog_zones_admit(&c->shards[s], to) &&
                     c->shards[s].replicas_len < CATALOG_REPLICAS_MAX &&
                     catalog_shard_on(&c->shards[s], out->from) != NULL &&
                     catalog_shard_on(&c->shards[s], out->to) == NULL) {

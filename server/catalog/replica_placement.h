@@ -3,7 +3,7 @@
  *
  *     first     the lost one of two replicas goes, so that the other can go on without it
  *     next      replicas that are missing, or on a node that is lost
- *     then      those on nodes that leave or drain
+ *     then      those on nodes that leave, drain, or are outside the collection's zones
  *     then      the steps of a plan (catalog_plan.h)
  *
  * It is a part of the state machine and looks at the map after each command. So it needs no thread,

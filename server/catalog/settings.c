@@ -6,11 +6,14 @@
 #include "server/catalog/settings.h"
 
 #include "server/catalog/refusals.h"
+#include "server/catalog/zones_json.h"
 
 #include <inttypes.h>
 #include <string.h>
 
 #define SETTINGS_VERSION 1u
+/* Earlier versions must refuse a collection with zones, which they would not keep to. */
+#define ZONES_VERSION 2u
 /* Members that only the API's form knows are kept as they are. */
 #define OWN_TABLE(s, keys)                  \
     {                                       \
@@ -373,6 +376,8 @@ static const struct json_key collection_keys[] = {
                        embedder_config, settings_embedder_table) },
     { JSON_KEEP(bool, "?local_only", struct collection_settings, local_only,
                 settings_take_stored_flag, json_put_kept_bool) },
+    { JSON_KEEP(struct slice, "zones", struct collection_settings, zones, zones_json_take,
+                zones_json_put) },
     { JSON_KEEP(bool, "?keep_originals", struct collection_settings, keep_originals,
                 settings_take_stored_flag, json_put_kept_bool) },
 };
@@ -386,7 +391,7 @@ enum shoal_err settings_print(const struct collection_settings *s, struct buf *o
     struct json_writer w;
     json_writer_init(&w, out);
     json_begin_object(&w);
-    json_member_u64(&w, "version", SETTINGS_VERSION);
+    json_member_u64(&w, "version", s->zones.len > 0 ? ZONES_VERSION : SETTINGS_VERSION);
     json_key(&w, "given");
     json_put_record(&w, &collection_table, s);
     json_end_object(&w);
@@ -400,7 +405,7 @@ static enum shoal_err parse(struct json_value root, struct arena *arena,
     struct json_value member;
     uint64_t version = 0;
     if (json_get(root, "version", &member) && json_u64(member, &version) &&
-        version > SETTINGS_VERSION) {
+        version > ZONES_VERSION) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "settings of version %" PRIu64 " were written by a later version of the "
                        "program: use that one",
@@ -590,6 +595,17 @@ enum shoal_err settings_default_embedder_text(struct collection_settings *s, siz
     return rc == SHOAL_OK
                ? json_record_add(s, offsetof(struct collection_settings, embedder_config), arena)
                : rc;
+}
+
+enum shoal_err settings_set_zones(struct collection_settings *s, const char *list,
+                                  struct arena *arena)
+{
+    const char *copy = arena_strndup(arena, list, strlen(list));
+    if (copy == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    s->zones = slice_from_str(copy);
+    return json_record_add(s, offsetof(struct collection_settings, zones), arena);
 }
 
 void settings_drop_vector(struct collection_settings *s, struct slice name)

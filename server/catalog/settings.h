@@ -201,8 +201,9 @@ struct collection_settings {
     struct limit_settings *limits;
     struct slice embedder; /* the model that makes vectors of texts */
     struct embedder_settings *embedder_config;
-    bool local_only;              /* Its texts never go to a provider of models. */
-    bool keep_originals;          /* of uploaded files; true where it is not given */
+    bool local_only;     /* Its texts never go to a provider of models. */
+    struct slice zones;  /* where its data may go, as a zone_set lists them; empty: anywhere */
+    bool keep_originals; /* of uploaded files; true where it is not given */
     struct json_record *metadata; /* the users' own */
     uint64_t replicas;            /* of each shard */
     uint64_t write_replicas;      /* no effect, as all below */
@@ -252,6 +253,9 @@ SHOAL_MUST_CHECK enum shoal_err settings_add_vector(struct collection_settings *
 SHOAL_MUST_CHECK enum shoal_err settings_default_embedder_text(struct collection_settings *s,
                                                                size_t at, struct slice text,
                                                                struct arena *arena);
+/* Gives the collection these zones, whose list is copied. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err settings_set_zones(struct collection_settings *s, const char *list,
+                                                   struct arena *arena);
 /* One fewer, if it is there. */
 void settings_drop_vector(struct collection_settings *s, struct slice name);
 

@@ -1,6 +1,7 @@
 #include "server/catalog/settings_member.h"
 
 #include "server/catalog/settings.h"
+#include "server/catalog/zones_json.h"
 
 static enum shoal_err check_depth(struct json_value v, size_t around, struct errbuf *why)
 {
@@ -51,4 +52,23 @@ enum shoal_err settings_member_put_earlier(struct json_writer *w, struct slice s
     }
     arena_release(&arena);
     return rc;
+}
+
+enum shoal_err settings_member_zones(const char *settings, struct zone_set *out)
+{
+    struct json_doc *doc = NULL;
+    struct json_value v;
+    *out = (struct zone_set){ .is_limited = false };
+    if (strstr(settings, "\"zones\"") == NULL) { /* Most collections need no parsing. */
+        return SHOAL_OK;
+    }
+    if (json_parse(slice_from_str(settings), &doc, NULL) != SHOAL_OK) {
+        return SHOAL_ENOMEM; /* The text was printed from JSON. */
+    }
+    if (json_get(json_root(doc), "given", &v) && json_given(v, "zones", &v) &&
+        zones_json_read(v, out, NULL) != SHOAL_OK) {
+        out->is_limited = true;
+    }
+    json_free(doc);
+    return SHOAL_OK;
 }

@@ -23,4 +23,9 @@ SHOAL_MUST_CHECK enum shoal_err settings_member_put_earlier(struct json_writer *
                                                             struct slice settings,
                                                             struct errbuf *why);
 
+/* Reads the zones from settings as the catalog keeps them. Malformed zones allow no place.
+ * SHOAL_ENOMEM. */
+struct zone_set;
+SHOAL_MUST_CHECK enum shoal_err settings_member_zones(const char *settings, struct zone_set *out);
+
 #endif

@@ -60,6 +60,9 @@ void tenant_record_print(struct json_writer *w, const struct catalog_tenant *t)
     if (t->weight > 1) {
         json_member_u64(w, "weight", t->weight);
     }
+    if (t->zones != NULL && t->zones[0] != '\0') {
+        json_member_str(w, "zones", t->zones);
+    }
     json_key(w, "keys");
     json_begin_array(w);
     for (size_t i = 0; i < t->keys_len; i++) {
@@ -232,6 +235,7 @@ static enum shoal_err read_members(struct json_value v, size_t text_len, struct 
     t->parent = read_text(&r, "parent");
     t->limits = read_text(&r, "limits");
     t->weight = read_weight(&r);
+    t->zones = json_get(v, "zones", &key) ? read_text(&r, "zones") : "";
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &key);) {
         r.v = key;
         read_key(&r, &t->keys[t->keys_len++]);

@@ -2,6 +2,7 @@
 
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/catalog_zones.h"
 #include "server/catalog/replica_placement.h"
 
 /* The shards of one collection have so long to tell their sizes. */
@@ -114,6 +115,7 @@ void cluster_view_nodes(const struct cluster_view *v, struct cluster_nodes *out)
         out->list[i] = (struct cluster_node){ .id = n->id,
                                               .name = n->name,
                                               .url = n->url,
+                                              .zone = n->zone,
                                               .state = state_of(n, v->answers[i]),
                                               .has_catalog = has_catalog(v->map, n),
                                               .shards = catalog_map_held(v->map, n->id),
@@ -200,18 +202,22 @@ void cluster_view_observe(struct gateway *g)
     struct cluster_view v;
     size_t away = 0;
     size_t lacking = 0;
+    size_t outside = 0;
     cluster_view_take(&v, g, m);
     for (size_t i = 0; i < m->nodes_len; i++) {
         away += !v.answers[i];
     }
     for (size_t i = 0; i < m->collections_len; i++) {
         lacking += cluster_view_count_shortfalls(&v, m->collections[i]);
+        outside += catalog_zones_outside_all(m, m->collections[i]);
     }
     catalog_map_unref(m);
     set_gauge(g, "shoal_nodes_away", "Nodes of the cluster that do not answer this process.", away);
     set_gauge(g, "shoal_shards_short_of_copies",
               "Shards with fewer whole copies on nodes that answer than they should have.",
               lacking);
+    set_gauge(g, "shoal_replicas_outside_zones",
+              "Replicas that are still to move into their collection's zones.", outside);
     set_gauge(g, "shoal_catalog_current",
               "1 if the catalog has lately confirmed what this process knows of it, else 0.",
               gateway_check_keys(g, NULL) == SHOAL_OK);

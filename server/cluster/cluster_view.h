@@ -49,6 +49,7 @@ struct cluster_node {
     uint64_t id;
     const char *name;
     const char *url;
+    const char *zone; /* empty: none */
     enum cluster_node_state state;
     bool has_catalog;
     uint64_t shards;

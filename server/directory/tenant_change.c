@@ -23,6 +23,7 @@ static enum shoal_err change_once(struct directory *d, const struct catalog_map 
                                    .name = now->name,
                                    .parent = now->parent,
                                    .limits = now->limits,
+                                   .zones = now->zones,
                                    .weight = now->weight,
                                    .keys_len = now->keys_len,
                                    .keys = keys };

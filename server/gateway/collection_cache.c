@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "server/catalog/catalog_zones.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings.h"
 #include "server/collection/strict_mode.h"
@@ -50,12 +51,23 @@ static enum shoal_err make_channel(struct collection_cache *cache, const struct 
     size_t len = 0;
     uint32_t coming = 0;
     assert(s->replicas_len > 0 && s->replicas_len <= CATALOG_REPLICAS_MAX);
-    for (; len < s->replicas_len; len++) {
-        rc = replica_channel(cache, m, c, s, s->replicas[len].node, &list[len], why);
+    for (size_t i = 0; i < s->replicas_len; i++) {
+        const struct catalog_node *n = catalog_map_node(m, s->replicas[i].node);
+        if (n != NULL && !catalog_zones_admit(s, n)) {
+            continue; /* It gets no question while it is moved. */
+        }
+        rc = replica_channel(cache, m, c, s, s->replicas[i].node, &list[len], why);
         if (rc != SHOAL_OK) {
             goto fail;
         }
-        coming |= (uint32_t)s->replicas[len].comes << len;
+        coming |= (uint32_t)s->replicas[i].comes << len++;
+    }
+    if (len < s->replicas_len && coming == (1U << len) - 1) {
+        rc = err_set(
+            why, SHOAL_EUNAVAILABLE,
+            "a shard of `%s` has no replica in the zones [%s] yet; it is being moved there",
+            c->name, c->zones.list);
+        goto fail;
     }
     if (len == 1) {
         *out = list[0];
@@ -149,6 +161,7 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
         .passage_prefix = embedding->passage_prefix,
         .fingerprint = embedding->fingerprint,
         .local_only = settings.local_only,
+        .zones = c->zones,
         .drops_originals = !settings.keep_originals &&
                            json_record_has(&settings,
                                            offsetof(struct collection_settings, keep_originals)),
@@ -228,6 +241,7 @@ static uint64_t hash_nodes(const struct catalog_map *m)
     uint64_t h = 0;
     for (size_t i = 0; i < m->nodes_len; i++) {
         h = hash64_seeded(m->nodes[i].url, strlen(m->nodes[i].url), h ^ m->nodes[i].id);
+        h = hash64_seeded(m->nodes[i].zone, strlen(m->nodes[i].zone), h);
     }
     return h;
 }

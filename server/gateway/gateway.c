@@ -6,6 +6,7 @@
 #include "query/query.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
+#include "server/catalog/catalog_zones.h"
 #include "server/catalog/refusals.h"
 #include "server/collection/collection_keys.h"
 #include "server/collection/resolve.h"
@@ -27,10 +28,39 @@ struct gateway {
     struct parser_pool parsers;
 };
 
+enum shoal_err gateway_check_zones(struct gateway *g, const struct zone_set *zones,
+                                   struct errbuf *why)
+{
+    const char *own = g->config.zone == NULL ? "" : g->config.zone;
+    return zone_set_allows(zones, own)
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EDENIED,
+                         "this data must stay in the zones [%s], and this gateway is in %s%s: ask "
+                         "a gateway there",
+                         zones->list, own[0] == '\0' ? "no zone" : "the zone ", own);
+}
+
+/* Checks the zones of a collection that is to be made. A catalog of an earlier version would not.
+ */
+static enum shoal_err check_new_zones(struct gateway *g, struct slice list, struct errbuf *why)
+{
+    const struct zone_set zones = zone_set_parse(list);
+    struct catalog_map *m = gateway_map(g);
+    const enum shoal_err rc = catalog_zones_check_nodes(m, &zones, why);
+    catalog_map_unref(m);
+    return rc == SHOAL_OK ? gateway_check_zones(g, &zones, why) : rc;
+}
+
 enum shoal_err gateway_collection(struct gateway *g, struct slice name, struct collection **out,
                                   struct errbuf *why)
 {
-    return collection_cache_get(&g->collections, name, out, why);
+    const enum shoal_err rc = collection_cache_get(&g->collections, name, out, why);
+    if (rc == SHOAL_OK && gateway_check_zones(g, &(*out)->zones, why) != SHOAL_OK) {
+        collection_unref(*out);
+        *out = NULL;
+        return SHOAL_EDENIED;
+    }
+    return rc;
 }
 
 enum shoal_err gateway_confirm_alias(struct gateway *g, struct slice name, uint64_t deadline_ns,
@@ -178,6 +208,7 @@ static enum shoal_err propose_create(struct gateway *g, struct slice name,
     struct buf text;
     struct buf command;
     enum shoal_err rc = settings_resolve(settings, &create, NULL, why);
+    rc = rc == SHOAL_OK ? check_new_zones(g, settings->zones, why) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -348,7 +379,8 @@ enum shoal_err gateway_collection_info(struct gateway *g, struct slice name, uin
     *out = (struct query_info){ 0 };
     struct collection *c = NULL;
     const uint64_t revision = revision_of(g, name); /* before the shards are asked */
-    enum shoal_err rc = gateway_collection(g, name, &c, why);
+    /* Counts and sizes are no data, so a gateway outside the collection's zones tells them too. */
+    enum shoal_err rc = collection_cache_get(&g->collections, name, &c, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -86,6 +86,9 @@ SHOAL_MUST_CHECK enum shoal_err gateway_wait_map(struct gateway *g, uint64_t epo
  * "Collection `x` doesn't exist!". */
 SHOAL_MUST_CHECK enum shoal_err gateway_collection(struct gateway *g, struct slice name,
                                                    struct collection **out, struct errbuf *why);
+/* SHOAL_EDENIED: this process is outside the zones. gateway_collection checks the collection's. */
+SHOAL_MUST_CHECK enum shoal_err gateway_check_zones(struct gateway *g, const struct zone_set *zones,
+                                                    struct errbuf *why);
 /* If the name is an alias, waits until the map has every change that was acknowledged before the
  * call. Writes and reads of the latest state begin with it. SHOAL_EUNAVAILABLE. */
 SHOAL_MUST_CHECK enum shoal_err gateway_confirm_alias(struct gateway *g, struct slice name,

@@ -18,6 +18,7 @@ struct gateway_config {
     struct node *node;    /* NULL: this process holds no shards */
     struct pool *helpers; /* as struct collection_config */
     struct peers *peers;
+    const char *zone;        /* of this process; NULL: none */
     struct limiter *limiter; /* NULL: no limits */
     struct model_router *model_router;
     struct metrics *metrics;

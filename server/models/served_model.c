@@ -4,7 +4,7 @@
 
 void served_model_add_zones(struct served_model *model, const char *list)
 {
-    struct zone_set all = zone_set_parse(slice_from_str(model->zones));
+    struct zone_set all = zone_set_parse(slice_make(model->zones, strlen(model->zones)));
     struct slice name;
     for (struct slice rest = slice_from_str(list); zone_list_next(&rest, &name);) {
         if (zone_set_add(&all, name, NULL) != SHOAL_OK) {

@@ -18,6 +18,7 @@
 struct node_request {
     struct node *node;
     const struct frame *frame;
+    const char *zone; /* of the process that asks */
     struct arena arena;
     struct buf reply;
     struct errbuf why;
@@ -66,6 +67,9 @@ static enum shoal_err execute(struct node_request *r, struct shard_request *q,
         return SHOAL_OK;
     }
     enum shoal_err rc = node_shard_acquire(r->node, q->shard, r->deadline_ns, &r->handle, &r->why);
+    if (rc == SHOAL_OK && q->kind != SHARD_INFO) {
+        rc = node_check_zones(r->handle, r->zone, q->kind == SHARD_WRITE, &r->why);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -128,7 +132,7 @@ static enum shoal_err run_call(struct node_request *r, const struct wire_call *c
         return node_position_answer(r->node, call->json, r->deadline_ns, json, &r->why);
     }
     if (node_is_snapshot_call(call->op)) {
-        return node_answer_snapshots(r->node, call, r->deadline_ns, json, &r->why);
+        return node_answer_snapshots(r->node, call, r->zone, r->deadline_ns, json, &r->why);
     }
     enum shoal_err rc = shard_call_parse(call, &q, &r->why);
     if (rc != SHOAL_OK) {
@@ -176,6 +180,7 @@ void node_answer(struct node *n, struct transport_exchange *x, const struct fram
     struct node_request r = {
         .node = n,
         .frame = f,
+        .zone = x->zone,
         .deadline_ns = clock_mono_ns(node_clock(n)) + timeout_ms * 1000000u,
     };
     arena_init(&r.arena, NODE_ARENA_MAX);

@@ -70,8 +70,8 @@ enum shoal_err node_catch_up(struct node_shard *h, uint64_t deadline_ns, struct 
 
 /* --- calls ------------------------------------------------------------------------------------ */
 
-static enum shoal_err run_snapshot(struct node *n, uint64_t shard, uint64_t deadline_ns,
-                                   struct json_writer *w, struct errbuf *why)
+static enum shoal_err run_snapshot(struct node *n, uint64_t shard, const char *asker,
+                                   uint64_t deadline_ns, struct json_writer *w, struct errbuf *why)
 {
     struct node_shard *h = NULL;
     struct snapshot_info info;
@@ -80,7 +80,8 @@ static enum shoal_err run_snapshot(struct node *n, uint64_t shard, uint64_t dead
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = node_catch_up(h, deadline_ns, why);
+    rc = node_check_zones(h, asker, false, why);
+    rc = rc == SHOAL_OK ? node_catch_up(h, deadline_ns, why) : rc;
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -128,7 +129,8 @@ bool node_is_snapshot_call(struct slice op)
 }
 
 enum shoal_err node_answer_snapshots(struct node *n, const struct wire_call *call,
-                                     uint64_t deadline_ns, struct buf *json, struct errbuf *why)
+                                     const char *asker, uint64_t deadline_ns, struct buf *json,
+                                     struct errbuf *why)
 {
     struct json_doc *doc = NULL;
     struct json_writer w;
@@ -146,7 +148,7 @@ enum shoal_err node_answer_snapshots(struct node *n, const struct wire_call *cal
     } else if (!json_get_u64(args, "shard", &id)) {
         rc = err_set(why, SHOAL_EPROTO, "a call about a shard wants {\"shard\": id}");
     } else if (slice_is(call->op, NODE_CALL_SNAPSHOT)) {
-        rc = run_snapshot(n, id, deadline_ns, &w, why);
+        rc = run_snapshot(n, id, asker, deadline_ns, &w, why);
     } else {
         rc = run_restore(n, id, args, deadline_ns, &w, why);
     }

@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_plan.h"
+#include "server/catalog/catalog_zones.h"
 #include "server/node/log_loss.h"
 #include "server/node/node_private.h"
 #include "shard/upkeep/build_budget.h"
@@ -56,6 +57,17 @@ static void note_outcome(struct node *n, enum membership_step step, enum shoal_e
     }
 }
 
+/* Copies of the catalog in an earlier version would drop a zone, so the cluster gets its first one
+ * only after the upgrade. */
+static const char *zone_to_tell(const struct node *n, const struct catalog_map *m)
+{
+    const char *zone = n->config.transport == NULL ? "" : n->config.transport->zone;
+    return zone[0] != '\0' && (catalog_zones_in_use(m) || m->epoch == 0 ||
+                               !directory_has_earlier_nodes(n->config.directory))
+               ? zone
+               : NULL;
+}
+
 /* Does what the membership asks for next. After a join, *id is the node's. */
 static enum shoal_err take_step(struct node *n, uint64_t *id, struct errbuf *why)
 {
@@ -67,6 +79,7 @@ static enum shoal_err take_step(struct node *n, uint64_t *id, struct errbuf *why
     struct buf command;
     buf_init(&command, CATALOG_COMMAND_MAX);
     struct catalog_map *m = directory_map(n->config.directory);
+    n->membership.zone = zone_to_tell(n, m);
     const enum membership_step step = membership_next(
         &n->membership, m, clock_mono_ns(n->config.clock), &command, why);
     catalog_map_unref(m);
@@ -80,6 +93,9 @@ static enum shoal_err take_step(struct node *n, uint64_t *id, struct errbuf *why
     rc = directory_propose_printed(n->config.directory, &command,
                                    clock_mono_ns(n->config.clock) + NODE_PROPOSE_WAIT_NS, id, why);
     note_outcome(n, step, rc, *id, why);
+    if (step == MEMBERSHIP_JOIN && rc == SHOAL_EVALIDATION) { /* Its zone cannot change. */
+        node__refuse(n, why);
+    }
     return rc;
 }
 

@@ -29,10 +29,16 @@ enum shoal_err node_answer_claim(const struct node *n, struct buf *json);
 enum shoal_err node_answer_letters(struct node *n, const struct frame *f, struct buf *reply,
                                    struct errbuf *why);
 
+/* `asker` is the zone that the asking process has shown, or NULL. SHOAL_EDENIED: it may not have
+ * the shard's data. SHOAL_EUNAVAILABLE: a write would reach a replica outside the zones. */
+SHOAL_MUST_CHECK enum shoal_err node_check_zones(struct node_shard *h, const char *asker,
+                                                 bool writes, struct errbuf *why);
+
 /* Whether node_answer_snapshots takes the call. */
 bool node_is_snapshot_call(struct slice op);
 enum shoal_err node_answer_snapshots(struct node *n, const struct wire_call *call,
-                                     uint64_t deadline_ns, struct buf *json, struct errbuf *why);
+                                     const char *asker, uint64_t deadline_ns, struct buf *json,
+                                     struct errbuf *why);
 /* Appends the whole reply. */
 enum shoal_err node_answer_piece(struct node *n, const struct frame *f, struct arena *arena,
                                  uint64_t deadline_ns, struct buf *reply, struct errbuf *why);

@@ -229,6 +229,7 @@ static void take(struct options *o)
     o->tls_cert = config_string(c, "tls-cert");
     o->tls_key = config_string(c, "tls-key");
     o->tls_ca = config_string(c, "tls-ca");
+    o->backup_zone = config_string(c, "backup-zone");
     o->zone = config_string(c, "zone");
     o->cluster_secret = config_string(c, "cluster-secret");
     o->limits = config_string(c, "limits");

@@ -56,6 +56,7 @@ struct options {
     const char *read_only_api_key; /* NULL: none */
     const char *tls_cert;          /* NULL: no TLS, as is tls_key */
     const char *tls_key;
+    const char *backup_zone;    /* NULL: none */
     const char *zone;           /* NULL: as the certificate says, or none */
     const char *tls_ca;         /* NULL: none on the NNG port */
     const char *cluster_secret; /* NULL: who reaches the NNG port is trusted */

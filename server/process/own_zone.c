@@ -82,6 +82,10 @@ static enum shoal_err find(const struct options *o, struct own_zone *out, struct
 
 enum shoal_err own_zone_set(const struct options *o, struct transport *t, struct errbuf *why)
 {
+    if (o->backup_zone != NULL &&
+        zone_check_name(slice_from_str(o->backup_zone), why) != SHOAL_OK) {
+        return err_prefix(why, SHOAL_EINVAL, "--backup-zone");
+    }
     struct own_zone zone;
     const enum shoal_err rc = find(o, &zone, why);
     if (rc == SHOAL_OK) {

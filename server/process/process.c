@@ -343,6 +343,7 @@ static enum shoal_err open_backups(struct process *p, struct errbuf *why)
     (void)snprintf(url, sizeof(url), "file://%s/backups", o->backup_to == NULL ? data : "");
     const struct backups_config config = {
         .url = o->backup_to == NULL ? url : o->backup_to,
+        .zone = o->backup_to == NULL ? p->transport->zone : o->backup_zone,
         .every_ms = o->backup_every_ms,
         .keep = (uint32_t)o->backup_keep,
         .snapshots = engine_snapshots(p->engine),

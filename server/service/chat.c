@@ -424,6 +424,28 @@ static struct collection *collection_named(struct call *call, struct slice name)
     return c;
 }
 
+/* A collection that zones keep from the call must not be taken for a model of that name. */
+static enum shoal_err check_zones(struct call *call, struct slice name)
+{
+    const struct slice tag = SLICE_LIT(":latest");
+    struct collection *c = NULL;
+    if (name.len > tag.len &&
+        slice_equal(slice_make(name.data + name.len - tag.len, tag.len), tag)) {
+        name.len -= tag.len;
+    }
+    if (name.len == 0 || !caller_covers(call->caller, name)) {
+        return SHOAL_OK;
+    }
+    struct catalog_map *m = gateway_map(call->gateway);
+    const struct catalog_collection *found = catalog_map_resolve(m, name);
+    const bool has_zones = found != NULL && (found->zones.is_limited || call->ctx.zones != NULL);
+    catalog_map_unref(m);
+    const enum shoal_err rc =
+        has_zones ? caller_collection(call->caller, call->gateway, name, &c, &call->why) : SHOAL_OK;
+    collection_unref(c);
+    return rc;
+}
+
 /* A name that no worker's language model has may be that of a collection, which the call then
  * holds. A provider can list any name at any time, so its models come after the collections. */
 static enum shoal_err choose(struct chat_run *run, struct slice name, const char **out)
@@ -432,6 +454,10 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
     struct served_model *model = arena_alloc(call->arena, sizeof(*model));
     if (model == NULL) {
         return SHOAL_ENOMEM;
+    }
+    const enum shoal_err allowed = check_zones(call, name);
+    if (allowed != SHOAL_OK) {
+        return allowed;
     }
     struct collection *c = collection_named(call, name);
     const bool is_default = slice_is(name, "default");

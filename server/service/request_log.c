@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "limit/money.h"
+#include "server/catalog/zones_json.h"
 #include "server/models/model_trail.h"
 
 #include <assert.h>
@@ -124,13 +125,8 @@ static void put_tokens(struct json_writer *w, const struct limit_cost *used)
 
 static void put_places(struct json_writer *w, const struct request_note *n)
 {
-    struct slice name;
     json_key(w, "zones");
-    json_begin_array(w);
-    for (struct slice list = slice_from_str(n->zones->list); zone_list_next(&list, &name);) {
-        json_put_string(w, name);
-    }
-    json_end_array(w);
+    zones_json_print(w, slice_from_str(n->zones->list));
     if (n->trail != NULL) {
         model_trail_print(n->trail, w);
     }

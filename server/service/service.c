@@ -5,6 +5,7 @@
 #include "server/gateway/gateway_session.h"
 #include "server/limits/cost_tally.h"
 #include "server/models/provider.h"
+#include "server/service/call_zones.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"
 
@@ -147,7 +148,8 @@ static enum shoal_err admit_caller(struct call *call)
         return rc;
     }
     call->is_authorised = true;
-    rc = check_support(call);
+    rc = call_zones_admit(call);
+    rc = rc == SHOAL_OK ? check_support(call) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -213,6 +215,7 @@ static enum shoal_err enter(struct call *call)
     if (rc == SHOAL_OK && collection.len > 0 && needs_latest) {
         rc = gateway_confirm_alias(call->gateway, collection, call->ctx.deadline_ns, &call->why);
     }
+    rc = rc == SHOAL_OK ? call_zones_check_write(call) : rc;
     const struct handler *h = call->operation->handler;
     return rc == SHOAL_OK && h != NULL && h->precondition != NULL ? h->precondition(call) : rc;
 }
@@ -352,6 +355,9 @@ static void audit(const struct call *call, unsigned status, uint64_t took_ns)
     char path[SPELLED_PATH_MAX];
     const struct operation *op = call->operation;
     const enum caller_need right = op == NULL ? NEEDS_READ : op->right;
+    const struct zone_set zones = call->ctx.trail == NULL
+                                      ? (struct zone_set){ .is_limited = false }
+                                      : call_zones_for_audit(call, status == 200);
     const struct request_note note = {
         .who = call->caller == NULL ? "" : call->caller->name,
         .from = call->peer == NULL ? "nng" : call->peer,
@@ -363,6 +369,8 @@ static void audit(const struct call *call, unsigned status, uint64_t took_ns)
         .status = status,
         .took_ns = took_ns,
         .used = call->ctx.used,
+        .zones = zones.is_limited ? &zones : NULL,
+        .trail = call->ctx.trail,
     };
     request_log_add(call->service->config.log, &note);
 }

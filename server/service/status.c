@@ -9,6 +9,7 @@
 static const struct json_key node_keys[] = {
     { JSON_OUT("name", struct cluster_node, name) },
     { JSON_OUT("url", struct cluster_node, url) },
+    { JSON_OUT("zone", struct cluster_node, zone), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_AS("state", struct cluster_node, state, cluster_node_state_type) },
     { JSON_OUT("shards", struct cluster_node, shards) },
 };

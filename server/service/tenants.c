@@ -3,6 +3,8 @@
 #include "base/flows.h"
 #include "server/catalog/access.h"
 #include "server/catalog/catalog_command.h"
+#include "server/catalog/zones_json.h"
+#include "server/gateway/gateway_config.h"
 #include "server/service/call.h"
 
 /* A page lists so many tenants. */
@@ -56,6 +58,7 @@ static const struct json_key tenant_keys[] = {
     { JSON_OUT("parent", struct catalog_tenant, parent), .if_empty = JSON_AS_NULL },
     { JSON_OUT("limits", struct catalog_tenant, limits) },
     { JSON_OUT("weight", struct catalog_tenant, weight) },
+    { JSON_OUT_AS("zones", struct catalog_tenant, zones, zones_json_type) },
     { JSON_OUT_LIST("keys", struct catalog_tenant, keys, keys_len, key_type) },
 };
 static const struct json_type tenant_type = {
@@ -139,12 +142,15 @@ const struct handler get_tenant_handler = {
 struct tenant_request {
     struct slice limits;
     struct slice parent;
+    struct slice zones;
     uint32_t weight;
 };
 
 static const struct json_key tenant_request_keys[] = {
     { JSON_TO_TEXT("limits", struct tenant_request, limits) },
     { JSON_TO_TEXT("parent", struct tenant_request, parent) },
+    { JSON_TO(struct slice, "zones", struct tenant_request, zones, zones_json_take),
+      .type = &zones_json_type },
     { JSON_TO_U32("weight", struct tenant_request, weight, 1, FLOW_WEIGHT_MAX) },
 };
 static const struct json_type tenant_request_type = {
@@ -190,6 +196,12 @@ static enum shoal_err set_members(void *arg, struct catalog_tenant *t, struct er
     if (in->weight != 0) {
         t->weight = in->weight;
     }
+    if (in->zones.len > 0 &&
+        directory_has_earlier_nodes(gateway_parts(edit->call->gateway)->directory)) {
+        return err_set(&edit->call->why, SHOAL_EUNSUPPORTED,
+                       "zones: a node runs an earlier version; finish the upgrade first");
+    }
+    t->zones = in->zones.data != NULL ? in->zones.data : t->zones;
     if (in->parent.data != NULL) {
         t->parent = arena_strndup(edit->call->arena, in->parent.data, in->parent.len);
         if (t->parent == NULL) {

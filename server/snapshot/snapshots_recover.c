@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rand.h"
+#include "server/catalog/catalog_zones.h"
 #include "server/collection/collection_change.h"
 #include "server/collection/resolve.h"
 #include "server/snapshot/archive.h"
@@ -204,6 +205,35 @@ static enum shoal_err keep_local_only(struct recovering *r, const struct catalog
     return rc;
 }
 
+/* The restored collection may go only where both the file and the one that it replaces allow. */
+static enum shoal_err keep_zones(struct recovering *r, const struct catalog_map *m,
+                                 const struct catalog_collection *old,
+                                 struct catalog_create *create, struct errbuf *why)
+{
+    struct collection_settings s;
+    struct arena arena;
+    arena_init(&arena, SETTINGS_ARENA_MAX);
+    enum shoal_err rc = settings_parse(create->settings, &arena, &s, why);
+    const struct zone_set saved = zone_set_parse(s.zones);
+    const struct zone_set both = zone_set_intersect(old == NULL ? NULL : &old->zones, &saved);
+    if (rc == SHOAL_OK && both.is_limited && both.list[0] == '\0') {
+        rc = err_set(
+            why, SHOAL_EINVAL,
+            "the snapshot must stay in the zones [%s], and this collection has none of them",
+            saved.list);
+    }
+    rc = rc == SHOAL_OK ? catalog_zones_check_nodes(m, &both, why) : rc;
+    rc = rc == SHOAL_OK ? gateway_check_zones(r->s->config.gateway, &both, why) : rc;
+    if (rc == SHOAL_OK && both.is_limited) {
+        buf_reset(&r->settings); /* What was parsed from it lies in the arena. */
+        rc = settings_set_zones(&s, both.list, &arena);
+        rc = rc == SHOAL_OK ? settings_print(&s, &r->settings) : rc;
+        create->settings = buf_slice(&r->settings);
+    }
+    arena_release(&arena);
+    return rc;
+}
+
 /* Whoever asks for a collection's vectors goes on asking for the same ones. */
 static enum shoal_err check_present(struct recovering *r, struct catalog_create *create,
                                     struct errbuf *why)
@@ -222,6 +252,7 @@ static enum shoal_err check_present(struct recovering *r, struct catalog_create 
         rc = err_set(why, SHOAL_ECONFLICT,
                      "an alias has the collection's name now; delete or rename the alias first");
     }
+    rc = rc == SHOAL_OK ? keep_zones(r, m, old, create, why) : rc;
     catalog_map_unref(m);
     return rc;
 }

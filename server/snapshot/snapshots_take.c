@@ -230,6 +230,9 @@ static enum shoal_err take_shard(struct taking *t, const struct catalog_collecti
 static enum shoal_err take_collection(struct taking *t, const struct catalog_collection *c,
                                       struct errbuf *why)
 {
+    if (gateway_check_zones(t->s->config.gateway, &c->zones, why) != SHOAL_OK) {
+        return err_prefix(why, SHOAL_EDENIED, "collection %s", c->name);
+    }
     enum shoal_err rc = archive_put_collection(t->w, slice_from_str(c->name),
                                                slice_from_str(c->settings), &c->schema, why);
     const size_t len = catalog_serving_len(c);

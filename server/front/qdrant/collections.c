@@ -7,6 +7,7 @@
 #include "server/front/qdrant/points.h"
 #include "server/front/qdrant/settings.h"
 #include "server/front/qdrant/status.h"
+#include "server/service/call_zones.h"
 
 #include <math.h>
 
@@ -36,6 +37,7 @@ enum shoal_err rest_create_collection(struct rest_call *call)
         return rc;
     }
     rc = rest_settings_read(body, call->base.arena, &settings, &call->base.why);
+    rc = rc == SHOAL_OK ? call_zones_settle_new(&call->base, &settings) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -49,6 +51,7 @@ enum shoal_err rest_create_collection(struct rest_call *call)
 }
 
 struct settings_patch {
+    struct call *call;
     struct json_value body;
     bool of_vectors; /* every shard has to know of it: a distance, or a datatype */
 };
@@ -76,12 +79,15 @@ static enum shoal_err apply_change(void *arg, struct collection_settings *s, str
         return rc;
     }
     change->of_vectors = changes_vectors(&changes);
-    return settings_change(s, &changes, arena, why);
+    const struct slice zones = s->zones;
+    const enum shoal_err changed = settings_change(s, &changes, arena, why);
+    return changed == SHOAL_OK ? call_zones_check_change(change->call, zones, s->zones, why)
+                               : changed;
 }
 
 enum shoal_err rest_update_collection(struct rest_call *call)
 {
-    struct settings_patch change = { .of_vectors = false };
+    struct settings_patch change = { .call = &call->base };
     enum shoal_err rc = rest_body_or_empty(call, &change.body);
     if (rc != SHOAL_OK) {
         return rc;

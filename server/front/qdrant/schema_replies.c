@@ -2,6 +2,7 @@
  * as null. */
 #include "server/front/qdrant/schemas.h"
 
+#include "server/catalog/zones_json.h"
 #include "server/cluster/cluster_view.h"
 
 /* --- points ----------------------------------------------------------------------------------- */
@@ -123,6 +124,7 @@ static const struct json_key config_keys[] = {
     { JSON_MAY_HAVE("embedder", &json_slice_type) },
     { JSON_MAY_HAVE("embedder_config", &qdrant_embedder_type) },
     { JSON_MAY_HAVE("local_only", &json_bool_type) },
+    { JSON_MAY_HAVE("zones", &zones_json_type) },
     { JSON_MAY_HAVE("keep_originals", &json_bool_type) },
     { JSON_MAY_HAVE("shoal", &qdrant_tuning_type) },
 };

@@ -2,6 +2,7 @@
 #include "server/front/qdrant/schemas.h"
 
 #include "server/catalog/settings.h"
+#include "server/catalog/zones_json.h"
 #include "server/front/http/upload.h"
 
 /* --- points ----------------------------------------------------------------------------------- */
@@ -201,6 +202,7 @@ static const struct json_key change_keys[] = {
     { JSON_MAY_HAVE("shoal", &qdrant_tuning_type) },
     { JSON_MAY_HAVE("embedder_config", &qdrant_embedder_type) },
     { JSON_MAY_HAVE("local_only", &json_bool_type) },
+    { JSON_MAY_HAVE("zones", &zones_json_type) },
     { JSON_MAY_HAVE("keep_originals", &json_bool_type) },
 };
 const struct json_type qdrant_settings_change_type = { JSON_KEYS(change_keys) };

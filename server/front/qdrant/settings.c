@@ -2,6 +2,7 @@
 
 #include "query/collection.h"
 #include "server/catalog/refusals.h"
+#include "server/catalog/zones_json.h"
 #include "shard/field/schema.h"
 #include "slm/inference.h"
 
@@ -296,6 +297,13 @@ static enum shoal_err take_flag(struct json_reader *r, struct json_value v, void
     return (reading->is_stored ? settings_take_stored_flag : json_take_bool)(r, v, bool_out);
 }
 
+/* What earlier versions kept under this name meant nothing. */
+static enum shoal_err take_zones(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    const struct settings_reading *reading = r->context;
+    return reading->is_stored ? SHOAL_OK : zones_json_take(r, v, slice_out);
+}
+
 static enum shoal_err take_unsupported(struct json_reader *r, struct json_value v, void *unused)
 {
     (void)unused;
@@ -361,6 +369,9 @@ static const struct json_key keys[] = {
       .type = &qdrant_embedder_type },
     { JSON_KEEP(bool, "local_only", struct collection_settings, local_only, take_flag,
                 json_put_kept_bool) },
+    { JSON_KEEP(struct slice, "zones", struct collection_settings, zones, take_zones,
+                zones_json_put),
+      .type = &zones_json_type },
     { JSON_KEEP(bool, "keep_originals", struct collection_settings, keep_originals, take_flag,
                 json_put_kept_bool) },
     { JSON_BY("init_from", take_unsupported),
@@ -499,6 +510,7 @@ static const char *const changeable[] = {
     "shoal",
     "embedder_config",
     "local_only",
+    "zones",
     "keep_originals",
     "params",
     NULL,

@@ -2,6 +2,7 @@
  * in force, or, for settings that have no counterpart here, the value that clients know as their
  * default. */
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/zones_json.h"
 #include "server/collection/resolve.h"
 #include "server/front/qdrant/settings_tables.h"
 
@@ -142,6 +143,10 @@ void rest_put_config(struct json_writer *w, const struct collection_settings *s)
     put_given(w, s, "embedder");
     put_given(w, s, "embedder_config");
     put_given(w, s, "local_only");
+    if (s->zones.len > 0) {
+        json_key(w, "zones");
+        zones_json_print(w, s->zones);
+    }
     put_given(w, s, "keep_originals");
     put_given(w, s, "shoal");
     json_end_object(w);

@@ -308,6 +308,14 @@ enum shoal_err rest_stream_snapshot(struct rest_call *call)
 static enum shoal_err recover(struct rest_call *call, struct snapshots *s, const char *path,
                               struct slice sha256)
 {
+    /* A tenant's zones reach a restore through the collection that it replaces. */
+    if (call->base.caller->zones != NULL) {
+        const enum shoal_err found = call_collection(&call->base, &call->base.collection);
+        if (found != SHOAL_OK) {
+            return err_prefix(&call->base.why, found,
+                              "a tenant with zones restores only into a collection within them");
+        }
+    }
     if (call->base.options.no_wait) {
         return accept_later(call, s, path, sha256);
     }

@@ -1,17 +1,24 @@
 /* The route that creates a collection for documents, whose settings are in Qdrant's dialect. */
 #include "base/log.h"
+#include "server/catalog/zones_json.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/settings.h"
 #include "server/front/v1/typed.h"
 #include "server/gateway/gateway_config.h"
 #include "server/models/model_router.h"
+#include "server/service/call_zones.h"
 
 /* A worker may still be fetching or unable to load its embedder. That has never kept a collection
  * from being made, so such a one goes without a fingerprint. */
 static enum shoal_err find_embedder(struct call *call, struct json_value body, struct slice name,
                                     struct served_model *model, struct embedder_fingerprint *out)
 {
-    const struct collection future = { .local_only = json_is_true(body, "local_only") };
+    struct collection future = { .local_only = json_is_true(body, "local_only") };
+    struct json_value zones;
+    if (json_given(body, "zones", &zones) &&
+        zones_json_read(zones, &future.zones, &call->why) != SHOAL_OK) {
+        return SHOAL_EVALIDATION;
+    }
     struct model_router *router = model_router_for(gateway_model_router(call->gateway), &call->ctx,
                                                    &future);
     const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
@@ -83,7 +90,8 @@ enum shoal_err rest_create_documents(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = keep_prefixes(&call->base, &model, &settings);
+    rc = call_zones_settle_new(&call->base, &settings);
+    rc = rc == SHOAL_OK ? keep_prefixes(&call->base, &model, &settings) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
