@@ -52,6 +52,7 @@ struct generator {
     struct slot *active[GENERATOR_SEQUENCES_MAX]; /* in order of admission */
     uint64_t reads;                               /* steps so far */
     _Atomic uint32_t read_tokens_per_s;           /* written by the thread */
+    _Atomic uint64_t write_step_ns;               /* the same; 0: not known */
     _Atomic bool hurries;                         /* a step under way ends at once */
 
     /* under lock; `active_len` changes in the thread alone, which reads it without */
@@ -207,6 +208,15 @@ static void learn_speed(struct generator *g, uint64_t took_ns)
     atomic_store_explicit(&g->read_tokens_per_s, (uint32_t)speed + 1, memory_order_relaxed);
 }
 
+/* Takes in how long a step of one token took. */
+static void learn_write_speed(struct generator *g, uint64_t took_ns)
+{
+    const uint64_t known_ns = atomic_load_explicit(&g->write_step_ns, memory_order_relaxed);
+    atomic_store_explicit(&g->write_step_ns,
+                          known_ns == 0 ? took_ns : known_ns - known_ns / 16 + took_ns / 16,
+                          memory_order_relaxed);
+}
+
 static void fail_all(struct slot *const *slots, uint32_t len, enum shoal_err rc, const char *why)
 {
     for (uint32_t i = 0; i < len; i++) {
@@ -258,6 +268,8 @@ static void run_step(struct generator *g, struct slot *const *slots, uint32_t le
     }
     if (reads) {
         learn_speed(g, now - start_ns);
+    } else if (tokens == 1) {
+        learn_write_speed(g, now - start_ns);
     }
     for (uint32_t i = 0; i < len; i++) {
         slot__advance(slots[i], now);
@@ -561,6 +573,22 @@ enum shoal_err generator_submit(struct generator *g, const struct generator_requ
         sequence__free(s);
     }
     return rc;
+}
+
+uint32_t generator_write_tokens_per_s(const struct generator *g)
+{
+    const uint64_t step_ns = atomic_load_explicit(&g->write_step_ns, memory_order_relaxed);
+    return step_ns == 0 ? 0 : (uint32_t)(UINT64_C(1000000000) / step_ns) + 1;
+}
+
+uint64_t generator_cache_tokens(const struct generator *g)
+{
+    /* Each layer keeps a key and a value of 16 bits for each dimension of its key-value heads. */
+    const struct llama_model *m = g->model.llama;
+    const int64_t heads = llama_model_n_head(m) > 0 ? llama_model_n_head(m) : 1;
+    const int64_t token_bytes = INT64_C(4) * llama_model_n_layer(m) * llama_model_n_head_kv(m) *
+                                llama_model_n_embd(m) / heads;
+    return g->prefixes.bytes_max / (token_bytes > 0 ? (uint64_t)token_bytes : UINT64_C(1) << 16);
 }
 
 uint32_t generator_read_tokens_per_s(const struct generator *g)

@@ -147,5 +147,9 @@ SHOAL_MUST_CHECK enum shoal_err generator_submit(struct generator *g,
 /* Tokens of prompts that the model reads in a second here, measured at the start and then from the
  * requests; 0 until then. Takes no time. */
 uint32_t generator_read_tokens_per_s(const struct generator *g);
+/* The same for the tokens of an answer that is written alone, without drafts. */
+uint32_t generator_write_tokens_per_s(const struct generator *g);
+/* Returns about how many tokens the prefix cache holds when it is full. */
+uint64_t generator_cache_tokens(const struct generator *g);
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/cli/model_alias.h"
 #include "client/cli/model_bundle.h"
+#include "client/cli/model_status.h"
 #include "client/cli/progress.h"
 #include "client/cli/table.h"
 #include "slm/hub/pull.h"
@@ -270,6 +271,7 @@ static const struct {
     const char *verb;
     int (*run)(struct cli *cli);
 } served_verbs[] = {
+    { "status", model_status_run },
     { "alias", model_alias_run },
     { "price", model_price_run },
     { "costs", model_costs_run },
@@ -322,6 +324,7 @@ static const struct command_usage usages[] = {
     { "model list", "names the models on this machine" },
     { "model pull ORG/NAME", "fetches one from huggingface.co; needs no server" },
     { "model remove NAME", "deletes one that was pulled" },
+    { "model status", "shows a server's workers, with their models, speeds and queues" },
     { "model alias list", "shows the aliases of models" },
     { "model alias set NAME MODEL...", "has the first of these answer whose conditions hold" },
     { "model alias remove NAME", "deletes an alias" },

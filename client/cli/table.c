@@ -13,7 +13,7 @@
 #include <wchar.h>
 
 #define TABLE_BYTES_MAX (512u << 20)
-#define COLUMNS_MAX 8
+#define COLUMNS_MAX 12
 /* Between columns. */
 #define GAP 2
 /* "..." and a character. */

@@ -1,6 +1,7 @@
 // The models that the server offers, and for the operator their use and their providers.
 import { call } from "./api.js";
 import { h } from "./dom.js";
+import { drawFleet, loadFleet } from "./fleet.js";
 import { duration, number } from "./format.js";
 import { histogram, loadMetrics, observations, quantile } from "./metrics.js";
 import { badge, card, empty, live, table } from "./widgets.js";
@@ -45,11 +46,11 @@ async function load(signal) {
   /** @type {Status} */
   const { models, providers } = await call("GET", "/v1/status", { signal });
   const metrics = (await loadMetrics(signal)).filter(({ name }) => name.startsWith("shoal_model_"));
-  return { models, providers, metrics };
+  return { models, providers, metrics, fleet: await loadFleet(signal) };
 }
 
 /** @param {Awaited<ReturnType<typeof load>>} data */
-function draw({ models, providers, metrics }) {
+function draw({ models, providers, metrics, fleet }) {
   const rows = providers.map(({ name, url, up, trouble }) => [
     name,
     url,
@@ -67,6 +68,7 @@ function draw({ models, providers, metrics }) {
           ),
         )
       : noModels(),
+    ...drawFleet(fleet),
     card(
       "Providers",
       null,

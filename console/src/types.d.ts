@@ -222,6 +222,36 @@ interface Model {
   default?: boolean;
 }
 
+interface FleetModel {
+  name: string;
+  bytes: number;
+  asleep: boolean;
+  loading: boolean;
+  fetch?: string;
+  read_tokens_per_s: number;
+  write_tokens_per_s: number;
+  running: number;
+  waiting: number;
+  wait_ms: number;
+}
+
+interface FleetWorker {
+  name: string;
+  gateway?: string;
+  zone: string;
+  labels: string;
+  memory_bytes: number;
+  fetching?: string;
+  trouble?: string;
+  models: FleetModel[];
+}
+
+interface Fleet {
+  scheduler: string;
+  held: number;
+  workers: FleetWorker[];
+}
+
 interface ClusterNode {
   id: PointId;
   name: string;

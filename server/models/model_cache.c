@@ -7,10 +7,12 @@
  *     loaded    The model can be used. It is freed only while it has no users. */
 #include "server/models/model_cache.h"
 
+#include "base/cgroup.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "server/models/model_cache_private.h"
 #include "server/models/model_transfer.h"
 #include "slm/embedder.h"
 #include "slm/entailment.h"
@@ -23,52 +25,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 _Static_assert(PULL_STATE_MAX == SERVED_MODEL_FETCH_MAX, "the state of a download is told whole");
-
-enum slot_state { SLOT_MISSING, SLOT_ASLEEP, SLOT_BUSY, SLOT_LOADED };
-
-struct model_cache_slot {
-    struct listed_model file; /* It gets its path when it is pulled, and is otherwise immutable. */
-    bool is_default;          /* It is the first of its kind. */
-    bool in_store;            /* It is in the cache because the store lists it. */
-
-    /* guarded by the cache's lock */
-    bool removed; /* The store no longer lists it, so no request gets it. */
-    bool stale;   /* The store has another file of this name, so it is to be freed. */
-    enum slot_state state;
-    struct model_handle handle; /* what its users get while it is loaded */
-    struct model_info info;     /* It comes from the file's head until the model is loaded. */
-    uint32_t read_tokens_per_s; /* a generator's speed when it fell asleep */
-    struct embedder_prefixes prefixes;
-    unsigned users;
-    uint64_t used_ns;
-    uint64_t retry_ns;          /* After a failure it is not loaded before this time. */
-    char fetch[PULL_STATE_MAX]; /* how far its download is, or "failed" */
-
-    /* While the slot is busy, these belong to the thread that loads it. */
-    struct errbuf why; /* why it cannot be used: a failure, or its download */
-    struct model_seal seal;
-};
-
-struct model_cache {
-    const struct clock *clock;
-    uint32_t threads;
-    uint64_t idle_ms;
-    struct generator_config generator;
-    struct worker_peers *peers;
-    const struct trusted_keys *keys;
-    const struct model_fit *fit;
-    size_t first_len;           /* how many models there were at the start */
-    char store[DISK_PATH_MAX];  /* empty: none */
-    struct timespec store_seen; /* when its list last changed; only the tidying thread uses it */
-    struct mutex lock;
-    struct cond changed; /* A slot is no longer busy, or the cache has stopped. */
-    /* guarded by lock */
-    bool stopped;
-    size_t len;
-    struct model_cache_slot models[MODELS_MAX];
-};
 
 static uint64_t now_ns(const struct model_cache *cache)
 {
@@ -123,7 +82,7 @@ static enum shoal_err load(const struct model_cache *cache, const struct listed_
     return rc;
 }
 
-static void unload(struct model_handle *handle)
+void model_cache__unload(struct model_handle *handle)
 {
     generator_close(handle->generator);
     embedder_close(handle->embedder);
@@ -137,9 +96,11 @@ static void unload(struct model_handle *handle)
 
 /* Reads what can be known of a model before it is loaded. A damaged file stays in the cache, so
  * that a request for it is told what is wrong. */
-static void describe(const struct model_cache *cache, struct model_cache_slot *m)
+void model_cache__describe(const struct model_cache *cache, struct model_cache_slot *m)
 {
     struct errbuf why = { 0 };
+    struct stat st;
+    m->bytes = stat(m->file.path, &st) == 0 ? (uint64_t)st.st_size : 0;
     const enum shoal_err rc = model_peek(m->file.path, &m->info, &why);
     if (rc != SHOAL_OK) {
         log_warn("a model's file is damaged", LOG_STR("model", m->file.name), LOG_ERR(rc, &why));
@@ -168,6 +129,13 @@ static bool is_below(const char *dir, const char *path)
     return len > 0 && strncmp(path, dir, len) == 0 && path[len] == '/';
 }
 
+static uint64_t default_memory_bytes(void)
+{
+    const uint64_t machine = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    const uint64_t group = cgroup_memory_bytes(CGROUP_OF_PROCESS, CGROUP_ROOT);
+    return (group > 0 && group < machine ? group : machine) / 4 * 3;
+}
+
 enum shoal_err model_cache_open(const struct model_cache_config *config, struct model_cache **out)
 {
     const struct models *models = config->models;
@@ -182,6 +150,8 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
     cache->peers = config->peers;
     cache->keys = config->keys;
     cache->fit = config->fit;
+    cache->is_memory_given = config->memory_bytes > 0;
+    cache->memory_bytes = cache->is_memory_given ? config->memory_bytes : default_memory_bytes();
     cache->generator = config->generator;
     cache->generator.clock = config->clock;
     cache->generator.threads = config->threads;
@@ -196,7 +166,7 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
         m->is_default = store_find(models, m->file.kind, any) == &models->files[i];
         m->in_store = !m->is_default && is_below(cache->store, m->file.path);
         if (m->state != SLOT_MISSING) {
-            describe(cache, m);
+            model_cache__describe(cache, m);
         } else {
             m->info.dim = m->file.dim;
             m->info.context_tokens = GENERATOR_CONTEXT_DEFAULT; /* This is a guess. */
@@ -222,7 +192,8 @@ void model_cache_close(struct model_cache *cache)
         return;
     }
     for (size_t i = 0; i < cache->len; i++) {
-        unload(&cache->models[i].handle); /* A generator's last callbacks release it. */
+        model_cache__unload(
+            &cache->models[i].handle); /* A generator's last callbacks release it. */
         assert(cache->models[i].users == 0);
     }
     cond_release(&cache->changed);
@@ -265,6 +236,7 @@ static enum shoal_err load_model(struct model_cache *cache, struct model_cache_s
     const enum shoal_err rc = load(cache, &m->file, &m->seal, &handle, &info, &m->why);
     mutex_lock(&cache->lock);
     m->state = rc == SHOAL_OK ? SLOT_LOADED : SLOT_ASLEEP;
+    cache->changes++;
     cond_broadcast(&cache->changed);
     if (rc != SHOAL_OK) {
         m->retry_ns = now_ns(cache) + MODEL_CACHE_RETRY_MS * UINT64_C(1000000);
@@ -274,9 +246,50 @@ static enum shoal_err load_model(struct model_cache *cache, struct model_cache_s
     }
     m->handle = handle;
     m->info = info;
-    log_info("model loaded", LOG_STR("model", m->file.name),
-             LOG_U64("ms", (now_ns(cache) - start_ns) / 1000000));
+    m->measured.load_ms = (uint32_t)((now_ns(cache) - start_ns) / 1000000);
+    log_info("model loaded", LOG_STR("model", m->file.name), LOG_U64("ms", m->measured.load_ms));
     return SHOAL_OK;
+}
+
+static enum shoal_err await_change(struct model_cache *cache, const struct model_cache_slot *m,
+                                   uint64_t deadline_ns, struct errbuf *why)
+{
+    if (clock_wait_until(cache->clock, &cache->changed, &cache->lock, deadline_ns)) {
+        return SHOAL_OK;
+    }
+    return err_set(why, SHOAL_ETIMEOUT, "%s %s: try again in a moment", m->file.name,
+                   m->state == SLOT_BUSY ? "is still being loaded"
+                                         : "waits for memory that another model uses");
+}
+
+/* Loads the model, or takes a step toward room for it. The caller holds the lock. */
+static enum shoal_err wake(struct model_cache *cache, struct model_cache_slot *m,
+                           uint64_t deadline_ns, struct errbuf *why)
+{
+    if (cache->is_memory_given && m->file.kind == MODEL_GENERATOR &&
+        m->bytes > cache->memory_bytes) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "%s has %" PRIu64 " MB, and --model-memory allows %" PRIu64 " MB",
+                       m->file.name, m->bytes / 1000000, cache->memory_bytes / 1000000);
+    }
+    /* No model is evicted for a load that is going to be refused. */
+    const bool is_refused = cache->stopped || now_ns(cache) < m->retry_ns;
+    struct model_cache_slot *victim = is_refused ? NULL : model_cache__find_victim(cache, m);
+    if (victim == NULL) {
+        return load_model(cache, m, why);
+    }
+    if (model_cache__is_idle(victim)) {
+        model_cache__evict(cache, victim);
+        return SHOAL_OK;
+    }
+    victim->is_dismissed = true;
+    cache->room_waiters++;
+    const enum shoal_err rc = await_change(cache, m, deadline_ns, why);
+    cache->room_waiters--;
+    if (rc != SHOAL_OK) {
+        cond_broadcast(&cache->changed); /* The victim's requests need not yield any more. */
+    }
+    return rc;
 }
 
 enum shoal_err model_cache_acquire(struct model_cache *cache, enum model_kind kind,
@@ -293,22 +306,25 @@ enum shoal_err model_cache_acquire(struct model_cache *cache, enum model_kind ki
                        name.len > 0 ? name.data : "");
     }
     enum shoal_err rc = SHOAL_OK;
-    while (m->state != SLOT_LOADED) {
+    /* New requests for a model that is to make room yield, or the other model could starve. */
+    while (rc == SHOAL_OK && m->is_dismissed && cache->room_waiters > 0) {
+        rc = await_change(cache, m, deadline_ns, why);
+    }
+    m->waiters++;
+    while (rc == SHOAL_OK && m->state != SLOT_LOADED) {
         if (m->state == SLOT_MISSING) {
             rc = err_set(why, SHOAL_EUNAVAILABLE, "%s", err_why(&m->why, SHOAL_EUNAVAILABLE));
         } else if (m->state == SLOT_ASLEEP) {
-            rc = load_model(cache, m, why);
-        } else if (!clock_wait_until(cache->clock, &cache->changed, &cache->lock, deadline_ns)) {
-            rc = err_set(why, SHOAL_ETIMEOUT, "%s is still being loaded: try again in a moment",
-                         m->file.name);
-        }
-        if (rc != SHOAL_OK) {
-            goto done;
+            rc = wake(cache, m, deadline_ns, why);
+        } else {
+            rc = await_change(cache, m, deadline_ns, why);
         }
     }
-    m->users++;
-    *out = m->handle;
-done:
+    m->waiters--;
+    if (rc == SHOAL_OK) {
+        m->users++;
+        *out = m->handle;
+    }
     mutex_unlock(&cache->lock);
     return rc;
 }
@@ -320,13 +336,20 @@ void model_cache_release(struct model_cache *cache, const struct model_handle *h
     assert(m->users > 0);
     m->users--;
     m->used_ns = now_ns(cache);
+    if (m->users == 0 && cache->room_waiters > 0) {
+        cond_broadcast(&cache->changed);
+    }
     mutex_unlock(&cache->lock);
 }
 
-/* The caller holds the lock, and the model is loaded. */
-static uint32_t read_speed(const struct model_cache_slot *m)
+void model_cache_dismiss(struct model_cache *cache, struct slice name)
 {
-    return m->handle.generator == NULL ? 0 : generator_read_tokens_per_s(m->handle.generator);
+    mutex_lock(&cache->lock);
+    struct model_cache_slot *m = find_model(cache, MODEL_GENERATOR, name);
+    if (m != NULL && m->state == SLOT_LOADED) {
+        m->is_dismissed = true;
+    }
+    mutex_unlock(&cache->lock);
 }
 
 /* --- downloads -------------------------------------------------------------------------------- */
@@ -437,7 +460,7 @@ done:
         memcpy(m->file.signature, pulled->signature, sizeof(m->file.signature));
         m->state = SLOT_ASLEEP;
         m->fetch[0] = '\0';
-        describe(cache, m);
+        model_cache__describe(cache, m);
     } else if (rc == SHOAL_EBUSY) {
         set_fetch_state(m, "another process is fetching it");
     } else if (rc != SHOAL_ECANCELED) {
@@ -504,130 +527,4 @@ void model_cache_load_defaults(struct model_cache *cache)
             load_defaults(cache);
         }
     } while (failed && pause_pull(cache, now_ns(cache) + MODEL_CACHE_PULL_AGAIN_MS * ms));
-}
-
-/* --- the store, and eviction ------------------------------------------------------------------ */
-
-/* Takes in a model of the store's list, which may be new or pulled again. Returns false if its
- * earlier version has to be freed first. The caller holds the lock. */
-static bool take_in(struct model_cache *cache, const struct listed_model *file)
-{
-    size_t i = 0;
-    while (i < cache->len && strcmp(cache->models[i].file.name, file->name) != 0) {
-        i++;
-    }
-    struct model_cache_slot *m = &cache->models[i];
-    if (i == MODELS_MAX || (i < cache->len && !m->in_store)) {
-        return true; /* There is no room, or a model that came with the program has the name. */
-    }
-    m->removed = false;
-    if (i < cache->len && strcmp(m->file.sha256, file->sha256) == 0 &&
-        strcmp(m->file.signature, file->signature) == 0) {
-        return true;
-    }
-    if (i < cache->len && m->state != SLOT_ASLEEP) {
-        m->stale = true;
-        return false;
-    }
-    *m = (struct model_cache_slot){ .file = *file, .in_store = true, .state = SLOT_ASLEEP };
-    cache->len += i == cache->len;
-    describe(cache, m);
-    return true;
-}
-
-bool model_cache_follow_store(struct model_cache *cache)
-{
-    char path[DISK_PATH_MAX];
-    struct stat st = { .st_size = 0 };
-    if (cache->store[0] == '\0' ||
-        disk_join(path, sizeof(path), cache->store, STORE_LIST_NAME) != SHOAL_OK ||
-        stat(path, &st) != 0 ||
-        memcmp(&st.st_mtim, &cache->store_seen, sizeof(cache->store_seen)) == 0) {
-        return false;
-    }
-    struct models *list = mem_calloc(1, sizeof(*list));
-    if (list == NULL || store_read(cache->store, list, NULL) != SHOAL_OK) {
-        mem_free(list);
-        return false; /* The list may be whole the next time. */
-    }
-    cache->store_seen = st.st_mtim;
-    mutex_lock(&cache->lock);
-    for (size_t i = 0; i < cache->len; i++) {
-        cache->models[i].removed = cache->models[i].in_store;
-    }
-    for (size_t i = 0; i < list->len; i++) {
-        if (!model_fit_leaves_out(cache->fit, list->files[i].name) &&
-            !take_in(cache, &list->files[i])) {
-            cache->store_seen = (struct timespec){ .tv_sec = 0 }; /* The list is read again. */
-        }
-    }
-    mutex_unlock(&cache->lock);
-    mem_free(list);
-    return cache->store_seen.tv_sec != 0;
-}
-
-void model_cache_tidy(struct model_cache *cache)
-{
-    (void)model_cache_follow_store(cache);
-    mutex_lock(&cache->lock);
-    for (size_t i = 0; i < cache->len; i++) {
-        struct model_cache_slot *m = &cache->models[i];
-        const bool wanted = cache->idle_ms == 0 ||
-                            now_ns(cache) - m->used_ns < cache->idle_ms * UINT64_C(1000000);
-        if (m->state != SLOT_LOADED || m->users > 0 || (wanted && !m->removed && !m->stale)) {
-            continue;
-        }
-        m->state = SLOT_BUSY;
-        m->read_tokens_per_s = read_speed(m);
-        mutex_unlock(&cache->lock);
-        unload(&m->handle);
-        mem_return_free();
-        log_info("model freed", LOG_STR("model", m->file.name));
-        mutex_lock(&cache->lock);
-        m->state = SLOT_ASLEEP;
-        m->stale = false;
-        cond_broadcast(&cache->changed);
-    }
-    mutex_unlock(&cache->lock);
-}
-
-bool model_cache_file(struct model_cache *cache, struct slice name, struct listed_model *out)
-{
-    bool is_found = false;
-    mutex_lock(&cache->lock);
-    for (size_t i = 0; i < cache->len && !is_found; i++) {
-        const struct model_cache_slot *m = &cache->models[i];
-        *out = m->file;
-        is_found = !m->removed && m->file.path[0] != '\0' && slice_is(name, m->file.name);
-    }
-    mutex_unlock(&cache->lock);
-    return is_found;
-}
-
-size_t model_cache_list(struct model_cache *cache, struct served_model *out)
-{
-    size_t len = 0;
-    mutex_lock(&cache->lock);
-    for (size_t i = 0; i < cache->len; i++) {
-        const struct model_cache_slot *m = &cache->models[i];
-        if (m->removed) {
-            continue;
-        }
-        out[len++] = (struct served_model){
-            .kind = m->file.kind,
-            .dim = m->info.dim,
-            .context = m->info.context_tokens,
-            .parameters = m->info.parameters,
-            .read_tokens_per_s = m->state == SLOT_LOADED ? read_speed(m) : m->read_tokens_per_s,
-            .asleep = m->state == SLOT_ASLEEP,
-            .prefixes = m->prefixes,
-        };
-        memcpy(out[len - 1].name, m->file.name, sizeof(m->file.name));
-        memcpy(out[len - 1].fetch, m->fetch, sizeof(m->fetch));
-        if (m->state == SLOT_LOADED) {
-            memcpy(out[len - 1].device, m->info.device, sizeof(m->info.device));
-        }
-    }
-    mutex_unlock(&cache->lock);
-    return len;
 }

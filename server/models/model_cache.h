@@ -2,6 +2,9 @@
  *
  * A model is loaded when a request first asks for it, and other requests for it wait meanwhile. A
  * model that has not been used for idle_ms is evicted: it is asleep until it is asked for again.
+ * A language model that finds no room in the cache's memory first evicts others, the least recently
+ * used one first. If that one is in use, it takes no new requests and is evicted after its last.
+ * The other kinds count against the memory, but are always loaded and never make room.
  * The cache also downloads the listed models that are not on this machine.
  *
  * Threads: any. */
@@ -40,6 +43,9 @@ struct model_cache_config {
     const struct models *models; /* It is copied. */
     uint32_t threads;            /* for each model; 0: one per core */
     uint64_t idle_ms;            /* 0: idle models stay in memory */
+    /* The memory for weights. A larger language model is refused. With 0 it is three quarters of
+     * what the process may use, and a larger model is loaded alone. */
+    uint64_t memory_bytes;
     /* How language models are served. The cache sets its model, clock and threads. */
     struct generator_config generator;
     const struct clock *clock;
@@ -79,6 +85,14 @@ bool model_cache_follow_store(struct model_cache *cache);
 
 /* Finds the model of exactly this name. Returns false if its file is not on this machine. */
 bool model_cache_file(struct model_cache *cache, struct slice name, struct listed_model *out);
+/* Makes this language model the first to be evicted for another. */
+void model_cache_dismiss(struct model_cache *cache, struct slice name);
+/* Counts as a use of the model, if it is loaded. */
+void model_cache_touch(struct model_cache *cache, struct slice name);
+uint64_t model_cache_memory_bytes(const struct model_cache *cache);
+/* Returns a number that grows whenever a model has been loaded or evicted. */
+uint64_t model_cache_changes(struct model_cache *cache);
+
 /* Lists all models that can be asked for. `out` has room for MODELS_MAX. */
 size_t model_cache_list(struct model_cache *cache, struct served_model *out);
 

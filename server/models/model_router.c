@@ -2,47 +2,20 @@
 
 #include "base/json/json_members.h"
 #include "base/mem.h"
+#include "base/metrics.h"
+#include "base/rand.h"
 #include "base/thread.h"
-#include "server/models/model_router_private.h"
+#include "server/models/model_router_registry.h"
 #include "wire/handshake.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #define NS_PER_MS UINT64_C(1000000)
-#define STALE_NS (MODEL_ROUTER_STALE_MS * NS_PER_MS)
-
-struct worker_entry {
-    char name[MODEL_ROUTER_NAME_MAX + 1];
-    char url[256];
-    char zone[ZONE_NAME_MAX + 1];
-    struct channel_peer peer;
-    struct served_model models[MODEL_WORKER_MODELS_MAX];
-    size_t models_len;
-    uint64_t seen_ns;
-    bool is_remote;    /* It is another gateway. */
-    bool is_lost;      /* A call has found it gone, and it has not registered since. */
-    unsigned requests; /* While any are under way, the entry is not freed. */
-};
-
-struct worker_registry {
-    struct model_router views[REACHES_LEN];
-    struct fingerprint_cache fingerprints;
-    struct generation_list generations;
-    struct peers *peers;
-    const struct clock *clock;
-    enum shoal_err (*start)(void *arg, struct errbuf *why); /* may be NULL */
-    void *start_arg;
-    struct mutex mutex;
-    struct cond changed; /* A worker has registered, or none is expected any more. */
-    /* guarded by mutex */
-    const struct placement_policy *policy;
-    struct worker_entry *workers[MODEL_ROUTER_WORKERS_MAX];
-    size_t len;
-    char expected[MODEL_ROUTER_NAME_MAX + 1]; /* empty: none */
-};
+#define GIVE_UP_NS (250 * NS_PER_MS)
+/* A request waits at least so long while a worker fetches its model. */
+#define FETCH_WAIT_NS (120000 * NS_PER_MS)
 
 enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
                                 struct model_router **out)
@@ -50,7 +23,9 @@ enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
     *out = NULL;
     struct worker_registry *r = mem_calloc(1, sizeof(*r));
     struct provider_registry *providers = NULL;
-    if (r == NULL || provider_registry_new(clock, &providers) != SHOAL_OK) {
+    if (r == NULL || scheduler_new((uint32_t)rand_u64(rand_system()), &r->scheduler) != SHOAL_OK ||
+        provider_registry_new(clock, &providers) != SHOAL_OK) {
+        scheduler_free(r == NULL ? NULL : r->scheduler);
         mem_free(r);
         return SHOAL_ENOMEM;
     }
@@ -66,12 +41,12 @@ enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
     }
     r->peers = peers;
     r->clock = clock;
+    r->secret = rand_u64(rand_system());
     mutex_init(&r->mutex);
     cond_init(&r->changed);
     mutex_init(&r->fingerprints.mutex);
     mutex_init(&r->generations.mutex);
     *out = &r->views[REACH_WORKERS];
-    model_router_set_policy(*out, &placement_fewest_requests);
     return SHOAL_OK;
 }
 
@@ -91,6 +66,7 @@ void model_router_free(struct model_router *router)
     for (size_t i = 0; i < r->len; i++) {
         worker_free(r->workers[i]);
     }
+    scheduler_free(r->scheduler);
     provider_registry_free(router->providers);
     mutex_release(&r->fingerprints.mutex);
     mutex_release(&r->generations.mutex);
@@ -107,7 +83,7 @@ struct model_router *model_router__view(struct model_router *router, enum router
 const struct placement_policy *model_router__policy(struct model_router *router)
 {
     mutex_lock(&router->registry->mutex);
-    const struct placement_policy *policy = router->registry->policy;
+    const struct placement_policy *policy = scheduler_policy(router->registry->scheduler);
     mutex_unlock(&router->registry->mutex);
     return policy;
 }
@@ -120,12 +96,50 @@ const struct clock *model_router__clock(const struct model_router *router)
 void model_router_set_policy(struct model_router *router, const struct placement_policy *policy)
 {
     mutex_lock(&router->registry->mutex);
-    router->registry->policy = policy;
+    scheduler_set_policy(router->registry->scheduler, policy);
     mutex_unlock(&router->registry->mutex);
+}
+
+uint64_t model_router__secret(const struct model_router *router)
+{
+    return router->registry->secret;
+}
+
+enum shoal_err model_router_schedule(struct model_router *router,
+                                     const struct model_scheduling *config, struct errbuf *why)
+{
+    const struct placement_policy *policy = placement_policy_named(config->policy);
+    if (policy == NULL) {
+        return err_set(why, SHOAL_EINVAL, "--scheduler: \"%s\" is not " PLACEMENT_POLICY_NAMES,
+                       config->policy);
+    }
+    model_router_set_policy(router, policy);
+    router->registry->wait_ns = config->wait_ms * NS_PER_MS;
+    const enum shoal_err rc = scheduler_set_pins(router->registry->scheduler, config->pins, why);
+    return rc == SHOAL_OK ? rc : err_prefix(why, rc, "--pin");
+}
+
+static void count_requests(const struct worker_registry *r)
+{
+    uint32_t running = 0;
+    uint32_t waiting = 0;
+    scheduler_count(r->scheduler, &running, &waiting);
+    metric_set(r->running, running);
+    metric_set(r->waiting, waiting + r->held);
 }
 
 void model_router_set_metrics(struct model_router *router, struct metrics *metrics)
 {
+    static const struct metric_desc running = {
+        .name = "shoal_scheduler_requests_running",
+        .help = "Requests that the models of this gateway's workers are working on.",
+    };
+    static const struct metric_desc waiting = {
+        .name = "shoal_scheduler_requests_waiting",
+        .help = "Requests that wait for a worker, for their model to load or for a slot.",
+    };
+    (void)metrics_gauge(metrics, &running, &router->registry->running);
+    (void)metrics_gauge(metrics, &waiting, &router->registry->waiting);
     for (size_t i = 0; i < REACHES_LEN; i++) {
         router->registry->views[i].metrics = i == REACH_FORWARDED ? NULL : metrics;
     }
@@ -152,6 +166,9 @@ void model_router_expect(struct model_router *router, const char *name)
 
 void model_router_stop(struct model_router *router)
 {
+    mutex_lock(&router->registry->mutex);
+    router->registry->is_stopped = true;
+    mutex_unlock(&router->registry->mutex);
     model_router_expect(router, "");
     provider_registry_stop(router->providers);
 }
@@ -190,11 +207,23 @@ static bool parse_registration(struct json_value v, struct worker_entry *out)
     if (json_get(v, "more_models", &list)) {
         (void)parse_models(list, out);
     }
+    worker_facts_parse(v, &out->facts);
     (void)json_copy_string(v, "zone", out->zone, sizeof(out->zone));
     for (size_t i = 0; !out->is_remote && i < out->models_len; i++) {
         (void)snprintf(out->models[i].zones, sizeof(out->models[i].zones), "%s", out->zone);
     }
     return out->zone[0] == '\0' || zone_is_name(slice_from_str(out->zone));
+}
+
+static enum shoal_err report(struct worker_registry *r, size_t at)
+{
+    const struct worker_entry *worker = r->workers[at];
+    const struct worker_report told = { .name = worker->name,
+                                        .models = worker->models,
+                                        .models_len = worker->models_len,
+                                        .facts = worker->facts,
+                                        .is_remote = worker->is_remote };
+    return scheduler_report(r->scheduler, at, &told, worker->seen_ns);
 }
 
 /* The new worker takes the place of one that is idle and has long been silent, if there is one. */
@@ -204,7 +233,7 @@ static enum shoal_err add_worker(struct worker_registry *r, const struct worker_
     size_t at = 0;
     assert(mutex_is_held(&r->mutex));
     while (at < r->len && (r->workers[at]->requests > 0 ||
-                           seen->seen_ns <= r->workers[at]->seen_ns + 2 * STALE_NS)) {
+                           seen->seen_ns <= r->workers[at]->seen_ns + 2 * MODEL_ROUTER_STALE_NS)) {
         at++;
     }
     struct worker_entry *worker = at < MODEL_ROUTER_WORKERS_MAX ? mem_alloc(sizeof(*worker)) : NULL;
@@ -219,11 +248,16 @@ static enum shoal_err add_worker(struct worker_registry *r, const struct worker_
         return rc;
     }
     if (at < r->len) {
+        scheduler_forget(r->scheduler, at);
         worker_free(r->workers[at]);
     } else {
         r->len++;
     }
     r->workers[at] = worker;
+    if (report(r, at) != SHOAL_OK) {
+        worker->is_lost = true;
+        return SHOAL_ENOMEM;
+    }
     return SHOAL_OK;
 }
 
@@ -236,22 +270,28 @@ static enum shoal_err take_registration(struct worker_registry *r, struct json_v
     }
     enum shoal_err rc = SHOAL_OK;
     struct worker_entry *known = NULL;
+    size_t at = 0;
     mutex_lock(&r->mutex);
     for (size_t i = 0; i < r->len; i++) {
         if (strcmp(r->workers[i]->url, seen.url) == 0) {
             /* In another zone it is another worker, whose connection has to show that zone. */
             r->workers[i]->is_lost = strcmp(r->workers[i]->zone, seen.zone) != 0;
             known = r->workers[i]->is_lost ? known : r->workers[i];
+            at = r->workers[i]->is_lost ? at : i;
         }
     }
     if (known != NULL) {
         known->seen_ns = seen.seen_ns;
-        known->is_lost = false;
+        known->facts = seen.facts;
+        memcpy(known->name, seen.name, known->requests == 0 ? sizeof(seen.name) : 0);
         known->models_len = seen.models_len;
         memcpy(known->models, seen.models, sizeof(seen.models));
+        rc = report(r, at);
+        known->is_lost = rc != SHOAL_OK;
     } else if (!is_remote || seen.models_len > 0) {
         rc = add_worker(r, &seen, why);
     }
+    count_requests(r);
     cond_broadcast(&r->changed);
     mutex_unlock(&r->mutex);
     return rc;
@@ -270,180 +310,37 @@ enum shoal_err model_router_register_remote(struct model_router *router, struct 
     return rc == SHOAL_OK ? provider_registry_take(router->providers, arg) : rc;
 }
 
-/* --- the models of live workers --------------------------------------------------------------- */
+/* --- live workers ----------------------------------------------------------------------------- */
 
 static bool is_usable(const struct model_router *router, const struct worker_entry *worker,
                       uint64_t now_ns)
 {
-    return !worker->is_lost && now_ns <= worker->seen_ns + STALE_NS &&
+    return !worker->is_lost && now_ns <= worker->seen_ns + MODEL_ROUTER_STALE_NS &&
            !(router->reach == REACH_FORWARDED && worker->is_remote) &&
            zone_set_allows(&router->zones, worker->zone);
 }
 
-size_t model_router__list_workers(struct model_router *router, struct served_model *out, size_t max)
+uint64_t model_router__usable(const struct model_router *router, uint64_t now_ns)
 {
-    struct worker_registry *r = router->registry;
-    const uint64_t now_ns = clock_mono_ns(r->clock);
-    size_t len = 0;
-    mutex_lock(&r->mutex);
+    const struct worker_registry *r = router->registry;
+    uint64_t set = 0;
+    assert(mutex_is_held(&r->mutex));
     for (size_t i = 0; i < r->len; i++) {
-        const struct worker_entry *worker = r->workers[i];
-        for (size_t k = 0; k < worker->models_len && is_usable(router, worker, now_ns); k++) {
-            if (!zone_set_allows_any(&router->zones, worker->models[k].zones)) {
-                continue;
-            }
-            size_t at = 0;
-            while (at < len && strcmp(out[at].name, worker->models[k].name) != 0) {
-                at++;
-            }
-            if (at < len) {
-                out[at].version = out[at].version > worker->models[k].version
-                                      ? out[at].version
-                                      : worker->models[k].version;
-                served_model_add_zones(&out[at], worker->models[k].zones);
-                out[at].asleep = out[at].asleep && worker->models[k].asleep;
-                if (out[at].device[0] == '\0') {
-                    memcpy(out[at].device, worker->models[k].device, sizeof(out[at].device));
-                }
-            } else if (len < max) {
-                out[len++] = worker->models[k];
-            }
-        }
+        set |= (uint64_t)is_usable(router, r->workers[i], now_ns) << i;
     }
-    mutex_unlock(&r->mutex);
-    return len;
-}
-
-void model_router_print(struct model_router *local, const char *name, const char *url,
-                        const char *zone, struct json_writer *w)
-{
-    struct served_model models[MODEL_WORKER_MODELS_MAX];
-    const size_t len = model_router__list_workers(local, models, MODEL_WORKER_MODELS_MAX);
-    json_begin_object(w);
-    json_member_str(w, "name", name);
-    json_member_str(w, "url", url);
-    json_member_str(w, "zone", zone);
-    /* An earlier version refuses a first list that has a later kind, and ignores the second. */
-    for (int is_later = 0; is_later < 2; is_later++) {
-        json_key(w, is_later ? "more_models" : "models");
-        json_begin_array(w);
-        for (size_t i = 0; i < len; i++) {
-            models[i].fetch[0] = '\0'; /* A gateway reports only its own workers' downloads. */
-            if ((models[i].kind > MODEL_RERANKER) == is_later) {
-                served_model_put(w, &models[i]);
-            }
-        }
-        json_end_array(w);
-    }
-    provider_registry_print(local->providers, w);
-    json_end_object(w);
-}
-
-/* --- calls between workers -------------------------------------------------------------------- */
-
-void model_router__print_peers(struct model_router *router, struct slice model,
-                               struct json_writer *w)
-{
-    struct worker_registry *r = router->registry;
-    const uint64_t now_ns = clock_mono_ns(r->clock);
-    json_begin_array(w);
-    mutex_lock(&r->mutex);
-    for (size_t i = 0; i < r->len; i++) {
-        const struct worker_entry *worker = r->workers[i];
-        bool has_file = model.len == 0;
-        for (size_t k = 0; k < worker->models_len; k++) {
-            const struct served_model *m = &worker->models[k];
-            has_file = has_file || (slice_is(model, m->name) && m->fetch[0] == '\0');
-        }
-        if (has_file && now_ns <= worker->seen_ns + STALE_NS) {
-            json_begin_object(w);
-            json_member_str(w, "name", worker->name);
-            json_member_str(w, "url", worker->url);
-            json_member_str(w, "zone", worker->zone);
-            json_member_bool(w, "is_gateway", worker->is_remote);
-            json_end_object(w);
-        }
-    }
-    mutex_unlock(&r->mutex);
-    json_end_array(w);
-}
-
-enum shoal_err model_router__send_to(struct model_router *router, struct slice url,
-                                     struct slice message, uint32_t timeout_ms,
-                                     transport_on_reply *on_reply, void *arg)
-{
-    struct worker_registry *r = router->registry;
-    const struct worker_entry *found = NULL;
-    mutex_lock(&r->mutex);
-    for (size_t i = 0; i < r->len; i++) {
-        const struct worker_entry *worker = r->workers[i];
-        if (!worker->is_remote && slice_is(url, worker->url) &&
-            (found == NULL || worker->seen_ns > found->seen_ns)) {
-            found = worker;
-        }
-    }
-    const enum shoal_err rc = found == NULL ? SHOAL_ENOTFOUND
-                                            : transport_call(found->peer.peer, message, timeout_ms,
-                                                             on_reply, arg);
-    mutex_unlock(&r->mutex);
-    return rc;
+    return set;
 }
 
 /* --- routing ---------------------------------------------------------------------------------- */
 
-/* "all-minilm-l6-v2" is also found as "sentence-transformers/all-MiniLM-L6-v2", which is how hubs
- * and their clients write it. */
-static bool is_named(struct slice name, const char *model)
+/* Lets the scheduler choose among the view's live workers. Returns false if none has the model. */
+static bool choose_worker(const struct model_router *router, struct placement_request wanted,
+                          struct scheduler_choice *out)
 {
-    const char *slash = memrchr(name.data, '/', name.len);
-    const size_t before = slash == NULL ? 0 : (size_t)(slash + 1 - name.data);
-    return name.len - before == strlen(model) &&
-           strncasecmp(name.data + before, model, name.len - before) == 0;
-}
-
-static const struct served_model *find_model(const struct model_router *router,
-                                             const struct worker_entry *worker,
-                                             enum model_kind kind, struct slice name)
-{
-    for (size_t i = 0; i < worker->models_len; i++) {
-        const struct served_model *m = &worker->models[i];
-        if (m->kind == kind && (name.len == 0 || is_named(name, m->name)) &&
-            zone_set_allows_any(&router->zones, m->zones)) {
-            return m;
-        }
-    }
-    return NULL;
-}
-
-/* Lets the placement policy choose among the live workers that have the model. Returns NULL if
- * there is none. */
-static struct worker_entry *choose_worker(const struct model_router *router,
-                                          const struct placement_request *wanted)
-{
-    const struct worker_registry *r = router->registry;
-    const uint64_t now_ns = clock_mono_ns(r->clock);
-    struct placement_candidate candidates[MODEL_ROUTER_WORKERS_MAX];
-    struct worker_entry *entries[MODEL_ROUTER_WORKERS_MAX];
-    size_t len = 0;
-    assert(mutex_is_held(&r->mutex));
-    for (size_t i = 0; i < r->len; i++) {
-        struct worker_entry *worker = r->workers[i];
-        const struct served_model *model = find_model(router, worker, wanted->kind, wanted->model);
-        if (model != NULL && model->version >= wanted->version &&
-            is_usable(router, worker, now_ns)) {
-            entries[len] = worker;
-            candidates[len++] = (struct placement_candidate){ .name = worker->name,
-                                                              .model = model,
-                                                              .requests = worker->requests,
-                                                              .is_remote = worker->is_remote };
-        }
-    }
-    if (len == 0) {
-        return NULL;
-    }
-    const size_t chosen = r->policy->choose(wanted, candidates, len);
-    assert(chosen < len);
-    return entries[chosen];
+    const uint64_t now_ns = clock_mono_ns(router->clock);
+    wanted.zones = &router->zones;
+    return scheduler_choose(router->registry->scheduler, &wanted,
+                            model_router__usable(router, now_ns), now_ns, out);
 }
 
 /* Returns whether a worker is expected and is not there. */
@@ -483,33 +380,87 @@ static enum shoal_err refuse(const struct placement_request *wanted, bool is_sta
                    name.len > 0 ? "check the name with `shoal status`, or " : "");
 }
 
-/* Chooses a worker and counts the request there, after waiting for an expected worker if need be.
- * Returns NULL, with the reason in `why`, if no worker has the model. */
+/* Returns whether a worker with the model may yet come: none is there at all, or one that has gone
+ * had the model. So a misspelt name is refused at once while any worker runs. */
+static bool may_come(const struct worker_registry *r, const struct placement_request *wanted,
+                     uint64_t live, uint64_t now_ns)
+{
+    struct scheduler_choice gone;
+    /* One request looks for several models in a row, and shall not wait for each. */
+    const bool has_given_up = r->gave_up_ns != 0 && now_ns < r->gave_up_ns + GIVE_UP_NS;
+    return r->wait_ns > 0 && !has_given_up &&
+           (live == 0 || scheduler_choose(r->scheduler, wanted, ~live, now_ns, &gone));
+}
+
+/* Returns until when a request that has found no worker since `begun_ns` waits for one, or 0. */
+static uint64_t patience_of(struct model_router *router, const struct placement_request *wanted,
+                            uint64_t begun_ns)
+{
+    struct worker_registry *r = router->registry;
+    const uint64_t now_ns = clock_mono_ns(r->clock);
+    const uint64_t live = model_router__usable(&r->views[REACH_WORKERS], now_ns);
+    if (r->is_stopped) {
+        return 0;
+    }
+    if (is_awaited(r)) {
+        return begun_ns + MODEL_ROUTER_START_MS * NS_PER_MS;
+    }
+    if (scheduler_provide(r->scheduler, wanted, model_router__usable(router, now_ns), live,
+                          now_ns)) {
+        return begun_ns + (r->wait_ns > FETCH_WAIT_NS ? r->wait_ns : FETCH_WAIT_NS);
+    }
+    return may_come(r, wanted, live, now_ns) ? begun_ns + r->wait_ns : 0;
+}
+
+/* Waits for a worker if one is on its way. Returns false, with the reason, if none has the model.
+ */
+static bool await_worker(struct model_router *router, const struct model_call *call,
+                         struct model_run *run, struct scheduler_choice *out, struct errbuf *why)
+{
+    struct worker_registry *r = router->registry;
+    const uint64_t begun_ns = clock_mono_ns(r->clock);
+    for (bool in_time = true; !choose_worker(router, run->wanted, out);) {
+        const uint64_t until_ns = patience_of(router, &run->wanted, begun_ns);
+        if (until_ns == 0 || !in_time) {
+            const bool is_waited_out = !in_time && until_ns == begun_ns + r->wait_ns;
+            const bool is_starting = !in_time && until_ns != 0 && !is_waited_out;
+            if (is_waited_out && until_ns <= call->deadline_ns) {
+                r->gave_up_ns = clock_mono_ns(r->clock);
+            }
+            (void)refuse(&run->wanted, is_starting, why);
+            /* A provider's model does not become the default because a worker is late. */
+            run->is_over = is_starting && run->wanted.model.len == 0;
+            return false;
+        }
+        r->held++;
+        count_requests(r);
+        in_time = clock_wait_until(r->clock, &r->changed, &r->mutex,
+                                   call->deadline_ns < until_ns ? call->deadline_ns : until_ns);
+        r->held--;
+        count_requests(r);
+    }
+    return true;
+}
+
+/* Chooses a worker and counts the request there. Returns NULL, with the reason in `why`, if no
+ * worker has the model. */
 static struct worker_entry *open_route(struct model_router *router, const struct model_call *call,
                                        struct model_run *run, struct model_route *out,
                                        struct errbuf *why)
 {
     struct worker_registry *r = router->registry;
-    const struct placement_request *wanted = &run->wanted;
-    const uint64_t started_ns = clock_mono_ns(r->clock) + MODEL_ROUTER_START_MS * NS_PER_MS;
-    const uint64_t until_ns = call->deadline_ns < started_ns ? call->deadline_ns : started_ns;
-    bool in_time = true;
+    struct scheduler_choice at;
     mutex_lock(&r->mutex);
-    struct worker_entry *worker = choose_worker(router, wanted);
-    while (worker == NULL && in_time && is_awaited(r)) {
-        in_time = clock_wait_until(r->clock, &r->changed, &r->mutex, until_ns);
-        worker = choose_worker(router, wanted);
-    }
-    if (worker == NULL) {
+    if (!await_worker(router, call, run, &at, why)) {
         mutex_unlock(&r->mutex);
-        (void)refuse(wanted, !in_time, why);
-        /* A provider's model does not become the default because a worker is late. */
-        run->is_over = !in_time && wanted->model.len == 0;
         return NULL;
     }
-    const struct served_model *model = find_model(router, worker, wanted->kind, wanted->model);
-    const struct served_model *first = find_model(&r->views[REACH_WORKERS], worker, wanted->kind,
-                                                  SLICE_LIT(""));
+    struct worker_entry *worker = r->workers[at.worker];
+    const struct served_model *model = &worker->models[at.model];
+    const struct served_model *first = worker->models;
+    while (first->kind != model->kind) {
+        first++;
+    }
     worker->requests++;
     *out = (struct model_route){ .worker = worker->name,
                                  .peer = worker->peer.peer,
@@ -517,12 +468,29 @@ static struct worker_entry *open_route(struct model_router *router, const struct
                                  .is_remote = worker->is_remote,
                                  .model = *model,
                                  .name = out->model.name,
-                                 .is_default = strcmp(first->name, model->name) == 0,
+                                 .is_default = first == model,
                                  .clock = r->clock,
-                                 .deadline_ns = call->deadline_ns };
+                                 .deadline_ns = call->deadline_ns,
+                                 .registry = call->is_lookup ? NULL : r };
+    if (out->registry != NULL) {
+        const uint64_t now_ns = clock_mono_ns(r->clock);
+        scheduler_begin(r->scheduler, &run->wanted, model_router__usable(router, now_ns), at,
+                        now_ns, &out->ticket);
+        count_requests(r);
+    }
     mutex_unlock(&r->mutex);
     buf_init(&out->request, WIRE_MESSAGE_MAX);
     return worker;
+}
+
+void model_route__first_token(struct model_route *route)
+{
+    struct worker_registry *r = route->registry;
+    if (r != NULL) {
+        mutex_lock(&r->mutex);
+        scheduler_first_token(r->scheduler, &route->ticket, clock_mono_ns(r->clock));
+        mutex_unlock(&r->mutex);
+    }
 }
 
 static void close_route(struct worker_registry *r, struct worker_entry *worker,
@@ -533,6 +501,10 @@ static void close_route(struct worker_registry *r, struct worker_entry *worker,
     mutex_lock(&r->mutex);
     assert(worker->requests > 0);
     worker->requests--;
+    if (route->registry != NULL) {
+        scheduler_end(r->scheduler, &route->ticket, route->written_tokens, clock_mono_ns(r->clock));
+        count_requests(r);
+    }
     mutex_unlock(&r->mutex);
 }
 
@@ -541,10 +513,13 @@ static void close_route(struct worker_registry *r, struct worker_entry *worker,
 static bool fail_over(struct model_router *router, struct worker_entry *failed,
                       const struct served_model *model, uint32_t version)
 {
-    const struct placement_request same = { model->kind, slice_from_str(model->name), version };
+    const struct placement_request same = { .kind = model->kind,
+                                            .model = slice_from_str(model->name),
+                                            .version = version };
+    struct scheduler_choice other;
     mutex_lock(&router->registry->mutex);
     failed->is_lost = true;
-    const bool has_other = choose_worker(router, &same) != NULL;
+    const bool has_other = choose_worker(router, same, &other);
     failed->is_lost = has_other;
     mutex_unlock(&router->registry->mutex);
     return has_other;
@@ -556,8 +531,10 @@ static bool lacks_version(struct model_router *router, const struct placement_re
 {
     const struct placement_request any = { .kind = wanted->kind, .model = wanted->model };
     mutex_lock(&router->registry->mutex);
-    const struct worker_entry *old = choose_worker(router, wanted) == NULL
-                                         ? choose_worker(router, &any)
+    struct scheduler_choice at;
+    const struct worker_entry *old = !choose_worker(router, *wanted, &at) &&
+                                             choose_worker(router, any, &at)
+                                         ? router->registry->workers[at.worker]
                                          : NULL;
     if (old != NULL) {
         (void)err_set(why, SHOAL_EUNSUPPORTED,

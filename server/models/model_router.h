@@ -4,7 +4,8 @@
  *     model_router_place.c     decides between workers and providers
  *     provider_registry.h      keeps the list of providers; provider.h calls one
  *     model_router.c           keeps the list of workers, and routes a call to one
- *     scheduler_placement.h    has the policy that chooses that worker
+ *     scheduler.h              chooses that worker, and places copies of models
+ *     model_fleet.h            gives workers their orders, and lists them for operators
  *     model_discovery.h        adds the workers of other gateways to the list
  *     model_worker.h           is the process at the other end; users know it as a "generator"
  *     model_cache.h            loads and frees the models of that process
@@ -71,6 +72,27 @@ struct provider_registry *model_router_providers(struct model_router *router);
 
 /* Later requests are placed by this policy, which outlives the router. */
 void model_router_set_policy(struct model_router *router, const struct placement_policy *policy);
+
+struct model_scheduling {
+    const char *policy; /* one of PLACEMENT_POLICY_NAMES */
+    const char *pins;   /* as scheduler_set_pins takes them */
+    uint64_t wait_ms;   /* how long a request waits for a worker when none has its model */
+};
+
+/* Call this before the first registration. SHOAL_EINVAL names the option that is wrong. */
+SHOAL_MUST_CHECK enum shoal_err model_router_schedule(struct model_router *router,
+                                                      const struct model_scheduling *config,
+                                                      struct errbuf *why);
+
+struct model_load {
+    uint32_t workers; /* that could run the model; another gateway counts as one */
+    uint32_t waiting, running;
+    uint64_t wait_ns; /* until the first of them would read a further request */
+};
+
+/* Tells how busy the view's workers are with a model. Never waits. */
+void model_router_load(struct model_router *router, enum model_kind kind, struct slice name,
+                       struct model_load *out);
 
 /* Has calls counted there (model_meter.h), except those that other gateways forward and count. The
  * metrics outlive all calls. Call this before the first request. */

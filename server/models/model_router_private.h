@@ -7,7 +7,7 @@
 #include "base/thread.h"
 #include "server/models/model_meter.h"
 #include "server/models/provider_registry.h"
-#include "server/models/scheduler_placement.h"
+#include "server/models/scheduler.h"
 #include "wire/message.h"
 
 #define FINGERPRINTS_SEEN_MAX 32
@@ -70,10 +70,13 @@ struct model_route {
     bool is_default;           /* The worker uses this model when none is named. */
     const struct clock *clock;
     uint64_t deadline_ns;
-    struct model_meter meter;      /* An attempt counts its texts and tokens here. */
-    bool is_last;                  /* An attempt sets this to forbid failing over. */
-    struct buf request;            /* An attempt encodes its next frame into this. */
-    struct transport_reply *reply; /* the reply to the last frame */
+    struct model_meter meter;         /* An attempt counts its texts and tokens here. */
+    bool is_last;                     /* An attempt sets this to forbid failing over. */
+    struct buf request;               /* An attempt encodes its next frame into this. */
+    struct transport_reply *reply;    /* the reply to the last frame */
+    struct worker_registry *registry; /* whose scheduler has the ticket; NULL: there is none */
+    struct scheduler_ticket ticket;
+    uint64_t written_tokens; /* An attempt sets this after a whole answer. */
 };
 
 struct model_call {
@@ -128,6 +131,11 @@ SHOAL_MUST_CHECK enum shoal_err model_router__run_model(struct model_router *rou
                                                         const struct model_call *call,
                                                         struct errbuf *why);
 const struct clock *model_router__clock(const struct model_router *router);
+
+/* Returns the key of the hashes of prompts (scheduler_prefix.h). */
+uint64_t model_router__secret(const struct model_router *router);
+/* Tells the scheduler that the prompt has been read. */
+void model_route__first_token(struct model_route *route);
 
 /* Returns the head of a frame that has the time until the deadline, rounded up. */
 struct wire_meta model_route__meta(const struct model_route *route);

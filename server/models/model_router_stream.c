@@ -92,6 +92,9 @@ static enum shoal_err open_stream(struct generation_stream *s, struct model_rout
 static const struct generate_listener *begin_piece(struct generation_stream *s)
 {
     model_meter_piece(&s->route->meter);
+    if (s->pieces == 0) {
+        model_route__first_token(s->route);
+    }
     if (s->stats->first_token_ns == 0) {
         s->stats->first_token_ns = clock_mono_ns(s->route->clock) - s->begun_ns;
     }
@@ -256,6 +259,7 @@ static enum shoal_err attempt_generate(struct model_route *route, void *arg, str
     }
     const struct generate_stats so_far = { .generated_tokens = s->pieces };
     model_meter_answer(&route->meter, s->has_ended ? s->stats : &so_far);
+    route->written_tokens = rc == SHOAL_OK && s->has_ended ? s->stats->generated_tokens : 0;
     route->is_last = s->is_canceled || s->said.failed != SHOAL_OK;
     /* OpenAI's API has no way to go on with a text, and a provider's is not that of a worker. */
     route->needs_worker = s->earlier + s->pieces > 0;
@@ -288,6 +292,34 @@ static void cancel_stream(struct model_route *route, void *arg)
     }
 }
 
+/* A request that cannot be parsed counts by its length. The worker will say what is wrong. */
+static void digest_prompt(uint64_t secret, struct slice json, struct prompt_digest *out)
+{
+    struct json_doc *doc = NULL;
+    struct json_value v;
+    if (json_parse(json, &doc, NULL) != SHOAL_OK) {
+        *out = (struct prompt_digest){ .bytes = json.len };
+        return;
+    }
+    const struct json_value root = json_root(doc);
+    prompt_digest_init(out, secret, json_string_or(root, "tenant", ""));
+    if (json_get(root, "tools", &v)) {
+        for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
+            prompt_digest_add(out, json_string_or(v, "description", ""));
+            prompt_digest_add(out, json_string_or(v, "parameters", ""));
+        }
+    }
+    if (json_get(root, "messages", &v) || json_get(root, "chat", &v)) {
+        for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
+            (json_has_string(v, "role", "assistant")
+                 ? prompt_digest_add_answer
+                 : prompt_digest_add)(out, json_string_or(v, "content", ""));
+        }
+    }
+    prompt_digest_add(out, json_string_or(root, "prompt", ""));
+    json_free(doc);
+}
+
 enum shoal_err model_router_generate(struct model_router *router,
                                      const struct generate_request *request,
                                      const struct generate_listener *listener,
@@ -297,7 +329,11 @@ enum shoal_err model_router_generate(struct model_router *router,
     struct generation_stream s = {
         .request = request, .listener = listener, .stats = stats, .begun_ns = clock_mono_ns(clock)
     };
+    struct prompt_digest prompt;
+    digest_prompt(model_router__secret(router), request->json, &prompt);
     const struct model_call call = { .wanted = { .kind = MODEL_GENERATOR,
+                                                 .prompt = &prompt,
+                                                 .max_tokens = request->max_tokens,
                                                  .model = request->model,
                                                  .version = request->version > 1 ? request->version
                                                                                  : 0 },

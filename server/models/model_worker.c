@@ -8,8 +8,10 @@
 #include "base/thread.h"
 #include "server/models/generate_json.h"
 #include "server/models/model_cache.h"
+#include "server/models/model_transfer.h"
 #include "server/models/model_worker_calls.h"
 #include "server/models/model_worker_generate.h"
+#include "server/models/model_worker_orders.h"
 #include "server/models/model_worker_peer_calls.h"
 #include "server/models/worker_peers.h"
 #include "slm/embedder.h"
@@ -35,7 +37,12 @@ struct model_worker {
     const char *name;
     const char *advertise; /* NULL: the listener's address */
     struct worker_peers *peers;
+    const char *labels;
+    const struct trusted_keys *keys;
+    char store[DISK_PATH_MAX];
     struct model_cache *cache;
+    struct worker_orders orders;
+    uint64_t changes_told; /* of the cache */
     struct streams *streams;
     struct pool *pool;
     struct pool *openings;   /* of generations */
@@ -288,6 +295,10 @@ static void put_models(struct json_writer *w, const struct served_model *models,
 static void print_registration(struct model_worker *r, struct buf *out)
 {
     struct served_model models[MODELS_MAX];
+    struct worker_facts facts = { .memory_bytes = model_cache_memory_bytes(r->cache) };
+    (void)slice_put(facts.labels, sizeof(facts.labels), 0, slice_from_str(r->labels));
+    worker_orders_tell(&r->orders, &facts);
+    r->changes_told = model_cache_changes(r->cache);
     const size_t len = model_cache_list(r->cache, models);
     for (size_t i = 0; i < len; i++) {
         models[i].version = GENERATE_VERSION;
@@ -299,6 +310,7 @@ static void print_registration(struct model_worker *r, struct buf *out)
     json_member_str(&w, "zone", r->listener->transport->zone);
     json_member_str(&w, "url",
                     r->advertise != NULL ? r->advertise : transport_listener_url(r->listener));
+    worker_facts_put(&w, &facts);
     json_key(&w, "models");
     put_models(&w, models, len, true);
     json_key(&w, "more_models");
@@ -316,12 +328,15 @@ static enum shoal_err register_once(struct model_worker *r, struct errbuf *why)
                                   ? json.failed
                                   : json_call_wait(r->gateway, "generator.register",
                                                    buf_slice(&json), REGISTER_MS, &reply, why);
+    if (rc == SHOAL_OK) {
+        worker_orders_take(&r->orders, json_root(reply));
+    }
     json_free(reply);
     buf_release(&json);
     return rc;
 }
 
-/* Waits until the next registration is due or the store has changed. Returns false when the worker
+/* Waits until the next registration is due or a model has changed. Returns false when the worker
  * stops. */
 static bool await_registration(struct model_worker *r)
 {
@@ -333,7 +348,8 @@ static bool await_registration(struct model_worker *r)
         }
         stopping = r->stopping;
         mutex_unlock(&r->mutex);
-        if (model_cache_follow_store(r->cache)) {
+        if (model_cache_follow_store(r->cache) || worker_orders_have_news(&r->orders) ||
+            model_cache_changes(r->cache) != r->changes_told) {
             break;
         }
     }
@@ -361,6 +377,16 @@ static void keep_registered(void *arg)
 
 /* --- life ----------------------------------------------------------------------------------- */
 
+static enum shoal_err fetch_from_peers(void *arg, const char *model, struct errbuf *why)
+{
+    const struct model_worker *r = arg;
+    const struct model_transfer_config config = {
+        .peers = r->peers, .name = model, .dir = r->store, .keys = r->keys
+    };
+    struct listed_model file;
+    return model_transfer_fetch(&config, &file, why);
+}
+
 static void load_first_models(void *arg)
 {
     const struct model_worker *r = arg;
@@ -376,6 +402,7 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
     const struct model_cache_config model_cache = { .models = config->models,
                                                     .threads = config->threads,
                                                     .idle_ms = config->idle_ms,
+                                                    .memory_bytes = config->memory_bytes,
                                                     .generator = config->generator,
                                                     .store = config->store,
                                                     .peers = r->peers,
@@ -385,6 +412,14 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
     enum shoal_err rc = model_cache_open(&model_cache, &r->cache);
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    r->orders.cache = r->cache;
+    r->orders.clock = r->clock;
+    if (config->store != NULL) {
+        (void)slice_put(r->store, sizeof(r->store), 0, slice_from_str(config->store));
+        r->orders.fetch = fetch_from_peers;
+        r->orders.arg = r;
+        r->keys = config->keys;
     }
     rc = streams_new(r->clock, config->rand, &r->streams, why);
     if (rc != SHOAL_OK) {
@@ -432,6 +467,7 @@ enum shoal_err model_worker_open(const struct model_worker_config *config,
     r->clock = config->clock;
     r->rand = config->rand;
     r->name = config->name;
+    r->labels = config->labels != NULL ? config->labels : "";
     r->advertise = config->advertise;
     mutex_init(&r->mutex);
     cond_init(&r->stop);
@@ -466,6 +502,7 @@ void model_worker_close(struct model_worker *r)
     transport_peer_close(r->gateway);
     thread_join(&r->registers);
     thread_join(&r->loads);
+    worker_orders_release(&r->orders);
     /* No call may reach the models while they close. Their last callbacks finish the streams, and
      * the listener waits for the requests that are parked at those. */
     if (r->pool != NULL) {

@@ -14,6 +14,47 @@ void served_model_add_zones(struct served_model *model, const char *list)
     memcpy(model->zones, all.list, sizeof(model->zones));
 }
 
+/* Puts what the scheduler needs. */
+static void put_load(struct json_writer *w, const struct served_model *model)
+{
+    const struct {
+        const char *key;
+        uint64_t value;
+    } all[] = {
+        { "write_tokens_per_s", model->write_tokens_per_s },
+        { "slots", model->slots },
+        { "load_ms", model->load_ms },
+        { "bytes", model->bytes },
+        { "cache_tokens", model->cache_tokens },
+        { "copies", model->copies },
+        { "running", model->running },
+        { "waiting", model->waiting },
+        { "wait_ms", model->wait_ms },
+    };
+    for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
+        if (all[i].value > 0) {
+            json_member_u64(w, all[i].key, all[i].value);
+        }
+    }
+    if (model->is_loading) {
+        json_member_bool(w, "loading", true);
+    }
+}
+
+static void parse_load(struct json_value v, struct served_model *out)
+{
+    out->write_tokens_per_s = json_u32_or(v, "write_tokens_per_s", 0);
+    out->slots = json_u32_or(v, "slots", 0);
+    out->load_ms = json_u32_or(v, "load_ms", 0);
+    out->bytes = json_u64_or(v, "bytes", 0);
+    out->cache_tokens = json_u64_or(v, "cache_tokens", 0);
+    out->copies = json_u32_or(v, "copies", 0);
+    out->running = json_u32_or(v, "running", 0);
+    out->waiting = json_u32_or(v, "waiting", 0);
+    out->wait_ms = json_u32_or(v, "wait_ms", 0);
+    out->is_loading = json_is_true(v, "loading");
+}
+
 void served_model_put(struct json_writer *w, const struct served_model *model)
 {
     json_begin_object(w);
@@ -24,6 +65,7 @@ void served_model_put(struct json_writer *w, const struct served_model *model)
     json_member_u64(w, "parameters", model->parameters);
     json_member_u64(w, "read_tokens_per_s", model->read_tokens_per_s);
     json_member_bool(w, "asleep", model->asleep);
+    put_load(w, model);
     if (model->version > 0) {
         json_member_u64(w, "version", model->version);
     }
@@ -55,6 +97,7 @@ bool served_model_parse(struct json_value v, struct served_model *out)
                                   .read_tokens_per_s = json_u32_or(v, "read_tokens_per_s", 0),
                                   .version = json_u32_or(v, "version", 0),
                                   .asleep = json_is_true(v, "asleep") };
+    parse_load(v, out);
     (void)json_copy_string(v, "fetch", out->fetch, sizeof(out->fetch));
     (void)json_copy_string(v, "device", out->device, sizeof(out->device));
     (void)json_copy_string(v, "zones", out->zones, sizeof(out->zones));

@@ -22,6 +22,17 @@ struct served_model {
     /* How many tokens of a prompt a language model reads in a second on its machine; 0: not known.
      */
     uint32_t read_tokens_per_s;
+    uint32_t write_tokens_per_s; /* the same for an answer that it writes alone */
+    uint32_t slots;              /* how many answers it writes at once; 0: not known */
+    uint32_t load_ms;            /* how long it last took to load; 0: not known */
+    uint64_t bytes;              /* of its weights; 0: not known */
+    uint64_t cache_tokens;       /* how many its prompt cache holds */
+    bool is_loading;
+    /* A gateway tells these of its workers. In its list of models the speeds and the queue are
+     * those of the worker at which a request would now be answered first. */
+    uint32_t copies;           /* how many workers have it in memory */
+    uint32_t running, waiting; /* requests */
+    uint32_t wait_ms;          /* until a further request would be read */
     uint32_t version; /* of the calls that its worker knows (generate_json.h); 0: the first */
     bool asleep;      /* It is not in memory, so the next request waits until it is loaded. */
     /* How far its download is, or "failed". Empty when the file is on the worker's machine. */

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "server/front/http/http_origin.h"
+#include "server/models/worker_facts.h"
 #include "server/process/options_table.h"
 #include "slm/generator.h"
 #include "slm/gpu.h"
@@ -76,6 +77,9 @@ static enum shoal_err check_keys(const struct options *o, struct errbuf *why)
     if (o->cluster_secret != NULL && strlen(o->cluster_secret) < TRANSPORT_SECRET_MIN) {
         return err_set(why, SHOAL_EINVAL, "--cluster-secret: give at least %d characters",
                        TRANSPORT_SECRET_MIN);
+    }
+    if (o->labels != NULL && strlen(o->labels) > WORKER_LABELS_MAX) {
+        return err_set(why, SHOAL_EINVAL, "--labels: at most %d characters", WORKER_LABELS_MAX);
     }
     return o->providers == NULL || (o->roles & ROLE_GATEWAY) != 0
                ? SHOAL_OK
@@ -203,6 +207,11 @@ static void take(struct options *o)
     o->gpu = config_string(c, "gpu");
     o->model_threads = config_u64(c, "model-threads");
     o->model_idle_ms = config_u64(c, "model-idle");
+    o->model_memory_bytes = config_u64(c, "model-memory");
+    o->labels = config_string(c, "labels");
+    o->scheduler = config_string(c, "scheduler");
+    o->pins = config_string(c, "pin");
+    o->worker_wait_ms = config_u64(c, "worker-wait");
     o->model_context = config_u64(c, "model-context");
     o->model_slots = config_u64(c, "model-slots");
     o->model_draft = config_u64(c, "model-draft");

@@ -30,7 +30,12 @@ struct options {
     const char *gpu;
     const char *model_keys; /* a file; NULL: unsigned models are used too */
     uint64_t model_threads;
-    uint64_t model_idle_ms; /* 0: they stay in memory */
+    uint64_t model_idle_ms;      /* 0: they stay in memory */
+    uint64_t model_memory_bytes; /* 0: by the machine */
+    const char *labels;          /* NULL: none */
+    const char *scheduler;
+    const char *pins; /* NULL: none */
+    uint64_t worker_wait_ms;
     uint64_t model_context; /* 0: the model's own */
     uint64_t model_slots;
     uint64_t model_draft;

@@ -176,6 +176,8 @@ static enum shoal_err open_generator(struct process *p, struct errbuf *why)
         .store = follows ? store : NULL,
         .threads = (uint32_t)o->model_threads,
         .idle_ms = o->model_idle_ms,
+        .labels = o->labels,
+        .memory_bytes = o->model_memory_bytes,
         .generator = { .sequences_max = (uint32_t)o->model_slots,
                        .context_tokens = (uint32_t)o->model_context,
                        .draft_tokens = (uint32_t)o->model_draft,
@@ -239,6 +241,11 @@ static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
         return rc;
     }
     model_router_set_metrics(p->model_router, p->metrics);
+    const struct model_scheduling scheduling = { o->scheduler, o->pins, o->worker_wait_ms };
+    rc = model_router_schedule(p->model_router, &scheduling, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     rc = provider_registry_add(model_router_providers(p->model_router), p->options->providers, why);
     if (rc != SHOAL_OK) {
         return err_prefix(why, rc, "--provider");

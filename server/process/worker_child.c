@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define MODEL_OPTIONS_LEN 6
+#define MODEL_OPTIONS_LEN 7
 #define MODEL_OPTION_MAX 48
 
 /* Prints the numbers that the generator's process takes over, as words of its command line. */
@@ -14,9 +14,13 @@ static void print_model_options(const struct options *o, char words[][MODEL_OPTI
         uint64_t value;
         const char *unit;
     } all[MODEL_OPTIONS_LEN] = {
-        { "model-threads", o->model_threads, "" }, { "model-idle", o->model_idle_ms, "ms" },
-        { "model-context", o->model_context, "" }, { "model-slots", o->model_slots, "" },
-        { "model-draft", o->model_draft, "" },     { "prompt-cache", o->prompt_cache_bytes, "" },
+        { "model-threads", o->model_threads, "" },
+        { "model-idle", o->model_idle_ms, "ms" },
+        { "model-context", o->model_context, "" },
+        { "model-slots", o->model_slots, "" },
+        { "model-draft", o->model_draft, "" },
+        { "prompt-cache", o->prompt_cache_bytes, "" },
+        { "model-memory", o->model_memory_bytes, "" },
     };
     for (size_t i = 0; i < MODEL_OPTIONS_LEN; i++) {
         (void)snprintf(words[i], MODEL_OPTION_MAX, "--%s=%" PRIu64 "%s", all[i].key, all[i].value,
@@ -53,6 +57,10 @@ enum shoal_err worker_child_start(const struct worker_child_config *config, stru
     if (o->model != NULL) {
         argv[n++] = "--model";
         argv[n++] = o->model;
+    }
+    if (o->labels != NULL) {
+        argv[n++] = "--labels";
+        argv[n++] = o->labels;
     }
     if (o->zone != NULL) {
         argv[n++] = "--zone";

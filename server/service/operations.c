@@ -32,6 +32,7 @@ extern const struct handler list_costs_handler, list_costs_of_tenant_handler,
 extern const struct handler list_backups_handler, create_backup_handler, restore_backup_handler,
     delete_backup_handler;
 extern const struct handler get_status_handler, get_cluster_state_handler, change_cluster_handler;
+extern const struct handler get_fleet_handler;
 extern const struct handler list_collections_handler;
 extern const struct handler optimize_collection_handler, verify_collection_handler;
 extern const struct handler create_documents_handler, put_documents_handler,
@@ -65,6 +66,8 @@ const struct operation operation_table[] = {
     { "get_telemetry", "GET", "/telemetry", NEEDS_OPERATOR, OPTION_DETAILS, READS | FREE, NULL },
     { "get_status", "GET", "/v1/status", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
       &get_status_handler },
+    { "get_fleet", "GET", "/v1/fleet", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | WAITS | FREE,
+      &get_fleet_handler },
     { "get_caller", "GET", "/v1/caller", NEEDS_READ, 0, READS | FREE, &get_caller_handler },
     { "get_console", "GET", "/dashboard", NEEDS_NOTHING, 0, READS | FREE, NULL },
     { "get_console_file", "GET", "/dashboard/{name}", NEEDS_NOTHING, 0, READS | FREE, NULL },

@@ -7,6 +7,7 @@
 #include "server/cluster/recovery.h"
 #include "server/front/nng/front_models.h"
 #include "server/gateway/gateway_session.h"
+#include "server/models/model_fleet.h"
 #include "server/models/worker_relay.h"
 
 #include <assert.h>
@@ -99,15 +100,20 @@ static enum shoal_err refuse_stranger(struct errbuf *why)
 }
 
 static enum shoal_err register_generator(struct front_nng *front, struct slice json,
-                                         struct errbuf *why)
+                                         struct buf *out, struct errbuf *why)
 {
     struct json_doc *doc = NULL;
     enum shoal_err rc = json_parse(json, &doc, why);
     if (rc == SHOAL_OK) {
         rc = model_router_register(front->parts.model_router, json_root(doc), why);
     }
+    if (rc == SHOAL_OK) {
+        struct json_writer w;
+        json_writer_init(&w, out);
+        model_fleet_print_orders(front->parts.model_router, json_root(doc), &w);
+    }
     json_free(doc);
-    return rc;
+    return rc == SHOAL_OK ? out->failed : rc;
 }
 
 static enum shoal_err run_model_call(struct front_nng *front, const struct frame *f,
@@ -118,6 +124,10 @@ static enum shoal_err run_model_call(struct front_nng *front, const struct frame
     if (slice_is(call->op, "generator.list")) {
         struct json_writer w;
         json_writer_init(&w, json);
+        if (slice_is(call->json, MODEL_FLEET_QUESTION)) {
+            const enum shoal_err rc = model_fleet_print(own, &w);
+            return rc == SHOAL_OK ? json->failed : rc;
+        }
         model_router_print(own, front->parts.name, front->parts.url, front->transport->zone, &w);
         return json->failed;
     }
@@ -161,8 +171,7 @@ static enum shoal_err run_call(struct front_nng *front, const struct frame *f,
     enum shoal_err rc;
     buf_init(&json, WIRE_MESSAGE_MAX / 2);
     if (slice_is(call->op, "generator.register") && front->parts.model_router != NULL) {
-        rc = register_generator(front, call->json, why);
-        (void)buf_append_str(&json, "{}");
+        rc = register_generator(front, call->json, &json, why);
     } else if (front->parts.model_router != NULL &&
                (slice_is(call->op, "generator.list") || model_router_can_forward(call->op))) {
         rc = run_model_call(front, f, call, &json, why);

@@ -1,0 +1,138 @@
+#include "client/cli/model_status.h"
+
+#include "base/json/json_members.h"
+#include "client/cli/model_alias.h"
+#include "client/cli/table.h"
+
+#include <stdio.h>
+
+static struct json_iter each_of(struct json_value object, const char *key)
+{
+    struct json_value list = object;
+    (void)json_get(object, key, &list); /* The reply always has its lists. */
+    return json_iter(list);
+}
+
+static void put_number(struct cli_table *t, struct json_value v, const char *key)
+{
+    if (cli_number(v, key) > 0) {
+        table_printf(t, "%.0f", cli_number(v, key));
+    } else {
+        table_put(t, SLICE_LIT("-"));
+    }
+}
+
+static void put_remark(struct cli_table *t, struct json_value worker)
+{
+    const struct slice fetching = cli_text(worker, "fetching", "");
+    if (json_is_true(worker, "is_gateway")) {
+        table_put(t, SLICE_LIT("a gateway that has not told its workers"));
+    } else if (fetching.len > 0) {
+        table_put_with(t, fetching, SLICE_LIT(" is being fetched"));
+    } else {
+        table_put(t, cli_text(worker, "trouble", ""));
+    }
+}
+
+static int print_workers(struct json_value fleet)
+{
+    static const struct table_column columns[] = {
+        { "WORKER", TABLE_WHOLE },   { "GATEWAY", TABLE_CUT_END }, { "ZONE", TABLE_WHOLE },
+        { "LABELS", TABLE_CUT_END }, { "USED", TABLE_WHOLE },      { "MEMORY", TABLE_WHOLE },
+        { "NOTE", TABLE_CUT_END },
+    };
+    struct cli_table t;
+    struct json_value worker;
+    struct json_value model;
+    table_init(&t, columns, sizeof(columns) / sizeof(*columns));
+    for (struct json_iter it = each_of(fleet, "workers"); json_next(&it, NULL, &worker);) {
+        double used = 0;
+        for (struct json_iter m = each_of(worker, "models"); json_next(&m, NULL, &model);) {
+            used += json_is_true(model, "asleep") ? 0 : cli_number(model, "bytes");
+        }
+        table_put(&t, cli_text(worker, "name", ""));
+        table_put(&t, cli_text(worker, "gateway", "this one"));
+        table_put(&t, cli_text(worker, "zone", ""));
+        table_put(&t, cli_text(worker, "labels", ""));
+        if (cli_number(worker, "memory_bytes") > 0) {
+            table_put_bytes(&t, used);
+            table_put_bytes(&t, cli_number(worker, "memory_bytes"));
+        } else {
+            table_put(&t, SLICE_LIT("-"));
+            table_put(&t, SLICE_LIT("-"));
+        }
+        put_remark(&t, worker);
+    }
+    return table_print(&t);
+}
+
+static struct slice state_of(struct json_value model)
+{
+    if (json_is_true(model, "asleep")) {
+        return SLICE_LIT("asleep");
+    }
+    return cli_text(model, "fetch", json_is_true(model, "loading") ? "loading" : "loaded");
+}
+
+static int print_copies(struct json_value fleet)
+{
+    static const struct table_column columns[] = {
+        { "MODEL", TABLE_WHOLE },   { "WORKER", TABLE_CUT_END }, { "STATE", TABLE_CUT_END },
+        { "READS/S", TABLE_WHOLE }, { "WRITES/S", TABLE_WHOLE }, { "RUNNING", TABLE_WHOLE },
+        { "WAITING", TABLE_WHOLE }, { "WAIT MS", TABLE_WHOLE },  { "DEVICE", TABLE_CUT_END },
+    };
+    static const char *const numbers[] = { "read_tokens_per_s", "write_tokens_per_s", "running",
+                                           "waiting", "wait_ms" };
+    struct cli_table t;
+    struct json_value worker;
+    struct json_value model;
+    table_init(&t, columns, sizeof(columns) / sizeof(*columns));
+    for (struct json_iter it = each_of(fleet, "workers"); json_next(&it, NULL, &worker);) {
+        for (struct json_iter m = each_of(worker, "models"); json_next(&m, NULL, &model);) {
+            table_put(&t, cli_text(model, "name", ""));
+            table_put(&t, cli_text(worker, "name", ""));
+            table_put(&t, state_of(model));
+            for (size_t i = 0; i < sizeof(numbers) / sizeof(*numbers); i++) {
+                put_number(&t, model, numbers[i]);
+            }
+            table_put(&t, cli_text(model, "device", ""));
+        }
+    }
+    return table_print(&t);
+}
+
+static int print_fleet(struct json_value fleet)
+{
+    const struct slice policy = cli_text(fleet, "scheduler", "");
+    printf("scheduler: %.*s; requests that wait for a worker: %.0f\n\n", (int)policy.len,
+           policy.data, cli_number(fleet, "held"));
+    const int code = print_workers(fleet);
+    printf("\n");
+    return code == CLI_OK ? print_copies(fleet) : code;
+}
+
+/* Prints the list that a route gives below the other output, unless it is empty. */
+static int append_list(struct cli *cli, const char *path, int (*print)(struct json_value result))
+{
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    int code = cli_call(cli, "GET", path, NULL, &doc, &result);
+    if (code == CLI_OK && json_len(result) > 0) {
+        printf("\n");
+        code = print(result);
+    }
+    json_free(doc);
+    return code;
+}
+
+int model_status_run(struct cli *cli)
+{
+    if (cli->words_len != 1) {
+        return cli_usage("model status");
+    }
+    const int code = cli_show(cli, "/v1/fleet", print_fleet);
+    if (code != CLI_OK || config_bool(cli->options, "json")) {
+        return code;
+    }
+    return append_list(cli, "/v1/model-aliases", model_alias_print);
+}

@@ -1,0 +1,61 @@
+// The workers that run the models, with their copies of them, and the aliases of models.
+import { call } from "./api.js";
+import { h } from "./dom.js";
+import { bytes, duration, number } from "./format.js";
+import { badge, card, table } from "./widgets.js";
+
+/** @param {AbortSignal} signal */
+export async function loadFleet(signal) {
+  /** @type {Fleet} */
+  const fleet = await call("GET", "/v1/fleet", { signal });
+  /** @type {{ name: string, targets: { model: string }[] }[]} */
+  const aliases = await call("GET", "/v1/model-aliases", { signal });
+  return { ...fleet, aliases };
+}
+
+/** @param {FleetWorker} worker */
+function workerRow({ name, gateway, zone, labels, memory_bytes, fetching, trouble, models }) {
+  const used = models.reduce((sum, model) => sum + (model.asleep ? 0 : model.bytes), 0);
+  const note = fetching ? `fetching ${fetching}` : trouble;
+  return [
+    [h("strong", {}, name), note && h("small.line", {}, note)],
+    gateway ?? "this one",
+    zone,
+    labels,
+    memory_bytes > 0 ? `${bytes(used)} of ${bytes(memory_bytes)}` : "–",
+  ];
+}
+
+/** @param {FleetModel} model */
+function state({ fetch, loading, asleep }) {
+  if (fetch || loading) return badge("warn", fetch ?? "Loading");
+  return asleep ? badge("plain", "Asleep") : badge("good", "Loaded");
+}
+
+/** @param {FleetWorker} worker */
+function copyRows({ name, models }) {
+  return models.map((model) => [
+    [model.name, h("small.line", {}, name)],
+    state(model),
+    ...[model.read_tokens_per_s, model.write_tokens_per_s].map((speed) => (speed ? number(speed) : "–")),
+    number(model.running),
+    number(model.waiting),
+    model.wait_ms ? duration(model.wait_ms) : "–",
+  ]);
+}
+
+/** @param {Awaited<ReturnType<typeof loadFleet>>} fleet */
+export function drawFleet({ scheduler, held, workers, aliases }) {
+  const summary = `The scheduler is ${scheduler}. Requests that wait for a worker: ${number(held)}.`;
+  const copies = ["Copy", "State", "#Reads/s", "#Writes/s", "#Running", "#Waiting", "#Wait"];
+  const targets = aliases.map(({ name, targets }) => [name, targets.map(({ model }) => model).join(", ")]);
+  return [
+    (workers.length > 0 || held > 0) &&
+      card("Workers", null, [
+        h("p.hint", {}, summary),
+        table(["Worker", "Gateway", "Zone", "Labels", "#Memory"], workers.map(workerRow)),
+        table(copies, workers.flatMap(copyRows)),
+      ]),
+    aliases.length > 0 && card("Aliases", null, table(["Alias", "Targets"], targets)),
+  ];
+}

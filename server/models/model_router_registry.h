@@ -1,0 +1,53 @@
+/* The router's list of workers. Private to model_router*.c and model_fleet.c. */
+#ifndef SHOAL_SERVER_MODELS_MODEL_ROUTER_REGISTRY_H
+#define SHOAL_SERVER_MODELS_MODEL_ROUTER_REGISTRY_H
+
+#include "server/models/model_router_private.h"
+
+_Static_assert(MODEL_ROUTER_WORKERS_MAX == SCHEDULER_WORKERS_MAX &&
+                   MODEL_WORKER_MODELS_MAX == SCHEDULER_MODELS_MAX,
+               "the scheduler has room for what registers");
+
+#define MODEL_ROUTER_STALE_NS (MODEL_ROUTER_STALE_MS * UINT64_C(1000000))
+
+struct worker_entry {
+    char name[MODEL_ROUTER_NAME_MAX + 1];
+    char url[256];
+    char zone[ZONE_NAME_MAX + 1];
+    struct channel_peer peer;
+    struct served_model models[MODEL_WORKER_MODELS_MAX];
+    size_t models_len;
+    struct worker_facts facts;
+    uint64_t seen_ns;
+    bool is_remote;    /* It is another gateway. */
+    bool is_lost;      /* A call has found it gone, and it has not registered since. */
+    unsigned requests; /* While any are under way, the entry is not freed. */
+};
+
+struct worker_registry {
+    struct model_router views[REACHES_LEN];
+    struct fingerprint_cache fingerprints;
+    struct generation_list generations;
+    struct peers *peers;
+    const struct clock *clock;
+    enum shoal_err (*start)(void *arg, struct errbuf *why); /* may be NULL */
+    void *start_arg;
+    uint64_t secret; /* of the hashes of prompts */
+    struct metric_gauge *running, *waiting;
+    struct mutex mutex;
+    struct cond changed; /* A worker has registered, or none is expected any more. */
+    /* guarded by mutex */
+    struct scheduler *scheduler; /* A worker's number there is its place in the list. */
+    struct worker_entry *workers[MODEL_ROUTER_WORKERS_MAX];
+    size_t len;
+    char expected[MODEL_ROUTER_NAME_MAX + 1]; /* empty: none */
+    uint64_t wait_ns;                         /* as in model_scheduling */
+    uint64_t gave_up_ns;                      /* when a request last waited that long in vain */
+    uint32_t held;                            /* requests that wait for a worker */
+    bool is_stopped;
+};
+
+/* Returns the set of the live workers that the view may use. The caller holds the mutex. */
+uint64_t model_router__usable(const struct model_router *router, uint64_t now_ns);
+
+#endif
