@@ -70,6 +70,11 @@ if(SHOAL_QUICK OR CMAKE_BUILD_TYPE STREQUAL "Debug")
         endif()
     endforeach()
 endif()
+# ARM's char has no sign. With x86's, bytes above 127 compare and hash alike on both, as stored data
+# needs it.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+    target_compile_options(shoal_flags INTERFACE -fsigned-char)
+endif()
 if(SHOAL_MARCH)
     target_compile_options(shoal_flags INTERFACE "-march=${SHOAL_MARCH}")
 endif()

@@ -53,14 +53,16 @@ def test_data_goes_from_x86_to_arm_and_back(usr, tmp_path, page):
         x86.ok("PUT", "/collections/old", {"vectors": {"size": 2, "distance": "Dot"}})
         x86.ok("PUT", "/collections/old/points?wait=true", {"points": points})
     with on_arm(usr, tmp_path / "data", env=env) as arm:
-        check_answers(arm, tmp_path)
         assert arm.ok("GET", "/collections/old/points/199") == points[-1]
+        arm.ok("DELETE", "/collections/old")
+        check_answers(arm, tmp_path)
         arm.ok("PUT", "/collections/new", {"vectors": {"size": 2, "distance": "Dot"}})
         arm.ok("PUT", "/collections/new/points?wait=true", {"points": points})
     with Shoald(tmp_path / "data") as x86:
-        check_answers(x86, tmp_path)
         x86.ok("POST", "/v1/collections/new/verify")
         assert x86.ok("GET", "/collections/new/points/199") == points[-1]
+        x86.ok("DELETE", "/collections/new")
+        check_answers(x86, tmp_path)
 
 
 def test_it_installs_a_bundle_and_answers_from_both_machines_files(usr, tmp_path):
