@@ -25,7 +25,16 @@ def usr(tmp_path_factory):
     (package,) = BUILD.glob("packages/shoal_*_arm64.deb")
     assert re.search(r"libc6 \(>= .*liblmdb0", run("dpkg-deb", "-f", package, "Depends"))
     run("dpkg-deb", "-x", package, root)
+    check_alignment(root)
     return root / "usr"
+
+
+def check_alignment(folder):
+    """Every program and library below the folder can be mapped in pages of 64 KiB."""
+    files = [file for file in folder.rglob("*")
+             if file.is_file() and file.read_bytes().startswith(b"\x7fELF")]
+    alignments = re.findall(r"LOAD .* (0x\w+)$", run("readelf", "-lW", *files), re.MULTILINE)
+    assert set(alignments) == {"0x10000"}
 
 
 def on_arm(usr, data, **more):
@@ -45,9 +54,7 @@ def test_the_kernels_agree_with_plain_c(cpu):
 @pytest.mark.parametrize("page", [4096, 16384, 65536])
 def test_data_goes_from_x86_to_arm_and_back(usr, tmp_path, page):
     run("tar", "-xf", ARCHIVES[-1], "--no-same-owner", "-C", tmp_path)
-    env = {"QEMU_PAGESIZE": str(page)}
-    told = run(SYSROOT / "usr/bin/python3", "-Sc", "import mmap; print(mmap.PAGESIZE)", env=env)
-    assert int(told) == page
+    env = {"QEMU_SET_ENV": f"LD_PRELOAD={BUILD}/page_size.so,TEST_PAGE_BYTES={page}"}
     points = [{"id": i, "vector": [i, -i], "payload": {"größe": "é" * i}} for i in range(1, 200)]
     with Shoald(tmp_path / "data") as x86:
         x86.ok("PUT", "/collections/old", {"vectors": {"size": 2, "distance": "Dot"}})
@@ -58,6 +65,9 @@ def test_data_goes_from_x86_to_arm_and_back(usr, tmp_path, page):
         check_answers(arm, tmp_path)
         arm.ok("PUT", "/collections/new", {"vectors": {"size": 2, "distance": "Dot"}})
         arm.ok("PUT", "/collections/new/points?wait=true", {"points": points})
+    # LMDB's first page has the size of its pages at byte 40.
+    newest = max(tmp_path.glob("data/shards/*/state.mdb"), key=lambda file: int(file.parent.name))
+    assert int.from_bytes(newest.read_bytes()[40:44], "little") == min(page, 32768)
     with Shoald(tmp_path / "data") as x86:
         x86.ok("POST", "/v1/collections/new/verify")
         assert x86.ok("GET", "/collections/new/points/199") == points[-1]
@@ -140,8 +150,9 @@ def test_the_wheel_needs_no_library_of_debian(tmp_path):
     assert f"{tmp_path}/shoal.libs/liblmdb" in told
     loader = SYSROOT / "usr/lib/aarch64-linux-gnu/ld-linux-aarch64.so.1"
     for program in "bin/shoal", "bin/shoald", "libexec/shoal/shoal-extract":
-        needed = re.findall(r"(\S+)\.so\S* => (\S+)",
+        needed = re.findall(r"\t(lib\S+)\.so\S* => (\S+)",
                             run(loader, "--list", tmp_path / "shoal/native" / program))
         outside = {name for name, place in needed if not place.startswith(str(tmp_path))}
-        assert outside <= {"libc", "libm", "libdl", "libpthread", "librt", "libresolv", "libstdc++",
-                           "libgcc_s"}
+        assert {"libc"} <= outside <= {"libc", "libm", "libdl", "libpthread", "librt", "libresolv",
+                                       "libstdc++", "libgcc_s"}
+    check_alignment(tmp_path)
