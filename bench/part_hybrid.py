@@ -78,8 +78,9 @@ class Row:
 
 
 def load(folder: Path) -> AnswerSet:
+    """Reads a set in the form of `shoal eval`. If it has halves, the one for judging is asked."""
     questions = [
-        Question(q["id"], q["question"], q["answers"], "".join(q.get("documents", [])[:1]), "all")
+        Question(q["id"], q["question"], q["answers"], "", q.get("half", "judge"))
         for q in read_json_lines(folder / "questions.jsonl")
     ]
     return AnswerSet(folder.name, questions, read_json_lines(folder / "documents.jsonl"))
@@ -198,7 +199,7 @@ def parse(words: list[str] | None = None) -> argparse.Namespace:
     add("--others", type=int, default=0, help="that they do not answer")
     add("--seed", type=int, default=SEED)
     add("--bin", type=Path, default=ROOT / "build/bin")
-    parser.set_defaults(half="all")
+    parser.set_defaults(half="judge")
     return parser.parse_args(words)
 
 
