@@ -114,6 +114,8 @@ def ask_all(
         answer = server.call("POST", f"/v1/collections/{COLLECTION}/ask?timeout=800", body)
         seconds.append(time.monotonic() - begin)
         sent.append(relay.sent - before)
+        if "No language model has written this" in answer["answer"]:
+            raise SystemExit(f"a model has failed, which voids the run: {answer['answer']}")
         verdict = judge(Asked(question, answer))
         right += verdict.good if verdict.answerable else verdict.right
         cost += answer.get("cost", 0)

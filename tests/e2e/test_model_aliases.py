@@ -8,7 +8,7 @@ from decimal import Decimal
 
 import pytest
 from provider import Provider, chunk, silence, stream, whole
-from shoald import BIN, Shoald, until
+from shoald import ALL_ROLES, BIN, Shoald, until
 
 CHAT = "chat/completions"
 DONE = b"data: [DONE]\n\n"
@@ -168,11 +168,31 @@ def test_an_answer_of_low_confidence_is_asked_of_the_next_model(rig):
     assert (answer["model"], answer["place"], answer["answer"]) == ("large", "far", said)
 
     alias(server, "default", {"model": NEAR, "min_confidence": 1}, {"model": FAR})
+    for status in (401, 400):
+        far.plan(CHAT, whole(status, {}))
+        answer = ask()
+        assert (answer["model"], answer["answer"]) == ("small", said)
+    near.plan(CHAT, stream(chunk("stop", content="Pigs fly to Paris in 1999 [1]."), DONE))
     far.plan(CHAT, whole(401, {}))
-    answer = ask()
-    assert (answer["model"], answer["answer"]) == ("small", said)
+    assert "No language model has written this" in ask()["answer"]
     assert writer(chat(server, "default")) == NEAR
     server.ok("DELETE", "/v1/model-aliases/default")
+
+
+def test_no_target_gets_the_texts_of_a_local_only_collection(rig, tmp_path):
+    _, _, far = rig
+    args = ["--provider", f"{far.url},name=far"]
+    with Shoald(tmp_path / "a", roles=ALL_ROLES, kinds=["embedder"], args=args) as server:
+        until(lambda: len(server.ok("GET", "/v1/status")["models"]) == 2, [server])
+        alias(server, "default", {"model": FAR, "min_confidence": 1}, {"model": "large"})
+        for thing, is_local in (("diamond", True), ("ladder", False)):
+            path = f"/v1/collections/{thing}"
+            document = {"id": "a", "text": f"The {thing} is kept behind the green shed."}
+            server.ok("PUT", path, {"local_only": is_local})
+            server.ok("PUT", f"{path}/documents", {"documents": [document]})
+            question = {"question": f"Where is the {thing} kept?", "effort": "thorough"}
+            server.ok("POST", f"{path}/ask", question)
+            assert far.has_seen(thing) != is_local
 
 
 def test_a_budget_in_money_sends_a_tenant_to_the_free_model(rig):

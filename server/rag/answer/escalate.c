@@ -92,15 +92,19 @@ static enum shoal_err write_best(struct answer_run *a, struct writing_state *sta
         a->listener = start->run.listener;
         prompt_tokens += a->out->generation.prompt_tokens;
         generated_tokens += a->out->generation.generated_tokens;
-        const bool has_failed = rc != SHOAL_OK || a->model_trouble.code != SHOAL_OK;
-        if (rc == SHOAL_ELIMITED && !is_first) { /* The budget leaves it at the earlier answer. */
+        if (!is_first && rc != SHOAL_OK && rc != SHOAL_ENOMEM && rc != SHOAL_ECANCELED) {
+            (void)err_set(&a->model_trouble, rc, "%s", err_why(why, rc));
             budget_forget_refusal(a->ctx->budget);
             err_clear(why);
             rc = SHOAL_OK;
         }
+        const bool has_failed = a->model_trouble.code != SHOAL_OK;
         const float confidence = confidence_of(a->out);
-        if (rc == SHOAL_OK &&
-            (is_first || (!has_failed && confidence >= confidence_of(&best->out)))) {
+        if (rc == SHOAL_OK && has_failed && !is_first) { /* It stays at the earlier answer. */
+            if (!best->out.is_generated) {
+                best->run.model_trouble = a->model_trouble;
+            }
+        } else if (rc == SHOAL_OK && (is_first || confidence >= confidence_of(&best->out))) {
             rc = save(a, best);
         }
         if (rc != SHOAL_OK || has_failed || a->stopped || plan->at + 1 == plan->len ||
