@@ -186,7 +186,7 @@ static enum shoal_err open_generator(struct process *p, struct errbuf *why)
         .rand = rand_system(),
     };
     const enum shoal_err rc = gpu_choose(o->gpu, why);
-    if (rc == SHOAL_OK && !gpu_in_use()) {
+    if (rc == SHOAL_OK && o->model_memory_bytes == 0 && !gpu_in_use()) {
         const struct model_fit_config fit = { .budget_bytes = model_fit_budget(),
                                               .is_generator_named = o->model != NULL,
                                               .memory_of = model_memory_of };
