@@ -27,6 +27,7 @@
     hybrid      local, provider and local first: right answers, latency, cost, bytes that left
     encoders    the embedder, the reranker and the reader beside ONNX Runtime
     generators  reading prompts, writing, four clients and a long chat beside llama-server
+    layers      a generator split over three small workers: the same texts, speed, memory, recovery
     schemas     200 public JSON schemas: which are accepted, and whether the output is valid
     files       `shoal ingest` of 1,000 files beside fastembed and Chroma
     scans       OCR: the words of scans beside Tesseract's program, and ten times the pages
@@ -79,6 +80,7 @@ PARTS = {
     "hybrid": ("part_hybrid", "run"),
     "encoders": ("part_encoders", "run"),
     "generators": ("part_generators", "run"),
+    "layers": ("part_layers", "run"),
     "schemas": ("part_schemas", "run"),
     "files": ("part_files", "run"),
     "scans": ("part_scans", "run"),

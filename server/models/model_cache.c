@@ -14,6 +14,7 @@
 #include "base/thread.h"
 #include "server/models/model_cache_private.h"
 #include "server/models/model_transfer.h"
+#include "server/models/split_model.h"
 #include "slm/embedder.h"
 #include "slm/entailment.h"
 #include "slm/hub/pull.h"
@@ -48,6 +49,10 @@ static enum shoal_err load(const struct model_cache *cache, const struct listed_
     const struct embedder_config embedder = { .model = model, .clock = clock, .threads = threads };
     struct generator_config generator = cache->generator;
     generator.model = model;
+    if (out->split != NULL) {
+        generator.split = split_model_layers(out->split);
+        generator.context_tokens = model_cache__split_context(cache);
+    }
     const struct reader_config reader = { .model = model, .clock = clock, .threads = threads };
     const struct reranker_config reranker = { .model = model, .clock = clock, .threads = threads };
     const struct entailment_config entailment = { .model = model,
@@ -85,6 +90,7 @@ static enum shoal_err load(const struct model_cache *cache, const struct listed_
 void model_cache__unload(struct model_handle *handle)
 {
     generator_close(handle->generator);
+    split_model_close(handle->split);
     embedder_close(handle->embedder);
     reader_close(handle->reader);
     reranker_close(handle->reranker);
@@ -111,8 +117,11 @@ void model_cache__describe(const struct model_cache *cache, struct model_cache_s
         embedder_prefixes_read(m->file.path, m->file.name, &m->prefixes);
     }
     if (m->file.kind == MODEL_GENERATOR) {
-        m->info.context_tokens = generator_context_tokens(&cache->generator,
-                                                          m->info.context_tokens);
+        struct generator_config config = cache->generator;
+        if (model_cache__is_too_large(cache, m)) {
+            config.context_tokens = model_cache__split_context(cache);
+        }
+        m->info.context_tokens = generator_context_tokens(&config, m->info.context_tokens);
     }
 }
 
@@ -150,6 +159,8 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
     cache->peers = config->peers;
     cache->keys = config->keys;
     cache->fit = config->fit;
+    cache->has_authenticated_links = config->has_authenticated_links;
+    cache->zone = config->zone == NULL ? "" : config->zone;
     cache->is_memory_given = config->memory_bytes > 0;
     cache->memory_bytes = cache->is_memory_given ? config->memory_bytes : default_memory_bytes();
     cache->generator = config->generator;
@@ -230,19 +241,32 @@ static enum shoal_err load_model(struct model_cache *cache, struct model_cache_s
     assert(m->state == SLOT_ASLEEP && m->users == 0);
     struct model_handle handle = { .from = m };
     struct model_info info = m->info;
+    const bool splits = model_cache__is_too_large(cache, m);
+    m->head_bytes = model_cache__free_bytes(cache, false); /* until there is a plan */
     m->state = SLOT_BUSY;
     mutex_unlock(&cache->lock);
     const uint64_t start_ns = now_ns(cache);
-    const enum shoal_err rc = load(cache, &m->file, &m->seal, &handle, &info, &m->why);
+    enum shoal_err rc = splits ? model_cache__split(cache, m, &handle.split, &m->why) : SHOAL_OK;
+    rc = rc == SHOAL_OK ? load(cache, &m->file, &m->seal, &handle, &info, &m->why) : rc;
+    const bool lacks_parts = splits && (handle.split == NULL || split_model_is_lost(handle.split));
+    if (rc != SHOAL_OK) {
+        model_cache__unload(&handle);
+    }
     mutex_lock(&cache->lock);
     m->state = rc == SHOAL_OK ? SLOT_LOADED : SLOT_ASLEEP;
     cache->changes++;
     cond_broadcast(&cache->changed);
     if (rc != SHOAL_OK) {
-        m->retry_ns = now_ns(cache) + MODEL_CACHE_RETRY_MS * UINT64_C(1000000);
+        const uint64_t ms = lacks_parts ? MODEL_CACHE_SPLIT_RETRY_MS : MODEL_CACHE_RETRY_MS;
+        m->retry_ns = now_ns(cache) + ms * UINT64_C(1000000);
         (void)err_prefix(&m->why, rc, "%s cannot be loaded", m->file.name);
         log_error("model cannot be loaded", LOG_ERR(rc, &m->why));
         return err_set(why, SHOAL_EUNAVAILABLE, "%s", m->why.text);
+    }
+    if (splits) {
+        m->head_bytes = split_model_head_bytes(handle.split);
+        split_model_print(handle.split, info.device, sizeof(info.device));
+        log_info("model split", LOG_STR("model", m->file.name), LOG_STR("plan", info.device));
     }
     m->handle = handle;
     m->info = info;
@@ -266,11 +290,12 @@ static enum shoal_err await_change(struct model_cache *cache, const struct model
 static enum shoal_err wake(struct model_cache *cache, struct model_cache_slot *m,
                            uint64_t deadline_ns, struct errbuf *why)
 {
-    if (cache->is_memory_given && m->file.kind == MODEL_GENERATOR &&
-        m->bytes > cache->memory_bytes) {
+    if (m->file.kind == MODEL_GENERATOR && cache->lent_bytes > 0 &&
+        !model_cache__is_too_large(cache, m) &&
+        m->bytes + cache->lent_bytes > cache->memory_bytes) {
         return err_set(why, SHOAL_EUNAVAILABLE,
-                       "%s has %" PRIu64 " MB, and --model-memory allows %" PRIu64 " MB",
-                       m->file.name, m->bytes / 1000000, cache->memory_bytes / 1000000);
+                       "%s has no room: this worker has lent %" PRIu64 " MB to a split model",
+                       m->file.name, cache->lent_bytes / 1000000);
     }
     /* No model is evicted for a load that is going to be refused. */
     const bool is_refused = cache->stopped || now_ns(cache) < m->retry_ns;
@@ -309,6 +334,16 @@ enum shoal_err model_cache_acquire(struct model_cache *cache, enum model_kind ki
     /* New requests for a model that is to make room yield, or the other model could starve. */
     while (rc == SHOAL_OK && m->is_dismissed && cache->room_waiters > 0) {
         rc = await_change(cache, m, deadline_ns, why);
+    }
+    /* A split model that has lost a part gets a new plan when its last request has failed. */
+    while (rc == SHOAL_OK && model_cache__is_lost(m)) {
+        if (m->users == 0) {
+            model_cache__evict(cache, m);
+        } else {
+            cache->room_waiters++;
+            rc = await_change(cache, m, deadline_ns, why);
+            cache->room_waiters--;
+        }
     }
     m->waiters++;
     while (rc == SHOAL_OK && m->state != SLOT_LOADED) {

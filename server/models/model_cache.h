@@ -20,6 +20,8 @@
 
 /* A model that could not be loaded is tried again after this time. */
 #define MODEL_CACHE_RETRY_MS 10000
+/* A split model is tried sooner, since it may only wait for a worker. */
+#define MODEL_CACHE_SPLIT_RETRY_MS 2000
 /* A download that failed is tried again after this time. */
 #define MODEL_CACHE_PULL_AGAIN_MS 60000
 /* The cache looks so often whether another process has finished a download. */
@@ -27,6 +29,7 @@
 
 struct model_cache;
 struct model_cache_slot;
+struct split_model;
 struct worker_peers;
 
 /* A model in use, which is not evicted. Only the member of its kind is set. */
@@ -36,6 +39,7 @@ struct model_handle {
     struct reader *reader;
     struct reranker *reranker;
     struct entailment *entailment;
+    struct split_model *split; /* the parts of a generator that is split */
     struct model_cache_slot *from;
 };
 
@@ -43,7 +47,8 @@ struct model_cache_config {
     const struct models *models; /* It is copied. */
     uint32_t threads;            /* for each model; 0: one per core */
     uint64_t idle_ms;            /* 0: idle models stay in memory */
-    /* The memory for weights. A larger language model is refused. With 0 it is three quarters of
+    /* The memory for weights. A larger language model is split (split_model.h).
+     * With 0 it is three quarters of
      * what the process may use, and a larger model is loaded alone. */
     uint64_t memory_bytes;
     /* How language models are served. The cache sets its model, clock and threads. */
@@ -55,7 +60,9 @@ struct model_cache_config {
     struct worker_peers *peers; /* They are asked for a missing model first. May be NULL. */
     /* Only the models that these have signed are loaded. They outlive the cache. May be NULL. */
     const struct trusted_keys *keys;
-    const struct model_fit *fit; /* What it has left out stays out. It lives as `keys` does. */
+    const struct model_fit *fit;  /* What it has left out stays out. It lives as `keys` does. */
+    bool has_authenticated_links; /* Without them no model is split. */
+    const char *zone;             /* It outlives the cache. NULL: none */
 };
 
 /* Loads nothing yet. SHOAL_ENOMEM. */
@@ -82,6 +89,13 @@ void model_cache_load_defaults(struct model_cache *cache);
 void model_cache_tidy(struct model_cache *cache);
 /* Only follows the store, on the thread that tidies. Returns true if it has taken in a new list. */
 bool model_cache_follow_store(struct model_cache *cache);
+
+/* Returns how much memory it could lend to a part of another worker's model (lent_parts.h). */
+uint64_t model_cache_room(struct model_cache *cache);
+/* Lends so much, and evicts idle language models for it. SHOAL_EFULL. */
+SHOAL_MUST_CHECK enum shoal_err model_cache_reserve(struct model_cache *cache, uint64_t bytes,
+                                                    struct errbuf *why);
+void model_cache_unreserve(struct model_cache *cache, uint64_t bytes);
 
 /* Finds the model of exactly this name. Returns false if its file is not on this machine. */
 bool model_cache_file(struct model_cache *cache, struct slice name, struct listed_model *out);

@@ -23,6 +23,7 @@ struct model_cache_slot {
     struct model_info info;       /* It comes from the file's head until the model is loaded. */
     struct served_model measured; /* has a generator's speeds, and the time of the last load */
     uint64_t bytes;               /* of its file */
+    uint64_t head_bytes;          /* what it takes here if it is split */
     unsigned waiters;             /* requests that wait until it is loaded */
     bool is_dismissed;            /* It is the next to make room for another. */
     struct embedder_prefixes prefixes;
@@ -46,6 +47,8 @@ struct model_cache {
     struct worker_peers *peers;
     const struct trusted_keys *keys;
     const struct model_fit *fit;
+    bool has_authenticated_links;
+    const char *zone;
     size_t first_len;           /* how many models there were at the start */
     char store[DISK_PATH_MAX];  /* empty: none */
     struct timespec store_seen; /* when its list last changed; only the tidying thread uses it */
@@ -55,6 +58,7 @@ struct model_cache {
     bool stopped;
     unsigned room_waiters; /* requests that wait until a model in use can be evicted */
     uint64_t changes;
+    uint64_t lent_bytes;
     size_t len;
     struct model_cache_slot models[MODELS_MAX];
 };
@@ -62,8 +66,19 @@ struct model_cache {
 /* Reads what can be known of a model before it is loaded. */
 void model_cache__describe(const struct model_cache *cache, struct model_cache_slot *m);
 void model_cache__unload(struct model_handle *handle);
+/* Reserves the parts of a model that is too large, whose slot is busy. */
+SHOAL_MUST_CHECK enum shoal_err model_cache__split(const struct model_cache *cache,
+                                                   const struct model_cache_slot *m,
+                                                   struct split_model **out, struct errbuf *why);
+/* Returns the tokens of a split model's context, all of which are allocated at once. */
+uint32_t model_cache__split_context(const struct model_cache *cache);
 
 /* The caller of these holds the lock. */
+bool model_cache__is_too_large(const struct model_cache *cache, const struct model_cache_slot *m);
+/* Returns whether it is split and has lost a part. */
+bool model_cache__is_lost(const struct model_cache_slot *m);
+uint64_t model_cache__held_bytes(const struct model_cache *cache, const struct model_cache_slot *m);
+uint64_t model_cache__free_bytes(const struct model_cache *cache, bool after_evictions);
 bool model_cache__is_idle(const struct model_cache_slot *m);
 /* Returns the language model that has to leave before this model is loaded, or NULL. */
 struct model_cache_slot *model_cache__find_victim(struct model_cache *cache,

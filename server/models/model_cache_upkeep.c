@@ -55,10 +55,10 @@ struct model_cache_slot *model_cache__find_victim(struct model_cache *cache,
                                                   const struct model_cache_slot *m)
 {
     struct model_cache_slot *victim = NULL;
-    uint64_t bytes = m->bytes;
+    uint64_t bytes = m->bytes + cache->lent_bytes;
     for (struct model_cache_slot *at = cache->models; at < cache->models + cache->len; at++) {
         if (at->state == SLOT_LOADED || at->state == SLOT_BUSY) {
-            bytes += at->bytes;
+            bytes += model_cache__held_bytes(cache, at);
             if (at->file.kind == MODEL_GENERATOR &&
                 (victim == NULL || is_evicted_sooner(at, victim))) {
                 victim = at;
@@ -160,7 +160,8 @@ void model_cache_tidy(struct model_cache *cache)
         struct model_cache_slot *m = &cache->models[i];
         const bool wanted = cache->idle_ms == 0 || clock_mono_ns(cache->clock) - m->used_ns <
                                                        cache->idle_ms * UINT64_C(1000000);
-        if (model_cache__is_idle(m) && (!wanted || m->removed || m->stale)) {
+        if (model_cache__is_idle(m) &&
+            (!wanted || m->removed || m->stale || model_cache__is_lost(m))) {
             model_cache__evict(cache, m);
         }
     }

@@ -7,6 +7,7 @@
 #include "base/pool.h"
 #include "base/thread.h"
 #include "server/models/generate_json.h"
+#include "server/models/lent_parts.h"
 #include "server/models/model_cache.h"
 #include "server/models/model_transfer.h"
 #include "server/models/model_worker_calls.h"
@@ -37,6 +38,7 @@ struct model_worker {
     const char *name;
     const char *advertise; /* NULL: the listener's address */
     struct worker_peers *peers;
+    struct lent_parts *lent;
     const char *labels;
     const struct trusted_keys *keys;
     char store[DISK_PATH_MAX];
@@ -172,7 +174,7 @@ static enum shoal_err do_request(struct model_worker *r, const struct frame *f, 
 {
     switch ((enum wire_kind)f->kind) {
     case WIRE_EMBED: return embed(r, f, arena, reply, why);
-    case WIRE_WORKER_CALL: return peer_call_answer(r->cache, f, arena, reply, why);
+    case WIRE_WORKER_CALL: return peer_call_answer(r->cache, r->lent, f, arena, reply, why);
     case WIRE_CALL:
     case WIRE_STREAM_OPEN: return run_call(r, f, arena, reply, why);
     default: return err_set(why, SHOAL_EUNSUPPORTED, "a generator does not take such messages");
@@ -372,6 +374,7 @@ static void keep_registered(void *arg)
         }
         known = rc == SHOAL_OK;
         model_cache_tidy(r->cache);
+        lent_parts_expire(r->lent);
     } while (await_registration(r));
 }
 
@@ -393,6 +396,18 @@ static void load_first_models(void *arg)
     model_cache_load_defaults(r->cache);
 }
 
+static enum shoal_err open_lending(struct model_worker *r, const struct model_worker_config *config)
+{
+    const struct lent_parts_config lent = { .cache = r->cache,
+                                            .has_authenticated_links =
+                                                config->has_authenticated_links,
+                                            .zone = config->transport->zone,
+                                            .threads = config->threads,
+                                            .clock = r->clock,
+                                            .rand = r->rand };
+    return lent_parts_new(&lent, &r->lent);
+}
+
 static enum shoal_err open_parts(struct model_worker *r, const struct model_worker_config *config,
                                  struct errbuf *why)
 {
@@ -408,8 +423,12 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
                                                     .peers = r->peers,
                                                     .keys = config->keys,
                                                     .fit = config->fit,
+                                                    .has_authenticated_links =
+                                                        config->has_authenticated_links,
+                                                    .zone = config->transport->zone,
                                                     .clock = config->clock };
     enum shoal_err rc = model_cache_open(&model_cache, &r->cache);
+    rc = rc == SHOAL_OK ? open_lending(r, config) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -514,6 +533,7 @@ void model_worker_close(struct model_worker *r)
     if (r->peer_calls != NULL) {
         pool_stop(r->peer_calls);
     }
+    lent_parts_free(r->lent);
     model_cache_close(r->cache);
     worker_peers_free(r->peers);
     transport_peer_free(r->gateway);

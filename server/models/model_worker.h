@@ -37,6 +37,7 @@ struct model_worker_config {
     struct generator_config generator; /* as in model_cache.h */
     const struct trusted_keys *keys;   /* as in model_cache.h */
     const struct model_fit *fit;       /* as in model_cache.h */
+    bool has_authenticated_links;      /* Without them it takes no part in split models. */
     const struct clock *clock;
     const struct rand_source *rand; /* It is used from any thread. */
 };

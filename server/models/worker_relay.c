@@ -2,6 +2,7 @@
 
 #include "base/json/json_members.h"
 #include "base/mem.h"
+#include "server/models/lent_parts.h"
 #include "server/models/model_router_private.h"
 
 #define TIMEOUT_MAX_MS 60000
@@ -90,8 +91,9 @@ static enum shoal_err list(struct model_router *router, struct transport_exchang
     return rc;
 }
 
-static enum shoal_err dispatch(struct model_router *router, struct transport_exchange *x,
-                               const struct frame *f, struct arena *arena, struct errbuf *why)
+static enum shoal_err dispatch(struct model_router *router, bool has_authenticated_links,
+                               struct transport_exchange *x, const struct frame *f,
+                               struct arena *arena, struct errbuf *why)
 {
     struct wire_worker_call call;
     const enum shoal_err rc = wire_decode_worker_call(f, arena, &call, why);
@@ -101,6 +103,9 @@ static enum shoal_err dispatch(struct model_router *router, struct transport_exc
     if (router == NULL) {
         return err_set(why, SHOAL_EUNSUPPORTED, "this process has no workers");
     }
+    if (lent_parts_is_call(call.op) && !has_authenticated_links) {
+        return err_set(why, SHOAL_EDENIED, LENT_PART_UNAUTHENTICATED);
+    }
     if (call.to.len > 0) {
         return relay(router, x, f, call.to, why);
     }
@@ -109,13 +114,13 @@ static enum shoal_err dispatch(struct model_router *router, struct transport_exc
                : err_set(why, SHOAL_EPROTO, "a gateway knows no such call of workers");
 }
 
-void worker_relay_answer(struct model_router *router, struct transport_exchange *x,
-                         const struct frame *f)
+void worker_relay_answer(struct model_router *router, bool has_authenticated_links,
+                         struct transport_exchange *x, const struct frame *f)
 {
     struct errbuf why = { 0 };
     struct arena arena;
     arena_init(&arena, WIRE_MESSAGE_MAX);
-    const enum shoal_err rc = dispatch(router, x, f, &arena, &why);
+    const enum shoal_err rc = dispatch(router, has_authenticated_links, x, f, &arena, &why);
     if (rc != SHOAL_OK) {
         refuse(x, f->trace_id, rc, err_why(&why, rc));
     }

@@ -19,8 +19,8 @@
 struct model_router;
 
 /* Answers a WIRE_WORKER_CALL of a process of the cluster, now or later. It never blocks. The router
- * may be NULL. */
-void worker_relay_answer(struct model_router *router, struct transport_exchange *x,
-                         const struct frame *f);
+ * may be NULL. The calls of lent_parts.h are relayed only over authenticated links. */
+void worker_relay_answer(struct model_router *router, bool has_authenticated_links,
+                         struct transport_exchange *x, const struct frame *f);
 
 #endif

@@ -12,6 +12,14 @@ bool exposure_is_local(const char *address)
            strncmp(host, "localhost:", 10) == 0 || strncmp(host, "[::1]:", 6) == 0;
 }
 
+bool exposure_has_authenticated_links(const struct options *o)
+{
+    const bool is_local = exposure_is_local(o->nng) &&
+                          (o->advertise == NULL || exposure_is_local(o->advertise)) &&
+                          (o->join == NULL || exposure_is_local(o->join));
+    return o->cluster_secret != NULL && (o->tls_ca != NULL || is_local);
+}
+
 static void tell_nng(const struct options *o, const char *nng)
 {
     const bool has_secret = o->cluster_secret != NULL;

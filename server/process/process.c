@@ -169,6 +169,7 @@ static enum shoal_err open_generator(struct process *p, struct errbuf *why)
         .url = o->nng,
         .advertise = o->advertise,
         .join = p->gateway_url,
+        .has_authenticated_links = exposure_has_authenticated_links(o),
         .name = p->name,
         .models = &p->models,
         .keys = &p->model_keys,
@@ -518,6 +519,7 @@ static enum shoal_err open_server(struct process *p, const char *program, struct
         return rc;
     }
     const struct front_nng_parts parts = {
+        .has_authenticated_links = exposure_has_authenticated_links(p->options),
         .engine = p->engine,
         .model_router = p->model_router,
         .name = p->name,

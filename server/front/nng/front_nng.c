@@ -342,7 +342,9 @@ static void dispatch(struct front_nng *front, struct transport_exchange *x, cons
     case WIRE_CALL: do_call(front, x, f); return;
     case WIRE_STREAM_OPEN: do_open(front, x, f); return;
     case WIRE_EMBED: do_embed(front, x, f); return;
-    case WIRE_WORKER_CALL: worker_relay_answer(front->parts.model_router, x, f); return;
+    case WIRE_WORKER_CALL:
+        worker_relay_answer(front->parts.model_router, front->parts.has_authenticated_links, x, f);
+        return;
     case WIRE_STREAM_NEXT:
     case WIRE_STREAM_CANCEL: streams_answer(front->parts.streams, x, f); return;
     case WIRE_UPSERT:

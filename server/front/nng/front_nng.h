@@ -50,7 +50,8 @@ struct front_nng_parts {
     struct model_router *model_router; /* NULL: generators cannot register here */
     const char *name; /* of this process, and where others reach it; with generators */
     const char *url;
-    const struct clock *clock; /* front_nng_serve sets it */
+    bool has_authenticated_links; /* as in worker_relay.h */
+    const struct clock *clock;    /* front_nng_serve sets it */
     struct streams *streams;
     /* Serves "METHOD /path" calls, streams included; NULL: not offered. */
     const struct front_routes *routes;

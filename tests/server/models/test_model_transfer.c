@@ -54,7 +54,7 @@ static void on_gateway_request(void *arg, struct transport_exchange *x, struct s
     (void)arg;
     struct frame f;
     assert_int_equal(frame_decode(message, &f, NULL), SHOAL_OK);
-    worker_relay_answer(t.router, x, &f);
+    worker_relay_answer(t.router, false, x, &f);
 }
 
 static void on_source_request(void *arg, struct transport_exchange *x, struct slice message)
