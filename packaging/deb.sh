@@ -56,6 +56,7 @@ stage_shoal() {
     cmake --install "$BUILD" --prefix "$ROOT/usr" --component Unspecified >/dev/null
     "$STRIP" --strip-unneeded "$ROOT/usr/libexec/shoal/libpdfium.so"
     put packaging/systemd/shoald.service /usr/lib/systemd/system
+    put packaging/systemd/shoald.socket /usr/lib/systemd/system
     put "$FILES/shoald.conf" /etc/shoal
     # Debian's zsh looks there.
     mkdir -p "$ROOT/usr/share/zsh/vendor-completions"

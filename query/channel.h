@@ -61,6 +61,8 @@ struct channel_source {
     enum shoal_err (*acquire)(void *arg, uint64_t shard, uint64_t deadline_ns, void **handle,
                               struct shard **out, struct errbuf *why);
     void (*release)(void *arg, void *handle);
+    /* Is told of each request but SHARD_INFO, while the shard is held. May be NULL. */
+    void (*note_use)(void *handle);
     void *arg;
 };
 

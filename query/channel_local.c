@@ -29,6 +29,9 @@ static enum shoal_err local_call(const struct local *l, struct channel_call *cal
         return rc;
     }
     rc = shard_answer(shard, &call->request, &call->arena, &call->result);
+    if (l->source.note_use != NULL && call->request.kind != SHARD_INFO) {
+        l->source.note_use(handle);
+    }
     l->source.release(l->source.arg, handle);
     return rc;
 }

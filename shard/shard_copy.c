@@ -179,6 +179,15 @@ bool shard_is_closed(struct shard *s)
     return is_closed;
 }
 
+uint64_t shard_closing_turn(struct shard *s, bool *is_closed)
+{
+    struct generation *g = shard__pin(s);
+    const uint64_t turn = g->closing.turn;
+    *is_closed = generation_is_closed(g);
+    generation_unref(g);
+    return turn;
+}
+
 enum shoal_err shard_set_closed(struct shard *s, uint64_t turn, bool closed, uint64_t deadline_ns,
                                 struct errbuf *why)
 {

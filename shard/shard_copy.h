@@ -54,5 +54,7 @@ bool shard_leads(struct shard *s);
 SHOAL_MUST_CHECK enum shoal_err shard_set_closed(struct shard *s, uint64_t turn, bool closed,
                                                  uint64_t deadline_ns, struct errbuf *why);
 bool shard_is_closed(struct shard *s);
+/* Returns the last turn that was applied here, or 0, and whether it has left the shard closed. */
+uint64_t shard_closing_turn(struct shard *s, bool *is_closed);
 
 #endif

@@ -22,4 +22,9 @@ typedef void transport_on_http2(void *arg, int fd, bool is_tls);
  */
 void transport_nng_share_ports(struct transport *t, transport_on_http2 *on_http2, void *arg);
 
+/* The listener for the socket's address takes its connections from that socket (activation.h).
+ * Under TLS the ports must be shared. The socket outlives the transport. */
+struct activation_socket;
+void transport_nng_use_socket(struct transport *t, const struct activation_socket *lent);
+
 #endif

@@ -11,10 +11,12 @@
 
 #include "base/mem.h"
 #include "base/thread.h"
+#include "wire/activation.h"
 #include "wire/first_bytes.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -262,7 +264,13 @@ static void sort_arrivals(struct tcp_port *port, const struct pollfd *polled)
 static bool accept_one(struct tcp_port *port)
 {
     const int on = 1;
-    const int fd = accept4(port->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    const int fd = port->config.lent != NULL
+                       ? activation_accept(port->config.lent, NULL, NULL)
+                       : accept4(port->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (fd < 0 && errno == ESHUTDOWN) {
+        atomic_store(&port->stopped, true);
+        return true;
+    }
     if (fd < 0) {
         const int rv = from_errno(errno);
         return rv != NNG_ENOMEM && rv != NNG_ENOFILES;
@@ -381,6 +389,11 @@ static bool open_epoll(const struct tcp_port *port, int *fd)
 static int listen_on(struct tcp_port *port, const char *url)
 {
     struct addrinfo *addresses = NULL;
+    if (port->config.lent != NULL) {
+        port->number = port->config.lent->port;
+        port->fd = fcntl(port->config.lent->fd, F_DUPFD_CLOEXEC, 0);
+        return port->fd < 0 ? from_errno(errno) : 0;
+    }
     int rv = resolve(url, &addresses);
     if (rv != 0) {
         return rv;
@@ -442,7 +455,9 @@ unsigned tcp_port_number(const struct tcp_port *port)
 void tcp_port_stop(struct tcp_port *port)
 {
     atomic_store(&port->stopped, true);
-    (void)shutdown(port->fd, SHUT_RDWR); /* fails only when it does not listen */
+    if (port->config.lent == NULL) {
+        (void)shutdown(port->fd, SHUT_RDWR); /* fails only when it does not listen */
+    }
 }
 
 void tcp_port_free(struct tcp_port *port)

@@ -18,6 +18,7 @@
 /* The other side of a connection is given so long for what it has begun. */
 #define TCP_STALLED_MS 30000u
 
+struct activation_socket;
 struct tcp_port;
 struct tcp_conn;
 
@@ -25,7 +26,8 @@ struct tcp_port_config {
     /* tcp://HOST:PORT; without a host, or with *, all addresses. NULL: the port does not listen,
      * and gets its connections by tcp_port_adopt. */
     const char *url;
-    const char *name; /* of its threads */
+    const struct activation_socket *lent; /* if set, it listens there in place of `url` */
+    const char *name;                     /* of its threads */
     unsigned readers; /* threads that call back when a connection can be read; at least 1 */
     const struct clock *clock;
     /* The connection is the callee's. Must not block. */

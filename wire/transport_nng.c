@@ -115,6 +115,11 @@ void transport_nng_set_secret(struct transport *transport, struct slice secret)
     t->secret_len = TRANSPORT_NNG_SECRET_LEN;
 }
 
+void transport_nng_use_socket(struct transport *t, const struct activation_socket *lent)
+{
+    ((struct nng_transport *)t)->activated = lent;
+}
+
 void transport_nng_share_ports(struct transport *transport, transport_on_http2 *on_http2, void *arg)
 {
     struct nng_transport *t = (struct nng_transport *)transport;

@@ -27,8 +27,9 @@ struct nng_transport {
     /* Goes before the id of each request, as if it had passed devices with these ids: a listener
      * without a secret, and NNG's own sockets, repeat them and think no more of it. */
     char secret[TRANSPORT_NNG_SECRET_LEN];
-    size_t secret_len;            /* 0: there is none */
-    transport_on_http2 *on_http2; /* NULL: its ports are not shared */
+    size_t secret_len;                         /* 0: there is none */
+    const struct activation_socket *activated; /* NULL: listeners make their own sockets */
+    transport_on_http2 *on_http2;              /* NULL: its ports are not shared */
     void *http2_arg;
 };
 

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/secret.h"
 #include "base/thread.h"
+#include "wire/activation.h"
 #include "wire/first_bytes.h"
 #include "wire/frame.h"
 #include "wire/handshake.h"
@@ -330,8 +331,11 @@ static int start_tcp(struct listener *l)
 {
     const struct nng_transport *t = (const struct nng_transport *)l->base.transport;
     const bool tls = l->stream != NULL; /* Then NNG's threads read. */
+    const bool is_lent = t->activated != NULL &&
+                         strcmp(l->url + strlen(l->scheme), t->activated->address) == 0;
     const struct tcp_port_config config = {
         .url = l->url,
+        .lent = is_lent ? t->activated : NULL,
         .name = "nng",
         .readers = tls ? 1 : t->base.lent + 1,
         .clock = t->clock,

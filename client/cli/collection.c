@@ -166,15 +166,23 @@ static int delete_one(struct cli *cli, const char *name)
     return CLI_OK;
 }
 
-static int maintain(struct cli *cli, const char *verb, const char *name)
+static const struct {
+    const char *verb;
+    const char *done;
+} maintenance[] = {
+    { "optimize", "nothing is left to optimize" },
+    { "verify", "all that is stored is sound" },
+    { "sleep", "it sleeps in the store until it is used" },
+    { "wake", "it is awake" },
+};
+
+static int maintain(struct cli *cli, const char *verb, const char *done, const char *name)
 {
     char last[16];
     (void)snprintf(last, sizeof(last), "/%s", verb);
     const int code = change(cli, "POST", "/v1", name, last, NULL);
     if (code == CLI_OK) {
-        printf("%s: %s\n", name,
-               strcmp(verb, "verify") == 0 ? "all that is stored is sound"
-                                           : "nothing is left to optimize");
+        printf("%s: %s\n", name, done);
     }
     return code;
 }
@@ -198,11 +206,14 @@ static int run_collection(struct cli *cli)
     if (strcmp(verb, "delete") == 0 && name != NULL) {
         return delete_one(cli, name);
     }
-    if ((strcmp(verb, "optimize") == 0 || strcmp(verb, "verify") == 0) && name != NULL) {
-        return maintain(cli, verb, name);
+    for (size_t i = 0; name != NULL && i < sizeof(maintenance) / sizeof(maintenance[0]); i++) {
+        if (strcmp(verb, maintenance[i].verb) == 0) {
+            return maintain(cli, verb, maintenance[i].done, name);
+        }
     }
-    return cli_usage("collection create|info|optimize|verify|delete NAME, shoal collection update "
-                     "NAME SETTINGS, or shoal collection list");
+    return cli_usage(
+        "collection create|info|optimize|verify|sleep|wake|delete NAME, shoal collection update "
+        "NAME SETTINGS, or shoal collection list");
 }
 
 static const struct command_usage usages[] = {
@@ -212,6 +223,8 @@ static const struct command_usage usages[] = {
     { "collection update NAME JSON", "changes settings: '{\"hnsw_config\": {\"m\": 32}}'" },
     { "collection optimize NAME", "seals and merges segments until nothing is left to do" },
     { "collection verify NAME", "reads all that is stored and checks it" },
+    { "collection sleep NAME", "moves one to the store of the backups until it is used" },
+    { "collection wake NAME", "brings a sleeping one back now" },
     { "collection delete NAME", "removes one with all its points" },
 };
 

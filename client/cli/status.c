@@ -49,6 +49,11 @@ static void put_collection(struct cli_table *t, struct json_value v)
     begin_row(t, "collection", v);
     table_printf(t, "%.0f point%s", cli_number(v, "points"),
                  terminal_plural(cli_number(v, "points")));
+    bool is_asleep = false;
+    if (json_get_bool(v, "asleep", &is_asleep) && is_asleep) {
+        table_put(t, SLICE_LIT("asleep"));
+        return;
+    }
     buf_init(&text, STATUS_BYTES_MAX);
     (void)buf_printf(&text, "%.*s %.0f of %.0f shard%s", (int)status.len, status.data,
                      cli_number(v, "shards_answered"), cli_number(v, "shards_asked"),

@@ -211,29 +211,80 @@ enum shoal_err backup_parts_send(const struct backup_parts *parts, const char *p
     return rc;
 }
 
-static enum shoal_err fetch_part(const struct backup_part *part, struct backup_store *store,
-                                 FILE *file, struct errbuf *why)
+/* Fills the empty buffer with the part, and checks it. */
+static enum shoal_err get_part(const struct backup_part *part, struct backup_store *store,
+                               struct buf *bytes, struct errbuf *why)
 {
     char name[BACKUP_PART_NAME_MAX];
     char sum[DIGEST_HEX_LEN + 1];
+    backup_part_name(part->sha256, name);
+    const enum shoal_err rc = store->ops->get(store, name, bytes, why);
+    if (rc != SHOAL_OK) {
+        return rc == SHOAL_ENOTFOUND
+                   ? err_set(why, SHOAL_ECORRUPT, "the store of the backups has lost %s", name)
+                   : rc;
+    }
+    digest_of(bytes->data, bytes->len, sum);
+    return strcmp(sum, part->sha256) == 0
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ECORRUPT, "the store of the backups has other bytes as %s",
+                         name);
+}
+
+/* Without a file the part is only checked. */
+static enum shoal_err fetch_part(const struct backup_part *part, struct backup_store *store,
+                                 FILE *file, struct errbuf *why)
+{
     struct buf bytes;
     buf_init(&bytes, BACKUP_OBJECT_MAX);
-    backup_part_name(part->sha256, name);
-    enum shoal_err rc = store->ops->get(store, name, &bytes, why);
-    if (rc == SHOAL_ENOTFOUND) {
-        rc = err_set(why, SHOAL_ECORRUPT, "the store of the backups has lost %s", name);
-    }
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    digest_of(bytes.data, bytes.len, sum);
-    if (strcmp(sum, part->sha256) != 0) {
-        rc = err_set(why, SHOAL_ECORRUPT, "the store of the backups has other bytes as %s", name);
-    } else if (fwrite(bytes.data, 1, bytes.len, file) != bytes.len) {
+    enum shoal_err rc = get_part(part, store, &bytes, why);
+    if (rc == SHOAL_OK && file != NULL && fwrite(bytes.data, 1, bytes.len, file) != bytes.len) {
         rc = err_errno(why, errno, "writing a snapshot");
     }
-done:
     buf_release(&bytes);
+    return rc;
+}
+
+enum shoal_err backup_parts_check(const struct backup_parts *parts, struct backup_store *store,
+                                  const atomic_bool *cancel, struct errbuf *why)
+{
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < parts->len && rc == SHOAL_OK; i++) {
+        rc = atomic_load(cancel) ? SHOAL_ECANCELED : fetch_part(&parts->list[i], store, NULL, why);
+    }
+    return rc;
+}
+
+static enum shoal_err copy_part(const struct backup_part *part, struct backup_store *from,
+                                struct backup_store *to, uint64_t *sent, struct errbuf *why)
+{
+    char name[BACKUP_PART_NAME_MAX];
+    struct buf bytes;
+    backup_part_name(part->sha256, name);
+    enum shoal_err rc = to->ops->look(to, name, why);
+    if (rc != SHOAL_ENOTFOUND) {
+        return rc;
+    }
+    err_clear(why);
+    buf_init(&bytes, BACKUP_OBJECT_MAX);
+    rc = get_part(part, from, &bytes, why);
+    if (rc == SHOAL_OK) {
+        *sent += part->bytes;
+        rc = to->ops->put(to, name, buf_slice(&bytes), why);
+    }
+    buf_release(&bytes);
+    return rc;
+}
+
+enum shoal_err backup_parts_copy(const struct backup_parts *parts, struct backup_store *from,
+                                 struct backup_store *to, const atomic_bool *cancel, uint64_t *sent,
+                                 struct errbuf *why)
+{
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < parts->len && rc == SHOAL_OK; i++) {
+        rc = atomic_load(cancel) ? SHOAL_ECANCELED
+                                 : copy_part(&parts->list[i], from, to, sent, why);
+    }
     return rc;
 }
 

@@ -33,6 +33,16 @@ SHOAL_MUST_CHECK enum shoal_err backup_parts_send(const struct backup_parts *par
 SHOAL_MUST_CHECK enum shoal_err backup_parts_fetch(const struct backup_parts *parts,
                                                    struct backup_store *store, const char *path,
                                                    const atomic_bool *cancel, struct errbuf *why);
+/* Reads all parts back, and checks them. SHOAL_ECORRUPT. */
+SHOAL_MUST_CHECK enum shoal_err backup_parts_check(const struct backup_parts *parts,
+                                                   struct backup_store *store,
+                                                   const atomic_bool *cancel, struct errbuf *why);
+/* Works as backup_parts_send, from another store. SHOAL_ECORRUPT. */
+SHOAL_MUST_CHECK enum shoal_err backup_parts_copy(const struct backup_parts *parts,
+                                                  struct backup_store *from,
+                                                  struct backup_store *to,
+                                                  const atomic_bool *cancel, uint64_t *sent,
+                                                  struct errbuf *why);
 void backup_parts_release(struct backup_parts *parts);
 
 /* As the object <name>, and back. SHOAL_ENOTFOUND, SHOAL_ECORRUPT. */

@@ -3,6 +3,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/backup/backups_private.h"
+#include "server/backup/sleeper.h"
+#include "server/backup/waker.h"
 
 #include <assert.h>
 
@@ -223,7 +225,9 @@ static void run_schedule(void *arg)
         struct errbuf why = { 0 };
         struct arena arena;
         arena_init(&arena, ARENA_MAX);
+        atomic_store(&b->is_looking, true);
         const enum shoal_err rc = make_when_due(b, &arena, &pause_ms, &why);
+        atomic_store(&b->is_looking, false);
         arena_release(&arena);
         if (rc != SHOAL_OK && rc != SHOAL_ECANCELED) {
             pause_ms = retry_ms(b);
@@ -242,9 +246,10 @@ static void run_schedule(void *arg)
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-static enum shoal_err open_store(struct backups *b, const char *url, struct errbuf *why)
+static enum shoal_err open_turn(struct backups *b, const char *url, const char *name,
+                                struct backup_turn **out, struct errbuf *why)
 {
-    const struct backup_turn_config turn = { .url = url,
+    const struct backup_turn_config turn = { .url = name,
                                              .directory = b->config.directory,
                                              .clock = b->config.clock,
                                              .rand = b->config.rand };
@@ -257,13 +262,27 @@ static enum shoal_err open_store(struct backups *b, const char *url, struct errb
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = backup_turn_new(&turn, store, &b->turn);
+    rc = backup_turn_new(&turn, store, out);
     if (rc != SHOAL_OK) {
         store->ops->free(store);
+    }
+    return rc;
+}
+
+static enum shoal_err open_store(struct backups *b, const char *url, struct errbuf *why)
+{
+    enum shoal_err rc = open_turn(b, url, url, &b->turn, why);
+    if (rc != SHOAL_OK) {
         return rc;
     }
     b->store = backup_turn_store(b->turn);
-    return SHOAL_OK;
+    rc = waker_new(&b->config, b->store, &b->stopping, &b->waker, why);
+    if (rc != SHOAL_OK || !b->config.takes_sleepers) {
+        return rc;
+    }
+    rc = open_turn(b, url, "sleeping", &b->sleep_turn, why);
+    return rc != SHOAL_OK ? rc
+                          : sleeper_new(&b->config, b->sleep_turn, &b->stopping, &b->sleeper, why);
 }
 
 enum shoal_err backups_new(const struct backups_config *config, struct backups **out,
@@ -304,6 +323,17 @@ fail:
     return rc;
 }
 
+bool backups_are_busy(struct backups *b)
+{
+    return atomic_load(&b->is_looking) || waker_is_busy(b->waker) ||
+           (b->sleeper != NULL && sleeper_is_busy(b->sleeper));
+}
+
+struct sleeper *backups_sleeper(struct backups *b)
+{
+    return b->sleeper;
+}
+
 void backups_stop(struct backups *b)
 {
     mutex_lock(&b->mutex);
@@ -312,6 +342,9 @@ void backups_stop(struct backups *b)
     mutex_unlock(&b->mutex);
     if (b->turn != NULL) {
         backup_turn_stop(b->turn);
+    }
+    if (b->sleep_turn != NULL) {
+        backup_turn_stop(b->sleep_turn);
     }
 }
 
@@ -322,6 +355,9 @@ void backups_free(struct backups *b)
     }
     backups_stop(b);
     thread_join(&b->thread);
+    sleeper_free(b->sleeper);
+    waker_free(b->waker);
+    backup_turn_free(b->sleep_turn);
     backup_turn_free(b->turn);
     cond_release(&b->changed);
     mutex_release(&b->mutex);

@@ -5,6 +5,7 @@
  *     backups/<name>/<n>.json       of one collection: the parts of its snapshot, in order
  *     backups/<name>/catalog.json   aliases, tenants and quotas (backup_catalog.h)
  *     parts/<xx>/<sha256>           a part, by the sum of its bytes
+ *     sleeping/...                  collections that sleep (sleep_store.h)
  *     heirs/<cluster>               a cluster that takes the store over (backup_owner.h)
  *     restored/<cluster>            a cluster that has got keys from the store (backup_owner.h)
  *
@@ -37,6 +38,8 @@ struct backups_config {
     const char *zone;  /* of the store; NULL: none */
     uint64_t every_ms; /* of all collections; 0: only when asked */
     uint32_t keep;     /* of those made on schedule; 0: all */
+    bool takes_sleepers;     /* the operator has named the store, so collections may sleep there */
+    uint64_t sleep_after_ms; /* 0: they sleep only when asked */
     struct snapshots *snapshots;
     struct gateway *gateway;
     struct directory *directory;
@@ -82,6 +85,10 @@ struct restore_request {
 
 SHOAL_MUST_CHECK enum shoal_err backups_new(const struct backups_config *config,
                                             struct backups **out, struct errbuf *why);
+/* Returns NULL if no collection may fall asleep through this process (sleeper.h). */
+struct sleeper *backups_sleeper(struct backups *b);
+/* Tells whether the schedule is at work, or a collection falls asleep or wakes. */
+bool backups_are_busy(struct backups *b);
 /* Ends the schedule; what is under way ends with the snapshots (snapshots_stop). Idempotent. */
 void backups_stop(struct backups *b);
 void backups_free(struct backups *b); /* NULL is fine */

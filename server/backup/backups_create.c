@@ -2,6 +2,7 @@
 #include "server/backup/backup_catalog.h"
 #include "server/backup/backup_parts.h"
 #include "server/backup/backups_private.h"
+#include "server/backup/sleep_store.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -110,6 +111,42 @@ static enum shoal_err check_zones(struct backups *b, struct slice name, struct e
     return rc;
 }
 
+static enum shoal_err copy_sleeper(struct backups *b, const struct backup *backup, size_t i,
+                                   const struct catalog_collection *asleep, uint64_t *sent,
+                                   struct errbuf *why)
+{
+    char object[BACKUP_OBJECT_NAME_MAX];
+    struct sleep_store from = sleep_store_make(b->store, asleep->sleep.object);
+    struct backup_parts parts;
+    backup_object(backup, i, object);
+    enum shoal_err rc = sleep_store_load(&from, asleep, &parts, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = backup_parts_save(&parts, b->store, object, why);
+    if (rc == SHOAL_OK) {
+        rc = backup_parts_copy(&parts, &from.base, b->store, &b->stopping, sent, why);
+    }
+    backup->collections[i].bytes = rc == SHOAL_OK ? parts.bytes : 0;
+    backup_parts_release(&parts);
+    return rc;
+}
+
+/* Copies a sleeping collection within the store, and returns false if that was not done. The caller
+ * then takes a snapshot, which finds out whether it has woken meanwhile, or is damaged. */
+static bool back_up_sleeper(struct backups *b, const struct backup *backup, size_t i,
+                            uint64_t *sent)
+{
+    struct catalog_map *m = directory_map(b->config.directory);
+    const struct catalog_collection *c = catalog_map_find(
+        m, slice_from_str(backup->collections[i].name));
+    const bool is_copied = c != NULL && catalog_is_asleep(c) &&
+                           gateway_check_zones(b->config.gateway, &c->zones, NULL) == SHOAL_OK &&
+                           copy_sleeper(b, backup, i, c, sent, NULL) == SHOAL_OK;
+    catalog_map_unref(m);
+    return is_copied;
+}
+
 static bool is_dropped(struct backups *b, struct slice name)
 {
     struct catalog_map *m = directory_map(b->config.directory);
@@ -129,6 +166,9 @@ static enum shoal_err back_up_collection(struct backups *b, const struct backup 
     char path[DISK_PATH_MAX];
     if (check_zones(b, name, why) != SHOAL_OK) {
         return SHOAL_EDENIED;
+    }
+    if (back_up_sleeper(b, backup, i, sent)) {
+        return SHOAL_OK;
     }
     enum shoal_err rc = snapshots_take(b->config.snapshots, name, deadline_ns, path, &file, why);
     if (rc == SHOAL_ENOTFOUND && !is_dropped(b, name)) { /* It was made anew just now. */

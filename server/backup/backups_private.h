@@ -12,11 +12,15 @@
 struct backups {
     struct backups_config config;
     struct backup_turn *turn;
-    struct backup_store *store; /* as the turn lets write to it */
-    struct thread thread;       /* of the schedule */
+    struct backup_store *store;     /* as the turn lets write to it */
+    struct backup_turn *sleep_turn; /* NULL unless the store takes sleepers, as is the next */
+    struct sleeper *sleeper;
+    struct waker *waker;
+    struct thread thread; /* of the schedule */
     struct metric_gauge *last_gauge;
     struct metric_gauge *detached_gauge;
     atomic_bool stopping;
+    atomic_bool is_looking; /* the schedule does not pause */
     struct mutex mutex;
     struct cond changed;
     /* guarded by mutex */

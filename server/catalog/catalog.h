@@ -29,6 +29,8 @@
 /* Groups of shards begin here. */
 #define CATALOG_FIRST_SHARD 16
 #define CATALOG_COLLECTIONS_MAX 10000
+/* So many more may be pending because they wake (catalog_sleep.h). */
+#define CATALOG_WAKING_MAX 256
 #define CATALOG_NODES_MAX 64
 #define CATALOG_NAME_MAX 255
 /* Bytes of the map as text: it travels as one message (WIRE_MESSAGE_MAX). */
@@ -64,6 +66,17 @@ struct catalog_shard {
     uint64_t fills; /* it is a part of this shard, and has not all of it yet; 0: it serves */
 };
 
+enum catalog_sleep_state { CATALOG_AWAKE, CATALOG_CLOSING, CATALOG_ASLEEP, CATALOG_WAKING };
+
+/* catalog_sleep.h explains it. A collection that has never begun to sleep has zeros. */
+struct catalog_sleep {
+    enum catalog_sleep_state state;
+    uint64_t turn;   /* by which its shards were last closed or opened (shard_set_closed) */
+    uint64_t object; /* names its snapshot in the store; 0 while it is awake */
+    uint64_t points; /* of the snapshot, as is the sum */
+    char sha256[65];
+};
+
 /* Maps share their collections: none is changed once it is in a map that others can see. */
 struct catalog_collection {
     atomic_uint refs;
@@ -74,11 +87,12 @@ struct catalog_collection {
                           of this name or another, has the same */
     struct schema schema;
     struct shard_options options;
-    size_t shards_len; /* 1..COLLECTION_SHARDS_MAX of query/collection.h */
+    size_t shards_len; /* 1..COLLECTION_SHARDS_MAX of query/collection.h; 0 while it sleeps */
     struct catalog_shard *shards;
     bool keyed;            /* those who write say by keys where points lie (query/collection.h) */
     char *settings;        /* as settings.h prints them */
     struct zone_set zones; /* as the settings say */
+    struct catalog_sleep sleep;
 };
 
 /* A collection that is being restored stands in the map under a name that no user can give, so that
@@ -88,6 +102,13 @@ struct catalog_collection {
 static inline bool catalog_is_pending(const struct catalog_collection *c)
 {
     return c->name[0] == '/';
+}
+
+/* A collection that sleeps has no shards. It keeps `shards[0].id`, by which it is told from another
+ * of the same name. */
+static inline bool catalog_is_asleep(const struct catalog_collection *c)
+{
+    return c->sleep.state == CATALOG_ASLEEP;
 }
 
 struct catalog_node {
@@ -162,6 +183,8 @@ struct catalog_map {
     size_t
         done_len; /* at most CATALOG_DONE_MAX, the last ones; only copies of the catalog have it */
     struct catalog_done *done;
+    size_t discarded_len;
+    uint64_t *discarded; /* objects that are to be removed from the store (catalog_sleep.h) */
     size_t tenants_len;
     struct catalog_tenant **tenants; /* sorted by name (catalog_tenants.h) */
     uint64_t tenants_sum;            /* of their records, as the catalog's file has it */
@@ -259,6 +282,7 @@ struct catalog_create {
     bool keyed;              /* begins with one shard; catalog_keys.h has the commands for more */
     const char *const *keys; /* of a restore: those of its shards, as struct catalog_shard */
     const uint32_t *slots_ends; /* likewise; NULL: even */
+    bool wakes;                 /* of a restore: it will replace a collection that sleeps */
     bool restored;              /* not of commands, which say so by being another */
 };
 

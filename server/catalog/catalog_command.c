@@ -19,6 +19,7 @@
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_schema.h"
+#include "server/catalog/catalog_sleep.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_tenants.h"
 #include "server/catalog/catalog_zones.h"
@@ -100,6 +101,9 @@ static enum shoal_err print_create(struct buf *out, const char *what,
     json_member_u64(&w, "replicas",
                     create->replicas_len == 0 ? CATALOG_REPLICAS_DEFAULT : create->replicas_len);
     json_member_bool(&w, "keyed", create->keyed);
+    if (create->wakes) {
+        json_member_bool(&w, "wakes", true);
+    }
     if (create->keys != NULL) {
         json_key(&w, "keys");
         put_keys(&w, create->keys, create->shards_len);
@@ -244,7 +248,7 @@ static enum shoal_err check_create(const struct catalog_map *m, const struct cat
     if (catalog_aliases_find(m, c->name) != NULL) {
         return refuse_name_of_alias(why, c->name);
     }
-    if (m->collections_len >= CATALOG_COLLECTIONS_MAX) {
+    if (m->collections_len >= CATALOG_COLLECTIONS_MAX + (c->wakes ? CATALOG_WAKING_MAX : 0u)) {
         return err_set(why, SHOAL_EFULL, "there are %d collections already; delete one first",
                        CATALOG_COLLECTIONS_MAX);
     }
@@ -322,6 +326,7 @@ static enum shoal_err apply_create(struct catalog_map *m, struct json_value v, b
 {
     struct catalog_create c = { .shards_len = json_u32_or(v, "shards", 0), .restored = restored };
     struct json_value keyed;
+    c.wakes = restored && json_get_bool(v, "wakes", &c.wakes) && c.wakes;
     c.replicas_len = json_u32_or(v, "replicas", 0); /* earlier versions leave out a single one */
     if (!json_get_string(v, "name", &c.name) || !json_get(v, "keyed", &keyed) ||
         !json_bool(keyed, &c.keyed)) {
@@ -438,8 +443,9 @@ static enum shoal_err apply_delete(struct catalog_map *m, struct json_value v, s
     if (c == NULL || (first_shard != 0 && c->shards[0].id != first_shard)) {
         return refuse_no_collection(why, name);
     }
+    const uint64_t object = c->sleep.object;
     catalog_map_remove_collection(m, catalog_map_place(m, name));
-    return SHOAL_OK;
+    return catalog_sleep_discard(m, object);
 }
 
 static enum shoal_err apply_install(struct catalog_map *m, struct json_value v, uint64_t *value,
@@ -473,7 +479,9 @@ static enum shoal_err apply_install(struct catalog_map *m, struct json_value v, 
                        "the zones of `%s` were narrowed meanwhile; nothing is restored", old->name);
     }
     *value = from->shards[0].id;
-    return catalog_map_install(m, catalog_map_place(m, pending), name, m->epoch + 1);
+    const struct catalog_sleep was = old != NULL ? old->sleep : from->sleep;
+    rc = catalog_map_install(m, catalog_map_place(m, pending), name, m->epoch + 1);
+    return rc != SHOAL_OK ? rc : catalog_sleep_replace(m, name, &was);
 }
 
 static enum shoal_err apply_aliases(struct catalog_map *m, struct json_value v, struct errbuf *why)
@@ -510,6 +518,9 @@ static enum shoal_err apply_one(struct catalog_map *m, struct slice what, struct
                                 uint64_t *value, struct errbuf *why)
 {
     enum shoal_err rc = SHOAL_OK;
+    if (catalog_sleep_apply(m, what, v, value, &rc, why)) {
+        return rc;
+    }
     for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
         if (slice_is(what, changes[i].name)) {
             return changes[i].apply(m, v, why);
@@ -580,7 +591,8 @@ enum shoal_err catalog_command_apply(struct catalog_map *m, struct slice command
         return SHOAL_EINVAL;
     }
     catalog_replicas_sweep(m);
-    rc = replica_placement_repair(m);
+    rc = catalog_sleep_settle(m);
+    rc = rc != SHOAL_OK ? rc : replica_placement_repair(m);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -11,6 +11,7 @@
 #include "query/collection.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_check.h"
+#include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_done.h"
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_keys.h"
@@ -20,6 +21,7 @@
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_schema.h"
+#include "server/catalog/catalog_sleep.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_tenants.h"
 #include "server/catalog/catalog_zones.h"
@@ -96,6 +98,7 @@ static enum shoal_err print_collection(struct json_writer *w, const struct catal
     }
     json_end_array(w);
     json_member_bool(w, "keyed", c->keyed);
+    catalog_sleep_print(w, c);
     if (earlier) {
         const enum shoal_err rc = settings_member_put_earlier(w, slice_from_str(c->settings), NULL);
         if (rc != SHOAL_OK) {
@@ -177,6 +180,9 @@ static void print_head(struct json_writer *w, const struct catalog_map *m, uint6
     json_end_array(w);
     catalog_plan_print(w, m);
     catalog_expelled_print(w, m);
+    if (m->discarded_len > 0) {
+        catalog_put_ids(w, "discarded", m->discarded, m->discarded_len);
+    }
     json_member_bool(w, "can_grow", true);
     if (m->group.cluster != 0) {
         json_key(w, "catalog");
@@ -211,7 +217,7 @@ static enum shoal_err print_map(const struct catalog_map *m, bool earlier, bool 
     const bool has_zones = catalog_zones_in_use(m);
     earlier = earlier && !has_zones;
     print_head(&w, m,
-               has_zones                        ? RECORDS_REST_VERSION
+               has_zones || catalog_sleep_is_used(m)                        ? RECORDS_REST_VERSION
                : for_copy && m->records_len > 0 ? RECORDS_REST_VERSION
                : is_split(m)                    ? SPLIT_MAP_VERSION
                : earlier                        ? EARLIER_MAP_VERSION
@@ -261,7 +267,7 @@ static uint64_t rest_version(const struct catalog_map *m)
     if (catalog_zones_in_use(m)) {
         return RECORDS_REST_VERSION;
     }
-    if (m->records_len > 0) {
+    if (catalog_sleep_is_used(m) || m->records_len > 0) {
         return RECORDS_REST_VERSION;
     }
     if (m->ledger != NULL) {
@@ -370,19 +376,26 @@ static enum shoal_err parse_collection(struct json_value v, struct catalog_map *
     }
     create.shards_len = json_len(shards);
     struct catalog_shard list[COLLECTION_SHARDS_MAX] = { { .key = NULL } };
-    if (create.shards_len == 0 || create.shards_len > COLLECTION_SHARDS_MAX ||
-        catalog_map_find(m, create.name) != NULL || catalog_map_pending(m, create.name) != NULL) {
+    struct catalog_sleep sleep;
+    if (!catalog_sleep_parse(v, &sleep, &list[0].id) ||
+        (create.shards_len == 0) != (sleep.state == CATALOG_ASLEEP) ||
+        create.shards_len > COLLECTION_SHARDS_MAX || catalog_map_find(m, create.name) != NULL ||
+        catalog_map_pending(m, create.name) != NULL) {
         return SHOAL_ECORRUPT;
     }
     struct buf text;
     buf_init(&text, CATALOG_TEXT_MAX);
-    const bool fits = parse_shards(shards, list, create.shards_len) &&
-                      catalog_slots_fit(list, create.shards_len) &&
-                      catalog_keys_fit(list, create.shards_len, create.keyed);
+    const bool fits = create.shards_len == 0 ||
+                      (parse_shards(shards, list, create.shards_len) &&
+                       catalog_slots_fit(list, create.shards_len) &&
+                       catalog_keys_fit(list, create.shards_len, create.keyed));
     enum shoal_err rc = fits ? settings_member_get(v, &text, NULL) : SHOAL_ECORRUPT;
     if (rc == SHOAL_OK) {
         create.settings = buf_slice(&text);
         rc = catalog_map_add_collection(m, &create, revision, list);
+    }
+    if (rc == SHOAL_OK) {
+        m->collections[catalog_map_place(m, create.name)]->sleep = sleep;
     }
     catalog_keys_release(list, create.shards_len);
     buf_release(&text);
@@ -462,7 +475,7 @@ static enum shoal_err parse_records(catalog_next_fn *next, void *arg, struct cat
         if (rc != SHOAL_OK) {
             return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
         }
-        if (m->collections_len == CATALOG_COLLECTIONS_MAX) {
+        if (m->collections_len == CATALOG_COLLECTIONS_MAX + CATALOG_WAKING_MAX) {
             return SHOAL_ECORRUPT;
         }
         rc = parse_record(text, m, why);
@@ -512,7 +525,8 @@ static enum shoal_err parse_map(struct json_value root, catalog_next_fn *next, v
     }
     rc = next != NULL
              ? parse_records(next, arg, m, why)
-             : parse_list(root, "collections", CATALOG_COLLECTIONS_MAX, parse_collection, m);
+             : parse_list(root, "collections", CATALOG_COLLECTIONS_MAX + CATALOG_WAKING_MAX,
+                          parse_collection, m);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -533,6 +547,7 @@ static enum shoal_err parse_map(struct json_value root, catalog_next_fn *next, v
     }
     catalog_expelled_parse(root, m);
     rc = catalog_plan_parse(root, m);
+    rc = rc != SHOAL_OK ? rc : catalog_discarded_parse(root, m);
     return rc != SHOAL_OK ? rc : parse_group(root, m);
 }
 

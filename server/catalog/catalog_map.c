@@ -13,6 +13,7 @@
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_records.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/catalog_sleep.h"
 #include "server/catalog/catalog_tenants.h"
 #include "server/catalog/settings_member.h"
 
@@ -83,6 +84,7 @@ void catalog_map_unref(struct catalog_map *m)
     catalog_records_release(m);
     catalog_ledger_release(m);
     catalog_group_release(&m->group);
+    mem_free(m->discarded);
     mem_free(m->steps);
     mem_free(m->done);
     mem_free(m->nodes);
@@ -264,7 +266,6 @@ static struct catalog_collection *collection_new(const struct catalog_create *cr
                                                  uint64_t revision,
                                                  const struct catalog_shard *shards)
 {
-    assert(create->shards_len > 0);
     struct catalog_collection *c = mem_calloc(1, sizeof(*c));
     if (c == NULL) {
         return NULL;
@@ -276,7 +277,7 @@ static struct catalog_collection *collection_new(const struct catalog_create *cr
     c->options = create->options;
     c->options.revision = revision;
     c->shards_len = create->shards_len;
-    c->shards = mem_calloc(create->shards_len, sizeof(*shards));
+    c->shards = mem_calloc(create->shards_len > 0 ? create->shards_len : 1, sizeof(*shards));
     c->settings = mem_strndup(create->settings.data, create->settings.len);
     c->keyed = create->keyed;
     if (c->name == NULL || c->shards == NULL || c->settings == NULL ||
@@ -288,6 +289,7 @@ static struct catalog_collection *collection_new(const struct catalog_create *cr
     for (size_t i = 0; i < c->shards_len; i++) {
         c->shards[i].zones = &c->zones;
     }
+    c->shards[0].id = shards[0].id; /* also of a collection that sleeps */
     return c;
 }
 
@@ -317,6 +319,7 @@ struct catalog_collection *catalog_map_change(struct catalog_map *m, size_t at)
     };
     struct catalog_collection *copy = collection_new(&create, c->revision, c->shards);
     if (copy != NULL) {
+        copy->sleep = c->sleep;
         catalog_collection_unref(m->collections[at]);
         m->collections[at] = copy;
     }
@@ -415,6 +418,7 @@ enum shoal_err catalog_map_copy(const struct catalog_map *m, struct catalog_map 
         goto fail;
     }
     rc = catalog_done_copy(copy, m);
+    rc = rc != SHOAL_OK ? rc : catalog_discarded_copy(copy, m);
     if (rc != SHOAL_OK) {
         goto fail;
     }

@@ -93,7 +93,7 @@ size_t catalog_serving_len(const struct catalog_collection *c)
     while (len > 0 && c->shards[len - 1].fills != 0) {
         len--;
     }
-    assert(len > 0);
+    assert(len > 0 || catalog_is_asleep(c));
     return len;
 }
 

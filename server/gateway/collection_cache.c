@@ -6,6 +6,7 @@
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings.h"
 #include "server/collection/strict_mode.h"
+#include "server/gateway/gateway_sleep.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -116,6 +117,8 @@ static struct collection *renew(void *arg, const char *name, uint64_t deadline_n
     const enum shoal_err rc = directory_wait(cache->config->directory, epoch,
                                              soon_ns < deadline_ns ? soon_ns : deadline_ns);
     return (rc == SHOAL_OK || rc == SHOAL_ETIMEOUT) &&
+                   gateway_wake(cache->config, slice_from_str(name), GATEWAY_WRITES, deadline_ns,
+                                NULL) == SHOAL_OK &&
                    collection_cache_get(cache, slice_from_str(name), &c, NULL) == SHOAL_OK
                ? c
                : NULL;
@@ -302,6 +305,9 @@ static enum shoal_err look_up(struct collection_cache *cache, struct catalog_map
                        "this process has not heard from the catalog for %u s, so it does not know "
                        "what the alias `%.*s` means now; ask another one, or name the collection",
                        DIRECTORY_AGE_MAX_MS / 1000, (int)name.len, name.data);
+    }
+    if (catalog_is_asleep(c)) {
+        return err_set(why, SHOAL_EUNAVAILABLE, "the collection `%s` sleeps", c->name);
     }
     const size_t at = place_of(cache, slice_from_str(c->name));
     const enum shoal_err rc = is_cached(cache, at, slice_from_str(c->name))

@@ -12,6 +12,7 @@
 #include "server/collection/resolve.h"
 #include "server/gateway/collection_cache.h"
 #include "server/gateway/gateway_config.h"
+#include "server/gateway/gateway_sleep.h"
 #include "server/gateway/node_pings.h"
 
 #include <assert.h>
@@ -20,6 +21,7 @@
 
 /* Scratch of one info request. */
 #define INFO_ARENA_MAX (8u << 20)
+#define WAKE_NS UINT64_C(60000000000)
 #define WINNER_WAIT_NS UINT64_C(5000000000)
 
 struct gateway {
@@ -53,6 +55,25 @@ static enum shoal_err check_new_zones(struct gateway *g, struct slice list, stru
 
 enum shoal_err gateway_collection(struct gateway *g, struct slice name, struct collection **out,
                                   struct errbuf *why)
+{
+    enum shoal_err rc = gateway_collection_if_awake(g, name, out, why);
+    if (rc != SHOAL_EUNAVAILABLE) {
+        return rc;
+    }
+    err_clear(why);
+    rc = gateway_wake(&g->config, name, GATEWAY_READS, clock_mono_ns(g->config.clock) + WAKE_NS,
+                      why);
+    return rc != SHOAL_OK ? rc : gateway_collection_if_awake(g, name, out, why);
+}
+
+void gateway_set_waker(struct gateway *g, gateway_wake_fn *wake, void *arg)
+{
+    g->config.wake = wake;
+    g->config.wake_arg = arg;
+}
+
+enum shoal_err gateway_collection_if_awake(struct gateway *g, struct slice name,
+                                           struct collection **out, struct errbuf *why)
 {
     const enum shoal_err rc = collection_cache_get(&g->collections, name, out, why);
     if (rc == SHOAL_OK && gateway_check_zones(g, &(*out)->zones, why) != SHOAL_OK) {

@@ -89,6 +89,16 @@ SHOAL_MUST_CHECK enum shoal_err gateway_collection(struct gateway *g, struct sli
 /* SHOAL_EDENIED: this process is outside the zones. gateway_collection checks the collection's. */
 SHOAL_MUST_CHECK enum shoal_err gateway_check_zones(struct gateway *g, const struct zone_set *zones,
                                                     struct errbuf *why);
+/* gateway_collection wakes a collection that sleeps, which takes a while. This one refuses it with
+ * SHOAL_EUNAVAILABLE, as gateway_collection_info does. */
+SHOAL_MUST_CHECK enum shoal_err gateway_collection_if_awake(struct gateway *g, struct slice name,
+                                                            struct collection **out,
+                                                            struct errbuf *why);
+/* Restores a collection that sleeps. SHOAL_ECONFLICT: a later map has another state of it. */
+typedef enum shoal_err gateway_wake_fn(void *arg, const struct catalog_collection *c,
+                                       uint64_t deadline_ns, struct errbuf *why);
+/* Call it before requests come. Without it no collection wakes. */
+void gateway_set_waker(struct gateway *g, gateway_wake_fn *wake, void *arg);
 /* If the name is an alias, waits until the map has every change that was acknowledged before the
  * call. Writes and reads of the latest state begin with it. SHOAL_EUNAVAILABLE. */
 SHOAL_MUST_CHECK enum shoal_err gateway_confirm_alias(struct gateway *g, struct slice name,

@@ -24,6 +24,8 @@ struct gateway_config {
     struct metrics *metrics;
     const struct clock *clock;
     const struct rand_source *rand;
+    gateway_wake_fn *wake; /* see gateway_set_waker */
+    void *wake_arg;
     const atomic_bool *stopping; /* once true, shards that do not answer are not asked again */
 };
 

@@ -4,6 +4,7 @@
 #include "server/node/node_pictures.h"
 #include "server/node/node_private.h"
 #include "server/node/node_restores.h"
+#include "server/node/node_use.h"
 #include "server/node/shard_replicas.h"
 #include "server/node/shard_split.h"
 #include "shard/store/store_reserve.h"
@@ -149,9 +150,11 @@ enum shoal_err node_open(const struct node_config *config, struct node **out, st
         return SHOAL_ENOMEM;
     }
     n->config = *config;
-    n->source = (struct channel_source){
-        .recall = source_recall, .acquire = source_acquire, .release = source_release, .arg = n
-    };
+    n->source = (struct channel_source){ .recall = source_recall,
+                                         .acquire = source_acquire,
+                                         .release = source_release,
+                                         .note_use = node_use_note,
+                                         .arg = n };
     mutex_init(&n->mutex);
     cond_init(&n->changed);
     cond_init(&n->stopped);
@@ -210,6 +213,7 @@ void node_close(struct node *n)
     thread_join(&n->thread);
     thread_join(&n->link_watch);
     shard_split_free(n->split);
+    node_use_save(n);
     for (size_t i = 0; i < n->shards.len; i++) {
         struct node_shard *h = n->shards.list[i];
         assert(h->refs == 0 && !h->busy);

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "query/shard_calls.h"
 #include "server/node/node_position.h"
+#include "server/node/node_use.h"
 #include "server/node/node_wire.h"
 #include "shard/filter/filter.h"
 #include "shard/filter/formula.h"
@@ -80,6 +81,9 @@ static enum shoal_err execute(struct node_request *r, struct shard_request *q,
         q->write.until = SHARD_IN_TIME; /* the caller is told what is known by then */
     }
     rc = shard_answer(shard, q, &r->arena, a);
+    if (q->kind != SHARD_INFO) {
+        node_use_note(r->handle);
+    }
     if (rc != SHOAL_OK) {
         if (log_enabled(LOG_LEVEL_DEBUG)) {
             char text[REQUEST_TEXT_MAX];
@@ -130,6 +134,9 @@ static enum shoal_err run_call(struct node_request *r, const struct wire_call *c
     }
     if (slice_is(call->op, NODE_CALL_POSITION)) {
         return node_position_answer(r->node, call->json, r->deadline_ns, json, &r->why);
+    }
+    if (slice_is(call->op, NODE_CALL_USED)) {
+        return node_use_answer(r->node, call->json, json, &r->why);
     }
     if (node_is_snapshot_call(call->op)) {
         return node_answer_snapshots(r->node, call, r->zone, r->deadline_ns, json, &r->why);

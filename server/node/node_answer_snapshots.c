@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "server/node/node_pictures.h"
 #include "server/node/node_restores.h"
+#include "server/node/node_sleep.h"
 #include "server/node/node_wire.h"
 
 /* The list of a shard's members. */
@@ -70,18 +71,21 @@ enum shoal_err node_catch_up(struct node_shard *h, uint64_t deadline_ns, struct 
 
 /* --- calls ------------------------------------------------------------------------------------ */
 
-static enum shoal_err run_snapshot(struct node *n, uint64_t shard, const char *asker,
+static enum shoal_err run_snapshot(struct node *n, uint64_t shard, const char *asker, struct json_value args,
                                    uint64_t deadline_ns, struct json_writer *w, struct errbuf *why)
 {
     struct node_shard *h = NULL;
     struct snapshot_info info;
     uint64_t picture = 0;
+    struct sleep_turn wanted = { .turn = 0 };
+    (void)json_get_u64(args, "turn", &wanted.turn);
+    (void)json_get_bool(args, "closed", &wanted.is_closed);
     enum shoal_err rc = node_shard_acquire(n, shard, deadline_ns, &h, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     rc = node_check_zones(h, asker, false, why);
-    rc = rc == SHOAL_OK ? node_catch_up(h, deadline_ns, why) : rc;
+    rc = rc == SHOAL_OK ? node_sleep_catch_up(h, wanted, deadline_ns, why) : rc;
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -92,6 +96,7 @@ done:
         return rc;
     }
     json_member_u64(w, "picture", picture);
+    json_member_u64(w, "turn", wanted.turn);
     json_member_u64(w, "applied", info.applied);
     json_member_u64(w, "points", info.points);
     node_print_members(w, info.members, info.members_len);
@@ -148,7 +153,7 @@ enum shoal_err node_answer_snapshots(struct node *n, const struct wire_call *cal
     } else if (!json_get_u64(args, "shard", &id)) {
         rc = err_set(why, SHOAL_EPROTO, "a call about a shard wants {\"shard\": id}");
     } else if (slice_is(call->op, NODE_CALL_SNAPSHOT)) {
-        rc = run_snapshot(n, id, asker, deadline_ns, &w, why);
+        rc = run_snapshot(n, id, asker, args, deadline_ns, &w, why);
     } else {
         rc = run_restore(n, id, args, deadline_ns, &w, why);
     }

@@ -20,6 +20,7 @@
 #include "server/node/node_pictures.h"
 #include "server/node/node_private.h"
 #include "server/node/node_restores.h"
+#include "server/node/node_sleep.h"
 #include "server/node/replica_rule.h"
 #include "server/node/shard_replicas.h"
 #include "server/node/shard_split.h"
@@ -28,7 +29,8 @@
 
 /* Where it is not said: as shards do. */
 #define SCRUB_EVERY_MS (UINT64_C(7) * 24 * 3600 * 1000)
-/* So long a shard stays that was split: for gateways that have not seen the map yet. */
+/* So long a shard stays that was split or fell asleep: for gateways that have not seen the map yet.
+ */
 #define SPLIT_STAYS_MS 10000u
 /* Between two looks while as many are open as may be. */
 #define LOOK_MS 100u
@@ -95,7 +97,9 @@ static enum shoal_err follow_collection(void *arg, struct catalog_collection *wa
     for (size_t i = 0; is_placed(was) && i < was->shards_len; i++) {
         struct node_shard *h = node_shards__find(&n->shards, was->shards[i].id);
         if (h != NULL && !is_shard_of(is, h->id, n->id)) {
-            const bool was_split = is_placed(is) && was->shards[i].parts != 0;
+            const bool was_split = is_placed(is) &&
+                                   (was->shards[i].parts != 0 || catalog_is_asleep(is) ||
+                                    was->sleep.state == CATALOG_CLOSING);
             h->leaving = !was_split;
             h->split_ns = was_split
                               ? clock_mono_ns(n->config.clock) + SPLIT_STAYS_MS * UINT64_C(1000000)
@@ -190,13 +194,15 @@ static void tell_change(struct node *n, struct node_shard *h)
     const bool has_schema = node_shard__bring_schema(h, of, h->shard) == SHOAL_OK;
     const bool is_behind = !shard_split_is_settled(n->split, h->shard, h->id) || !has_schema;
     const bool is_moving = h->replicas != NULL && !bring_replicas(n, h, of);
+    const bool has_turn = node_sleep_follow(n, h->id, h->shard,
+                                            node_sleep_turn(of, node__shard_of(of, h->id)));
     mutex_lock(&n->mutex);
     if (h->moving && !is_moving) {
         log_info("the replicas of a shard are in place", LOG_U64("shard", h->id));
     }
     h->moving = is_moving;
-    n->is_moving = n->is_moving || is_moving;
-    h->changed = h->changed || is_behind || is_moving;
+    n->is_moving = n->is_moving || is_moving || !has_turn;
+    h->changed = h->changed || is_behind || is_moving || !has_turn;
     n->has_work = n->has_work || h->changed;
     catalog_collection_unref(of);
 }

@@ -5,9 +5,11 @@
  * and then it is all that is left of a collection. So the data directory remembers the cluster by
  * its id. A map of that cluster is reliable: shard ids are never given twice, so a shard that the
  * map lacks, with an id below the next one, was deleted. A catalog with one copy may have been lost
- * and begun anew under the same id, so by that one nothing is removed. */
+ * and begun anew under the same id, so by that one only shards are removed that were closed to
+ * sleep (node_sleep.h). */
 #include "base/log.h"
 #include "server/node/node_private.h"
+#include "server/node/node_sleep.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,6 +21,7 @@
 struct leftovers {
     struct node *node;
     const struct catalog_map *map;
+    bool only_marked;
     uint64_t shard; /* 0: there is none */
 };
 
@@ -48,12 +51,14 @@ static bool look_at(void *arg, const char *name)
     char *end = NULL;
     const uint64_t id = strtoull(name, &end, 10);
     const bool is_left = *end == '\0' && id >= CATALOG_FIRST_SHARD && id < l->map->next_shard &&
-                         !has_shard(l->map, id) && !is_held(l->node, id);
+                         !is_held(l->node, id) &&
+                         (!l->only_marked || node_sleep_is_marked(l->node, id)) &&
+                         !has_shard(l->map, id);
     l->shard = is_left ? id : 0;
     return !is_left;
 }
 
-static void remove_all(struct node *n, const struct catalog_map *m)
+static void remove_all(struct node *n, const struct catalog_map *m, bool only_marked)
 {
     const struct disk *disk = n->config.disk;
     char shards[DISK_PATH_MAX];
@@ -61,7 +66,7 @@ static void remove_all(struct node *n, const struct catalog_map *m)
     enum shoal_err rc = disk_join(shards, sizeof(shards), n->config.dir, "shards");
     while (rc == SHOAL_OK) {
         struct errbuf why = { 0 };
-        struct leftovers l = { .node = n, .map = m };
+        struct leftovers l = { .node = n, .map = m, .only_marked = only_marked };
         if (disk->list_dir(disk->arg, shards, look_at, &l, NULL) != SHOAL_OK || l.shard == 0) {
             return;
         }
@@ -112,12 +117,16 @@ static void write_cluster(const struct node *n, uint64_t cluster)
 bool node__remove_leftovers(struct node *n, const struct catalog_map *m)
 {
     if (m->cluster == 0 || (m->nodes_len < 2 && !directory_knows_others(n->config.directory))) {
+        if (!n->has_removed_marked) {
+            remove_all(n, m, true);
+            n->has_removed_marked = true;
+        }
         return false; /* A single server belongs to no cluster. */
     }
     if (node_read_cluster(n->config.disk, n->config.dir) != m->cluster) {
         write_cluster(n, m->cluster);
-    } else if (m->group.cluster != 0) {
-        remove_all(n, m);
+    } else {
+        remove_all(n, m, m->group.cluster == 0);
     }
     return true;
 }

@@ -198,6 +198,7 @@ enum shoal_err node__open_shard(struct node *n, struct node_shard *h, struct err
     const bool is_behind = rc == SHOAL_OK && (node_shard__bring_schema(h, of, shard) != SHOAL_OK ||
                                               shard_is_closed(shard));
     mutex_lock(&n->mutex);
+    h->changed = h->changed || of->sleep.turn != 0;
     catalog_collection_unref(of);
     h->busy = false;
     h->shard = shard;

@@ -79,7 +79,7 @@ static enum shoal_err begin_local(struct shard_files *f, uint64_t shard, struct 
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = node_catch_up(h, f->deadline_ns, why);
+    rc = node_sleep_catch_up(h, f->turn, f->deadline_ns, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -90,6 +90,7 @@ done:
     if (rc != SHOAL_OK) {
         return rc;
     }
+    out->turn = f->turn.turn;
     out->applied = info.applied;
     out->points = info.points;
     return keep_members(out, info.members, info.members_len, why);
@@ -111,6 +112,7 @@ static enum shoal_err parse_picture(struct slice json, struct arena *arena,
         rc = err_set(why, SHOAL_EPROTO, "a node's answer lacks the picture");
         goto done;
     }
+    (void)json_get_u64(root, "turn", &out->turn);
     rc = node_parse_members(root, arena, &members, &len, why);
     if (rc != SHOAL_OK) {
         goto done;
@@ -124,7 +126,7 @@ done:
 static enum shoal_err begin_remote(struct shard_files *f, uint64_t shard, struct shard_picture *out,
                                    struct errbuf *why)
 {
-    char args[48];
+    char args[96];
     struct arena arena;
     struct transport_reply *reply = NULL;
     struct slice answer = { 0 };
@@ -133,7 +135,9 @@ static enum shoal_err begin_remote(struct shard_files *f, uint64_t shard, struct
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const int n = snprintf(args, sizeof(args), "{\"shard\":%" PRIu64 "}", shard);
+    const int n = snprintf(args, sizeof(args),
+                           "{\"shard\":%" PRIu64 ",\"turn\":%" PRIu64 ",\"closed\":%s}", shard,
+                           f->turn.turn, f->turn.is_closed ? "true" : "false");
     arena_init(&arena, REPLY_ARENA_MAX);
     rc = ask_call(f, NODE_CALL_SNAPSHOT, slice_make(args, (size_t)n), timeout_ms, &arena, &reply,
                   &answer, why);

@@ -8,6 +8,7 @@
 
 #include "query/channel.h"
 #include "server/node/node.h"
+#include "server/node/node_sleep.h"
 #include "shard/snapshot.h"
 
 #define SHARD_FILES_PIECE (4u << 20)
@@ -18,11 +19,13 @@ struct shard_files {
     uint64_t trace_id;
     const struct clock *clock;
     uint64_t deadline_ns;
+    struct sleep_turn turn; /* that the shard must have when its picture begins */
 };
 
 struct shard_picture {
     uint64_t id;
     uint64_t applied, points;
+    uint64_t turn;                   /* that was heeded; an earlier version heeds none */
     struct snapshot_member *members; /* shard_files_end frees them */
     size_t members_len;
 };

@@ -354,7 +354,7 @@ static uint64_t turn_to_open(const struct shard_split *s, uint64_t id)
     uint64_t turn = 0;
     for (size_t i = 0; i < m->collections_len; i++) {
         const struct catalog_collection *c = m->collections[i];
-        for (size_t k = 0; k < c->shards_len; k++) {
+        for (size_t k = 0; k < c->shards_len && c->sleep.state != CATALOG_CLOSING; k++) {
             turn = c->shards[k].id == id && c->shards[k].parts == 0 ? m->next_shard - 1 : turn;
         }
     }

@@ -26,6 +26,8 @@
 /* How often the time of day is looked at, and by how much it has to be off. */
 #define WATCH_MS 2000
 #define JUMP_MS 10000
+/* A process that is not ready by then may wait for its peers, so it lets them in. */
+#define ACCEPT_MS 2000
 
 static int fail(int code, enum shoal_err rc, const struct errbuf *why)
 {
@@ -76,7 +78,8 @@ static void drain(struct process *p, const struct clock *clock)
 /* SHOAL_ECANCELED when it was told to end first. */
 static enum shoal_err await_ready(struct process *p, const struct clock *clock, struct errbuf *why)
 {
-    uint64_t told_ms = clock_mono_ms(clock);
+    const uint64_t begun_ms = clock_mono_ms(clock);
+    uint64_t told_ms = begun_ms;
     for (;;) {
         uint64_t now_ns = clock_mono_ns(clock);
         enum shoal_err rc = process_wait_ready(p, now_ns + LOOK_MS * (uint64_t)1000000, why);
@@ -85,6 +88,9 @@ static enum shoal_err await_ready(struct process *p, const struct clock *clock, 
         }
         if (signals_want_end()) {
             return SHOAL_ECANCELED;
+        }
+        if (now_ns / 1000000 - begun_ms > ACCEPT_MS) {
+            process_accept(p);
         }
         if (now_ns / 1000000 - told_ms > TELL_MS) {
             told_ms = now_ns / 1000000;
@@ -170,7 +176,10 @@ static enum shoal_err serve(const struct program *program, const struct clock *c
 {
     const bool has_node = (program->options->roles & ROLE_NODE) != 0;
     int64_t boot_ms = boot_time_ms(clock);
+    const uint64_t look_ms = program->options->exit_after_ms / 4 + 1;
+    const int watch_ms = look_ms > 1 && look_ms < WATCH_MS ? (int)look_ms : WATCH_MS;
     enum signals_wish wish = SIGNALS_NONE;
+    process_accept(p);
     supervisor_tell("READY=1");
     while (wish == SIGNALS_NONE || wish == SIGNALS_RELOAD) {
         if (wish == SIGNALS_RELOAD) {
@@ -185,7 +194,12 @@ static enum shoal_err serve(const struct program *program, const struct clock *c
         if (has_node && process_wait_ready(p, clock_mono_ns(clock), why) == SHOAL_ECONFLICT) {
             return SHOAL_ECONFLICT;
         }
-        wish = signals_await(WATCH_MS);
+        wish = signals_await(watch_ms);
+        if (wish == SIGNALS_NONE && process_stop_if_idle(p)) {
+            log_info("idle; the next connection starts the server again");
+            supervisor_tell("STOPPING=1");
+            return SHOAL_OK;
+        }
     }
     supervisor_tell("STOPPING=1");
     drain(p, clock);

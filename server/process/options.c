@@ -81,6 +81,9 @@ static enum shoal_err check_keys(const struct options *o, struct errbuf *why)
     if (o->labels != NULL && strlen(o->labels) > WORKER_LABELS_MAX) {
         return err_set(why, SHOAL_EINVAL, "--labels: at most %d characters", WORKER_LABELS_MAX);
     }
+    if (o->sleep_after_ms > 0 && o->backup_to == NULL) {
+        return err_set(why, SHOAL_EINVAL, "--sleep-after needs a store: give --backup-to");
+    }
     return o->providers == NULL || (o->roles & ROLE_GATEWAY) != 0
                ? SHOAL_OK
                : err_set(why, SHOAL_EINVAL,
@@ -232,6 +235,7 @@ static void take(struct options *o)
     o->grpc = config_bool(c, "grpc") || !config_is_set(c, "grpc");
     o->cors = config_bool(c, "cors") || !config_is_set(c, "cors");
     o->allow_hosts = config_bool(c, "cors") ? "*" : config_string(c, "allow-hosts");
+    o->exit_after_ms = config_u64(c, "exit-after");
     o->drain_ms = config_u64(c, "drain");
     o->api_key = config_string(c, "api-key");
     o->read_only_api_key = config_string(c, "read-only-api-key");
@@ -248,6 +252,7 @@ static void take(struct options *o)
     o->request_log_every = config_u64(c, "request-log-every");
     o->backup_to = config_string(c, "backup-to");
     o->backup_every_ms = config_u64(c, "backup-every");
+    o->sleep_after_ms = config_u64(c, "sleep-after");
     o->backup_keep = config_u64(c, "backup-keep");
     o->log_level = config_string(c, "log-level");
     o->log_format = config_string(c, "log-format");

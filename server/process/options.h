@@ -57,6 +57,7 @@ struct options {
     bool cors;
     const char *allow_hosts; /* NULL: none; "*" when --cors is given as true */
     uint64_t drain_ms;
+    uint64_t exit_after_ms;        /* 0: never */
     const char *api_key;           /* NULL: everything is open */
     const char *read_only_api_key; /* NULL: none */
     const char *tls_cert;          /* NULL: no TLS, as is tls_key */
@@ -73,6 +74,7 @@ struct options {
     const char *backup_to;    /* NULL: <data>/backups */
     uint64_t backup_every_ms; /* 0: when asked */
     uint64_t backup_keep;
+    uint64_t sleep_after_ms; /* 0: when asked */
     const char *log_level;
     const char *log_format;
 };

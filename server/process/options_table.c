@@ -118,6 +118,14 @@ const struct config_option options_table[] = {
       .max = 600000,
       .help = "After SIGTERM /readyz fails at once, and requests are served for so long until the "
               "process ends: time for a balancer to notice." },
+    { .key = "exit-after",
+      .kind = CONFIG_DURATION_MS,
+      .fallback = "10m",
+      .value = "TIME",
+      .section = "Network",
+      .help =
+          "A single server that socket activation has started ends when it has had no connection "
+          "and no work for so long. 0: never." },
     { .key = "api-key",
       .kind = CONFIG_STRING,
       .value = "KEY",
@@ -201,6 +209,13 @@ const struct config_option options_table[] = {
       .section = "Backups",
       .max = 10000,
       .help = "Of the backups that are made by --backup-every, the last so many stay; 0: all." },
+    { .key = "sleep-after",
+      .kind = CONFIG_DURATION_MS,
+      .fallback = "0ms",
+      .value = "TIME",
+      .section = "Backups",
+      .help = "A collection that was not used for so long moves to the store of --backup-to, and "
+              "the next request brings it back. 0: never." },
     { .key = "models",
       .kind = CONFIG_STRING,
       .value = "DIR",

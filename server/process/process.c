@@ -42,10 +42,12 @@
 #include "server/models/provider_registry.h"
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
+#include "server/process/idle.h"
 #include "server/process/own_zone.h"
 #include "server/process/worker_child.h"
 #include "slm/gpu.h"
 #include "slm/hub/signature.h"
+#include "wire/activation.h"
 #include "wire/breaker.h"
 #include "wire/port_sharing.h"
 #include "wire/streams.h"
@@ -67,6 +69,7 @@
 struct process {
     const struct options *options;
     const struct clock *clock;
+    struct activation *activation; /* NULL: no service manager has lent sockets */
     struct metrics *metrics;
     struct transport *transport;
     struct transport *breaker; /* over it: for calls to processes that may be silent */
@@ -217,8 +220,12 @@ static void take_http2(void *arg, int fd, bool is_tls)
 static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
 {
     const struct options *o = p->options;
+    const struct activation_socket *lent = activation_socket(p->activation, ACTIVATION_NNG);
+    char lent_url[ACTIVATION_ADDRESS_MAX + 8];
+    (void)snprintf(lent_url, sizeof(lent_url), "tcp://%s", lent != NULL ? lent->address : "");
+    transport_nng_use_socket(p->transport, lent);
     const struct front_nng_config front = { .transport = p->transport,
-                                            .url = o->nng,
+                                            .url = lent != NULL ? lent_url : o->nng,
                                             .threads_len = (unsigned)o->threads,
                                             .queue_len_max = NNG_QUEUE_MAX,
                                             .clock = p->clock };
@@ -354,6 +361,8 @@ static enum shoal_err open_backups(struct process *p, struct errbuf *why)
         .zone = o->backup_to == NULL ? p->transport->zone : o->backup_zone,
         .every_ms = o->backup_every_ms,
         .keep = (uint32_t)o->backup_keep,
+        .takes_sleepers = o->backup_to != NULL,
+        .sleep_after_ms = o->sleep_after_ms,
         .snapshots = engine_snapshots(p->engine),
         .gateway = engine_gateway(p->engine),
         .directory = engine_directory(p->engine),
@@ -410,8 +419,10 @@ static enum shoal_err open_http(struct process *p, struct errbuf *why)
     if (o->http == NULL || p->rest == NULL) {
         return SHOAL_OK;
     }
+    const struct activation_socket *lent = activation_socket(p->activation, ACTIVATION_HTTP);
     const struct http_config config = {
-        .address = o->http,
+        .address = lent != NULL ? lent->address : o->http,
+        .lent = lent,
         .app = rest_http_app(p->rest),
         .metrics = p->metrics,
         .fast_threads = (unsigned)o->threads,
@@ -457,7 +468,7 @@ static enum shoal_err start_generator(struct process *p, const char *program, st
         return SHOAL_OK;
     }
     snprintf(name, sizeof(name), "%.100s-generator", p->name);
-    const struct worker_child_config config = {
+    struct worker_child_config config = {
         .options = o,
         .program = program,
         .name = name,
@@ -465,6 +476,15 @@ static enum shoal_err start_generator(struct process *p, const char *program, st
         .join = o->tls_ca != NULL && o->advertise != NULL ? o->advertise : front_nng_url(p->front),
         .clock = p->clock,
     };
+    /* At the lent socket the child's connection would count as a client's, for ever. */
+    if (activation_socket(p->activation, ACTIVATION_NNG) != NULL && o->exit_after_ms > 0) {
+        char url[CHILD_URL_MAX];
+        child_url(o->data, "gateway.sock", url);
+        const enum shoal_err rc = front_nng_listen_also(p->front, url, &config.join, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
     model_router_expect(p->model_router, name);
     return worker_child_start(&config, &p->child, why);
 }
@@ -537,6 +557,19 @@ static enum shoal_err open_server(struct process *p, const char *program, struct
     return start_generator(p, program, why);
 }
 
+static enum shoal_err take_sockets(struct process *p, struct errbuf *why)
+{
+    const struct options *o = p->options;
+    const enum shoal_err rc = activation_take(p->clock, &p->activation, why);
+    if (p->activation != NULL && (o->http == NULL || (o->roles & ROLE_GATEWAY) == 0)) {
+        return err_set(why, SHOAL_EINVAL, "socket activation needs the role gateway, and --http");
+    }
+    if (activation_socket(p->activation, ACTIVATION_NNG) != NULL && o->tls_ca != NULL && !o->grpc) {
+        return err_set(why, SHOAL_EINVAL, "socket activation with --tls-ca needs --grpc");
+    }
+    return rc;
+}
+
 enum shoal_err process_open(const struct options *options, const char *program,
                             const struct clock *clock, struct process **out, struct errbuf *why)
 {
@@ -547,7 +580,8 @@ enum shoal_err process_open(const struct options *options, const char *program,
     }
     p->options = options;
     p->clock = clock;
-    enum shoal_err rc = open_common(p, why);
+    enum shoal_err rc = take_sockets(p, why);
+    rc = rc != SHOAL_OK ? rc : open_common(p, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -569,6 +603,18 @@ enum shoal_err process_wait_ready(struct process *p, uint64_t deadline_ns, struc
     bool waits = p->engine != NULL && (p->options->roles & ROLE_NODE) != 0;
     waits = waits || (p->engine != NULL && (p->options->roles & ROLE_CATALOG) == 0);
     return waits ? engine_wait_ready(p->engine, deadline_ns, why) : SHOAL_OK;
+}
+
+void process_accept(struct process *p)
+{
+    activation_start(p->activation);
+}
+
+bool process_stop_if_idle(struct process *p)
+{
+    const uint64_t ms = p->options->exit_after_ms;
+    return p->activation != NULL && ms > 0 && p->options->join == NULL &&
+           !idle_has_work(p->engine, p->service, ms) && activation_stop_if_idle(p->activation, ms);
 }
 
 void process_reload(struct process *p, const struct options *options)
@@ -650,6 +696,7 @@ void process_close(struct process *p)
     if (p == NULL) {
         return;
     }
+    activation_stop(p->activation);
     end_waits_and_requests(p);
     front_nng_close(p->front);
     grpc_server_free(p->grpc);
@@ -671,5 +718,6 @@ void process_close(struct process *p)
     transport_free(p->breaker);
     transport_free(p->transport);
     metrics_free(p->metrics);
+    activation_free(p->activation);
     mem_free(p);
 }

@@ -22,6 +22,11 @@ SHOAL_MUST_CHECK enum shoal_err process_open(const struct options *options, cons
 /* Waits until the process can do its work: SHOAL_ETIMEOUT says what is missing. */
 SHOAL_MUST_CHECK enum shoal_err process_wait_ready(struct process *p, uint64_t deadline_ns,
                                                    struct errbuf *why);
+/* Connections wait at the sockets of a service manager until this is called. Idempotent. */
+void process_accept(struct process *p);
+/* Returns true if --exit-after has passed without a connection or work. The process then accepts no
+ * more, and is to be closed. */
+bool process_stop_if_idle(struct process *p);
 /* Takes the access keys of options that were read again; they outlive the process, or the next
  * call. Reads the files of TLS again. */
 void process_reload(struct process *p, const struct options *options);

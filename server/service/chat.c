@@ -1,5 +1,6 @@
 #include "server/service/chat.h"
 
+#include "server/gateway/gateway_sleep.h"
 #include "server/models/alias_chat.h"
 #include "server/service/models.h"
 #include "server/service/questions.h"
@@ -458,6 +459,15 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
     const enum shoal_err allowed = check_zones(call, name);
     if (allowed != SHOAL_OK) {
         return allowed;
+    }
+    /* A collection that cannot wake must not be taken for a provider's model of its name. */
+    const enum shoal_err woken = caller_covers(call->caller, name)
+                                     ? gateway_wake(gateway_parts(call->gateway), name,
+                                                    GATEWAY_READS, call->ctx.deadline_ns,
+                                                    &call->why)
+                                     : SHOAL_OK;
+    if (woken != SHOAL_OK) {
+        return woken;
     }
     struct collection *c = collection_named(call, name);
     const bool is_default = slice_is(name, "default");

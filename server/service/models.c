@@ -151,6 +151,19 @@ static bool has_documents(struct call *call, const char *name)
     return has_embedder;
 }
 
+static bool sleeps_with_documents(struct call *call, const struct catalog_collection *c)
+{
+    struct collection_settings settings;
+    struct arena arena;
+    arena_init(&arena, SETTINGS_ARENA_MAX);
+    const bool has_embedder = caller_covers(call->caller, slice_from_str(c->name)) &&
+                              settings_parse(slice_from_str(c->settings), &arena, &settings,
+                                             NULL) == SHOAL_OK &&
+                              settings.embedder.len > 0;
+    arena_release(&arena);
+    return has_embedder;
+}
+
 enum shoal_err models_list(struct call *call, struct model_list *out)
 {
     const struct catalog_map *map = call_map(call);
@@ -170,7 +183,8 @@ enum shoal_err models_list(struct call *call, struct model_list *out)
     }
     for (size_t i = 0; i < map->collections_len; i++) {
         const struct catalog_collection *c = map->collections[i];
-        if (!catalog_is_pending(c) && has_documents(call, c->name)) {
+        if (!catalog_is_pending(c) && (catalog_is_asleep(c) ? sleeps_with_documents(call, c)
+                                                            : has_documents(call, c->name))) {
             out->entries[out->len++] =
                 (struct model_entry){ c->name, "collection", NULL, "", 0, 0 };
         }

@@ -18,9 +18,10 @@ enum operation_flag {
     OPERATION_FREE = 16,   /* It is not counted against anybody's limits. */
     OPERATION_LISTS = 32,  /* It tells what the map has, and is refused while there is none. */
     OPERATION_UPLOAD = 64, /* Its body is a file, which goes to disk. */
-    OPERATION_CLUSTER = 128,    /* It is refused where there is only one node. */
-    OPERATION_REPEATABLE = 256, /* It writes, and is run again if it meets the split of a shard. */
-    OPERATION_GENERATES = 512   /* It may wait for a language model, and has threads of its own. */
+    OPERATION_LETS_SLEEP = 8192, /* It does not wake the collection that it names. */
+    OPERATION_CLUSTER = 128,     /* It is refused where there is only one node. */
+    OPERATION_REPEATABLE = 256,  /* It writes, and is run again if it meets the split of a shard. */
+    OPERATION_GENERATES = 512    /* It may wait for a language model, and has threads of its own. */
 };
 
 /* What may be said beside a request's body. Over HTTP these are the arguments of the query. */

@@ -16,6 +16,7 @@
 #define FREE OPERATION_FREE
 #define LISTS OPERATION_LISTS
 #define UPLOAD OPERATION_UPLOAD
+#define LETS_SLEEP OPERATION_LETS_SLEEP
 #define CLUSTER OPERATION_CLUSTER
 #define REPEATABLE OPERATION_REPEATABLE
 #define GENERATES OPERATION_GENERATES
@@ -35,6 +36,7 @@ extern const struct handler get_status_handler, get_cluster_state_handler, chang
 extern const struct handler get_fleet_handler;
 extern const struct handler list_collections_handler;
 extern const struct handler optimize_collection_handler, verify_collection_handler;
+extern const struct handler sleep_collection_handler, wake_collection_handler;
 extern const struct handler create_documents_handler, put_documents_handler,
     check_documents_handler, delete_documents_handler, get_documents_handler,
     list_documents_handler, get_document_handler, show_document_handler;
@@ -79,10 +81,11 @@ const struct operation operation_table[] = {
       &list_collections_handler },
     { "get_collection", "GET", "/collections/{c}", NEEDS_READ, OPTION_TIMEOUT, READS, NULL },
     { "collection_exists", "GET", "/collections/{c}/exists", NEEDS_READ, OPTION_TIMEOUT,
-      READS | LISTS, NULL },
-    { "create_collection", "PUT", "/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, WAITS, NULL },
-    { "delete_collection", "DELETE", "/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, WAITS,
-      NULL },
+      READS | LISTS | LETS_SLEEP, NULL },
+    { "create_collection", "PUT", "/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT,
+      WAITS | LETS_SLEEP, NULL },
+    { "delete_collection", "DELETE", "/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT,
+      WAITS | LETS_SLEEP, NULL },
     { "update_collection", "PATCH", "/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, WAITS, NULL },
     { "create_index", "PUT", "/collections/{c}/index", NEEDS_INDEX, OPTIONS_WRITE, WAITS, NULL },
     { "delete_index", "DELETE", "/collections/{c}/index/{field}", NEEDS_INDEX, OPTIONS_WRITE, WAITS,
@@ -93,7 +96,7 @@ const struct operation operation_table[] = {
       WAITS, NULL },
     { "list_aliases", "GET", "/aliases", NEEDS_READ, OPTION_TIMEOUT, READS | LISTS, NULL },
     { "list_collection_aliases", "GET", "/collections/{c}/aliases", NEEDS_READ, OPTION_TIMEOUT,
-      READS, NULL },
+      READS | LETS_SLEEP, NULL },
     { "change_aliases", "POST", "/collections/aliases", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
       NULL },
 
@@ -158,18 +161,19 @@ const struct operation operation_table[] = {
     { "get_full_snapshot", "GET", "/snapshots/{s}", NEEDS_OPERATOR, OPTION_TIMEOUT, READS, NULL },
     { "delete_full_snapshot", "DELETE", "/snapshots/{s}", NEEDS_OPERATOR,
       OPTION_WAIT | OPTION_TIMEOUT, 0, NULL },
-    { "list_snapshots", "GET", "/collections/{c}/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, READS,
-      NULL },
+    { "list_snapshots", "GET", "/collections/{c}/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      READS | LETS_SLEEP, NULL },
     { "create_snapshot", "POST", "/collections/{c}/snapshots", NEEDS_OPERATOR,
       OPTION_WAIT | OPTION_TIMEOUT, SLOW, NULL },
     { "recover_snapshot", "PUT", "/collections/{c}/snapshots/recover", NEEDS_OPERATOR,
-      OPTION_WAIT | OPTION_TIMEOUT | OPTION_PRIORITY, SLOW, NULL },
+      OPTION_WAIT | OPTION_TIMEOUT | OPTION_PRIORITY, SLOW | LETS_SLEEP, NULL },
     { "upload_snapshot", "POST", "/collections/{c}/snapshots/upload", NEEDS_OPERATOR,
-      OPTION_WAIT | OPTION_TIMEOUT | OPTION_PRIORITY | OPTION_CHECKSUM, SLOW | UPLOAD, NULL },
+      OPTION_WAIT | OPTION_TIMEOUT | OPTION_PRIORITY | OPTION_CHECKSUM, SLOW | UPLOAD | LETS_SLEEP,
+      NULL },
     { "get_snapshot", "GET", "/collections/{c}/snapshots/{s}", NEEDS_OPERATOR, OPTION_TIMEOUT,
-      READS, NULL },
+      READS | LETS_SLEEP, NULL },
     { "delete_snapshot", "DELETE", "/collections/{c}/snapshots/{s}", NEEDS_OPERATOR,
-      OPTION_WAIT | OPTION_TIMEOUT, 0, NULL },
+      OPTION_WAIT | OPTION_TIMEOUT, LETS_SLEEP, NULL },
     { "list_backups", "GET", "/v1/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | SLOW,
       &list_backups_handler },
     { "create_backup", "POST", "/v1/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
@@ -190,7 +194,7 @@ const struct operation operation_table[] = {
     { "get_cluster_telemetry", "GET", "/cluster/telemetry", NEEDS_OPERATOR, 0, READS,
       &no_cluster_telemetry },
     { "get_collection_cluster", "GET", "/collections/{c}/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT,
-      READS, NULL },
+      READS | LETS_SLEEP, NULL },
     { "change_collection_cluster", "POST", "/collections/{c}/cluster", NEEDS_OPERATOR,
       OPTION_TIMEOUT, SLOW, NULL },
     { "list_shard_keys", "GET", "/collections/{c}/shards", NEEDS_WHOLE, OPTION_TIMEOUT, READS,
@@ -285,6 +289,10 @@ const struct operation operation_table[] = {
       SLOW, &optimize_collection_handler },
     { "verify_collection", "POST", "/v1/collections/{c}/verify", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW,
       &verify_collection_handler },
+    { "sleep_collection", "POST", "/v1/collections/{c}/sleep", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      SLOW | LETS_SLEEP, &sleep_collection_handler },
+    { "wake_collection", "POST", "/v1/collections/{c}/wake", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW,
+      &wake_collection_handler },
 
     /* documents and questions */
     { "create_documents", "PUT", "/v1/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW,

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "limit/loans.h"
 #include "server/gateway/gateway_session.h"
+#include "server/gateway/gateway_sleep.h"
 #include "server/limits/cost_tally.h"
 #include "server/models/provider.h"
 #include "server/service/call_zones.h"
@@ -239,6 +240,21 @@ static bool retries(struct call *call, enum shoal_err rc)
     return true;
 }
 
+static enum shoal_err wake(struct call *call)
+{
+    const struct gateway_config *g = gateway_parts(call->gateway);
+    const struct slice name = call_collection_name(call);
+    const enum gateway_access access = has_flag(call, OPERATION_READS) && !call->options.latest
+                                           ? GATEWAY_READS
+                                           : GATEWAY_WRITES;
+    if (name.len == 0 || has_flag(call, OPERATION_LETS_SLEEP) ||
+        !gateway_must_wake(g, name, access)) {
+        return SHOAL_OK;
+    }
+    return call_may_wait(call) ? gateway_wake(g, name, access, call->ctx.deadline_ns, &call->why)
+                               : SHOAL_EBUSY;
+}
+
 static enum shoal_err run_work(struct call *call, service_work_fn *work)
 {
     enum shoal_err rc = enter(call);
@@ -247,7 +263,8 @@ static enum shoal_err run_work(struct call *call, service_work_fn *work)
     }
     call->lap_ns = clock_mono_ns(call->ctx.clock);
     do {
-        rc = work(call);
+        rc = wake(call);
+        rc = rc != SHOAL_OK ? rc : work(call);
     } while (retries(call, rc));
     /* A process without a map must not say that a collection does not exist. */
     if (rc == SHOAL_ENOTFOUND && call_collection_name(call).len > 0 &&
@@ -267,7 +284,9 @@ static enum shoal_err run_in_budget(struct call *call, service_work_fn *work)
     struct query_stats stats = { .work = 0 }; /* outside the call, which threads of a batch copy */
     call->ctx.stats = &stats;
     const uint64_t cost_before = call->ctx.used->money; /* A deferred call runs twice. */
+    atomic_fetch_add_explicit(&call->service->running, 1, memory_order_relaxed);
     const enum shoal_err rc = run_work(call, work);
+    atomic_fetch_sub_explicit(&call->service->running, 1, memory_order_relaxed);
     if (call->ctx.used->money > cost_before && call->service->config.costs != NULL) {
         cost_tally_add(call->service->config.costs, service_payer(call),
                        call->ctx.used->money - cost_before);

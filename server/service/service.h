@@ -56,6 +56,7 @@ struct service {
     const struct operation *upsert, *search; /* as which binary fronts call points.h */
     uint64_t started_s;                      /* since 1970 */
     struct document_progress ingests; /* It has a lock of its own, so handlers may change it. */
+    atomic_size_t running;            /* calls whose work is under way */
     atomic_bool is_stopping;
 };
 

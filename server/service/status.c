@@ -64,6 +64,7 @@ struct collection_status {
     uint64_t points;
     struct query_coverage coverage;
     size_t shortfalls;
+    bool is_asleep;
     const char *trouble;
 };
 
@@ -76,6 +77,7 @@ static const struct json_key collection_keys[] = {
     { JSON_OUT("shards_asked", struct collection_status, coverage.asked) },
     { JSON_OUT("shards_answered", struct collection_status, coverage.answered) },
     { JSON_OUT("shards_short_of_copies", struct collection_status, shortfalls) },
+    { JSON_OUT("asleep", struct collection_status, is_asleep), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("trouble", struct collection_status, trouble), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type collection_type = { JSON_OBJECT_TYPE(struct collection_status,
@@ -114,6 +116,14 @@ static enum shoal_err ask_collection(struct call *call, const struct cluster_vie
 {
     struct query_info info;
     struct errbuf why = { 0 };
+    if (catalog_is_asleep(c)) {
+        *out = (struct collection_status){ .name = c->name,
+                                           .health = SHARD_GREEN,
+                                           .points = c->sleep.points,
+                                           .is_asleep = true,
+                                           .trouble = "" };
+        return SHOAL_OK;
+    }
     const enum shoal_err rc = cluster_ask_shards(call->gateway, &call->ctx, c->name, SHARDS_WAIT_MS,
                                                  &info, &why);
     const char *trouble = rc == SHOAL_OK ? info.sum.trouble : err_why(&why, rc);

@@ -107,12 +107,14 @@ void snapshots_free(struct snapshots *s)
 struct job_holder {
     struct pool_job base;
     struct snapshots_job *job;
+    struct snapshots *s;
 };
 
 static void run_job(void *arg)
 {
     struct job_holder *h = arg;
     h->job->run(h->job);
+    atomic_fetch_sub(&h->s->jobs, 1);
     mem_free(h);
 }
 
@@ -122,12 +124,19 @@ enum shoal_err snapshots_submit(struct snapshots *s, struct snapshots_job *job)
     if (h == NULL) {
         return SHOAL_ENOMEM;
     }
-    *h = (struct job_holder){ .base = { .run = run_job, .arg = h }, .job = job };
+    *h = (struct job_holder){ .base = { .run = run_job, .arg = h }, .job = job, .s = s };
+    atomic_fetch_add(&s->jobs, 1);
     const enum shoal_err rc = pool_submit(s->pool, &h->base);
     if (rc != SHOAL_OK) {
+        atomic_fetch_sub(&s->jobs, 1);
         mem_free(h);
     }
     return rc;
+}
+
+bool snapshots_are_busy(struct snapshots *s)
+{
+    return atomic_load(&s->jobs) > 0;
 }
 
 /* --- names ------------------------------------------------------------------------------------ */

@@ -49,6 +49,7 @@ struct snapshots_config {
 struct snapshot_file {
     char name[SNAPSHOT_NAME_MAX + 1];
     uint64_t bytes;
+    uint64_t points;                 /* told by snapshots_take alone */
     uint64_t created_s;              /* since 1970 */
     char sha256[DIGEST_HEX_LEN + 1]; /* empty: not known */
 };
@@ -92,6 +93,12 @@ SHOAL_MUST_CHECK enum shoal_err snapshots_locate(struct snapshots *s, struct sli
 SHOAL_MUST_CHECK enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection,
                                                   const char *path, struct slice sha256,
                                                   uint64_t deadline_ns, struct errbuf *why);
+/* Restores a collection that sleeps from its snapshot, and does not wait for its shards.
+ * SHOAL_ECONFLICT: it was woken, replaced or deleted meanwhile. */
+SHOAL_MUST_CHECK enum shoal_err snapshots_wake(struct snapshots *s,
+                                               const struct catalog_collection *asleep,
+                                               const char *path, uint64_t deadline_ns,
+                                               struct errbuf *why);
 /* Waits until no shard of these collections lacks a replica, and returns how many still do. It
  * returns earlier at the deadline, at a stop, and when waiting cannot help, because the nodes that
  * are to take the replicas are full or do not answer. */
@@ -116,5 +123,7 @@ struct snapshots_job {
     void (*run)(struct snapshots_job *job);
 };
 SHOAL_MUST_CHECK enum shoal_err snapshots_submit(struct snapshots *s, struct snapshots_job *job);
+/* Tells whether a job waits or runs. */
+bool snapshots_are_busy(struct snapshots *s);
 
 #endif

@@ -22,6 +22,7 @@ struct snapshots {
     char boot[20];                  /* what this process's own have after that */
     struct pool *pool;
     struct thread cleaner; /* gives up what an earlier process left pending, and ends */
+    atomic_size_t jobs;    /* that wait or run */
     atomic_bool stop;
 };
 

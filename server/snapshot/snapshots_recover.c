@@ -24,6 +24,7 @@ struct recovering {
     struct archive *archive;
     const struct archive_collection *from;
     uint64_t replaces;   /* first shard of the collection that has the name now; 0: none */
+    bool wakes;          /* `replaces` sleeps, and nothing else may be replaced */
     struct buf settings; /* if they differ from those in the file */
     char pending[CATALOG_NAME_MAX + 1];
     const char *keys[COLLECTION_SHARDS_MAX]; /* of the shards */
@@ -86,7 +87,9 @@ static enum shoal_err step_install(struct recovering *r, struct errbuf *why)
     buf_init(&command, SNAPSHOTS_COMMAND_MAX);
     enum shoal_err rc = catalog_command_install(&command, slice_from_str(r->pending), r->name,
                                                 r->replaces);
-    rc = propose(r->s, rc, &command, r->deadline_ns, &first, why);
+    rc = rc == SHOAL_OK && r->wakes /* It places the other replicas too. */
+             ? gateway_place(r->s->config.gateway, buf_slice(&command), r->deadline_ns, &first, why)
+             : propose(r->s, rc, &command, r->deadline_ns, &first, why);
     buf_release(&command);
     return rc;
 }
@@ -342,7 +345,8 @@ static enum shoal_err recover(struct recovering *r, const char *path, struct sli
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = check_present(r, &create, why);
+    create.wakes = r->wakes;
+    rc = r->wakes ? SHOAL_OK : check_present(r, &create, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -358,6 +362,17 @@ static enum shoal_err recover(struct recovering *r, const char *path, struct sli
 done:
     archive_close(r->archive);
     return rc;
+}
+
+enum shoal_err snapshots_wake(struct snapshots *s, const struct catalog_collection *asleep,
+                              const char *path, uint64_t deadline_ns, struct errbuf *why)
+{
+    struct recovering r = { .s = s,
+                            .name = slice_from_str(asleep->name),
+                            .deadline_ns = deadline_ns,
+                            .replaces = asleep->shards[0].id,
+                            .wakes = true };
+    return recover(&r, path, slice_from_str(asleep->sleep.sha256), why);
 }
 
 enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, const char *path,

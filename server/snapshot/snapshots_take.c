@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "server/catalog/refusals.h"
+#include "server/gateway/gateway_sleep.h"
 #include "server/snapshot/archive.h"
 #include "server/snapshot/snapshots_private.h"
 
@@ -27,6 +28,8 @@ struct taking {
     struct archive_writer *w;
     char *room; /* of a piece */
     uint64_t deadline_ns;
+    uint64_t points;
+    struct sleep_turn turn; /* of the present shard */
     size_t failed_len;
     uint64_t failed[CATALOG_NODES_MAX]; /* nodes */
     bool again;                         /* the last one of them failed halfway */
@@ -125,11 +128,16 @@ static enum shoal_err take_from(struct taking *t, const struct catalog_shard *sh
     if (rc != SHOAL_OK) {
         return rc;
     }
+    f.turn = t->turn;
     rc = shard_files_begin(&f, shard->id, &p, why);
+    if (rc == SHOAL_OK && p.turn != t->turn.turn) {
+        rc = err_set(why, SHOAL_EUNSUPPORTED, "a node runs an earlier version; upgrade it first");
+    }
     if (rc != SHOAL_OK) {
         goto done;
     }
     *of_node = false;
+    t->points += p.points;
     rc = copy_picture(t, shard, &f, &p, of_node, why);
     t->again = *of_node;
 done:
@@ -156,7 +164,8 @@ static bool is_unchanged(const struct catalog_map *m, const struct catalog_colle
                          const struct catalog_shard *shard)
 {
     const struct catalog_collection *now = catalog_map_find(m, slice_from_str(c->name));
-    if (now == NULL || now->schema.version != c->schema.version) {
+    if (now == NULL || now->schema.version != c->schema.version ||
+        now->sleep.turn != c->sleep.turn) {
         return false;
     }
     for (size_t i = 0; i < catalog_serving_len(now); i++) {
@@ -205,6 +214,7 @@ static enum shoal_err take_shard(struct taking *t, const struct catalog_collecti
                                 shard->id);
     uint64_t nodes[CATALOG_REPLICAS_MAX];
     const size_t len = list_nodes(t, shard, nodes);
+    t->turn = node_sleep_turn(c, shard);
     look_for_change(t, c, shard, 0);
     for (size_t i = 0; i < len && !t->again && !t->is_outdated; i++) {
         bool of_node = false;
@@ -233,6 +243,10 @@ static enum shoal_err take_collection(struct taking *t, const struct catalog_col
     if (gateway_check_zones(t->s->config.gateway, &c->zones, why) != SHOAL_OK) {
         return err_prefix(why, SHOAL_EDENIED, "collection %s", c->name);
     }
+    if (catalog_is_asleep(c)) { /* It fell asleep again just now. */
+        t->is_outdated = true;
+        return refuse_changed(why, c);
+    }
     enum shoal_err rc = archive_put_collection(t->w, slice_from_str(c->name),
                                                slice_from_str(c->settings), &c->schema, why);
     const size_t len = catalog_serving_len(c);
@@ -250,26 +264,35 @@ static enum shoal_err take_collection(struct taking *t, const struct catalog_col
     return t->is_outdated ? refuse_changed(why, c) : SHOAL_OK;
 }
 
-/* Returns the collection as it is now, or NULL. It lives until the next call. */
-static const struct catalog_collection *look_up(struct taking *t, struct slice name)
+/* Gives the collection as it is now, or NULL. It lives until the next call. It is woken first. */
+static enum shoal_err look_up(struct taking *t, struct slice name,
+                              const struct catalog_collection **out, struct errbuf *why)
 {
+    const enum shoal_err rc = gateway_wake(gateway_parts(t->s->config.gateway), name, GATEWAY_READS,
+                                           t->deadline_ns, why);
     catalog_map_unref(t->map);
     t->map = directory_map(t->s->config.directory);
-    return catalog_map_find(t->map, name);
+    *out = rc == SHOAL_OK ? catalog_map_find(t->map, name) : NULL;
+    return rc;
 }
 
 /* A snapshot of all leaves out a collection that is dropped before its turn. */
 static enum shoal_err take_all(struct taking *t, struct slice collection, struct errbuf *why)
 {
-    if (collection.len > 0) {
-        const struct catalog_collection *one = look_up(t, collection);
-        return one != NULL ? take_collection(t, one, why) : refuse_no_collection(why, collection);
-    }
+    const struct catalog_collection *c = NULL;
     enum shoal_err rc = SHOAL_OK;
+    t->points = 0;
+    if (collection.len > 0) {
+        rc = look_up(t, collection, &c, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        return c != NULL ? take_collection(t, c, why) : refuse_no_collection(why, collection);
+    }
     struct catalog_map *m = directory_map(t->s->config.directory);
     for (size_t i = 0; i < m->collections_len && rc == SHOAL_OK; i++) {
-        const struct catalog_collection *c = look_up(t, slice_from_str(m->collections[i]->name));
-        rc = c == NULL ? SHOAL_OK : take_collection(t, c, why);
+        rc = look_up(t, slice_from_str(m->collections[i]->name), &c, why);
+        rc = c == NULL ? rc : take_collection(t, c, why);
     }
     catalog_map_unref(m);
     return rc;
@@ -314,6 +337,7 @@ enum shoal_err snapshots_take(struct snapshots *s, struct slice collection, uint
         err_clear(why);
         rc = write_archive(&t, collection, path, out, why);
     } while (rc != SHOAL_OK && (t.is_outdated ? tries++ < TRIES : t.again));
+    out->points = t.points;
     catalog_map_unref(t.map);
     mem_free(t.room);
     return rc;

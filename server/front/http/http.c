@@ -8,6 +8,7 @@
 #include "server/front/http/http_conn.h"
 #include "server/front/http/http_linger.h"
 #include "server/front/http/http_tls.h"
+#include "wire/activation.h"
 
 #include <assert.h>
 #include <limits.h>
@@ -169,6 +170,17 @@ struct MHD_Daemon *http__daemon_start(struct http_server *s)
                             (size_t)CONNECTION_BYTES, MHD_OPTION_ARRAY, more, MHD_OPTION_END);
 }
 
+static enum shoal_err start_listening(struct http_server *s, const char *address,
+                                      struct errbuf *why)
+{
+    if (s->config.lent == NULL) {
+        return http__listen(address, &s->listen_fd, s->address, sizeof(s->address), why);
+    }
+    s->listen_fd = s->config.lent->fd;
+    (void)snprintf(s->address, sizeof(s->address), "%s", s->config.lent->address);
+    return SHOAL_OK;
+}
+
 static enum shoal_err start_accepting(struct http_server *s, struct errbuf *why)
 {
     for (unsigned i = 0; i < s->config.io_threads; i++) {
@@ -273,7 +285,7 @@ enum shoal_err http_server_new(const struct http_config *config, struct http_ser
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = http__listen(config->address, &s->listen_fd, s->address, sizeof(s->address), why);
+    rc = start_listening(s, config->address, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }

@@ -33,6 +33,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct activation_socket;
 struct http_server;
 struct http_stream;
 struct http_conn;
@@ -115,7 +116,10 @@ struct http_sink {
 
 /* Zero in a field marked so takes the default. */
 struct http_config {
-    const char *address;     /* "127.0.0.1:6333", "[::1]:0", "localhost:6333"; port 0: a free one */
+    const char *address; /* "127.0.0.1:6333", "[::1]:0", "localhost:6333"; port 0: a free one */
+    /* If set, it listens there, and `address` is that socket's. Its activation is stopped before
+     * the server is. */
+    const struct activation_socket *lent;
     struct http_app app;     /* what it points to outlives the server */
     struct metrics *metrics; /* may be NULL; outlives the server */
     const struct clock *clock;

@@ -12,6 +12,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "wire/activation.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -201,19 +202,24 @@ static void hand_over(struct http_server *s, int fd, const struct sockaddr *name
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
-/* False when memory or descriptors ran out. */
+/* False when memory or descriptors ran out, or a lent socket is left to the next process. */
 static bool accept_one(struct http_server *s)
 {
     struct sockaddr_storage name;
     socklen_t len = sizeof(name);
-    struct pollfd polled = { .fd = s->listen_fd, .events = POLLIN };
-    if (poll(&polled, 1, -1) < 0) {
+    const struct activation_socket *lent = s->config.lent;
+    struct pollfd polled[2] = { { .fd = s->listen_fd, .events = POLLIN },
+                                { .fd = lent == NULL ? -1 : activation_stop_fd(lent),
+                                  .events = POLLIN } };
+    if (poll(polled, 2, -1) < 0) {
         return errno == EINTR;
     }
-    const int fd = accept4(s->listen_fd, (struct sockaddr *)&name, &len,
-                           SOCK_CLOEXEC | SOCK_NONBLOCK);
+    const int fd = lent != NULL ? activation_accept(lent, (struct sockaddr *)&name, &len)
+                                : accept4(s->listen_fd, (struct sockaddr *)&name, &len,
+                                          SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd < 0) {
-        return errno != EMFILE && errno != ENFILE && errno != ENOMEM && errno != ENOBUFS;
+        return errno != EMFILE && errno != ENFILE && errno != ENOMEM && errno != ENOBUFS &&
+               errno != ESHUTDOWN;
     }
     hand_over(s, fd, (struct sockaddr *)&name, len);
     return true;
@@ -245,9 +251,14 @@ void http__accept_stop(struct http_server *s)
     s->acceptor_ends = true;
     cond_signal(&s->conn_left);
     mutex_unlock(&s->conns_mutex);
-    (void)shutdown(s->listen_fd, SHUT_RDWR); /* ends its poll; fails only when it does not listen */
+    if (s->config.lent == NULL) {
+        (void)shutdown(s->listen_fd,
+                       SHUT_RDWR); /* ends its poll; fails only when it does not listen */
+    }
     thread_join(&s->acceptor);
-    (void)close(s->listen_fd);
+    if (s->config.lent == NULL) {
+        (void)close(s->listen_fd);
+    }
     s->listen_fd = -1;
     for (unsigned i = 0; i < s->config.io_threads + s->config.lone_threads; i++) {
         if (s->threads[i].daemon != NULL) {

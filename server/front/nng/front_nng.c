@@ -29,6 +29,7 @@ struct front_nng {
     const struct clock *clock;
     const struct transport *transport;
     struct transport_listener *listener;
+    struct transport_listener *second; /* NULL: none */
     struct pool *pool;
     /* What would hold up searches and reads of points: */
     struct pool *writes;          /* which may be held back */
@@ -571,6 +572,15 @@ const char *front_nng_url(const struct front_nng *f)
     return transport_listener_url(f->listener);
 }
 
+enum shoal_err front_nng_listen_also(struct front_nng *f, const char *url, const char **real_url,
+                                     struct errbuf *why)
+{
+    assert(f->second == NULL);
+    const enum shoal_err rc = transport_listen(f->transport, url, on_request, f, &f->second, why);
+    *real_url = rc == SHOAL_OK ? transport_listener_url(f->second) : NULL;
+    return rc;
+}
+
 void front_nng_serve(struct front_nng *f, const struct front_nng_parts *parts)
 {
     assert(parts->engine != NULL && parts->streams != NULL);
@@ -585,6 +595,7 @@ void front_nng_close(struct front_nng *f)
     if (f == NULL) {
         return;
     }
+    transport_listener_free(f->second);
     transport_listener_free(f->listener);
     pool_free(f->searches);
     pool_free(f->upserts);

@@ -90,6 +90,9 @@ SHOAL_MUST_CHECK enum shoal_err front_nng_open(const struct front_nng_config *co
                                                struct front_nng **out, struct errbuf *why);
 /* The address it listens on, with the real port. */
 const char *front_nng_url(const struct front_nng *f);
+/* Listens at a second address too, once, and gives it with the real port. */
+SHOAL_MUST_CHECK enum shoal_err front_nng_listen_also(struct front_nng *f, const char *url,
+                                                      const char **real_url, struct errbuf *why);
 /* From now on frames are handed on. Once. */
 void front_nng_serve(struct front_nng *f, const struct front_nng_parts *parts);
 /* Answers what it has accepted, then frees. NULL is fine. */

@@ -103,6 +103,9 @@ enum shoal_err rest_settings_of(const struct catalog_collection *c, struct arena
     if (rc != SHOAL_OK || json_record_has(out, replicas)) {
         return rc;
     }
+    if (catalog_is_asleep(c)) { /* It has no shards to count. */
+        return SHOAL_OK;
+    }
     out->replicas = catalog_shard_members(&c->shards[0], members);
     return json_record_add(out, replicas, arena);
 }

@@ -186,8 +186,8 @@ static enum shoal_err put_collection(const struct telemetry *t, const struct cat
         return rc;
     }
     if (level != LEVEL_NAMES &&
-        gateway_collection(t->call->base.gateway, slice_from_str(c->name), &collection, &why) ==
-            SHOAL_OK &&
+        gateway_collection_if_awake(t->call->base.gateway, slice_from_str(c->name), &collection,
+                                    &why) == SHOAL_OK &&
         query_info(collection, &t->ctx, &info, &why) != SHOAL_OK) {
         (void)snprintf(info.sum.trouble, sizeof(info.sum.trouble), "%.200s", why.text);
     }

@@ -1,0 +1,128 @@
+#include "server/backup/sleep_store.h"
+
+#include "base/log.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define PARTS "parts.json"
+#define OBJECT_NAME_MAX 128
+
+/* Gives the name's last component its place, and returns the store that has it. */
+static struct backup_store *place(struct backup_store *base, const char *name,
+                                  char out[OBJECT_NAME_MAX])
+{
+    const struct sleep_store *s = (const struct sleep_store *)base;
+    const char *slash = strrchr(name, '/');
+    (void)snprintf(out, OBJECT_NAME_MAX, "sleeping/%016" PRIx64 ".%s", s->object,
+                   slash == NULL ? name : slash + 1);
+    return s->inner;
+}
+
+static enum shoal_err put_object(struct backup_store *base, const char *name, struct slice bytes,
+                                 struct errbuf *why)
+{
+    char placed[OBJECT_NAME_MAX];
+    struct backup_store *inner = place(base, name, placed);
+    return inner->ops->put(inner, placed, bytes, why);
+}
+
+static enum shoal_err get_object(struct backup_store *base, const char *name, struct buf *out,
+                                 struct errbuf *why)
+{
+    char placed[OBJECT_NAME_MAX];
+    struct backup_store *inner = place(base, name, placed);
+    return inner->ops->get(inner, placed, out, why);
+}
+
+static enum shoal_err look_for_object(struct backup_store *base, const char *name,
+                                      struct errbuf *why)
+{
+    char placed[OBJECT_NAME_MAX];
+    struct backup_store *inner = place(base, name, placed);
+    return inner->ops->look(inner, placed, why);
+}
+
+static enum shoal_err remove_object(struct backup_store *base, const char *name, struct errbuf *why)
+{
+    char placed[OBJECT_NAME_MAX];
+    struct backup_store *inner = place(base, name, placed);
+    return inner->ops->remove(inner, placed, why);
+}
+
+struct sleep_store sleep_store_make(struct backup_store *inner, uint64_t object)
+{
+    static const struct backup_store_ops ops = {
+        .put = put_object, .get = get_object, .look = look_for_object, .remove = remove_object
+    };
+    return (struct sleep_store){ .base = { .ops = &ops }, .inner = inner, .object = object };
+}
+
+static enum shoal_err read_back(struct sleep_store *s, const atomic_bool *cancel,
+                                struct errbuf *why)
+{
+    struct backup_parts parts;
+    enum shoal_err rc = backup_parts_load(&s->base, PARTS, &parts, why);
+    if (rc != SHOAL_OK) {
+        return rc == SHOAL_ENOTFOUND
+                   ? err_set(why, SHOAL_ECORRUPT, "the store has lost what it was just sent")
+                   : rc;
+    }
+    rc = backup_parts_check(&parts, &s->base, cancel, why);
+    backup_parts_release(&parts);
+    return rc;
+}
+
+enum shoal_err sleep_store_send(struct sleep_store *s, const char *path, const char *sha256,
+                                const atomic_bool *cancel, struct errbuf *why)
+{
+    struct backup_parts parts;
+    uint64_t sent = 0;
+    enum shoal_err rc = backup_parts_cut(path, sha256, &parts, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = backup_parts_save(&parts, &s->base, PARTS, why);
+    if (rc == SHOAL_OK) {
+        rc = backup_parts_send(&parts, path, &s->base, cancel, &sent, why);
+    }
+    backup_parts_release(&parts);
+    return rc != SHOAL_OK ? rc : read_back(s, cancel, why);
+}
+
+enum shoal_err sleep_store_load(struct sleep_store *s, const struct catalog_collection *asleep,
+                                struct backup_parts *out, struct errbuf *why)
+{
+    const enum shoal_err rc = backup_parts_load(&s->base, PARTS, out, why);
+    if (rc == SHOAL_ENOTFOUND) {
+        return err_set(why, SHOAL_ECORRUPT,
+                       "the store has lost " PARTS ", or --backup-to names another store");
+    }
+    if (rc == SHOAL_OK && strcmp(out->sha256, asleep->sleep.sha256) != 0) {
+        backup_parts_release(out);
+        return err_set(why, SHOAL_ECORRUPT, PARTS " in the store is of another snapshot");
+    }
+    return rc;
+}
+
+enum shoal_err sleep_store_remove(struct sleep_store *s, struct errbuf *why)
+{
+    struct backup_parts parts;
+    enum shoal_err rc = backup_parts_load(&s->base, PARTS, &parts, why);
+    if (rc == SHOAL_ECORRUPT) {
+        char placed[OBJECT_NAME_MAX];
+        (void)place(&s->base, "*", placed);
+        log_warn("objects that are not needed any more cannot be listed; remove them by hand",
+                 LOG_STR("objects", placed));
+    }
+    if (rc == SHOAL_ECORRUPT || rc == SHOAL_ENOTFOUND) {
+        err_clear(why);
+        return SHOAL_OK;
+    }
+    for (size_t i = 0; rc == SHOAL_OK && i < parts.len; i++) {
+        rc = remove_object(&s->base, parts.list[i].sha256, why);
+    }
+    backup_parts_release(&parts);
+    return rc != SHOAL_OK ? rc : remove_object(&s->base, PARTS, why);
+}

@@ -1,0 +1,260 @@
+#include "server/backup/waker.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/pool.h"
+#include "base/thread.h"
+#include "server/backup/sleep_store.h"
+
+#include <inttypes.h>
+
+#define NS_PER_S UINT64_C(1000000000)
+#define THREADS 4
+#define RESTORE_NS (3600 * NS_PER_S)
+#define CONFIRM_NS (2 * NS_PER_S)
+#define REFUSAL_NS NS_PER_S
+
+struct waking {
+    struct pool_job job;
+    struct waker *waker;
+    struct catalog_collection *asleep; /* a reference */
+    /* guarded by the waker's mutex */
+    struct waking *next;
+    size_t waiting;    /* requests */
+    uint64_t ended_ns; /* 0: it is under way */
+    enum shoal_err rc;
+    struct errbuf why;
+};
+
+struct waker {
+    const struct backups_config *config;
+    struct backup_store *store;
+    const atomic_bool *stopping;
+    struct pool *pool;
+    struct metric_histogram *seconds;
+    struct metric_counter *failures;
+    struct mutex mutex;
+    struct cond ended;
+    struct waking *list; /* guarded by mutex */
+};
+
+/* --- one restore ------------------------------------------------------------------------------ */
+
+static enum shoal_err restore(struct waker *w, const struct catalog_collection *c,
+                              struct errbuf *why)
+{
+    const struct backups_config *config = w->config;
+    struct sleep_store store = sleep_store_make(w->store, c->sleep.object);
+    struct backup_parts parts;
+    char path[DISK_PATH_MAX];
+    enum shoal_err rc = snapshots_upload_path(config->snapshots, path, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = sleep_store_load(&store, c, &parts, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = backup_parts_fetch(&parts, &store.base, path, w->stopping, why);
+    backup_parts_release(&parts);
+    if (rc == SHOAL_OK) {
+        rc = snapshots_wake(config->snapshots, c, path, clock_mono_ns(config->clock) + RESTORE_NS,
+                            why);
+    }
+    (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start removes it too. */
+    return rc;
+}
+
+/* Another gateway may have woken it, and removed the snapshot, before this one has heard of that.
+ */
+static bool still_sleeps(const struct backups_config *config, const struct catalog_collection *c)
+{
+    if (directory_confirm(config->directory, clock_mono_ns(config->clock) + CONFIRM_NS, NULL) !=
+        SHOAL_OK) {
+        return true;
+    }
+    struct catalog_map *m = directory_map(config->directory);
+    const struct catalog_collection *now = catalog_map_find(m, slice_from_str(c->name));
+    const bool sleeps = now != NULL && catalog_is_asleep(now) &&
+                        now->sleep.object == c->sleep.object;
+    catalog_map_unref(m);
+    return sleeps;
+}
+
+static void run(void *arg)
+{
+    struct waking *waking = arg;
+    struct waker *w = waking->waker;
+    const struct catalog_collection *c = waking->asleep;
+    const uint64_t begun_ns = clock_mono_ns(w->config->clock);
+    struct errbuf cause = { 0 };
+    struct errbuf why = { 0 };
+    enum shoal_err rc = restore(w, c, &cause);
+    const uint64_t ended_ns = clock_mono_ns(w->config->clock);
+    if (rc == SHOAL_OK) {
+        metric_observe(w->seconds, (double)(ended_ns - begun_ns) / (double)NS_PER_S);
+        log_info("a collection woke", LOG_STR("collection", c->name));
+    } else if (!still_sleeps(w->config, c)) {
+        rc = SHOAL_ECONFLICT;
+    } else {
+        const bool lasts = rc == SHOAL_ECORRUPT || rc == SHOAL_EFULL;
+        rc = err_set(&why, lasts ? rc : SHOAL_EUNAVAILABLE,
+                     "`%s` cannot wake from sleeping/%016" PRIx64 ".*: %s", c->name,
+                     c->sleep.object, err_why(&cause, rc));
+        metric_add(w->failures, 1);
+        log_error("a collection sleeps on", LOG_ERR(rc, &why));
+    }
+    mutex_lock(&w->mutex);
+    waking->rc = rc;
+    waking->why = why;
+    waking->ended_ns = ended_ns;
+    cond_broadcast(&w->ended);
+    mutex_unlock(&w->mutex);
+}
+
+/* --- requests --------------------------------------------------------------------------------- */
+
+static void waking_free(struct waking *waking)
+{
+    catalog_collection_unref(waking->asleep);
+    mem_free(waking);
+}
+
+/* Finds the restore of the object, and drops those that have ended a while ago. */
+static struct waking *find(struct waker *w, uint64_t object)
+{
+    const uint64_t now_ns = clock_mono_ns(w->config->clock);
+    struct waking *found = NULL;
+    struct waking **at = &w->list;
+    while (*at != NULL) {
+        struct waking *waking = *at;
+        if (waking->ended_ns != 0 && waking->waiting == 0 &&
+            waking->ended_ns + REFUSAL_NS < now_ns) {
+            *at = waking->next;
+            waking_free(waking);
+            continue;
+        }
+        found = waking->asleep->sleep.object == object ? waking : found;
+        at = &waking->next;
+    }
+    return found;
+}
+
+/* Returns NULL without memory, or when too many wait. */
+static struct waking *begin(struct waker *w, const struct catalog_collection *c)
+{
+    struct waking *waking = mem_calloc(1, sizeof(*waking));
+    if (waking == NULL) {
+        return NULL;
+    }
+    waking->job = (struct pool_job){ .run = run, .arg = waking };
+    waking->waker = w;
+    waking->asleep = (struct catalog_collection *)c;
+    catalog_collection_ref(waking->asleep);
+    if (pool_submit(w->pool, &waking->job) != SHOAL_OK) {
+        waking_free(waking);
+        return NULL;
+    }
+    waking->next = w->list;
+    w->list = waking;
+    return waking;
+}
+
+static enum shoal_err await(struct waker *w, struct waking *waking, uint64_t deadline_ns,
+                            struct errbuf *why)
+{
+    bool in_time = true;
+    waking->waiting++;
+    while (waking->ended_ns == 0 && in_time) {
+        in_time = clock_wait_until(w->config->clock, &w->ended, &w->mutex, deadline_ns);
+    }
+    waking->waiting--;
+    if (waking->ended_ns == 0) {
+        return err_set(why, SHOAL_EUNAVAILABLE, "`%s` is still waking; repeat the request",
+                       waking->asleep->name);
+    }
+    return waking->rc == SHOAL_OK
+               ? SHOAL_OK
+               : err_set(why, waking->rc, "%s", err_why(&waking->why, waking->rc));
+}
+
+static enum shoal_err wake(void *arg, const struct catalog_collection *c, uint64_t deadline_ns,
+                           struct errbuf *why)
+{
+    struct waker *w = arg;
+    if (gateway_check_zones(w->config->gateway, &c->zones, why) != SHOAL_OK) {
+        return SHOAL_EDENIED;
+    }
+    mutex_lock(&w->mutex);
+    struct waking *waking = find(w, c->sleep.object);
+    waking = waking != NULL ? waking : begin(w, c);
+    const enum shoal_err rc = waking != NULL
+                                  ? await(w, waking, deadline_ns, why)
+                                  : err_set(why, SHOAL_EUNAVAILABLE,
+                                            "too many collections are waking; repeat the request");
+    mutex_unlock(&w->mutex);
+    return rc;
+}
+
+/* --- life ------------------------------------------------------------------------------------- */
+
+enum shoal_err waker_new(const struct backups_config *config, struct backup_store *store,
+                         const atomic_bool *stopping, struct waker **out, struct errbuf *why)
+{
+    static const struct metric_desc seconds = {
+        .name = "shoal_collection_wake_seconds",
+        .help = "How long it took to restore a sleeping collection."
+    };
+    static const struct metric_desc failures = {
+        .name = "shoal_collection_wake_failures_total",
+        .help = "Attempts to restore a sleeping collection that failed."
+    };
+    const struct pool_config pool = { .name = "wake",
+                                      .threads_len = THREADS,
+                                      .queue_len_max = CATALOG_WAKING_MAX };
+    struct waker *w = mem_calloc(1, sizeof(*w));
+    *out = NULL;
+    if (w == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *w = (struct waker){ .config = config, .store = store, .stopping = stopping };
+    mutex_init(&w->mutex);
+    cond_init(&w->ended);
+    const enum shoal_err rc = pool_new(&pool, &w->pool, why);
+    if (rc != SHOAL_OK) {
+        waker_free(w);
+        return rc;
+    }
+    (void)metrics_seconds(config->metrics, &seconds, &w->seconds); /* NULL does nothing. */
+    (void)metrics_counter(config->metrics, &failures, &w->failures);
+    gateway_set_waker(config->gateway, wake, w);
+    *out = w;
+    return SHOAL_OK;
+}
+
+bool waker_is_busy(struct waker *w)
+{
+    bool is_busy = false;
+    mutex_lock(&w->mutex);
+    for (const struct waking *waking = w->list; waking != NULL; waking = waking->next) {
+        is_busy = is_busy || waking->ended_ns == 0;
+    }
+    mutex_unlock(&w->mutex);
+    return is_busy;
+}
+
+void waker_free(struct waker *w)
+{
+    if (w == NULL) {
+        return;
+    }
+    pool_free(w->pool);
+    while (w->list != NULL) {
+        struct waking *waking = w->list;
+        w->list = waking->next;
+        waking_free(waking);
+    }
+    cond_release(&w->ended);
+    mutex_release(&w->mutex);
+    mem_free(w);
+}

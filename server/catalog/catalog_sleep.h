@@ -1,0 +1,61 @@
+/* Sleep: a collection gives up its shards, and lives on as a snapshot in a store.
+ *
+ *     AWAKE --close--> CLOSING --sleep--> ASLEEP --install--> WAKING --> AWAKE
+ *       ^-----reopen------'
+ *
+ * "close" and "reopen" each draw a turn from the ids of shards, and every shard follows the last
+ * turn (server/node/node_sleep.h). A closed shard takes no writes, so its snapshot has all that was
+ * acknowledged. "sleep" holds only if nothing has changed the collection since "close". Whoever
+ * wants to write meanwhile sends "reopen", which also mends what a dead process has begun.
+ *
+ * Waking is a restore. Its shards begin with one replica, so the collection is WAKING until a
+ * majority of the replicas exists. Until then writes wait, and the snapshot is kept.
+ *
+ * The map lists each snapshot that no collection needs any more, until "forget" says that it was
+ * removed from the store.
+ *
+ * Threads: pure functions. */
+#ifndef SHOAL_SERVER_CATALOG_CATALOG_SLEEP_H
+#define SHOAL_SERVER_CATALOG_CATALOG_SLEEP_H
+
+#include "server/catalog/catalog.h"
+
+/* No collection begins to sleep while so many snapshots wait to be removed. */
+#define CATALOG_DISCARDED_MAX 10000u
+
+/* Both are refused with SHOAL_ECONFLICT unless the collection has this revision. The value of
+ * "close" is the new revision. */
+enum shoal_err catalog_command_close(struct buf *out, struct slice name, uint64_t revision,
+                                     uint64_t object);
+enum shoal_err catalog_command_sleep(struct buf *out, struct slice name, uint64_t revision,
+                                     uint64_t points, const char *sha256);
+/* It is refused with SHOAL_ECONFLICT unless the collection is closing for this object. */
+enum shoal_err catalog_command_reopen(struct buf *out, struct slice name, uint64_t object);
+enum shoal_err catalog_command_forget(struct buf *out, uint64_t object);
+
+/* The rest is private to the catalog. */
+
+/* Returns true if it has applied the command or refused it, as *rc says. It also refuses commands
+ * that would change a collection while it sleeps. */
+bool catalog_sleep_apply(struct catalog_map *m, struct slice what, struct json_value v,
+                         uint64_t *value, enum shoal_err *rc, struct errbuf *why);
+/* Lists the object for removal, unless it is 0. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err catalog_sleep_discard(struct catalog_map *m, uint64_t object);
+/* Follows the install of a collection in the place of one that was in the state `was`. */
+SHOAL_MUST_CHECK enum shoal_err catalog_sleep_replace(struct catalog_map *m, struct slice name,
+                                                      const struct catalog_sleep *was);
+/* Ends the waking of the collections that have their replicas. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err catalog_sleep_settle(struct catalog_map *m);
+/* Tells whether the map has anything that earlier versions would misread. */
+bool catalog_sleep_is_used(const struct catalog_map *m);
+
+void catalog_sleep_print(struct json_writer *w, const struct catalog_collection *c);
+/* Reads the member of a collection, if it has one. *first_shard is set if it sleeps. */
+SHOAL_MUST_CHECK bool catalog_sleep_parse(struct json_value collection, struct catalog_sleep *out,
+                                          uint64_t *first_shard);
+SHOAL_MUST_CHECK enum shoal_err catalog_discarded_parse(struct json_value root,
+                                                        struct catalog_map *m);
+SHOAL_MUST_CHECK enum shoal_err catalog_discarded_copy(struct catalog_map *to,
+                                                       const struct catalog_map *from);
+
+#endif

@@ -1,0 +1,134 @@
+#include "server/node/node_use.h"
+
+#include "base/json/json.h"
+#include "base/log.h"
+#include "server/node/node_private.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#define NS_PER_MS 1000000u
+#define MS_PER_S 1000u
+
+static uint64_t wall_ms(const struct node *n)
+{
+    return clock_wall_ns(n->config.clock) / NS_PER_MS;
+}
+
+/* Stores only a new value, so that threads which search at once keep their cache lines. */
+static void store_time(_Atomic uint64_t *place, uint64_t ms)
+{
+    if (atomic_load_explicit(place, memory_order_relaxed) != ms) {
+        atomic_store_explicit(place, ms, memory_order_relaxed);
+    }
+}
+
+void node_use_note(void *handle)
+{
+    struct node_shard *h = handle;
+    store_time(&h->used_ms, wall_ms(h->node));
+    store_time(&h->node->used_ms, clock_mono_ms(h->node->config.clock));
+}
+
+static void save(const struct node *n, struct node_shard *h)
+{
+    char dir[DISK_PATH_MAX];
+    const uint64_t ms = atomic_load(&h->used_ms);
+    const struct timespec times[2] = {
+        { .tv_nsec = UTIME_OMIT },
+        { .tv_sec = (time_t)(ms / MS_PER_S), .tv_nsec = (long)(ms % MS_PER_S * NS_PER_MS) },
+    };
+    if (ms <= h->saved_ms || node__shard_dir(n, h->id, dir, NULL) != SHOAL_OK) {
+        return;
+    }
+    h->saved_ms = ms;
+    if (utimensat(AT_FDCWD, dir, times, 0) != 0) {
+        log_debug("the last use of a shard was not written down", LOG_U64("shard", h->id),
+                  LOG_I64("errno", errno));
+    }
+}
+
+void node_use_save(struct node *n)
+{
+    for (size_t i = 0; i < n->shards.len; i++) {
+        save(n, n->shards.list[i]);
+    }
+}
+
+/* A shard without a directory is about to be made, and counts as used now. */
+static uint64_t last_use_ms(const struct node *n, struct node_shard *h)
+{
+    char dir[DISK_PATH_MAX];
+    struct stat st;
+    save(n, h);
+    if (h->saved_ms == 0 && node__shard_dir(n, h->id, dir, NULL) == SHOAL_OK &&
+        stat(dir, &st) == 0) {
+        h->saved_ms = (uint64_t)st.st_mtim.tv_sec * MS_PER_S +
+                      (uint64_t)st.st_mtim.tv_nsec / NS_PER_MS;
+    }
+    return h->saved_ms != 0 ? h->saved_ms : wall_ms(n);
+}
+
+/* The mutex is held, and given away meanwhile. */
+static bool has_work(struct node *n, struct node_shard *h)
+{
+    struct shard_info info;
+    if (h->busy || h->leaving || h->split_ns != 0 || h->is_part) {
+        return true;
+    }
+    if (h->shard == NULL) {
+        return false;
+    }
+    struct shard *shard = h->shard;
+    h->refs++;
+    mutex_unlock(&n->mutex);
+    shard_info(shard, &info);
+    mutex_lock(&n->mutex);
+    h->refs--;
+    return info.status == SHARD_YELLOW;
+}
+
+enum shoal_err node_use_answer(struct node *n, struct slice argument, struct buf *json,
+                               struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    struct json_writer w;
+    uint64_t within_ms = 0;
+    const bool is_read = json_parse(argument, &doc, NULL) == SHOAL_OK &&
+                         json_get_u64(json_root(doc), "within_ms", &within_ms);
+    json_free(doc);
+    if (!is_read) {
+        return err_set(why, SHOAL_EPROTO, "the call lacks its time");
+    }
+    const uint64_t now_ms = wall_ms(n);
+    json_writer_init(&w, json);
+    json_begin_object(&w);
+    json_key(&w, "shards");
+    json_begin_array(&w);
+    mutex_lock(&n->mutex);
+    for (struct node_shard *h = node_shards__after(&n->shards, 0); h != NULL;
+         h = node_shards__after(&n->shards, h->id)) {
+        const uint64_t used_ms = last_use_ms(n, h);
+        if (used_ms >= now_ms || now_ms - used_ms < within_ms || has_work(n, h)) {
+            json_put_u64(&w, h->id);
+        }
+    }
+    mutex_unlock(&n->mutex);
+    json_end_array(&w);
+    json_end_object(&w);
+    return json->failed;
+}
+
+bool node_is_busy(struct node *n, uint64_t within_ms)
+{
+    const uint64_t used_ms = atomic_load(&n->used_ms);
+    bool is_busy = used_ms != 0 && clock_mono_ms(n->config.clock) - used_ms < within_ms;
+    mutex_lock(&n->mutex);
+    for (struct node_shard *h = node_shards__after(&n->shards, 0); h != NULL && !is_busy;
+         h = node_shards__after(&n->shards, h->id)) {
+        is_busy = has_work(n, h);
+    }
+    mutex_unlock(&n->mutex);
+    return is_busy;
+}

@@ -1,0 +1,38 @@
+/* The operations that move a collection to the store, and back. */
+#include "server/backup/sleeper.h"
+#include "server/service/service.h"
+
+static enum shoal_err sleep_collection(struct call *call, const void *request, void *reply)
+{
+    struct backups *backups = call->service->config.backups;
+    struct sleeper *sleeper = backups == NULL ? NULL : backups_sleeper(backups);
+    (void)request;
+    if (sleeper == NULL) {
+        return err_set(&call->why, SHOAL_EINVAL,
+                       "collections sleep only in a store that --backup-to names");
+    }
+    *(bool *)reply = true;
+    return sleeper_put_to_sleep(sleeper, call->names[0], call_patient_deadline(call), &call->why);
+}
+
+const struct handler sleep_collection_handler = {
+    .summary = "Moves a collection to the store of the backups, until it is used again.",
+    .reply = &json_bool_type,
+    .run = sleep_collection,
+};
+
+/* The service has woken the collection, as for any request that names one. */
+static enum shoal_err wake_collection(struct call *call, const void *request, void *reply)
+{
+    (void)request;
+    *(bool *)reply = true;
+    return gateway_await_collection(call->gateway, call->names[0], call->ctx.deadline_ns,
+                                    &call->why);
+}
+
+const struct handler wake_collection_handler = {
+    .summary = "Brings a sleeping collection back, ahead of its next use.",
+    .reply = &json_bool_type,
+    .in_collection = true,
+    .run = wake_collection,
+};
