@@ -21,6 +21,8 @@
     limits      a check of a rate limit beside Go's x/time/rate and scripts in Redis
     shops       10,000 tenants with limits, while 20 of them ask for all they can
     collections many of them: to make one, what they hold, and the next start
+    activation  the first search of a server that a connection starts
+    sleep       collections in the store: the local disk that they keep, and the time to wake
     overwrite   recall and disk after every point was written five times more
     memory      ten minutes of writes, deletes and searches, with a plot of the memory
     answers     questions to documents: passages found, answers right, mistakes marked
@@ -74,6 +76,8 @@ PARTS = {
     "limits": ("part_limits", "run"),
     "shops": ("part_shops", "run"),
     "collections": ("part_collections", "run"),
+    "activation": ("part_serverless", "run_activation"),
+    "sleep": ("part_serverless", "run_sleep"),
     "overwrite": ("part_overwrite", "run"),
     "memory": ("part_memory", "run"),
     "answers": ("part_answers", "run"),
@@ -173,7 +177,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--scan-pages", type=int, default=3, help="of scans, from each manual")
     parser.add_argument("--tenant-rows", type=int, default=200000, help="of tenants")
     parser.add_argument("--cold-rows", type=int, default=1000000, help="of cold")
-    parser.add_argument("--collections", type=int, default=10000, help="of collections")
+    parser.add_argument("--collections", type=int, default=10000, help="of collections and sleep")
     parser.add_argument("--collection-points", type=int, default=10, help="in each of them")
     parser.add_argument("--overwrite-rows", type=int, default=50000, help="of overwrite")
     parser.add_argument("--memory-rows", type=int, default=50000, help="of memory")

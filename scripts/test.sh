@@ -166,7 +166,7 @@ ubsan | tsan)
     ;;
 clients)
     must "Python packages" \
-        python_packages tests/e2e/clients/{client_1_9,frameworks,model_clients,openapi}.txt
+        python_packages tests/e2e/clients/{client_1_9,frameworks,model_clients,openapi,ray}.txt
     deps/npm.sh build tests/e2e/clients/js >/dev/null || exit 1
     deps/npm.sh build tests/e2e/clients/mcp_js >/dev/null || exit 1
     must "Chromium" deps/apt.sh apt_browser.txt

@@ -218,6 +218,8 @@ set_property(TEST clients_grpc_like_rest APPEND PROPERTY ENVIRONMENT SHOAL_TEST_
 shoal_client_test(grpc_clients grpc_clients requirements.txt CONFIGURATIONS clients)
 shoal_client_test(js js requirements.txt CONFIGURATIONS clients)
 shoal_client_test(console screens e2e/clients/browser.txt CONFIGURATIONS clients)
+shoal_client_test(ray ray e2e/clients/ray.txt CONFIGURATIONS clients)
+shoal_client_test(scaled_workers scaled_workers e2e/clients/ray.txt CONFIGURATIONS clients)
 shoal_client_test(providers providers requirements.txt CONFIGURATIONS clients)
 shoal_client_test(openapi_tools openapi_tools e2e/clients/openapi.txt CONFIGURATIONS clients)
 shoal_client_test(limits limits requirements.txt CONFIGURATIONS clients)

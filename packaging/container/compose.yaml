@@ -32,7 +32,8 @@ services:
       - |
         cd /tls
         [ -f tls.crt ] || openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
-            -days 3650 -subj /CN=shoal -addext subjectAltName=DNS:a,DNS:b,DNS:c,DNS:localhost \
+            -days 3650 -subj /CN=shoal -addext \
+            'subjectAltName=DNS:a,DNS:b,DNS:c,DNS:*.shoal-net,DNS:localhost' \
             -keyout tls.key -out tls.crt
         chown shoal tls.key
     volumes:
@@ -66,6 +67,27 @@ services:
     volumes:
       - data-c:/var/lib/shoal
       - tls:/tls:ro
+  # Further model workers, of which scale_workers.sh runs as many as the requests need.
+  worker:
+    <<: *shoald
+    entrypoint:
+      - sh
+      - -euc
+      - exec shoald --name "$$HOSTNAME" --advertise "tcp://$$HOSTNAME.shoal-net:6334"
+    environment:
+      <<: *environment
+      SHOALD_ROLES: generator
+    healthcheck:
+      disable: true
+    deploy:
+      replicas: 0
+    volumes:
+      - tls:/tls:ro
+
+# A container is also called HOSTNAME.shoal-net, which the certificate covers.
+networks:
+  default:
+    name: shoal-net
 
 volumes:
   tls:

@@ -2,7 +2,7 @@
 #
 #   docker save shoal | sudo k3s ctr images import -
 #   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 -subj /CN=shoal \
-#       -addext 'subjectAltName=DNS:*.shoal-nodes,DNS:localhost' -keyout tls.key -out tls.crt
+#       -addext 'subjectAltName=DNS:*.shoal-nodes,DNS:*.shoal-workers,DNS:localhost' -keyout tls.key -out tls.crt
 #   kubectl create secret tls shoal-tls --cert=tls.crt --key=tls.key
 #   kubectl create secret generic shoal --from-literal=api-key=SECRET
 #   kubectl apply -f packaging/k3s/shoal.yaml

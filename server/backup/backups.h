@@ -34,10 +34,10 @@ struct backups;
 
 /* All outlive it. */
 struct backups_config {
-    const char *url;   /* of the store; copied */
-    const char *zone;  /* of the store; NULL: none */
-    uint64_t every_ms; /* of all collections; 0: only when asked */
-    uint32_t keep;     /* of those made on schedule; 0: all */
+    const char *url;         /* of the store; copied */
+    const char *zone;        /* of the store; NULL: none */
+    uint64_t every_ms;       /* of all collections; 0: only when asked */
+    uint32_t keep;           /* of those made on schedule; 0: all */
     bool takes_sleepers;     /* the operator has named the store, so collections may sleep there */
     uint64_t sleep_after_ms; /* 0: they sleep only when asked */
     struct snapshots *snapshots;

@@ -217,11 +217,11 @@ static enum shoal_err print_map(const struct catalog_map *m, bool earlier, bool 
     const bool has_zones = catalog_zones_in_use(m);
     earlier = earlier && !has_zones;
     print_head(&w, m,
-               has_zones || catalog_sleep_is_used(m)                        ? RECORDS_REST_VERSION
-               : for_copy && m->records_len > 0 ? RECORDS_REST_VERSION
-               : is_split(m)                    ? SPLIT_MAP_VERSION
-               : earlier                        ? EARLIER_MAP_VERSION
-                                                : MAP_VERSION);
+               has_zones || catalog_sleep_is_used(m) ? RECORDS_REST_VERSION
+               : for_copy && m->records_len > 0      ? RECORDS_REST_VERSION
+               : is_split(m)                         ? SPLIT_MAP_VERSION
+               : earlier                             ? EARLIER_MAP_VERSION
+                                                     : MAP_VERSION);
     json_key(&w, "collections");
     json_begin_array(&w);
     for (size_t i = 0; i < m->collections_len; i++) {

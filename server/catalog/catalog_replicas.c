@@ -87,8 +87,8 @@ static uint64_t choose_node(const struct catalog_map *m, const struct catalog_sh
     size_t chosen = SIZE_MAX;
     for (size_t i = 0; i < m->nodes_len; i++) {
         if (catalog_node_takes(&m->nodes[i]) && catalog_shard_on(shard, m->nodes[i].id) == NULL &&
-            catalog_zones_admit(shard, &m->nodes[i]) &&
-            !m->nodes[i].is_away && (chosen == SIZE_MAX || held[i] < held[chosen])) {
+            catalog_zones_admit(shard, &m->nodes[i]) && !m->nodes[i].is_away &&
+            (chosen == SIZE_MAX || held[i] < held[chosen])) {
             chosen = i;
         }
     }

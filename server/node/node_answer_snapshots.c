@@ -71,8 +71,9 @@ enum shoal_err node_catch_up(struct node_shard *h, uint64_t deadline_ns, struct 
 
 /* --- calls ------------------------------------------------------------------------------------ */
 
-static enum shoal_err run_snapshot(struct node *n, uint64_t shard, const char *asker, struct json_value args,
-                                   uint64_t deadline_ns, struct json_writer *w, struct errbuf *why)
+static enum shoal_err run_snapshot(struct node *n, uint64_t shard, const char *asker,
+                                   struct json_value args, uint64_t deadline_ns,
+                                   struct json_writer *w, struct errbuf *why)
 {
     struct node_shard *h = NULL;
     struct snapshot_info info;

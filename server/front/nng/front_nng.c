@@ -27,7 +27,7 @@ _Static_assert(GENERATE_THREADS + GENERATE_QUEUE_MAX < TRANSPORT_EXCHANGES_MAX, 
 
 struct front_nng {
     const struct clock *clock;
-    const struct transport *transport;
+    struct transport *transport;
     struct transport_listener *listener;
     struct transport_listener *second; /* NULL: none */
     struct pool *pool;

@@ -1,0 +1,117 @@
+/* The catalog: a collection falls asleep and wakes, step by step. */
+#include "server/catalog/catalog_map.h"
+#include "server/catalog/catalog_replicas.h"
+#include "server/catalog/catalog_sleep.h"
+#include "tests/server/catalog/catalog_fixture.h"
+
+#include <stdio.h>
+
+#define NAME SLICE_LIT("s")
+#define SUM "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
+static struct buf command;
+
+static struct buf *fresh(void)
+{
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    return &command;
+}
+
+static enum shoal_err run(struct fixture *f, enum shoal_err printed)
+{
+    assert_int_equal(printed, SHOAL_OK);
+    return apply(f, &command);
+}
+
+static void fall_asleep(struct fixture *f)
+{
+    assert_int_equal(create(f, "s"), SHOAL_OK);
+    assert_int_equal(run(f, catalog_command_close(fresh(), NAME, get(f, "s")->revision, 7)),
+                     SHOAL_OK);
+    assert_int_equal(run(f, catalog_command_sleep(fresh(), NAME, f->value, 5, SUM)), SHOAL_OK);
+    assert_true(catalog_is_asleep(get(f, "s")));
+    assert_int_equal(catalog_map_held(f->map, 1), 0);
+    assert_kept(f);
+}
+
+static enum shoal_err wake(struct fixture *f, uint64_t first_shard, size_t replicas)
+{
+    struct catalog_create c = a_collection(CATALOG_PENDING "w");
+    c.wakes = true;
+    c.shards_len = 1;
+    c.replicas_len = replicas;
+    assert_int_equal(run(f, catalog_command_prepare(fresh(), &c)), SHOAL_OK);
+    assert_true(f->map->collections_len > 1);
+    return run(f, catalog_command_install(fresh(), c.name, NAME, first_shard));
+}
+
+static void test_a_write_before_the_last_step_wins(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(create(f, "s"), SHOAL_OK);
+    assert_false(catalog_sleep_is_used(f->map));
+    assert_int_equal(run(f, catalog_command_close(fresh(), NAME, get(f, "s")->revision, 7)),
+                     SHOAL_OK);
+    const uint64_t revision = f->value;
+    const uint64_t turn = get(f, "s")->sleep.turn;
+    assert_int_equal(run(f, catalog_command_reopen(fresh(), NAME, 8)), SHOAL_ECONFLICT);
+    assert_int_equal(run(f, catalog_command_reopen(fresh(), NAME, 7)), SHOAL_OK);
+    assert_true(get(f, "s")->sleep.turn > turn);
+    assert_int_equal(run(f, catalog_command_close(fresh(), NAME, f->value, 9)), SHOAL_OK);
+    assert_int_equal(run(f, catalog_command_sleep(fresh(), NAME, revision, 5, SUM)),
+                     SHOAL_ECONFLICT);
+    assert_int_equal(f->map->discarded_len, 1);
+    assert_kept(f);
+    assert_int_equal(run(f, catalog_command_forget(fresh(), 7)), SHOAL_OK);
+    assert_int_equal(f->map->discarded_len, 0);
+}
+
+static void test_the_snapshot_stays_until_there_are_replicas(void **state)
+{
+    struct fixture *f = *state;
+    const uint64_t members[] = { 1, 2 };
+    fall_asleep(f);
+    const uint64_t first_shard = get(f, "s")->shards[0].id;
+    assert_int_equal(join(f, "n2"), SHOAL_OK);
+    assert_int_equal(wake(f, first_shard, 2), SHOAL_OK);
+    assert_int_equal(get(f, "s")->sleep.state, CATALOG_WAKING);
+    assert_int_equal(f->map->discarded_len, 0);
+    assert_int_equal(run(f, catalog_command_settle(fresh(), NAME, f->value, members, 2)), SHOAL_OK);
+    assert_int_equal(get(f, "s")->sleep.state, CATALOG_AWAKE);
+    assert_int_equal(f->map->discarded[0], 7);
+    assert_int_equal(wake(f, first_shard, 2), SHOAL_ECONFLICT); /* A second gateway comes late. */
+}
+
+static void test_it_wakes_in_a_full_catalog(void **state)
+{
+    struct fixture *f = *state;
+    char name[16];
+    fall_asleep(f);
+    for (unsigned i = 1; i < CATALOG_COLLECTIONS_MAX; i++) {
+        const struct catalog_shard shard = { .id = f->map->next_shard++,
+                                             .replicas_len = 1,
+                                             .replicas = { { .node = 1, .member = 1 } },
+                                             .members = 1 };
+        (void)snprintf(name, sizeof(name), "t%05u", i);
+        struct catalog_create c = a_collection(name);
+        c.shards_len = 1;
+        assert_int_equal(catalog_map_add_collection(f->map, &c, 1, &shard), SHOAL_OK);
+    }
+    assert_int_equal(catalog_map_seal(f->map), SHOAL_OK);
+    assert_true(f->map->text_len < CATALOG_TEXT_MAX / 2);
+    assert_int_equal(create(f, "more"), SHOAL_EFULL);
+    assert_int_equal(wake(f, get(f, "s")->shards[0].id, 1), SHOAL_OK);
+    assert_int_equal(get(f, "s")->sleep.state, CATALOG_AWAKE);
+}
+
+int main(void)
+{
+#define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        CASE(test_a_write_before_the_last_step_wins),
+        CASE(test_the_snapshot_stays_until_there_are_replicas),
+        CASE(test_it_wakes_in_a_full_catalog),
+    };
+#undef CASE
+    return cmocka_run_group_tests_name("catalog sleep", tests, NULL, NULL);
+}
