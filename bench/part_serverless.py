@@ -11,6 +11,7 @@ from typing import Any
 
 from common import say
 from part_collections import disk_mb, make, search
+
 from server import Server
 
 STARTS = 7

@@ -5,6 +5,19 @@
 #include "server/models/model_router.h"
 #include "server/node/node_use.h"
 
+enum shoal_err idle_take_sockets(const struct options *o, const struct clock *clock,
+                                 struct activation **out, struct errbuf *why)
+{
+    const enum shoal_err rc = activation_take(clock, out, why);
+    if (*out != NULL && (o->http == NULL || (o->roles & ROLE_GATEWAY) == 0)) {
+        return err_set(why, SHOAL_EINVAL, "socket activation needs the role gateway, and --http");
+    }
+    if (activation_socket(*out, ACTIVATION_NNG) != NULL && o->tls_ca != NULL && !o->grpc) {
+        return err_set(why, SHOAL_EINVAL, "socket activation with --tls-ca needs --grpc");
+    }
+    return rc;
+}
+
 static bool is_alone(struct engine *engine)
 {
     struct catalog_map *m = directory_map(engine_directory(engine));

@@ -8,6 +8,7 @@
 #include "slm/gpu.h"
 #include "wire/transport.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -39,6 +40,20 @@ static enum shoal_err parse_roles(const char *text, unsigned *out, struct errbuf
         at += len + (at[len] == ',');
     }
     return *out != 0 ? SHOAL_OK : err_set(why, SHOAL_EINVAL, "--roles: give at least one role");
+}
+
+void options_print_roles(unsigned roles, char *out, size_t out_len)
+{
+    static const char *const names[] = { "gateway", "node", "catalog", "generator" };
+    size_t at = 0;
+    out[0] = '\0';
+    for (unsigned i = 0; i < 4; i++) {
+        if ((roles & 1u << i) != 0) {
+            int n = snprintf(out + at, out_len - at, "%s%s", at == 0 ? "" : ",", names[i]);
+            assert(n > 0 && (size_t)n < out_len - at);
+            at += (size_t)n;
+        }
+    }
 }
 
 /* The file named on the command line or in the environment, which is read before both. */

@@ -85,6 +85,8 @@ SHOAL_MUST_CHECK enum shoal_err options_read(int argc, char *const *argv, char *
 /* Calls `tell` with the name of each option that has another value than in `before`. */
 void options_compare(const struct options *before, const struct options *o,
                      void (*tell)(const char *name));
+/* Prints the roles as --roles takes them. `out` has room for all. */
+void options_print_roles(unsigned roles, char *out, size_t out_len);
 void options_release(struct options *o);
 /* The text of --help, on standard output. */
 enum shoal_err options_print_help(const struct options *o);

@@ -330,20 +330,6 @@ static void observe(void *arg)
     cluster_view_observe(engine_gateway(p->engine));
 }
 
-static void print_roles(unsigned roles, char *out, size_t out_len)
-{
-    static const char *const names[] = { "gateway", "node", "catalog", "generator" };
-    size_t at = 0;
-    out[0] = '\0';
-    for (unsigned i = 0; i < 4; i++) {
-        if ((roles & 1u << i) != 0) {
-            int n = snprintf(out + at, out_len - at, "%s%s", at == 0 ? "" : ",", names[i]);
-            assert(n > 0 && (size_t)n < out_len - at);
-            at += (size_t)n;
-        }
-    }
-}
-
 static enum shoal_err open_backups(struct process *p, struct errbuf *why)
 {
     const struct options *o = p->options;
@@ -384,7 +370,7 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
     if (extract_check(&missing) != SHOAL_OK) {
         log_warn("no documents can be stored", LOG_ERR(SHOAL_EUNAVAILABLE, &missing));
     }
-    print_roles(p->options->roles, p->roles, sizeof(p->roles));
+    options_print_roles(p->options->roles, p->roles, sizeof(p->roles));
     const struct request_log_config log = { .audit = p->options->audit_log,
                                             .requests = p->options->request_log,
                                             .every = p->options->request_log_every,
@@ -557,19 +543,6 @@ static enum shoal_err open_server(struct process *p, const char *program, struct
     return start_generator(p, program, why);
 }
 
-static enum shoal_err take_sockets(struct process *p, struct errbuf *why)
-{
-    const struct options *o = p->options;
-    const enum shoal_err rc = activation_take(p->clock, &p->activation, why);
-    if (p->activation != NULL && (o->http == NULL || (o->roles & ROLE_GATEWAY) == 0)) {
-        return err_set(why, SHOAL_EINVAL, "socket activation needs the role gateway, and --http");
-    }
-    if (activation_socket(p->activation, ACTIVATION_NNG) != NULL && o->tls_ca != NULL && !o->grpc) {
-        return err_set(why, SHOAL_EINVAL, "socket activation with --tls-ca needs --grpc");
-    }
-    return rc;
-}
-
 enum shoal_err process_open(const struct options *options, const char *program,
                             const struct clock *clock, struct process **out, struct errbuf *why)
 {
@@ -580,7 +553,7 @@ enum shoal_err process_open(const struct options *options, const char *program,
     }
     p->options = options;
     p->clock = clock;
-    enum shoal_err rc = take_sockets(p, why);
+    enum shoal_err rc = idle_take_sockets(options, clock, &p->activation, why);
     rc = rc != SHOAL_OK ? rc : open_common(p, why);
     if (rc != SHOAL_OK) {
         goto fail;

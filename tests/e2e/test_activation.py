@@ -78,7 +78,8 @@ def test_requests_that_come_while_it_ends_start_it_again(tmp_path):
             server.ok("PUT", "/collections/c/points", {"points": [{"id": i, "vector": [i]}]})
         assert count(server) == times
         until(lambda: len(server.codes) > times, [server])
-        run = subprocess.run([BIN / "shoal", "--url", f"shoal://{server.nng}", "collection", "list"],
+        url = f"shoal://{server.nng}"
+        run = subprocess.run([BIN / "shoal", "--url", url, "collection", "list"],
                              capture_output=True, text=True, timeout=scaled(60), check=True)
         assert run.stdout == "c\n"
 

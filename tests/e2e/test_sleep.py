@@ -10,6 +10,8 @@ import pytest
 from s3 import Bucket
 from shoald import BIN, Shoald, processes, rounds, scaled, until, wait_for_copies
 
+VECTORS = {"vectors": {"size": 2, "distance": "Dot"}}
+
 
 def write(server, name, *ids):
     server.ok("PUT", f"/collections/{name}/points?wait=true",
@@ -17,7 +19,7 @@ def write(server, name, *ids):
 
 
 def make(server, name, **settings):
-    server.ok("PUT", f"/collections/{name}", {"vectors": {"size": 2, "distance": "Dot"}, **settings})
+    server.ok("PUT", f"/collections/{name}", {**VECTORS, **settings})
     write(server, name, *range(5))
 
 
@@ -91,7 +93,8 @@ def held(bucket, method, work):
 
 def test_listing_does_not_wake_it_and_a_search_does(server):
     make(server, "c", shard_number=2)
-    server.ok("PUT", "/collections/c/index?wait=true", {"field_name": "n", "field_schema": "integer"})
+    server.ok("PUT", "/collections/c/index?wait=true",
+              {"field_name": "n", "field_schema": "integer"})
     server.ok("POST", "/collections/aliases",
               {"actions": [{"create_alias": {"collection_name": "c", "alias_name": "other"}}]})
     subprocess.run([BIN / "shoal", "--url", f"shoal://{server.nng[6:]}", "collection", "sleep",
@@ -99,9 +102,10 @@ def test_listing_does_not_wake_it_and_a_search_does(server):
     assert server.ok("GET", "/collections")["collections"] == [{"name": "c"}]
     assert server.ok("GET", "/collections/c/exists")["exists"]
     for path in ("/collections/c/aliases", "/collections/c/cluster", "/v1/cluster", "/v1/models",
-                 "/metrics?per_collection=true", *(f"/telemetry?details_level={n}" for n in range(5))):
+                 "/metrics?per_collection=true",
+                 *(f"/telemetry?details_level={n}" for n in range(5))):
         server.ok("GET", path)
-    assert server.call("PUT", "/collections/c", {"vectors": {"size": 2, "distance": "Dot"}})[0] == 409
+    assert server.call("PUT", "/collections/c", VECTORS)[0] == 409
     assert sleep(server, "c")[0] == 200
     assert sleep(server, "none")[0] == 404
     assert sleeping(server) == {"c": 5}
@@ -210,7 +214,8 @@ def test_only_the_idle_one_falls_asleep(tmp_path):
         has_slept = server.times_logged('fell asleep" collection=busy') > 0
         used += [time.monotonic()] * 2
         # A machine that stalls the test may leave the busy one idle too.
-        assert not has_slept or max(b - a for a, b in zip(used, used[2:], strict=False)) >= scaled(1)
+        longest = max(b - a for a, b in zip(used, used[2:], strict=False))
+        assert not has_slept or longest >= scaled(1)
 
 
 def test_a_cluster_loses_no_write(tmp_path):
