@@ -40,6 +40,7 @@
 #include "server/models/model_worker.h"
 #include "server/models/models.h"
 #include "server/models/provider_registry.h"
+#include "server/process/backups_setup.h"
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
 #include "server/process/idle.h"
@@ -330,37 +331,6 @@ static void observe(void *arg)
     cluster_view_observe(engine_gateway(p->engine));
 }
 
-static enum shoal_err open_backups(struct process *p, struct errbuf *why)
-{
-    const struct options *o = p->options;
-    char url[PATH_MAX + 20];
-    char data[PATH_MAX];
-    if (engine_snapshots(p->engine) == NULL) {
-        return SHOAL_OK;
-    }
-    if (o->backup_to == NULL && realpath(o->data, data) == NULL) {
-        return err_errno(why, errno, "%s", o->data);
-    }
-    (void)snprintf(url, sizeof(url), "file://%s/backups", o->backup_to == NULL ? data : "");
-    const struct backups_config config = {
-        .url = o->backup_to == NULL ? url : o->backup_to,
-        .zone = o->backup_to == NULL ? p->transport->zone : o->backup_zone,
-        .every_ms = o->backup_every_ms,
-        .keep = (uint32_t)o->backup_keep,
-        .takes_sleepers = o->backup_to != NULL,
-        .sleep_after_ms = o->sleep_after_ms,
-        .snapshots = engine_snapshots(p->engine),
-        .gateway = engine_gateway(p->engine),
-        .directory = engine_directory(p->engine),
-        .disk = disk_real(),
-        .clock = p->clock,
-        .rand = rand_system(),
-        .metrics = p->metrics,
-    };
-    const enum shoal_err rc = backups_new(&config, &p->backups, why);
-    return rc == SHOAL_OK ? rc : err_prefix(why, rc, "--backup-to");
-}
-
 static enum shoal_err open_rest(struct process *p, struct errbuf *why)
 {
     if (engine_gateway(p->engine) == NULL) {
@@ -516,7 +486,8 @@ static enum shoal_err open_server(struct process *p, const char *program, struct
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = open_backups(p, why);
+    rc = backups_setup(p->options, p->transport->zone, p->engine, p->clock, p->metrics, &p->backups,
+                       why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -193,6 +193,19 @@ def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
         assert (count(server, "damaged"), count(server, "lost")) == (5, 5)
 
 
+def test_it_does_not_sleep_outside_its_zones(tmp_path):
+    store = tmp_path / "store"
+    with Shoald(tmp_path / "a", args=["--zone", "home", "--backup-to", store]) as server:
+        make(server, "c", zones=["home"])
+        status, answer = sleep(server, "c")
+        assert status == 403 and "--backup-zone" in answer["status"]["error"]
+        assert not list(store.glob("sleeping/*"))
+        server.end()
+        server.command += ["--backup-zone", "home"]
+        assert sleep(server.start(), "c")[0] == 200
+        assert server.ok("GET", "/collections/c")["config"]["zones"] == ["home"]
+
+
 def test_it_needs_a_store(tmp_path):
     run = subprocess.run(Shoald(tmp_path / "a", args=["--sleep-after", "1h"]).command,
                          capture_output=True, text=True, timeout=scaled(60), check=False)
