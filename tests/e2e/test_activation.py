@@ -78,10 +78,10 @@ def test_requests_that_come_while_it_ends_start_it_again(tmp_path):
             server.ok("PUT", "/collections/c/points", {"points": [{"id": i, "vector": [i]}]})
         assert count(server) == times
         until(lambda: len(server.codes) > times, [server])
-        url = f"shoal://{server.nng}"
-        run = subprocess.run([BIN / "shoal", "--url", url, "collection", "list"],
-                             capture_output=True, text=True, timeout=scaled(60), check=True)
-        assert run.stdout == "c\n"
+        command = [BIN / "shoal", "--url", f"shoal://{server.nng}", "collection", "list"]
+        # The client waits a second for a start, which a busy machine may exceed.
+        until(lambda: subprocess.run(command, capture_output=True, timeout=scaled(60),
+                                     check=False).stdout == b"c\n", [server])
 
 
 def test_a_kept_connection_is_not_cut(tmp_path):

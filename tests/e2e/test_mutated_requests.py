@@ -139,7 +139,8 @@ def check_valid(victims, table):
             if isinstance(body, dict) and name != "PUT /quotas":  # That one has an unknown key.
                 assert not api.request_faults(name, body), name
             status, said = ask(victims, name, target, text, isinstance(body, str), api)
-            if status >= 300:
+            # This server names no store to sleep in; test_sleep.py has one.
+            if status >= 300 and (name, status) != ("POST /v1/collections/{c}/sleep", 400):
                 refused.append(said)
     assert not refused, "\n".join(refused)
 
