@@ -10,12 +10,17 @@
  * its models have at most four workers, which share further cores.
  *
  * A call that gives up (deadline) leaves the ring at once, but stays until the batch that holds one
- * of its texts is through: a worker writes into the caller's memory. */
+ * of its texts is through: a worker writes into the caller's memory.
+ *
+ * A static embedder has neither workers nor a ring. Adding up a text's vectors takes less time than
+ * tokenizing it, so the caller's thread does both. */
 #include "slm/embedder.h"
 
 #include "base/mem.h"
 #include "base/thread.h"
+#include "slm/embedder_tokens.h"
 #include "slm/encoder/encoder_pass.h"
+#include "slm/encoder/static_table.h"
 
 #include <assert.h>
 #include <math.h>
@@ -302,7 +307,7 @@ enum shoal_err embedder_open(const struct embedder_config *config, struct embedd
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = start_workers(e, model__threads(config->threads), why);
+    rc = e->model.table != NULL ? SHOAL_OK : start_workers(e, model__threads(config->threads), why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -348,6 +353,11 @@ void embedder_close(struct embedder *e)
 const struct model_info *embedder_info(const struct embedder *e)
 {
     return &e->model.info;
+}
+
+const struct model *embedder__model(const struct embedder *e)
+{
+    return &e->model;
 }
 
 /* --- calls ---------------------------------------------------------------------------------- */
@@ -498,6 +508,44 @@ static enum shoal_err call_run(struct embedder *e, struct embed_call *c, uint64_
     return c->rc == SHOAL_OK ? SHOAL_OK : err_set(why, c->rc, "the model failed on a text");
 }
 
+static enum shoal_err sum_from_table(const struct embedder *e, const struct embed_call *c,
+                                     uint64_t deadline_ns, struct errbuf *why)
+{
+    const uint32_t dim = e->model.info.dim;
+    for (size_t i = 0; i < c->len; i++) {
+        float *vector = c->vectors + i * dim;
+        const uint32_t begin = text_begin(c, i);
+        if (clock_mono_ns(e->clock) >= deadline_ns) {
+            return err_set(why, SHOAL_ETIMEOUT, "deadline passed after %zu of %zu texts", i,
+                           c->len);
+        }
+        static_table__sum(e->model.table, c->tokens + begin, c->ends[i] - begin, vector);
+        if (!normalize(vector, vector, dim)) {
+            return err_set(why, SHOAL_EIO, "the model failed on a text");
+        }
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err embedder__embed_tokens(struct embedder *e, const struct embedder_tokens *texts,
+                                      uint64_t deadline_ns, float *vectors, struct errbuf *why)
+{
+    struct embed_call c = { .tokens = texts->tokens, .ends = texts->ends, .len = texts->len };
+    c.vectors = vectors;
+    if (e->model.table != NULL) {
+        return sum_from_table(e, &c, deadline_ns, why);
+    }
+    cond_init(&c.finished);
+    mutex_lock(&e->lock);
+    e->calls++;
+    const enum shoal_err rc = call_run(e, &c, deadline_ns, why);
+    e->calls--;
+    cond_signal(&e->left);
+    mutex_unlock(&e->lock);
+    cond_release(&c.finished);
+    return rc;
+}
+
 enum shoal_err embedder_embed(struct embedder *e, const struct slice *texts, size_t len,
                               uint64_t deadline_ns, float *vectors, struct model_input *each_out,
                               struct errbuf *why)
@@ -511,21 +559,10 @@ enum shoal_err embedder_embed(struct embedder *e, const struct slice *texts, siz
     }
     struct token_list list = { .tokens = NULL };
     enum shoal_err rc = tokenize_all(e, texts, len, &list, each_out, why);
-    if (rc != SHOAL_OK) {
-        goto done;
+    if (rc == SHOAL_OK) {
+        const struct embedder_tokens tokens = { list.tokens, list.ends, len };
+        rc = embedder__embed_tokens(e, &tokens, deadline_ns, vectors, why);
     }
-    struct embed_call c = {
-        .tokens = list.tokens, .ends = list.ends, .len = len, .vectors = vectors
-    };
-    cond_init(&c.finished);
-    mutex_lock(&e->lock);
-    e->calls++;
-    rc = call_run(e, &c, deadline_ns, why);
-    e->calls--;
-    cond_signal(&e->left);
-    mutex_unlock(&e->lock);
-    cond_release(&c.finished);
-done:
     mem_free(list.tokens);
     mem_free(list.ends);
     return rc;

@@ -1,4 +1,5 @@
-/* Embedder: texts to vectors of unit length, by a BERT-like model with pooling.
+/* Embedder: texts to vectors of unit length, by a BERT-like model with pooling, or by the table of
+ * a static embedder.
  *
  * Threads of its own compute. Callers hand them their texts and wait; texts of several callers
  * share a batch, taken in turns one text from each, so that a question does not wait for the end of

@@ -6,6 +6,7 @@
 #include "base/thread.h"
 #include "slm/backend/backend.h"
 #include "slm/encoder/bert.h"
+#include "slm/encoder/static_table.h"
 #include "slm/gpu.h"
 #include "slm/long_word.h"
 #include "slm/split/layer_split.h"
@@ -200,6 +201,10 @@ static void describe(struct model *m, const char *path)
         info->parameters = m->bert->parameters;
         info->dim = (uint32_t)m->bert->output_dim;
         info->context_tokens = (uint32_t)m->bert->context;
+    } else if (m->table != NULL) {
+        info->parameters = (uint64_t)m->table->vectors.rows * m->table->vectors.cols;
+        info->dim = (uint32_t)m->table->vectors.cols;
+        info->context_tokens = STATIC_TABLE_CONTEXT_TOKENS;
     } else {
         info->parameters = llama_model_n_params(m->llama);
         info->dim = (uint32_t)llama_model_n_embd_out(m->llama);
@@ -247,11 +252,11 @@ static enum shoal_err load(const struct model_file *file, bool is_checked, FILE 
     params.n_gpu_layers = 0;
     if (m->split != NULL) {
         layer_split__place(m->split, &params);
-    } else if (gpu_in_use()) {
+    } else if (gpu_in_use() && m->table == NULL) {
         use_gpu(file->path, m, &params);
     }
     params.check_tensors = !is_checked;
-    params.vocab_only = m->bert != NULL;
+    params.vocab_only = m->bert != NULL || m->table != NULL;
     take_reason(reason);
     m->llama = is_first_part(file->path) ? llama_model_load_from_file(file->path, params)
                                          : llama_model_load_from_file_ptr(stream, params);
@@ -297,6 +302,9 @@ static enum shoal_err open_model(const struct model_file *file, bool is_encoder,
     out->info.file_bytes = seal.bytes;
     const bool is_checked = is_sealed || file->sha256 != NULL;
     rc = is_encoder ? bert__open(stream, !is_checked, &out->bert) : SHOAL_OK;
+    if (rc == SHOAL_OK && is_encoder && out->bert == NULL) {
+        rc = static_table__open(stream, !is_checked, &out->table, why);
+    }
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -353,6 +361,7 @@ enum shoal_err model__open_head(const char *path, bool vocab_only, struct model 
 void model__release(struct model *m)
 {
     bert__close(m->bert);
+    static_table__close(m->table);
     if (m->llama != NULL) {
         llama_model_free(m->llama);
     }
@@ -371,6 +380,9 @@ enum shoal_err model__context_init(const struct model *m, const struct llama_con
                                    struct model_context *out, struct errbuf *why)
 {
     char reason[REASON_MAX];
+    if (m->table != NULL) {
+        return err_set(why, SHOAL_EINVAL, "%s is a static embedder", m->info.name);
+    }
     take_reason(reason); /* This drops the reason for an earlier failure. */
     /* Left to itself, libllama gives up fused attention when our backend takes it from the CPU's.
      */

@@ -15,8 +15,9 @@ struct model {
     struct llama_model *llama; /* owned */
     const struct llama_vocab *vocab;
     struct model_info info;
-    struct bert *bert;         /* owned; if it is set, libllama has loaded only the vocabulary */
-    struct layer_split *split; /* the parts that hold its last layers; NULL: it is whole */
+    struct bert *bert;          /* owned; if it is set, libllama has loaded only the vocabulary */
+    struct static_table *table; /* owned; a static embedder has this in the place of `bert` */
+    struct layer_split *split;  /* the parts that hold its last layers; NULL: it is whole */
 };
 
 /* Sets libllama up, once for all who call. Opening does it, too. */

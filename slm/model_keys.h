@@ -14,6 +14,9 @@
 #define MODEL_KEY_DENSE_ACTIVATIONS "shoal.dense.activations"
 #define MODEL_TENSOR_DENSE "shoal.dense"
 
+/* A static embedder has this tensor and no other (encoder/static_table.h). */
+#define MODEL_TENSOR_STATIC "shoal.static.weight"
+
 /* DeBERTa has no vectors of positions, but of distances between tokens. The tensor has twice as
  * many rows as the first key says. Distances up to the second key's value are told apart. Its
  * classifier has GELU where BERT's has tanh. */

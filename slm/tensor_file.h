@@ -1,0 +1,60 @@
+/* Tensor file: a GGUF file that is mapped, so that its keys and the rows of its tensors can be read
+ * without libllama. Private to the room.
+ *
+ * Threads: any; it is immutable after tensor_file__open. */
+#ifndef SHOAL_SLM_TENSOR_FILE_H
+#define SHOAL_SLM_TENSOR_FILE_H
+
+#include "base/err.h"
+
+#include <gguf.h>
+#include <stdbool.h>
+#include <stdio.h>
+
+struct tensor_file {
+    struct gguf_context *head;
+    char *map;
+    size_t map_bytes;
+};
+
+/* It is borrowed from the file. */
+struct file_tensor {
+    const char *name;
+    enum ggml_type type;
+    const int64_t *shape; /* GGML_MAX_DIMS numbers, of which the first is `cols` */
+    size_t cols;
+    size_t rows; /* of all further dimensions together */
+    const char *data;
+    size_t bytes;
+};
+
+/* Maps the file, checks that it has all bytes of its tensors, and leaves the stream at its
+ * beginning. The stream may then be closed. The caller closes *out after a failure, too.
+ * SHOAL_EINVAL it is no whole GGUF file; the errors of err_errno(). */
+SHOAL_MUST_CHECK enum shoal_err tensor_file__open(FILE *stream, struct tensor_file *out,
+                                                  struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err tensor_file__open_path(const char *path, struct tensor_file *out,
+                                                       struct errbuf *why);
+/* A zeroed file is fine. */
+void tensor_file__close(struct tensor_file *f);
+
+size_t tensor_file__len(const struct tensor_file *f);
+struct file_tensor tensor_file__at(const struct tensor_file *f, size_t i);
+/* Returns false if the file has no tensor of this name. */
+bool tensor_file__find(const struct tensor_file *f, const char *name, struct file_tensor *out);
+
+/* Returns "" if the key is missing or has another type. */
+const char *tensor_file__string(const struct tensor_file *f, const char *key);
+/* Prints "ARCHITECTURE.name". */
+#define TENSOR_FILE_KEY_MAX 128
+const char *tensor_file__own_key(const struct tensor_file *f, const char *name,
+                                 char out[TENSOR_FILE_KEY_MAX]);
+/* Returns the number under "ARCHITECTURE.name", or 0 if there is none. */
+uint32_t tensor_file__number(const struct tensor_file *f, const char *name);
+
+/* Returns whether file_tensor__row can read the tensor. */
+bool file_tensor__has_floats(const struct file_tensor *t);
+/* Writes a row as t->cols floats. */
+void file_tensor__row(const struct file_tensor *t, size_t row, float *out);
+
+#endif
