@@ -33,6 +33,7 @@
     schemas     200 public JSON schemas: which are accepted, and whether the output is valid
     files       `shoal ingest` of 1,000 files beside fastembed and Chroma
     scans       OCR: the words of scans beside Tesseract's program, and ten times the pages
+    shrink      a static embedder beside its teacher; a language model quantized and pruned
 
 Other work on the machine moves absolute figures, so ratios are formed of short runs that took
 turns, and print their spread. Figures go to standard output and to build/bench/results.json.
@@ -88,6 +89,7 @@ PARTS = {
     "schemas": ("part_schemas", "run"),
     "files": ("part_files", "run"),
     "scans": ("part_scans", "run"),
+    "shrink": ("part_shrink", "run"),
 }
 
 

@@ -7,6 +7,11 @@ if(SHOAL_QUICK OR CMAKE_BUILD_TYPE STREQUAL "Debug") # Models spend their time h
     set_source_files_properties(${kernels} PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
 endif()
 
+if(CMAKE_BUILD_TYPE STREQUAL "Debug") # These go through all weights, or all logits.
+    set_source_files_properties(shrink/distill.c shrink/lora.c shrink/measure_generator.c
+        PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
+endif()
+
 if(SHOAL_QUICK) # converting a model goes through all its weights
     file(GLOB hub hub/*.c)
     set_source_files_properties(${hub} PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)

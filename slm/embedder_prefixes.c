@@ -63,6 +63,10 @@ void embedder_prefixes_read(const char *path, const char *name, struct embedder_
     model__set_up();
     struct gguf_context *head = gguf_init_from_file(path,
                                                     (struct gguf_init_params){ .no_alloc = true });
+    if (head != NULL && gguf_find_tensor(head, MODEL_TENSOR_STATIC) >= 0) {
+        gguf_free(head); /* A table was trained without its teacher's prefixes. */
+        return;
+    }
     if (head != NULL) {
         copy_string(head, MODEL_KEY_QUERY_PREFIX, out->query);
         copy_string(head, MODEL_KEY_PASSAGE_PREFIX, out->passage);

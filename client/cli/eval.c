@@ -48,8 +48,8 @@ static bool collect_event(void *arg, const char *json)
     return r->json.failed == SHOAL_OK;
 }
 
-static enum shoal_err ask(const struct cli *cli, struct eval_question *q,
-                          struct json_doc **response, struct errbuf *why)
+enum shoal_err eval_ask(const struct cli *cli, struct eval_question *q, struct json_doc **response,
+                        struct errbuf *why)
 {
     struct json_writer w;
     struct buf request;
@@ -186,7 +186,7 @@ static int ask_all(const struct cli *cli, struct eval *e, FILE *saved)
         struct eval_question *q = &e->questions[e->asked_len];
         struct errbuf why = { 0 };
         struct json_doc *response = NULL;
-        enum shoal_err rc = ask(cli, q, &response, &why);
+        enum shoal_err rc = eval_ask(cli, q, &response, &why);
         rc = rc == SHOAL_OK ? judge(e, q, json_root(response)) : rc;
         if (rc == SHOAL_OK && saved != NULL) {
             rc = save(saved, e, q, json_root(response), &why);

@@ -20,6 +20,7 @@ struct eval_question {
     const struct slice *documents;
     size_t documents_len;
     bool needs_all_documents;
+    bool is_unanswerable; /* The line says so, and does not just lack answers. */
 
     /* These are set when it has been asked. */
     struct slice answer;
@@ -42,6 +43,9 @@ struct eval {
 /* Reads a file, or standard input for "-". Names each bad line on standard error, and returns the
  * exit code. */
 int eval_read_questions(struct eval *e, const char *path);
+/* Asks the command's collection. The caller frees *response. */
+SHOAL_MUST_CHECK enum shoal_err eval_ask(const struct cli *cli, struct eval_question *q,
+                                         struct json_doc **response, struct errbuf *why);
 /* Writes the members that say which question it is and how it went. */
 void eval_put_outcome(struct json_writer *w, const struct eval *e, const struct eval_question *q);
 /* Prints the figures and failures of the questions that were asked. Returns the exit code. */

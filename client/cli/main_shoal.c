@@ -54,12 +54,14 @@ static const struct config_option table[] = {
     { FLAG("json"), .help = "Prints answers as JSON." },
     { FLAG("verbose"), .help = "ask, chat: shows timings and confidence on a terminal, too." },
     { FLAG("write"), .help = "mcp: also offers the tools that store and delete documents." },
-    { FLAG("dry-run"), .help = "cluster: shows what would happen, and changes nothing." },
+    { FLAG("dry-run"),
+      .help = "cluster, model shrink, model adapt: shows what would happen, and changes nothing." },
     { FLAG("yes"), .help = "cluster recover: does not ask first." },
     { OPTION("limit", CONFIG_U64, "N", "5"), .min = 1, .max = 1000,
       .help = "search, ask, chat, eval: how many results or passages." },
     { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
-      .help = "ask, chat, eval: quick, auto or thorough; how much work an answer may take." },
+      .help =
+          "ask, chat, eval, examples: quick, auto or thorough; how much work an answer may take." },
     { FLAG("trace"),
       .help = "ask, chat, eval: shows the steps that an answer took; eval saves them." },
     { OPTION("save", CONFIG_STRING, "FILE", NULL),
@@ -136,6 +138,17 @@ static const struct config_option table[] = {
       .help = "key create: how long the key is good: 90d. For ever unless given." },
     { OPTION("grace", CONFIG_DURATION_MS, "TIME", NULL),
       .help = "key rotate: how long the former key goes on; 7d unless given, 0s ends it at once." },
+    { OPTION("bits", CONFIG_U64, "N", NULL), .min = 4, .max = 8,
+      .help = "model shrink: gives the weights 8, 5 or 4 bits." },
+    { OPTION("prune", CONFIG_U64, "N", NULL), .min = 1, .max = 128,
+      .help = "model shrink: removes the N layers that matter least for the texts." },
+    { FLAG("static"), .help = "model shrink: distills an embedder into a table of word pieces." },
+    { OPTION("sample", CONFIG_U64, "N", "1000"), .min = 20, .max = 100000,
+      .help = "model shrink: how many passages of the texts are used." },
+    { OPTION("threads", CONFIG_U64, "N", NULL), .min = 1, .max = 256,
+      .help = "model shrink: how many threads compute; one for each core unless given." },
+    { OPTION("as", CONFIG_STRING, "NAME", NULL),
+      .help = "model shrink, model adapt: the name of the new model." },
     { OPTION("models", CONFIG_STRING, "DIR", NULL),
       .help = "model: another directory than your own, ~/.local/share/shoal/models." },
     { OPTION("sha256", CONFIG_STRING, "HEX", NULL),
@@ -151,13 +164,14 @@ extern const struct cli_command cli_collection_command, cli_ingest_command, cli_
     cli_snapshot_command, cli_model_command, cli_status_command, cli_cluster_command,
     cli_limits_command, cli_tenant_command, cli_key_command, cli_chat_command, cli_ui_command,
     cli_mcp_command;
+extern const struct cli_command cli_examples_command;
 
 const struct cli_command *const cli_commands[] = {
-    &cli_ask_command,        &cli_chat_command,   &cli_ui_command,        &cli_mcp_command,
-    &cli_search_command,     &cli_ingest_command, &cli_documents_command, &cli_eval_command,
-    &cli_collection_command, &cli_export_command, &cli_import_command,    &cli_snapshot_command,
-    &cli_model_command,      &cli_status_command, &cli_cluster_command,   &cli_limits_command,
-    &cli_tenant_command,     &cli_key_command,
+    &cli_ask_command,      &cli_chat_command,       &cli_ui_command,        &cli_mcp_command,
+    &cli_search_command,   &cli_ingest_command,     &cli_documents_command, &cli_eval_command,
+    &cli_examples_command, &cli_collection_command, &cli_export_command,    &cli_import_command,
+    &cli_snapshot_command, &cli_model_command,      &cli_status_command,    &cli_cluster_command,
+    &cli_limits_command,   &cli_tenant_command,     &cli_key_command,
 };
 const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 

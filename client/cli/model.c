@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/cli/model_alias.h"
 #include "client/cli/model_bundle.h"
+#include "client/cli/model_shrink.h"
 #include "client/cli/model_status.h"
 #include "client/cli/progress.h"
 #include "client/cli/table.h"
@@ -311,6 +312,12 @@ static int run_model(struct cli *cli)
     if (strcmp(verb, "sign") == 0) {
         return run_in_store(cli, model_sign_run);
     }
+    if (strcmp(verb, "shrink") == 0) {
+        return run_in_store(cli, model_shrink_run);
+    }
+    if (strcmp(verb, "adapt") == 0) {
+        return run_in_store(cli, model_adapt_run);
+    }
     if (strcmp(verb, "bundle") == 0) {
         return run_in_store(cli, model_bundle_run);
     }
@@ -325,6 +332,9 @@ static const struct command_usage usages[] = {
     { "model pull ORG/NAME", "fetches one from huggingface.co; needs no server" },
     { "model remove NAME", "deletes one that was pulled" },
     { "model status", "shows a server's workers, with their models, speeds and queues" },
+    { "model shrink NAME PATH...",
+      "makes a smaller model, and compares the two on the texts of these files and folders" },
+    { "model adapt NAME ADAPTER", "makes a language model of one and a LoRA adapter" },
     { "model alias list", "shows the aliases of models" },
     { "model alias set NAME MODEL...", "has the first of these answer whose conditions hold" },
     { "model alias remove NAME", "deletes an alias" },

@@ -246,14 +246,16 @@ done:
     return rc;
 }
 
-enum shoal_err safetensors_open(const char *dir, struct safetensors **out, struct errbuf *why)
+static enum shoal_err open_with(enum shoal_err (*add)(struct safetensors *s, const char *path,
+                                                      struct errbuf *why),
+                                const char *path, struct safetensors **out, struct errbuf *why)
 {
     *out = NULL;
     struct safetensors *s = mem_calloc(1, sizeof(*s));
     if (s == NULL) {
         return SHOAL_ENOMEM;
     }
-    const enum shoal_err rc = add_files(s, dir, why);
+    const enum shoal_err rc = add(s, path, why);
     if (rc != SHOAL_OK) {
         safetensors_close(s);
         return rc;
@@ -261,6 +263,21 @@ enum shoal_err safetensors_open(const char *dir, struct safetensors **out, struc
     qsort(s->list, s->len, sizeof(*s->list), compare_names);
     *out = s;
     return SHOAL_OK;
+}
+
+enum shoal_err safetensors_open(const char *dir, struct safetensors **out, struct errbuf *why)
+{
+    return open_with(add_files, dir, out, why);
+}
+
+enum shoal_err safetensors_open_file(const char *path, struct safetensors **out, struct errbuf *why)
+{
+    return open_with(add_file, path, out, why);
+}
+
+size_t safetensors_len(const struct safetensors *s)
+{
+    return s->len;
 }
 
 void safetensors_close(struct safetensors *s)

@@ -35,7 +35,11 @@ struct safetensors;
  * is wrong; SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err safetensors_open(const char *dir, struct safetensors **out,
                                                  struct errbuf *why);
-void safetensors_close(struct safetensors *s); /* NULL is fine */
+/* Opens one file of any name. */
+SHOAL_MUST_CHECK enum shoal_err safetensors_open_file(const char *path, struct safetensors **out,
+                                                      struct errbuf *why);
+size_t safetensors_len(const struct safetensors *s); /* of tensors */
+void safetensors_close(struct safetensors *s);       /* NULL is fine */
 
 /* NULL when there is none of the name. Valid until close. */
 const struct safetensor *safetensors_find(const struct safetensors *s, struct slice name);

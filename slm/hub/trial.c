@@ -95,7 +95,8 @@ enum shoal_err trial_of_head(const char *path, enum model_kind *kind, struct err
     rc = find_kind(head, kind, why);
     rc = rc == SHOAL_OK && *kind == MODEL_GENERATOR ? trial_of_template(head, why) : rc;
     const bool has_own_tensors = gguf_find_key(head, MODEL_KEY_RELATIVE_BUCKETS) >= 0 ||
-                                 gguf_find_key(head, MODEL_KEY_DENSE_ACTIVATIONS) >= 0;
+                                 gguf_find_key(head, MODEL_KEY_DENSE_ACTIVATIONS) >= 0 ||
+                                 gguf_find_tensor(head, MODEL_TENSOR_STATIC) >= 0;
     gguf_free(head);
     if (rc != SHOAL_OK) {
         return rc;

@@ -79,7 +79,7 @@ def complete(*words):
 
 def test_a_shell_is_told_what_can_follow():
     assert {"ingest", "ask", "status", "collection"} <= set(complete(""))
-    assert complete("model", "") == ["list", "pull", "remove"]
+    assert {"list", "pull", "remove", "shrink", "adapt"} <= set(complete("model", ""))
     assert complete("--json", "documents", "notes", "") == ["show", "delete"]
     assert complete("ingest", "notes", "") == []  # files
     assert complete("--distance", "") == []

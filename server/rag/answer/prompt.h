@@ -22,6 +22,7 @@
 #define PROMPT_PASSAGES_MAX 64
 #define PROMPT_QUESTION_BYTES_MAX 8192
 #define PROMPT_ANSWER_TOKENS_DEFAULT 96
+#define PROMPT_REFUSAL "The documents do not say."
 
 struct prompt_model {
     uint32_t context_tokens;    /* 0: not known, taken for 2048 */
@@ -66,6 +67,9 @@ struct prompt {
 SHOAL_MUST_CHECK enum shoal_err prompt_build(const struct prompt_config *config,
                                              struct arena *arena, struct prompt *out,
                                              struct errbuf *why);
+
+/* Returns the form that the answer to this question must have. */
+struct slice prompt_form(struct slice question);
 
 /* Never less than what the usual tokenizers need for ordinary text. */
 uint32_t prompt_estimate_tokens(struct slice text);

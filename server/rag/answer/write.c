@@ -6,7 +6,6 @@
 #include "server/rag/answer/prompt.h"
 #include "server/rag/answer/quote.h"
 #include "server/rag/answer/verify.h"
-#include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 #include "text/sentence.h"
 
@@ -283,14 +282,6 @@ static size_t count_worth_reading(const struct answer_run *a)
     return len;
 }
 
-static struct slice form_of(const struct model_writing *w)
-{
-    if (w->is_yes_no) {
-        return SLICE_LIT("Begin with Yes or No.");
-    }
-    return slice_from_str(english_is(w->run->question) ? "" : "Answer in the same language.");
-}
-
 static enum shoal_err build_prompt(const struct model_writing *w, const struct served_model *model,
                                    struct prompt *out, struct errbuf *why)
 {
@@ -308,7 +299,7 @@ static enum shoal_err build_prompt(const struct model_writing *w, const struct s
     const bool is_thorough = a->request->effort == ASK_EFFORT_THOROUGH;
     const struct prompt_config config = {
         .question = a->request->question,
-        .form = form_of(w),
+        .form = prompt_form(a->question),
         .history = a->request->history,
         .history_len = a->request->history_len,
         .passages = list,

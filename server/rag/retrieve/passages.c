@@ -56,7 +56,7 @@ static enum shoal_err read_boxes(struct json_value payload, struct arena *arena,
 }
 
 /* An id that is no path, such as a hash, tells nothing beside a title. */
-static enum shoal_err set_place(struct passage *p, struct arena *arena)
+enum shoal_err passage_set_place(struct passage *p, struct arena *arena)
 {
     char room[WORD_INDEX_PATH_MAX];
     const struct slice id = p->document;
@@ -108,7 +108,7 @@ static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
     if (out->end > out->begin && own < out->text.len) {
         out->context = slice_make(out->text.data, out->text.len - (size_t)own);
     }
-    return rc == SHOAL_OK ? set_place(out, arena) : rc;
+    return rc == SHOAL_OK ? passage_set_place(out, arena) : rc;
 }
 
 static enum shoal_err embed(struct gateway *g, const struct collection *c,
