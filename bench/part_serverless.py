@@ -41,7 +41,7 @@ def first_search_ms(program: Path, folder: Path, by_text: bool) -> float:
             if not by_text:
                 search(client, 0)
             elif not client.call("POST", "/v1/collections/notes/search",
-                                 {"query": "When do backups run?"})["passages"]:
+                                 {"text": "When do backups run?"})["passages"]:
                 raise RuntimeError("the first search has found nothing")
             took_ms = (time.perf_counter() - begin) * 1e3
             if manager.wait(timeout=WAIT_S) != 0:
