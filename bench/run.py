@@ -30,6 +30,7 @@
     encoders    the embedder, the reranker and the reader beside ONNX Runtime
     generators  reading prompts, writing, four clients and a long chat beside llama-server
     layers      a generator split over three small workers: the same texts, speed, memory, recovery
+    fleet       the scheduler's policies on unequal workers: 3 real ones, and 64 simulated
     schemas     200 public JSON schemas: which are accepted, and whether the output is valid
     files       `shoal ingest` of 1,000 files beside fastembed and Chroma
     scans       OCR: the words of scans beside Tesseract's program, and ten times the pages
@@ -86,6 +87,7 @@ PARTS = {
     "encoders": ("part_encoders", "run"),
     "generators": ("part_generators", "run"),
     "layers": ("part_layers", "run"),
+    "fleet": ("part_fleet", "run"),
     "schemas": ("part_schemas", "run"),
     "files": ("part_files", "run"),
     "scans": ("part_scans", "run"),
@@ -166,6 +168,10 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--connections", type=int, default=8, help="of served, on all cores")
     parser.add_argument("--rounds", type=int, default=5, help="turns of every measurement")
     parser.add_argument("--shards", default="1,3")
+    parser.add_argument("--fleet-model", default="HuggingFaceTB/SmolLM2-135M-Instruct",
+                        help="of fleet: that model by its name, or as a file")
+    parser.add_argument("--fleet-seconds", type=int, default=120,
+                        help="of fleet: how long real chats begin, for each policy")
     parser.add_argument("--build-rows", type=int, default=50000, help="of build")
     parser.add_argument("--build-rounds", type=int, default=3)
     parser.add_argument("--load-connections", default="1,8,64,512", help="of load")

@@ -46,8 +46,9 @@ bool scheduler_is_named(struct slice name, const char *model)
 {
     const char *slash = memrchr(name.data, '/', name.len);
     const size_t before = slash == NULL ? 0 : (size_t)(slash + 1 - name.data);
-    return name.len - before == strlen(model) &&
-           strncasecmp(name.data + before, model, name.len - before) == 0;
+    return slice_is(name, model) ||
+           (name.len - before == strlen(model) &&
+            strncasecmp(name.data + before, model, name.len - before) == 0);
 }
 
 uint64_t scheduler__id(const char *model)
@@ -305,6 +306,7 @@ void scheduler_end(struct scheduler *s, struct scheduler_ticket *ticket, uint64_
     scheduler_first_token(s, ticket, now_ns);
     struct scheduler_ticket **link = &w->tickets;
     while (*link != ticket) {
+        assert(*link != NULL);
         link = &(*link)->next;
     }
     *link = ticket->next;
