@@ -31,6 +31,7 @@
     generators  reading prompts, writing, four clients and a long chat beside llama-server
     layers      a generator split over three small workers: the same texts, speed, memory, recovery
     fleet       the scheduler's policies on unequal workers: 3 real ones, and 64 simulated
+    rollouts    how many requests a bad new model gets, and whether any fails, with a plot
     schemas     200 public JSON schemas: which are accepted, and whether the output is valid
     files       `shoal ingest` of 1,000 files beside fastembed and Chroma
     scans       OCR: the words of scans beside Tesseract's program, and ten times the pages
@@ -88,6 +89,7 @@ PARTS = {
     "generators": ("part_generators", "run"),
     "layers": ("part_layers", "run"),
     "fleet": ("part_fleet", "run"),
+    "rollouts": ("part_rollouts", "run"),
     "schemas": ("part_schemas", "run"),
     "files": ("part_files", "run"),
     "scans": ("part_scans", "run"),

@@ -69,6 +69,10 @@ static void free_parts(struct collection *c)
     mem_free(c->query_prefix);
     mem_free(c->passage_prefix);
     mem_free(c->fingerprint);
+    mem_free(c->standby.embedder);
+    mem_free(c->standby.query_prefix);
+    mem_free(c->standby.passage_prefix);
+    mem_free(c->standby.fingerprint);
     mem_free(c->name);
     mem_free(c);
 }
@@ -110,6 +114,10 @@ enum shoal_err collection_new(const struct collection_config *config, struct col
     c->groups = mem_calloc(config->shards_len, sizeof(*c->groups));
     if (c->name == NULL || c->shards == NULL || c->groups == NULL ||
         !copy_text(config->embedder, &c->embedder) ||
+        !copy_text(config->standby, &c->standby.embedder) ||
+        !copy_text(config->standby_query_prefix, &c->standby.query_prefix) ||
+        !copy_text(config->standby_passage_prefix, &c->standby.passage_prefix) ||
+        !copy_text(config->standby_fingerprint, &c->standby.fingerprint) ||
         !copy_text(config->query_prefix, &c->query_prefix) ||
         !copy_text(config->passage_prefix, &c->passage_prefix) ||
         !copy_text(config->fingerprint, &c->fingerprint) || copy_shards(c, config) != SHOAL_OK) {
@@ -161,6 +169,26 @@ void collection_unref(struct collection *c)
         c->free_rules(c->rules);
     }
     free_parts(c);
+}
+
+bool collection_view_standby(const struct collection *c, struct collection *view)
+{
+    uint32_t active = 0;
+    uint32_t standby = 0;
+    if (c->standby.embedder == NULL || c->standby.embedder[0] == '\0' ||
+        !schema_find_standby(&c->schema, &active, &standby)) {
+        return false;
+    }
+    memcpy(view, c, offsetof(struct collection, refs)); /* Other threads change the count. */
+    atomic_init(&view->refs, 0);
+    schema_swap_standby(&view->schema);
+    view->embedder = c->standby.embedder;
+    view->query_prefix = c->standby.query_prefix;
+    view->passage_prefix = c->standby.passage_prefix;
+    view->fingerprint = c->standby.fingerprint;
+    view->standby = (struct collection_standby){ c->embedder, c->query_prefix, c->passage_prefix,
+                                                 c->fingerprint };
+    return true;
 }
 
 enum shoal_err collection_check_key(const struct collection *c, struct errbuf *why)

@@ -50,6 +50,12 @@ struct collection_source {
     void *arg; /* outlives the collection */
 };
 
+/* The second embedder of a collection that is changing from one to another. No text is NULL. */
+struct collection_standby {
+    char *embedder; /* "": there is none */
+    char *query_prefix, *passage_prefix, *fingerprint;
+};
+
 struct collection {
     char *name;
     struct schema schema;
@@ -63,6 +69,7 @@ struct collection {
     char *embedder;       /* the model that makes its vectors of texts; "": none is named */
     /* These are as in the collection's settings, and never NULL. */
     char *query_prefix, *passage_prefix, *fingerprint;
+    struct collection_standby standby;
     bool local_only;       /* Its texts never go to a provider of models. */
     bool drops_originals;  /* Uploaded files are not kept beside their text. */
     struct zone_set zones; /* where its data may go */
@@ -77,6 +84,7 @@ struct collection {
 struct collection_config {
     struct slice name;
     struct slice embedder, query_prefix, passage_prefix, fingerprint;
+    struct slice standby, standby_query_prefix, standby_passage_prefix, standby_fingerprint;
     bool local_only, drops_originals;
     struct zone_set zones;
     const struct schema *schema;
@@ -101,6 +109,7 @@ static inline void collection_share_models(struct collection *part, const struct
     part->query_prefix = whole->query_prefix;
     part->passage_prefix = whole->passage_prefix;
     part->fingerprint = whole->fingerprint;
+    part->standby = whole->standby;
     part->local_only = whole->local_only;
     part->zones = whole->zones;
     part->drops_originals = whole->drops_originals;
@@ -120,6 +129,10 @@ void collection_unref(struct collection *c); /* NULL is fine; the last one frees
 /* The shard of a group, by its place among all, that has the point or would have it. */
 size_t collection_shard_of(const struct collection *c, const struct collection_group *group,
                            const struct point_id *id);
+
+/* Shows the collection as it would be after a switch to its standby embedder. The view is not
+ * counted, and lives as long as `c`. False: there is no standby. */
+bool collection_view_standby(const struct collection *c, struct collection *view);
 
 /* Whether points can be written: not without a key where there are such. SHOAL_EINVAL. */
 SHOAL_MUST_CHECK enum shoal_err collection_check_key(const struct collection *c,

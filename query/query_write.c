@@ -11,6 +11,9 @@
 #include <assert.h>
 #include <inttypes.h>
 
+/* A write waits so long until this process and the shards have the same schema. */
+#define SCHEMA_WAIT_NS UINT64_C(10000000000)
+
 /* One shard's part of an op, encoded. */
 struct shard_part {
     struct buf op;
@@ -22,7 +25,8 @@ struct write_terms {
     enum shard_until until;
     const struct shard_guard *guards;
     size_t guards_len;
-    bool is_by_filter; /* the client has named no points */
+    uint32_t schema_tag; /* as in struct shard_request */
+    bool is_by_filter;   /* the client has named no points */
 };
 
 static enum shoal_err check_point(const struct collection *c, const struct op *op, uint32_t i,
@@ -251,7 +255,10 @@ static enum shoal_err send_parts(struct fanout *f, const struct query_context *c
             .kind = SHARD_WRITE,
             .deadline_ns = ctx->deadline_ns,
             .trace_id = ctx->trace_id,
-            .write = { .op = buf_slice(&parts[s].op), .filter = filter, .until = terms->until },
+            .write = { .op = buf_slice(&parts[s].op),
+                       .filter = filter,
+                       .until = terms->until,
+                       .schema_tag = terms->schema_tag },
         };
         if (terms->guards_len > 0 && add_guards(f, terms, s, &list[s]) != SHOAL_OK) {
             return SHOAL_ENOMEM;
@@ -379,6 +386,33 @@ static enum shoal_err write_op(const struct collection *c, const struct query_co
                : rc;
 }
 
+/* A shard that is behind gets the write again. If this process was behind, the vectors have to be
+ * made again, so the whole request is run again as after a split. */
+static enum shoal_err write_in_schema(const struct collection *c, const struct query_context *ctx,
+                                      const struct op *op, const struct write_terms *terms,
+                                      struct query_written *out, struct errbuf *why)
+{
+    const uint64_t until_ns = clock_mono_ns(ctx->clock) + SCHEMA_WAIT_NS;
+    for (;;) {
+        const enum shoal_err rc = write_op(c, ctx, op, terms, out, why);
+        if (rc != SHOAL_EINVAL || strstr(err_why(why, rc), SHARD_SCHEMA_TEXT) == NULL) {
+            return rc;
+        }
+        struct collection *newer = NULL;
+        (void)collection_renew(c, ctx->deadline_ns, ctx->arena, &newer);
+        const bool is_outdated = newer == NULL || newer->schema.version != c->schema.version;
+        const uint64_t now_ns = clock_mono_ns(ctx->clock);
+        collection_unref(newer);
+        err_clear(why);
+        if (is_outdated && ctx->stats != NULL) {
+            atomic_store(&ctx->stats->met_split, true);
+        }
+        if (is_outdated || now_ns >= until_ns || now_ns >= ctx->deadline_ns) {
+            return err_set(why, SHOAL_EUNAVAILABLE, "%s", SHARD_SCHEMA_TEXT);
+        }
+    }
+}
+
 /* --- for one owner of many -------------------------------------------------------------------- */
 
 /* Refuses an upsert of which a shard has left points unchanged, because they belong to others. An
@@ -450,7 +484,7 @@ static enum shoal_err write_owned(const struct collection *c, const struct query
     *out = (struct query_written){ 0 };
     terms.is_by_filter = op->points_len == 0;
     if (c->own == NULL) {
-        return write_op(c, ctx, op, &terms, out, why);
+        return write_in_schema(c, ctx, op, &terms, out, why);
     }
     enum shoal_err rc = own__hold_op(c->own, op, ctx->arena, &held, why);
     if (rc != SHOAL_OK) {
@@ -460,7 +494,7 @@ static enum shoal_err write_owned(const struct collection *c, const struct query
     const bool must_change = op->kind == OP_UPSERT && op->mode == OP_MODE_UPSERT &&
                              op->filter == NULL;
     terms.until = must_change ? SHARD_VISIBLE : terms.until;
-    rc = write_op(c, ctx, &held, &terms, out, why);
+    rc = write_in_schema(c, ctx, &held, &terms, out, why);
     const bool is_short = rc == SHOAL_OK && out->visible &&
                           out->changed < op->points_len * c->groups_len;
     if (op->kind == OP_UPDATE_VECTORS && (rc == SHOAL_ENOTFOUND || is_short)) {
@@ -476,7 +510,14 @@ enum shoal_err query_write(const struct collection *c, const struct query_contex
                            const struct op *op, enum shard_until until, struct query_written *out,
                            struct errbuf *why)
 {
-    return write_owned(c, ctx, op, (struct write_terms){ .until = until }, out, why);
+    struct op both = *op;
+    uint32_t active = 0;
+    uint32_t standby = 0;
+    /* Otherwise the deleted vector would be made again, since the point has the other. */
+    if (op->kind == OP_DELETE_VECTORS && schema_find_standby(&c->schema, &active, &standby)) {
+        both.spaces |= (op->spaces >> active & 1) << standby;
+    }
+    return write_owned(c, ctx, &both, (struct write_terms){ .until = until }, out, why);
 }
 
 enum shoal_err query_write_guarded(const struct collection *c, const struct query_context *ctx,
@@ -485,6 +526,8 @@ enum shoal_err query_write_guarded(const struct collection *c, const struct quer
 {
     const struct write_terms terms = { .until = SHARD_VISIBLE,
                                        .guards = guards,
-                                       .guards_len = len };
+                                       .guards_len = len,
+                                       .schema_tag = op->vectors != NULL ? c->schema.version + 1
+                                                                         : 0 };
     return write_owned(c, ctx, op, terms, out, why);
 }

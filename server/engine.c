@@ -5,7 +5,9 @@
 #include "base/thread.h"
 #include "server/crash_mark.h"
 #include "server/gateway/gateway_config.h"
+#include "server/models/rollout_trial.h"
 #include "server/node/log_loss.h"
+#include "server/rag/ingest/backfill.h"
 #include "server/snapshot/snapshots.h"
 
 #include <assert.h>
@@ -34,6 +36,7 @@ struct engine {
     struct node *node;
     struct gateway *gateway;
     struct snapshots *snapshots;
+    struct background backfill, rollouts;
     char identity[IDENTITY_LEN + 1];
     bool is_new; /* the identity was made now */
     char name[CATALOG_NAME_MAX + 1];
@@ -222,7 +225,14 @@ static enum shoal_err open_gateway(struct engine *e, const struct engine_config 
         .rand = config->rand,
         .stopping = &e->stopping,
     };
-    return gateway_new(&gateway, &e->gateway);
+    enum shoal_err rc = gateway_new(&gateway, &e->gateway);
+    e->backfill =
+        (struct background){ .gateway = e->gateway, .name = "backfill", .round = backfill_round };
+    e->rollouts = (struct background){ .gateway = e->gateway,
+                                       .name = "rollouts",
+                                       .round = rollout_trial_round };
+    rc = rc == SHOAL_OK ? background_start(&e->backfill, NULL) : rc;
+    return rc == SHOAL_OK ? background_start(&e->rollouts, NULL) : rc;
 }
 
 static enum shoal_err open_snapshots(struct engine *e, const struct engine_config *config,
@@ -355,6 +365,8 @@ void engine_close(struct engine *e)
         return;
     }
     engine_stop(e);
+    background_join(&e->backfill);
+    background_join(&e->rollouts);
     snapshots_free(e->snapshots);
     gateway_free(e->gateway);
     node_close(e->node);

@@ -34,6 +34,7 @@ struct shard_write {
     struct generation *inside; /* as the call came in */
     const struct shard_guard *guards;
     size_t guards_len;
+    uint32_t schema_tag;
     struct write_survey survey;
     bool is_repeat;
 };
@@ -255,6 +256,16 @@ static enum shoal_err drain_log(const struct shard_write *w, struct errbuf *why)
     return rc;
 }
 
+/* Vectors that were made for another state of the embedders would leave a point without one of its
+ * two, or lie among those of another model. */
+static enum shoal_err check_schema_tag(const struct shard_write *w, const struct schema *schema,
+                                       struct errbuf *why)
+{
+    return w->schema_tag != 0 && w->schema_tag <= schema->version && schema_knew_standby(schema)
+               ? err_set(why, SHOAL_EINVAL, "%s", SHARD_SCHEMA_TEXT)
+               : SHOAL_OK;
+}
+
 static enum shoal_err check_guards(const struct shard_write *w, struct errbuf *why)
 {
     struct shard_view v;
@@ -262,6 +273,7 @@ static enum shoal_err check_guards(const struct shard_write *w, struct errbuf *w
     if (rc == SHOAL_OK && generation_is_closed(v.g)) {
         rc = err_set(why, SHOAL_ECONFLICT, "%s", SHARD_CLOSED_TEXT);
     }
+    rc = rc == SHOAL_OK ? check_schema_tag(w, &v.g->schema, why) : rc;
     for (size_t i = 0; i < w->guards_len && rc == SHOAL_OK; i++) {
         struct state_point p = { .version = 0 };
         rc = state_point_get(v.state, v.txn, &w->guards[i].id, &p, why);
@@ -482,6 +494,11 @@ static enum shoal_err write_op(struct shard_write *w, const struct filter *filte
     }
     w->op.filter = filter;
     rc = check(w, arena, why);
+    if (rc == SHOAL_EINVAL && w->schema_tag != 0 &&
+        w->schema_tag != w->inside->schema.version + 1) {
+        err_clear(why);
+        return err_set(why, rc, "%s", SHARD_SCHEMA_TEXT);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -506,7 +523,8 @@ enum shoal_err shard__write(struct shard *s, const struct shard_request *q,
                              .deadline_ns = q->deadline_ns,
                              .inside = shard__enter(s),
                              .guards = q->write.guards,
-                             .guards_len = q->write.guards_len };
+                             .guards_len = q->write.guards_len,
+                             .schema_tag = q->write.schema_tag };
     arena_init(&arena, DECODE_BYTES_MAX);
     write_survey_init(&w.survey, s, &w.op);
     shard__work_begin(s, q->deadline_ns, &work);

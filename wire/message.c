@@ -328,6 +328,7 @@ static const struct message_row write_rows[] = {
     FIELD(write.op.len, WIRE_MESSAGE_MAX),
     FIELD(flow, UINT64_MAX),
     LIST(write.guards, write.guards_len, WIRE_POINTS_MAX, guard),
+    FIELD(write.schema_tag, UINT32_MAX),
     FIELD_AS(ROW_RAW_BYTES, write.op),
 };
 static const struct message_table write = { TABLE(write_rows, 3) };

@@ -231,6 +231,8 @@ struct shard_guard {
     uint64_t version; /* 0: there is no such point */
 };
 
+#define SHARD_SCHEMA_TEXT "the collection's embedder is being changed; repeat the request"
+
 struct shard_written {
     uint64_t index;   /* in the log: the operation's number and the new points' version */
     bool visible;     /* to every later read */
@@ -350,6 +352,9 @@ struct shard_request {
             enum shard_until until;
             const struct shard_guard *guards;
             size_t guards_len;
+            /* One more than the version of the schema that the sender knows; 0: any will do. A
+             * shard that has changed its embedder refuses another with SHARD_SCHEMA_TEXT. */
+            uint32_t schema_tag;
         } write;
     };
 };

@@ -56,6 +56,8 @@ static const struct config_option table[] = {
     { FLAG("write"), .help = "mcp: also offers the tools that store and delete documents." },
     { FLAG("dry-run"),
       .help = "cluster, model shrink, model adapt: shows what would happen, and changes nothing." },
+    { FLAG("force"),
+      .help = "embedder switch, rollback: goes on although points lack their vector." },
     { FLAG("yes"), .help = "cluster recover: does not ask first." },
     { OPTION("limit", CONFIG_U64, "N", "5"), .min = 1, .max = 1000,
       .help = "search, ask, chat, eval: how many results or passages." },
@@ -151,6 +153,10 @@ static const struct config_option table[] = {
       .help = "model shrink, model adapt: the name of the new model." },
     { OPTION("models", CONFIG_STRING, "DIR", NULL),
       .help = "model: another directory than your own, ~/.local/share/shoal/models." },
+    { OPTION("share", CONFIG_U64, "PERCENT", "3"), .min = 1, .max = 50,
+      .help = "model rollout: the share of the requests that the new model gets first." },
+    { OPTION("slower", CONFIG_U64, "N", "2"), .min = 1, .max = 1000,
+      .help = "model rollout: the new model may take so many times as long as the old one." },
     { OPTION("sha256", CONFIG_STRING, "HEX", NULL),
       .help = "model pull: refuses weights (model.safetensors or a GGUF file) with another sum." },
     { OPTION("signing-key", CONFIG_STRING, "FILE", NULL),
@@ -164,14 +170,14 @@ extern const struct cli_command cli_collection_command, cli_ingest_command, cli_
     cli_snapshot_command, cli_model_command, cli_status_command, cli_cluster_command,
     cli_limits_command, cli_tenant_command, cli_key_command, cli_chat_command, cli_ui_command,
     cli_mcp_command;
-extern const struct cli_command cli_examples_command;
+extern const struct cli_command cli_examples_command, cli_embedder_command;
 
 const struct cli_command *const cli_commands[] = {
     &cli_ask_command,      &cli_chat_command,       &cli_ui_command,        &cli_mcp_command,
     &cli_search_command,   &cli_ingest_command,     &cli_documents_command, &cli_eval_command,
     &cli_examples_command, &cli_collection_command, &cli_export_command,    &cli_import_command,
     &cli_snapshot_command, &cli_model_command,      &cli_status_command,    &cli_cluster_command,
-    &cli_limits_command,   &cli_tenant_command,     &cli_key_command,
+    &cli_limits_command,   &cli_tenant_command,     &cli_key_command,       &cli_embedder_command,
 };
 const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 

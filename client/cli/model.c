@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/cli/model_alias.h"
 #include "client/cli/model_bundle.h"
+#include "client/cli/model_rollout.h"
 #include "client/cli/model_shrink.h"
 #include "client/cli/model_status.h"
 #include "client/cli/progress.h"
@@ -272,10 +273,10 @@ static const struct {
     const char *verb;
     int (*run)(struct cli *cli);
 } served_verbs[] = {
-    { "status", model_status_run },
-    { "alias", model_alias_run },
-    { "price", model_price_run },
-    { "costs", model_costs_run },
+    { "status", model_status_run },    { "alias", model_alias_run },
+    { "price", model_price_run },      { "costs", model_costs_run },
+    { "rollout", model_rollout_run },  { "rollouts", model_rollout_run },
+    { "rollback", model_rollout_run },
 };
 #define SERVED_VERBS_LEN (sizeof(served_verbs) / sizeof(served_verbs[0]))
 
@@ -335,6 +336,9 @@ static const struct command_usage usages[] = {
     { "model shrink NAME PATH...",
       "makes a smaller model, and compares the two on the texts of these files and folders" },
     { "model adapt NAME ADAPTER", "makes a language model of one and a LoRA adapter" },
+    { "model rollout NEW [OLD]", "lets a language model take over, unless it proves worse" },
+    { "model rollouts", "shows how far rollouts have come" },
+    { "model rollback NEW", "gives the old model its requests again" },
     { "model alias list", "shows the aliases of models" },
     { "model alias set NAME MODEL...", "has the first of these answer whose conditions hold" },
     { "model alias remove NAME", "deletes an alias" },

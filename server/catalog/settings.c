@@ -7,6 +7,7 @@
 
 #include "server/catalog/refusals.h"
 #include "server/catalog/zones_json.h"
+#include "shard/field/schema.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -166,6 +167,16 @@ static const struct json_key embedder_keys[] = {
 };
 const struct json_table settings_embedder_table = { JSON_TABLE(struct embedder_settings,
                                                                embedder_keys) };
+
+static const struct json_key standby_keys[] = {
+    { JSON_KEEP_TEXT("embedder", struct standby_settings, embedder) },
+    { JSON_KEEP_RECORD(struct embedder_settings, "config", struct standby_settings, config,
+                       settings_embedder_table) },
+    { JSON_KEEP_BOOL("former", struct standby_settings, is_former) },
+    { JSON_KEEP_COUNT("truncated", struct standby_settings, truncated) },
+    { JSON_KEEP_TEXT("problem", struct standby_settings, problem) },
+};
+static const struct json_table standby_table = OWN_TABLE(struct standby_settings, standby_keys);
 
 /* --- tables ----------------------------------------------------------------------------------- */
 
@@ -374,6 +385,8 @@ static const struct json_key collection_keys[] = {
     { JSON_KEEP_TEXT("embedder", struct collection_settings, embedder) },
     { JSON_KEEP_RECORD(struct embedder_settings, "?embedder_config", struct collection_settings,
                        embedder_config, settings_embedder_table) },
+    { JSON_KEEP_RECORD(struct standby_settings, "standby", struct collection_settings, standby,
+                       standby_table) },
     { JSON_KEEP(bool, "?local_only", struct collection_settings, local_only,
                 settings_take_stored_flag, json_put_kept_bool) },
     { JSON_KEEP(struct slice, "zones", struct collection_settings, zones, zones_json_take,
@@ -608,8 +621,29 @@ enum shoal_err settings_set_zones(struct collection_settings *s, const char *lis
     return json_record_add(s, offsetof(struct collection_settings, zones), arena);
 }
 
+enum shoal_err settings_set_embedder(struct collection_settings *s, struct slice embedder,
+                                     struct embedder_settings *config, struct arena *arena)
+{
+    const size_t at = offsetof(struct collection_settings, embedder_config);
+    json_record_drop(&collection_table, s, at);
+    s->embedder = embedder;
+    s->embedder_config = config;
+    return config != NULL ? json_record_add(s, at, arena) : SHOAL_OK;
+}
+
+void settings_drop_standby(struct collection_settings *s)
+{
+    if (s->standby != NULL) {
+        settings_drop_vector(s, SLICE_LIT(SPACE_STANDBY));
+        s->vectors.single = s->vectors.len == 1 && s->vectors.list[0].name.len == 0;
+    }
+}
+
 void settings_drop_vector(struct collection_settings *s, struct slice name)
 {
+    if (slice_is(name, SPACE_STANDBY)) {
+        json_record_drop(&collection_table, s, offsetof(struct collection_settings, standby));
+    }
     struct vector_list *const lists[] = { &s->vectors, &s->sparse_vectors };
     for (size_t i = 0; i < 2; i++) {
         struct named_vector *vector = find_vector(lists[i], name);

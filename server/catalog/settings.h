@@ -187,6 +187,17 @@ struct embedder_settings {
 /* This table serves both forms. */
 extern const struct json_table settings_embedder_table;
 
+/* The embedder of the vectors SPACE_STANDBY (server/rag/ingest/standby.h). Only the catalog's own
+ * form of the settings has it. */
+struct standby_settings {
+    struct json_record given;
+    struct slice embedder;
+    struct embedder_settings *config;
+    bool is_former;       /* The collection was switched away from it. */
+    uint64_t truncated;   /* passages of which the background has embedded only the beginning */
+    struct slice problem; /* why the background has left points without a vector */
+};
+
 enum { SETTINGS_BY_HASH, SETTINGS_BY_KEY };
 
 struct collection_settings {
@@ -201,7 +212,8 @@ struct collection_settings {
     struct limit_settings *limits;
     struct slice embedder; /* the model that makes vectors of texts */
     struct embedder_settings *embedder_config;
-    bool local_only;     /* Its texts never go to a provider of models. */
+    struct standby_settings *standby; /* NULL: the embedder is not being changed */
+    bool local_only;                  /* Its texts never go to a provider of models. */
     struct slice zones;  /* where its data may go, as a zone_set lists them; empty: anywhere */
     bool keep_originals; /* of uploaded files; true where it is not given */
     struct json_record *metadata; /* the users' own */
@@ -256,6 +268,13 @@ SHOAL_MUST_CHECK enum shoal_err settings_default_embedder_text(struct collection
 /* Gives the collection these zones, whose list is copied. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err settings_set_zones(struct collection_settings *s, const char *list,
                                                    struct arena *arena);
+/* Sets the embedder and its configuration, which may be NULL. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err settings_set_embedder(struct collection_settings *s,
+                                                      struct slice embedder,
+                                                      struct embedder_settings *config,
+                                                      struct arena *arena);
+/* Removes the standby embedder and its vectors, if there is one. */
+void settings_drop_standby(struct collection_settings *s);
 /* One fewer, if it is there. */
 void settings_drop_vector(struct collection_settings *s, struct slice name);
 

@@ -47,6 +47,7 @@ enum shoal_err settings_member_put_earlier(struct json_writer *w, struct slice s
     arena_init(&arena, SETTINGS_ARENA_MAX);
     const enum shoal_err rc = settings_parse(settings, &arena, &s, why);
     if (rc == SHOAL_OK) {
+        settings_drop_standby(&s);
         json_key(w, "params");
         settings_put_earlier(w, &s);
     }

@@ -56,7 +56,7 @@ enum shoal_err collection_number_spaces(const struct schema *now, struct catalog
 }
 
 /* The command that gives the collection other settings. */
-static enum shoal_err print_command(const struct catalog_collection *c,
+static enum shoal_err print_command(const struct catalog_collection *c, bool swaps_standby,
                                     const struct collection_settings *settings, struct buf *command,
                                     struct errbuf *why)
 {
@@ -65,10 +65,15 @@ static enum shoal_err print_command(const struct catalog_collection *c,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = collection_number_spaces(&c->schema, &wanted, why);
+    struct schema now = c->schema;
+    if (swaps_standby) {
+        schema_swap_standby(&now);
+    }
+    rc = collection_number_spaces(&now, &wanted, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
+    wanted.schema.version = swaps_standby ? now.version + 1 : wanted.schema.version;
     struct buf text;
     buf_init(&text, SETTINGS_TEXT_MAX);
     rc = settings_print(settings, &text);
@@ -103,11 +108,15 @@ static enum shoal_err propose_once(struct directory *d, const struct catalog_map
     if (rc != SHOAL_OK) {
         goto done;
     }
+    const struct standby_settings *standby = settings.standby;
+    const bool was_former = standby != NULL && standby->is_former;
     rc = change(arg, &settings, &arena, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = print_command(c, &settings, &command, why);
+    const bool swaps_standby = standby != NULL && settings.standby != NULL &&
+                               settings.standby->is_former != was_former;
+    rc = print_command(c, swaps_standby, &settings, &command, why);
     if (rc != SHOAL_OK) {
         goto done;
     }

@@ -13,7 +13,8 @@
 #include "server/directory/directory.h"
 
 /* Makes the present settings the new ones. What it adds lives in the arena. May be called more than
- * once, each time with the settings of that moment. */
+ * once, each time with the settings of that moment. If it changes standby->is_former, the vectors
+ * without a name and those of the standby embedder trade names. */
 typedef enum shoal_err collection_change_fn(void *arg, struct collection_settings *s,
                                             struct arena *arena, struct errbuf *why);
 

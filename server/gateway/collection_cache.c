@@ -124,6 +124,24 @@ static struct collection *renew(void *arg, const char *name, uint64_t deadline_n
                : NULL;
 }
 
+static void set_embedders(const struct collection_settings *s, struct collection_config *config)
+{
+    config->embedder = s->embedder;
+    if (s->embedder_config != NULL) {
+        config->query_prefix = s->embedder_config->query_prefix;
+        config->passage_prefix = s->embedder_config->passage_prefix;
+        config->fingerprint = s->embedder_config->fingerprint;
+    }
+    if (s->standby != NULL) {
+        config->standby = s->standby->embedder;
+    }
+    if (s->standby != NULL && s->standby->config != NULL) {
+        config->standby_query_prefix = s->standby->config->query_prefix;
+        config->standby_passage_prefix = s->standby->config->passage_prefix;
+        config->standby_fingerprint = s->standby->config->fingerprint;
+    }
+}
+
 static enum shoal_err make_collection(struct collection_cache *cache, const struct catalog_map *m,
                                       const struct catalog_collection *c, struct collection **out,
                                       struct errbuf *why)
@@ -153,16 +171,8 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
             goto done;
         }
     }
-    const struct embedder_settings none = { .given.len = 0 };
-    const struct embedder_settings *embedding = settings.embedder_config != NULL
-                                                    ? settings.embedder_config
-                                                    : &none;
-    const struct collection_config config = {
+    struct collection_config config = {
         .name = slice_from_str(c->name),
-        .embedder = settings.embedder,
-        .query_prefix = embedding->query_prefix,
-        .passage_prefix = embedding->passage_prefix,
-        .fingerprint = embedding->fingerprint,
         .local_only = settings.local_only,
         .zones = c->zones,
         .drops_originals = !settings.keep_originals &&
@@ -178,6 +188,7 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
         .rules = rules,
         .free_rules = free_rules,
     };
+    set_embedders(&settings, &config);
     rc = collection_new(&config, out);
 done:
     if (rc != SHOAL_OK) {

@@ -3,6 +3,7 @@
 #include "limit/budget.h"
 #include "server/models/model_price.h"
 #include "server/models/model_router_private.h"
+#include "server/models/rollout_trial.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -186,6 +187,9 @@ static enum shoal_err call_target(struct alias_run *run, const struct alias_targ
                      t->max_wait_s);
     }
     note_outcome(run, rc);
+    if (strcmp(run->outcome, "budget") != 0 && rc != SHOAL_ECANCELED) {
+        rollout_trial_note(run->router, t, rc == SHOAL_OK ? stats : NULL);
+    }
     return rc;
 }
 
@@ -245,8 +249,8 @@ enum shoal_err alias_chat(struct model_router *router, const struct query_contex
         *stats = (struct generate_stats){ .prompt_tokens = 0 };
         const enum shoal_err rc = try_target(&run, t, stats, why);
         alias_chat_count(router, plan, run.outcome);
-        const bool is_last = rc == SHOAL_OK || run.has_begun || !is_models_fault(rc) ||
-                             plan->at + 1 == plan->len ||
+        const bool is_last = rc == SHOAL_OK || run.has_begun ||
+                             !(is_models_fault(rc) || t->is_offered) || plan->at + 1 == plan->len ||
                              clock_mono_ns(ctx->clock) >= ctx->deadline_ns;
         if (is_last) {
             return rc == SHOAL_OK || plan->alias[0] == '\0'

@@ -2,6 +2,7 @@
 
 #include "server/directory/directory.h"
 #include "server/models/model_router_private.h"
+#include "server/models/rollout_trial.h"
 
 #include <assert.h>
 #include <string.h>
@@ -73,6 +74,9 @@ enum shoal_err alias_plan_make(struct model_router *router, enum model_kind kind
         *out = (struct alias_plan){ .len = 1 };
         put_name(out->targets[0].model, name);
     }
+    if (kind == MODEL_GENERATOR) {
+        rollout_trial_plan(router, m, out);
+    }
     catalog_map_unref(m);
     return rc;
 }
@@ -95,6 +99,9 @@ enum shoal_err alias_plan_find(struct model_router *router, struct slice name,
     bool is_found = false;
     enum shoal_err rc = alias_plan_make(router, MODEL_GENERATOR, name, &plan, why);
     if (rc != SHOAL_OK || plan.alias[0] == '\0') {
+        if (name.len <= MODEL_NAME_MAX) { /* A complete rollout may have replaced the model. */
+            name = slice_from_str(plan.targets[plan.len - 1].model);
+        }
         return rc != SHOAL_OK ? rc : model_router_find(router, MODEL_GENERATOR, name, out, why);
     }
     for (size_t i = 0; i < plan.len; i++) {

@@ -22,7 +22,8 @@ struct alias_plan {
 /* Returns the catalog's map with a reference for the caller, or NULL if the view has none. */
 struct catalog_map *alias_plan_map(const struct model_router *router);
 
-/* An empty name means the default. Never waits. Errors are those of model_alias_parse. */
+/* An empty name means the default. It waits only while there are rollouts, as
+ * rollout_trial_plan does. Errors are those of model_alias_parse. */
 SHOAL_MUST_CHECK enum shoal_err alias_plan_make(struct model_router *router, enum model_kind kind,
                                                 struct slice name, struct alias_plan *out,
                                                 struct errbuf *why);

@@ -28,6 +28,7 @@ struct alias_target {
     uint32_t max_wait_s;  /* for the first piece */
     uint64_t min_budget;  /* millionths that the caller's rules of money must have left */
     float min_confidence; /* of an answer to a question, below which the next target is asked */
+    uint64_t trial;       /* In a plan: its outcome counts for this one (rollout_trial.h). */
     bool is_available;    /* Only replies tell this. */
     bool is_offered;      /* alias_plan_offer has put it into a plan. */
 };

@@ -35,6 +35,7 @@ enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
                                              .providers = providers,
                                              .fingerprints = &r->fingerprints,
                                              .generations = &r->generations,
+                                             .trials = &r->trials,
                                              .peers = peers,
                                              .clock = clock,
                                              .zones.is_limited = i == REACH_NOWHERE };
@@ -46,6 +47,7 @@ enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
     cond_init(&r->changed);
     mutex_init(&r->fingerprints.mutex);
     mutex_init(&r->generations.mutex);
+    mutex_init(&r->trials.mutex);
     *out = &r->views[REACH_WORKERS];
     return SHOAL_OK;
 }
@@ -70,6 +72,7 @@ void model_router_free(struct model_router *router)
     provider_registry_free(router->providers);
     mutex_release(&r->fingerprints.mutex);
     mutex_release(&r->generations.mutex);
+    mutex_release(&r->trials.mutex);
     cond_release(&r->changed);
     mutex_release(&r->mutex);
     mem_free(r);

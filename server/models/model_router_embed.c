@@ -153,7 +153,7 @@ static enum shoal_err check(struct model_route *route, struct fingerprint_cache 
     return err_set(why, SHOAL_ECONFLICT,
                    "the embedder %s at %s is not the model that this collection was made with "
                    "(similarity %.2f), so their vectors cannot be compared: serve the former model "
-                   "under this name again, or make a new collection and ingest the documents again",
+                   "under this name again, or change to the new one with `shoal embedder start`",
                    route->model.name, route->worker,
                    fingerprint_similarity(r->fingerprint, now.fingerprint.text));
 }

@@ -46,6 +46,7 @@ struct model_router {
     struct provider_registry *providers;
     struct fingerprint_cache *fingerprints;
     struct generation_list *generations;
+    struct rollout_trials *trials;
     struct directory *directory; /* NULL: it knows no aliases and prices */
     struct peers *peers;
     struct metrics *metrics; /* NULL: its calls are not counted */

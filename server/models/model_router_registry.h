@@ -3,6 +3,7 @@
 #define SHOAL_SERVER_MODELS_MODEL_ROUTER_REGISTRY_H
 
 #include "server/models/model_router_private.h"
+#include "server/models/rollout_trial.h"
 
 _Static_assert(MODEL_ROUTER_WORKERS_MAX == SCHEDULER_WORKERS_MAX &&
                    MODEL_WORKER_MODELS_MAX == SCHEDULER_MODELS_MAX,
@@ -28,6 +29,7 @@ struct worker_registry {
     struct model_router views[REACHES_LEN];
     struct fingerprint_cache fingerprints;
     struct generation_list generations;
+    struct rollout_trials trials;
     struct peers *peers;
     const struct clock *clock;
     enum shoal_err (*start)(void *arg, struct errbuf *why); /* may be NULL */

@@ -122,6 +122,13 @@ static enum shoal_err find_embedder(struct call *call, const struct text_vector 
     if (rc != SHOAL_OK) {
         return err_set(&call->why, rc, "%s", err_why(&why, rc));
     }
+    const struct collection *c = call->collection;
+    if (space->name[0] == '\0' && c->standby.embedder != NULL &&
+        strcmp(out->name, c->standby.embedder) == 0 && strcmp(out->name, c->embedder) != 0) {
+        return err_set(&call->why, SHOAL_EINVAL,
+                       "%s is the collection's standby embedder; its vectors are made by %s now",
+                       out->name, c->embedder);
+    }
     if (out->dim != space->dim) {
         rc = refuse_vector_dim(&why, space->dim, out->dim);
         return err_set(&call->why, rc, "%s from the model \"%.*s\"", why.text, quoted,

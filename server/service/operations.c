@@ -40,6 +40,8 @@ extern const struct handler sleep_collection_handler, wake_collection_handler;
 extern const struct handler create_documents_handler, put_documents_handler,
     check_documents_handler, delete_documents_handler, get_documents_handler,
     list_documents_handler, get_document_handler, show_document_handler;
+extern const struct handler list_rollouts_handler, start_rollout_handler, roll_back_rollout_handler;
+extern const struct handler get_embedder_handler, change_embedder_handler;
 extern const struct handler search_passages_handler, ask_handler;
 
 const char *const option_names[OPTIONS_LEN] = {
@@ -317,10 +319,22 @@ const struct operation operation_table[] = {
       NULL },
     { "get_page", "GET", "/v1/collections/{c}/files/{id}/pages/{page}", NEEDS_READ, OPTIONS_READ,
       READS | SLOW, NULL },
+    { "get_embedder", "GET", "/v1/collections/{c}/embedder", NEEDS_WHOLE, OPTION_TIMEOUT,
+      READS | WAITS, &get_embedder_handler },
+    { "change_embedder", "POST", "/v1/collections/{c}/embedder", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      SLOW, &change_embedder_handler },
     { "search_passages", "POST", "/v1/collections/{c}/search", NEEDS_READ, OPTIONS_READ,
       READS | SLOW, &search_passages_handler },
     { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_SEARCH,
       READS | SLOW | GENERATES, &ask_handler },
+
+    /* rollouts of language models */
+    { "list_rollouts", "GET", "/v1/rollouts", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE | LISTS,
+      &list_rollouts_handler },
+    { "start_rollout", "POST", "/v1/rollouts", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW | GENERATES,
+      &start_rollout_handler },
+    { "roll_back_rollout", "POST", "/v1/rollouts/rollback", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+      &roll_back_rollout_handler },
 
     /* MCP. A tool is a call of its own operation, with that one's right and limits. */
     { "mcp", "POST", "/mcp", NEEDS_READ, OPTION_TIMEOUT, READS | FREE | SLOW | GENERATES, NULL },

@@ -22,6 +22,33 @@ bool schema_find(const struct schema *s, struct slice name, uint32_t *number)
     return false;
 }
 
+bool schema_find_standby(const struct schema *s, uint32_t *active, uint32_t *standby)
+{
+    return schema_find(s, SLICE_LIT(SPACE_STANDBY), standby) &&
+           schema_find(s, SLICE_LIT(""), active);
+}
+
+void schema_swap_standby(struct schema *s)
+{
+    uint32_t active = 0;
+    uint32_t standby = 0;
+    const bool has_both = schema_find_standby(s, &active, &standby);
+    assert(has_both);
+    (void)has_both;
+    memcpy(s->spaces[active].name, SPACE_STANDBY, sizeof(SPACE_STANDBY));
+    memset(s->spaces[standby].name, 0, sizeof(SPACE_STANDBY));
+}
+
+bool schema_knew_standby(const struct schema *s)
+{
+    for (uint32_t i = 0; i < s->spaces_len; i++) {
+        if (strcmp(s->spaces[i].name, SPACE_STANDBY) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum shoal_err schema_refuse_name(struct errbuf *why, struct slice name)
 {
     return err_set(why, SHOAL_EINVAL, "there is no vector \"%.*s\"", (int)name.len, name.data);
@@ -39,12 +66,18 @@ static bool is_same(const struct space *a, const struct space *b)
            a->element == b->element && strcmp(a->name, b->name) == 0;
 }
 
+static bool may_trade_name(const struct space *s)
+{
+    return s->name[0] == '\0' || strcmp(s->name, SPACE_STANDBY) == 0;
+}
+
 /* Of the same vectors, which are kept and compared in one way or another. */
 static bool is_akin(const struct space *a, const struct space *b)
 {
     return is_same(a, b) ||
            (a->kind == b->kind && a->kind != VECTOR_SPARSE && a->dim == b->dim &&
-            space_is_scaled(a) == space_is_scaled(b) && strcmp(a->name, b->name) == 0);
+            space_is_scaled(a) == space_is_scaled(b) &&
+            (strcmp(a->name, b->name) == 0 || (may_trade_name(a) && may_trade_name(b))));
 }
 
 bool schema_fits(const struct schema *a, const struct schema *b)

@@ -5,7 +5,8 @@
  *
  * Users can add and remove spaces while there are points. Log entries, files and running requests
  * refer to numbers, so these never change their meaning: the name, the kind, the dimension, and
- * whether vectors keep their lengths. Only distance and element can change (schema_change.h). The
+ * whether vectors keep their lengths. Only distance and element can change (schema_change.h), and
+ * the space without a name can trade names with SPACE_STANDBY. The
  * number of a removed space is used again only if the same space is added again; any other space
  * gets a new number, up to SPACES_MAX. Vectors from before the removal do not come back: first_row
  * says from which row on the vectors of a space count. */
@@ -35,6 +36,8 @@ struct space {
     uint64_t first_row;
 };
 #define SPACE_GONE UINT64_MAX
+/* The vectors of a second embedder, while a collection changes from one to the other. */
+#define SPACE_STANDBY "standby-embedder"
 
 struct schema {
     uint32_t version;    /* grows with each change; within one collection it names the schema */
@@ -56,6 +59,12 @@ static inline struct schema schema_single(uint32_t dim, enum distance distance)
 
 /* The space of this name; false when there is none. */
 bool schema_find(const struct schema *s, struct slice name, uint32_t *number);
+/* Finds the space without a name and SPACE_STANDBY; false unless both are there. */
+bool schema_find_standby(const struct schema *s, uint32_t *active, uint32_t *standby);
+/* Lets these two trade names. Both are there. */
+void schema_swap_standby(struct schema *s);
+/* Returns whether the collection has or has had a standby space. */
+bool schema_knew_standby(const struct schema *s);
 /* Both return SHOAL_EINVAL. */
 enum shoal_err schema_refuse_name(struct errbuf *why, struct slice name);
 enum shoal_err schema_refuse_dim(struct errbuf *why, size_t expected, size_t got);

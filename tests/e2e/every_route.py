@@ -289,6 +289,7 @@ REQUESTS = {
     "POST /v1/limits/settle": ("/v1/limits/settle", {"reservation": "$LOAN",
                                                      "used": {"requests": 1}}),
 
+    "POST /v1/collections/{c}/embedder": ("/v1" + C + "/embedder", {"action": "cancel"}),
     "GET /v1/tenants": ("/v1/tenants?limit=2&offset=a", None),
     "PUT /v1/tenants/{t}": ("/v1/tenants/made", {"limits": "search=requests:5/s", "parent": "ada"}),
     "PATCH /v1/tenants/{t}": ("/v1/tenants/made", {"limits": "", "parent": "", "weight": 3}),

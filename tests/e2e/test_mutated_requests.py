@@ -139,6 +139,9 @@ def check_valid(victims, table):
             if isinstance(body, dict) and name != "PUT /quotas":  # That one has an unknown key.
                 assert not api.request_faults(name, body), name
             status, said = ask(victims, name, target, text, isinstance(body, str), api)
+            # This server has no second language model; test_rollouts.py has them.
+            if name.startswith("POST /v1/rollouts") and status == 404:
+                continue
             # This server names no store to sleep in; test_sleep.py has one.
             if status >= 300 and (name, status) != ("POST /v1/collections/{c}/sleep", 400):
                 refused.append(said)

@@ -3,6 +3,7 @@
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/order.h"
 #include "server/front/qdrant/points.h"
+#include "server/front/qdrant/take.h"
 
 static enum shoal_err put_records(struct rest_call *call, const struct collection *c,
                                   const struct query_records *records,
@@ -40,7 +41,7 @@ enum shoal_err rest_get_point(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct shard_fetch what = rest_points_fetch(&all, SPACES_ALL);
+    const struct shard_fetch what = rest_points_fetch(&all, rest_all_spaces(&collection->schema));
     rc = query_fetch(collection, &call->base.ctx, &id, 1, &what, &records, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -100,6 +100,9 @@ enum shoal_err rest_settings_of(const struct catalog_collection *c, struct arena
     const size_t replicas = offsetof(struct collection_settings, replicas);
     uint64_t members[CATALOG_REPLICAS_MAX];
     const enum shoal_err rc = settings_parse(slice_from_str(c->settings), arena, out, why);
+    if (rc == SHOAL_OK) {
+        settings_drop_standby(out); /* Clients go on seeing the vectors that they know. */
+    }
     if (rc != SHOAL_OK || json_record_has(out, replicas)) {
         return rc;
     }

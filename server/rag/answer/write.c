@@ -1,6 +1,7 @@
 /* What a language model says, sentence by sentence as far as a passage bears it out. Its first
  * sentence is the answer, so the model is stopped if that one does not hold. */
 #include "server/models/alias_chat.h"
+#include "server/models/rollout_trial.h"
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/candidate.h"
 #include "server/rag/answer/prompt.h"
@@ -366,6 +367,15 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
     return judge_written(w, true);
 }
 
+static bool is_verified(const struct answer *out)
+{
+    bool is_supported = out->is_generated;
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        is_supported = is_supported && out->sentences[i].supported;
+    }
+    return is_supported && out->confidence >= calibration.fitted.verified_min;
+}
+
 enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
 {
     const struct served_model *model = &a->writer;
@@ -376,6 +386,9 @@ enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
     enum shoal_err rc = generate(&w, model);
     if (rc == SHOAL_OK && a->out->sentences_len > 0) {
         rc = set_confidence(&w);
+    }
+    if (rc == SHOAL_OK && !a->stopped && a->model_trouble.code == SHOAL_OK) {
+        rollout_trial_note_answer(a->models, &a->plan->targets[a->plan->at], is_verified(a->out));
     }
     (void)answer__trace(a, ANSWER_STEP_WRITE,
                         "%s read %zu passages; %zu sentences were left out of: %.*s", model->name,

@@ -74,7 +74,10 @@ static enum shoal_err find_vectors(struct documents_batch *b, struct errbuf *why
     enum shoal_err rc = documents_head_fetch(b->collection, b->ctx, keys, b->in.len, heads, why);
     for (size_t i = 0; rc == SHOAL_OK && i < b->in.len; i++) {
         struct document_in *d = &b->in.list[i];
-        if (!d->is_stored && d->chunks_len > 0 && slice_equal(heads[i].embedder, b->embedder)) {
+        /* A change of the embedder replaces vectors, and leaves the heads as they are. */
+        const bool is_by_model = slice_equal(heads[i].embedder, b->embedder) ||
+                                 (heads[i].is_there && schema_knew_standby(&b->collection->schema));
+        if (!d->is_stored && d->chunks_len > 0 && is_by_model) {
             rc = take_former(b, d, d->points, why);
             rc = rc == SHOAL_OK ? take_former(b, d, d->former_points, why) : rc;
         }
@@ -192,24 +195,87 @@ static enum shoal_err embed_new(struct documents_batch *b, const struct served_m
     return rc;
 }
 
-enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
+static enum shoal_err find_embedder(struct documents_batch *b, struct served_model *model,
+                                    struct errbuf *why)
 {
-    struct served_model model;
     const struct slice embedder = slice_from_str(b->collection->embedder);
-    if (b->in.chunks_len == 0) {
-        return SHOAL_OK;
-    }
     struct model_router *models = model_router_for(gateway_model_router(b->gateway), b->ctx,
                                                    b->collection);
-    enum shoal_err rc = model_router_find(models, MODEL_EMBEDDER, embedder, &model, why);
+    const enum shoal_err rc = model_router_find(models, MODEL_EMBEDDER, embedder, model, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    b->embedder.data = arena_strndup(b->ctx->arena, model.name, strlen(model.name));
-    b->embedder.len = strlen(model.name);
-    if (b->embedder.data == NULL) {
-        return SHOAL_ENOMEM;
+    b->embedder.data = arena_strndup(b->ctx->arena, model->name, strlen(model->name));
+    b->embedder.len = strlen(model->name);
+    return b->embedder.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+enum shoal_err documents_embed_missing(struct documents_batch *b, struct errbuf *why)
+{
+    struct served_model model;
+    const enum shoal_err rc = find_embedder(b, &model, why);
+    return rc == SHOAL_OK ? embed_new(b, &model, why) : rc;
+}
+
+static enum shoal_err embed_changed(struct documents_batch *b, struct errbuf *why)
+{
+    struct served_model model;
+    enum shoal_err rc = find_embedder(b, &model, why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     rc = find_vectors(b, why);
     return rc == SHOAL_OK ? embed_new(b, &model, why) : rc;
+}
+
+/* Embeds a copy of the batch for the standby's view of the collection. The operator has asked for
+ * these vectors, so the sender does not pay for them. */
+static enum shoal_err embed_standby(struct documents_batch *b, const struct collection *view,
+                                    struct errbuf *why)
+{
+    struct documents_batch copy = *b;
+    struct query_context unpaid = *b->ctx;
+    unpaid.budget = NULL;
+    unpaid.used = NULL;
+    copy.ctx = &unpaid;
+    copy.collection = view;
+    (void)schema_find(&view->schema, SLICE_LIT(""), &copy.space);
+    copy.dim = view->schema.spaces[copy.space].dim;
+    copy.in.list = arena_array(b->ctx->arena, b->in.len, sizeof(*copy.in.list));
+    if (copy.in.list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < b->in.len; i++) {
+        copy.in.list[i] = b->in.list[i];
+        copy.in.list[i].chunks_truncated = 0;
+    }
+    const enum shoal_err rc = embed_changed(&copy, why);
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, rc,
+                          "documents need both embedders until `shoal embedder finish` or `cancel`;"
+                          " the standby %s",
+                          view->embedder);
+    }
+    for (size_t i = 0; i < b->in.len; i++) {
+        struct document_in *d = &b->in.list[i];
+        d->standby_vectors = copy.in.list[i].vectors;
+        if (d->chunks_truncated < copy.in.list[i].chunks_truncated) {
+            d->chunks_truncated = copy.in.list[i].chunks_truncated;
+        }
+    }
+    b->standby_space = copy.space;
+    b->standby_dim = copy.dim;
+    return SHOAL_OK;
+}
+
+enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
+{
+    struct collection view;
+    if (b->in.chunks_len == 0) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = embed_changed(b, why);
+    return rc == SHOAL_OK && collection_view_standby(b->collection, &view)
+               ? embed_standby(b, &view, why)
+               : rc;
 }

@@ -4,7 +4,9 @@
  * vectors are taken from the collection, if the same model made them. So the edit of a paragraph,
  * or another title in the metadata, costs no more than it changes.
  *
- * Private to documents*.c. Threads: as the request; blocks for as long as the embedder takes. */
+ * While a collection has a standby embedder (standby.h), each chunk gets a vector of both.
+ *
+ * Private to this directory. Threads: as the request; blocks for as long as the embedder takes. */
 #ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_EMBED_H
 #define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_EMBED_H
 
@@ -13,5 +15,9 @@
 /* SHOAL_EINVAL: the embedder's vectors do not fit the collection; SHOAL_EUNAVAILABLE,
  * SHOAL_ETIMEOUT, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why);
+/* Gives a vector to each chunk that has none in its document's `vectors`, by the embedder of the
+ * batch's collection alone. The errors are the same. */
+SHOAL_MUST_CHECK enum shoal_err documents_embed_missing(struct documents_batch *b,
+                                                        struct errbuf *why);
 
 #endif

@@ -10,7 +10,7 @@
  *     "pages"      of the file, where it has pages
  *     "reader"     how the file was read (extract/reader.h)
  *     "warnings"   what was not read of it
- *     "embedder"   the model that made the vectors
+ *     "embedder"   the collection's embedder when the document was stored
  *     "original"   the object that the client gave under this name, if any
  *     "file"       {"size", "type"}: the file's bytes are this point's attachment
  *                  (documents_original.h)

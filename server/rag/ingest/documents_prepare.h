@@ -53,6 +53,7 @@ struct document_in {
     struct point_id *points; /* of the chunks; documents_cut makes them without the collection */
     const struct point_id *former_points; /* as earlier versions made them */
     const float **vectors;                /* of the chunks */
+    const float **standby_vectors;        /* by the standby embedder; NULL: there is none */
     char part_hash[17];
     bool is_stored;       /* This part is stored already, just as it is. */
     bool lacks_vectors;   /* It was stored when the others were embedded. */

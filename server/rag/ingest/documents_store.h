@@ -27,6 +27,7 @@ struct documents_batch {
     const uint8_t *op_id; /* OP_ID_LEN bytes; the same when the request is repeated */
     uint32_t space;       /* where documents have their vectors, and what it wants */
     uint32_t dim;
+    uint32_t standby_space, standby_dim; /* of a standby embedder; the dimension 0: none */
     enum documents_head_place place;
     struct documents_in in;
     struct slice embedder; /* name of the model */

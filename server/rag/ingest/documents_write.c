@@ -152,6 +152,9 @@ static enum shoal_err upsert_add(struct documents_writer *w, struct upsert_point
     const uint32_t at = u->len++;
     u->ids[at] = d->points[chunk];
     u->vectors[at].of[w->batch->space] = d->vectors[chunk];
+    if (d->standby_vectors != NULL) {
+        u->vectors[at].of[w->batch->standby_space] = d->standby_vectors[chunk];
+    }
     return documents_payload(w->batch, d, chunk, head, &w->scratch, &u->payloads[at]);
 }
 
@@ -163,6 +166,7 @@ static enum shoal_err upsert_write(struct documents_writer *w, const struct upse
                      .points = u->ids,
                      .vectors = u->vectors,
                      .payloads = u->payloads };
+    op.of[w->batch->standby_space].dim = w->batch->standby_dim;
     op.of[w->batch->space].dim = w->batch->dim;
     return write_op(w, op, id, guards, why);
 }
@@ -233,7 +237,7 @@ static size_t chunk_bytes(const struct documents_batch *b, const struct document
 {
     const size_t texts = d->id.len + d->title.len + d->source.len + d->chunks[k].heading.len +
                          d->chunks[k].text.len;
-    return CHUNK_BYTES + 2 * texts + d->metadata.len + b->dim * sizeof(float);
+    return CHUNK_BYTES + 2 * texts + d->metadata.len + (b->dim + b->standby_dim) * sizeof(float);
 }
 
 size_t documents_bytes(const struct documents_batch *b, const struct document_in *d)

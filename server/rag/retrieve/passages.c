@@ -236,6 +236,21 @@ static enum shoal_err search(struct gateway *g, const struct hybrid_search *s,
     return SHOAL_OK;
 }
 
+/* Returns whether the vectors that a search has asked for were dropped meanwhile, at the end of a
+ * change of the embedder. Their number may even be another embedder's by now. */
+static bool is_dropped(struct gateway *g, const struct collection *c, uint32_t space)
+{
+    struct collection *now = NULL;
+    if (gateway_collection(g, slice_from_str(c->name), &now, NULL) != SHOAL_OK) {
+        return false;
+    }
+    const struct space *s = &now->schema.spaces[space];
+    const bool dropped = schema_knew_standby(&now->schema) &&
+                         (space_is_gone(s) || s->since != c->schema.spaces[space].since);
+    collection_unref(now);
+    return dropped;
+}
+
 static enum shoal_err find(struct gateway *g, const struct collection *c,
                            const struct query_context *ctx, const struct passages_query *q,
                            struct passages *out, struct errbuf *why)
@@ -259,6 +274,11 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     }
     struct query_answer answer;
     rc = search(g, &s, &answer, why);
+    if (ctx->stats != NULL && is_dropped(g, c, s.space)) {
+        atomic_store(&ctx->stats->met_split, true); /* The request is run again. */
+        err_clear(why);
+        return err_set(why, SHOAL_EUNAVAILABLE, "%s", SHARD_SCHEMA_TEXT);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }

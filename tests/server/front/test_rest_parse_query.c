@@ -435,7 +435,7 @@ static void test_retrieve_keeps_order_and_repeats(void **state)
     assert_id(&r->ids.list[1], uuid(UUID));
     assert_id(&r->ids.list[2], point_id_num(7));
     assert_int_equal(r->payload.kind, REST_SELECT_ALL);
-    assert_int_equal(r->spaces, SPACES_ALL);
+    assert_int_equal(r->spaces, 0x3);
     run_good(f, retrieve, "{\"ids\":[]}");
     assert_int_equal(r->ids.len, 0);
     assert_int_equal(r->payload.kind, REST_SELECT_NONE);
@@ -451,7 +451,7 @@ static void test_scroll_and_count(void **state)
     run_good(f, scroll,
              "{\"offset\":18446744073709551615,\"limit\":3,\"filter\":{},"
              "\"with_payload\":false,\"with_vectors\":true}");
-    assert_true(f->out.scroll.has_offset && f->out.scroll.spaces == SPACES_ALL);
+    assert_true(f->out.scroll.has_offset && f->out.scroll.spaces == 0x3);
     assert_id(&f->out.scroll.offset, point_id_num(UINT64_MAX));
     assert_filter(f, f->out.scroll.filter, "{}");
     assert_int_equal(f->out.scroll.payload.kind, REST_SELECT_NONE);

@@ -481,7 +481,7 @@ static void test_one_point_has_all_its_vectors(void **state)
     schema->spaces[schema->spaces_len++].name[0] = 'b';
     f->segments[3] = SLICE_LIT("3");
     answers(f, rest_get_point, "", "{\"id\":3,\"payload\":{},\"vector\":{\"a\":[0.19,-3.0]}}");
-    assert_int_equal(f->scripts[0]->spaces | f->scripts[1]->spaces, SPACES_ALL);
+    assert_int_equal(f->scripts[0]->spaces | f->scripts[1]->spaces, 0x3);
 }
 
 static void test_a_corrupt_payload_is_told(void **state)
