@@ -325,7 +325,8 @@ static int run_model(struct cli *cli)
     if (strcmp(verb, "install") == 0) {
         return run_in_store(cli, model_install_run);
     }
-    return cli_usage("model list | pull ORG/NAME | remove NAME");
+    return cli_usage(
+        "model list | pull ORG/NAME | remove NAME | ...; `shoal model --help` has all");
 }
 
 static const struct command_usage usages[] = {

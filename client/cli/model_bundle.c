@@ -163,7 +163,13 @@ static enum shoal_err bundle(const struct cli *cli, const char *dir, struct mode
     const struct bundle_config config = { .path = cli->words[1],
                                           .progress = on_progress,
                                           .arg = &progress };
-    enum shoal_err rc = choose(cli, 2, dir, models, why);
+    enum shoal_err rc = read_models(cli, dir, models, why);
+    if (rc == SHOAL_OK && store_find_name(models, config.path) != NULL) {
+        return err_set(why, SHOAL_EINVAL, "%s is a model: name the bundle's file first",
+                       config.path);
+    }
+    models->len = 0;
+    rc = rc == SHOAL_OK ? choose(cli, 2, dir, models, why) : rc;
     for (size_t i = 0; key != NULL && i < models->len && rc == SHOAL_OK; i++) {
         rc = signature_make(key, &models->files[i], why);
     }

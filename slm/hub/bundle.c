@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <strings.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define PIECE_BYTES (64U << 10)
@@ -139,6 +140,27 @@ static enum shoal_err put_model(const struct bundle_config *config, const struct
     return rc == SHOAL_OK ? rc : err_prefix(why, rc, "%s", model->name);
 }
 
+/* A mistyped command must not cost a key or a document, so only a bundle is ever replaced. */
+static bool is_other_file(const char *path)
+{
+    uint8_t header[TAR_BLOCK];
+    char name[TAR_NAME_MAX];
+    uint64_t bytes = 0;
+    struct stat st;
+    if (stat(path, &st) != 0 || (S_ISREG(st.st_mode) && st.st_size == 0)) {
+        return false;
+    }
+    FILE *file = S_ISREG(st.st_mode) ? fopen(path, "rbe") : NULL;
+    if (file == NULL) {
+        return true;
+    }
+    const bool is_bundle = get(file, header, sizeof(header), NULL) == SHOAL_OK &&
+                           tar_header_read(header, name, &bytes) &&
+                           strcmp(name, STORE_LIST_NAME) == 0;
+    (void)fclose(file);
+    return !is_bundle;
+}
+
 enum shoal_err bundle_write(const struct bundle_config *config, const struct models *models,
                             struct errbuf *why)
 {
@@ -146,6 +168,10 @@ enum shoal_err bundle_write(const struct bundle_config *config, const struct mod
     char fresh[DISK_PATH_MAX];
     if (snprintf(fresh, sizeof(fresh), "%s.new", config->path) >= (int)sizeof(fresh)) {
         return err_set(why, SHOAL_ETOOBIG, "the bundle's path is too long");
+    }
+    if (is_other_file(config->path)) {
+        return err_set(why, SHOAL_EEXISTS, "%s exists and is no bundle: name another file",
+                       config->path);
     }
     FILE *to = fopen(fresh, "wbe");
     if (to == NULL) {

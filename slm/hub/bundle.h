@@ -20,8 +20,8 @@ struct bundle_config {
 };
 
 /* Writes the models, which all have a file, and compares each with its sum on the way. The same
- * models give the same bytes. A failure leaves what was at the path. SHOAL_ECORRUPT; the errors of
- * base/disk.h. */
+ * models give the same bytes. A failure leaves what was at the path. SHOAL_EEXISTS a file that is
+ * no bundle is there; SHOAL_ECORRUPT; the errors of base/disk.h. */
 SHOAL_MUST_CHECK enum shoal_err bundle_write(const struct bundle_config *config,
                                              const struct models *models, struct errbuf *why);
 

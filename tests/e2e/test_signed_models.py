@@ -183,10 +183,15 @@ def test_a_bad_bundle_changes_nothing(made, store, tmp_path):
         out = shoal(there, "install", bundle, *words)
         assert out.returncode == 1 and cause in out.stderr, out.stderr
         assert not list(there.glob("[!.]*"))
+    out = shoal(store, "bundle", bundle)
+    assert out.returncode == 1 and "exists and is no bundle" in out.stderr, out.stderr
+    assert bundle.read_bytes() == b"no bundle"
+    assert "name the bundle's file first" in shoal(store, "bundle", "writer").stderr
+    bundle.write_bytes(whole)
     flip(store / "writer.gguf", -1)
     out = shoal(store, "bundle", bundle)
     assert out.returncode == 1 and "writer: it was altered" in out.stderr, out.stderr
-    assert bundle.read_bytes() == b"no bundle"
+    assert bundle.read_bytes() == whole
 
 
 def test_a_bundle_does_not_replace_an_embedder_by_something_else(store, tmp_path):
