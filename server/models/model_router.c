@@ -13,7 +13,6 @@
 #include <string.h>
 
 #define NS_PER_MS UINT64_C(1000000)
-#define GIVE_UP_NS (250 * NS_PER_MS)
 /* A request waits at least so long while a worker fetches its model. */
 #define FETCH_WAIT_NS (120000 * NS_PER_MS)
 
@@ -385,12 +384,14 @@ static enum shoal_err refuse(const struct placement_request *wanted, bool is_sta
 
 /* Returns whether a worker with the model may yet come: none is there at all, or one that has gone
  * had the model. So a misspelt name is refused at once while any worker runs. */
-static bool may_come(const struct worker_registry *r, const struct placement_request *wanted,
+static bool may_come(const struct model_router *router, const struct placement_request *wanted,
                      uint64_t live, uint64_t now_ns)
 {
+    const struct worker_registry *r = router->registry;
     struct scheduler_choice gone;
     /* One request looks for several models in a row, and shall not wait for each. */
-    const bool has_given_up = r->gave_up_ns != 0 && now_ns < r->gave_up_ns + GIVE_UP_NS;
+    const bool has_given_up = router->request != 0 &&
+                              r->gave_up[router->request % GAVE_UP_LEN] == router->request;
     return r->wait_ns > 0 && !has_given_up &&
            (live == 0 || scheduler_choose(r->scheduler, wanted, ~live, now_ns, &gone));
 }
@@ -412,7 +413,7 @@ static uint64_t patience_of(struct model_router *router, const struct placement_
                           now_ns)) {
         return begun_ns + (r->wait_ns > FETCH_WAIT_NS ? r->wait_ns : FETCH_WAIT_NS);
     }
-    return may_come(r, wanted, live, now_ns) ? begun_ns + r->wait_ns : 0;
+    return may_come(router, wanted, live, now_ns) ? begun_ns + r->wait_ns : 0;
 }
 
 /* Waits for a worker if one is on its way. Returns false, with the reason, if none has the model.
@@ -428,7 +429,7 @@ static bool await_worker(struct model_router *router, const struct model_call *c
             const bool is_waited_out = !in_time && until_ns == begun_ns + r->wait_ns;
             const bool is_starting = !in_time && until_ns != 0 && !is_waited_out;
             if (is_waited_out && until_ns <= call->deadline_ns) {
-                r->gave_up_ns = clock_mono_ns(r->clock);
+                r->gave_up[router->request % GAVE_UP_LEN] = router->request;
             }
             (void)refuse(&run->wanted, is_starting, why);
             /* A provider's model does not become the default because a worker is late. */
@@ -511,10 +512,10 @@ static void close_route(struct worker_registry *r, struct worker_entry *worker,
     mutex_unlock(&r->mutex);
 }
 
-/* Returns whether another worker has the model. If so, the one that failed is left out until it
- * registers again. The last worker with a model is never left out. */
+/* Returns whether to try again: another worker has the model, or the call `may_wait` for one. If
+ * so, the one that failed is left out until it registers again. */
 static bool fail_over(struct model_router *router, struct worker_entry *failed,
-                      const struct served_model *model, uint32_t version)
+                      const struct served_model *model, uint32_t version, bool may_wait)
 {
     const struct placement_request same = { .kind = model->kind,
                                             .model = slice_from_str(model->name),
@@ -522,10 +523,10 @@ static bool fail_over(struct model_router *router, struct worker_entry *failed,
     struct scheduler_choice other;
     mutex_lock(&router->registry->mutex);
     failed->is_lost = true;
-    const bool has_other = choose_worker(router, same, &other);
-    failed->is_lost = has_other;
+    const bool again = may_wait || choose_worker(router, same, &other);
+    failed->is_lost = again;
     mutex_unlock(&router->registry->mutex);
-    return has_other;
+    return again;
 }
 
 /* Returns whether a worker has the model but does not know the version of the request. */
@@ -559,6 +560,9 @@ void model_router__run_at_workers(struct model_router *router, const struct mode
         run->rc = run->was_tried ? run->rc : started;
         return;
     }
+    /* A worker that registers and cannot be reached would be tried for ever, so a call waits for
+     * the successor of one worker only. */
+    bool may_wait = r->wait_ns > 0;
     for (bool again = true; again; refusal = NULL) {
         struct model_route route;
         struct worker_entry *worker = open_route(router, call, run, &route, refusal);
@@ -570,7 +574,9 @@ void model_router__run_at_workers(struct model_router *router, const struct mode
         }
         model_router__attempt(router, call, &route, run, why);
         again = run->rc == SHOAL_EUNAVAILABLE && !route.is_last &&
-                fail_over(router, worker, &route.model, call->wanted.version);
+                fail_over(router, worker, &route.model, call->wanted.version,
+                          may_wait && route.is_unreachable);
+        may_wait = may_wait && !route.is_unreachable;
         if (!again && call->finish != NULL) {
             call->finish(&route, call->arg);
         }
@@ -602,6 +608,7 @@ enum shoal_err model_route__send(struct model_route *route, enum shoal_err encod
                                   : transport_call_wait(route->peer, buf_slice(&route->request),
                                                         timeout_ms, &route->reply, why);
     buf_reset(&route->request);
+    route->is_unreachable = rc == SHOAL_EUNAVAILABLE;
     if (rc != SHOAL_OK) {
         return err_prefix(why, rc, "%s %s",
                           route->model.provider[0] != '\0' ? "the gateway of provider"

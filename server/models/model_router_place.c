@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "query/query.h"
 #include "server/models/model_router_private.h"
+#include "server/models/model_router_registry.h"
 #include "server/models/model_trail.h"
 #include "wire/handshake.h"
 
@@ -22,7 +23,7 @@ static struct model_router *view_for(struct model_router *router, enum router_re
 {
     struct model_router *plain = model_router__view(router, reach);
     const struct zone_set both = zone_set_intersect(zones, ctx->zones);
-    if (!both.is_limited && ctx->trail == NULL) {
+    if (!both.is_limited && ctx->trail == NULL && router->registry->wait_ns == 0) {
         return plain;
     }
     struct model_router *view = arena_alloc(ctx->arena, sizeof(*view));
@@ -32,6 +33,7 @@ static struct model_router *view_for(struct model_router *router, enum router_re
     *view = *plain;
     view->zones = both;
     view->trail = ctx->trail;
+    view->request = ctx->deadline_ns == UINT64_MAX ? 0 : ctx->deadline_ns;
     return view;
 }
 

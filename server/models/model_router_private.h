@@ -53,6 +53,7 @@ struct model_router {
     const struct clock *clock;
     struct zone_set zones;     /* where its calls may go */
     struct model_trail *trail; /* may be NULL */
+    uint64_t request; /* The deadline of its request tells that from others; 0: it has none. */
 };
 
 /* The way to the place that was chosen for one attempt. It is valid during that attempt. */
@@ -73,6 +74,7 @@ struct model_route {
     uint64_t deadline_ns;
     struct model_meter meter;         /* An attempt counts its texts and tokens here. */
     bool is_last;                     /* An attempt sets this to forbid failing over. */
+    bool is_unreachable;              /* The last frame found no connection, or lost it. */
     struct buf request;               /* An attempt encodes its next frame into this. */
     struct transport_reply *reply;    /* the reply to the last frame */
     struct worker_registry *registry; /* whose scheduler has the ticket; NULL: there is none */

@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -62,6 +63,19 @@ def test_a_request_waits_for_a_worker_and_for_the_copy_that_a_pin_needs(tmp_path
             with worker(tmp_path, "late", c, [model]):
                 assert held.result()[0] == 200
             assert gauge(c, "waiting") + gauge(c, "running") == 0
+            # The gateway still takes the worker that has just ended for alive.
+            held = client.submit(c.call, "POST", "/v1/embeddings", body)
+            until(lambda: held.done() or gauge(c, "waiting") == 1, [c])
+            with worker(tmp_path, "next", c, [model]):
+                assert held.result()[0] == 200
+
+
+def test_each_request_waits_although_the_one_before_has_waited_in_vain(tmp_path):
+    with Shoald(tmp_path / "a", args=["--worker-wait", "300ms"]) as a:
+        for _ in range(3):
+            begun = time.monotonic()
+            assert a.call("POST", "/v1/embeddings", {"input": "x"})[0] == 503
+            assert time.monotonic() - begun >= 0.3
 
 
 def test_language_models_that_do_not_fit_together_take_turns(tmp_path):
