@@ -105,9 +105,9 @@ enum shoal_err alias_plan_find(struct model_router *router, struct slice name,
         return rc != SHOAL_OK ? rc : model_router_find(router, MODEL_GENERATOR, name, out, why);
     }
     for (size_t i = 0; i < plan.len; i++) {
-        err_clear(why);
+        /* The first target is the one to repair, so its reason is kept. */
         rc = model_router_find(router, MODEL_GENERATOR, slice_from_str(plan.targets[i].model),
-                               &model, why);
+                               &model, i == 0 ? why : NULL);
         if (rc == SHOAL_OK && (!is_found || size_of(&model) > size_of(out))) {
             *out = model;
             is_found = true;

@@ -20,6 +20,13 @@ static enum shoal_err take_model(struct json_reader *r, struct json_value v, voi
         return err_set(r->why, SHOAL_EVALIDATION, "must be a name of 1 to %d bytes",
                        MODEL_NAME_MAX);
     }
+    if (memchr(name.data, '=', name.len) != NULL) {
+        return err_set(r->why, SHOAL_EVALIDATION,
+                       "is a condition, which follows its model after a comma and no space");
+    }
+    if (name.data[0] == '@' || name.data[name.len - 1] == '@') {
+        return err_set(r->why, SHOAL_EVALIDATION, "must be MODEL or MODEL@PROVIDER");
+    }
     (void)slice_put(chars_out, MODEL_NAME_MAX + 1, 0, name);
     return SHOAL_OK;
 }

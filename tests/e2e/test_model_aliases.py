@@ -99,6 +99,8 @@ def test_an_alias_is_a_model_to_clients(rig):
         ("a", [{"model": "m", "max_quue": 1}], "max_quue"),
         ("a", [{"model": "m", "min_confidence": 2}], "0 to 1"),
         ("a", [{"model": "m", "min_budget": 1e-7}], "six decimals"),
+        ("a", [{"model": "m"}, {"model": "max_queue=2"}], "is a condition"),
+        ("a", [{"model": "m@"}], "MODEL@PROVIDER"),
         ("a@b", [{"model": "m"}], "no '@'"),
         ("a", [{"model": "word-embed"}, {"model": "other"}], "cannot be compared"),
         ("default", [{"model": "word-rerank"}], "for generators"),
