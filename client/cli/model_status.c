@@ -2,6 +2,7 @@
 
 #include "base/json/json_members.h"
 #include "client/cli/model_alias.h"
+#include "client/cli/model_rollout.h"
 #include "client/cli/table.h"
 
 #include <stdio.h>
@@ -43,19 +44,14 @@ static int print_workers(struct json_value fleet)
     };
     struct cli_table t;
     struct json_value worker;
-    struct json_value model;
     table_init(&t, columns, sizeof(columns) / sizeof(*columns));
     for (struct json_iter it = each_of(fleet, "workers"); json_next(&it, NULL, &worker);) {
-        double used = 0;
-        for (struct json_iter m = each_of(worker, "models"); json_next(&m, NULL, &model);) {
-            used += json_is_true(model, "asleep") ? 0 : cli_number(model, "bytes");
-        }
         table_put(&t, cli_text(worker, "name", ""));
         table_put(&t, cli_text(worker, "gateway", "this one"));
         table_put(&t, cli_text(worker, "zone", ""));
         table_put(&t, cli_text(worker, "labels", ""));
         if (cli_number(worker, "memory_bytes") > 0) {
-            table_put_bytes(&t, used);
+            table_put_bytes(&t, cli_number(worker, "used_bytes"));
             table_put_bytes(&t, cli_number(worker, "memory_bytes"));
         } else {
             table_put(&t, SLICE_LIT("-"));
@@ -134,5 +130,6 @@ int model_status_run(struct cli *cli)
     if (code != CLI_OK || config_bool(cli->options, "json")) {
         return code;
     }
-    return append_list(cli, "/v1/model-aliases", model_alias_print);
+    const int listed = append_list(cli, "/v1/model-aliases", model_alias_print);
+    return listed == CLI_OK ? append_list(cli, "/v1/rollouts", model_rollout_print) : listed;
 }

@@ -1,4 +1,4 @@
-// The workers that run the models, with their copies of them, and the aliases of models.
+// The workers that run the models, with their copies of them, and the aliases and rollouts of models.
 import { call } from "./api.js";
 import { h } from "./dom.js";
 import { bytes, duration, number } from "./format.js";
@@ -10,19 +10,20 @@ export async function loadFleet(signal) {
   const fleet = await call("GET", "/v1/fleet", { signal });
   /** @type {{ name: string, targets: { model: string }[] }[]} */
   const aliases = await call("GET", "/v1/model-aliases", { signal });
-  return { ...fleet, aliases };
+  /** @type {{ model: string, replaces: string, state: string, share: number, cause?: string }[]} */
+  const rollouts = await call("GET", "/v1/rollouts", { signal });
+  return { ...fleet, aliases, rollouts };
 }
 
 /** @param {FleetWorker} worker */
-function workerRow({ name, gateway, zone, labels, memory_bytes, fetching, trouble, models }) {
-  const used = models.reduce((sum, model) => sum + (model.asleep ? 0 : model.bytes), 0);
+function workerRow({ name, gateway, zone, labels, memory_bytes, used_bytes, fetching, trouble }) {
   const note = fetching ? `fetching ${fetching}` : trouble;
   return [
     [h("strong", {}, name), note && h("small.line", {}, note)],
     gateway ?? "this one",
     zone,
     labels,
-    memory_bytes > 0 ? `${bytes(used)} of ${bytes(memory_bytes)}` : "–",
+    memory_bytes > 0 ? `${bytes(used_bytes)} of ${bytes(memory_bytes)}` : "–",
   ];
 }
 
@@ -45,10 +46,16 @@ function copyRows({ name, models }) {
 }
 
 /** @param {Awaited<ReturnType<typeof loadFleet>>} fleet */
-export function drawFleet({ scheduler, held, workers, aliases }) {
+export function drawFleet({ scheduler, held, workers, aliases, rollouts }) {
   const summary = `The scheduler is ${scheduler}. Requests that wait for a worker: ${number(held)}.`;
   const copies = ["Copy", "State", "#Reads/s", "#Writes/s", "#Running", "#Waiting", "#Wait"];
   const targets = aliases.map(({ name, targets }) => [name, targets.map(({ model }) => model).join(", ")]);
+  const stages = rollouts.map((r) => [
+    r.model,
+    r.replaces,
+    r.cause ? `${r.state}: ${r.cause}` : r.state,
+    `${r.share} %`,
+  ]);
   return [
     (workers.length > 0 || held > 0) &&
       card("Workers", null, [
@@ -57,5 +64,6 @@ export function drawFleet({ scheduler, held, workers, aliases }) {
         table(copies, workers.flatMap(copyRows)),
       ]),
     aliases.length > 0 && card("Aliases", null, table(["Alias", "Targets"], targets)),
+    rollouts.length > 0 && card("Rollouts", null, table(["Model", "Replaces", "State", "#Share"], stages)),
   ];
 }

@@ -241,6 +241,7 @@ interface FleetWorker {
   zone: string;
   labels: string;
   memory_bytes: number;
+  used_bytes: number;
   fetching?: string;
   trouble?: string;
   models: FleetModel[];

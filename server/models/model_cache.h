@@ -104,6 +104,8 @@ void model_cache_dismiss(struct model_cache *cache, struct slice name);
 /* Counts as a use of the model, if it is loaded. */
 void model_cache_touch(struct model_cache *cache, struct slice name);
 uint64_t model_cache_memory_bytes(const struct model_cache *cache);
+/* Returns how much of that the loaded weights take, with the layers that it holds for others. */
+uint64_t model_cache_used_bytes(struct model_cache *cache);
 /* Returns a number that grows whenever a model has been loaded or evicted. */
 uint64_t model_cache_changes(struct model_cache *cache);
 

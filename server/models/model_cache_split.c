@@ -79,6 +79,17 @@ uint64_t model_cache_room(struct model_cache *cache)
     return bytes;
 }
 
+uint64_t model_cache_used_bytes(struct model_cache *cache)
+{
+    mutex_lock(&cache->lock);
+    uint64_t used = cache->lent_bytes;
+    for (size_t i = 0; i < cache->len; i++) {
+        used += model_cache__held_bytes(cache, &cache->models[i]);
+    }
+    mutex_unlock(&cache->lock);
+    return used;
+}
+
 enum shoal_err model_cache_reserve(struct model_cache *cache, uint64_t bytes, struct errbuf *why)
 {
     mutex_lock(&cache->lock);

@@ -297,7 +297,8 @@ static void put_models(struct json_writer *w, const struct served_model *models,
 static void print_registration(struct model_worker *r, struct buf *out)
 {
     struct served_model models[MODELS_MAX];
-    struct worker_facts facts = { .memory_bytes = model_cache_memory_bytes(r->cache) };
+    struct worker_facts facts = { .memory_bytes = model_cache_memory_bytes(r->cache),
+                                  .used_bytes = model_cache_used_bytes(r->cache) };
     (void)slice_put(facts.labels, sizeof(facts.labels), 0, slice_from_str(r->labels));
     worker_orders_tell(&r->orders, &facts);
     r->changes_told = model_cache_changes(r->cache);

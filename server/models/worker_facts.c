@@ -6,6 +6,7 @@ void worker_facts_put(struct json_writer *w, const struct worker_facts *facts)
 {
     json_member_str(w, "labels", facts->labels);
     json_member_u64(w, "memory", facts->memory_bytes);
+    json_member_u64(w, "used", facts->used_bytes);
     json_member_bool(w, "can_fetch", facts->can_fetch);
     json_member_u64(w, "order", facts->order);
     json_member_u64(w, "order_state", facts->order_state);
@@ -16,6 +17,7 @@ void worker_facts_parse(struct json_value v, struct worker_facts *out)
 {
     const uint32_t state = json_u32_or(v, "order_state", ORDER_UNDER_WAY);
     *out = (struct worker_facts){ .memory_bytes = json_u64_or(v, "memory", 0),
+                                  .used_bytes = json_u64_or(v, "used", 0),
                                   .can_fetch = json_is_true(v, "can_fetch"),
                                   .order = json_u64_or(v, "order", 0),
                                   .order_state = state < ORDER_FAILED ? (enum order_state)state

@@ -1,6 +1,7 @@
 /* Worker facts: what a worker tells the scheduler besides its models, and the orders that it gets.
  *
- *     registration   {"labels", "memory", "can_fetch", "order", "order_state", "order_trouble"}
+ *     registration   {"labels", "memory", "used", "can_fetch", "order", "order_state",
+ *                     "order_trouble"}
  *     reply          {"order", "model", "kind", "fetch", "evict": [NAME], "keep": [NAME]}
  *
  * A reply repeats an order until the worker tells that it has ended. Workers of earlier releases
@@ -20,6 +21,7 @@ enum order_state { ORDER_UNDER_WAY, ORDER_DONE, ORDER_FAILED };
 struct worker_facts {
     char labels[WORKER_LABELS_MAX + 1]; /* with commas between them */
     uint64_t memory_bytes;              /* for weights; 0: not known */
+    uint64_t used_bytes;                /* of that, by its models and by parts of others' */
     bool can_fetch;                     /* It takes models from its peers. */
     uint64_t order;                     /* the last one that it has taken; 0: none */
     enum order_state order_state;

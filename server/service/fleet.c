@@ -34,6 +34,7 @@ static const struct json_key worker_keys[] = {
     { JSON_OUT("zone", struct fleet_worker, zone) },
     { JSON_OUT("labels", struct fleet_worker, facts.labels) },
     { JSON_OUT("memory_bytes", struct fleet_worker, facts.memory_bytes) },
+    { JSON_OUT("used_bytes", struct fleet_worker, facts.used_bytes) },
     { JSON_OUT("fetching", struct fleet_worker, fetching), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("trouble", struct fleet_worker, facts.order_trouble), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_LIST("models", struct fleet_worker, models, models_len, model_type) },

@@ -57,6 +57,13 @@ def test_a_split_model_answers_and_outlives_a_part(tmp_path):
         start(running, direct, abroad, head)
         status, text = chat(gateway)
         assert status == 200 and "Paris" in text, text
+
+        def used():
+            listed = gateway.call("GET", "/v1/fleet")[1]["result"]["workers"]
+            return {w["name"]: (w["used_bytes"], w["memory_bytes"]) for w in listed}
+
+        until(lambda: all(0 < used()[name][0] <= used()[name][1] for name in ("head", "direct")),
+              [gateway, head, direct])
         for w in (head, direct):
             assert listening_ports(w) == {int(w.nng.rsplit(":", 1)[1])}
 
