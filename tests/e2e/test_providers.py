@@ -499,7 +499,7 @@ def test_an_embedder_that_changes_behind_its_name_is_refused(gateway, provider):
             store(gateway, name, "rake"),
             409,
             "word-embed at mock is not the model",
-            "new collection",
+            "shoal embedder start",
         )
         refused(ask(gateway, name), 409, "is not the model")
         refused(gateway.call("PUT", f"/collections/{name}/points", {"points": [point]}), 409)
