@@ -4,7 +4,7 @@
  * rerankers. They get memory in the order of their worth to an answer: embedder, reranker, reader,
  * entailment, language model, further rerankers. Where one does not fit, the next of its kind is
  * tried. The first embedder always stays, since collections depend on it, and so does a language
- * model that the operator has named. What is left over bounds the language model's context, and
+ * model that the operator has named. The remaining memory bounds the language model's context, and
  * then its prompt cache.
  *
  * Threads: any; at the start. */

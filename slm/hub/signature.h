@@ -1,4 +1,4 @@
-/* Signature: who vouches for a model. What is signed is this text, for the purpose "shoal-model"
+/* Signature: who vouches for a model. A key signs this text, for the purpose "shoal-model"
  * (base/ssh_signature.h):
  *
  *     name NAME

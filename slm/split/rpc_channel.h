@@ -7,7 +7,7 @@
 #include <stddef.h>
 
 /* Both functions move all `len` bytes, and block. They return false when the stream has broken.
- * They are called by one thread at a time. What is sent may be held back until `receive`. */
+ * They are called by one thread at a time. Sent bytes may be buffered until `receive`. */
 struct rpc_channel {
     bool (*send)(void *arg, const void *data, size_t len);
     bool (*receive)(void *arg, void *data, size_t len);
