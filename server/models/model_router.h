@@ -3,7 +3,8 @@
  *
  *     model_router_place.c     decides between workers and providers
  *     provider_registry.h      keeps the list of providers; provider.h calls one
- *     model_router.c           keeps the list of workers, and routes a call to one
+ *     model_router_registry.c  keeps the list of workers
+ *     model_router_route.c     routes a call to one
  *     scheduler.h              chooses that worker, and places copies of models
  *     model_fleet.h            gives workers their orders, and lists them for operators
  *     model_discovery.h        adds the workers of other gateways to the list

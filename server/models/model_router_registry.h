@@ -51,7 +51,15 @@ struct worker_registry {
     bool is_stopped;
 };
 
-/* Returns the set of the live workers that the view may use. The caller holds the mutex. */
+/* No call may be under way. */
+void model_router__free_workers(struct worker_registry *r);
+
+/* The caller of these holds the mutex. The first returns the set of the live workers that the view
+ * may use. */
 uint64_t model_router__usable(const struct model_router *router, uint64_t now_ns);
+/* Returns whether a worker is expected and is not there. */
+bool model_router__is_awaited(const struct worker_registry *r);
+/* Sets the gauges of running and waiting requests. */
+void model_router__count_requests(const struct worker_registry *r);
 
 #endif
