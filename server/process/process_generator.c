@@ -1,0 +1,87 @@
+/* The generator role: as this whole process, or as a child of a server. */
+#include "base/log.h"
+#include "base/rand.h"
+#include "server/front/nng/front_nng.h"
+#include "server/models/model_worker.h"
+#include "server/process/exposure.h"
+#include "server/process/process_private.h"
+#include "server/process/worker_child.h"
+#include "slm/gpu.h"
+#include "wire/activation.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum shoal_err process__open_generator(struct process *p, struct errbuf *why)
+{
+    const struct options *o = p->options;
+    char store[DISK_PATH_MAX];
+    const bool follows = (o->models == NULL || strcmp(o->models, "off") != 0) &&
+                         store_own_dir(store, NULL) == SHOAL_OK;
+    snprintf(p->name, sizeof(p->name), "%s", o->name == NULL ? "generator" : o->name);
+    snprintf(p->gateway_url, sizeof(p->gateway_url), "%.*s", (int)strcspn(o->join, ","), o->join);
+    struct model_worker_config config = {
+        .transport = p->transport,
+        .url = o->nng,
+        .advertise = o->advertise,
+        .join = p->gateway_url,
+        .has_authenticated_links = exposure_has_authenticated_links(o),
+        .name = p->name,
+        .models = &p->models,
+        .keys = &p->model_keys,
+        .fit = &p->fit,
+        .store = follows ? store : NULL,
+        .threads = (uint32_t)o->model_threads,
+        .idle_ms = o->model_idle_ms,
+        .labels = o->labels,
+        .memory_bytes = o->model_memory_bytes,
+        .generator = { .sequences_max = (uint32_t)o->model_slots,
+                       .context_tokens = (uint32_t)o->model_context,
+                       .draft_tokens = (uint32_t)o->model_draft,
+                       .cache_bytes = o->prompt_cache_bytes },
+        .clock = p->clock,
+        .rand = rand_system(),
+    };
+    const enum shoal_err rc = gpu_choose(o->gpu, why);
+    if (rc == SHOAL_OK && o->model_memory_bytes == 0 && !gpu_in_use()) {
+        const struct model_fit_config fit = { .budget_bytes = model_fit_budget(),
+                                              .is_generator_named = o->model != NULL,
+                                              .memory_of = model_memory_of };
+        model_fit_choose(&fit, &p->models, &config.generator, &p->fit);
+    }
+    return rc != SHOAL_OK ? rc : model_worker_open(&config, &p->role, why);
+}
+
+enum shoal_err process__start_generator(struct process *p, const char *program, struct errbuf *why)
+{
+    const struct options *o = p->options;
+    char name[MODEL_ROUTER_NAME_MAX + 1];
+    if ((o->roles & MODEL_WORKER) == 0) {
+        return SHOAL_OK;
+    }
+    if (p->models.len == 0) {
+        log_info(o->providers != NULL ? "no models found: only providers embed and generate here"
+                                      : "no models found: no texts are embedded or generated here");
+        return SHOAL_OK;
+    }
+    snprintf(name, sizeof(name), "%.100s-generator", p->name);
+    struct worker_child_config config = {
+        .options = o,
+        .program = program,
+        .name = name,
+        /* Over TLS by the name that the certificate has. */
+        .join = o->tls_ca != NULL && o->advertise != NULL ? o->advertise : front_nng_url(p->front),
+        .clock = p->clock,
+    };
+    /* At the lent socket the child's connection would count as a client's, for ever. */
+    if (activation_socket(p->activation, ACTIVATION_NNG) != NULL && o->exit_after_ms > 0) {
+        char url[CHILD_URL_MAX];
+        child_url(o->data, "gateway.sock", url);
+        const enum shoal_err rc = front_nng_listen_also(p->front, url, &config.join, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    model_router_expect(p->model_router, name);
+    return worker_child_start(&config, &p->child, why);
+}

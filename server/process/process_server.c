@@ -1,0 +1,319 @@
+/* Opens and joins the parts of a process with data, a gateway or both. */
+#include "base/log.h"
+#include "base/rand.h"
+#include "extract/extract.h"
+#include "limit/limit.h"
+#include "server/cluster/cluster_view.h"
+#include "server/engine.h"
+#include "server/front/grpc/grpc.h"
+#include "server/front/http/http.h"
+#include "server/front/http/rest.h"
+#include "server/front/http/routes.h"
+#include "server/front/nng/front_nng.h"
+#include "server/limits/cost_tally.h"
+#include "server/limits/lease_client.h"
+#include "server/limits/quota_client.h"
+#include "server/models/model_discovery.h"
+#include "server/models/provider_registry.h"
+#include "server/process/backups_setup.h"
+#include "server/process/descriptors.h"
+#include "server/process/exposure.h"
+#include "server/process/process_private.h"
+#include "wire/activation.h"
+#include "wire/breaker.h"
+#include "wire/port_sharing.h"
+#include "wire/streams.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define NNG_QUEUE_MAX 1024
+/* Tenants with buckets of their own. */
+#define TENANTS_MAX 100000
+
+static enum shoal_err open_limiter(struct process *p, struct errbuf *why)
+{
+    struct limit_rules rules; /* none unless given: tenants bring their own */
+    enum shoal_err rc = limit_rules_parse(slice_from_str(p->options->limits), &rules, why);
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, rc == SHOAL_ENOMEM ? rc : SHOAL_EINVAL, "--limits");
+    }
+    const struct limiter_config config = {
+        .rules = &rules, .tenants_max = TENANTS_MAX, .rand = rand_system(), .metrics = p->metrics
+    };
+    return limiter_local_new(&config, &p->limiter, why);
+}
+
+static bool serves_grpc(const struct options *o)
+{
+    return o->grpc && o->http != NULL && (o->roles & ROLE_GATEWAY) != 0;
+}
+
+static void take_http2(void *arg, int fd, bool is_tls)
+{
+    const struct process *p = arg;
+    struct grpc_server *grpc = p->grpc;
+    if (grpc != NULL) {
+        grpc_server_take(grpc, fd, is_tls);
+    } else {
+        (void)close(fd);
+    }
+}
+
+static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
+{
+    const struct options *o = p->options;
+    const struct activation_socket *lent = activation_socket(p->activation, ACTIVATION_NNG);
+    char lent_url[ACTIVATION_ADDRESS_MAX + 8];
+    (void)snprintf(lent_url, sizeof(lent_url), "tcp://%s", lent != NULL ? lent->address : "");
+    transport_nng_use_socket(p->transport, lent);
+    const struct front_nng_config front = { .transport = p->transport,
+                                            .url = lent != NULL ? lent_url : o->nng,
+                                            .threads_len = (unsigned)o->threads,
+                                            .queue_len_max = NNG_QUEUE_MAX,
+                                            .clock = p->clock };
+    const struct breaker_config breaker = { .transport = p->transport,
+                                            .clock = p->clock,
+                                            .metrics = p->metrics };
+    p->transport->shakes_hands = true;
+    if (serves_grpc(o)) {
+        transport_nng_share_ports(p->transport, take_http2, p);
+    }
+    enum shoal_err rc = breaker_new(&breaker, &p->breaker, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = peers_new(p->breaker, &p->peers);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = model_router_new(p->peers, p->clock, &p->model_router);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    model_router_set_metrics(p->model_router, p->metrics);
+    const struct model_scheduling scheduling = { o->scheduler, o->pins, o->worker_wait_ms };
+    rc = model_router_schedule(p->model_router, &scheduling, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = provider_registry_add(model_router_providers(p->model_router), p->options->providers, why);
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, rc, "--provider");
+    }
+    rc = open_limiter(p, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = streams_new(p->clock, rand_system(), &p->streams, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return front_nng_open(&front, &p->front, why);
+}
+
+/* Where other processes reach this one. */
+static const char *url_of(const struct process *p)
+{
+    return p->options->advertise != NULL ? p->options->advertise : front_nng_url(p->front);
+}
+
+static enum shoal_err open_engine(struct process *p, struct errbuf *why)
+{
+    const struct options *o = p->options;
+    unsigned roles = 0;
+    roles |= (o->roles & ROLE_GATEWAY) != 0 ? (unsigned)ENGINE_GATEWAY : 0;
+    roles |= (o->roles & ROLE_NODE) != 0 ? (unsigned)ENGINE_NODE : 0;
+    roles |= (o->roles & ROLE_CATALOG) != 0 ? (unsigned)ENGINE_CATALOG : 0;
+    const struct engine_config config = {
+        .data_dir = o->data,
+        .roles = roles,
+        .name = o->name,
+        .url = url_of(p),
+        .catalog_url = o->join,
+        .transport = p->transport,
+        .breaker = p->breaker,
+        .peers = p->peers,
+        .limiter = p->limiter,
+        .model_router = p->model_router,
+        .metrics = p->metrics,
+        .clock = p->clock,
+        .rand = rand_system(),
+        .builder_threads = (unsigned)o->builders,
+        .budget = { .memory_bytes_max = o->build_memory_bytes_max,
+                    .disk_bytes_max = o->disk_bytes_max,
+                    .disk_free_bytes_min = o->disk_free_bytes_min },
+        .log_bytes_keep = o->log_bytes_keep,
+        .copy_bytes_per_s = o->copy_bytes_per_s,
+        .replace_after_ms = o->replace_after_ms,
+        .scrub = { .bytes_per_s = o->scrub_bytes_per_s, .every_ms = o->scrub_every_ms },
+    };
+    const enum shoal_err rc = engine_open(&config, &p->engine, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    snprintf(p->name, sizeof(p->name), "%s", engine_name(p->engine));
+    return SHOAL_OK;
+}
+
+/* Asked on a socket's thread. */
+static bool is_ready(void *arg)
+{
+    struct process *p = arg;
+    return p->http != NULL && !http_server_is_draining(p->http) &&
+           gateway_ready(engine_gateway(p->engine));
+}
+
+static void observe(void *arg)
+{
+    struct process *p = arg;
+    if (p->http != NULL) {
+        http_server_observe(p->http);
+    }
+    cluster_view_observe(engine_gateway(p->engine));
+}
+
+static enum shoal_err open_rest(struct process *p, struct errbuf *why)
+{
+    if (engine_gateway(p->engine) == NULL) {
+        return SHOAL_OK;
+    }
+    struct errbuf missing = { 0 };
+    if (extract_check(&missing) != SHOAL_OK) {
+        log_warn("no documents can be stored", LOG_ERR(SHOAL_EUNAVAILABLE, &missing));
+    }
+    options_print_roles(p->options->roles, p->roles, sizeof(p->roles));
+    const struct request_log_config log = { .audit = p->options->audit_log,
+                                            .requests = p->options->request_log,
+                                            .every = p->options->request_log_every,
+                                            .clock = p->clock,
+                                            .rand = rand_system() };
+    enum shoal_err rc = request_log_new(&log, &p->request_log, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct service_config config = {
+        .gateway = engine_gateway(p->engine),
+        .snapshots = engine_snapshots(p->engine),
+        .backups = p->backups,
+        .usage = lease_client_usage(p->lease_client),
+        .costs = p->costs,
+        .version = SHOAL_VERSION,
+        .name = p->name,
+        .roles = p->roles,
+        .keys = { .full = p->options->api_key, .read_only = p->options->read_only_api_key },
+        .log = p->request_log,
+        .ready = is_ready,
+        .observe = observe,
+        .arg = p,
+    };
+    rc = service_new(&config, &p->service);
+    return rc == SHOAL_OK ? rest_new(p->service, rest_route_of, &p->rest, why) : rc;
+}
+
+static enum shoal_err open_http(struct process *p, struct errbuf *why)
+{
+    const struct options *o = p->options;
+    if (o->http == NULL || p->rest == NULL) {
+        return SHOAL_OK;
+    }
+    const struct activation_socket *lent = activation_socket(p->activation, ACTIVATION_HTTP);
+    const struct http_config config = {
+        .address = lent != NULL ? lent->address : o->http,
+        .lent = lent,
+        .app = rest_http_app(p->rest),
+        .metrics = p->metrics,
+        .fast_threads = (unsigned)o->threads,
+        .body_bytes_max = (size_t)o->body_bytes_max,
+        .connections_max = descriptors_for_connections((unsigned)o->connections_max),
+        .connections_per_address_max = (unsigned)o->connections_per_address_max,
+        .cors_off = !o->cors,
+        .allowed_hosts = o->allow_hosts,
+        .tls = o->http_tls,
+        .clock = p->clock,
+        .rand = rand_system(),
+    };
+    struct http_server *http = NULL;
+    enum shoal_err rc = http_server_new(&config, &http, why);
+    p->http = http;
+    if (rc != SHOAL_OK || !serves_grpc(o)) {
+        return rc;
+    }
+    /* Its clients show no certificate, so they must not get past --tls-ca without a key. */
+    const struct grpc_config over_grpc = { .http = http,
+                                           .service = p->service,
+                                           .has_certificate = o->tls_cert != NULL,
+                                           .needs_tls = o->http_tls || o->tls_ca != NULL,
+                                           .needs_key = o->tls_ca != NULL };
+    struct grpc_server *grpc = NULL;
+    rc = grpc_server_new(&over_grpc, &grpc);
+    p->grpc = grpc;
+    return rc;
+}
+
+static enum shoal_err open_lease_client(struct process *p, struct errbuf *why)
+{
+    const struct lease_client_config config = { .limiter = p->limiter,
+                                                .directory = engine_directory(p->engine),
+                                                .peers = p->peers,
+                                                .redis = p->options->limits_store,
+                                                .clock = p->clock,
+                                                .rand = rand_system() };
+    enum shoal_err rc = lease_client_new(&config, &p->lease_client, why);
+    if (rc != SHOAL_OK) {
+        return rc == SHOAL_EINVAL ? err_prefix(why, rc, "--limits-store") : rc;
+    }
+    struct directory *directory = engine_directory(p->engine);
+    model_router_set_directory(p->model_router, directory);
+    rc = cost_tally_new(directory, p->clock, &p->costs, why);
+    return rc != SHOAL_OK
+               ? rc
+               : quota_client_new(p->limiter, directory, p->clock, &p->quota_client, why);
+}
+
+enum shoal_err process__open_server(struct process *p, const char *program, struct errbuf *why)
+{
+    enum shoal_err rc = open_foundations(p, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = open_engine(p, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = model_discovery_new(p->model_router, engine_directory(p->engine), p->peers, p->clock,
+                             &p->finder, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = open_lease_client(p, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = backups_setup(p->options, p->transport->zone, p->engine, p->clock, p->metrics, &p->backups,
+                       why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = open_rest(p, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct front_nng_parts parts = {
+        .has_authenticated_links = exposure_has_authenticated_links(p->options),
+        .engine = p->engine,
+        .model_router = p->model_router,
+        .name = p->name,
+        .url = url_of(p),
+        .streams = p->streams,
+        .routes = p->rest == NULL ? NULL : rest_front_routes(p->rest),
+        .lease_client = p->lease_client,
+        .log = p->request_log,
+    };
+    front_nng_serve(p->front, &parts);
+    rc = open_http(p, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    return process__start_generator(p, program, why);
+}
