@@ -35,7 +35,11 @@ enum model_kind {
     MODEL_ENTAILMENT, /* entailment.h */
 };
 
+struct json_writer;
+
 const char *model_kind_word(enum model_kind kind);
+/* Writes that word. It is the `write` of a json_type for an enum model_kind. */
+void model_kind_write(struct json_writer *w, const void *kind);
 /* False for another word. */
 bool model_kind_of(struct slice word, enum model_kind *out);
 

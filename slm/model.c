@@ -1,6 +1,7 @@
 #include "slm/model.h"
 
 #include "base/digest.h"
+#include "base/json/json.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
@@ -29,6 +30,11 @@ static const char *const kinds[] = {
 const char *model_kind_word(enum model_kind kind)
 {
     return kinds[kind];
+}
+
+void model_kind_write(struct json_writer *w, const void *kind)
+{
+    json_put_str(w, model_kind_word(*(const enum model_kind *)kind));
 }
 
 bool model_kind_of(struct slice word, enum model_kind *out)

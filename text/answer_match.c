@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/order.h"
 #include "text/utf8.h"
 #include "text/words.h"
 
@@ -192,16 +193,9 @@ struct stem_set {
     size_t len;
 };
 
-static int compare_stems(const void *a, const void *b)
-{
-    const uint64_t x = *(const uint64_t *)a;
-    const uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static bool has_stem(struct stem_set set, uint64_t stem)
 {
-    return set.len > 0 && bsearch(&stem, set.stems, set.len, sizeof(stem), compare_stems) != NULL;
+    return set.len > 0 && bsearch(&stem, set.stems, set.len, sizeof(stem), order_u64) != NULL;
 }
 
 static struct stem_set stems_of(struct matcher *m, struct slice normal, struct stem_set except)
@@ -219,7 +213,7 @@ static struct stem_set stems_of(struct matcher *m, struct slice normal, struct s
             set.stems[len++] = words.list[i].stem;
         }
     }
-    qsort(set.stems, len, sizeof(*set.stems), compare_stems);
+    qsort(set.stems, len, sizeof(*set.stems), order_u64);
     for (size_t i = 0; i < len; i++) {
         if (i == 0 || set.stems[i] != set.stems[set.len - 1]) {
             set.stems[set.len++] = set.stems[i];

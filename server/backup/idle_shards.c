@@ -1,6 +1,7 @@
 #include "server/backup/idle_shards.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 #include "server/gateway/gateway_config.h"
 #include "server/node/node_use.h"
 
@@ -10,13 +11,6 @@
 
 #define ANSWER_NS UINT64_C(2000000000)
 #define ANSWER_BYTES_MAX (32u << 20)
-
-static int by_id(const void *a, const void *b)
-{
-    const uint64_t x = *(const uint64_t *)a;
-    const uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
 
 static bool add_used(struct idle_shards *idle, struct json_value answer)
 {
@@ -73,7 +67,7 @@ void idle_shards_ask(struct idle_shards *idle, const struct backups_config *conf
         }
     }
     if (idle->used_len > 0) {
-        qsort(idle->used, idle->used_len, sizeof(*idle->used), by_id);
+        qsort(idle->used, idle->used_len, sizeof(*idle->used), order_u64);
     }
     idle->asked_ns = clock_mono_ns(config->clock);
 }
@@ -87,8 +81,8 @@ bool idle_shards_cover(const struct idle_shards *idle, const struct catalog_coll
             answers += catalog_shard_on(shard, idle->answered[n]) != NULL;
         }
         if (answers < shard->replicas_len ||
-            (idle->used_len > 0 &&
-             bsearch(&shard->id, idle->used, idle->used_len, sizeof(*idle->used), by_id) != NULL)) {
+            (idle->used_len > 0 && bsearch(&shard->id, idle->used, idle->used_len,
+                                           sizeof(*idle->used), order_u64) != NULL)) {
             return false;
         }
     }

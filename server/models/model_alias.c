@@ -99,13 +99,8 @@ static enum shoal_err take_kind(struct json_reader *r, struct json_value v, void
                : json_wrong(r, v, "generator, embedder or reranker");
 }
 
-static void write_kind(struct json_writer *w, const void *kind)
-{
-    json_put_str(w, model_kind_word(*(const enum model_kind *)kind));
-}
-
 static const struct json_type kind_type = {
-    .schema = "{\"enum\":[\"generator\",\"embedder\",\"reranker\"]}", .write = write_kind
+    .schema = "{\"enum\":[\"generator\",\"embedder\",\"reranker\"]}", .write = model_kind_write
 };
 
 static const struct json_key alias_keys[] = {

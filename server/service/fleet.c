@@ -2,13 +2,8 @@
 #include "server/models/model_fleet.h"
 #include "server/service/service.h"
 
-static void write_kind(struct json_writer *w, const void *kind)
-{
-    json_put_str(w, model_kind_word(*(const enum model_kind *)kind));
-}
-
 static const struct json_type kind_type = { .schema = "{\"type\":\"string\"}",
-                                            .write = write_kind };
+                                            .write = model_kind_write };
 
 static const struct json_key model_keys[] = {
     { JSON_OUT("name", struct served_model, name) },

@@ -15,13 +15,8 @@ static const struct json_key node_keys[] = {
 };
 static const struct json_type node_type = { JSON_OBJECT_TYPE(struct cluster_node, node_keys) };
 
-static void write_kind(struct json_writer *w, const void *kind)
-{
-    json_put_str(w, model_kind_word(*(const enum model_kind *)kind));
-}
-
 static const struct json_type kind_type = { .schema = "{\"type\":\"string\"}",
-                                            .write = write_kind };
+                                            .write = model_kind_write };
 
 static bool is_embedder(const void *model)
 {

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/order.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -30,17 +31,10 @@ enum shoal_err word_counts_add(struct word_counts *c, struct slice token)
     return SHOAL_OK;
 }
 
-static int compare(const void *a, const void *b)
-{
-    const uint64_t x = *(const uint64_t *)a;
-    const uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static void sort(struct word_counts *c)
 {
     if (c->len > 1) {
-        qsort(c->codes, c->len, sizeof(*c->codes), compare);
+        qsort(c->codes, c->len, sizeof(*c->codes), order_u64);
     }
 }
 
