@@ -119,7 +119,7 @@ static struct collection *renew(void *arg, const char *name, uint64_t deadline_n
     return (rc == SHOAL_OK || rc == SHOAL_ETIMEOUT) &&
                    gateway_wake(cache->config, slice_from_str(name), GATEWAY_WRITES, deadline_ns,
                                 NULL) == SHOAL_OK &&
-                   collection_cache_get(cache, slice_from_str(name), &c, NULL) == SHOAL_OK
+                   collection_cache_get(cache, slice_from_str(name), &c, NULL, NULL) == SHOAL_OK
                ? c
                : NULL;
 }
@@ -301,7 +301,8 @@ static enum shoal_err add_collection(struct collection_cache *cache, const struc
 }
 
 static enum shoal_err look_up(struct collection_cache *cache, struct catalog_map *m,
-                              struct slice name, struct collection **out, struct errbuf *why)
+                              struct slice name, struct collection **out, bool *is_asleep,
+                              struct errbuf *why)
 {
     if (cache->map == NULL || m->epoch > cache->map->epoch) {
         follow_map(cache, m);
@@ -318,6 +319,9 @@ static enum shoal_err look_up(struct collection_cache *cache, struct catalog_map
                        DIRECTORY_AGE_MAX_MS / 1000, (int)name.len, name.data);
     }
     if (catalog_is_asleep(c)) {
+        if (is_asleep != NULL) {
+            *is_asleep = true;
+        }
         return err_set(why, SHOAL_EUNAVAILABLE, "the collection `%s` sleeps", c->name);
     }
     const size_t at = place_of(cache, slice_from_str(c->name));
@@ -333,14 +337,14 @@ static enum shoal_err look_up(struct collection_cache *cache, struct catalog_map
 }
 
 enum shoal_err collection_cache_get(struct collection_cache *cache, struct slice name,
-                                    struct collection **out, struct errbuf *why)
+                                    struct collection **out, bool *is_asleep, struct errbuf *why)
 {
     *out = NULL;
     mutex_lock(&cache->mutex);
     /* Under the lock, so that nobody comes with an older map than the cache was held against, and
      * leaves there what is gone since. */
     struct catalog_map *m = directory_map(cache->config->directory);
-    enum shoal_err rc = look_up(cache, m, name, out, why);
+    enum shoal_err rc = look_up(cache, m, name, out, is_asleep, why);
     mutex_unlock(&cache->mutex);
     catalog_map_unref(m);
     return rc;

@@ -25,9 +25,10 @@ struct collection_cache {
 /* The config outlives it. */
 void collection_cache_init(struct collection_cache *cache, const struct gateway_config *config);
 void collection_cache_release(struct collection_cache *cache);
-/* As gateway_collection(). */
+/* As gateway_collection_if_awake(), without the check of zones. It sets *is_asleep, which may be
+ * NULL, only if it refuses the collection because that sleeps. */
 SHOAL_MUST_CHECK enum shoal_err collection_cache_get(struct collection_cache *cache,
                                                      struct slice name, struct collection **out,
-                                                     struct errbuf *why);
+                                                     bool *is_asleep, struct errbuf *why);
 
 #endif

@@ -53,11 +53,24 @@ static enum shoal_err check_new_zones(struct gateway *g, struct slice list, stru
     return rc == SHOAL_OK ? gateway_check_zones(g, &zones, why) : rc;
 }
 
+static enum shoal_err look_up(struct gateway *g, struct slice name, struct collection **out,
+                              bool *is_asleep, struct errbuf *why)
+{
+    const enum shoal_err rc = collection_cache_get(&g->collections, name, out, is_asleep, why);
+    if (rc == SHOAL_OK && gateway_check_zones(g, &(*out)->zones, why) != SHOAL_OK) {
+        collection_unref(*out);
+        *out = NULL;
+        return SHOAL_EDENIED;
+    }
+    return rc;
+}
+
 enum shoal_err gateway_collection(struct gateway *g, struct slice name, struct collection **out,
                                   struct errbuf *why)
 {
-    enum shoal_err rc = gateway_collection_if_awake(g, name, out, why);
-    if (rc != SHOAL_EUNAVAILABLE) {
+    bool is_asleep = false;
+    enum shoal_err rc = look_up(g, name, out, &is_asleep, why);
+    if (!is_asleep) {
         return rc;
     }
     err_clear(why);
@@ -75,13 +88,7 @@ void gateway_set_waker(struct gateway *g, gateway_wake_fn *wake, void *arg)
 enum shoal_err gateway_collection_if_awake(struct gateway *g, struct slice name,
                                            struct collection **out, struct errbuf *why)
 {
-    const enum shoal_err rc = collection_cache_get(&g->collections, name, out, why);
-    if (rc == SHOAL_OK && gateway_check_zones(g, &(*out)->zones, why) != SHOAL_OK) {
-        collection_unref(*out);
-        *out = NULL;
-        return SHOAL_EDENIED;
-    }
-    return rc;
+    return look_up(g, name, out, NULL, why);
 }
 
 enum shoal_err gateway_confirm_alias(struct gateway *g, struct slice name, uint64_t deadline_ns,
@@ -401,7 +408,7 @@ enum shoal_err gateway_collection_info(struct gateway *g, struct slice name, uin
     struct collection *c = NULL;
     const uint64_t revision = revision_of(g, name); /* before the shards are asked */
     /* Counts and sizes are no data, so a gateway outside the collection's zones tells them too. */
-    enum shoal_err rc = collection_cache_get(&g->collections, name, &c, why);
+    enum shoal_err rc = collection_cache_get(&g->collections, name, &c, NULL, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
