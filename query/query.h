@@ -209,8 +209,8 @@ SHOAL_MUST_CHECK enum shoal_err query_write(const struct collection *c,
                                             enum shard_until until, struct query_written *out,
                                             struct errbuf *why);
 /* As query_write with SHARD_VISIBLE. Each guard holds back the part of the shard that has its point
- * (base/point/shard_request.h). SHOAL_EEXISTS: a guard does not hold. SHOAL_EUNAVAILABLE, with
- * stats->met_split: the op has vectors, and the embedders have changed since `c` was looked up. */
+ * (base/point/shard_request.h). SHOAL_EEXISTS: a guard does not hold. SHOAL_ESCHEMA: the op has
+ * vectors, and the embedders have changed since `c` was looked up. */
 SHOAL_MUST_CHECK enum shoal_err query_write_guarded(const struct collection *c,
                                                     const struct query_context *ctx,
                                                     const struct op *op,

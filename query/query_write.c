@@ -13,6 +13,9 @@
 
 /* A write waits so long until this process and the shards have the same schema. */
 #define SCHEMA_WAIT_NS UINT64_C(10000000000)
+/* The pause between its attempts doubles from the first length to the second. */
+#define SCHEMA_PAUSE_MIN_NS UINT64_C(5000000)
+#define SCHEMA_PAUSE_MAX_NS UINT64_C(320000000)
 
 /* One shard's part of an op, encoded. */
 struct shard_part {
@@ -387,29 +390,29 @@ static enum shoal_err write_op(const struct collection *c, const struct query_co
 }
 
 /* A shard that is behind gets the write again. If this process was behind, the vectors have to be
- * made again, so the whole request is run again as after a split. */
+ * made again, which is up to the caller. */
 static enum shoal_err write_in_schema(const struct collection *c, const struct query_context *ctx,
                                       const struct op *op, const struct write_terms *terms,
                                       struct query_written *out, struct errbuf *why)
 {
     const uint64_t until_ns = clock_mono_ns(ctx->clock) + SCHEMA_WAIT_NS;
-    for (;;) {
+    for (uint64_t pause_ns = SCHEMA_PAUSE_MIN_NS;;) {
         const enum shoal_err rc = write_op(c, ctx, op, terms, out, why);
-        if (rc != SHOAL_EINVAL || strstr(err_why(why, rc), SHARD_SCHEMA_TEXT) == NULL) {
+        if (rc != SHOAL_ESCHEMA) {
             return rc;
         }
         struct collection *newer = NULL;
         (void)collection_renew(c, ctx->deadline_ns, ctx->arena, &newer);
         const bool is_outdated = newer == NULL || newer->schema.version != c->schema.version;
-        const uint64_t now_ns = clock_mono_ns(ctx->clock);
         collection_unref(newer);
+        const uint64_t next_ns = clock_mono_ns(ctx->clock) + pause_ns;
         err_clear(why);
-        if (is_outdated && ctx->stats != NULL) {
-            atomic_store(&ctx->stats->met_split, true);
+        if (is_outdated || next_ns >= until_ns || next_ns >= ctx->deadline_ns) {
+            return err_set(why, is_outdated ? SHOAL_ESCHEMA : SHOAL_EUNAVAILABLE, "%s",
+                           SHARD_SCHEMA_TEXT);
         }
-        if (is_outdated || now_ns >= until_ns || now_ns >= ctx->deadline_ns) {
-            return err_set(why, SHOAL_EUNAVAILABLE, "%s", SHARD_SCHEMA_TEXT);
-        }
+        clock_pause_until(ctx->clock, next_ns);
+        pause_ns *= pause_ns < SCHEMA_PAUSE_MAX_NS ? 2 : 1;
     }
 }
 

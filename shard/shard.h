@@ -164,6 +164,7 @@ void shard_check_links(struct shard *s);
 /* Applies an op that op_encode has encoded. The deadline, here and below, goes by config.clock.
  *
  *     SHOAL_EINVAL, SHOAL_EVALIDATION   refused, nothing was written
+ *     SHOAL_ESCHEMA                     the request has the tag of another schema
  *     SHOAL_ENOTFOUND                   a payload op names a point that does not exist
  *     SHOAL_ETOOBIG                     too much work for one entry (write_survey.h)
  *     SHOAL_EFULL                       no room on the disk

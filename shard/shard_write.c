@@ -262,7 +262,7 @@ static enum shoal_err check_schema_tag(const struct shard_write *w, const struct
                                        struct errbuf *why)
 {
     return w->schema_tag != 0 && w->schema_tag <= schema->version && schema_knew_standby(schema)
-               ? err_set(why, SHOAL_EINVAL, "%s", SHARD_SCHEMA_TEXT)
+               ? err_set(why, SHOAL_ESCHEMA, "%s", SHARD_SCHEMA_TEXT)
                : SHOAL_OK;
 }
 
@@ -497,7 +497,7 @@ static enum shoal_err write_op(struct shard_write *w, const struct filter *filte
     if (rc == SHOAL_EINVAL && w->schema_tag != 0 &&
         w->schema_tag != w->inside->schema.version + 1) {
         err_clear(why);
-        return err_set(why, rc, "%s", SHARD_SCHEMA_TEXT);
+        return err_set(why, SHOAL_ESCHEMA, "%s", SHARD_SCHEMA_TEXT);
     }
     if (rc != SHOAL_OK) {
         return rc;

@@ -353,7 +353,7 @@ struct shard_request {
             const struct shard_guard *guards;
             size_t guards_len;
             /* One more than the version of the schema that the sender knows; 0: any will do. A
-             * shard that has changed its embedder refuses another with SHARD_SCHEMA_TEXT. */
+             * shard that has changed its embedder refuses another with SHOAL_ESCHEMA. */
             uint32_t schema_tag;
         } write;
     };

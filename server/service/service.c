@@ -221,12 +221,14 @@ static enum shoal_err enter(struct call *call)
     return rc == SHOAL_OK && h != NULL && h->precondition != NULL ? h->precondition(call) : rc;
 }
 
-/* A shard that is being replaced by its parts refuses writes and consistent reads. The call is run
- * again with the next map. */
+/* A shard that is being replaced by its parts refuses writes and consistent reads. One that has
+ * changed its embedder refuses the vectors of the old one. The call is run again with the next map.
+ */
 static bool retries(struct call *call, enum shoal_err rc)
 {
     const bool met_split = atomic_exchange(&call->ctx.stats->met_split, false);
-    if (rc != SHOAL_EUNAVAILABLE || !met_split || call->is_streaming ||
+    const bool is_outdated = rc == SHOAL_ESCHEMA || (rc == SHOAL_EUNAVAILABLE && met_split);
+    if (!is_outdated || call->is_streaming ||
         (call->operation->right != NEEDS_READ && !has_flag(call, OPERATION_REPEATABLE))) {
         return false;
     }
@@ -266,6 +268,9 @@ static enum shoal_err run_work(struct call *call, service_work_fn *work)
         rc = wake(call);
         rc = rc != SHOAL_OK ? rc : work(call);
     } while (retries(call, rc));
+    if (rc == SHOAL_ESCHEMA) { /* To a client it is one more reason to repeat the request. */
+        return err_set(&call->why, SHOAL_EUNAVAILABLE, "%s", err_why(&call->why, rc));
+    }
     /* A process without a map must not say that a collection does not exist. */
     if (rc == SHOAL_ENOTFOUND && call_collection_name(call).len > 0 &&
         gateway_check_map(call->gateway, &call->why) != SHOAL_OK) {

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "query/channel_ops.h"
 #include "query/query.h"
+#include "tests/support/clock_manual.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -434,6 +435,50 @@ static void test_no_part_of_a_write_is_sent_when_a_shard_of_it_is_silent(void **
     assert_int_equal(f->scripts[other]->calls, 0);
 }
 
+static struct collection *renew_unchanged(void *collection, const char *name, uint64_t deadline_ns)
+{
+    (void)name;
+    (void)deadline_ns;
+    collection_ref(collection);
+    return collection;
+}
+
+static bool catch_up_after_three_calls(void *script, uint64_t until_ns)
+{
+    struct script *s = script;
+    (void)until_ns;
+    s->rc = s->calls < 3 ? SHOAL_ESCHEMA : SHOAL_OK;
+    return false;
+}
+
+static void test_a_write_pauses_while_a_shard_has_an_older_schema(void **state)
+{
+    struct fixture *f = *state;
+    struct clock_manual clock;
+    struct query_written w;
+    const struct point_id id = point_id_num(1);
+    const struct op op = { .kind = OP_DELETE, .points_len = 1, .points = &id };
+    struct script *s =
+        f->scripts[collection_shard_of(f->collection, &f->collection->groups[0], &id)];
+    clock_manual_init(&clock, clock_mono_ns(clock_real()));
+    f->ctx.clock = &clock.clock;
+    s->rc = SHOAL_ESCHEMA;
+    /* A collection that cannot be renewed is itself the outdated one. */
+    assert_int_equal(query_write_guarded(f->collection, &f->ctx, &op, NULL, 0, &w, &f->why),
+                     SHOAL_ESCHEMA);
+    f->collection->source = (struct collection_source){ .renew = renew_unchanged,
+                                                        .arg = f->collection };
+    assert_int_equal(query_write_guarded(f->collection, &f->ctx, &op, NULL, 0, &w, &f->why),
+                     SHOAL_EUNAVAILABLE);
+    assert_in_range(s->calls, 10, 50);
+    s->calls = 0;
+    clock.meanwhile = catch_up_after_three_calls;
+    clock.arg = s;
+    assert_int_equal(query_write_guarded(f->collection, &f->ctx, &op, NULL, 0, &w, &f->why),
+                     SHOAL_OK);
+    assert_int_equal(s->calls, 4);
+}
+
 static void test_one_bad_point_refuses_the_whole_batch(void **state)
 {
     struct fixture *f = *state;
@@ -510,6 +555,7 @@ int main(void)
         CASE(test_fetch_keeps_the_order_and_drops_repeats),
         CASE(test_a_write_goes_to_the_shards_of_its_points),
         CASE(test_no_part_of_a_write_is_sent_when_a_shard_of_it_is_silent),
+        CASE(test_a_write_pauses_while_a_shard_has_an_older_schema),
         CASE(test_one_bad_point_refuses_the_whole_batch),
         CASE(test_count_and_info_sum_over_shards),
         CASE(test_maintenance_reaches_every_shard_and_names_the_one_that_fails),

@@ -69,6 +69,25 @@ static void test_a_repeatable_write_is_run_again_under_its_id(void **state)
     assert_memory_not_equal(call.ids[0], none, OP_ID_LEN);
 }
 
+static enum shoal_err meet_another_schema_once(struct call *base)
+{
+    return ((struct test_call *)base)->runs++ == 0 ? SHOAL_ESCHEMA : SHOAL_OK;
+}
+
+static void test_vectors_of_another_schema_are_made_again_or_unavailable(void **state)
+{
+    const char *const operations[] = { "put_documents", "update_batch" };
+    const enum shoal_err results[] = { SHOAL_OK, SHOAL_EUNAVAILABLE };
+    for (size_t i = 0; i < 2; i++) {
+        struct test_call call;
+        begin(*state, &call, operations[i]);
+        assert_int_equal(
+            service_call(&call.base, (struct slice){ 0 }, true, meet_another_schema_once),
+            results[i]);
+        arena_release(&call.arena);
+    }
+}
+
 static void test_other_writes_and_begun_streams_are_not_run_again(void **state)
 {
     struct test_call call;
@@ -150,6 +169,7 @@ int main(void)
         WITH(test_a_read_that_meets_a_split_is_run_again, setup),
         WITH(test_a_repeatable_write_is_run_again_under_its_id, setup),
         WITH(test_other_writes_and_begun_streams_are_not_run_again, setup),
+        WITH(test_vectors_of_another_schema_are_made_again_or_unavailable, setup),
         WITH(test_a_wait_in_a_queue_moves_only_the_servers_deadline, setup_queue),
         cmocka_unit_test(test_a_write_without_wait_keeps_the_meaning_of_its_front),
         cmocka_unit_test(test_every_operation_can_be_served),
