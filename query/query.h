@@ -34,13 +34,15 @@ struct budget;
 struct limit_cost;
 struct model_trail;
 
-/* What the shards have told of a request so far. Its threads share it. */
+/* What has happened to a request so far. Its threads share it. */
 struct query_stats {
     _Atomic uint64_t work;   /* steps of filters and edits (base/work.h) */
     _Atomic uint64_t points; /* that writes by filter have chosen, beyond the first of each */
     /* A read failed with SHOAL_EUNAVAILABLE because a shard was split. It succeeds with the
      * collection as it is a moment later. */
     atomic_bool met_split;
+    /* It has waited in vain for a model worker, and so does not wait for each further model. */
+    atomic_bool has_waited;
 };
 
 struct query_context {

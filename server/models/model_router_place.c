@@ -33,7 +33,7 @@ static struct model_router *view_for(struct model_router *router, enum router_re
     *view = *plain;
     view->zones = both;
     view->trail = ctx->trail;
-    view->request = ctx->deadline_ns == UINT64_MAX ? 0 : ctx->deadline_ns;
+    view->has_waited = ctx->stats == NULL ? NULL : &ctx->stats->has_waited;
     return view;
 }
 

@@ -10,6 +10,8 @@
 #include "server/models/scheduler.h"
 #include "wire/message.h"
 
+#include <stdatomic.h>
+
 #define FINGERPRINTS_SEEN_MAX 32
 
 struct seen_fingerprint {
@@ -53,7 +55,7 @@ struct model_router {
     const struct clock *clock;
     struct zone_set zones;     /* where its calls may go */
     struct model_trail *trail; /* may be NULL */
-    uint64_t request; /* The deadline of its request tells that from others; 0: it has none. */
+    atomic_bool *has_waited;   /* that of its request (query_stats); may be NULL */
 };
 
 /* The way to the place that was chosen for one attempt. It is valid during that attempt. */

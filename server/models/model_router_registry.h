@@ -9,7 +9,6 @@ _Static_assert(MODEL_ROUTER_WORKERS_MAX == SCHEDULER_WORKERS_MAX &&
                    MODEL_WORKER_MODELS_MAX == SCHEDULER_MODELS_MAX,
                "the scheduler has room for what registers");
 
-#define GAVE_UP_LEN 1021
 #define MODEL_ROUTER_STALE_NS (MODEL_ROUTER_STALE_MS * UINT64_C(1000000))
 
 struct worker_entry {
@@ -45,9 +44,7 @@ struct worker_registry {
     size_t len;
     char expected[MODEL_ROUTER_NAME_MAX + 1]; /* empty: none */
     uint64_t wait_ns;                         /* as in model_scheduling */
-    /* The requests that have waited that long in vain. One that is pushed out waits again. */
-    uint64_t gave_up[GAVE_UP_LEN];
-    uint32_t held; /* requests that wait for a worker */
+    uint32_t held;                            /* requests that wait for a worker */
     bool is_stopped;
 };
 

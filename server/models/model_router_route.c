@@ -50,8 +50,7 @@ static bool may_come(const struct model_router *router, const struct placement_r
     const struct worker_registry *r = router->registry;
     struct scheduler_choice gone;
     /* One request looks for several models in a row, and shall not wait for each. */
-    const bool has_given_up = router->request != 0 &&
-                              r->gave_up[router->request % GAVE_UP_LEN] == router->request;
+    const bool has_given_up = router->has_waited != NULL && atomic_load(router->has_waited);
     return r->wait_ns > 0 && !has_given_up &&
            (live == 0 || scheduler_choose(r->scheduler, wanted, ~live, now_ns, &gone));
 }
@@ -88,8 +87,8 @@ static bool await_worker(struct model_router *router, const struct model_call *c
         if (until_ns == 0 || !in_time) {
             const bool is_waited_out = !in_time && until_ns == begun_ns + r->wait_ns;
             const bool is_starting = !in_time && until_ns != 0 && !is_waited_out;
-            if (is_waited_out && until_ns <= call->deadline_ns) {
-                r->gave_up[router->request % GAVE_UP_LEN] = router->request;
+            if (is_waited_out && until_ns <= call->deadline_ns && router->has_waited != NULL) {
+                atomic_store(router->has_waited, true);
             }
             (void)refuse(&run->wanted, is_starting, why);
             /* A provider's model does not become the default because a worker is late. */

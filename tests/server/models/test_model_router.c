@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
+#include "query/query.h"
 #include "server/models/generate_json.h"
 #include "server/models/model_router.h"
 #include "server/models/scheduler_placement.h"
@@ -351,6 +352,29 @@ static void test_a_stop_ends_the_waits(void **state)
     assert_int_equal(f->clock.now_ns, START_NS);
 }
 
+static void test_each_request_waits_for_a_worker_once(void **state)
+{
+    struct fixture *f = *state;
+    const struct model_scheduling scheduling = { .policy = "dynamic", .wait_ms = 1000 };
+    struct served_model m;
+    struct arena arena;
+    arena_init(&arena, 1u << 20);
+    assert_int_equal(model_router_schedule(f->model_router, &scheduling, NULL), SHOAL_OK);
+    for (uint64_t request = 1; request <= 2; request++) { /* Both have the same deadline. */
+        struct query_stats stats = { .work = 0 };
+        const struct query_context ctx = { .deadline_ns = 2 * START_NS,
+                                           .arena = &arena,
+                                           .stats = &stats };
+        for (enum model_kind kind = MODEL_EMBEDDER; kind <= MODEL_READER; kind++) {
+            struct model_router *view = model_router_for(f->model_router, &ctx, NULL);
+            assert_int_equal(model_router_find(view, kind, SLICE_LIT(""), &m, NULL),
+                             SHOAL_EUNAVAILABLE);
+        }
+        assert_int_equal(f->clock.now_ns, START_NS + request * 1000000000);
+    }
+    arena_release(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -371,6 +395,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_wait_ends_when_the_generator_does_not_come, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_stop_ends_the_waits, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_each_request_waits_for_a_worker_once, setup, teardown),
     };
     return cmocka_run_group_tests_name("model_router", tests, NULL, NULL);
 }
