@@ -31,7 +31,9 @@ static void put_remark(struct cli_table *t, struct json_value worker)
     } else if (fetching.len > 0) {
         table_put_with(t, fetching, SLICE_LIT(" is being fetched"));
     } else {
-        table_put(t, cli_text(worker, "trouble", ""));
+        const bool is_shared = json_is_true(worker, "name_is_shared");
+        table_put(t,
+                  cli_text(worker, "trouble", is_shared ? "another worker has this --name" : ""));
     }
 }
 
@@ -64,6 +66,9 @@ static int print_workers(struct json_value fleet)
 
 static struct slice state_of(struct json_value model)
 {
+    if (json_is_true(model, "refused")) {
+        return cli_text(model, "fetch", "refused");
+    }
     if (json_is_true(model, "asleep")) {
         return SLICE_LIT("asleep");
     }
@@ -97,14 +102,36 @@ static int print_copies(struct json_value fleet)
     return table_print(&t);
 }
 
+/* These are too long for a column. */
+static void print_troubles(struct json_value fleet)
+{
+    struct json_value worker;
+    struct json_value model;
+    for (struct json_iter it = each_of(fleet, "workers"); json_next(&it, NULL, &worker);) {
+        for (struct json_iter m = each_of(worker, "models"); json_next(&m, NULL, &model);) {
+            if (cli_text(model, "trouble", "").len > 0) {
+                putchar('\n');
+                cli_put(cli_text(model, "name", ""));
+                printf(" at ");
+                cli_put(cli_text(worker, "name", ""));
+                printf(": ");
+                cli_put(cli_text(model, "trouble", ""));
+                putchar('\n');
+            }
+        }
+    }
+}
+
 static int print_fleet(struct json_value fleet)
 {
     const struct slice policy = cli_text(fleet, "scheduler", "");
     printf("scheduler: %.*s; requests that wait for a worker: %.0f\n\n", (int)policy.len,
            policy.data, cli_number(fleet, "held"));
-    const int code = print_workers(fleet);
+    int code = print_workers(fleet);
     printf("\n");
-    return code == CLI_OK ? print_copies(fleet) : code;
+    code = code == CLI_OK ? print_copies(fleet) : code;
+    print_troubles(fleet);
+    return code;
 }
 
 /* Prints the list that a route gives below the other output, unless it is empty. */

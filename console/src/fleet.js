@@ -16,8 +16,10 @@ export async function loadFleet(signal) {
 }
 
 /** @param {FleetWorker} worker */
-function workerRow({ name, gateway, zone, labels, memory_bytes, used_bytes, fetching, trouble }) {
-  const note = fetching ? `fetching ${fetching}` : trouble;
+function workerRow(worker) {
+  const { name, gateway, zone, labels, memory_bytes, used_bytes, fetching, trouble } = worker;
+  const shared = worker.name_is_shared && "another worker has this name";
+  const note = fetching ? `fetching ${fetching}` : (trouble ?? shared);
   return [
     [h("strong", {}, name), note && h("small.line", {}, note)],
     gateway ?? "this one",
@@ -28,7 +30,8 @@ function workerRow({ name, gateway, zone, labels, memory_bytes, used_bytes, fetc
 }
 
 /** @param {FleetModel} model */
-function state({ fetch, loading, asleep }) {
+function state({ fetch, loading, asleep, refused }) {
+  if (refused && !fetch) return badge("bad", "Refused");
   if (fetch || loading) return badge("warn", fetch ?? "Loading");
   return asleep ? badge("plain", "Asleep") : badge("good", "Loaded");
 }
@@ -37,7 +40,7 @@ function state({ fetch, loading, asleep }) {
 function copyRows({ name, models }) {
   return models.map((model) => [
     [model.name, h("small.line", {}, name)],
-    state(model),
+    [state(model), model.trouble && h("small.line", {}, model.trouble)],
     ...[model.read_tokens_per_s, model.write_tokens_per_s].map((speed) => (speed ? number(speed) : "–")),
     number(model.running),
     number(model.waiting),

@@ -228,6 +228,8 @@ interface FleetModel {
   asleep: boolean;
   loading: boolean;
   fetch?: string;
+  refused?: boolean;
+  trouble?: string;
   read_tokens_per_s: number;
   write_tokens_per_s: number;
   running: number;
@@ -237,6 +239,7 @@ interface FleetModel {
 
 interface FleetWorker {
   name: string;
+  name_is_shared?: boolean;
   gateway?: string;
   zone: string;
   labels: string;

@@ -100,6 +100,16 @@ void model_cache__unload(struct model_handle *handle)
 
 /* --- open and close --------------------------------------------------------------------------- */
 
+static void foresee_trouble(const struct model_cache *cache, struct model_cache_slot *m)
+{
+    err_clear(&m->trouble);
+    m->has_bad_signature = signature_signer(&m->file, m->signer, &m->trouble) != SHOAL_OK;
+    if (!m->has_bad_signature &&
+        trusted_keys_check(cache->keys, m->signer, &m->trouble) == SHOAL_OK) {
+        model_cache__foresee_split(cache, m);
+    }
+}
+
 /* Reads what can be known of a model before it is loaded. A damaged file stays in the cache, so
  * that a request for it is told what is wrong. */
 void model_cache__describe(const struct model_cache *cache, struct model_cache_slot *m)
@@ -113,6 +123,7 @@ void model_cache__describe(const struct model_cache *cache, struct model_cache_s
         m->info.dim = m->file.dim;
         m->info.context_tokens = m->file.context;
     }
+    foresee_trouble(cache, m);
     if (m->file.kind == MODEL_EMBEDDER) {
         embedder_prefixes_read(m->file.path, m->file.name, &m->prefixes);
     }
@@ -256,6 +267,9 @@ static enum shoal_err load_model(struct model_cache *cache, struct model_cache_s
     m->state = rc == SHOAL_OK ? SLOT_LOADED : SLOT_ASLEEP;
     cache->changes++;
     cond_broadcast(&cache->changed);
+    if (!m->has_bad_signature) {
+        m->trouble = rc == SHOAL_OK ? (struct errbuf){ 0 } : m->why;
+    }
     if (rc != SHOAL_OK) {
         const uint64_t ms = lacks_parts ? MODEL_CACHE_SPLIT_RETRY_MS : MODEL_CACHE_RETRY_MS;
         m->retry_ns = now_ns(cache) + ms * UINT64_C(1000000);

@@ -29,8 +29,11 @@ struct model_cache_slot {
     struct embedder_prefixes prefixes;
     unsigned users;
     uint64_t used_ns;
-    uint64_t retry_ns;          /* After a failure it is not loaded before this time. */
-    char fetch[PULL_STATE_MAX]; /* how far its download is, or "failed" */
+    uint64_t retry_ns;                    /* After a failure it is not loaded before this time. */
+    char fetch[PULL_STATE_MAX];           /* how far its download is, or "failed" */
+    char signer[SSH_FINGERPRINT_LEN + 1]; /* empty: it has no good signature */
+    bool has_bad_signature;
+    struct errbuf trouble; /* about such a signature, or else why it cannot be loaded */
 
     /* While the slot is busy, these belong to the thread that loads it. */
     struct errbuf why; /* why it cannot be used: a failure, or its download */
@@ -70,6 +73,8 @@ void model_cache__unload(struct model_handle *handle);
 SHOAL_MUST_CHECK enum shoal_err model_cache__split(const struct model_cache *cache,
                                                    const struct model_cache_slot *m,
                                                    struct split_model **out, struct errbuf *why);
+/* Sets the trouble of a model that is too large if no other worker may help with it. */
+void model_cache__foresee_split(const struct model_cache *cache, struct model_cache_slot *m);
 /* Returns the tokens of a split model's context, all of which are allocated at once. */
 uint32_t model_cache__split_context(const struct model_cache *cache);
 

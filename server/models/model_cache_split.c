@@ -1,5 +1,6 @@
 /* The model cache's memory where models are split: a model of its own that is larger than all of
  * it, and what it lends to the parts of other workers' models. */
+#include "server/models/lent_parts.h"
 #include "server/models/model_cache_private.h"
 #include "server/models/split_model.h"
 
@@ -47,6 +48,24 @@ uint32_t model_cache__split_context(const struct model_cache *cache)
     return given != 0 ? given : GENERATOR_CONTEXT_DEFAULT;
 }
 
+static enum shoal_err refuse_split(const struct model_cache *cache,
+                                   const struct model_cache_slot *m, enum shoal_err rc,
+                                   struct errbuf *why)
+{
+    return err_prefix(why, rc,
+                      "it has %" PRIu64 " MB, --model-memory allows %" PRIu64
+                      " MB, and it cannot be split",
+                      m->bytes / MB, cache->memory_bytes / MB);
+}
+
+void model_cache__foresee_split(const struct model_cache *cache, struct model_cache_slot *m)
+{
+    if (model_cache__is_too_large(cache, m) && !cache->has_authenticated_links) {
+        const enum shoal_err rc = err_set(&m->trouble, SHOAL_EDENIED, LENT_PART_UNAUTHENTICATED);
+        (void)refuse_split(cache, m, rc, &m->trouble);
+    }
+}
+
 enum shoal_err model_cache__split(const struct model_cache *cache, const struct model_cache_slot *m,
                                   struct split_model **out, struct errbuf *why)
 {
@@ -62,13 +81,7 @@ enum shoal_err model_cache__split(const struct model_cache *cache, const struct 
     const enum shoal_err rc = cache->peers == NULL
                                   ? err_set(why, SHOAL_EUNAVAILABLE, "there are no other workers")
                                   : split_model_open(&config, out, why);
-    if (rc != SHOAL_OK) {
-        return err_prefix(why, rc,
-                          "it has %" PRIu64 " MB, --model-memory allows %" PRIu64
-                          " MB, and it cannot be split",
-                          m->bytes / MB, cache->memory_bytes / MB);
-    }
-    return SHOAL_OK;
+    return rc == SHOAL_OK ? rc : refuse_split(cache, m, rc, why);
 }
 
 uint64_t model_cache_room(struct model_cache *cache)

@@ -207,7 +207,11 @@ size_t model_cache_list(struct model_cache *cache, struct served_model *out)
             .is_loading = m->state == SLOT_BUSY,
             .asleep = m->state == SLOT_ASLEEP,
             .prefixes = m->prefixes,
+            .signers_len = m->signer[0] != '\0',
+            .has_bad_signature = m->has_bad_signature,
         };
+        memcpy(out[len - 1].signers[0], m->signer, sizeof(m->signer));
+        memcpy(out[len - 1].trouble, m->trouble.text, sizeof(m->trouble.text));
         memcpy(out[len - 1].name, m->file.name, sizeof(m->file.name));
         memcpy(out[len - 1].fetch, m->fetch, sizeof(m->fetch));
         if (m->state == SLOT_LOADED) {

@@ -78,7 +78,8 @@ static enum shoal_err describe(const struct worker_registry *r, size_t at, struc
     *out = (struct fleet_worker){
         .is_gateway = worker->is_remote,
         .facts = worker->facts,
-        .models = arena_array(arena, worker->models_len + 1, sizeof(*out->models)),
+        .models = arena_array(arena, worker->models_len + worker->refused_len + 1,
+                              sizeof(*out->models)),
     };
     memcpy(out->name, worker->name, sizeof(out->name));
     memcpy(out->zone, worker->zone, sizeof(out->zone));
@@ -94,6 +95,9 @@ static enum shoal_err describe(const struct worker_registry *r, size_t at, struc
             out->models[out->models_len++] = scheduler_describe(r->scheduler, model,
                                                                 clock_mono_ns(r->clock));
         }
+    }
+    for (size_t k = 0; out->models != NULL && k < worker->refused_len; k++) {
+        out->models[out->models_len++] = worker->models[worker->models_len + k];
     }
     return out->models == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
@@ -196,6 +200,23 @@ static enum shoal_err expand(const struct fleet_worker *entry, struct transport_
     return rc;
 }
 
+/* Adds what only this gateway knows: what its keys refuse, and which names the cluster has twice.
+ */
+static void review(const struct worker_registry *r, struct model_fleet *fleet)
+{
+    for (size_t i = 0; i < fleet->workers_len; i++) {
+        struct fleet_worker *worker = &fleet->workers[i];
+        for (size_t k = 0; k < worker->models_len; k++) {
+            served_model_check_signers(&worker->models[k], r->keys);
+        }
+        for (size_t k = 0; k < i; k++) {
+            if (strcmp(fleet->workers[k].name, worker->name) == 0) {
+                worker->is_name_shared = fleet->workers[k].is_name_shared = true;
+            }
+        }
+    }
+}
+
 enum shoal_err model_fleet_list(struct model_router *router, uint64_t deadline_ns,
                                 struct arena *arena, struct model_fleet *out)
 {
@@ -219,6 +240,7 @@ enum shoal_err model_fleet_list(struct model_router *router, uint64_t deadline_n
     out->workers = arena_array(arena, out->workers_len + 1, sizeof(*out->workers));
     if (out->workers != NULL && all.len > 0) {
         memcpy(out->workers, all.data, all.len);
+        review(r, out);
     }
     buf_release(&all);
     return out->workers == NULL ? SHOAL_ENOMEM : rc;

@@ -17,9 +17,10 @@ struct fleet_worker {
     char zone[ZONE_NAME_MAX + 1];
     /* It is another gateway that has not told its workers, and stands for all of them. */
     bool is_gateway;
+    bool is_name_shared; /* Another worker in the list has its name. */
     struct worker_facts facts;
     char fetching[MODEL_NAME_MAX + 1]; /* the model that it has been ordered to fetch */
-    struct served_model *models;       /* those that the pins allow there */
+    struct served_model *models;       /* those that the pins allow there, and the refused ones */
     size_t models_len;
 };
 

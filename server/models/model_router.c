@@ -101,6 +101,8 @@ enum shoal_err model_router_schedule(struct model_router *router,
                        config->policy);
     }
     model_router_set_policy(router, policy);
+    router->registry->pins = config->pins;
+    router->registry->keys = config->keys;
     router->registry->wait_ns = config->wait_ms * NS_PER_MS;
     const enum shoal_err rc = scheduler_set_pins(router->registry->scheduler, config->pins, why);
     return rc == SHOAL_OK ? rc : err_prefix(why, rc, "--pin");

@@ -2,6 +2,7 @@
  * them.
  *
  *     model_router_place.c     decides between workers and providers
+ *     model_router_withheld.c  tells when a pin or a signature leaves a call without a worker
  *     provider_registry.h      keeps the list of providers; provider.h calls one
  *     model_router_registry.c  keeps the list of workers
  *     model_router_route.c     routes a call to one
@@ -49,6 +50,7 @@ struct model_router;
 struct provider_registry;
 struct placement_policy;
 struct query_context;
+struct trusted_keys;
 
 /* The peers and the clock outlive the router. All deadlines are times of this clock. */
 SHOAL_MUST_CHECK enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
@@ -78,9 +80,12 @@ struct model_scheduling {
     const char *policy; /* one of PLACEMENT_POLICY_NAMES */
     const char *pins;   /* as scheduler_set_pins takes them */
     uint64_t wait_ms;   /* how long a request waits for a worker when none has its model */
+    const struct trusted_keys
+        *keys; /* Workers' models need a signature of one. NULL: they do not */
 };
 
-/* Call this before the first registration. SHOAL_EINVAL names the option that is wrong. */
+/* Call this before the first registration. The pins and the keys outlive the router. SHOAL_EINVAL
+ * names the option that is wrong. */
 SHOAL_MUST_CHECK enum shoal_err model_router_schedule(struct model_router *router,
                                                       const struct model_scheduling *config,
                                                       struct errbuf *why);
@@ -136,6 +141,10 @@ SHOAL_MUST_CHECK enum shoal_err model_router_find(struct model_router *router, e
 size_t model_router_list(struct model_router *router, struct served_model *out, size_t max);
 /* Returns how much room that list needs now. */
 size_t model_router_list_max(struct model_router *router);
+/* Returns whether a pin or a signature keeps the view from a model that it has not found, and says
+ * so in `why`. Never waits. */
+bool model_router_withholds(struct model_router *router, enum model_kind kind, struct slice name,
+                            struct errbuf *why);
 /* Returns whether a provider has the model, or is down and might have it. Never waits. */
 bool model_router_provider_may_have(struct model_router *router, enum model_kind kind,
                                     struct slice name);

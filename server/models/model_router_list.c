@@ -26,6 +26,7 @@ size_t model_router__list_workers(struct model_router *router, struct served_mod
                                       ? out[at].version
                                       : worker->models[k].version;
                 served_model_add_zones(&out[at], worker->models[k].zones);
+                served_model_add_signers(&out[at], &worker->models[k]);
                 out[at].asleep = out[at].asleep && worker->models[k].asleep;
                 if (out[at].device[0] == '\0') {
                     memcpy(out[at].device, worker->models[k].device, sizeof(out[at].device));
@@ -87,6 +88,7 @@ void model_router_print(struct model_router *local, const char *name, const char
         json_begin_array(w);
         for (size_t i = 0; i < len; i++) {
             models[i].fetch[0] = '\0'; /* A gateway reports only its own workers' downloads. */
+            models[i].trouble[0] = '\0';
             if ((models[i].kind > MODEL_RERANKER) == is_later && add_load(local, &models[i])) {
                 served_model_put(w, &models[i]);
             }

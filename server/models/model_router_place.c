@@ -170,7 +170,8 @@ bool model_router_provider_may_have(struct model_router *router, enum model_kind
            provider_registry_has_trouble(router->providers, NULL);
 }
 
-/* Tells what providers have to do with it. Otherwise the workers' refusal stands. */
+/* Tells what providers, pins, signatures or zones have to do with it. Otherwise the workers'
+ * refusal stands. */
 static enum shoal_err explain(struct model_router *router, const struct placement_request *wanted,
                               struct errbuf *why)
 {
@@ -187,6 +188,9 @@ static enum shoal_err explain(struct model_router *router, const struct placemen
     }
     if (router->reach == REACH_NOWHERE) {
         return err_set(why, SHOAL_ENOMEM, "no memory for a call of a model");
+    }
+    if (model_router_withholds(router, wanted->kind, name, why)) {
+        return SHOAL_EUNAVAILABLE;
     }
     if (router->zones.is_limited) {
         return err_set(why, SHOAL_EUNAVAILABLE,

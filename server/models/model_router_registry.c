@@ -2,6 +2,7 @@
 #include "server/models/model_router_registry.h"
 
 #include "base/json/json_members.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "wire/handshake.h"
@@ -68,6 +69,41 @@ static bool parse_registration(struct json_value v, struct worker_entry *out)
     return out->zone[0] == '\0' || zone_is_name(slice_from_str(out->zone));
 }
 
+/* Moves the models that the keys do not allow behind the others, where the scheduler does not see
+ * them. */
+static void set_refused_apart(const struct trusted_keys *keys, struct worker_entry *worker)
+{
+    struct served_model *models = worker->models;
+    const size_t len = worker->models_len;
+    worker->models_len = 0;
+    for (size_t i = 0; i < len; i++) {
+        served_model_check_signers(&models[i], keys);
+        if (!models[i].is_refused) {
+            const struct served_model allowed = models[i];
+            struct served_model *place = &models[worker->models_len++];
+            memmove(place + 1, place, (size_t)(&models[i] - place) * sizeof(*place));
+            *place = allowed;
+        }
+    }
+    worker->refused_len = len - worker->models_len;
+}
+
+/* A worker that has restarted at another address is listed twice for a while. Two are different
+ * processes only if each has registered since the other came. */
+static void warn_of_shared_name(const struct worker_registry *r, struct worker_entry *worker)
+{
+    for (size_t i = 0; i < r->len && !worker->is_name_shared && !worker->is_remote; i++) {
+        struct worker_entry *other = r->workers[i];
+        if (other != worker && !other->is_remote && strcmp(other->name, worker->name) == 0 &&
+            other->seen_ns > worker->first_seen_ns && worker->seen_ns > other->first_seen_ns) {
+            worker->is_name_shared = other->is_name_shared = true;
+            log_warn("two workers have the same name: give each its own --name",
+                     LOG_STR("name", worker->name), LOG_STR("url", worker->url),
+                     LOG_STR("other", other->url));
+        }
+    }
+}
+
 static enum shoal_err report(struct worker_registry *r, size_t at)
 {
     const struct worker_entry *worker = r->workers[at];
@@ -94,6 +130,7 @@ static enum shoal_err add_worker(struct worker_registry *r, const struct worker_
         return SHOAL_EFULL;
     }
     *worker = *seen;
+    worker->first_seen_ns = seen->seen_ns;
     const enum shoal_err rc = peers_get(r->peers, address_in_zone(worker->url, worker->zone).text,
                                         &worker->peer, why);
     if (rc != SHOAL_OK) {
@@ -121,6 +158,7 @@ static enum shoal_err take_registration(struct worker_registry *r, struct json_v
     if (!parse_registration(arg, &seen)) {
         return err_set(why, SHOAL_EPROTO, "generator.register: name, url or models are malformed");
     }
+    set_refused_apart(r->keys, &seen);
     enum shoal_err rc = SHOAL_OK;
     struct worker_entry *known = NULL;
     size_t at = 0;
@@ -138,10 +176,12 @@ static enum shoal_err take_registration(struct worker_registry *r, struct json_v
         known->facts = seen.facts;
         memcpy(known->name, seen.name, known->requests == 0 ? sizeof(seen.name) : 0);
         known->models_len = seen.models_len;
+        known->refused_len = seen.refused_len;
         memcpy(known->models, seen.models, sizeof(seen.models));
         rc = report(r, at);
         known->is_lost = rc != SHOAL_OK;
-    } else if (!is_remote || seen.models_len > 0) {
+        warn_of_shared_name(r, known);
+    } else if (!is_remote || seen.models_len + seen.refused_len > 0) {
         rc = add_worker(r, &seen, why);
     }
     model_router__count_requests(r);

@@ -18,11 +18,13 @@ struct worker_entry {
     struct channel_peer peer;
     struct served_model models[MODEL_WORKER_MODELS_MAX];
     size_t models_len;
+    size_t refused_len; /* So many follow in the list, which the keys do not allow. */
     struct worker_facts facts;
-    uint64_t seen_ns;
-    bool is_remote;    /* It is another gateway. */
-    bool is_lost;      /* A call has found it gone, and it has not registered since. */
-    unsigned requests; /* While any are under way, the entry is not freed. */
+    uint64_t first_seen_ns, seen_ns;
+    bool is_remote;      /* It is another gateway. */
+    bool is_lost;        /* A call has found it gone, and it has not registered since. */
+    bool is_name_shared; /* The log has told so. */
+    unsigned requests;   /* While any are under way, the entry is not freed. */
 };
 
 struct worker_registry {
@@ -34,7 +36,9 @@ struct worker_registry {
     const struct clock *clock;
     enum shoal_err (*start)(void *arg, struct errbuf *why); /* may be NULL */
     void *start_arg;
-    uint64_t secret; /* of the hashes of prompts */
+    const char *pins;                /* as in model_scheduling */
+    const struct trusted_keys *keys; /* as in model_scheduling */
+    uint64_t secret;                 /* of the hashes of prompts */
     struct metric_gauge *running, *waiting;
     struct mutex mutex;
     struct cond changed; /* A worker has registered, or none is expected any more. */

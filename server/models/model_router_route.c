@@ -131,7 +131,7 @@ static struct worker_entry *open_route(struct model_router *router, const struct
                                  .is_remote = worker->is_remote,
                                  .model = *model,
                                  .name = out->model.name,
-                                 .is_default = first == model,
+                                 .is_default = first == model && worker->refused_len == 0,
                                  .clock = r->clock,
                                  .deadline_ns = call->deadline_ns,
                                  .registry = call->is_lookup ? NULL : r };

@@ -1,6 +1,7 @@
 #include "server/models/served_model.h"
 
 #include "base/json/json_members.h"
+#include "slm/hub/signature.h"
 
 void served_model_add_zones(struct served_model *model, const char *list)
 {
@@ -12,6 +13,78 @@ void served_model_add_zones(struct served_model *model, const char *list)
         }
     }
     memcpy(model->zones, all.list, sizeof(model->zones));
+}
+
+void served_model_add_signers(struct served_model *model, const struct served_model *copy)
+{
+    model->signers_len = copy->signers_len == 0 ? 0 : model->signers_len;
+    for (size_t i = 0; i < copy->signers_len && model->signers_len > 0; i++) {
+        size_t at = 0;
+        while (at < model->signers_len && strcmp(model->signers[at], copy->signers[i]) != 0) {
+            at++;
+        }
+        if (at == SERVED_MODEL_SIGNERS_MAX) {
+            model->signers_len = 0;
+        } else if (at == model->signers_len) {
+            memcpy(model->signers[model->signers_len++], copy->signers[i], sizeof(*copy->signers));
+        }
+    }
+}
+
+void served_model_check_signers(struct served_model *model, const struct trusted_keys *keys)
+{
+    struct errbuf why = { 0 };
+    enum shoal_err rc = model->signers_len == 0 ? trusted_keys_check(keys, "", &why) : SHOAL_OK;
+    for (size_t i = 0; i < model->signers_len && rc == SHOAL_OK; i++) {
+        rc = trusted_keys_check(keys, model->signers[i], &why);
+    }
+    if (rc == SHOAL_OK) {
+        return;
+    }
+    model->is_refused = true;
+    if (model->fetch[0] != '\0') {
+        (void)err_set(&why, rc,
+                      "the worker lacks its file so far, and so has no signature for --model-keys");
+    }
+    if (!model->has_bad_signature) {
+        memcpy(model->trouble, why.text, sizeof(model->trouble));
+    }
+}
+
+static void put_trust(struct json_writer *w, const struct served_model *model)
+{
+    if (model->signers_len > 0) {
+        json_key(w, "signers");
+        json_begin_array(w);
+        for (size_t i = 0; i < model->signers_len; i++) {
+            json_put_str(w, model->signers[i]);
+        }
+        json_end_array(w);
+    }
+    if (model->trouble[0] != '\0') {
+        json_member_str(w, "trouble", model->trouble);
+        json_member_bool(w, "bad_signature", model->has_bad_signature);
+        json_member_bool(w, "refused", model->is_refused);
+    }
+}
+
+static void parse_trust(struct json_value v, struct served_model *out)
+{
+    struct slice signer;
+    (void)json_copy_string(v, "trouble", out->trouble, sizeof(out->trouble));
+    out->has_bad_signature = json_is_true(v, "bad_signature");
+    out->is_refused = json_is_true(v, "refused");
+    if (!json_get(v, "signers", &v) || json_kind(v) != JSON_ARRAY) {
+        return;
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
+        if (out->signers_len == SERVED_MODEL_SIGNERS_MAX || !json_string(v, &signer) ||
+            signer.len != SSH_FINGERPRINT_LEN) {
+            out->signers_len = 0;
+            return;
+        }
+        (void)slice_put(out->signers[out->signers_len++], sizeof(*out->signers), 0, signer);
+    }
 }
 
 /* Puts what the scheduler needs. */
@@ -66,6 +139,7 @@ void served_model_put(struct json_writer *w, const struct served_model *model)
     json_member_u64(w, "read_tokens_per_s", model->read_tokens_per_s);
     json_member_bool(w, "asleep", model->asleep);
     put_load(w, model);
+    put_trust(w, model);
     if (model->version > 0) {
         json_member_u64(w, "version", model->version);
     }
@@ -98,6 +172,7 @@ bool served_model_parse(struct json_value v, struct served_model *out)
                                   .version = json_u32_or(v, "version", 0),
                                   .asleep = json_is_true(v, "asleep") };
     parse_load(v, out);
+    parse_trust(v, out);
     (void)json_copy_string(v, "fetch", out->fetch, sizeof(out->fetch));
     (void)json_copy_string(v, "device", out->device, sizeof(out->device));
     (void)json_copy_string(v, "zones", out->zones, sizeof(out->zones));

@@ -5,13 +5,17 @@
 #define SHOAL_SERVER_MODELS_SERVED_MODEL_H
 
 #include "base/json/json.h"
+#include "base/ssh_signature.h"
 #include "base/zone.h"
 #include "slm/embedder_prefixes.h"
 #include "slm/inference.h"
 
 #define SERVED_MODEL_FETCH_MAX 128
+#define SERVED_MODEL_SIGNERS_MAX 4
 #define WORKER_TEXTS_MAX 256 /* in one call of model_worker_calls.h */
 #define PROVIDER_NAME_MAX 47
+
+struct trusted_keys;
 
 struct served_model {
     char name[MODEL_NAME_MAX + 1];
@@ -44,6 +48,14 @@ struct served_model {
     bool is_default; /* The provider's spec names it as the default of its kind. */
     struct embedder_prefixes prefixes; /* what an embedder wants before its texts */
     char zones[ZONE_LIST_MAX + 1];     /* of the workers that have it, as a zone_set lists them */
+    /* The fingerprints of the keys that have signed its copies. A worker has checked the signature,
+     * and loads no file with another sum. There are none unless each copy is signed. */
+    char signers[SERVED_MODEL_SIGNERS_MAX][SSH_FINGERPRINT_LEN + 1];
+    size_t signers_len;
+    bool has_bad_signature;        /* It is damaged, or is of another model. */
+    bool is_refused;               /* A gateway's --model-keys do not allow it. */
+    char trouble[ERRBUF_TEXT_MAX]; /* about one of these two, or why it cannot be loaded; may be
+                                      empty */
 };
 
 /* Returns whether its place knows all of model_worker_calls.h. A worker of the first version knows
@@ -55,6 +67,12 @@ static inline bool served_model_knows_calls(const struct served_model *model)
 
 /* Adds a list of zones to the model's. A zone that finds no room is not offered. */
 void served_model_add_zones(struct served_model *model, const char *list);
+
+/* Takes in the signers of another copy. With too many the model counts as unsigned. */
+void served_model_add_signers(struct served_model *model, const struct served_model *copy);
+/* Refuses a worker's model, and says why in its trouble, unless the keys allow all its signers.
+ * `keys` may be NULL. */
+void served_model_check_signers(struct served_model *model, const struct trusted_keys *keys);
 
 void served_model_put(struct json_writer *w, const struct served_model *model);
 /* Returns false if the name is missing, the kind is unknown, or a worker's embedder has no

@@ -248,7 +248,7 @@ const struct config_option options_table[] = {
       .value = "FILE",
       .section = "Models",
       .help = "Public keys (ssh-ed25519), one a line. Only models that one of them has signed are "
-              "used." },
+              "used, by a gateway also at other workers." },
     { .key = "model-threads",
       .kind = CONFIG_U64,
       .fallback = "0",

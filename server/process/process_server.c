@@ -92,7 +92,8 @@ static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
         return rc;
     }
     model_router_set_metrics(p->model_router, p->metrics);
-    const struct model_scheduling scheduling = { o->scheduler, o->pins, o->worker_wait_ms };
+    const struct model_scheduling scheduling = { o->scheduler, o->pins, o->worker_wait_ms,
+                                                 &p->model_keys };
     rc = model_router_schedule(p->model_router, &scheduling, why);
     if (rc != SHOAL_OK) {
         return rc;

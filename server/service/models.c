@@ -47,6 +47,7 @@ enum shoal_err models_choose(struct call *call, enum model_kind kind, struct sli
                                   : model_router_find(router, kind, name, out, &call->why);
     if (rc != SHOAL_EUNAVAILABLE || name.len == 0 || is_alias(router, kind, name) ||
         model_router_provider_may_have(router, kind, name) ||
+        model_router_withholds(router, kind, name, NULL) ||
         model_router_find(router, kind, any, &other, NULL) != SHOAL_OK) {
         return rc;
     }

@@ -129,16 +129,11 @@ enum shoal_err signature_signer(const struct listed_model *model, char out[SSH_F
     return rc;
 }
 
-enum shoal_err signature_check(const struct trusted_keys *keys, const struct listed_model *model,
-                               struct errbuf *why)
+enum shoal_err trusted_keys_check(const struct trusted_keys *keys, const char *signer,
+                                  struct errbuf *why)
 {
-    char signer[SSH_FINGERPRINT_LEN + 1];
-    if (keys == NULL || keys->len == 0) {
+    if (trusted_keys_allow(keys, signer)) {
         return SHOAL_OK;
-    }
-    const enum shoal_err rc = signature_signer(model, signer, why);
-    if (rc != SHOAL_OK || trusted_keys_allow(keys, signer)) {
-        return rc;
     }
     if (signer[0] == '\0') {
         return err_set(why, SHOAL_EDENIED,
@@ -147,4 +142,15 @@ enum shoal_err signature_check(const struct trusted_keys *keys, const struct lis
     }
     return err_set(why, SHOAL_EDENIED, "it is signed by the key %s, which is not in --model-keys",
                    signer);
+}
+
+enum shoal_err signature_check(const struct trusted_keys *keys, const struct listed_model *model,
+                               struct errbuf *why)
+{
+    char signer[SSH_FINGERPRINT_LEN + 1];
+    if (keys == NULL || keys->len == 0) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = signature_signer(model, signer, why);
+    return rc == SHOAL_OK ? trusted_keys_check(keys, signer, why) : rc;
 }

@@ -42,6 +42,10 @@ SHOAL_MUST_CHECK enum shoal_err signature_make(const char *key_path, struct list
 SHOAL_MUST_CHECK enum shoal_err signature_signer(const struct listed_model *model,
                                                  char out[SSH_FINGERPRINT_LEN + 1],
                                                  struct errbuf *why);
+/* SHOAL_EDENIED says why a model of this signer, as trusted_keys_allow takes it, may not be used.
+ */
+SHOAL_MUST_CHECK enum shoal_err trusted_keys_check(const struct trusted_keys *keys,
+                                                   const char *signer, struct errbuf *why);
 /* SHOAL_EDENIED says why the model may not be used; SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err signature_check(const struct trusted_keys *keys,
                                                 const struct listed_model *model,

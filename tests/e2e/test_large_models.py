@@ -34,6 +34,11 @@ def chat(gateway):
     return status, reply["choices"][0]["message"]["content"] if status == 200 else json.dumps(reply)
 
 
+def troubles(gateway):
+    workers = gateway.ok("GET", "/v1/fleet")["workers"]
+    return "".join(model.get("trouble", "") for w in workers for model in w["models"])
+
+
 def listening_ports(server):
     process = pathlib.Path(f"/proc/{server.process.pid}")
     sockets = set()
@@ -71,8 +76,10 @@ def test_a_split_model_answers_and_outlives_a_part(tmp_path):
         status, error = chat(gateway)
         assert status == 503 and ("lost its layers on worker direct" in error
                                   or "of its 32 layers" in error), error
+        until(lambda: chat(gateway) and "of its 32 layers" in troubles(gateway), [head])
         start(running, relayed)
         assert until(lambda: (found := chat(gateway))[0] == 200 and found[1], [head]) == text
+        until(lambda: not troubles(gateway), [head])
         assert not listening_ports(relayed)
         assert not abroad.times_logged("memory lent")
 

@@ -123,6 +123,54 @@ def test_a_server_with_keys_names_why_it_refuses_a_model(made, store, tmp_path):
         until(lambda: embed("unsigned")[0] == 200, [server])
 
 
+def status_of(server):
+    return subprocess.run([BIN / "shoal", "--url", f"http://{server.http}", "model", "status"],
+                          text=True, capture_output=True, check=True, timeout=scaled(60)).stdout
+
+
+def worker_of(gateway, folder, store, *args):
+    return Shoald(folder, roles="generator", join=gateway.nng, http="off", name="w",
+                  args=["--models", store, *args], env={"XDG_DATA_HOME": str(folder)})
+
+
+def test_a_gateway_with_keys_refuses_the_unsigned_models_of_workers_without(made, store, tmp_path):
+    assert shoal(store, "sign", "second", "--signing-key", made / "ours").returncode == 0
+    keys = ["--model-keys", made / "ours.pub"]
+
+    def embed(server, **model):
+        return server.call("POST", "/v1/embeddings", {"input": "a", **model})
+
+    def check(strict):
+        until(lambda: embed(strict, model="second")[0] == 200, [strict])
+        assert embed(strict)[1]["model"] == "second"
+        status, body = embed(strict, model="first")
+        assert status == 503 and "is refused: it is not signed" in json.dumps(body), body
+        assert "refused" in status_of(strict)
+        assert "first at w: it is not signed" in status_of(strict)
+
+    with Shoald(tmp_path / "a", name="a", args=keys) as strict, \
+            Shoald(tmp_path / "b", name="b", roles="gateway,node", join=strict.nng) as lax:
+        with worker_of(lax, tmp_path / "far", store):
+            check(strict)
+            assert embed(lax, model="first")[0] == 200 and "refused" not in status_of(lax)
+        lax.end()
+        with worker_of(strict, tmp_path / "near", store):
+            until(lambda: "this one" in status_of(strict), [strict])
+            check(strict)
+
+
+def test_the_status_names_shared_names_pins_and_models_too_large(store, tmp_path):
+    with Shoald(tmp_path / "a", args=["--pin", "second=gpu"]) as a, \
+            worker_of(a, tmp_path / "one", store, "--model-memory", "1KB"):
+        until(lambda: "cannot be split" in status_of(a), [a])
+        status, body = a.call("POST", "/v1/embeddings", {"input": "a", "model": "second"})
+        assert status == 503 and "--pin second=gpu" in json.dumps(body), body
+        assert "--name" not in status_of(a)
+        with worker_of(a, tmp_path / "two", store):
+            until(lambda: a.times_logged("two workers have the same name"), [a])
+            assert status_of(a).count("another worker has this --name") == 2
+
+
 def test_a_signature_travels_to_a_peer_that_takes_nothing_unsigned(made, store, tmp_path):
     assert shoal(store, "sign", "second", "--signing-key", made / "ours").returncode == 0
     for i in range(2):

@@ -11,6 +11,7 @@
 #include "server/models/generate_json.h"
 #include "server/models/model_router.h"
 #include "server/models/scheduler_placement.h"
+#include "slm/hub/signature.h"
 #include "tests/support/clock_manual.h"
 #include "wire/transport.h"
 
@@ -375,6 +376,65 @@ static void test_each_request_waits_for_a_worker_once(void **state)
     arena_release(&arena);
 }
 
+/* --- causes --------------------------------------------------------------------------------- */
+
+static void assert_refused(struct fixture *f, const char *name, const char *cause)
+{
+    struct served_model m;
+    struct errbuf why = { 0 };
+    assert_int_equal(
+        model_router_find(f->model_router, MODEL_GENERATOR, slice_from_str(name), &m, &why),
+        SHOAL_EUNAVAILABLE);
+    assert_non_null(strstr(why.text, cause));
+}
+
+static void test_a_refusal_quotes_the_pins_that_cause_it(void **state)
+{
+    struct fixture *f = *state;
+    const struct model_scheduling scheduling = { .policy = "dynamic",
+                                                 .pins = "t=gpu u=x  org/T=big" };
+    assert_int_equal(model_router_schedule(f->model_router, &scheduling, NULL), SHOAL_OK);
+    assert_int_equal(register_models(f, MODEL), SHOAL_OK);
+    assert_refused(f, "t", "t is pinned by --pin t=gpu --pin org/T=big,");
+    assert_refused(f, "", "t is pinned");
+    assert_refused(f, "u", "--pin u=x,");
+    assert_refused(f, "v", "no generator with");
+    assert_false(model_router_withholds(f->model_router, MODEL_EMBEDDER, SLICE_LIT("t"), NULL));
+    assert_int_equal(register_models(f, MODEL ",\"order_trouble\":\"it is not signed\""), SHOAL_OK);
+    assert_refused(f, "t", "worker g could not take a model: it is not signed");
+}
+
+static struct served_model signed_by(const char *letters)
+{
+    struct served_model m = { .signers_len = strlen(letters) };
+    for (size_t i = 0; i < m.signers_len; i++) {
+        const struct ssh_public_key key = { { (uint8_t)letters[i] } };
+        ssh_public_key_fingerprint(&key, m.signers[i]);
+    }
+    return m;
+}
+
+static void test_a_model_is_trusted_only_if_each_of_its_copies_is(void **state)
+{
+    static const struct {
+        const char *first, *second;
+        bool is_refused;
+    } cases[] = { { "a", "a", false },  { "a", "bc", false }, { "a", "", true },
+                  { "", "a", true },    { "ab", "z", true },  { "abcd", "a", false },
+                  { "abcd", "e", true } };
+    const struct trusted_keys keys = {
+        .keys = { { { 'a' } }, { { 'b' } }, { { 'c' } }, { { 'd' } }, { { 'e' } } }, .len = 5
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        struct served_model m = signed_by(cases[i].first);
+        const struct served_model copy = signed_by(cases[i].second);
+        served_model_add_signers(&m, &copy);
+        served_model_check_signers(&m, &keys);
+        assert_int_equal(m.is_refused, cases[i].is_refused);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -396,6 +456,9 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_stop_ends_the_waits, setup, teardown),
         cmocka_unit_test_setup_teardown(test_each_request_waits_for_a_worker_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_refusal_quotes_the_pins_that_cause_it, setup,
+                                        teardown),
+        cmocka_unit_test(test_a_model_is_trusted_only_if_each_of_its_copies_is),
     };
     return cmocka_run_group_tests_name("model_router", tests, NULL, NULL);
 }
