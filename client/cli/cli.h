@@ -86,7 +86,8 @@ int cli_fail(const char *why);
 int cli_usage(const char *usage);
 /* The access key for the server of --url; NULL: none. */
 const char *cli_api_key(const struct config *options);
-/* Calls a route and parses its answer; *result is its "result". On failure says why. */
+/* Calls a route and parses its answer; *result is its "result". It prints a failure or a warning.
+ */
 int cli_call(struct cli *cli, const char *method, const char *path, const char *body,
              struct json_doc **doc, struct json_value *result);
 /* Gets a route, and prints its result: as JSON with --json, else by `print`. */

@@ -1,5 +1,6 @@
 /* The `shoal` program: options, then one command. */
 #include "base/flows.h"
+#include "base/json/json_members.h"
 #include "base/mem.h"
 #include "base/typo.h"
 #include "client/cli/cli.h"
@@ -230,6 +231,10 @@ int cli_call(struct cli *cli, const char *method, const char *path, const char *
         json_free(*doc);
         *doc = NULL;
         return cli_fail(err_why(&err, rc));
+    }
+    char warning[ERRBUF_TEXT_MAX];
+    if (json_copy_string(json_root(*doc), "warning", warning, sizeof(warning))) {
+        tell(STYLE_WARNING, warning);
     }
     return CLI_OK;
 }

@@ -31,9 +31,12 @@ def _answer(handle: c_void_p, function: str, *words: bytes | None) -> Any:
     answer, why = c_void_p(), Why()
     check(getattr(lib, function)(handle, *words, byref(answer), why), why)
     try:
-        return json.loads(ctypes.string_at(answer.value or 0)).get("result")
+        reply = json.loads(ctypes.string_at(answer.value or 0))
     finally:
         lib.shoal_text_free(answer)
+    if "warning" in reply:
+        warnings.warn(reply["warning"], stacklevel=2)
+    return reply.get("result")
 
 
 def _status(handle: c_void_p) -> Any:

@@ -224,6 +224,16 @@ static enum shoal_err check_value(struct slice value, struct errbuf *why)
     return rc == SHOAL_EPARSE ? err_prefix(why, SHOAL_EVALIDATION, "the record's value") : rc;
 }
 
+/* Spells a kind for people: "model_alias" is "model alias". */
+static const char *words_of(struct slice kind, char out[RECORD_KIND_MAX + 1])
+{
+    (void)slice_put(out, RECORD_KIND_MAX + 1, 0, kind);
+    for (char *at = strchr(out, '_'); at != NULL; at = strchr(at, '_')) {
+        *at = ' ';
+    }
+    return out;
+}
+
 enum shoal_err catalog_records_apply(struct catalog_map *m, struct json_value command,
                                      struct errbuf *why)
 {
@@ -232,6 +242,7 @@ enum shoal_err catalog_records_apply(struct catalog_map *m, struct json_value co
     struct slice value = { 0 };
     uint64_t revision = 0;
     size_t first = 0;
+    char words[RECORD_KIND_MAX + 1];
     if (!json_get_u64(command, "revision", &revision) ||
         !json_get_string(command, "value", &value)) {
         return err_set(why, SHOAL_EPROTO, "the command of a record lacks its revision or value");
@@ -245,7 +256,7 @@ enum shoal_err catalog_records_apply(struct catalog_map *m, struct json_value co
     }
     const struct catalog_record *old = find(m, kind, name);
     if (old == NULL && value.len == 0) {
-        return err_set(why, SHOAL_ENOTFOUND, "there is no %.*s \"%.*s\"", (int)kind.len, kind.data,
+        return err_set(why, SHOAL_ENOTFOUND, "there is no %s \"%.*s\"", words_of(kind, words),
                        (int)name.len, name.data);
     }
     if (revision != RECORD_ANY && revision != (old == NULL ? 0 : old->revision)) {
@@ -257,8 +268,8 @@ enum shoal_err catalog_records_apply(struct catalog_map *m, struct json_value co
         drop(m, place(m, kind, name));
     }
     if (span_of(m, kind, &first) >= RECORDS_OF_KIND_MAX) {
-        return err_set(why, SHOAL_EFULL, "there are %d of the kind %.*s already; delete one first",
-                       RECORDS_OF_KIND_MAX, (int)kind.len, kind.data);
+        return err_set(why, SHOAL_EFULL, "there are %d of the kind %s already; delete one first",
+                       RECORDS_OF_KIND_MAX, words_of(kind, words));
     }
     return value.len == 0 ? SHOAL_OK : add(m, kind, name, value, m->epoch + 1);
 }

@@ -8,14 +8,14 @@ enum shoal_err zones_json_read(struct json_value v, struct zone_set *out, struct
     struct json_value item;
     *out = (struct zone_set){ .is_limited = true };
     if (json_kind(v) != JSON_ARRAY) {
-        return err_set(why, SHOAL_EVALIDATION, "zones: must be a list of names, as [\"home\"]");
+        return err_set(why, SHOAL_EVALIDATION, "must be a list of names, as [\"home\"]");
     }
     for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
         struct slice name = { NULL, 0 };
         const enum shoal_err rc = zone_set_add(
             &set, json_string(item, &name) ? name : SLICE_LIT(""), why);
         if (rc != SHOAL_OK) {
-            return err_prefix(why, rc, "zones");
+            return rc;
         }
     }
     *out = set;

@@ -4,6 +4,8 @@
 #include "server/service/operation_id.h"
 
 #include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 /* --- what a call holds ------------------------------------------------------------------------ */
@@ -100,6 +102,20 @@ void call_cover(struct call *call, const struct query_coverage *coverage)
     if (call->coverage.asked == 0 || coverage->answered < call->coverage.answered) {
         call->coverage = *coverage;
     }
+}
+
+enum shoal_err call_warn(struct call *call, const char *fmt, ...)
+{
+    char text[ERRBUF_TEXT_MAX];
+    va_list args;
+    if (call->warning != NULL) {
+        return SHOAL_OK;
+    }
+    va_start(args, fmt);
+    (void)vsnprintf(text, sizeof(text), fmt, args);
+    va_end(args);
+    call->warning = arena_strndup(call->arena, text, strlen(text));
+    return call->warning == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
 /* --- time ------------------------------------------------------------------------------------- */

@@ -99,6 +99,7 @@ struct call {
     struct errbuf why;
     struct query_coverage coverage; /* told beside the reply if any shard was asked */
     uint64_t truncated;          /* texts that a model has not read whole; told beside the reply */
+    const char *warning;         /* in the arena, and told beside the reply; may be NULL */
     uint64_t retry_after_s;      /* told beside a refusal that passes by itself */
     struct limit_decision *told; /* about limits that were asked for others; may be NULL */
     uint64_t reply_bytes;
@@ -126,6 +127,11 @@ void call_release(struct call *call);
 
 /* Makes this the call's coverage if fewer shards have answered than before. */
 void call_cover(struct call *call, const struct query_coverage *coverage);
+
+/* Tells of something that was done as asked, but is likely a mistake. The first warning stays.
+ * SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err call_warn(struct call *call, const char *fmt, ...)
+    SHOAL_PRINTF(2, 3);
 
 /* --- time ------------------------------------------------------------------------------------- */
 

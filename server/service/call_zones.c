@@ -1,6 +1,7 @@
 #include "server/service/call_zones.h"
 
 #include "server/catalog/catalog_zones.h"
+#include "server/models/model_router.h"
 #include "server/models/model_trail.h"
 #include "server/service/service.h"
 
@@ -63,6 +64,37 @@ enum shoal_err call_zones_check_change(struct call *call, struct slice before, s
     const enum shoal_err rc = catalog_zones_check_nodes(m, &is, why);
     catalog_map_unref(m);
     return rc;
+}
+
+static bool has_node_in(const struct catalog_map *m, struct slice zone)
+{
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        if (slice_is(zone, m->nodes[i].zone)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum shoal_err call_zones_warn_of_unknown(struct call *call, struct slice list)
+{
+    const struct catalog_map *m = call_map(call);
+    struct served_model model;
+    if (m == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (struct slice zone; zone_list_next(&list, &zone);) {
+        const struct collection there = { .zones = zone_set_parse(zone) };
+        struct model_router *router = model_router_for(gateway_model_router(call->gateway),
+                                                       &call->ctx, &there);
+        if (!has_node_in(m, zone) && model_router_list(router, &model, 1) == 0) {
+            return call_warn(call,
+                             "no node and no model is in the zone `%.*s`: check its name, or start "
+                             "a process with --zone",
+                             (int)zone.len, zone.data);
+        }
+    }
+    return SHOAL_OK;
 }
 
 static bool holds(const struct catalog_collection *c, const struct catalog_node *n)

@@ -26,4 +26,7 @@ SHOAL_MUST_CHECK enum shoal_err call_zones_check_change(struct call *call, struc
  * collection are added to its trail. */
 struct zone_set call_zones_for_audit(const struct call *call, bool has_succeeded);
 
+/* Warns of a zone in the list in which there is no node and no model. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err call_zones_warn_of_unknown(struct call *call, struct slice list);
+
 #endif

@@ -1,4 +1,5 @@
 /* The operations on the aliases and prices of models. */
+#include "base/typo.h"
 #include "server/directory/record_change.h"
 #include "server/gateway/gateway_config.h"
 #include "server/models/model_alias.h"
@@ -74,6 +75,21 @@ static void look_up_targets(const struct model_list *served, struct model_alias 
     }
 }
 
+/* The alias would take the chats that name the collection. */
+static enum shoal_err check_no_collection(struct call *call, const char *alias)
+{
+    const struct catalog_map *m = call_map(call);
+    if (m == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    return models_alias_hides(m, slice_from_str(alias))
+               ? err_set(&call->why, SHOAL_ECONFLICT,
+                         "a collection is called `%s`, and the alias would take its chats: choose "
+                         "another name",
+                         alias)
+               : SHOAL_OK;
+}
+
 static enum shoal_err put_alias(struct call *call, const void *request, void *reply)
 {
     struct model_alias *alias = reply;
@@ -89,6 +105,7 @@ static enum shoal_err put_alias(struct call *call, const void *request, void *re
     }
     look_up_targets(&served, alias);
     rc = model_alias_check(alias, &call->why);
+    rc = rc == SHOAL_OK ? check_no_collection(call, alias->name) : rc;
     return rc == SHOAL_OK ? put(call, MODEL_ALIAS_KIND, MODEL_ALIASES_MAX, &model_alias_type, alias)
                           : rc;
 }
@@ -126,6 +143,9 @@ static enum shoal_err list_aliases(struct call *call, const void *request, void 
     for (size_t i = 0; i < out->len && rc == SHOAL_OK; i++) {
         rc = model_alias_parse(records[i], &out->list[i], &call->why);
         look_up_targets(&served, &out->list[i]);
+        if (rc == SHOAL_OK && models_alias_hides(m, slice_from_str(records[i]->name))) {
+            rc = models_warn_of_alias(call, slice_from_str(records[i]->name));
+        }
     }
     return rc;
 }
@@ -162,11 +182,46 @@ static const struct json_key named_keys[] = {
 static const struct json_type named_type = { .name = "ModelPrice",
                                              JSON_OBJECT_TYPE(struct named_price, named_keys) };
 
+/* A price may come before its model, so a name that nothing has is not refused. */
+static enum shoal_err warn_unless_served(struct call *call, const char *model)
+{
+    struct model_list served;
+    const struct catalog_map *m = call_map(call);
+    if (m == NULL || models_list_served(call, &served) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    if (models_find_target(&served, model) != NULL) {
+        return SHOAL_OK;
+    }
+    if (model_alias_find(m, slice_from_str(model)) != NULL) {
+        return call_warn(
+            call, "`%s` is an alias, so its price holds for nothing: give its targets prices",
+            model);
+    }
+    const struct model_entry *nearest = NULL;
+    size_t least = TYPO_NONE;
+    for (size_t i = 0; i < served.len; i++) {
+        const size_t distance = typo_distance(slice_make(model, strcspn(model, "@")),
+                                              served.entries[i].name);
+        nearest = distance < least ? &served.entries[i] : nearest;
+        least = distance < least ? distance : least;
+    }
+    if (nearest == NULL) {
+        return call_warn(call, "no model `%s` is served now, so its price holds for nothing yet",
+                         model);
+    }
+    return call_warn(
+        call,
+        "no model `%s` is served now, so its price holds for nothing yet; did you mean `%s%s%s`?",
+        model, nearest->name, nearest->provider[0] == '\0' ? "" : "@", nearest->provider);
+}
+
 static enum shoal_err put_price(struct call *call, const void *request, void *reply)
 {
     struct named_price *out = reply;
     out->price = *(const struct model_price *)request;
-    const enum shoal_err rc = keep_name(call, &out->model);
+    enum shoal_err rc = keep_name(call, &out->model);
+    rc = rc == SHOAL_OK ? warn_unless_served(call, out->model) : rc;
     return rc == SHOAL_OK
                ? put(call, MODEL_PRICE_KIND, MODEL_PRICES_MAX, &model_price_type, request)
                : rc;

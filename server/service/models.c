@@ -252,3 +252,23 @@ enum shoal_err models_get(struct call *call, struct slice name, struct model_ent
     *out = *found;
     return SHOAL_OK;
 }
+
+/* The name "default" means the default generator, with an alias and without. */
+bool models_alias_hides(const struct catalog_map *m, struct slice name)
+{
+    return !slice_is(name, MODEL_ALIAS_DEFAULT) && catalog_map_resolve(m, name) != NULL;
+}
+
+enum shoal_err models_warn_of_alias(struct call *call, struct slice name)
+{
+    const struct catalog_map *m = call_map(call);
+    if (m == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    return slice_is(name, MODEL_ALIAS_DEFAULT) || model_alias_find(m, name) == NULL
+               ? SHOAL_OK
+               : call_warn(call,
+                           "`%.*s` names a collection and an alias of models, which takes the "
+                           "collection's chats: remove the alias",
+                           quoted(name), name.data);
+}

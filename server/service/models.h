@@ -43,4 +43,9 @@ struct model_router *models_router(struct call *call);
 SHOAL_MUST_CHECK enum shoal_err models_choose(struct call *call, enum model_kind kind,
                                               struct slice name, struct served_model *out);
 
+/* Returns whether an alias of models with this name would take the chats of a collection. */
+bool models_alias_hides(const struct catalog_map *m, struct slice name);
+/* Warns that it does, if there is such an alias. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err models_warn_of_alias(struct call *call, struct slice name);
+
 #endif

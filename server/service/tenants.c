@@ -6,6 +6,7 @@
 #include "server/catalog/zones_json.h"
 #include "server/gateway/gateway_config.h"
 #include "server/service/call.h"
+#include "server/service/call_zones.h"
 
 /* A page lists so many tenants. */
 #define PAGE_DEFAULT 100U
@@ -200,6 +201,9 @@ static enum shoal_err set_members(void *arg, struct catalog_tenant *t, struct er
         directory_has_earlier_nodes(gateway_parts(edit->call->gateway)->directory)) {
         return err_set(&edit->call->why, SHOAL_EUNSUPPORTED,
                        "zones: a node runs an earlier version; finish the upgrade first");
+    }
+    if (call_zones_warn_of_unknown(edit->call, in->zones) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
     }
     t->zones = in->zones.data != NULL ? in->zones.data : t->zones;
     if (in->parent.data != NULL) {

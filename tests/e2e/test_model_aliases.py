@@ -111,6 +111,25 @@ def test_a_wrong_alias_is_refused(rig, name, targets, words):
     assert status in (400, 422) and words in json.dumps(reply)
 
 
+def test_likely_mistakes_in_names_are_told(rig):
+    server, _, _ = rig
+    alias(server, "manual", {"model": NEAR})
+    for name, words in (("smal", "did you mean `small@near`"), ("small@far", "no model `small@"),
+                        ("manual", "is an alias"), ("Small", ""), (FAR, "")):
+        shown = shoal(server, "model", "price", "set", name, "0")
+        assert words in shown if words else not shown, shown
+        assert not shoal(server, "model", "price", "remove", name)
+    assert 'no model price "smal"' in shoal(server, "model", "price", "remove", "smal")
+    made = server.call("PUT", "/v1/collections/manual", {"embedder": "word-embed"})[1]
+    assert "takes the collection's chats" in made["warning"]
+    assert "takes the collection's chats" in shoal(server, "model", "alias", "list")
+    assert not shoal(server, "model", "alias", "remove", "manual")
+    assert 'no model alias "manual"' in shoal(server, "model", "alias", "remove", "manual")
+    assert "would take its chats" in shoal(server, "model", "alias", "set", "manual", NEAR)
+    assert "manual" not in shoal(server, "model", "alias", "list")
+    server.ok("DELETE", "/collections/manual")
+
+
 def test_a_failure_goes_to_the_next_model_only_before_the_first_word(rig):
     server, near, far = rig
     alias(server, "safe", {"model": NEAR, "max_wait_s": 1}, {"model": FAR})

@@ -104,6 +104,17 @@ def test_only_nodes_and_gateways_in_the_zones_have_a_collection(site):
     refused(a.call("PUT", "/collections/no", {**VECTORS, "zones": ["a,b"]}), 422, "lower-case")
 
 
+def test_a_wrong_zone_is_told_in_plain_words(site):
+    done = shoal(site.a, "tenant", "create", "typo", "--zones", "home,cluod")
+    assert done.returncode == 0 and "in the zone `cluod`" in done.stderr, done.stderr
+    assert "warning" not in site.a.call("PATCH", "/v1/tenants/typo", {"zones": ["cloud"]})[1]
+    for path, body in (("/v1/tenants/no", {}), ("/collections/no", VECTORS),
+                       ("/v1/collections/no", {})):
+        for zones in ("home", ["Home"]):
+            answer = site.a.call("PUT", path, {**body, "zones": zones})[1]
+            assert answer["status"]["error"].count("zones") == 1, answer
+
+
 def test_a_node_gives_nothing_to_a_process_that_shows_no_zone(tmp_path):
     """Released gateways ask a shard like this, without a handshake."""
     with Shoald(tmp_path / "a", args=["--zone", "home"]) as node:

@@ -39,6 +39,9 @@ void rest_form_end(struct rest_call *call)
         if (call->base.truncated > 0) {
             json_member_u64(w, "truncated", call->base.truncated);
         }
+        if (call->base.warning != NULL) {
+            json_member_str(w, "warning", call->base.warning);
+        }
         if (call->ignored.data != NULL) {
             json_member_string(w, "ignored", call->ignored);
         }

@@ -7,6 +7,7 @@
 #include "server/gateway/gateway_config.h"
 #include "server/models/model_router.h"
 #include "server/service/call_zones.h"
+#include "server/service/models.h"
 
 /* A worker may still be fetching or unable to load its embedder. That has never kept a collection
  * from being made, so such a one goes without a fingerprint. */
@@ -17,6 +18,7 @@ static enum shoal_err find_embedder(struct call *call, struct json_value body, s
     struct json_value zones;
     if (json_given(body, "zones", &zones) &&
         zones_json_read(zones, &future.zones, &call->why) != SHOAL_OK) {
+        (void)err_at(&call->why, SHOAL_EVALIDATION, "zones");
         return SHOAL_EVALIDATION;
     }
     struct model_router *router = model_router_for(gateway_model_router(call->gateway), &call->ctx,
@@ -91,6 +93,7 @@ enum shoal_err rest_create_documents(struct rest_call *call)
         return rc;
     }
     rc = call_zones_settle_new(&call->base, &settings);
+    rc = rc == SHOAL_OK ? models_warn_of_alias(&call->base, call_collection_name(&call->base)) : rc;
     rc = rc == SHOAL_OK ? keep_prefixes(&call->base, &model, &settings) : rc;
     if (rc != SHOAL_OK) {
         return rc;

@@ -80,6 +80,8 @@ static const struct json_key envelope_keys[] = {
       .description = "With `shards_missing`, a shard did not answer and the result is partial." },
     { JSON_MAY_HAVE("truncated", &json_u64_type),
       .description = "How many texts were too long for a model to read whole." },
+    { JSON_MAY_HAVE("warning", &json_slice_type),
+      .description = "What was done as asked, but is likely a mistake." },
     { JSON_MAY_HAVE("ignored", &json_slice_type),
       .description = "The first key of the body that had no effect." },
     { JSON_MAY_HAVE("trace", JSON_ARRAY_OF(&passages_timings_type)),
