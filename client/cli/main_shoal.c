@@ -141,7 +141,7 @@ static const struct config_option table[] = {
       .help = "key create: how long the key is good: 90d. For ever unless given." },
     { OPTION("grace", CONFIG_DURATION_MS, "TIME", NULL),
       .help = "key rotate: how long the former key goes on; 7d unless given, 0s ends it at once." },
-    { OPTION("bits", CONFIG_U64, "N", NULL), .min = 4, .max = 8,
+    { OPTION("bits", CONFIG_STRING, "N", NULL),
       .help = "model shrink: gives the weights 8, 5 or 4 bits." },
     { OPTION("prune", CONFIG_U64, "N", NULL), .min = 1, .max = 128,
       .help = "model shrink: removes the N layers that matter least for the texts." },
@@ -161,7 +161,8 @@ static const struct config_option table[] = {
     { OPTION("sha256", CONFIG_STRING, "HEX", NULL),
       .help = "model pull: refuses weights (model.safetensors or a GGUF file) with another sum." },
     { OPTION("signing-key", CONFIG_STRING, "FILE", NULL),
-      .help = "model: signs with this private key, made by `ssh-keygen -t ed25519`." },
+      .help =
+          "model sign, bundle, shrink, adapt: signs with this key of `ssh-keygen -t ed25519`." },
     { OPTION("model-keys", CONFIG_STRING, "FILE", NULL),
       .help = "model install: refuses models that none of these public keys has signed." },
 };

@@ -11,6 +11,7 @@
 #include "client/cli/progress.h"
 #include "client/cli/table.h"
 #include "slm/hub/pull.h"
+#include "slm/hub/signature.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -50,11 +51,13 @@ static uint64_t megabytes(const char *path)
 
 static int print_models(const struct models *m)
 {
-    static const struct table_column columns[] = {
-        { NULL, TABLE_WHOLE }, { NULL, TABLE_WHOLE }, { NULL, TABLE_WHOLE }, { NULL, TABLE_CUT_END }
-    };
+    static const struct table_column columns[] = { { NULL, TABLE_WHOLE },
+                                                   { NULL, TABLE_WHOLE },
+                                                   { NULL, TABLE_WHOLE },
+                                                   { NULL, TABLE_CUT_END },
+                                                   { NULL, TABLE_CUT_END } };
     struct cli_table t;
-    table_init(&t, columns, 4);
+    table_init(&t, columns, 5);
     for (size_t i = 0; i < m->len; i++) {
         const struct listed_model *f = &m->files[i];
         table_put(&t, slice_from_str(f->name));
@@ -64,6 +67,7 @@ static int print_models(const struct models *m)
         } else {
             table_printf(&t, "%" PRIu64 " MB", megabytes(f->path));
         }
+        model_signer_put(&t, f);
         table_put(&t, slice_from_str(f->source));
     }
     return table_print(&t);
@@ -83,6 +87,13 @@ static int print_models_json(const struct models *m)
         json_member_str(&w, "kind", model_kind_word(f->kind));
         json_member_str(&w, "path", f->path);
         json_member_str(&w, "source", f->source);
+        char signer[SSH_FINGERPRINT_LEN + 1];
+        struct errbuf why = { 0 };
+        const enum shoal_err rc = signature_signer(f, signer, &why);
+        json_member_str(&w, "signer", signer);
+        if (rc != SHOAL_OK) {
+            json_member_str(&w, "trouble", err_why(&why, rc));
+        }
         json_end_object(&w);
     }
     json_end_array(&w);
@@ -94,9 +105,18 @@ static int print_models_json(const struct models *m)
     return written ? CLI_OK : cli_fail("out of memory");
 }
 
+static void note_no_models(const char *dir)
+{
+    char note[DISK_PATH_MAX + ERRBUF_TEXT_MAX];
+    struct stat st;
+    (void)snprintf(note, sizeof(note), "%s %s; `shoal model pull ORG/NAME` fetches a model", dir,
+                   stat(dir, &st) == 0 ? "has no models" : "does not exist");
+    cli_note(note);
+}
+
 static int list(const struct cli *cli)
 {
-    char dir[DISK_PATH_MAX];
+    char dir[DISK_PATH_MAX] = "the directory of models";
     struct errbuf why = { 0 };
     struct models *m = mem_calloc(1, sizeof(*m));
     if (m == NULL) {
@@ -110,6 +130,9 @@ static int list(const struct cli *cli)
     rc = rc == SHOAL_OK ? store_read(dir, m, &why) : rc;
     if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) { /* who has no directory has no models in it */
         goto fail;
+    }
+    if (m->len == 0 || (rc != SHOAL_OK && config_string(cli->options, "models") != NULL)) {
+        note_no_models(dir);
     }
     const int code = config_bool(cli->options, "json") ? print_models_json(m) : print_models(m);
     mem_free(m);
@@ -301,6 +324,10 @@ static int run_model(struct cli *cli)
         return served_verbs[find_served_verb(cli)].run(cli);
     }
     const char *verb = cli->words_len == 0 ? "" : cli->words[0];
+    if ((strcmp(verb, "pull") == 0 || strcmp(verb, "install") == 0) &&
+        config_string(cli->options, "signing-key") != NULL) {
+        cli_note("this command does not use --signing-key: run `shoal model sign` after it");
+    }
     if (strcmp(verb, "list") == 0 && cli->words_len == 1) {
         return list(cli);
     }
@@ -330,7 +357,7 @@ static int run_model(struct cli *cli)
 }
 
 static const struct command_usage usages[] = {
-    { "model list", "names the models on this machine" },
+    { "model list", "names the models on this machine, and who has signed them" },
     { "model pull ORG/NAME", "fetches one from huggingface.co; needs no server" },
     { "model remove NAME", "deletes one that was pulled" },
     { "model status", "shows a server's workers, with their models, speeds and queues" },

@@ -23,16 +23,12 @@ static enum shoal_err read_models(const struct cli *cli, const char *dir, struct
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
 
-/* Finds the models that the words from `first` on name, or all. They keep the order of the list,
+/* Leaves the models that the words from `first` on name, or all. They keep the order of the list,
  * in which the first of a kind is the default. */
-static enum shoal_err choose(const struct cli *cli, size_t first, const char *dir,
-                             struct models *out, struct errbuf *why)
+static enum shoal_err choose(const struct cli *cli, size_t first, struct models *out,
+                             struct errbuf *why)
 {
     bool is_named[MODELS_MAX] = { false };
-    const enum shoal_err rc = read_models(cli, dir, out, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     for (size_t i = first; i < cli->words_len; i++) {
         const struct listed_model *model = store_find_name(out, cli->words[i]);
         if (model == NULL) {
@@ -59,6 +55,18 @@ static enum shoal_err choose(const struct cli *cli, size_t first, const char *di
     return len > 0 ? SHOAL_OK : err_set(why, SHOAL_ENOTFOUND, "there are no models");
 }
 
+void model_signer_put(struct cli_table *t, const struct listed_model *model)
+{
+    char signer[SSH_FINGERPRINT_LEN + 1];
+    struct errbuf why = { 0 };
+    const enum shoal_err rc = signature_signer(model, signer, &why);
+    if (rc != SHOAL_OK) {
+        table_put(t, slice_from_str(err_why(&why, rc)));
+    } else {
+        table_printf(t, "%s%s", signer[0] == '\0' ? "not signed" : "signed by ", signer);
+    }
+}
+
 static int print_signers(const struct models *models)
 {
     static const struct table_column columns[] = { { NULL, TABLE_WHOLE },
@@ -68,16 +76,9 @@ static int print_signers(const struct models *models)
     table_init(&t, columns, 3);
     for (size_t i = 0; i < models->len; i++) {
         const struct listed_model *model = &models->files[i];
-        char signer[SSH_FINGERPRINT_LEN + 1];
-        struct errbuf why = { 0 };
-        const enum shoal_err rc = signature_signer(model, signer, &why);
         table_put(&t, slice_from_str(model->name));
         table_put(&t, slice_from_str(model_kind_word(model->kind)));
-        if (rc != SHOAL_OK) {
-            table_put(&t, slice_from_str(err_why(&why, rc)));
-        } else {
-            table_printf(&t, "%s%s", signer[0] == '\0' ? "not signed" : "signed by ", signer);
-        }
+        model_signer_put(&t, model);
     }
     return table_print(&t);
 }
@@ -123,7 +124,8 @@ static enum shoal_err check_file(const struct listed_model *model, struct errbuf
 static enum shoal_err sign(const struct cli *cli, const char *dir, struct models *models,
                            struct errbuf *why)
 {
-    enum shoal_err rc = choose(cli, 1, dir, models, why);
+    enum shoal_err rc = read_models(cli, dir, models, why);
+    rc = rc == SHOAL_OK ? choose(cli, 1, models, why) : rc;
     for (size_t i = 0; i < models->len && rc == SHOAL_OK; i++) {
         rc = signature_make(config_string(cli->options, "signing-key"), &models->files[i], why);
         rc = rc == SHOAL_OK ? check_file(&models->files[i], why) : rc;
@@ -168,8 +170,7 @@ static enum shoal_err bundle(const struct cli *cli, const char *dir, struct mode
         return err_set(why, SHOAL_EINVAL, "%s is a model: name the bundle's file first",
                        config.path);
     }
-    models->len = 0;
-    rc = rc == SHOAL_OK ? choose(cli, 2, dir, models, why) : rc;
+    rc = rc == SHOAL_OK ? choose(cli, 2, models, why) : rc;
     for (size_t i = 0; key != NULL && i < models->len && rc == SHOAL_OK; i++) {
         rc = signature_make(key, &models->files[i], why);
     }

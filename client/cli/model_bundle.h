@@ -9,4 +9,10 @@ int model_sign_run(const struct cli *cli, const char *dir);
 int model_bundle_run(const struct cli *cli, const char *dir);
 int model_install_run(const struct cli *cli, const char *dir);
 
+struct cli_table;
+struct listed_model;
+
+/* Puts a cell that says who has signed the model, or what is wrong with its signature. */
+void model_signer_put(struct cli_table *t, const struct listed_model *model);
+
 #endif

@@ -44,6 +44,16 @@ static enum shoal_err find_model(const char *dir, const char *name, struct liste
     return rc;
 }
 
+/* What is no digit becomes a number that shrink_check refuses, with the ones that it takes. */
+static uint32_t bits_of(const char *word)
+{
+    if (word == NULL) {
+        return 0;
+    }
+    return word[0] >= '1' && word[0] <= '9' && word[1] == '\0' ? (uint32_t)(word[0] - '0')
+                                                               : UINT32_MAX;
+}
+
 static struct shrink_config config_of(const struct cli *cli, const char *dir,
                                       const struct listed_model *base, struct progress *progress)
 {
@@ -51,8 +61,9 @@ static struct shrink_config config_of(const struct cli *cli, const char *dir,
         .base = base,
         .name = config_string(cli->options, "as"),
         .dir = dir,
+        .signing_key = config_string(cli->options, "signing-key"),
         .is_dry_run = config_bool(cli->options, "dry-run"),
-        .bits = (uint32_t)config_u64(cli->options, "bits"),
+        .bits = bits_of(config_string(cli->options, "bits")),
         .prune = (uint32_t)config_u64(cli->options, "prune"),
         .is_static = config_bool(cli->options, "static"),
         .overlap_weight = embedded_overlap_weight(),

@@ -5,6 +5,7 @@
 #include "base/digest.h"
 #include "base/mem.h"
 #include "slm/hub/reference.h"
+#include "slm/hub/signature.h"
 #include "slm/hub/trial.h"
 #include "slm/model.h"
 #include "slm/model_keys.h"
@@ -67,6 +68,20 @@ static enum shoal_err check_name(const struct shrink_config *config, struct errb
     return rc;
 }
 
+static enum shoal_err sign(const struct shrink_config *config, struct listed_model *model,
+                           struct errbuf *why)
+{
+    return config->signing_key == NULL ? SHOAL_OK : signature_make(config->signing_key, model, why);
+}
+
+/* A key that cannot sign shall not be found only after minutes of work. */
+static enum shoal_err try_key(const struct shrink_config *config, struct errbuf *why)
+{
+    struct listed_model nothing = { .kind = config->base->kind };
+    memset(nothing.sha256, '0', DIGEST_HEX_LEN);
+    return sign(config, &nothing, why);
+}
+
 static enum shoal_err open_source(struct shrinking *s)
 {
     const struct listed_model *base = s->config->base;
@@ -76,6 +91,7 @@ static enum shoal_err open_source(struct shrinking *s)
     }
     model__set_up();
     enum shoal_err rc = check_name(s->config, s->why);
+    rc = rc == SHOAL_OK ? try_key(s->config, s->why) : rc;
     rc = rc == SHOAL_OK ? tensor_file__open_path(base->path, &s->source, s->why) : rc;
     if (rc == SHOAL_OK && gguf_find_key(s->source.head, "split.count") >= 0) {
         return err_set(s->why, SHOAL_EUNSUPPORTED, "it is in parts: `shoal model pull` joins them");
@@ -151,6 +167,7 @@ static enum shoal_err keep(struct shrinking *s, struct listed_model *out)
         return rc;
     }
     rc = sum_up(s->fresh, out->sha256, s->why);
+    rc = rc == SHOAL_OK ? sign(config, out, s->why) : rc;
     rc = rc == SHOAL_OK ? check_name(config, s->why) : rc; /* Minutes have passed. */
     rc = rc == SHOAL_OK ? print_path(s, ".gguf", out->path) : rc;
     rc = rc == SHOAL_OK ? disk->sync_file(disk->arg, s->fresh, s->why) : rc;

@@ -21,9 +21,10 @@
 
 struct shrink_config {
     const struct listed_model *base;
-    const char *name; /* of the new model */
-    const char *dir;  /* the store that gets it; it is made if it is not there */
-    bool is_dry_run;  /* The new model is measured, but not kept. */
+    const char *name;        /* of the new model */
+    const char *dir;         /* the store that gets it; it is made if it is not there */
+    const char *signing_key; /* the file of a private key that signs it; may be NULL */
+    bool is_dry_run;         /* The new model is measured, but not kept. */
 
     uint32_t bits;  /* 8, 5 or 4; 0 leaves the matrices as they are */
     uint32_t prune; /* how many layers go */
@@ -71,7 +72,8 @@ struct shrink_report {
 };
 
 /* Finds the errors that need no texts. SHOAL_EINVAL the methods or the name; SHOAL_EEXISTS the name
- * is taken; SHOAL_EUNSUPPORTED the model cannot be shrunk so; the errors of opening its file. */
+ * is taken; SHOAL_EUNSUPPORTED the model cannot be shrunk so; the errors of opening its file, and
+ * of signature_make. */
 SHOAL_MUST_CHECK enum shoal_err shrink_check(const struct shrink_config *config,
                                              struct errbuf *why);
 /* A failure leaves nothing behind. The errors are those above; SHOAL_EINVAL too few texts;

@@ -129,6 +129,15 @@ def test_the_layer_that_does_nothing_is_pruned(store, name, idle):
     assert (store.dir / f"{name}-pruned1.gguf").stat().st_size == size["after"] < size["before"]
 
 
+def test_a_shrunk_model_is_signed_if_a_key_is_given(store):
+    key = store.root / "key"
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    store.shrink("bert", "--static", "--as", "signed", "--signing-key", key)
+    signers = {m["name"]: m["signer"] for m in json.loads(store.ok("--json", "model", "list"))}
+    assert signers["signed"].startswith("SHA256:") and not signers["bert"]
+    store.ok("model", "remove", "signed")
+
+
 def test_fewer_bits_make_a_smaller_file_that_differs_more(store):
     five, four = (store.shrink("llama", "--bits", bits, "--dry-run")["figures"] for bits in "54")
     assert four["bytes"]["after"] < five["bytes"]["after"] < five["bytes"]["before"]
@@ -203,7 +212,8 @@ def test_what_cannot_be_done_is_refused_and_leaves_nothing(store):
     before = sorted(store.dir.iterdir())
     for words, says in [
         (("shrink", "llama", texts, "--bits", "8"), "no matrix"),
-        (("shrink", "llama", texts, "--bits", "6"), "8, 5 or 4"),
+        *((("shrink", "llama", texts, "--bits", n), "8, 5 or 4") for n in ("6", "3", "0", "16")),
+        (("shrink", "llama", few, "--bits", "4", "--signing-key", "no-key"), "no-key"),
         (("shrink", "llama", texts, "--static"), "only an embedder"),
         (("shrink", "llama", texts, "--prune", "3"), "at most 2"),
         (("shrink", "llama", texts, "--bits", "4", "--as", "bert"), "here already"),

@@ -83,6 +83,16 @@ def test_openssh_makes_and_accepts_the_same_signatures(made, store, tmp_path):
            text=statement(first))
 
 
+def test_the_list_shows_signers_and_says_when_there_are_no_models(made, store, tmp_path):
+    assert shoal(store, "sign", "first", "--signing-key", made / "ours").returncode == 0
+    edit(store, 1, signature=listed(store)[0]["signature"])
+    rows = {line.split()[0]: line for line in shoal(store, "list").stdout.splitlines()}
+    assert keygen("-l", "-f", made / "ours.pub").split()[1] in rows["first"]
+    assert "was altered" in rows["second"] and "not signed" in rows["writer"]
+    assert "does not exist" in shoal(tmp_path / "none", "list").stderr
+    assert "has no models" in shoal(tmp_path, "list").stderr
+
+
 def test_signing_refuses_bad_keys_and_changed_files(made, store, tmp_path):
     keygen("-t", "ed25519", "-N", "secret", "-a", "1", "-f", tmp_path / "locked")
     keygen("-t", "ecdsa", "-N", "", "-f", tmp_path / "ecdsa")
