@@ -12,6 +12,7 @@ import ctypes
 import json
 import os
 import threading
+import warnings
 import weakref
 from ctypes import byref, c_void_p
 from typing import Any

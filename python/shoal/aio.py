@@ -85,6 +85,8 @@ class AsyncCollection:
     delete = _awaited(Collection.delete)
     count = _awaited(Collection.count)
     info = _awaited(Collection.info)
+    change_embedder = _awaited(Collection.change_embedder)
+    embedder_status = _awaited(Collection.embedder_status)
 
     @functools.wraps(Collection.stream)
     def stream(self, question: str, **more: Any) -> AsyncAnswerStream:
@@ -113,6 +115,9 @@ class AsyncDatabase(AsyncCollection):
     snapshots = _awaited(Database.snapshots)
     restore = _awaited(Database.restore)
     drop_snapshot = _awaited(Database.drop_snapshot)
+    rollout = _awaited(Database.rollout)
+    rollouts = _awaited(Database.rollouts)
+    rollback = _awaited(Database.rollback)
     status = _awaited(Database.status)
     call = _awaited(Database.call)
     close = _awaited(Database.close)

@@ -27,6 +27,7 @@ from ._arrays import (
 )
 from ._connection import FILE, Connection
 from ._library import Events, Why, check, interruptible, lib, text
+from ._rollouts import EmbedderChanges, Rollouts
 from .errors import AlreadyExists, Error, InvalidRequest, NotFound, Unavailable
 from .results import (
     Answer,
@@ -128,7 +129,7 @@ class AnswerStream(Iterator[str]):
             self.close()
 
 
-class Collection:
+class Collection(EmbedderChanges):
     """A collection of documents, or of vectors. It is made when something is stored in it."""
 
     def __init__(self, connection: Connection, name: str) -> None:
@@ -491,7 +492,7 @@ class Collection:
         return dict(self._call("GET", ""))
 
 
-class Database(Collection):
+class Database(Collection, Rollouts):
     """A database that is open, with its collections: ``db["notes"].search("...")``.
 
     Its own methods for documents and points are those of the collection ``documents``.

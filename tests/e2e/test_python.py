@@ -13,7 +13,7 @@ import pytest
 import scans
 from provider import Provider
 from python_package import ROOT, Home, build_wheel
-from shoald import ALL_ROLES, SLOWDOWN, Shoald
+from shoald import ALL_ROLES, SLOWDOWN, Shoald, until
 from test_docs import FENCE, pattern
 
 pytestmark = pytest.mark.skipif(SLOWDOWN > 1, reason="Python would need the sanitizer, too")
@@ -178,6 +178,25 @@ def test_scans_warn_and_are_marked(shoal, server, tmp_path, monkeypatch):
         monkeypatch.delenv("SHOAL_OCR")
         assert db["scans"].ingest(lease).warnings == {}
         assert db["scans"].search("rent")[0].place.endswith("(OCR)")
+
+
+def test_models_are_rolled_out_and_embedders_changed(shoal, tmp_path):
+    with Provider(["old", "new", "word-embed"]) as provider, \
+            Shoald(tmp_path / "a", args=["--provider", f"{provider.url},generator=old"]) as a, \
+            shoal.open(f"http://{a.http}") as db:
+        assert db.rollout("new", share=10)["replaces"] == "old"
+        assert [(r["model"], r["state"]) for r in db.rollouts()] == [("new", "running")]
+        db.rollback("new")
+        assert db.rollouts() == []
+        notes = db.create("notes", embedder="word-embed")
+        notes.add(["The ladder is kept behind the green shed."])
+        notes.change_embedder("start", "word-embed", passage_prefix="tell: ")
+        until(lambda: notes.embedder_status()["state"] == "ready", [a])
+        notes.change_embedder("switch")
+        assert notes.embedder_status()["state"] == "switched"
+        assert provider.has_seen("tell: The ladder")
+        with pytest.warns(UserWarning, match="no model `gone`"):
+            db.call("PUT", "/v1/prices/gone", {"input": 1})
 
 
 def test_the_event_loop_goes_on(shoal, home, server):
