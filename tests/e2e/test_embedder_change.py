@@ -1,5 +1,6 @@
 """A collection changes its embedder while it serves. The embedders are those of a mock provider."""
 
+import contextlib
 import itertools
 import math
 import subprocess
@@ -135,8 +136,8 @@ def test_the_command_line_changes_the_embedder_and_goes_back(server):
     assert notes.put({"7": text_of(7)})["tokens"] == 0  # Its vector is still used again.
 
 
-def test_searches_and_writes_go_on_through_many_changes(server):
-    notes = Notes(server, "busy").make(40, shard_number=2)
+def change_while_busy(notes, searcher, writer):
+    """Each of the three may use another gateway. The collection has 40 documents."""
     wanted = {str(i): text_of(i) for i in range(40)}
     failures, searched = [], []
 
@@ -148,18 +149,18 @@ def test_searches_and_writes_go_on_through_many_changes(server):
             failures.append(failure)
 
     def search(turn):
-        best = notes.best(text_of(turn % 20))
+        best = searcher.best(text_of(turn % 20))
         assert best["document"] == str(turn % 20) and best["score"] > 0.999, best
         searched.append(turn)
 
     def write(turn):
         name = str(20 + turn * 7 % 30)
         if turn % 4 == 3:
-            server.ok("POST", notes.path + "/documents/delete", {"documents": [name]})
+            writer.server.ok("POST", notes.path + "/documents/delete", {"documents": [name]})
             wanted.pop(name, None)
         else:
             wanted[name] = text_of(name, turn)
-            notes.put({name: wanted[name]})
+            writer.put({name: wanted[name]})
 
     models = ["old-embed", *["twin-embed", "old-embed", "new-embed"] * rounds(1, 10)]
     threads = [threading.Thread(target=keep_on, args=(work,)) for work in (search, write)]
@@ -174,6 +175,46 @@ def test_searches_and_writes_go_on_through_many_changes(server):
     assert searched and not failures
     assert {p["payload"]["document"]: p["payload"]["text"] for p in notes.points(False)} == wanted
     notes.check_vectors(models[-1], models[-2])
+
+
+def test_searches_and_writes_go_on_through_many_changes(server):
+    notes = Notes(server, "busy").make(40, shard_number=2)
+    change_while_busy(notes, notes, notes)
+
+
+@pytest.mark.skipif(rounds(True, False), reason="four processes take seconds of a core")
+def test_replicas_in_a_zone_change_their_embedder(tmp_path):
+    """Nodes a, b and c are at home. Both providers have all models, and d is in the cloud."""
+    with contextlib.ExitStack() as running:
+        near, far = running.enter_context(Embedders()), running.enter_context(Embedders())
+        providers = f"{far.url},name=far,zone=cloud {near.url},name=near,zone=home"
+
+        def start(name, zone, **more):
+            args = ["--zone", zone, "--provider", providers]
+            return running.enter_context(Shoald(tmp_path / name, name=name, args=args, **more))
+
+        a = start("a", "home")
+        b, c, d = (start(name, zone, roles="gateway,node", join=a.nng)
+                   for name, zone in (("b", "home"), ("c", "home"), ("d", "cloud")))
+        notes = Notes(a, "kept").make(40, shard_number=3, replication_factor=3, zones=["home"])
+        refused(Notes(d, "kept").step("start", model="new-embed"), 403, "[home]")
+        change_while_busy(notes, Notes(b, "kept"), Notes(c, "kept"))
+
+        c.end()  # It sleeps through a whole change, and the beginning of the next.
+        for model in ("twin-embed", "old-embed"):
+            notes.do("finish")
+            notes.do("start", model=model)
+            notes.wait()
+            notes.do("switch")
+            notes.put({model: text_of(len(model))})
+        c.start()
+        until(lambda: c.ok("GET", "/collections/kept")["status"] == "green", [c])
+        b.end()
+        late = Notes(c, "kept")
+        late.put({"late": text_of(77)})
+        assert late.best(text_of(77))["score"] > 0.999
+        late.check_vectors("old-embed", "twin-embed")
+        assert near.has_seen("thing77x") and not far.has_seen("thing")
 
 
 def hold_once(provider, model, word):

@@ -6,9 +6,10 @@ import json
 import pathlib
 
 import pytest
-from shoald import MODELS, Shoald, until
+from shoald import MODELS, Shoald, rounds, until
 
 SECRET = ["--cluster-secret", "the secret of this test's cluster"]
+CERTIFICATES = pathlib.Path(__file__).resolve().parents[1] / "tls/zones"
 SMALL = ["--model-memory", "380MB", "--model-context", "256"]
 CHAT = {"messages": [{"role": "user", "content": "Name the capital of France."}],
         "max_tokens": 7, "temperature": 0}
@@ -51,14 +52,25 @@ def listening_ports(server):
             if row[3] == "0A" and f"socket:[{row[9]}]" in sockets}
 
 
-def test_a_split_model_answers_and_outlives_a_part(tmp_path):
+def by_option(zone):
+    return [*SECRET, "--zone", zone]
+
+
+def by_certificate(zone):
+    return [*SECRET, "--tls-ca", CERTIFICATES / "ca.pem", "--tls-key", CERTIFICATES / f"{zone}.key",
+            "--tls-cert", CERTIFICATES / f"{zone}.pem"]
+
+
+@pytest.mark.parametrize("zone", rounds([by_option], [by_option, by_certificate]))
+def test_a_split_model_answers_and_outlives_a_part(tmp_path, zone):
     with contextlib.ExitStack() as running:
-        gateway = running.enter_context(Shoald(tmp_path / "g", args=[*SECRET, "--zone=eu"]))
-        head = worker(tmp_path, gateway, "head", *SECRET, "--zone=eu", kinds=["generator"])
-        direct = worker(tmp_path, gateway, "direct", *SECRET, "--zone=eu")
-        relayed = worker(tmp_path, gateway, "relayed", *SECRET, "--zone=eu",
-                         nng=f"ipc://{tmp_path}/s")
-        abroad = worker(tmp_path, gateway, "abroad", *SECRET, "--zone=us", "--model-memory=1GB")
+        home = zone("home")
+        gateway = running.enter_context(Shoald(tmp_path / "g", args=home,
+                                               http="http://127.0.0.1:0"))
+        head = worker(tmp_path, gateway, "head", *home, kinds=["generator"])
+        direct = worker(tmp_path, gateway, "direct", *home)
+        relayed = worker(tmp_path, gateway, "relayed", *home, nng=f"ipc://{tmp_path}/s")
+        abroad = worker(tmp_path, gateway, "abroad", *zone("cloud"), "--model-memory=1GB")
         start(running, direct, abroad, head)
         status, text = chat(gateway)
         assert status == 200 and "Paris" in text, text
