@@ -1,6 +1,6 @@
 #include "slm/embedder_prefixes.h"
 
-#include "slm/model.h"
+#include "slm/gguf_head.h"
 #include "slm/model_keys.h"
 
 #include <fnmatch.h>
@@ -60,9 +60,7 @@ static void copy_string(const struct gguf_context *head, const char *key,
 void embedder_prefixes_read(const char *path, const char *name, struct embedder_prefixes *out)
 {
     *out = (struct embedder_prefixes){ .query = "" };
-    model__set_up();
-    struct gguf_context *head = gguf_init_from_file(path,
-                                                    (struct gguf_init_params){ .no_alloc = true });
+    struct gguf_context *head = gguf_head__read(path, NULL);
     if (head != NULL && gguf_find_tensor(head, MODEL_TENSOR_STATIC) >= 0) {
         gguf_free(head); /* A table was trained without its teacher's prefixes. */
         return;

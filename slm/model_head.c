@@ -1,5 +1,6 @@
 /* The head of a GGUF file: keys with their values, and the shape of each tensor. Reading it takes
  * milliseconds, where loading the model takes seconds. */
+#include "slm/gguf_head.h"
 #include "slm/inference.h"
 #include "slm/model.h"
 #include "slm/model_memory.h"
@@ -42,9 +43,7 @@ static uint64_t count_parameters(const struct gguf_context *head)
 enum shoal_err model_peek(const char *path, struct model_info *out, struct errbuf *why)
 {
     *out = (struct model_info){ .dim = 0 };
-    model__set_up();
-    struct gguf_context *head = gguf_init_from_file(path,
-                                                    (struct gguf_init_params){ .no_alloc = true });
+    struct gguf_context *head = gguf_head__read(path, NULL);
     if (head == NULL) {
         return err_set(why, SHOAL_EINVAL, "%s is no whole GGUF file", path);
     }
@@ -78,19 +77,14 @@ static uint64_t token_bytes(const struct gguf_context *head, const char *arch)
 struct model_memory model_memory_of(const char *path)
 {
     struct model_memory memory = { .bytes = 0 };
-    model__set_up();
-    struct gguf_context *head = gguf_init_from_file(path,
-                                                    (struct gguf_init_params){ .no_alloc = true });
+    uint64_t vocabulary_len = 0;
+    struct gguf_context *head = gguf_head__read(path, &vocabulary_len);
     if (head == NULL) {
         return memory;
     }
-    memory.bytes = COMPUTE_BYTES;
+    memory.bytes = COMPUTE_BYTES + vocabulary_len * VOCABULARY_ENTRY_BYTES;
     for (int64_t i = 0; i < gguf_get_n_tensors(head); i++) {
         memory.bytes += gguf_get_tensor_size(head, i);
-    }
-    const int64_t tokens = gguf_find_key(head, "tokenizer.ggml.tokens");
-    if (tokens >= 0 && gguf_get_kv_type(head, tokens) == GGUF_TYPE_ARRAY) {
-        memory.bytes += gguf_get_arr_n(head, tokens) * VOCABULARY_ENTRY_BYTES;
     }
     const int64_t arch = gguf_find_key(head, "general.architecture");
     if (arch >= 0 && gguf_get_kv_type(head, arch) == GGUF_TYPE_STRING) {
@@ -104,8 +98,7 @@ struct model_memory model_memory_of(const char *path)
 
 bool model__has_classifier(const char *path)
 {
-    struct gguf_context *head = gguf_init_from_file(path,
-                                                    (struct gguf_init_params){ .no_alloc = true });
+    struct gguf_context *head = gguf_head__read(path, NULL);
     if (head == NULL) {
         return false;
     }

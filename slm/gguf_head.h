@@ -1,0 +1,17 @@
+/* GGUF head: the single values of a GGUF file, and the names and shapes of its tensors.
+ *
+ * Nearly all of a head is the vocabulary, and ggml makes a string of each of its entries. That
+ * takes 0.1 s for a multilingual model, so this reader steps over all arrays. Private to slm/.
+ *
+ * Threads: any. */
+#ifndef SHOAL_SLM_GGUF_HEAD_H
+#define SHOAL_SLM_GGUF_HEAD_H
+
+#include <gguf.h>
+
+/* Returns NULL if the file has no whole head or cannot be read. The caller frees the result with
+ * gguf_free. Neither its arrays nor its data offset may be used. If the file has a vocabulary,
+ * `vocabulary_len` gets the number of its tokens; it may be NULL. */
+struct gguf_context *gguf_head__read(const char *path, uint64_t *vocabulary_len);
+
+#endif
