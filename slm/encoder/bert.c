@@ -149,8 +149,7 @@ static struct tile_matrix read_matrix(struct loader *l, const char *name, size_t
     for (size_t r = 0; r < rows; r++, l->quantized_len += cols / TILE_BLOCK) {
         assert(l->quantized_len + cols / TILE_BLOCK <= l->quantized_len_max);
         bert__table_row(&t, r, l->row);
-        (void)ggml_quantize_chunk(GGML_TYPE_Q8_0, l->row, l->bert->quantized + l->quantized_len, 0,
-                                  1, (int64_t)cols, NULL);
+        tile_weights_quantize(l->row, cols, l->bert->quantized + l->quantized_len);
     }
     return m;
 }

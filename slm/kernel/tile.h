@@ -114,6 +114,10 @@ const struct tile_kernels *tile_kernels(void);
 /* All that this CPU runs, the slowest at 0; NULL behind the last. */
 const struct tile_kernels *tile_kernels_at(size_t level);
 
+/* Quantizes `len` weights to the same blocks as ggml does. */
+void tile_weights_quantize(const float *restrict row, size_t len,
+                           struct tile_weights *restrict out);
+
 /* The part of a layer that makes `len` of its outputs, from `first` on. */
 static inline struct tile_matrix tile_matrix_rows(const struct tile_matrix *m, size_t first,
                                                   size_t len)

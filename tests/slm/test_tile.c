@@ -9,6 +9,7 @@
 #include "slm/kernel/tile_body.h"
 #include "tests/support/seed.h"
 
+#include <ggml.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -279,6 +280,27 @@ static void test_attention_reads_and_writes_its_own_text_alone(void **state)
     }
 }
 
+static void test_weights_are_quantized_to_the_bits_that_ggml_gives(void **state)
+{
+    (void)state;
+    float row[INPUTS];
+    struct tile_weights ours[INPUTS / TILE_BLOCK];
+    struct tile_weights theirs[INPUTS / TILE_BLOCK];
+    for (int round = 0; round < 2000; round++) {
+        draw_all(row, INPUTS, round == 0 ? 0 : ldexpf(1, round % 30 - 20));
+        /* With a scale of 1 the first block has ties, and the floats just below them. */
+        for (size_t i = 0; i < TILE_BLOCK; i++) {
+            const float tie = truncf(draw() * (float)(round % 127)) + 0.5f;
+            row[i] = i % 2 == 0 ? tie : nextafterf(tie, 0);
+        }
+        row[round % TILE_BLOCK] = -127;
+        tile_weights_quantize(row, INPUTS, ours);
+        (void)ggml_quantize_chunk(GGML_TYPE_Q8_0, row, theirs, 0, 1, INPUTS, NULL);
+        assert_memory_equal(ours, theirs, sizeof(ours));
+    }
+    ggml_quantize_free();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -288,6 +310,7 @@ int main(void)
         cmocka_unit_test(test_gelu_is_that_of_the_error_function),
         cmocka_unit_test(test_norm_has_the_residual_and_each_tokens_own_mean),
         cmocka_unit_test(test_attention_reads_and_writes_its_own_text_alone),
+        cmocka_unit_test(test_weights_are_quantized_to_the_bits_that_ggml_gives),
     };
     rand_seeded_init(&seeded, test_seed());
     return cmocka_run_group_tests_name("tile", tests, NULL, NULL);
