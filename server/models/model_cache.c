@@ -403,17 +403,35 @@ void model_cache_dismiss(struct model_cache *cache, struct slice name)
 
 /* --- downloads -------------------------------------------------------------------------------- */
 
-static void load_defaults(struct model_cache *cache)
+/* Loads the first model of each of these kinds, in the order of the list. A failure is logged. */
+static void load_kinds(struct model_cache *cache, unsigned kinds)
 {
     for (size_t i = 0; i < cache->first_len; i++) {
         struct model_handle handle;
         const struct listed_model *file = &cache->models[i].file;
-        if (cache->models[i].is_default &&
+        if (cache->models[i].is_default && (kinds >> file->kind & 1) != 0 &&
             model_cache_acquire(cache, file->kind, slice_from_str(file->name), UINT64_MAX, &handle,
                                 NULL) == SHOAL_OK) {
-            model_cache_release(cache, &handle); /* A failure has been logged. */
+            model_cache_release(cache, &handle);
         }
     }
+}
+
+static void load_reranker(void *cache)
+{
+    load_kinds(cache, 1U << MODEL_RERANKER);
+}
+
+/* A search by text waits for the embedder and the reranker. So these come first, side by side. */
+static void load_defaults(struct model_cache *cache)
+{
+    struct thread thread = { .started = false };
+    if (thread_start(&thread, "load", load_reranker, cache, NULL) != SHOAL_OK) {
+        load_reranker(cache);
+    }
+    load_kinds(cache, 1U << MODEL_EMBEDDER);
+    thread_join(&thread);
+    load_kinds(cache, ~(1U << MODEL_EMBEDDER | 1U << MODEL_RERANKER));
 }
 
 struct fetching {

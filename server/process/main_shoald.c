@@ -248,12 +248,13 @@ unopened: /* some options are understood only by those that they are for */
  * to a millisecond before they sleep; on a machine that has other work, the one that is waited for
  * then waits for its turn behind those that spin, and a token takes thirty times as long. A short
  * spin costs an idle machine nothing measurable. The library reads this before main() begins, so
- * the process starts itself once more; what the operator has set stands. */
-static void shorten_spinning(char **argv)
+ * a worker starts itself once more, unless it inherits the value from its server. What the operator
+ * has set stands. */
+static void shorten_spinning(const struct options *o, char **argv)
 {
     static const char spin_count[] = "5000";
     if (getenv("GOMP_SPINCOUNT") != NULL || getenv("OMP_WAIT_POLICY") != NULL ||
-        setenv("GOMP_SPINCOUNT", spin_count, 1) != 0) {
+        setenv("GOMP_SPINCOUNT", spin_count, 1) != 0 || o->roles != MODEL_WORKER) {
         return;
     }
     (void)execv("/proc/self/exe", argv);
@@ -282,8 +283,8 @@ int main(int argc, char **argv)
         printf("shoald " SHOAL_VERSION "\n");
     } else {
         rc = set_up_log(&o, &why);
-        if (o.roles == MODEL_WORKER) {
-            shorten_spinning(argv);
+        if ((o.roles & MODEL_WORKER) != 0) {
+            shorten_spinning(&o, argv);
         }
         const struct program program = { .options = &o, .argc = argc, .argv = argv };
         code = rc == SHOAL_OK ? run_server(&program) : fail(EXIT_OPTIONS, rc, &why);
