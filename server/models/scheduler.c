@@ -274,6 +274,7 @@ void scheduler_begin(struct scheduler *s, const struct placement_request *reques
         struct model_demand *d = scheduler__demand(s, copy->id, now_ns);
         d->read_tokens += (double)e.unread_tokens;
         d->written_tokens += answer_tokens;
+        w->recent_requests++;
         d->requests_peak = fmax(d->requests_peak, ++d->requests);
         d->workers = w->requests > 0 || d->workers == 0 ? workers : d->workers;
     }

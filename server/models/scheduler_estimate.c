@@ -6,13 +6,17 @@
  *
  * The time by which the request delays those others is added. Without that term a conversation
  * leaves its cache as soon as another worker is a little less busy, and under load the workers
- * spend their time on reading the same texts again. */
+ * spend their time on reading the same texts again.
+ *
+ * The wait for the first token counts several times. A user sees nothing during it, and a worker
+ * shares none of its reading among requests, as it does with writing. */
 #include "server/models/scheduler_private.h"
 
 #include <math.h>
 
 /* Each further answer makes a step of writing longer by this part of a step. */
 #define BATCH_COST 0.25
+#define FIRST_TOKEN_WEIGHT 3
 #define SHORT_PROMPT_TOKENS 128
 /* These stand in for what no worker has measured yet. */
 #define GUESSED_READ_POWER 5e10
@@ -147,7 +151,7 @@ struct time_estimate scheduler__estimate(const struct scheduler *s, struct sched
     e.read_s = (double)e.unread_tokens / speeds.read;
     e.wait_s = e.load_s + q.backlog_s + fmax(q.same + 1 - slots, 0) * write_s / slots;
     const double delay_s = (q.same + q.others) * (e.read_s + alone_s * BATCH_COST);
-    e.total_s = (e.wait_s + e.read_s + write_s + delay_s) *
+    e.total_s = (FIRST_TOKEN_WEIGHT * (e.wait_s + e.read_s) + write_s + delay_s) *
                 (w->report.is_remote ? REMOTE_FACTOR : 1);
     return e;
 }

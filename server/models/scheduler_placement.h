@@ -34,7 +34,8 @@ struct placement_candidate {
     bool is_remote;                   /* It is reached through another gateway. */
     uint64_t turn;                    /* It is greater for one that was chosen later. */
     /* The seconds until the answer would end there, plus those by which it would delay the others.
-     * This is 0 unless the model is a worker's language model. */
+     * Those to its first token count threefold. This is 0 unless the model is a worker's language
+     * model. */
     double expected_s;
 };
 

@@ -31,10 +31,18 @@ struct scheduler_worker {
     struct token_speeds power;
     struct scheduler_ticket *tickets;
     unsigned requests;
+    double recent_requests; /* of language models; it fades as their demand does */
     uint64_t read_until_ns; /* when it should have read the prompts that it has */
     struct copy_order order;
     uint64_t rests_until_ns; /* After an order has failed it gets none before this time. */
     struct prefix_index prefixes;
+};
+
+/* What one worker does, or could do, for the demand of one model. */
+struct worker_supply {
+    double capacity; /* the part of the demand that it could serve if it did nothing else */
+    double share;    /* the part of the worker that the model gets */
+    double copies;   /* also those that were ordered; another gateway may have several */
 };
 
 /* The recent requests for one language model. The sums fade with time. */
@@ -42,10 +50,12 @@ struct model_demand {
     uint64_t id; /* as in model_copy; 0: the entry is free */
     uint64_t asked_ns;
     double read_tokens, written_tokens;
+    double window_s;      /* the time that those sums stand for */
     double answer_tokens; /* the usual length of an answer */
     unsigned requests;    /* under way */
     double requests_peak;
     uint64_t workers; /* those that were allowed to the last request which had to share a worker */
+    struct worker_supply supply[SCHEDULER_WORKERS_MAX]; /* It is valid during a step. */
 };
 
 struct model_pin {

@@ -105,11 +105,12 @@ static void test_a_fast_worker_gets_requests_until_its_queue_outweighs_its_speed
     struct fleet *f = *state;
     f->models[2][A].read_tokens_per_s = 1000;
     report(f);
-    assert_int_equal(place(f, "a", "", ALL), 2);
-    assert_int_equal(place(f, "a", "", ALL), 2);
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(place(f, "a", "", ALL), 2);
+    }
     assert_int_not_equal(place(f, "a", "", ALL), 2);
     end_all(f);
-    f->models[2][A].write_tokens_per_s = 5;
+    f->models[2][A].write_tokens_per_s = 4;
     report(f);
     assert_int_not_equal(place(f, "a", "", ALL), 2);
 }
@@ -195,6 +196,67 @@ static void test_copies_follow_demand_but_the_last_one_in_use_stays(void **state
     assert_int_equal(place(f, "a", "", ALL), 1 - moved);
 }
 
+static void load_b(struct fleet *f, size_t worker)
+{
+    f->models[worker][A].asleep = true;
+    f->models[worker][B].asleep = false;
+}
+
+/* All workers may serve these requests, and this one gets them. */
+static void place_many(struct fleet *f, const char *model, size_t worker, size_t len)
+{
+    struct prompt_digest prompt;
+    prompt_digest_init(&prompt, 7, SLICE_LIT(""));
+    prompt_digest_add(&prompt, slice_make(f->text, sizeof(f->text)));
+    const struct placement_request request = { .kind = MODEL_GENERATOR,
+                                               .model = slice_from_str(model),
+                                               .prompt = &prompt };
+    const struct scheduler_choice at = { worker, model[0] == 'a' ? A : B };
+    for (size_t i = 0; i < len; i++) {
+        scheduler_begin(f->s, &request, ALL, at, f->now_ns, &f->tickets[f->tickets_len++]);
+    }
+}
+
+static void test_a_chat_stays_at_its_cache_though_its_answer_would_end_sooner_elsewhere(
+    void **state)
+{
+    struct fleet *f = *state;
+    f->models[2][A].write_tokens_per_s = 8; /* It writes for 8 s; the others read for 5. */
+    report(f);
+    assert_int_equal(place(f, "a", "alice", 1 << 2), 2);
+    end_all(f);
+    assert_int_equal(place(f, "a", "alice", ALL), 2);
+}
+
+/* If its slow copy counted in full, "b" would be too little ahead of "a" for a move. */
+static void test_a_model_with_slow_copies_gets_the_fast_worker_with_fewer_chats(void **state)
+{
+    struct fleet *f = *state;
+    f->models[2][B].read_tokens_per_s = 100;
+    f->models[2][B].write_tokens_per_s = 50;
+    load_b(f, 2);
+    pass(f, 0);
+    pass(f, 20);
+    place_many(f, "a", 0, 4);
+    place_many(f, "a", 1, 2);
+    place_many(f, "b", 2, 4);
+    pass(f, 1);
+    assert_int_equal(scheduler_order(f->s, 0)->id, 0);
+    assert_string_equal(scheduler_order(f->s, 1)->model, "b");
+}
+
+static void test_a_busy_model_keeps_a_copy_that_has_had_no_request_yet(void **state)
+{
+    struct fleet *f = *state;
+    load_b(f, 2);
+    pass(f, 0);
+    pass(f, 20);
+    place_many(f, "a", 0, 10);
+    place_many(f, "b", 2, 2);
+    pass(f, 1);
+    assert_int_equal(scheduler_order(f->s, 1)->id, 0);
+}
+
 static void test_only_a_worker_with_memory_is_told_to_fetch_and_not_again_after_failing(
     void **state)
 {
@@ -242,6 +304,9 @@ int main(void)
         FLEET_TEST(test_the_queue_that_another_gateway_reports_counts),
         FLEET_TEST(test_round_robin_takes_turns_and_requests_beyond_the_slots_wait),
         FLEET_TEST(test_copies_follow_demand_but_the_last_one_in_use_stays),
+        FLEET_TEST(test_a_chat_stays_at_its_cache_though_its_answer_would_end_sooner_elsewhere),
+        FLEET_TEST(test_a_model_with_slow_copies_gets_the_fast_worker_with_fewer_chats),
+        FLEET_TEST(test_a_busy_model_keeps_a_copy_that_has_had_no_request_yet),
         FLEET_TEST(test_only_a_worker_with_memory_is_told_to_fetch_and_not_again_after_failing),
         FLEET_TEST(test_a_pinned_model_is_loaded_and_runs_only_at_its_label),
     };
