@@ -1,16 +1,18 @@
 /* 64 simulated workers under the real scheduler. part_fleet.py measures the terms and runs it.
  *
- *     bench_scheduler POLICY MODELS LOAD READ WRITE BATCH LOAD_S CACHE_TOKENS SEED
+ *     bench_scheduler POLICY MODELS LOAD READ WRITE BATCH LOAD_S CACHE_TOKENS SEED SHARE PHASE_S
  *
  * A third each of the workers runs at 1, 1/2 and 1/5 of READ and WRITE tokens a second. A worker
  * has memory for one model, takes steps as slm/generator.c does, and drops the least recently used
  * chats from its cache. Each further answer adds BATCH of a step to a step of writing.
  *
  * Chats begin at random, so often that they would take the part LOAD of the workers' time if
- * nothing were read twice. With several MODELS, one has 70 % of the new chats, and every PHASE_S
- * it is the next. The static policy pins an equal part of the workers to each.
+ * nothing were read twice. With several MODELS, one has the part SHARE of the new chats, and every
+ * PHASE_S it is the next. The static policy pins an equal part of the workers to each.
  *
- * It prints the seconds to the first token of each request, one a line. */
+ * It prints a line for each request: the seconds to its first token, their floor, and the seconds
+ * to its last token. The floor is what an idle worker of the fastest kind would take that has the
+ * model loaded and the chat in its cache, so no policy gets below it. */
 #include "base/mem.h"
 #include "server/models/scheduler.h"
 
@@ -24,8 +26,7 @@
 #define TICKS_PER_S 100
 #define TICK_S (1.0 / TICKS_PER_S)
 #define WARM_S 60
-#define PHASE_S 150
-#define END_S (WARM_S + MODELS * PHASE_S)
+#define END_S (WARM_S + 600)
 #define TIMEOUT_S 300
 #define CHATS_MAX 50000
 #define READ_STEP_TOKENS 256
@@ -43,7 +44,7 @@ struct sim_chat {
     uint64_t random;
     unsigned turn;
     double tokens, unread, unwritten, answer;
-    double asked_s;
+    double asked_s, first_token_s;
     bool is_admitted, has_token;
     struct scheduler_ticket ticket;
     float held[WORKERS], used_s[WORKERS]; /* in each worker's cache */
@@ -63,12 +64,13 @@ struct sim_worker {
 
 static struct {
     double read, write, batch, load_s, cache_tokens;
+    double share, phase_s;
     size_t models;
     struct scheduler *scheduler;
     struct sim_worker workers[WORKERS];
     struct sim_chat *chats;
     size_t chats_len, under_way;
-    struct sim_chat *due[(END_S + TIMEOUT_S) * TICKS_PER_S];
+    struct sim_chat *due[END_S * TICKS_PER_S + 2];
     double now_s;
 } sim;
 
@@ -131,11 +133,17 @@ static void ask(struct sim_chat *c)
 
 static void note_first_token(struct sim_chat *c)
 {
-    if (!c->has_token && c->asked_s >= WARM_S) {
-        printf("%.3f\n", sim.now_s - c->asked_s);
-    }
+    c->first_token_s = c->has_token ? c->first_token_s : sim.now_s;
     c->has_token = true;
     scheduler_first_token(sim.scheduler, &c->ticket, now_ns());
+}
+
+static void print_times(const struct sim_chat *c)
+{
+    const double floor_s = (c->lengths[c->turn][0] + FRAME_TOKENS) / sim.read + 1 / sim.write;
+    if (c->asked_s >= WARM_S) {
+        printf("%.3f %.3f %.3f\n", c->first_token_s - c->asked_s, floor_s, sim.now_s - c->asked_s);
+    }
 }
 
 static void shrink_cache(size_t at, double tokens_max)
@@ -170,6 +178,7 @@ static void retire(size_t at)
         }
         *link = c->next;
         sim.under_way--;
+        print_times(c);
         scheduler_end(sim.scheduler, &c->ticket, is_late ? 0 : (uint64_t)c->answer, now_ns());
         c->tokens += c->answer + FRAME_TOKENS;
         if (!is_late) {
@@ -281,9 +290,9 @@ static void make_chats(double busy, uint64_t random)
     double at_s = 0;
     while (at_s < END_S && sim.chats_len < CHATS_MAX) {
         struct sim_chat *c = &sim.chats[sim.chats_len++];
-        const size_t phase = (size_t)(fmax(at_s - WARM_S, 0) / PHASE_S);
-        const double draw = uniform(&random);
-        const size_t other = draw < 0.7 ? 0 : 1 + (size_t)((draw - 0.7) / 0.3 * (MODELS - 1));
+        const size_t phase = (size_t)(fmax(at_s - WARM_S, 0) / sim.phase_s);
+        const double draw = (uniform(&random) - sim.share) / (1 - sim.share);
+        const size_t other = draw < 0 ? 0 : 1 + (size_t)(draw * (MODELS - 1));
         c->model = (phase + other) % sim.models;
         c->random = (uint64_t)(uniform(&random) * 0x1p53);
         ask_at(c, at_s);
@@ -317,10 +326,10 @@ static void run(void)
 
 int main(int argc, char **argv)
 {
-    const struct placement_policy *policy = argc == 10 ? placement_policy_named(argv[1]) : NULL;
+    const struct placement_policy *policy = argc == 12 ? placement_policy_named(argv[1]) : NULL;
     if (policy == NULL) {
         (void)fprintf(stderr, "usage: bench_scheduler POLICY MODELS LOAD READ WRITE BATCH LOAD_S "
-                              "CACHE_TOKENS SEED\n");
+                              "CACHE_TOKENS SEED SHARE PHASE_S\n");
         return 2;
     }
     sim.models = strtoul(argv[2], NULL, 10) > 1 ? MODELS : 1;
@@ -329,6 +338,8 @@ int main(int argc, char **argv)
     sim.batch = strtod(argv[6], NULL);
     sim.load_s = strtod(argv[7], NULL);
     sim.cache_tokens = strtod(argv[8], NULL);
+    sim.share = strtod(argv[10], NULL);
+    sim.phase_s = strtod(argv[11], NULL);
     sim.chats = mem_calloc(CHATS_MAX, sizeof(*sim.chats));
     const char *pins = policy == &placement_static && sim.models > 1 ? "a=a b=b c=c d=d" : NULL;
     if (sim.chats == NULL || scheduler_new(1, &sim.scheduler) != SHOAL_OK ||

@@ -1,11 +1,14 @@
 """The time to the first token under each policy of the scheduler.
 
     terms       one real worker: its speeds by CPU time, its load time and its cache
-    simulated   bench_scheduler with those terms: 64 workers, one model and then shifting demand
+    simulated   bench_scheduler with those terms: 64 workers, one model and then shifting demand,
+                beside the floor that no policy gets below
     real        three workers of one thread, which run all, half and a fifth of the time
 
 The chats are those that bench_scheduler.c describes; the real ones have half their lengths, turns
 and pauses. `--fleet-seconds 0` leaves the real ones out. The plots are in fleet.svg."""
+
+from __future__ import annotations
 
 import contextlib
 import json
@@ -21,13 +24,15 @@ from typing import Any
 
 from common import say
 from part_generators import STORY, WORDS, Chat, rate, user
-from plot_shops import draw
+from plot_fleet import draw
 
 from server import Server
 
 SPEEDS = (1, 0.5, 0.2)
 ROUTING = ("dynamic", "fewest-requests", "round-robin")
-LOADS = (0.25, 0.5, 0.75)
+LOADS = (0.25, 0.5, 0.75, 1)
+# The share of new chats that one of four models gets, and the seconds until it is the next one's.
+SHAPES = ((0.7, 150), (0.9, 300), (0.5, 100), (0.7, 60))
 SEED = 11
 SLICE_S = 0.05
 REAL_LOAD, TURNS, PAUSE_S = 0.3, 3, 5
@@ -114,12 +119,17 @@ def measure_terms(bench: Any) -> Terms:
                  woken.first.cpu_s - woken.asked.cpu_s, read.by_cpu / read.by_clock)
 
 
-def simulate(bench: Any, terms: Terms, policy: str, models: int, load: float) -> list[float]:
-    numbers = (models, load, terms.read, terms.write, terms.batch, terms.load_s,
-               (1 << 30) // CACHE_TOKEN_BYTES)
-    return [float(line) for line in subprocess.run(
-        [bench.args.build / "bench/bench_scheduler", policy, *map(str, numbers), str(SEED)],
-        capture_output=True, text=True, check=True).stdout.split()]
+def simulate(bench: Any, terms: Terms, policies: tuple[str, ...], load: float,
+             shape: tuple[float, int] | None = None) -> dict[str, list[float]]:
+    """The seconds to the first token under each policy, and their floor. Without a shape there is
+    one model."""
+    numbers = (1 if shape is None else 4, load, terms.read, terms.write, terms.batch, terms.load_s,
+               (1 << 30) // CACHE_TOKEN_BYTES, SEED, *(shape or SHAPES[0]))
+    printed = {policy: [float(word) for word in subprocess.run(
+        [bench.args.build / "bench/bench_scheduler", policy, *map(str, numbers)],
+        capture_output=True, text=True, check=True).stdout.split()] for policy in policies}
+    return {policy: each[::3] for policy, each in printed.items()} | {
+        "floor": printed["dynamic"][1::3]}
 
 
 def converse(bench: Any, terms: Terms, policy: str) -> list[float]:
@@ -149,26 +159,33 @@ def converse(bench: Any, terms: Terms, policy: str) -> list[float]:
             return [wait for waits in pool.map(talk, starts[:-1]) for wait in waits]
 
 
-def run(bench: Any) -> None:
+def compare(bench: Any, terms: Terms) -> None:
     panels: dict[str, dict[str, list[float]]] = {}
 
-    def show(title: str, waits: dict[str, list[float]]) -> None:
+    def show(title: str, waits: dict[str, list[float]], is_plotted: bool = True) -> None:
         p90 = {policy: percentile(each, 90) for policy, each in waits.items()}
         say(f"{title}, {len(waits['dynamic'])} requests; p50 and p90 in seconds: " + "; ".join(
             f"{policy} {percentile(waits[policy], 50):.2f} {p90[policy]:.2f} "
             f"({p90['dynamic'] / p90[policy]:.2f})" for policy in waits))
         bench.keep("fleet", title=title, p90_s=p90)
-        panels[f"{title}: seconds to the first token, by percentile"] = {
-            policy: [percentile(each, p) for p in range(96)] for policy, each in waits.items()}
+        if is_plotted:
+            panels[title] = {policy: [percentile(each, p) for p in range(100)]
+                             for policy, each in waits.items()}
 
-    terms = measure_terms(bench)
-    say("terms: " + json.dumps({key: round(value, 2) for key, value in vars(terms).items()}))
     for load in LOADS:
-        show(f"64 simulated, load {load}", {p: simulate(bench, terms, p, 1, load) for p in ROUTING})
-    for load in (*LOADS, 1):
-        show(f"64 simulated, shifting demand, load {load}",
-             {p: simulate(bench, terms, p, 4, load) for p in ("dynamic", "static")})
+        show(f"one model, load {load}", simulate(bench, terms, ROUTING, load))
+    for share, phase_s in SHAPES:
+        for load in LOADS:
+            show(f"{share:.0%} for {phase_s} s, load {load}",
+                 simulate(bench, terms, ("dynamic", "static"), load, (share, phase_s)),
+                 (share, phase_s) == SHAPES[0])
     if bench.args.fleet_seconds > 0:
         show(f"3 real, load {REAL_LOAD}", {p: converse(bench, terms, p) for p in ROUTING})
     bench.args.json.parent.mkdir(parents=True, exist_ok=True)
-    bench.args.json.with_name("fleet.svg").write_text(draw(panels, {}))
+    bench.args.json.with_name("fleet.svg").write_text(draw(panels))
+
+
+def run(bench: Any) -> None:
+    terms = measure_terms(bench)
+    say("terms: " + json.dumps({key: round(value, 2) for key, value in vars(terms).items()}))
+    compare(bench, terms)
