@@ -45,11 +45,10 @@ void alias_plan_draw(const struct model_alias *alias, const struct rand_source *
     }
 }
 
-bool alias_plan_offer(struct alias_plan *plan, size_t before, const char *model, uint32_t weight,
-                      uint32_t of)
+bool alias_plan_offer(struct alias_plan *plan, size_t before, const char *model)
 {
-    assert(before < plan->len && of > 0);
-    if (plan->len > ALIAS_TARGETS_MAX || rand_below(rand_system(), of) >= weight) {
+    assert(before < plan->len);
+    if (plan->len > ALIAS_TARGETS_MAX) {
         return false;
     }
     struct alias_target *t = &plan->targets[before];

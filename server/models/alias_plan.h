@@ -30,10 +30,9 @@ SHOAL_MUST_CHECK enum shoal_err alias_plan_make(struct model_router *router, enu
 /* Makes the plan of an alias that is at hand. */
 void alias_plan_draw(const struct model_alias *alias, const struct rand_source *rand,
                      struct alias_plan *out);
-/* With a chance of `weight` in `of`, puts a model before the target `before`, under that one's
- * conditions. Returns whether it did. */
-bool alias_plan_offer(struct alias_plan *plan, size_t before, const char *model, uint32_t weight,
-                      uint32_t of);
+/* Puts a model before the target `before`, under that one's conditions. Returns false if the plan
+ * is full. */
+bool alias_plan_offer(struct alias_plan *plan, size_t before, const char *model);
 /* Returns whether the model is large enough. One of a provider that tells no size is. */
 bool alias_plan_takes(const struct alias_plan *plan, const struct served_model *model);
 

@@ -57,6 +57,15 @@ uint32_t rollout_rule_share(const struct rollout_machine *m)
     return later_shares[m->stage] > m->first_share ? later_shares[m->stage] : m->first_share;
 }
 
+bool rollout_rule_offers(const struct rollout_machine *m, int32_t *owed,
+                         const struct rand_source *rand)
+{
+    *owed += (int32_t)rollout_rule_share(m);
+    const bool offers = *owed > (int32_t)rand_below(rand, 100);
+    *owed -= offers ? 100 : 0;
+    return offers;
+}
+
 void rollout_rule_step(struct rollout_machine *m, const struct rollout_counts *more)
 {
     bool all_pass = true;

@@ -18,6 +18,8 @@
 #ifndef SHOAL_SERVER_MODELS_ROLLOUT_RULE_H
 #define SHOAL_SERVER_MODELS_ROLLOUT_RULE_H
 
+#include "base/rand.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -47,6 +49,11 @@ struct rollout_machine {
 
 /* Returns the percentage of the requests that the new model gets. */
 uint32_t rollout_rule_share(const struct rollout_machine *m);
+/* Returns whether the next request goes to the new model. The turns are drawn, so they follow no
+ * rhythm of the callers, but their number never strays from the share by a whole request. `owed` is
+ * the caller's to keep, in hundredths of a request, and begins at 0. */
+bool rollout_rule_offers(const struct rollout_machine *m, int32_t *owed,
+                         const struct rand_source *rand);
 /* Adds counts of the present stage to a running rollout, and takes the step that follows. */
 void rollout_rule_step(struct rollout_machine *m, const struct rollout_counts *more);
 

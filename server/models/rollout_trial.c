@@ -32,8 +32,9 @@ static struct rollout_trial *find_trial(struct rollout_trials *trials, uint64_t 
 
 /* --- requests --------------------------------------------------------------------------------- */
 
-/* Returns whether this gateway counts for the trial, and has found no harm. */
-static bool join_trial(struct rollout_trials *trials, const struct rollout *r)
+/* Returns whether this gateway counts for the trial, and has found no harm. *offers says whether it
+ * is then the new model's turn. */
+static bool join_trial(struct rollout_trials *trials, const struct rollout *r, bool *offers)
 {
     struct rollout_machine ahead = r->machine;
     mutex_lock(&trials->mutex);
@@ -46,6 +47,7 @@ static bool join_trial(struct rollout_trials *trials, const struct rollout *r)
         t->is_halted = ahead.state == ROLLOUT_ROLLED_BACK;
     }
     const bool goes_on = t != NULL && !t->is_halted;
+    *offers = goes_on && rollout_rule_offers(&r->machine, &t->owed, rand_system());
     mutex_unlock(&trials->mutex);
     return goes_on;
 }
@@ -95,12 +97,13 @@ void rollout_trial_plan(struct model_router *router, const struct catalog_map *m
     for (size_t i = 0; len > 0 && i < plan->len; i++) {
         struct alias_target *t = &plan->targets[i];
         struct rollout r;
-        if (!follow(router, m, t, &r) || has_trial || !join_trial(router->trials, &r)) {
+        bool offers = false;
+        if (!follow(router, m, t, &r) || has_trial || !join_trial(router->trials, &r, &offers)) {
             continue;
         }
         has_trial = true;
         /* The old model's try after a failure is not counted: such requests are no fair sample. */
-        if (alias_plan_offer(plan, i, r.model, rollout_rule_share(&r.machine), 100)) {
+        if (offers && alias_plan_offer(plan, i, r.model)) {
             const bool is_sooner = t->max_wait_s > 0 && t->max_wait_s < r.max_wait_s;
             t->max_wait_s = is_sooner ? t->max_wait_s : r.max_wait_s;
             i++;

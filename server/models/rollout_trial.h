@@ -25,6 +25,7 @@ struct rollout_trials {
         uint64_t number; /* 0: the entry is free */
         float slower;
         bool is_halted;
+        int32_t owed; /* for rollout_rule_offers */
         struct rollout_tally tally;
     } list[ROLLOUTS_MAX];
 };

@@ -38,8 +38,7 @@ static void test_weights_draw_the_order(void **state)
         seldom += plan.targets[0].weight == 1;
     }
     assert_in_range(seldom, 900, 1100);
-    assert_false(alias_plan_offer(&plan, 2, "new", 0, 100));
-    assert_true(alias_plan_offer(&plan, 2, "new", 100, 100));
+    assert_true(alias_plan_offer(&plan, 2, "new"));
     assert_string_equal(plan.targets[2].model, "new");
     assert_string_equal(plan.targets[3].model, "last");
 }

@@ -54,6 +54,9 @@ static struct rollout_machine run_rollout(struct simulated_model new_model, uint
 {
     struct rollout_machine m = { .first_share = ROLLOUT_SHARE_DEFAULT };
     struct rollout_tally tallies[GATEWAYS] = { { .counts.new_requests = 0 } };
+    int32_t owed[GATEWAYS] = { 0 };
+    struct rand_seeded rand;
+    rand_seeded_init(&rand, *seed);
     struct simulated_model old = old_model;
     old.verified = new_model.verified > 0 ? old.verified : 0;
     for (unsigned n = 0; m.state == ROLLOUT_RUNNING; n++) {
@@ -66,7 +69,7 @@ static struct rollout_machine run_rollout(struct simulated_model new_model, uint
             new_model.errors = 1;
         }
         for (unsigned i = 0; i < WRITE_EVERY; i++) {
-            const bool is_new = uniform(seed) * 100 < share;
+            const bool is_new = rollout_rule_offers(&m, &owed[n % GATEWAYS], &rand.source);
             request(t, is_new ? &new_model : &old, is_new, load, seed);
         }
         rollout_rule_step(&m, &t->counts);
@@ -140,12 +143,31 @@ static void test_a_model_that_breaks_under_load_is_rolled_back_later(void **stat
     assert_true(o.past_first_stage * 100 >= o.runs * 98);
 }
 
+static void test_the_turns_keep_to_the_share_and_have_no_rhythm(void **state)
+{
+    (void)state;
+    const struct rollout_machine m = { .first_share = 10 };
+    struct rand_seeded rand;
+    rand_seeded_init(&rand, 1);
+    int32_t owed = 0;
+    int offered = 0;
+    int at_even = 0;
+    for (int n = 1; n <= 10000; n++) {
+        const bool offers = rollout_rule_offers(&m, &owed, &rand.source);
+        offered += offers;
+        at_even += offers && n % 2 == 0;
+        assert_true(offered * 10 > n - 10 && offered * 10 < n + 10);
+    }
+    assert_in_range(at_even, 400, 600);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_model_that_is_no_worse_is_hardly_ever_rolled_back),
         cmocka_unit_test(test_a_bad_model_is_rolled_back_in_the_first_stage),
         cmocka_unit_test(test_a_model_that_breaks_under_load_is_rolled_back_later),
+        cmocka_unit_test(test_the_turns_keep_to_the_share_and_have_no_rhythm),
     };
     return cmocka_run_group_tests_name("rollout_rule", tests, NULL, NULL);
 }
