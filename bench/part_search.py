@@ -39,7 +39,7 @@ def fastest(series: dict, ours: bool) -> str | None:
 
 
 class Search:
-    def __init__(self, bench, data):
+    def __init__(self, bench, data) -> None:
         self.bench, self.args, self.data = bench, bench.args, data
         self.stored = bench.work / f"{data.name}-index"
         self.contenders = []

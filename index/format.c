@@ -20,7 +20,7 @@ struct format_part {
 static const struct format_part index_part = {
     .magic = { 'S', 'H', 'O', 'A', 'L', 'I', 'D', 'X' },
     .version = FORMAT_VERSION,
-    .version_max = FORMAT_SHORT_CENTROIDS_VERSION,
+    .version_max = FORMAT_GROUPS_VERSION,
     .name = "index bytes",
     .kind = "kind",
 };
@@ -166,14 +166,23 @@ enum shoal_err format_codes_open(struct slice bytes, const struct index_config *
                        why);
 }
 
+uint32_t format_version_of(struct slice bytes)
+{
+    uint32_t version = 0;
+    if (bytes.len >= FORMAT_HEADER_LEN) {
+        memcpy(&version, bytes.data + offsetof(struct format_header, version), sizeof(version));
+    }
+    return version;
+}
+
 static size_t sketches_begin(size_t own_len)
 {
     const size_t lines = (own_len + FORMAT_PAGE_OFFSET + CACHE_LINE - 1) / CACHE_LINE;
     return lines * CACHE_LINE - FORMAT_PAGE_OFFSET;
 }
 
-enum shoal_err format_add_sketches(struct index_built *built, size_t len, char **out,
-                                   struct errbuf *why)
+enum shoal_err format_add_sketches(struct index_built *built, uint32_t version, size_t len,
+                                   char **out, struct errbuf *why)
 {
     const size_t own_len = built->bytes_len;
     const size_t begin = sketches_begin(own_len);
@@ -185,7 +194,7 @@ enum shoal_err format_add_sketches(struct index_built *built, size_t len, char *
     built->bytes_len = begin + len;
     memset(bytes + own_len, 0, built->bytes_len - own_len);
     struct format_header *h = (void *)bytes;
-    h->version = format_sketches_version(h->kind);
+    h->version = version;
     h->bytes_len = built->bytes_len;
     h->sketches_len = built->bytes_len - own_len;
     format_header_seal(h);

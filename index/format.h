@@ -4,7 +4,7 @@
  * and no more, so nothing in them needs a greater alignment than 8, relative to their start.
  *
  *     0    char[8]   "SHOALIDX", of codes "SHOALCOD"
- *     8    u32       version: FORMAT_VERSION or, with sketches, format_sketches_version; of codes
+ *     8    u32       version: FORMAT_VERSION or, with sketches, a later one; of codes
  *                    FORMAT_CODES_VERSION
  *     12   u32       index kind, of codes the codec
  *     16   u32       distance
@@ -33,8 +33,9 @@
  * and the shard builds the index again: the bytes are derived. */
 #define FORMAT_VERSION 1u
 #define FORMAT_SKETCHES_VERSION 2u
-#define FORMAT_GUESTS_VERSION 3u /* of lists (ivf/ivf.h), as is the next */
+#define FORMAT_GUESTS_VERSION 3u /* of lists (ivf/ivf.h), as are the next two */
 #define FORMAT_SHORT_CENTROIDS_VERSION 4u
+#define FORMAT_GROUPS_VERSION 5u
 #define FORMAT_CODES_VERSION 1u
 #define FORMAT_PARAMS_MAX 50
 #define FORMAT_HEADER_LEN 256u
@@ -74,15 +75,12 @@ enum shoal_err format_codes_open(struct slice bytes, const struct index_config *
                                  size_t params_len, const struct format_header **out,
                                  struct errbuf *why);
 
-/* That an index of this kind with sketches is written in. */
-static inline uint32_t format_sketches_version(uint32_t kind)
-{
-    return kind == INDEX_IVF_FLAT ? FORMAT_SHORT_CENTROIDS_VERSION : FORMAT_SKETCHES_VERSION;
-}
+/* The version that these bytes claim, before they are judged; 0 if they are too short. */
+uint32_t format_version_of(struct slice bytes);
 /* Adds `len` bytes for sketches, all zero, to a built index with a sealed header, and lends them.
  * SHOAL_ENOMEM. */
-enum shoal_err format_add_sketches(struct index_built *built, size_t len, char **out,
-                                   struct errbuf *why);
+enum shoal_err format_add_sketches(struct index_built *built, uint32_t version, size_t len,
+                                   char **out, struct errbuf *why);
 /* Of bytes whose header was opened: how many are not sketches. */
 static inline size_t format_own_len(const struct format_header *h)
 {

@@ -4,6 +4,7 @@
 #include "index/choose.h"
 #include "index/hnsw/hnsw_graph.h"
 #include "index/index_ops.h"
+#include "index/ivf/ivf.h"
 #include "index/quantize/codec.h"
 #include "index/rescore.h"
 #include "index/scan.h"
@@ -291,8 +292,11 @@ size_t index_sketches_len(const struct index *ix)
 
 bool index_lacks_sketches(const struct index *ix, enum index_codec codec)
 {
-    return ix->version < format_sketches_version(ix->ops->kind) &&
-           sketch_suits(ix->ops->kind, codec, ix->rows.vectors.dim);
+    const uint32_t dim = ix->rows.vectors.dim;
+    const uint32_t newest = ix->ops->kind == INDEX_IVF_FLAT
+                                ? ivf__sketches_version(ix->rows.rows, dim)
+                                : FORMAT_SKETCHES_VERSION;
+    return ix->version < newest && sketch_suits(ix->ops->kind, codec, dim);
 }
 
 void index_close(struct index *ix)

@@ -186,7 +186,7 @@ SHOAL_MUST_CHECK enum shoal_err index_add_codes(struct index *ix, const struct i
 /* How many of its bytes are sketches: the last ones. */
 size_t index_sketches_len(const struct index *ix);
 /* Whether building it again for this codec, which is not INDEX_CODEC_AUTO, would give it sketches
- * that it does not have. */
+ * that it does not have, or more of them. */
 bool index_lacks_sketches(const struct index *ix, enum index_codec codec);
 void index_close(struct index *ix); /* NULL is fine */
 

@@ -48,7 +48,8 @@ static enum shoal_err build_with_sketches(const struct index_config *config, con
         return rc;
     }
     char *sketches = NULL;
-    rc = format_add_sketches(out, sketch_rows_len(config->dim, rows), &sketches, why);
+    rc = format_add_sketches(out, FORMAT_SKETCHES_VERSION, sketch_rows_len(config->dim, rows),
+                             &sketches, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -1,6 +1,7 @@
 #include "index/ivf/ivf.h"
 
 #include "base/mem.h"
+#include "index/kernel/row_prefetch.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -13,13 +14,26 @@ bool ivf__bytes_len(size_t lists, size_t codes_len, size_t *out)
            size_add(begins_len, codes_len, out);
 }
 
-struct ivf_layout ivf__layout(uint32_t version, size_t dim, size_t rows, size_t lists)
+static uint32_t hosts_of(const struct format_header *h, uint32_t version)
 {
-    struct ivf_layout at = { .centroids = sketch_lists_len(dim, 2 * rows, lists) };
-    const bool sketched = version >= FORMAT_SHORT_CENTROIDS_VERSION &&
-                          dim >= IVF_SKETCHED_DIM_MIN && lists >= IVF_SKETCHED_LISTS_MIN;
-    at.guests = at.centroids + (sketched ? sketch_lists_centroids_len(dim, lists) : 0);
-    at.len = at.guests + (lists + 1 + rows) * sizeof(uint32_t);
+    return version >= FORMAT_GROUPS_VERSION ? h->params[IVF_PARAM_HOSTS] : 1;
+}
+
+struct ivf_layout ivf__layout(const struct format_header *h, uint32_t version)
+{
+    const size_t lists = h->params[IVF_PARAM_LISTS];
+    const size_t guests = (size_t)h->rows * hosts_of(h, version);
+    const size_t groups_len = version >= FORMAT_GROUPS_VERSION ? h->params[IVF_PARAM_GROUPS_LEN]
+                                                               : 0;
+    const bool sketched = version >= FORMAT_SHORT_CENTROIDS_VERSION && groups_len == 0 &&
+                          h->dim >= IVF_SKETCHED_DIM_MIN && lists >= IVF_SKETCHED_LISTS_MIN;
+    struct ivf_layout at = { .centroids = sketch_lists_len(h->dim, h->rows + guests, lists) };
+    at.guests = at.centroids + (sketched ? sketch_lists_centroids_len(h->dim, lists) : 0);
+    at.groups = at.guests + (lists + 1 + guests) * sizeof(uint32_t);
+    if (groups_len > 0) { /* Their own sketches then begin with a cache line, too. */
+        at.groups = code__round_up(at.groups, CACHE_LINE) + FORMAT_PAGE_OFFSET;
+    }
+    at.len = at.groups + groups_len;
     return at;
 }
 
@@ -37,58 +51,112 @@ struct index_config ivf__centroids_config(const struct index_config *config, boo
                                   .codec = is_short ? INDEX_CODEC_RABITQ4 : INDEX_CODEC_SQ8 };
 }
 
+static enum shoal_err check_params(const struct format_header *h, struct errbuf *why)
+{
+    const uint32_t lists = h->params[IVF_PARAM_LISTS];
+    const size_t codes_len = h->params[IVF_PARAM_CODES_LEN];
+    const uint32_t hosts = hosts_of(h, h->version);
+    size_t expected = 0;
+    if (lists == 0 || lists > INDEX_NLIST_MAX || lists > h->rows ||
+        codes_len % sizeof(uint32_t) != 0 || !ivf__bytes_len(lists, codes_len, &expected) ||
+        expected != format_own_len(h)) {
+        return err_set(why, SHOAL_ECORRUPT, "%" PRIu64 " index bytes cannot hold %" PRIu32 " lists",
+                       h->bytes_len, lists);
+    }
+    if (hosts == 0 || hosts > IVF_HOSTS_MAX || (uint64_t)h->rows * (1 + hosts) > UINT32_MAX) {
+        return err_set(why, SHOAL_ECORRUPT, "%" PRIu32 " rows cannot have %" PRIu32 " hosts each",
+                       h->rows, hosts);
+    }
+    return SHOAL_OK;
+}
+
+/* Opens all but the groups, whose bytes it lends; they are empty if there are none. */
+static enum shoal_err open_lists(const struct index_config *config, size_t rows, struct slice bytes,
+                                 struct ivf *ivf, struct slice *groups, struct errbuf *why)
+{
+    const struct format_header *h = NULL;
+    enum shoal_err rc = format_header_open(bytes, config, rows,
+                                           ivf_params_len(format_version_of(bytes)), &h, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = check_params(h, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const uint32_t lists = h->params[IVF_PARAM_LISTS];
+    const char *sketches = NULL;
+    const bool has_guests = h->version >= FORMAT_GUESTS_VERSION;
+    const struct ivf_layout at = ivf__layout(h, h->version);
+    rc = format_find_sketches(bytes, has_guests ? at.len : sketch_lists_len(h->dim, rows, lists),
+                              &sketches, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct slice codes = slice_make(bytes.data + FORMAT_HEADER_LEN,
+                                          h->params[IVF_PARAM_CODES_LEN]);
+    const struct index_config own = ivf__centroids_config(
+        config, h->version >= FORMAT_SHORT_CENTROIDS_VERSION);
+    *ivf = (struct ivf){ .rows = rows,
+                         .lists = lists,
+                         .begins = (const void *)(codes.data + codes.len) };
+    *groups = (struct slice){ 0 };
+    rc = codes_open(&ivf->centroids, &own, lists, codes, why);
+    if (rc != SHOAL_OK || sketches == NULL) {
+        return rc;
+    }
+    ivf->sketches = sketch_lists_at(sketches, config);
+    if (has_guests) {
+        ivf->centroid_blocks = at.centroids < at.guests ? sketches + at.centroids : NULL;
+        ivf->per_centre = ivf__per_centre(&ivf->centroids);
+        ivf->hosts = hosts_of(h, h->version);
+        ivf->sketches.has_twice = true;
+        ivf->guest_begins = (const void *)(sketches + at.guests);
+        ivf->guests = ivf->guest_begins + lists + 1;
+        *groups = slice_make(sketches + at.groups, at.len - at.groups);
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err ivf__open_groups(const struct index_config *config, size_t lists, struct slice bytes,
+                                struct ivf *out, struct errbuf *why)
+{
+    struct slice none;
+    if (format_version_of(bytes) != FORMAT_SHORT_CENTROIDS_VERSION) {
+        return err_set(why, SHOAL_ECORRUPT, "the groups of the lists have another version");
+    }
+    const enum shoal_err rc = open_lists(config, lists, bytes, out, &none, why);
+    if (rc == SHOAL_OK && out->guests == NULL) {
+        return err_set(why, SHOAL_ECORRUPT, "the groups of the lists have no sketches");
+    }
+    return rc;
+}
+
+/* The state of an open index. */
+struct opened {
+    struct ivf lists;
+    struct ivf groups;
+};
+
 static enum shoal_err ivf_open(const struct index_config *config, const struct index_rows *rows,
                                struct slice bytes, void **state, struct errbuf *why)
 {
     *state = NULL;
-    const struct format_header *h = NULL;
-    enum shoal_err rc = format_header_open(bytes, config, rows->rows, IVF_PARAMS_LEN, &h, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    uint32_t lists = h->params[IVF_PARAM_LISTS];
-    size_t codes_len = h->params[IVF_PARAM_CODES_LEN];
-    size_t expected = 0;
-    if (lists == 0 || lists > INDEX_NLIST_MAX || lists > rows->rows ||
-        codes_len % sizeof(uint32_t) != 0 || !ivf__bytes_len(lists, codes_len, &expected) ||
-        expected != format_own_len(h)) {
-        return err_set(why, SHOAL_ECORRUPT, "%zu index bytes cannot hold %" PRIu32 " lists",
-                       bytes.len, lists);
-    }
-    const char *sketches = NULL;
-    const bool has_guests = h->version >= FORMAT_GUESTS_VERSION;
-    const struct ivf_layout at = ivf__layout(h->version, config->dim, rows->rows, lists);
-    const size_t sketches_len = has_guests ? at.len
-                                           : sketch_lists_len(config->dim, rows->rows, lists);
-    rc = format_find_sketches(bytes, sketches_len, &sketches, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct ivf *ivf = mem_calloc(1, sizeof(*ivf));
-    if (ivf == NULL) {
+    struct opened *o = mem_calloc(1, sizeof(*o));
+    if (o == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for an index");
     }
-    const char *codes = bytes.data + FORMAT_HEADER_LEN;
-    const struct index_config own = ivf__centroids_config(
-        config, h->version >= FORMAT_SHORT_CENTROIDS_VERSION);
-    rc = codes_open(&ivf->centroids, &own, lists, slice_make(codes, codes_len), why);
+    struct slice groups = { 0 };
+    enum shoal_err rc = open_lists(config, rows->rows, bytes, &o->lists, &groups, why);
+    if (rc == SHOAL_OK && groups.len > 0) {
+        rc = ivf__open_groups(config, o->lists.lists, groups, &o->groups, why);
+        o->lists.groups = &o->groups;
+    }
     if (rc != SHOAL_OK) {
-        mem_free(ivf);
+        mem_free(o);
         return rc;
     }
-    ivf->lists = lists;
-    ivf->begins = (const void *)(codes + codes_len);
-    if (sketches != NULL) {
-        ivf->sketches = sketch_lists_at(sketches, config);
-    }
-    if (sketches != NULL && has_guests) {
-        ivf->centroid_blocks = at.centroids < at.guests ? sketches + at.centroids : NULL;
-        ivf->per_centre = ivf__per_centre(&ivf->centroids);
-        ivf->sketches.has_twice = true;
-        ivf->guest_begins = (const void *)(sketches + at.guests);
-        ivf->guests = ivf->guest_begins + lists + 1;
-    }
-    *state = ivf;
+    *state = o;
     return SHOAL_OK;
 }
 
@@ -112,32 +180,37 @@ static enum shoal_err validate_begins(const uint32_t *begins, uint32_t lists, si
     return SHOAL_OK;
 }
 
-static enum shoal_err validate_guests(const struct ivf *ivf, size_t rows, struct errbuf *why)
+static enum shoal_err validate_lists(const struct ivf *ivf, struct errbuf *why)
 {
-    for (size_t i = 0; i < rows; i++) {
-        if (ivf->guests[i] >= rows) {
+    enum shoal_err rc = validate_begins(ivf->begins, ivf->lists, ivf->rows, why);
+    if (rc == SHOAL_OK) {
+        rc = codes_validate(&ivf->centroids, why);
+    }
+    if (rc != SHOAL_OK || ivf->guests == NULL) {
+        return rc;
+    }
+    for (size_t i = 0; i < ivf->rows * ivf->hosts; i++) {
+        if (ivf->guests[i] >= ivf->rows) {
             return err_set(why, SHOAL_ECORRUPT, "a list has row %" PRIu32 " of %zu as a guest",
-                           ivf->guests[i], rows);
+                           ivf->guests[i], ivf->rows);
         }
     }
-    return validate_begins(ivf->guest_begins, ivf->lists, rows, why);
+    return validate_begins(ivf->guest_begins, ivf->lists, ivf->rows * ivf->hosts, why);
 }
 
 static enum shoal_err ivf_validate(const void *state, const struct index_rows *rows,
                                    struct errbuf *why)
 {
+    (void)rows;
     const struct ivf *ivf = state;
-    enum shoal_err rc = validate_begins(ivf->begins, ivf->lists, rows->rows, why);
-    if (rc == SHOAL_OK && ivf->guests != NULL) {
-        rc = validate_guests(ivf, rows->rows, why);
-    }
-    return rc == SHOAL_OK ? codes_validate(&ivf->centroids, why) : rc;
+    const enum shoal_err rc = validate_lists(ivf, why);
+    return rc == SHOAL_OK && ivf->groups != NULL ? validate_lists(ivf->groups, why) : rc;
 }
 
 static uint64_t ivf_private_bytes(const void *state)
 {
     (void)state;
-    return sizeof(struct ivf);
+    return sizeof(struct opened);
 }
 
 const struct index_ops index__ivf = {

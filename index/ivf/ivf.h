@@ -1,7 +1,7 @@
 /* IVF: rows grouped by their nearest centroid, so that a search reads a few groups only.
  *
- * FAISS's k-means trains the centroids. The order puts the rows of one list side by side: the
- * mapped vectors themselves are the lists, and so are their codes.
+ * K-means trains the centroids. The order puts the rows of one list side by side: the mapped
+ * vectors themselves are the lists, and so are their codes.
  *
  * The centroids are kept as codes alone, since a search compares many of them: as bytes (sq8.c),
  * and from FORMAT_SHORT_CENTROIDS_VERSION on in the four bits that the rows beside sketches have.
@@ -14,10 +14,15 @@
  * Sketches may follow (sketch_lists.h). From FORMAT_GUESTS_VERSION on each row has a second one
  * there, as a guest of another list (ivf_assign.h) and behind the sketches of that list's own rows.
  * From FORMAT_SHORT_CENTROIDS_VERSION on the sketches of the centroids follow, if there are enough
- * of them. Then the part ends with:
+ * of them and they have no groups. Then come:
  *
- *     u32[lists + 1]    where the guests of each list begin in the next
- *     u32[rows]         the guests
+ *     u32[lists + 1]      where the guests of each list begin in the next
+ *     u32[rows x hosts]   the guests
+ *
+ * FORMAT_GROUPS_VERSION has two more parameters: the hosts of each row, which is 1 before, and the
+ * length of the groups. Lists stay short however many rows there are, so there are too many
+ * centroids to look at all. The groups are lists again, whose rows are the centroids
+ * (ivf_order.h). They are a whole index in FORMAT_SHORT_CENTROIDS_VERSION, and end the part.
  *
  * Threads: immutable once opened. Private to index/. */
 #ifndef SHOAL_INDEX_IVF_H
@@ -31,17 +36,33 @@
 #define IVF_SKETCHED_DIM_MIN 256u
 #define IVF_SKETCHED_LISTS_MIN 256u
 
-enum ivf_param { IVF_PARAM_LISTS, IVF_PARAM_CODES_LEN, IVF_PARAMS_LEN };
+#define IVF_HOSTS_MAX 3u
+
+enum ivf_param {
+    IVF_PARAM_LISTS,
+    IVF_PARAM_CODES_LEN,
+    IVF_PARAM_HOSTS, /* from FORMAT_GROUPS_VERSION on, as is the next */
+    IVF_PARAM_GROUPS_LEN,
+    IVF_PARAMS_LEN
+};
+
+static inline size_t ivf_params_len(uint32_t version)
+{
+    return version >= FORMAT_GROUPS_VERSION ? IVF_PARAMS_LEN : IVF_PARAM_HOSTS;
+}
 
 struct ivf {
+    size_t rows;
     uint32_t lists;
+    uint32_t hosts;         /* of how many lists each row is a guest */
     struct codes centroids; /* borrowed from the bytes, as are all below */
     const uint32_t *begins; /* lists + 1 */
     struct sketch_lists sketches;
     const char *centroid_blocks;  /* their sketches; NULL: there are none */
     float per_centre;             /* times the centre of their codes, it is the anchor of these */
     const uint32_t *guest_begins; /* lists + 1 */
-    const uint32_t *guests;       /* rows; NULL: there are none */
+    const uint32_t *guests;       /* rows x hosts; NULL: there are none */
+    const struct ivf *groups;     /* of the centroids; NULL: there are none */
 };
 
 /* The rows, or the guests, begin..end-1. */
@@ -57,6 +78,37 @@ static inline struct ivf_list ivf_list_of(const uint32_t *begins, size_t rows, u
     return list.begin <= list.end && list.end <= rows ? list : (struct ivf_list){ 0 };
 }
 
+/* The places in the sketches of a list: first its own rows, then its guests. */
+struct ivf_places {
+    const char *blocks;
+    uint32_t first; /* of its own rows */
+    uint32_t own_len;
+    const uint32_t *guests;
+    uint32_t len;
+};
+
+static inline struct ivf_places ivf_places_of(const struct ivf *ivf, uint32_t number)
+{
+    const struct ivf_list own = ivf_list_of(ivf->begins, ivf->rows, number);
+    struct ivf_list guests = { 0 };
+    if (ivf->guests != NULL) {
+        guests = ivf_list_of(ivf->guest_begins, ivf->rows * ivf->hosts, number);
+    }
+    return (struct ivf_places){
+        .blocks = sketch_lists_block(&ivf->sketches, number, (size_t)own.begin + guests.begin),
+        .first = own.begin,
+        .own_len = own.end - own.begin,
+        .guests = ivf->guests == NULL ? NULL : ivf->guests + guests.begin,
+        .len = own.end - own.begin + guests.end - guests.begin,
+    };
+}
+
+/* Of bytes that were never validated, it may be no row. */
+static inline uint32_t ivf_row_at(const struct ivf_places *p, uint32_t at)
+{
+    return at < p->own_len ? p->first + at : p->guests[at - p->own_len];
+}
+
 /* Without sketches; false when they do not fit a size_t. */
 bool ivf__bytes_len(size_t lists, size_t codes_len, size_t *out);
 /* Where the parts of sketches with guests begin, and where they end. Centroids have none where
@@ -64,15 +116,27 @@ bool ivf__bytes_len(size_t lists, size_t codes_len, size_t *out);
 struct ivf_layout {
     size_t centroids;
     size_t guests;
+    size_t groups;
     size_t len;
 };
 
-struct ivf_layout ivf__layout(uint32_t version, size_t dim, size_t rows, size_t lists);
+/* Of an index with this header, once it has sketches in this version. */
+struct ivf_layout ivf__layout(const struct format_header *h, uint32_t version);
 /* As ivf.per_centre. */
 float ivf__per_centre(const struct codes *centroids);
 /* How the centroids are kept: short ones in four bits. */
 struct index_config ivf__centroids_config(const struct index_config *config, bool is_short);
 
+/* Opens the bytes of groups over so many centroids. SHOAL_ECORRUPT. */
+enum shoal_err ivf__open_groups(const struct index_config *config, size_t lists, struct slice bytes,
+                                struct ivf *out, struct errbuf *why);
+
+/* The version that lists with sketches over so many rows are built in. */
+uint32_t ivf__sketches_version(size_t rows, uint32_t dim);
+/* As ivf__build, in FORMAT_VERSION, FORMAT_SHORT_CENTROIDS_VERSION or FORMAT_GROUPS_VERSION. */
+enum shoal_err ivf__build_in(uint32_t version, const struct index_config *config,
+                             const float *vectors, size_t rows, const atomic_bool *cancel,
+                             struct index_built *out, struct errbuf *why);
 /* As in index_ops. */
 enum shoal_err ivf__build(const struct index_config *config, const float *vectors, size_t rows,
                           const atomic_bool *cancel, struct index_built *out, struct errbuf *why);

@@ -1,9 +1,8 @@
 #include "index/ivf/ivf_assign.h"
 
 #include "base/mem.h"
+#include "index/ivf/ivf_order.h"
 #include "index/kernel/kernel.h"
-#include "index/near_heap.h"
-#include "index/shortlist.h"
 #include "index/sketch/sketch.h"
 #include "index/team.h"
 
@@ -12,10 +11,13 @@
 #include <stdatomic.h>
 
 #define CANCEL_ROWS 256
-/* The host is one of so many nearest centroids. */
-#define NEAREST 16
-/* With 2 or 3 a search of sentences reads a fortieth less than with 1. */
-#define ALONG_WEIGHT 2
+/* One host is among so many nearest centroids, and several are among so many. */
+#define NEAREST_OF_ONE 16
+#define NEAREST 24
+/* With 2 or 3 a search of sentences reads a fortieth less than with 1. Several hosts gain by lying
+ * farther apart. */
+#define ALONG_WEIGHT_OF_ONE 2
+#define ALONG_WEIGHT 6.0f
 
 struct assigning {
     const struct ivf_assignment *a;
@@ -25,74 +27,82 @@ struct assigning {
 
 /* What one worker has for itself. */
 struct assigner {
-    float *keys;    /* lists */
-    float *rest;    /* dim */
-    char *prepared; /* a row, for the codes of the centroids */
+    float *rest; /* dim */
+    void *room;  /* for the order of the lists */
 };
 
-static uint32_t nearest_of(const struct shortlist *s)
+/* The lists near one row; the first is its home. Rests are those of sketch_lists.h. */
+struct near_lists {
+    size_t len;
+    uint32_t lists[NEAREST];
+    float times[NEAREST];   /* how much of each centroid is taken from the row to leave its rest */
+    float squares[NEAREST]; /* of that rest, but for what all share */
+    float along[NEAREST];   /* the most that it has along a chosen rest, squared */
+};
+
+static void measure(const struct ivf_assignment *a, const float *row, struct near_lists *c)
 {
-    struct near least = { .key = s->keys[0], .row = s->rows[0] };
-    for (size_t i = 1; i < s->len; i++) {
-        const struct near other = { .key = s->keys[i], .row = s->rows[i] };
-        least = near_before(other, least) ? other : least;
+    const bool euclid = a->config->distance == DISTANCE_EUCLID;
+    float keys[NEAREST];
+    kernel_for(euclid ? DISTANCE_EUCLID : DISTANCE_DOT, ELEMENT_F32)
+        ->gather(row, a->centroids, a->config->dim, c->lists, c->len, keys);
+    for (size_t i = 0; i < c->len; i++) {
+        c->times[i] = euclid ? 1 : -keys[i];
+        c->squares[i] = euclid ? keys[i] : -keys[i] * keys[i];
+        c->along[i] = 0;
     }
-    return least.row;
 }
 
-/* With r the rest beside the home and s that beside another centroid, the one with the least
- * |s|^2 + ALONG_WEIGHT x (r . s)^2 / |r|^2. Rests are those of sketch_lists.h. */
-static uint32_t find_host(const struct ivf_assignment *a, const float *row, uint32_t home,
-                          const struct shortlist *nearest, float *rest)
+/* With r the rest beside a chosen centroid and s that beside another one, the candidate with the
+ * least |s|^2 + weight x (r . s)^2 / |r|^2 for the worst r. `last` was chosen last. */
+static size_t choose_host(const struct ivf_assignment *a, const float *row, size_t last,
+                          struct near_lists *c, float *rest)
 {
     const size_t dim = a->config->dim;
-    const bool euclid = a->config->distance == DISTANCE_EUCLID;
-    const struct kernel *dot = kernel_for(DISTANCE_DOT, ELEMENT_F32);
-    const float *centroid = a->centroids + home * dim;
-    const float along = euclid ? 1 : sketch_dot(row, centroid, dim);
-    float row_keys[NEAREST];
-    float rest_keys[NEAREST];
+    const float *centroid = a->centroids + c->lists[last] * dim;
+    const float weight = a->hosts == 1 ? ALONG_WEIGHT_OF_ONE : ALONG_WEIGHT;
+    float keys[NEAREST];
     for (size_t j = 0; j < dim; j++) {
-        rest[j] = row[j] - along * centroid[j];
+        rest[j] = row[j] - c->times[last] * centroid[j];
     }
     const float rest_squares = sketch_dot(rest, rest, dim);
     const float rest_row = sketch_dot(rest, row, dim);
-    (euclid ? kernel_for(DISTANCE_EUCLID, ELEMENT_F32) : dot)
-        ->gather(row, a->centroids, dim, nearest->rows, nearest->len, row_keys);
-    dot->gather(rest, a->centroids, dim, nearest->rows, nearest->len, rest_keys);
-    uint32_t host = home;
+    kernel_for(DISTANCE_DOT, ELEMENT_F32)->gather(rest, a->centroids, dim, c->lists, c->len, keys);
+    c->squares[last] = INFINITY;
+    size_t host = 0;
     float least = INFINITY;
-    for (size_t i = 0; i < nearest->len; i++) {
-        const float times = euclid ? 1 : -row_keys[i]; /* of this centroid in the row */
-        const float squares = euclid ? row_keys[i] : -times * times; /* but for what all share */
-        const float product = rest_row + times * rest_keys[i];
-        const float loss = squares +
-                           (rest_squares > 0 ? ALONG_WEIGHT * product * product / rest_squares : 0);
-        if (nearest->rows[i] != home && loss < least) {
+    for (size_t i = 0; i < c->len; i++) {
+        const float product = rest_row + c->times[i] * keys[i];
+        c->along[i] = fmaxf(c->along[i], rest_squares > 0 ? product * product / rest_squares : 0);
+        const float loss = c->squares[i] + weight * c->along[i];
+        if (loss < least) {
             least = loss;
-            host = nearest->rows[i];
+            host = i;
         }
     }
     return host;
 }
 
-/* The home is found by the same comparison that a search ranks the lists by. So a vector that is
- * asked for by itself lies in the first list that is read; by the centroids' floats it may lie in
+/* The home is the list that a search for the row reads first. By the centroids' floats it might be
  * the second or third. */
-static void assign_row(const struct ivf_assignment *a, const struct assigner *own, size_t row)
+static void assign_row(const struct ivf_assignment *a, const struct assigner *own, size_t at)
 {
-    const struct codes *c = a->codes;
-    const float *vector = a->vectors + row * c->dim;
-    _Alignas(64) char room[SHORTLIST_BYTES(NEAREST)];
-    struct shortlist nearest;
-    c->ops->prepare(c, vector, own->prepared);
-    c->kernel->span((void *)own->prepared, c->rows, c->row_len, c->dim, 0, a->lists, own->keys);
-    shortlist_init(&nearest, a->hosts == NULL ? 1 : NEAREST, room);
-    shortlist_push_range(&nearest, 0, own->keys, a->lists);
-    shortlist_trim(&nearest);
-    a->homes[row] = nearest_of(&nearest);
-    if (a->hosts != NULL) {
-        a->hosts[row] = find_host(a, vector, a->homes[row], &nearest, own->rest);
+    const float *row = a->vectors + (a->sample == NULL ? at : a->sample[at]) * a->config->dim;
+    const size_t wanted = a->hosts == 0 ? 1 : a->hosts == 1 ? NEAREST_OF_ONE : NEAREST;
+    const struct index_space space = { .query = row };
+    struct list_order order;
+    list_order_init(&order, a->ivf, &space, NULL, own->room);
+    struct near_lists c = { .len = 0 };
+    for (struct near next; c.len < wanted && list_order_next(&order, &next);) {
+        c.lists[c.len++] = next.row;
+    }
+    a->lists[at] = c.lists[0];
+    if (a->hosts > 0) {
+        measure(a, row, &c);
+    }
+    for (size_t host = 1, chosen = 0; host <= a->hosts; host++) {
+        chosen = choose_host(a, row, chosen, &c, own->rest);
+        a->lists[host * a->len + at] = c.lists[chosen];
     }
 }
 
@@ -101,26 +111,21 @@ static void assign_share(void *arg, unsigned worker)
 {
     struct assigning *all = arg;
     const struct ivf_assignment *a = all->a;
-    const struct codes *c = a->codes;
-    const struct assigner own = {
-        .keys = mem_array(a->lists, sizeof(float)),
-        .rest = mem_array(c->dim, sizeof(float)),
-        .prepared = mem_aligned(code__round_up(c->ops->query_len(c->dim), CODES_PAD)),
-    };
-    size_t end = a->rows * (worker + 1) / all->workers;
-    if (own.keys == NULL || own.rest == NULL || own.prepared == NULL) {
+    const struct assigner own = { .rest = mem_array(a->config->dim, sizeof(float)),
+                                  .room = mem_aligned(list_order_room_len(a->ivf)) };
+    size_t end = a->len * (worker + 1) / all->workers;
+    if (own.rest == NULL || own.room == NULL) {
         atomic_store(&all->no_memory, true);
         end = 0;
     }
-    for (size_t i = a->rows * worker / all->workers; i < end; i++) {
+    for (size_t i = a->len * worker / all->workers; i < end; i++) {
         if (i % CANCEL_ROWS == 0 && index__canceled(a->cancel)) {
             break;
         }
         assign_row(a, &own, i);
     }
-    mem_free(own.keys);
     mem_free(own.rest);
-    mem_free(own.prepared);
+    mem_free(own.room);
 }
 
 enum shoal_err ivf__assign(const struct ivf_assignment *a, struct errbuf *why)
@@ -134,7 +139,7 @@ enum shoal_err ivf__assign(const struct ivf_assignment *a, struct errbuf *why)
     team_run(team, assign_share, &all);
     team_free(team);
     if (atomic_load(&all.no_memory)) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for %" PRIu32 " lists", a->lists);
+        return err_set(why, SHOAL_ENOMEM, "out of memory for %" PRIu32 " lists", a->ivf->lists);
     }
     return index__canceled(a->cancel) ? err_set(why, SHOAL_ECANCELED, "the build was cancelled")
                                       : SHOAL_OK;

@@ -1,10 +1,9 @@
-/* Building lists: k-means, each row to its lists, and the bytes. */
+/* Building lists: how many there are, their centroids, and each row to its lists. */
 #include "base/mem.h"
 #include "index/faiss_shim.h"
-#include "index/ivf/ivf.h"
-#include "index/ivf/ivf_assign.h"
+#include "index/ivf/ivf_kmeans.h"
+#include "index/ivf/ivf_write.h"
 
-#include <assert.h>
 #include <inttypes.h>
 #include <math.h>
 #include <string.h>
@@ -24,219 +23,282 @@
 #define LONG_ROWS_SKETCHED 100
 #define ITERATIONS 10
 #define ITERATIONS_WITH_GUESTS 6
+/* In FORMAT_GROUPS_VERSION a list has so many rows of its own, however many there are in all. Short
+ * rows are quick to read, so it has more of those: enough for so many components. */
+#define SHORT_ROWS 60
+#define SHORT_COMPONENTS 23040
+/* That pays once it makes twice as many lists as the root of the rows does. */
+#define SHORT_LISTS_PER_ROOT_MIN (2 * LISTS_PER_ROOT_IF_LONG)
+/* So many lists get groups: so many times their root. */
+#define GROUPED_LISTS_MIN 2048
+#define GROUPS_PER_ROOT 5
+/* The rows of a list that each round of k-means samples, where lists have groups. */
+static const uint32_t sampled_rows[] = { 16, 16, 24, 32, 64 };
 
-/* Sketches are small enough for each row to have two. */
-static bool has_guests(const struct index_config *config)
+/* What a build holds until it is over. */
+struct ivf_build {
+    struct ivf_assignment a;
+    uint32_t version;
+    float *centroids; /* lists x dim */
+    char *codes;      /* of the centroids */
+    size_t codes_len;
+    struct index_built groups;
+    struct ivf opened; /* these two */
+    struct ivf opened_groups;
+};
+
+/* --- the shape -------------------------------------------------------------------------------- */
+
+static double short_lists(double rows, uint32_t dim)
 {
-    return sketch_suits(INDEX_IVF_FLAT, config->codec, config->dim);
+    return rows / fmax(SHORT_ROWS, (double)SHORT_COMPONENTS / dim);
 }
 
-static uint32_t lists_for(const struct index_config *config, size_t rows)
+uint32_t ivf__sketches_version(size_t rows, uint32_t dim)
 {
-    double lists = config->nlist;
-    if (config->nlist == 0 && !has_guests(config)) {
-        lists = fmin(LISTS_PER_ROOT * sqrt((double)rows), (double)rows / LIST_ROWS_MIN);
-    } else if (config->nlist == 0) {
-        const double each = config->dim >= IVF_SKETCHED_DIM_MIN ? LONG_ROWS_SKETCHED : LONG_ROWS;
-        lists = fmin(LISTS_PER_ROOT_WITH_GUESTS * sqrt((double)rows),
-                     (double)rows / LIST_ROWS_MIN_WITH_GUESTS);
-        lists = fmax(lists, fmin(LISTS_PER_ROOT_IF_LONG * sqrt((double)rows), (double)rows / each));
+    const bool pays = short_lists((double)rows, dim) >=
+                      SHORT_LISTS_PER_ROOT_MIN * sqrt((double)rows);
+    return pays ? FORMAT_GROUPS_VERSION : FORMAT_SHORT_CENTROIDS_VERSION;
+}
+
+static double lists_for(const struct index_config *config, uint32_t version, double rows)
+{
+    if (version == FORMAT_VERSION) {
+        return fmin(LISTS_PER_ROOT * sqrt(rows), rows / LIST_ROWS_MIN);
     }
-    lists = fmin(fmax(lists, 1), fmin((double)rows, INDEX_NLIST_MAX));
-    return (uint32_t)lists;
+    if (version >= FORMAT_GROUPS_VERSION) {
+        return short_lists(rows, config->dim);
+    }
+    const double each = config->dim >= IVF_SKETCHED_DIM_MIN ? LONG_ROWS_SKETCHED : LONG_ROWS;
+    return fmax(fmin(LISTS_PER_ROOT_WITH_GUESTS * sqrt(rows), rows / LIST_ROWS_MIN_WITH_GUESTS),
+                fmin(LISTS_PER_ROOT_IF_LONG * sqrt(rows), rows / each));
 }
+
+/* Sketches are small enough for each row to have several. All of them are numbered in 32 bits. */
+static uint32_t hosts_for(uint32_t version, size_t rows)
+{
+    if (version == FORMAT_VERSION) {
+        return 0;
+    }
+    const bool fit = rows <= UINT32_MAX / (1 + IVF_HOSTS_MAX);
+    return version >= FORMAT_GROUPS_VERSION && fit ? IVF_HOSTS_MAX : 1;
+}
+
+/* The caller has set `a` up to its rows, and the version. On failure it releases the build. */
+static enum shoal_err build_init(struct ivf_build *b, struct errbuf *why)
+{
+    struct ivf_assignment *a = &b->a;
+    const double wanted = a->config->nlist != 0 ? a->config->nlist
+                                                : lists_for(a->config, b->version, (double)a->len);
+    b->opened.lists = (uint32_t)fmin(fmax(wanted, 1), fmin((double)a->len, INDEX_NLIST_MAX));
+    b->centroids = mem_array(b->opened.lists, a->config->dim * sizeof(*b->centroids));
+    a->centroids = b->centroids;
+    a->ivf = &b->opened;
+    a->hosts = hosts_for(b->version, a->len);
+    a->lists = mem_array(a->len, (1 + a->hosts) * sizeof(*a->lists));
+    if (b->centroids == NULL || a->lists == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for %" PRIu32 " lists of %zu rows",
+                       b->opened.lists, a->len);
+    }
+    return SHOAL_OK;
+}
+
+static void build_release(struct ivf_build *b)
+{
+    mem_free(b->centroids);
+    mem_free(b->a.lists);
+    mem_free(b->codes);
+    index_built_release(&b->groups);
+}
+
+/* --- lists without groups --------------------------------------------------------------------- */
 
 static bool canceled(void *arg)
 {
     return index__canceled(arg);
 }
 
-/* Groups the rows by list, ascending within each. Fills begins (lists + 1) and order (rows). */
-static void group_rows(const uint32_t *list_of_row, size_t rows, uint32_t lists, uint32_t *begins,
-                       uint32_t *order)
+static enum shoal_err encode_centroids(struct ivf_build *b, struct errbuf *why)
 {
-    memset(begins, 0, ((size_t)lists + 1) * sizeof(*begins));
-    for (size_t i = 0; i < rows; i++) {
-        begins[list_of_row[i] + 1]++;
+    const struct index_config own = ivf__centroids_config(b->a.config, b->a.hosts > 0);
+    const uint32_t lists = b->opened.lists;
+    mem_free(b->codes);
+    b->codes = NULL;
+    const enum shoal_err rc = codes_build(&own, b->centroids, lists, NULL, b->a.cancel, &b->codes,
+                                          &b->codes_len, why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    for (uint32_t l = 0; l < lists; l++) {
-        begins[l + 1] += begins[l];
-    }
-    /* begins[l] runs through the list while it is filled, and ends where the next begins. */
-    for (size_t i = 0; i < rows; i++) {
-        order[begins[list_of_row[i]]++] = (uint32_t)i;
-    }
-    memmove(begins + 1, begins, lists * sizeof(*begins));
-    begins[0] = 0;
-    assert(begins[lists] == rows);
-}
-
-/* What a build holds until it is over. */
-struct ivf_build {
-    const struct index_config *config;
-    const float *vectors;
-    size_t rows;
-    const atomic_bool *cancel;
-    uint32_t lists;
-    float *centroids; /* lists x dim */
-    uint32_t *homes;  /* rows */
-    uint32_t *hosts;  /* rows; NULL: there will be no sketches, and so no guests */
-    char *codes;      /* of the centroids */
-    size_t codes_len;
-    struct codes opened; /* the same */
-};
-
-static enum shoal_err assign(const struct ivf_build *b, struct errbuf *why)
-{
-    const struct ivf_assignment a = { .config = b->config,
-                                      .vectors = b->vectors,
-                                      .rows = b->rows,
-                                      .centroids = b->centroids,
-                                      .codes = &b->opened,
-                                      .lists = b->lists,
-                                      .cancel = b->cancel,
-                                      .homes = b->homes,
-                                      .hosts = b->hosts };
-    return ivf__assign(&a, why);
+    return codes_open(&b->opened.centroids, &own, lists, slice_make(b->codes, b->codes_len), why);
 }
 
 static enum shoal_err train(struct ivf_build *b, struct errbuf *why)
 {
-    const struct index_config *config = b->config;
+    const struct ivf_assignment *a = &b->a;
     struct faiss_kmeans_config kmeans = {
-        .vectors = b->vectors,
-        .rows = b->rows,
-        .dim = config->dim,
-        .lists = b->lists,
-        .inner_product = distance_higher_is_better(config->distance),
-        .iterations = has_guests(config) ? ITERATIONS_WITH_GUESTS : ITERATIONS,
-        .threads = config->threads,
-        .seed = config->seed,
-        .canceled = b->cancel == NULL ? NULL : canceled,
-        .arg = (void *)(uintptr_t)b->cancel, /* index__canceled only reads it */
+        .vectors = a->vectors,
+        .rows = a->len,
+        .dim = a->config->dim,
+        .lists = b->opened.lists,
+        .inner_product = distance_higher_is_better(a->config->distance),
+        .iterations = a->hosts > 0 ? ITERATIONS_WITH_GUESTS : ITERATIONS,
+        .threads = a->config->threads,
+        .seed = a->config->seed,
+        .canceled = a->cancel == NULL ? NULL : canceled,
+        .arg = (void *)(uintptr_t)a->cancel, /* index__canceled only reads it */
     };
-    enum shoal_err rc = faiss_kmeans_train(&kmeans, b->centroids, why);
+    const enum shoal_err rc = faiss_kmeans_train(&kmeans, b->centroids, why);
+    return rc == SHOAL_OK ? encode_centroids(b, why) : rc;
+}
+
+/* Of centroids that are trained. */
+static enum shoal_err assign_and_write(const struct ivf_build *b, struct index_built *out,
+                                       struct errbuf *why)
+{
+    const enum shoal_err rc = ivf__assign(&b->a, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct index_config own = ivf__centroids_config(config, has_guests(config));
-    rc = codes_build(&own, b->centroids, b->lists, NULL, b->cancel, &b->codes, &b->codes_len, why);
+    return ivf__write(&b->a, b->version, slice_make(b->codes, b->codes_len),
+                      slice_make(b->groups.bytes, b->groups.bytes_len), out, why);
+}
+
+/* --- lists with groups ------------------------------------------------------------------------ */
+
+static enum shoal_err build_groups(struct ivf_build *b, struct errbuf *why)
+{
+    struct index_config config = *b->a.config;
+    config.nlist = (uint32_t)(GROUPS_PER_ROOT * sqrt(b->opened.lists));
+    struct ivf_build groups = {
+        .a = { .config = &config,
+               .vectors = b->centroids,
+               .len = b->opened.lists,
+               .cancel = b->a.cancel },
+        .version = FORMAT_SHORT_CENTROIDS_VERSION,
+    };
+    index_built_release(&b->groups);
+    enum shoal_err rc = build_init(&groups, why);
+    if (rc == SHOAL_OK) {
+        rc = train(&groups, why);
+    }
+    if (rc == SHOAL_OK) {
+        rc = assign_and_write(&groups, &b->groups, why);
+    }
+    build_release(&groups);
+    return rc;
+}
+
+/* Gives the centroids as they are now their groups and codes, and numbers them as these have them.
+ */
+static enum shoal_err group_centroids(struct ivf_build *b, struct errbuf *why)
+{
+    const size_t dim = b->a.config->dim;
+    const size_t lists = b->opened.lists;
+    enum shoal_err rc = build_groups(b, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = codes_open(&b->opened, &own, b->lists, slice_make(b->codes, b->codes_len), why);
-    return rc == SHOAL_OK ? assign(b, why) : rc;
+    float *stored = mem_array(lists, dim * sizeof(*stored));
+    if (stored == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for %zu lists", lists);
+    }
+    for (size_t l = 0; l < lists; l++) {
+        memcpy(stored + l * dim, b->centroids + b->groups.order[l] * dim, dim * sizeof(*stored));
+    }
+    memcpy(b->centroids, stored, lists * dim * sizeof(*stored));
+    mem_free(stored);
+    b->opened.groups = &b->opened_groups;
+    rc = ivf__open_groups(b->a.config, lists, slice_make(b->groups.bytes, b->groups.bytes_len),
+                          &b->opened_groups, why);
+    return rc == SHOAL_OK ? encode_centroids(b, why) : rc;
 }
 
-static enum shoal_err write_lists(const struct ivf_build *b, struct index_built *out,
-                                  struct errbuf *why)
+/* Moves each centroid to the mean of those among `len` sampled rows that are nearest to it. `room`
+ * has 2 x len + lists + 1 numbers. */
+static enum shoal_err refine(struct ivf_build *b, struct ivf_kmeans *k, size_t len, uint32_t *room,
+                             struct errbuf *why)
 {
-    assert(b->codes_len % sizeof(uint32_t) == 0); /* so the lists behind it are aligned */
-    if (ivf__bytes_len(b->lists, b->codes_len, &out->bytes_len)) {
-        out->order = mem_array(b->rows, sizeof(*out->order));
-        out->bytes = mem_alloc(out->bytes_len);
-    }
-    if (out->order == NULL || out->bytes == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for %" PRIu32 " lists of %zu rows",
-                       b->lists, b->rows);
-    }
-    char *codes = out->bytes + FORMAT_HEADER_LEN;
-    memcpy(codes, b->codes, b->codes_len);
-    group_rows(b->homes, b->rows, b->lists, (void *)(codes + b->codes_len), out->order);
-    struct format_header *h = (void *)out->bytes;
-    format_header_init(h, b->config, b->rows, IVF_PARAMS_LEN, out->bytes_len);
-    h->params[IVF_PARAM_LISTS] = b->lists;
-    h->params[IVF_PARAM_CODES_LEN] = (uint32_t)b->codes_len;
-    format_header_seal(h);
-    return SHOAL_OK;
-}
-
-/* Fills the guests behind the sketches, and with both kinds of rows `begins` (lists + 1) and
- * `order` (2 x rows), as sketch_lists_source has them. */
-static void place_guests(const struct ivf_build *b, const struct index_built *built,
-                         uint32_t *guest_begins, uint32_t *begins, uint32_t *order)
-{
-    const uint32_t *own_begins = (const void *)(built->bytes + FORMAT_HEADER_LEN + b->codes_len);
-    uint32_t *guests = guest_begins + b->lists + 1;
-    for (size_t i = 0; i < b->rows; i++) {
-        order[i] = b->hosts[built->order[i]]; /* guests are numbered as they are stored */
-    }
-    group_rows(order, b->rows, b->lists, guest_begins, guests);
-    uint32_t len = 0;
-    for (uint32_t l = 0; l < b->lists; l++) {
-        begins[l] = len;
-        for (uint32_t i = own_begins[l]; i < own_begins[l + 1]; i++) {
-            order[len++] = built->order[i];
-        }
-        for (uint32_t i = guest_begins[l]; i < guest_begins[l + 1]; i++) {
-            order[len++] = built->order[guests[i]];
-        }
-    }
-    begins[b->lists] = len;
-}
-
-static enum shoal_err write_sketches(const struct ivf_build *b, struct index_built *out,
-                                     struct errbuf *why)
-{
-    char *sketches = NULL;
-    const size_t dim = b->config->dim;
-    const struct ivf_layout at = ivf__layout(format_sketches_version(INDEX_IVF_FLAT), dim, b->rows,
-                                             b->lists);
-    enum shoal_err rc = format_add_sketches(out, at.len, &sketches, why);
+    uint32_t *sample = room;
+    uint32_t *order = sample + len;
+    uint32_t *begins = order + len;
+    struct ivf_assignment homes = b->a;
+    homes.sample = sample;
+    homes.len = len;
+    homes.hosts = 0;
+    ivf_kmeans_draw(k, sample, len);
+    const enum shoal_err rc = ivf__assign(&homes, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    uint32_t *order = mem_array(2 * b->rows + b->lists + 1 + dim, sizeof(*order));
-    if (order == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
+    ivf__sort_by_list(homes.lists, len, k->lists, begins, order);
+    for (size_t i = 0; i < len; i++) {
+        order[i] = sample[order[i]];
     }
-    uint32_t *begins = order + 2 * b->rows;
-    place_guests(b, out, (void *)(sketches + at.guests), begins, order);
-    float *centre = (void *)(begins + b->lists + 1);
-    const float per_centre = ivf__per_centre(&b->opened);
-    for (size_t j = 0; j < dim; j++) {
-        centre[j] = ((const float *)(const void *)b->opened.table)[j] * per_centre;
+    for (uint32_t l = 0; l < k->lists; l++) {
+        ivf_kmeans_move(k, l, order + begins[l], begins[l + 1] - begins[l]);
     }
-    const struct sketch_lists_source from = { .vectors = b->vectors,
-                                              .rows = b->rows,
-                                              .order = order,
-                                              .centroids = b->centroids,
-                                              .begins = begins,
-                                              .lists = b->lists,
-                                              .centre = at.centroids < at.guests ? centre : NULL };
-    rc = sketch_lists_write(b->config, &from, b->cancel, sketches, why);
-    mem_free(order);
+    return group_centroids(b, why);
+}
+
+static enum shoal_err train_with_groups(struct ivf_build *b, struct errbuf *why)
+{
+    const struct ivf_assignment *a = &b->a;
+    struct ivf_kmeans k = { .config = a->config,
+                            .vectors = a->vectors,
+                            .rows = a->len,
+                            .centroids = b->centroids,
+                            .lists = b->opened.lists,
+                            .sums = mem_array(a->config->dim, sizeof(double)) };
+    uint32_t *room = mem_array(2 * a->len + k.lists + 1, sizeof(*room));
+    enum shoal_err rc = SHOAL_OK;
+    if (k.sums == NULL || room == NULL) {
+        rc = err_set(why, SHOAL_ENOMEM, "out of memory for k-means");
+        goto done;
+    }
+    rand_seeded_init(&k.rand, a->config->seed);
+    ivf_kmeans_draw(&k, room, k.lists);
+    for (uint32_t l = 0; l < k.lists; l++) {
+        ivf_kmeans_move(&k, l, &room[l], 1);
+    }
+    rc = group_centroids(b, why);
+    for (size_t i = 0; i < sizeof(sampled_rows) / sizeof(*sampled_rows) && rc == SHOAL_OK; i++) {
+        const size_t len = (size_t)sampled_rows[i] * k.lists;
+        rc = refine(b, &k, len < a->len ? len : a->len, room, why);
+    }
+done:
+    mem_free(k.sums);
+    mem_free(room);
+    return rc;
+}
+
+/* --- the build -------------------------------------------------------------------------------- */
+
+enum shoal_err ivf__build_in(uint32_t version, const struct index_config *config,
+                             const float *vectors, size_t rows, const atomic_bool *cancel,
+                             struct index_built *out, struct errbuf *why)
+{
+    struct ivf_build b = {
+        .a = { .config = config, .vectors = vectors, .len = rows, .cancel = cancel },
+        .version = version,
+    };
+    enum shoal_err rc = build_init(&b, why);
+    if (rc == SHOAL_OK) {
+        const bool grouped = b.version >= FORMAT_GROUPS_VERSION &&
+                             b.opened.lists >= GROUPED_LISTS_MIN;
+        rc = grouped ? train_with_groups(&b, why) : train(&b, why);
+    }
+    if (rc == SHOAL_OK) {
+        rc = assign_and_write(&b, out, why);
+    }
+    build_release(&b);
     return rc;
 }
 
 enum shoal_err ivf__build(const struct index_config *config, const float *vectors, size_t rows,
                           const atomic_bool *cancel, struct index_built *out, struct errbuf *why)
 {
-    struct ivf_build b = { .config = config,
-                           .vectors = vectors,
-                           .rows = rows,
-                           .cancel = cancel,
-                           .lists = lists_for(config, rows) };
-    b.centroids = mem_array(b.lists, config->dim * sizeof(*b.centroids));
-    b.homes = mem_array(rows, 2 * sizeof(*b.homes));
-    enum shoal_err rc = SHOAL_OK;
-    if (b.centroids == NULL || b.homes == NULL) {
-        rc = err_set(why, SHOAL_ENOMEM, "out of memory for %" PRIu32 " lists of %zu rows", b.lists,
-                     rows);
-        goto done;
-    }
-    b.hosts = has_guests(config) ? b.homes + rows : NULL;
-    rc = train(&b, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = write_lists(&b, out, why);
-    if (rc == SHOAL_OK && b.hosts != NULL) {
-        rc = write_sketches(&b, out, why);
-    }
-done:
-    mem_free(b.centroids);
-    mem_free(b.homes);
-    mem_free(b.codes);
-    return rc;
+    const uint32_t version = sketch_suits(INDEX_IVF_FLAT, config->codec, config->dim)
+                                 ? ivf__sketches_version(rows, config->dim)
+                                 : FORMAT_VERSION;
+    return ivf__build_in(version, config, vectors, rows, cancel, out, why);
 }

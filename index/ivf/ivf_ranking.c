@@ -1,6 +1,5 @@
 #include "index/ivf/ivf_ranking.h"
 
-#include "base/mem.h"
 #include "index/kernel/clones.h"
 #include "index/kernel/kernel.h"
 #include "index/key_rank.h"
@@ -10,8 +9,6 @@
 #include <string.h>
 
 #define GROUP PQ_BLOCK
-/* By how many errors a centroid may be nearer than its sketch says. */
-#define ERRORS_AWAY 1.5f
 /* Groups are looked through so many at once. */
 #define GROUPS_STEP 16
 /* The rank of a list that was given, and of those beyond the last. */
@@ -88,7 +85,6 @@ CLONED static void find_rough_best(struct list_ranking *r)
 static void sketch_all(struct list_ranking *r, const struct ivf *ivf,
                        struct sketch_lists_query sketch, float *keys)
 {
-    sketch.errors_away = ERRORS_AWAY;
     const struct sketch_lists_terms t = sketch_lists_terms(&sketch,
                                                            r->query->base * ivf->per_centre);
     const char *block = ivf->centroid_blocks;
@@ -122,18 +118,26 @@ static void compare_best(struct list_ranking *r)
 
 /* --- the ranking ------------------------------------------------------------------------------ */
 
-enum shoal_err list_ranking_init(struct list_ranking *r, const struct ivf *ivf,
-                                 const struct index_space *space,
-                                 const struct sketch_lists_query *sketch, struct errbuf *why)
+static size_t groups_of(size_t lists)
+{
+    return code__round_up(places_of(lists) / GROUP, GROUPS_STEP);
+}
+
+size_t list_ranking_room_len(const struct ivf *ivf)
+{
+    const struct codes *c = &ivf->centroids;
+    return (3 * places_of(ivf->lists) + groups_of(ivf->lists)) * sizeof(uint32_t) +
+           code__round_up(c->ops->query_len(c->dim), CODES_PAD);
+}
+
+void list_ranking_init(struct list_ranking *r, const struct ivf *ivf,
+                       const struct index_space *space, const struct sketch_lists_query *sketch,
+                       void *room)
 {
     const struct codes *c = &ivf->centroids;
     const size_t places = places_of(ivf->lists);
-    const size_t groups = code__round_up(places / GROUP, GROUPS_STEP);
-    uint32_t *ranks = mem_aligned((3 * places + groups) * sizeof(*ranks) +
-                                  c->ops->query_len(c->dim));
-    if (ranks == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
-    }
+    const size_t groups = groups_of(ivf->lists);
+    uint32_t *ranks = room;
     float *keys = (void *)(ranks + 2 * places + groups);
     struct code_query *query = (void *)(keys + places);
     if (space->codes == NULL ||
@@ -153,12 +157,6 @@ enum shoal_err list_ranking_init(struct list_ranking *r, const struct ivf *ivf,
     } else {
         compare_all(r, keys);
     }
-    return SHOAL_OK;
-}
-
-void list_ranking_release(struct list_ranking *r)
-{
-    mem_free(r->ranks);
 }
 
 CLONED bool list_ranking_next(struct list_ranking *r, struct near *out)

@@ -17,7 +17,7 @@
 struct list_ranking {
     const struct codes *centroids;
     const struct code_query *query;
-    uint32_t *ranks; /* owned: of the keys of all groups (key_rank.h) */
+    uint32_t *ranks; /* of the keys of all groups (key_rank.h) */
     uint32_t *least; /* of each group */
     size_t groups;
     /* With sketches: the least that the rank of each centroid may be, until it is compared; the
@@ -28,11 +28,13 @@ struct list_ranking {
     uint32_t rough_least;
 };
 
-/* `sketch` is the query for the sketches of the IVF; may be NULL. SHOAL_ENOMEM. */
-enum shoal_err list_ranking_init(struct list_ranking *r, const struct ivf *ivf,
-                                 const struct index_space *space,
-                                 const struct sketch_lists_query *sketch, struct errbuf *why);
-void list_ranking_release(struct list_ranking *r);
+/* The bytes that a ranking of these lists needs: a multiple of 64. */
+size_t list_ranking_room_len(const struct ivf *ivf);
+/* `sketch` is the query for the sketches of the IVF, with the errors by which a centroid may be
+ * nearer than its own says; may be NULL. `room` is aligned to 64, and outlives the ranking. */
+void list_ranking_init(struct list_ranking *r, const struct ivf *ivf,
+                       const struct index_space *space, const struct sketch_lists_query *sketch,
+                       void *room);
 /* The nearest list that has not been given yet, whose number is its row; false after the last. */
 bool list_ranking_next(struct list_ranking *r, struct near *out);
 

@@ -13,19 +13,19 @@
  * The effort is what finds the k best of this index. A caller that has k hits from others wants
  * only those that are better, which are fewer and lie nearer. So the effort grows with the root of
  * their share of k: several indexes then find about as much as one of all their rows. */
+#include "base/mem.h"
 #include "index/filter.h"
-#include "index/ivf/ivf_ranking.h"
+#include "index/ivf/ivf_order.h"
 #include "index/ivf/ivf_sift.h"
 
-#include <assert.h>
 #include <math.h>
 
 /* One list in so many is probed: recall@10 of .96 or more on GloVe (340k x 100). */
 #define NPROBE_SHARE 24
+/* Short lists hardly differ with the rows, and so many of them find as much. */
+#define NPROBE_SHORT 16
 /* Rows compared for each hit asked for, at least. */
 #define ROWS_PER_HIT 16
-/* Where guests cannot be read, so many times the rows find as much. */
-#define WITHOUT_GUESTS 3
 /* Among a share of the rows that share to this power is read: as an index of them alone would. */
 #define FEWER_ROWS_POWER 0.4
 /* A scan compares an allowed row in the time in which so many rows of lists are passed. */
@@ -45,7 +45,8 @@ struct probing {
     const struct index_space *space;
     const struct index_query *q;
     struct shortlist *best;
-    struct list_ranking ranking;
+    struct list_order order;
+    void *room; /* for the order */
     /* It has read enough with so many lists and rows: */
     size_t lists;
     size_t rows;
@@ -73,27 +74,64 @@ static size_t scan_list(const struct probing *p, struct ivf_list list)
     return total;
 }
 
-static enum shoal_err probe(struct probing *p, struct errbuf *why)
+/* The same for a list with its guests, but for the rows that were met in another. */
+static size_t scan_places(const struct probing *p, uint32_t number, struct visited_rows *met)
 {
-    const enum shoal_err rc = list_ranking_init(&p->ranking, p->ivf, p->space, NULL, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    const struct ivf_places places = ivf_places_of(p->ivf, number);
+    const size_t rows = p->ivf->rows;
+    uint32_t ids[KEYS_BLOCK];
+    size_t allowed = 0;
+    for (uint32_t at = 0; at < places.len;) {
+        size_t len = 0;
+        for (; at < places.len && len < KEYS_BLOCK; at++) {
+            const uint32_t row = ivf_row_at(&places, at);
+            if (row < rows && (p->q->filter == NULL || filter_allows(p->q->filter, rows, row))) {
+                ids[len] = row;
+                len += visited_add(met, row);
+                allowed++;
+            }
+        }
+        space_scan_listed(p->space, ids, len, p->best);
     }
+    return allowed;
+}
+
+static enum shoal_err probe_with_guests(struct probing *p, struct errbuf *why)
+{
+    void *room = mem_alloc(visited_len(p->ivf->rows));
+    if (room == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
+    }
+    struct visited_rows met = visited_empty(room, p->ivf->rows);
+    list_order_init(&p->order, p->ivf, p->space, NULL, p->room);
+    struct near next;
+    size_t read = 0;
+    for (size_t at = 0; at < p->lists || read < p->rows || p->best->len < p->q->k; at++) {
+        if (!list_order_next(&p->order, &next)) {
+            break;
+        }
+        read += scan_places(p, next.row, &met);
+    }
+    mem_free(room);
+    return SHOAL_OK;
+}
+
+static void probe(struct probing *p)
+{
+    list_order_init(&p->order, p->ivf, p->space, NULL, p->room);
     const uint32_t *begins = p->ivf->begins;
     const size_t rows = p->space->rows->rows;
     struct near next;
-    bool has_next = list_ranking_next(&p->ranking, &next);
+    bool has_next = list_order_next(&p->order, &next);
     for (size_t at = 0, read = 0; has_next && (at < p->lists || read < p->rows); at++) {
         const struct ivf_list list = ivf_list_of(begins, rows, next.row);
-        has_next = list_ranking_next(&p->ranking, &next);
+        has_next = list_order_next(&p->order, &next);
         if (has_next) {
             const struct ivf_list after = ivf_list_of(begins, rows, next.row);
             space_prefetch(p->space, after.begin, after.end);
         }
         read += scan_list(p, list);
     }
-    list_ranking_release(&p->ranking);
-    return SHOAL_OK;
 }
 
 /* --- by sketches ------------------------------------------------------------------------------ */
@@ -130,13 +168,15 @@ static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t a
 static void sift_lists(struct probing *p, struct ivf_sift *sift)
 {
     struct near next;
-    bool has_next = list_ranking_next(&p->ranking, &next);
-    assert(has_next);
+    bool has_next = list_order_next(&p->order, &next);
+    if (!has_next) { /* Damaged groups may name no list. */
+        return;
+    }
     p->first_key = next.key;
     ivf_sift_begin(sift, &next);
     for (size_t at = 0, read = 0; has_next && wants(p, sift, at, &next, read); at++) {
         const struct near list = next;
-        has_next = list_ranking_next(&p->ranking, &next);
+        has_next = list_order_next(&p->order, &next);
         const bool goes_on = has_next &&
                              wants(p, sift, at + 1, &next, read + ivf_sift_len(sift, &list));
         read += ivf_sift_list(sift, &list, goes_on ? &next : NULL);
@@ -146,17 +186,14 @@ static void sift_lists(struct probing *p, struct ivf_sift *sift)
 static enum shoal_err probe_by_sketches(struct probing *p, struct errbuf *why)
 {
     struct ivf_sift sift;
-    enum shoal_err rc = ivf_sift_init(&sift, p->ivf, p->space, p->q, p->best, why);
+    const enum shoal_err rc = ivf_sift_init(&sift, p->ivf, p->space, p->q, p->best, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = list_ranking_init(&p->ranking, p->ivf, p->space, &sift.query, why);
-    if (rc == SHOAL_OK) {
-        sift_lists(p, &sift);
-        list_ranking_release(&p->ranking);
-    }
+    list_order_init(&p->order, p->ivf, p->space, &sift.query, p->room);
+    sift_lists(p, &sift);
     ivf_sift_finish(&sift);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- the search ------------------------------------------------------------------------------- */
@@ -164,6 +201,7 @@ static enum shoal_err probe_by_sketches(struct probing *p, struct errbuf *why)
 static size_t nprobe_default(const struct ivf *ivf, size_t k, double average)
 {
     size_t share = ivf->lists / NPROBE_SHARE + 1;
+    share = ivf->hosts > 1 && share > NPROBE_SHORT ? NPROBE_SHORT : share;
     size_t for_k = (size_t)ceil((double)(k * ROWS_PER_HIT) / average);
     return share > for_k ? share : for_k;
 }
@@ -176,18 +214,22 @@ static bool plan(struct probing *p, bool sifts)
     const double rows = (double)p->space->rows->rows;
     const double allowed = q->filter == NULL ? rows : (double)q->filter->allowed_len;
     const double average = rows / (double)ivf->lists;
-    const bool has_guests = sifts && ivf->guests != NULL;
+    const bool has_guests = ivf->guests != NULL;
     size_t nprobe = q->nprobe == 0 ? nprobe_default(ivf, q->k, average) : q->nprobe;
-    nprobe *= ivf->guests != NULL && !sifts ? WITHOUT_GUESTS : 1;
     nprobe = nprobe < ivf->lists ? nprobe : ivf->lists;
-    p->weighs = has_guests && distance_is_cosine(p->space->rows->distance);
+    p->weighs = sifts && has_guests && distance_is_cosine(p->space->rows->distance);
     double enough = (double)nprobe * average;
+    const bool by_rows = q->filter != NULL || p->weighs;
+    /* Guests count as rows. Where rows weigh and have one host, nprobe stands for half the lists,
+     * as the curves of recall in segments have it. */
+    if (has_guests && by_rows && (ivf->hosts > 1 || !p->weighs)) {
+        enough *= 1 + ivf->hosts;
+    }
     if (has_guests && q->filter != NULL) {
-        enough *= pow(allowed / rows, FEWER_ROWS_POWER) * (p->weighs ? 1 : 2);
+        enough *= pow(allowed / rows, FEWER_ROWS_POWER);
     }
     enough = fmax(ceil(enough), (double)q->k);
     const double passed = enough * rows / allowed; /* allowed or not */
-    const bool by_rows = q->filter != NULL || p->weighs;
     p->lists = by_rows ? 1 : nprobe;
     p->rows = by_rows ? (size_t)enough : q->k;
     return nprobe < ivf->lists && enough < allowed &&
@@ -204,5 +246,18 @@ enum shoal_err ivf__search(const void *state, const struct index_space *space,
         space_scan(space, q->filter, best);
         return SHOAL_OK;
     }
-    return sifts ? probe_by_sketches(&p, why) : probe(&p, why);
+    p.room = mem_aligned(list_order_room_len(ivf));
+    if (p.room == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
+    }
+    enum shoal_err rc = SHOAL_OK;
+    if (sifts) {
+        rc = probe_by_sketches(&p, why);
+    } else if (ivf->guests != NULL) {
+        rc = probe_with_guests(&p, why);
+    } else {
+        probe(&p);
+    }
+    mem_free(p.room);
+    return rc;
 }

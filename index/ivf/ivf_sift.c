@@ -18,39 +18,6 @@
 /* Of a stretch; a power of two. */
 #define STRETCH_BLOCKS 32u
 
-/* The places in the blocks of a list: first its own rows, then its guests. */
-struct places {
-    const char *blocks;
-    uint32_t first; /* of its own rows */
-    uint32_t own_len;
-    const uint32_t *guests;
-    uint32_t len;
-};
-
-static struct places places_of(const struct ivf_sift *s, uint32_t number)
-{
-    const struct ivf *ivf = s->ivf;
-    const size_t rows = s->space->rows->rows;
-    const struct ivf_list own = ivf_list_of(ivf->begins, rows, number);
-    struct ivf_list guests = { 0 };
-    if (ivf->guests != NULL) {
-        guests = ivf_list_of(ivf->guest_begins, rows, number);
-    }
-    return (struct places){
-        .blocks = sketch_lists_block(&ivf->sketches, number, (size_t)own.begin + guests.begin),
-        .first = own.begin,
-        .own_len = own.end - own.begin,
-        .guests = ivf->guests == NULL ? NULL : ivf->guests + guests.begin,
-        .len = own.end - own.begin + guests.end - guests.begin,
-    };
-}
-
-/* Of bytes that were never validated, it may be no row. */
-static uint32_t row_at(const struct places *p, uint32_t at)
-{
-    return at < p->own_len ? p->first + at : p->guests[at - p->own_len];
-}
-
 /* --- fetching ahead --------------------------------------------------------------------------- */
 
 /* The bytes of a list's blocks that are still to be fetched. */
@@ -73,7 +40,7 @@ static struct ahead ahead_of(const struct ivf_sift *s, const struct near *list)
     if (list == NULL) {
         return (struct ahead){ .at = s->ivf->sketches.blocks };
     }
-    const struct places p = places_of(s, list->row);
+    const struct ivf_places p = ivf_places_of(s->ivf, list->row);
     const size_t blocks = s->by_sketches ? ((size_t)p.len + PQ_BLOCK - 1) / PQ_BLOCK : 0;
     run_prefetch((const char *)p.guests, (p.len - p.own_len) * sizeof(*p.guests));
     return (struct ahead){ .at = p.blocks, .len = blocks * s->ivf->sketches.block_len };
@@ -110,10 +77,9 @@ static void compare_passed(struct ivf_sift *s)
 static void pass(struct ivf_sift *s, uint32_t row)
 {
     const struct codes *codes = s->space->codes;
-    if (row >= s->space->rows->rows || (s->passed[row / 8] >> (row % 8) & 1) != 0) {
+    if (row >= s->space->rows->rows || !visited_add(&s->passed, row)) {
         return;
     }
-    s->passed[row / 8] |= (uint8_t)(1u << (row % 8));
     run_prefetch(codes->rows + row * codes->row_len, codes->row_len);
     s->rows[s->len++] = row;
     s->passed_len++;
@@ -133,7 +99,7 @@ struct sift_stretch {
 };
 
 /* A bit for each place of the block that begins at `at`. */
-static uint32_t allowed_places(const struct ivf_sift *s, const struct places *p, uint32_t at)
+static uint32_t allowed_places(const struct ivf_sift *s, const struct ivf_places *p, uint32_t at)
 {
     const size_t rows = s->space->rows->rows;
     const uint32_t len = p->len - at < PQ_BLOCK ? p->len - at : PQ_BLOCK;
@@ -142,14 +108,14 @@ static uint32_t allowed_places(const struct ivf_sift *s, const struct places *p,
         return UINT32_MAX >> (PQ_BLOCK - len);
     }
     for (uint32_t i = 0; i < len; i++) {
-        const uint32_t row = row_at(p, at + i);
+        const uint32_t row = ivf_row_at(p, at + i);
         allowed |= (uint32_t)(row < rows && filter_allows(s->filter, rows, row)) << i;
     }
     return allowed;
 }
 
 /* Fills the stretch that begins at t->first, and returns how many of its places are allowed. */
-static size_t read_stretch(const struct ivf_sift *s, const struct places *p,
+static size_t read_stretch(const struct ivf_sift *s, const struct ivf_places *p,
                            const struct sketch_lists_terms *terms, struct ahead *ahead,
                            struct sift_stretch *t)
 {
@@ -187,7 +153,8 @@ CLONED static void find_best(const struct sift_stretch *t, uint32_t best[restric
 }
 
 /* A first bound that is drawn from good rows lets half as many others pass. */
-static void compare_best(struct ivf_sift *s, const struct places *p, const struct sift_stretch *t)
+static void compare_best(struct ivf_sift *s, const struct ivf_places *p,
+                         const struct sift_stretch *t)
 {
     uint32_t best[PQ_BLOCK];
     find_best(t, best);
@@ -196,19 +163,20 @@ static void compare_best(struct ivf_sift *s, const struct places *p, const struc
         const uint32_t second = (first + len) % PQ_BLOCK;
         const uint32_t i = best[second] < best[first] ? second : first;
         if (best[i] != UINT32_MAX) {
-            pass(s, row_at(p, t->first + best[i] % STRETCH_BLOCKS * PQ_BLOCK + i));
+            pass(s, ivf_row_at(p, t->first + best[i] % STRETCH_BLOCKS * PQ_BLOCK + i));
         }
     }
     compare_passed(s);
 }
 
-static void pass_stretch(struct ivf_sift *s, const struct places *p, const struct sift_stretch *t)
+static void pass_stretch(struct ivf_sift *s, const struct ivf_places *p,
+                         const struct sift_stretch *t)
 {
     for (uint32_t b = 0; b < t->blocks; b++) {
         for (uint32_t near = t->near[b]; near != 0; near &= near - 1) {
             const uint32_t i = (uint32_t)__builtin_ctz(near);
             if (!(t->least[b][i] > s->bound)) {
-                pass(s, row_at(p, t->first + b * PQ_BLOCK + i));
+                pass(s, ivf_row_at(p, t->first + b * PQ_BLOCK + i));
             }
         }
     }
@@ -223,7 +191,7 @@ enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
     const size_t rows = space->rows->rows;
     const size_t query_len = sketch_lists_room_len(ivf->sketches.frame.dim);
     const size_t nearest_len = q->k * sizeof(struct near);
-    char *room = mem_aligned(query_len + nearest_len + rows / 8 + 1);
+    char *room = mem_aligned(query_len + nearest_len + visited_len(rows));
     if (room == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
     }
@@ -236,7 +204,7 @@ enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
         .k = q->k,
         .room = room,
         .nearest = (void *)(room + query_len),
-        .passed = (uint8_t *)room + query_len + nearest_len,
+        .passed = visited_empty(room + query_len + nearest_len, rows),
         .bound = q->has_worst ? kernel_key_bound(space->rows->distance, q->worst) : INFINITY,
     };
     s->query = sketch_lists_prepare(&ivf->sketches, space->query, space->code_query->floats, room);
@@ -246,20 +214,18 @@ enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
 void ivf_sift_begin(struct ivf_sift *s, const struct near *first)
 {
     struct ahead ahead = ahead_of(s, first);
-    fetch(&ahead, 2 * s->ivf->sketches.block_len);
-    memset(s->passed, 0, s->space->rows->rows / 8 + 1);
     fetch(&ahead, ahead.len);
 }
 
 size_t ivf_sift_len(const struct ivf_sift *s, const struct near *list)
 {
-    const size_t len = places_of(s, list->row).len;
+    const size_t len = ivf_places_of(s->ivf, list->row).len;
     return s->filter == NULL ? len : len * s->filter->allowed_len / s->space->rows->rows;
 }
 
 size_t ivf_sift_list(struct ivf_sift *s, const struct near *list, const struct near *next)
 {
-    const struct places p = places_of(s, list->row);
+    const struct ivf_places p = ivf_places_of(s->ivf, list->row);
     const struct sketch_lists_terms terms = sketch_lists_terms(&s->query, list->key);
     struct ahead ahead = ahead_of(s, next);
     struct sift_stretch t;

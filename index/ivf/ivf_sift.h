@@ -1,5 +1,5 @@
 /* Sift: reads lists by their sketches, and compares the codes of those rows alone that may be among
- * the k best so far. Of GloVe that is one row in twenty. A row that is met twice, at home and as a
+ * the k best so far. Of GloVe that is one row in twenty. A row that is met again, at home and as a
  * guest, is compared once.
  *
  * The sketches of a stretch of blocks are read first, while the next list comes from memory. Then
@@ -12,6 +12,7 @@
 
 #include "index/ivf/ivf.h"
 #include "index/near_heap.h"
+#include "index/visited.h"
 
 /* When so many rows have passed they are compared. */
 #define SIFT_ROWS 64
@@ -23,8 +24,8 @@ struct ivf_sift {
     bool by_sketches;                  /* else so few rows are allowed that all of them pass */
     struct shortlist *best;
     size_t k;
-    void *room;      /* owned: the query, `nearest`, `passed` */
-    uint8_t *passed; /* a bit for each row */
+    void *room; /* owned: the query, `nearest`, `passed` */
+    struct visited_rows passed;
     size_t passed_len;
     struct sketch_lists_query query;
     struct near *nearest; /* a max heap of the k best keys below the first bound */

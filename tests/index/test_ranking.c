@@ -58,13 +58,13 @@ static size_t rank_all(const struct lists *l, const float *query, bool by_sketch
 {
     const struct index_space space = { .rows = &l->rows, .query = query };
     void *room = mem_aligned(sketch_lists_room_len(DIM));
-    const struct sketch_lists_query sketch = sketch_lists_prepare(&l->ivf->sketches, query, NULL,
-                                                                  room);
+    struct sketch_lists_query sketch = sketch_lists_prepare(&l->ivf->sketches, query, NULL, room);
+    sketch.errors_away = 1.5f;
     struct list_ranking r;
     bool seen[LISTS] = { false };
     size_t compared = FIRST;
-    assert_int_equal(list_ranking_init(&r, l->ivf, &space, by_sketches ? &sketch : NULL, NULL),
-                     SHOAL_OK);
+    void *ranks = mem_aligned(list_ranking_room_len(l->ivf));
+    list_ranking_init(&r, l->ivf, &space, by_sketches ? &sketch : NULL, ranks);
     for (size_t i = 0; i < LISTS; i++) {
         for (size_t j = 0; i == FIRST && j < LISTS; j++) {
             compared += r.ranks[j] != UINT32_MAX;
@@ -74,7 +74,7 @@ static size_t rank_all(const struct lists *l, const float *query, bool by_sketch
         seen[order[i].row] = true;
     }
     assert_false(list_ranking_next(&r, &(struct near){ 0 }));
-    list_ranking_release(&r);
+    mem_free(ranks);
     mem_free(room);
     return compared;
 }

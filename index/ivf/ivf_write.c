@@ -1,0 +1,131 @@
+#include "index/ivf/ivf_write.h"
+
+#include "base/mem.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <string.h>
+
+void ivf__sort_by_list(const uint32_t *list_of, size_t len, uint32_t lists, uint32_t *begins,
+                       uint32_t *order)
+{
+    memset(begins, 0, ((size_t)lists + 1) * sizeof(*begins));
+    for (size_t i = 0; i < len; i++) {
+        begins[list_of[i] + 1]++;
+    }
+    for (uint32_t l = 0; l < lists; l++) {
+        begins[l + 1] += begins[l];
+    }
+    /* begins[l] runs through the list while it is filled, and ends where the next begins. */
+    for (size_t i = 0; i < len; i++) {
+        order[begins[list_of[i]]++] = (uint32_t)i;
+    }
+    memmove(begins + 1, begins, lists * sizeof(*begins));
+    begins[0] = 0;
+    assert(begins[lists] == len);
+}
+
+static enum shoal_err write_lists(const struct ivf_assignment *a, uint32_t version,
+                                  struct slice codes, size_t groups_len, struct index_built *out,
+                                  struct errbuf *why)
+{
+    const uint32_t lists = a->ivf->lists;
+    assert(codes.len % sizeof(uint32_t) == 0); /* so the lists behind it are aligned */
+    if (ivf__bytes_len(lists, codes.len, &out->bytes_len)) {
+        out->order = mem_array(a->len, sizeof(*out->order));
+        out->bytes = mem_alloc(out->bytes_len);
+    }
+    if (out->order == NULL || out->bytes == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for %" PRIu32 " lists of %zu rows", lists,
+                       a->len);
+    }
+    char *sections = out->bytes + FORMAT_HEADER_LEN;
+    memcpy(sections, codes.data, codes.len);
+    ivf__sort_by_list(a->lists, a->len, lists, (void *)(sections + codes.len), out->order);
+    struct format_header *h = (void *)out->bytes;
+    format_header_init(h, a->config, a->len, ivf_params_len(version), out->bytes_len);
+    h->params[IVF_PARAM_LISTS] = lists;
+    h->params[IVF_PARAM_CODES_LEN] = (uint32_t)codes.len;
+    if (version >= FORMAT_GROUPS_VERSION) {
+        h->params[IVF_PARAM_HOSTS] = a->hosts;
+        h->params[IVF_PARAM_GROUPS_LEN] = (uint32_t)groups_len;
+    }
+    format_header_seal(h);
+    return SHOAL_OK;
+}
+
+/* Fills the guests behind the sketches, and with both kinds of rows `begins` (lists + 1) and
+ * `order` ((1 + hosts) x rows), as sketch_lists_source has them. */
+static void place_guests(const struct ivf_assignment *a, const struct index_built *built,
+                         uint32_t *guest_begins, uint32_t *begins, uint32_t *order)
+{
+    const struct format_header *h = (const void *)built->bytes;
+    const uint32_t *own_begins = (const void *)(built->bytes + FORMAT_HEADER_LEN +
+                                                h->params[IVF_PARAM_CODES_LEN]);
+    const uint32_t lists = a->ivf->lists;
+    uint32_t *guests = guest_begins + lists + 1;
+    for (size_t i = 0; i < a->len; i++) { /* Guests are numbered as they are stored. */
+        for (size_t host = 0; host < a->hosts; host++) {
+            order[i * a->hosts + host] = a->lists[(1 + host) * a->len + built->order[i]];
+        }
+    }
+    ivf__sort_by_list(order, a->len * a->hosts, lists, guest_begins, guests);
+    uint32_t len = 0;
+    for (uint32_t l = 0; l < lists; l++) {
+        begins[l] = len;
+        for (uint32_t i = own_begins[l]; i < own_begins[l + 1]; i++) {
+            order[len++] = built->order[i];
+        }
+        for (uint32_t i = guest_begins[l]; i < guest_begins[l + 1]; i++) {
+            guests[i] /= a->hosts;
+            order[len++] = built->order[guests[i]];
+        }
+    }
+    begins[lists] = len;
+}
+
+static enum shoal_err write_sketches(const struct ivf_assignment *a, uint32_t version,
+                                     struct slice groups, struct index_built *out,
+                                     struct errbuf *why)
+{
+    char *sketches = NULL;
+    const size_t dim = a->config->dim;
+    const size_t lists = a->ivf->lists;
+    const size_t places = (1 + a->hosts) * a->len;
+    const struct ivf_layout at = ivf__layout((const void *)out->bytes, version);
+    enum shoal_err rc = format_add_sketches(out, version, at.len, &sketches, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    uint32_t *order = mem_array(places + lists + 1 + dim, sizeof(*order));
+    if (order == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
+    }
+    uint32_t *begins = order + places;
+    place_guests(a, out, (void *)(sketches + at.guests), begins, order);
+    if (groups.len > 0) {
+        memcpy(sketches + at.groups, groups.data, groups.len);
+    }
+    float *centre = (void *)(begins + lists + 1);
+    const float per_centre = ivf__per_centre(&a->ivf->centroids);
+    for (size_t j = 0; j < dim; j++) {
+        centre[j] = ((const float *)(const void *)a->ivf->centroids.table)[j] * per_centre;
+    }
+    const struct sketch_lists_source from = { .vectors = a->vectors,
+                                              .rows = a->len,
+                                              .order = order,
+                                              .centroids = a->centroids,
+                                              .begins = begins,
+                                              .lists = lists,
+                                              .centre = at.centroids < at.guests ? centre : NULL };
+    rc = sketch_lists_write(a->config, &from, a->cancel, sketches, why);
+    mem_free(order);
+    return rc;
+}
+
+enum shoal_err ivf__write(const struct ivf_assignment *a, uint32_t version, struct slice codes,
+                          struct slice groups, struct index_built *out, struct errbuf *why)
+{
+    const enum shoal_err rc = write_lists(a, version, codes, groups.len, out, why);
+    return rc == SHOAL_OK && a->hosts > 0 ? write_sketches(a, version, groups, out, why) : rc;
+}
