@@ -1,5 +1,6 @@
-"""The data sets: GloVe's words (glove.py), sentence embeddings (glosses.py) and pictures
-(fashion.py), made once and kept in the cache, and what the bench cuts out of them for a run."""
+"""The data sets: GloVe's words (glove.py), sentence embeddings (glosses.py), pictures
+(fashion.py) and a million passages (passages.py), made once and kept in the cache, and what the
+bench cuts out of them for a run."""
 
 import hashlib
 from dataclasses import dataclass
@@ -10,6 +11,7 @@ import numpy as np
 import fashion
 import glosses
 import glove
+import passages
 from common import K
 
 
@@ -63,7 +65,12 @@ def make(name: str, cache: Path, embed: Path, model: Path) -> tuple[Path, int]:
         if not (folder / "base.f32").exists():
             fashion.make(folder)
         return folder, fashion.DIM
-    raise SystemExit(f"there is no data set {name!r}: glove, sentences, pictures")
+    if name == "passages":
+        folder = cache / "passages"
+        if not (folder / "base.f32").exists():
+            passages.make(folder)
+        return folder, passages.DIM
+    raise SystemExit(f"there is no data set {name!r}: glove, sentences, pictures, passages")
 
 
 def opened(name: str, folder: Path, dim: int, work: Path, rows: int, queries: int) -> Data:

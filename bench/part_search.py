@@ -80,9 +80,9 @@ class Search:
                           settings, grid=":" in settings[0])
                 for name, settings, python in wanted]
 
-    def start(self) -> None:
+    def start(self, only: tuple[str, ...] = ()) -> None:
         for c in self.shoals() + self.peers():
-            if c.name in self.args.skip.split(","):
+            if c.name in self.args.skip.split(",") or (only and c.name not in only):
                 continue
             try:
                 self.contenders.append(c.start())

@@ -3,6 +3,7 @@
     glove       QPS at a recall, GloVe: Shoal's indexes, faiss-cpu, hnswlib, usearch, in turns
     sentences   the same for sentence embeddings
     pictures    and for pictures, which nothing was tuned with
+    sizes       the same from 100,000 passages to a million, with a plot
     threads     two threads beside one
     build       building a graph beside hnswlib, in turns
     filters     filtered search beside Qdrant Edge, random filters and correlated ones
@@ -62,6 +63,7 @@ PARTS = {
     "glove": ("part_search", "run", "glove"),
     "sentences": ("part_search", "run", "sentences"),
     "pictures": ("part_search", "run", "pictures"),
+    "sizes": ("part_sizes", "run"),
     "threads": ("part_search", "run_threads"),
     "build": ("part_build", "run"),
     "filters": ("part_filters", "run"),
@@ -169,6 +171,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--threads", type=int, default=os.cpu_count(), help="of the builds")
     parser.add_argument("--connections", type=int, default=8, help="of served, on all cores")
     parser.add_argument("--rounds", type=int, default=5, help="turns of every measurement")
+    parser.add_argument("--sizes", default="100000,300000,1000000", help="of sizes: rows")
     parser.add_argument("--shards", default="1,3")
     parser.add_argument("--fleet-model", default="HuggingFaceTB/SmolLM2-135M-Instruct",
                         help="of fleet: that model by its name, or as a file")
