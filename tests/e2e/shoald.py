@@ -107,7 +107,9 @@ class Shoald:
         self.kinds = set(kinds or ("embedder", "generator"))
         if kinds and MODELS.is_dir():
             self.command += ["--models", str(link_models(self.data.with_suffix(".models"), kinds))]
-        self.env = {**BESIDE_OTHERS, **os.environ, **(env or {})}
+        # The models that the developer has pulled are not the test's.
+        store = {} if "HOME" in (env or {}) else {"XDG_DATA_HOME": f"{self.data}.share"}
+        self.env = {**BESIDE_OTHERS, **os.environ, **store, **(env or {})}
         self.stdin = stdin
         self.tls = tls
         self.process = None
