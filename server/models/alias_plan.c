@@ -58,8 +58,9 @@ bool alias_plan_offer(struct alias_plan *plan, size_t before, const char *model)
     return true;
 }
 
-enum shoal_err alias_plan_make(struct model_router *router, enum model_kind kind, struct slice name,
-                               struct alias_plan *out, struct errbuf *why)
+static enum shoal_err make_plan(struct model_router *router, enum model_kind kind,
+                                struct slice name, bool is_request, struct alias_plan *out,
+                                struct errbuf *why)
 {
     struct catalog_map *m = alias_plan_map(router);
     const bool is_default = name.len == 0 && kind == MODEL_GENERATOR;
@@ -74,10 +75,22 @@ enum shoal_err alias_plan_make(struct model_router *router, enum model_kind kind
         put_name(out->targets[0].model, name);
     }
     if (kind == MODEL_GENERATOR) {
-        rollout_trial_plan(router, m, out);
+        rollout_trial_plan(router, m, is_request, out);
     }
     catalog_map_unref(m);
     return rc;
+}
+
+enum shoal_err alias_plan_peek(struct model_router *router, enum model_kind kind, struct slice name,
+                               struct alias_plan *out, struct errbuf *why)
+{
+    return make_plan(router, kind, name, false, out, why);
+}
+
+enum shoal_err alias_plan_make(struct model_router *router, enum model_kind kind, struct slice name,
+                               struct alias_plan *out, struct errbuf *why)
+{
+    return make_plan(router, kind, name, true, out, why);
 }
 
 static uint64_t size_of(const struct served_model *model)
@@ -96,7 +109,7 @@ enum shoal_err alias_plan_find(struct model_router *router, struct slice name,
     struct alias_plan plan;
     struct served_model model;
     bool is_found = false;
-    enum shoal_err rc = alias_plan_make(router, MODEL_GENERATOR, name, &plan, why);
+    enum shoal_err rc = alias_plan_peek(router, MODEL_GENERATOR, name, &plan, why);
     if (rc != SHOAL_OK || plan.alias[0] == '\0') {
         if (name.len <= MODEL_NAME_MAX) { /* A complete rollout may have replaced the model. */
             name = slice_from_str(plan.targets[plan.len - 1].model);

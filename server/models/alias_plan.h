@@ -27,6 +27,10 @@ struct catalog_map *alias_plan_map(const struct model_router *router);
 SHOAL_MUST_CHECK enum shoal_err alias_plan_make(struct model_router *router, enum model_kind kind,
                                                 struct slice name, struct alias_plan *out,
                                                 struct errbuf *why);
+/* The same for a caller that only looks at the plan, and so takes no turn of a running rollout. */
+SHOAL_MUST_CHECK enum shoal_err alias_plan_peek(struct model_router *router, enum model_kind kind,
+                                                struct slice name, struct alias_plan *out,
+                                                struct errbuf *why);
 /* Makes the plan of an alias that is at hand. */
 void alias_plan_draw(const struct model_alias *alias, const struct rand_source *rand,
                      struct alias_plan *out);

@@ -86,11 +86,11 @@ static bool follow(struct model_router *router, const struct catalog_map *m,
     return false;
 }
 
-void rollout_trial_plan(struct model_router *router, const struct catalog_map *m,
+void rollout_trial_plan(struct model_router *router, const struct catalog_map *m, bool is_request,
                         struct alias_plan *plan)
 {
     size_t len = 0;
-    bool has_trial = false;
+    bool may_join = is_request;
     if (m != NULL) {
         (void)catalog_records_list(m, ROLLOUT_KIND, &len);
     }
@@ -98,10 +98,10 @@ void rollout_trial_plan(struct model_router *router, const struct catalog_map *m
         struct alias_target *t = &plan->targets[i];
         struct rollout r;
         bool offers = false;
-        if (!follow(router, m, t, &r) || has_trial || !join_trial(router->trials, &r, &offers)) {
+        if (!follow(router, m, t, &r) || !may_join || !join_trial(router->trials, &r, &offers)) {
             continue;
         }
-        has_trial = true;
+        may_join = false;
         /* The old model's try after a failure is not counted: such requests are no fair sample. */
         if (offers && alias_plan_offer(plan, i, r.model)) {
             const bool is_sooner = t->max_wait_s > 0 && t->max_wait_s < r.max_wait_s;

@@ -31,10 +31,10 @@ struct rollout_trials {
 };
 
 /* Changes the plan of a generation by the rollouts in the map, which may be NULL. A model that a
- * complete rollout has replaced gives way, and the new model of a running one may be put before the
- * old one. Neither happens while the view cannot reach the new model. Waits as model_router_find.
- */
-void rollout_trial_plan(struct model_router *router, const struct catalog_map *m,
+ * complete rollout has replaced gives way, and for a request the new model of a running one may be
+ * put before the old one. Neither happens while the view cannot reach the new model. Waits as
+ * model_router_find. */
+void rollout_trial_plan(struct model_router *router, const struct catalog_map *m, bool is_request,
                         struct alias_plan *plan);
 /* Notes how a target's generation has ended. `stats` is NULL if it has failed. */
 void rollout_trial_note(struct model_router *router, const struct alias_target *target,

@@ -32,7 +32,7 @@ struct model_router *models_router(struct call *call)
 static bool is_alias(struct model_router *router, enum model_kind kind, struct slice name)
 {
     struct alias_plan plan;
-    return alias_plan_make(router, kind, name, &plan, NULL) == SHOAL_OK && plan.alias[0] != '\0';
+    return alias_plan_peek(router, kind, name, &plan, NULL) == SHOAL_OK && plan.alias[0] != '\0';
 }
 
 enum shoal_err models_choose(struct call *call, enum model_kind kind, struct slice name,

@@ -90,7 +90,8 @@ def server(running):
 
 def test_a_good_model_takes_over_through_a_restart_and_can_be_taken_back(server):
     assert "running" in shoal(server, "rollout", "new-chat", "--share", "50", "--slower", "100")
-    assert {chat(server) for _ in range(40)} == {"old-chat", "new-chat"}
+    for _ in range(20):  # Of each two requests, a share of 50 % is one.
+        assert {chat(server), chat(server)} == {"old-chat", "new-chat"}
     before = run_until(server, lambda record: record["stage"] >= 1)
     server.kill()
     server.start()
