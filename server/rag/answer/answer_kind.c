@@ -30,6 +30,7 @@ static const struct question_cue cues[] = {
     { STEPS, "how to" },
     { STEPS, "how do|can|should|would|could i|you|we|one" },
     { STEPS, "what steps" },
+    { STEPS, "what is the process|procedure" },
     { STEPS, "what do|can|should i|we" },
     { EXPLANATION, "what are|were" },
     { EXPLANATION, "what kind|kinds|type|types|happens|happened" },
@@ -64,13 +65,20 @@ static const char *const openings[] = {
     "can|could|will|would you please? let me know",
     "can|could|will|would you please",
     "do you know",
+    "can|could|may i get|have any|some|more? information|details",
+    "is|are there any|some|more? information|details",
     "have you heard",
     "i want|need|wanted to know",
-    "and|but|so|also|ok|okay|please|then|well|,",
+    "what|how about",
+    "by the way",
+    "and|but|so|also|ok|okay|please|then|well|btw|,",
 };
 #define OPENING_WORDS_MAX 6
 #define CUE_WORDS_MAX 5
-static const char requests[] = "explain|describe|summarize|summarise|list|provide|name|share|find";
+static const char requests[] = "explain|describe|summarize|summarise|list|provide|name|share|find|"
+                               "recommend|suggest|clarify|elaborate";
+/* Without a question word, a sentence that begins so wants to be told of something. */
+static const char wishes[] = "tell|about|of|on|summarize|summarise|i|i'm|i'd";
 
 static const char auxiliaries[] =
     "is|are|was|were|am|do|does|did|can|could|will|would|has|have|had|"
@@ -125,6 +133,11 @@ static size_t skip_openings(const struct phrase_words *words)
         at += len;
         i = len > 0 ? 0 : i + 1;
     }
+    /* "Do you have a map?" asks for the map, but "Do you have to pay?" for yes or no. */
+    if (at + 3 < words->len && fits_at("do you have", words, at, 3) &&
+        !fits_at("to|the", words, at + 3, 1)) {
+        return at + 3;
+    }
     const bool is_request = fits_at("can|could|will|would you", words, at, 2) &&
                             fits_at(requests, words, at + 2, 1);
     return is_request ? at + 2 : at;
@@ -170,8 +183,7 @@ static enum answer_kind kind_of_words(const struct phrase_words *words, size_t b
     const bool is_subject = words->len - begin <= DEFINITION_WORDS_MAX &&
                             words->list[begin].folded[0] != '?' &&
                             !fits_at(auxiliaries, words, begin, 1);
-    const bool is_request = is_subject ||
-                            fits_at("tell|about|of|summarize|summarise", words, begin, 1);
+    const bool is_request = is_subject || fits_at(wishes, words, begin, 1);
     if (defines || (cue == NULL && is_request)) {
         return EXPLANATION;
     }

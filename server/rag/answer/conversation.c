@@ -13,6 +13,7 @@
 
 static const char personal[] = "it|they|them|he|him|she";
 static const char possessive[] = "its|their|his|her";
+static const char of_person[] = "he|him|his|she|her";
 static const char pointing[] = "this|that|these|those";
 /* These cannot be replaced without a grammar, so the subject is put behind their question. */
 static const char foreign[] = "er|ihn|ihm|sein|seine|seiner|seinen|ihre|dessen|deren|dort|davon|"
@@ -35,6 +36,7 @@ struct talk_so_far {
     struct arena *arena;
     struct slice question; /* the last one that said something, made whole */
     struct slice subject;  /* a part of that question, or of an earlier one */
+    struct slice person;   /* whom the last answer has named, if it was asked who */
 };
 
 static bool is_name(const struct phrase_words *words, size_t i)
@@ -245,13 +247,45 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
     } else if (asks_again(c, &words, &subject)) {
         rc = replace(c->question, c->subject, "", subject, "", c->arena, out);
     } else if (pronoun < words.len) {
-        subject = c->subject;
+        const bool is_person = c->person.len > 0 && has_at(of_person, &words, pronoun);
+        subject = c->subject = is_person ? c->person : c->subject;
         rc = fill_in(c, turn, &words, pronoun, out);
     } else {
         subject = own.len > 0 ? own : c->subject;
     }
     c->question = *out;
     c->subject = subject.len > 0 ? find_again(*out, subject) : subject;
+    return rc;
+}
+
+/* The answer to "Who ..?" is its first name that the question lacks. A capital that begins a
+ * sentence makes a name only before another one, or if the word stands alone. */
+static enum shoal_err take_answer(struct talk_so_far *c, struct slice answer)
+{
+    struct slice asking;
+    struct words asked;
+    struct words said;
+    c->person = (struct slice){ NULL, 0 };
+    if (c->question.len == 0 || answer_kind_of(c->question, &asking) != ANSWER_KIND_NAME) {
+        return SHOAL_OK;
+    }
+    answer.len = answer.len < TURN_BYTES_MAX ? answer.len : TURN_BYTES_MAX;
+    enum shoal_err rc = words_of(c->question, c->arena, &asked);
+    rc = rc == SHOAL_OK ? words_of(answer, c->arena, &said) : rc;
+    for (size_t i = 0; rc == SHOAL_OK && i < said.len && c->person.len == 0; i++) {
+        const struct word *first = &said.list[i];
+        bool is_new = (first->name || said.len == 1) && !words_has(&asked, first->stem);
+        if (!first->content || answer.data[first->begin] < 'A' || answer.data[first->begin] > 'Z') {
+            continue;
+        }
+        while (i + 1 < said.len && said.list[i + 1].name &&
+               said.list[i + 1].begin == said.list[i].end + 1) {
+            is_new = !words_has(&asked, said.list[++i].stem) || is_new;
+        }
+        if (is_new && (said.list[i].name || said.len == 1)) {
+            c->person = slice_make(answer.data + first->begin, said.list[i].end - first->begin);
+        }
+    }
     return rc;
 }
 
@@ -264,7 +298,7 @@ enum shoal_err conversation_resolve(const struct chat_message *history, size_t l
         struct slice whole;
         const enum shoal_err rc = slice_is(history[i].role, "user")
                                       ? take_turn(&c, history[i].content, &whole)
-                                      : SHOAL_OK;
+                                      : take_answer(&c, history[i].content);
         if (rc != SHOAL_OK) {
             return rc;
         }

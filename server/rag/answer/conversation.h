@@ -7,6 +7,8 @@
  *     "What about the toaster?"      becomes "How much does the toaster cost?"
  *     "And when?"                    is put behind the question before it
  *
+ * After "Who runs the harbour?", "he" and "she" mean the person whom the answer has named.
+ *
  * Any other question stays as it is, and the turn before it is only its topic. Pronouns are known
  * in English, German, French, Spanish and Chinese.
  *

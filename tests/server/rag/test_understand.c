@@ -87,6 +87,32 @@ static void test_a_follow_up_gets_its_subject(void **state)
     }
 }
 
+static void test_he_and_she_are_whom_the_answer_has_named(void **state)
+{
+    (void)state;
+    static const char *const cases[][4] = {
+        { "Who runs Norvik?", "Today Norvik is run by Ingrid Solberg. [1]", "How old is she?",
+          "How old is Ingrid Solberg?" },
+        { "Who runs Norvik?", "Ingrid Solberg runs it.", "What is her address?",
+          "What is Ingrid Solberg's address?" },
+        { "Who runs Norvik?", "Solberg.", "How old is she?", "How old is Solberg?" },
+        { "Who runs Norvik?", "Ingrid Solberg runs it.", "How old is it?", "How old is Norvik?" },
+        { "Where does Solberg live?", "She lives on Hitra.", "How old is she?",
+          "How old is Solberg?" },
+    };
+    for (size_t i = 0; i < LEN_OF(cases); i++) {
+        const struct chat_message history[] = {
+            { .role = SLICE_LIT("user"), .content = slice_from_str(cases[i][0]) },
+            { .role = SLICE_LIT("assistant"), .content = slice_from_str(cases[i][1]) },
+        };
+        struct follow_up whole;
+        assert_int_equal(
+            conversation_resolve(history, 2, slice_from_str(cases[i][2]), &arena, &whole),
+            SHOAL_OK);
+        assert_text(whole.question, cases[i][3]);
+    }
+}
+
 static void test_a_whole_question_stays_and_has_a_topic(void **state)
 {
     (void)state;
@@ -128,6 +154,11 @@ static void test_the_kind_of_answer_is_told(void **state)
         { ANSWER_KIND_STEPS, "Can you tell me how to moor a boat?" },
         { ANSWER_KIND_EXPLANATION, "Could you explain the fees?" },
         { ANSWER_KIND_EXPLANATION, "What is a bollard?" },
+        { ANSWER_KIND_EXPLANATION, "Do you have directions to the harbour?" },
+        { ANSWER_KIND_YES_NO, "Do you have to pay for the showers?" },
+        { ANSWER_KIND_EXPLANATION, "Can I get some information on the fees for a long stay?" },
+        { ANSWER_KIND_YES_NO, "Can I get a refund?" },
+        { ANSWER_KIND_EXPLANATION, "I am interested in a berth for the winter." },
     };
     for (size_t i = 0; i < LEN_OF(cases); i++) {
         struct slice asking;
@@ -281,6 +312,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_follow_up_gets_its_subject),
+        TEST(test_he_and_she_are_whom_the_answer_has_named),
         TEST(test_a_whole_question_stays_and_has_a_topic),
         TEST(test_the_kind_of_answer_is_told),
         TEST(test_what_the_question_has_is_no_answer_to_it),
