@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
-from answer_traces import Traced, read_traces, says
+from answer_traces import Line, Traced, read_traces, says
 from common import ROOT
 from numpy.typing import NDArray
 from plot_confidence import plot_confidence
@@ -29,12 +29,17 @@ Vector = NDArray[np.float64]
 CALIBRATION = ROOT / "server/rag/calibration.c"
 BEGIN = "    /* bench/fit_answers.py writes from here. */\n"
 END = "    /* bench/fit_answers.py writes up to here. */\n"
+LOGIT_UNIT = 5.0  # FEATURE_LOGIT_UNIT of calibration.h
 FOLDS = 5
 RIDGE = 1.0
-# Of the verified answers so many must be right. A wrong answer costs less than a right one is
-# worth, since one near the threshold is marked as unverified, and shows its sentence.
+# Of the verified answers so many must be right.
 VERIFIED_RIGHT = 0.92
-WRONG_COST = 0.7
+# The threshold for an answer comes as near to all these aims as it can. They are shares: of the
+# answerable questions that get a right answer, of all that get a wrong one, and of the others that
+# are refused; and of right answers in two of the sets, and in the worst one.
+RIGHT_AIM, WRONG_AIM, REFUSALS_AIM = 0.72, 0.12, 0.85
+SET_AIMS = {"qa": 0.88, "everyday": 0.80}
+WORST_SET_AIM = 0.50
 # These sets are of files as users have them. The others are of encyclopedias, and larger.
 SET_WEIGHTS = {"notes": 3, "everyday": 2}
 
@@ -46,15 +51,12 @@ WORDS = {
     "passage_overlap": 1,
     "overlap_gap": -1,
     "cosine": 1,
-    "topic": 1,
-    "kind_fits": 1,
     "kind_missing": -1,
     "names_missing": -1,
     "has_code": 1,
     "rest_overlap": 1,
     "row_overlap": 1,
     "is_headed": 1,
-    "is_pair": 1,
     "follows_up": 0,
     "not_prose": 0,
     "uncalculated": -1,
@@ -65,7 +67,6 @@ WORDS = {
 }
 RERANKER = {
     "sentence_logit": 1,
-    "sentence_gap": -1,
     "sentence_lead": 1,
     "passage_logit": 1,
     "passage_gap": -1,
@@ -74,13 +75,9 @@ READER = {
     "reader_score": 1,
     "has_words": 1,
     "words_score": 1,
-    "open_score": 0,
     "entailed": 1,
-    "sure_words": 1,
     "open_words": 0,
     "words_unfit": -1,
-    "hop_gain": -1,
-    "hop_by_title": -1,
 }
 HOP = {
     "bias": 0,
@@ -88,7 +85,6 @@ HOP = {
     "passage_gap": -1,
     "reader_score": 1,
     "passage_overlap": 1,
-    "hop_gain": 1,
     "hop_by_title": 1,
     "kind_missing": -1,
     "names_missing": -1,
@@ -107,9 +103,6 @@ YES_NO = {
     "sentence_denies": -1,
     "passage_entails": 1,
     "passage_denies": -1,
-    "negated": -1,
-    "echoes": 1,
-    "ranks": 1,
     "passage_logit": 1,
     "passage_overlap": 1,
 }
@@ -215,16 +208,43 @@ def cross_validate(traces: list[Traced], samples: list[list[Sample]]) -> list[Ou
     return outcomes
 
 
+def shares_at(outcomes: list[Outcome], least: float) -> tuple[float, float, float]:
+    """Right answers, wrong ones and refusals, if an answer needs this confidence."""
+    return (
+        statistics.fmean(o.is_right and o.confidence >= least for o in outcomes if o.is_answerable),
+        statistics.fmean(not o.is_right and o.confidence >= least for o in outcomes),
+        statistics.fmean([o.confidence < least for o in outcomes if not o.is_answerable] or [1]),
+    )
+
+
+def misses(outcomes: list[Outcome], least: float) -> list[float]:
+    """By how much each aim is missed. It is met where that is negative."""
+    right, wrong, refusals = shares_at(outcomes, least)
+    sets: dict[str, list[bool]] = {}
+    for o in outcomes:
+        if o.is_answerable:
+            sets.setdefault(o.set, []).append(o.is_right and o.confidence >= least)
+    shares = {name: statistics.fmean(own) for name, own in sets.items()}
+    return [
+        RIGHT_AIM - right,
+        wrong - WRONG_AIM,
+        REFUSALS_AIM - refusals,
+        WORST_SET_AIM - min(shares.values()),
+        *(aim - shares[name] for name, aim in SET_AIMS.items() if name in shares),
+    ]
+
+
+def show_curve(outcomes: list[Outcome], lowest: float) -> None:
+    print("least confidence  right  wrong  refusals")
+    for least in (step / 100 for step in range(30, 75, 5) if step / 100 >= lowest):
+        print("{:16.2f}{:7.2f}{:7.2f}{:10.2f}".format(least, *shares_at(outcomes, least)))
+
+
 def choose_thresholds(outcomes: list[Outcome]) -> tuple[float, float]:
-    def worth(least: float) -> float:
-        """Right answers less wrong ones, summed over nearby thresholds so that a few questions do
-        not decide."""
-        return sum(
-            1 if o.is_right else -WRONG_COST
-            for step in range(-10, 11)
-            for o in outcomes
-            if o.confidence >= least + step / 100
-        )
+    def shortfall(least: float) -> float:
+        """The sum of the squares by which the aims are missed, also at nearby thresholds, so that
+        a few questions do not decide."""
+        return sum(max(0, m) ** 2 for d in range(-3, 4) for m in misses(outcomes, least + d / 100))
 
     def share_right(least: float) -> float:
         """The count and the confidences weigh alike, for a count of few answers is noisy."""
@@ -237,7 +257,7 @@ def choose_thresholds(outcomes: list[Outcome]) -> tuple[float, float]:
 
     steps = [step / 100 for step in range(10, 100)]
     verified_min = min((s for s in steps if share_right(s) >= VERIFIED_RIGHT), default=steps[-1])
-    return max(steps, key=worth), verified_min
+    return min(steps, key=shortfall), verified_min
 
 
 def show_table(outcomes: list[Outcome], is_given: list[bool], is_verified: list[bool]) -> None:
@@ -263,7 +283,34 @@ def show_table(outcomes: list[Outcome], is_given: list[bool], is_verified: list[
         )
 
 
-def write(samples: list[Sample], answer_min: float, verified_min: float) -> None:
+def has_answer(question: Line, passage: Line) -> bool:
+    if question.get("judge") in ("yes-no", "number", "reference"):  # No text has these as such.
+        return bool(question["answers"]) and passage["document"] in question["documents"]
+    return says(question, f"{passage['title']}\n{passage['section']}\n{passage['text']}")
+
+
+def fit_relevance(traces: list[Traced]) -> Vector:
+    """The bias and the weight of the reranker's logit in a passage's relevance. A candidate tells
+    the logit of its passage, and is matched with it by the cosine."""
+    rows = []
+    for traced in traces:
+        logits = {
+            c["features"].get("cosine"): LOGIT_UNIT * c["features"]["passage_logit"]
+            for c in traced.candidates
+            if "passage_logit" in c["features"]
+        }
+        rows += [
+            (has_answer(traced.question, passage), 1, logits[passage["score"]])
+            for passage in traced.response["passages"]
+            if passage["score"] in logits
+        ]
+    table = np.array(rows, dtype=np.float64)
+    return newton(table[:, 1:], table[:, 0])
+
+
+def write(
+    traces: list[Traced], samples: list[Sample], answer_min: float, verified_min: float
+) -> None:
     lines = [".fitted = {", "    .weights = {"]
     for name in REGRESSIONS:
         lines.append(f"        [REGRESSION_{name.upper()}] = {{")
@@ -272,8 +319,10 @@ def write(samples: list[Sample], answer_min: float, verified_min: float) -> None
             for feature, weight in fit(name, samples).items()
         ]
         lines.append("        },")
+    bias, logit = fit_relevance(traces)
     lines += [
         "    },",
+        f"    .reranked = {{ .bias = {bias:.2f}f, .logit = {logit:.2f}f }},",
         f"    .answer_min = {answer_min:.2f}f,",
         f"    .verified_min = {verified_min:.2f}f,",
         "},",
@@ -287,10 +336,11 @@ def judge(traces: list[Traced], plot: Path | None) -> None:
     outcomes = [as_given(t) for t in traces]
     is_given = [not t.response["abstained"] for t in traces]
     show_table(outcomes, is_given, [t.response["verdict"] == "verified" for t in traces])
+    given = [o for o, is_one in zip(outcomes, is_given, strict=True) if is_one]
+    show_curve(outcomes, min(o.confidence for o in given))
     waits = [t.response["timings"]["first_token_ms"] for t in traces]
     print(f"median time to the first words: {statistics.median(waits):.0f} ms")
     if plot is not None:
-        given = [o for o, is_one in zip(outcomes, is_given, strict=True) if is_one]
         plot.write_text(plot_confidence([(o.confidence, o.is_right) for o in given]))
 
 
@@ -315,9 +365,10 @@ def main() -> None:
         [o.confidence >= answer_min for o in outcomes],
         [o.confidence >= verified_min and o.may_be_verified for o in outcomes],
     )
+    show_curve(outcomes, 0)
     print(f"an answer needs {answer_min}, and a verified one {verified_min}")
     if args.write:
-        write([s for own in samples for s in own], answer_min, verified_min)
+        write(traces, [s for own in samples for s in own], answer_min, verified_min)
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@
 
 float embedded_overlap_weight(void)
 {
-    return calibration.reranking.overlap_weight;
+    return calibration.ordering.overlap_weight;
 }
 
 static enum shoal_err read_passages(struct json_value response, struct arena *arena,

@@ -1,9 +1,15 @@
 /* Calibration: every tuned number that decides how passages are reranked, how much confidence an
- * answer has, and when Shoal abstains. The values are in calibration.c, and nowhere else.
- * bench/fit_answers.py fits those of `fitted` and writes them there.
+ * answer has, and when Shoal abstains. The values are in calibration.c, and nowhere else. They are
+ * of three kinds:
+ *
+ * - bench/fit_answers.py fits those of `fitted` to labelled questions, and writes them there.
+ * - bench/fit_constants.py searches the values of `ordering` and `reading` on the same questions.
+ * - All others are chosen by hand, for no labelled question decides them. Each says why.
  *
  * They belong to the models that they were fitted with, which are the default ones of
  * deps/models.txt. Other models score on other scales, and get the same values all the same.
+ *
+ * The confidence of a calculation has a regression of its own (compute/doubts.c).
  *
  * Two inputs are scaled before they come here: the reader's score (slm/reader.c), and the overlap
  * of words (text/overlap.c).
@@ -17,17 +23,14 @@
 #define FEATURES(X)                                                                               \
     X(BIAS, bias)                     /* is 1 */                                                  \
     X(SENTENCE_LOGIT, sentence_logit) /* of its sentence, by the reranker */                      \
-    X(SENTENCE_GAP, sentence_gap)     /* how far that is below the best sentence's */             \
     X(SENTENCE_LEAD, sentence_lead)   /* how far it is above all other sentences' */              \
     X(PASSAGE_LOGIT, passage_logit)   /* of its passage's best snippet */                         \
     X(PASSAGE_GAP, passage_gap)       /* how far that is below the best passage's */              \
     X(READER_SCORE, reader_score)     /* of the best words in its passage */                      \
     X(HAS_WORDS, has_words)           /* It has those words. */                                   \
     X(WORDS_SCORE, words_score)       /* the product of these two */                              \
-    X(SURE_WORDS, sure_words)         /* 0..1: how sure the reader is of them, if it has them */  \
     X(OPEN_WORDS, open_words)         /* It has them, and the question is open. */                \
-    X(IS_HEADED, is_headed)   /* A heading above it has words of the question, or the answer. */  \
-    X(OPEN_SCORE, open_score) /* the reader's score if the question is open */                    \
+    X(IS_HEADED, is_headed) /* A heading above it has words of the question, or the answer. */    \
     X(SENTENCE_OVERLAP, sentence_overlap) /* how much of the question its sentence has */         \
     X(PASSAGE_OVERLAP, passage_overlap)   /* and how much its passage has */                      \
     X(OVERLAP_GAP, overlap_gap)           /* how far that is below the best passage's */          \
@@ -38,8 +41,6 @@
     X(WORDS_UNFIT, words_unfit)     /* Those words are the question's, or of another kind. */     \
     X(ROW_OVERLAP, row_overlap)     /* that overlap, if it is a row, an item or a command */      \
     X(COSINE, cosine)               /* of its passage */                                          \
-    X(TOPIC, topic)                 /* how much of the conversation's topic that has */           \
-    X(KIND_FITS, kind_fits)         /* It has the date, number or name that is wanted. */         \
     X(KIND_MISSING, kind_missing)   /* It has none. */                                            \
     X(NAMES_MISSING, names_missing) /* the share of the question's names that it lacks */         \
     X(HAS_CODE, has_code)           /* It has the question's version or part number. */           \
@@ -49,16 +50,12 @@
     X(IS_OPEN, is_open)             /* The question wants steps or an explanation. */             \
     X(QUESTION_WORDS, question_words) /* the logarithm of their number */                         \
     X(ANSWER_BYTES, answer_bytes)     /* the logarithm of its length, in hundreds of bytes */     \
-    X(HOP_GAIN, hop_gain)             /* how much of the question the second passage adds */      \
     X(HOP_BY_TITLE, hop_by_title)     /* One passage names the other's title. */                  \
     X(SAYS_YES, says_yes)             /* is 1 for yes and -1 for no, and multiplies the next */   \
     X(SENTENCE_ENTAILS, sentence_entails) /* the logit that its sentences entail the statement */ \
     X(SENTENCE_DENIES, sentence_denies)   /* and that they contradict it */                       \
     X(PASSAGE_ENTAILS, passage_entails)   /* the same for its passage */                          \
-    X(PASSAGE_DENIES, passage_denies)     /* and that it contradicts it */                        \
-    X(NEGATED, negated)                   /* Its sentence has a "not". */                         \
-    X(ECHOES, echoes)                     /* how much of the question its sentence has */         \
-    X(RANKS, ranks)                       /* the logit of its sentence */
+    X(PASSAGE_DENIES, passage_denies)     /* and that it contradicts it */
 
 #define FEATURE_LOGIT_UNIT 5.0f
 #define FEATURE_CONSTANT(constant, name) FEATURE_##constant,
@@ -80,6 +77,10 @@ enum regression {
 struct calibration {
     struct {
         float weights[REGRESSIONS_LEN][FEATURES_LEN];
+        /* The logit of a reranked passage's relevance is linear in the reranker's logit. */
+        struct {
+            float bias, logit;
+        } reranked;
         float answer_min;   /* With less confidence Shoal abstains. */
         float verified_min; /* With so much an answer is verified, and ends the question. */
     } fitted;
@@ -87,50 +88,58 @@ struct calibration {
     /* The names of the default reranker, and of the one for all other languages. */
     const char *english_reranker, *multilingual_reranker;
 
-    /* The order and the relevance of passages (retrieve/ranking.c) depend on the embedder and the
-     * reranker. They were measured on 209 questions about 120 paragraphs of SQuAD, and on 76 in
-     * five languages about manuals, tables, notes and mails. */
+    /* The order of passages (retrieve/ranking.c) depends on the embedder and the reranker. */
     struct {
         /* A passage is ranked by its cosine, plus these times the overlap of its words with the
          * question, that with the conversation's topic, and the reranker's logit. */
         float overlap_weight, topic_weight, reranker_weight;
+        /* Snippets are read in the order of their passage's rank plus this times their overlap. */
+        float snippet_overlap_weight;
+    } ordering;
+
+    /* These choose what is read, and what an answer shows (answer/read.c, candidate.c, hop.c). */
+    struct {
+        float third_margin;    /* A third passage is read if its logit is so near the best one. */
+        float sentence_margin; /* A neighbour whose logit is so near is said with a sentence. */
+        float open_bytes_min;  /* The answer to an open question grows to this length. */
+        float pair_odds_min;   /* A second sentence is said with this share of the best's odds. */
+        float hop_gain_min;    /* Two passages are read together if that adds so much overlap. */
+        float hop_title_bonus; /* A pair of passages gains this if a title links them. */
+    } reading;
+
+    /* These trade time for certainty, or stand in for a logit (retrieve/ranking.c). */
+    struct {
         /* A search reranks only the passages within this margin of the first. It reranks the next
          * ones too if the first is then less relevant than `relevant_min`. */
         float margin, relevant_min;
-        /* Snippets are read in the order of their passage's rank plus this times their overlap. */
-        float snippet_overlap_weight;
-        /* What stands above a snippet is read with it only if it adds more overlap than this. */
-        float context_gain_min;
-        /* A snippet's logit loses this if it lacks a version or part number that others have. */
-        float other_code_penalty;
         /* These logits are assumed for a snippet that there was no time to read, and for a passage
          * that had no snippet worth reading. */
         float late_logit, unread_logit;
-        /* The logit of a passage's relevance is linear in its cosine and overlap before reranking,
-         * and in the reranker's logit afterwards. */
-        struct {
-            float bias, cosine, overlap;
-        } retrieved;
-        struct {
-            float bias, logit;
-        } reranked;
+        /* A snippet's logit loses this if it lacks a version or part number that others have. The
+         * labelled questions get the same answers without it. It is for lists of like numbers. */
+        float other_code_penalty;
     } reranking;
 
-    /* These save work, and choose what an answer shows (answer/read.c, hop.c, editions.c). */
+    /* Without reranking, the logit of a passage's relevance is linear in its cosine and overlap.
+     * Traces tell these only of the two or three best passages. */
     struct {
-        float passage_margin;  /* A third passage is read if its logit is so near the best one. */
-        float sentence_margin; /* A neighbour whose logit is so near is said with a sentence. */
-        float
-            pair_odds_min; /* A second sentence is said if it has this share of the best's odds. */
-        float yes_no_sure_min; /* A yes or no with less confidence is called a guess. */
-        float hop_gain_min;    /* A second passage must add so much of the question. */
-        float hop_title_bonus; /* A pair of passages gains this if a title links them. */
-        float rival_margin;    /* A passage whose overlap is so near is about the same thing, */
-        float rival_min;       /* and with this confidence it is shown if it disagrees. */
-    } reading;
+        float bias, cosine, overlap;
+    } retrieved;
+
+    /* Too few labelled questions have documents that disagree (answer/editions.c). */
+    struct {
+        float margin;         /* A passage whose overlap is so near is about the same thing, */
+        float confidence_min; /* and with this confidence it is shown if it disagrees. */
+    } rival;
+
+    /* The logit that a written answer or a list answers the question is linear in the reranker's.
+     * The labelled questions get too few such answers. */
+    struct {
+        float bias, logit;
+    } answers;
 
     /* These choose what a language model reads, and judge its sentences (answer/write.c, verify.c).
-     */
+     * With the default models none writes, so there are no sentences to fit them to. */
     struct {
         float passage_margin; /* It reads the passages whose logits are so near the first one's. */
         float entailed_min;   /* It is supported if a passage entails it so likely. */
@@ -138,8 +147,9 @@ struct calibration {
         float overlap_min;      /* or if it is not supported and its passages have less of it. */
     } support;
 
-    /* A word above a part of a passage counts so much of one in it (answer/focus.c). */
-    double focus_above_weight;
+    /* The rest is for summaries, comparisons and lists. Too few labelled questions ask for these,
+     * and a rule cannot tell whether a summary is good. */
+
     /* A document must have this share of the name that it is asked for by
      * (ingest/documents_named.c): all of it, but for an ending. */
     float document_name_min;

@@ -31,6 +31,10 @@ FILES = {
     "fee is 250 crowns.]\n",
     "widget.md": "# Widget\n\n## Tests\n\nTo run the tests, first fetch the tools:\n\n```\nmake "
     "tools\n```\n\nThen start them:\n\n```\nmake check\n```\n",
+    "sauna.md": "Home\n\nSauna\n\nSauna news\n\nContact\n\nAbout us\n\nGuests heat the sauna with "
+    "birch wood, and it seats eight.\n",
+    "sprocket.md": "# Sprocket\n\n- Usage\n- Licence\n\n## Licence\n\nSprocket is under the ISC "
+    "licence.\n\n## Installation\n\nJust unzip the archive.\n",
     "printer.md": "# Printer\n\nThe password of the printer is on the sticker under the lid.\n",
     "bibliothek.md": "# Bibliothek\n\nDie Bibliothek liegt am Marktplatz. Bücher dürfen vier "
     "Wochen lang ausgeliehen werden. Im Lesesaal ist das Essen verboten.\n",
@@ -137,6 +141,22 @@ def test_the_path_tells_whose_fact_it_is(ask):
 def test_a_heading_that_is_the_answer_is_said(ask):
     answer = ask("In which version did the calendar get week numbers?")
     assert "2.3.0" in answer["answer"] and "2.4.0" not in answer["answer"]
+
+
+@pytest.mark.parametrize(
+    "question, wanted", [("sauna", "birch"), ("What is the licence of Sprocket?", "ISC")]
+)
+def test_menus_and_tables_of_contents_are_no_answers(ask, question, wanted):
+    candidates = [c for step in ask(question)["trace"] for c in step.get("candidates", [])]
+    texts = [c["text"] for c in sorted(candidates, key=lambda c: -c["confidence"])]
+    assert wanted in texts[0]
+    assert not any(text.endswith(('Sauna"', 'news"', 'Contact"', 'Licence"')) for text in texts)
+
+
+def test_a_word_of_the_question_is_found_by_its_stem(ask):
+    trace = ask("How is Sprocket installed?")["trace"]
+    candidates = [c for step in trace for c in step.get("candidates", []) if "unzip" in c["text"]]
+    assert candidates and candidates[0]["features"]["rest_overlap"] == 1
 
 
 def test_steps_are_told_to_their_end(ask):

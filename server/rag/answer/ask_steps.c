@@ -216,7 +216,7 @@ static enum shoal_err judge_points(const struct steps *s, const struct question 
     const struct ranking_texts request = { a->question, s->found->is_english, &text, 1, 0 };
     rc = rc == SHOAL_OK ? ranking_score(a->models, a->ctx, &request, &logit, NULL, why) : rc;
     if (rc == SHOAL_OK) {
-        d->confidence = ranking_relevance(logit);
+        d->confidence = ranking_answers(logit);
     }
     return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
 }

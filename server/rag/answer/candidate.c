@@ -94,7 +94,8 @@ static float share_of_names_missing(const struct words *asked, const struct word
     return names > 0 ? missing / names : 0;
 }
 
-/* A passage that is about the question's subject has that subject's words whatever it says. */
+/* A passage that is about the question's subject has that subject's words whatever it says. The
+ * overlap does not find "install" in "Installation", so it is whole too if all stems are there. */
 static enum shoal_err measure_rest(const struct candidates *all, const struct passage *p,
                                    struct slice said, float *out)
 {
@@ -102,15 +103,19 @@ static enum shoal_err measure_rest(const struct candidates *all, const struct pa
     struct overlap_text texts[PASSAGES_MAX + 1] = { { { said } } };
     float overlap[PASSAGES_MAX + 1] = { 0 };
     struct words place;
+    struct words said_words;
+    bool has_all = true;
     struct slice rest;
     struct buf text;
     enum shoal_err rc = words_of(p->place, arena, &place);
+    rc = rc == SHOAL_OK ? words_of(said, arena, &said_words) : rc;
     buf_init(&text, TEXT_BYTES_MAX);
     for (size_t i = 0; rc == SHOAL_OK && i < all->asked.len; i++) {
         const struct word *w = &all->asked.list[i];
         if (w->content && !words_has(&place, w->stem)) {
             (void)buf_append(&text, all->question.data + w->begin, w->end - w->begin);
             (void)buf_append_char(&text, ' ');
+            has_all = has_all && words_has(&said_words, w->stem);
         }
     }
     for (size_t i = 0; i < all->found->len; i++) {
@@ -118,10 +123,11 @@ static enum shoal_err measure_rest(const struct candidates *all, const struct pa
     }
     const enum shoal_err kept = buf_keep(&text, arena, &rest);
     rc = rc == SHOAL_OK ? kept : rc;
+    has_all = has_all && rest.len > 0;
     rest = rest.len > 0 ? rest : all->question;
     rc = rc == SHOAL_OK ? overlap_measure(rest, texts, all->found->len + 1, arena, overlap, NULL)
                         : rc;
-    *out = overlap[0];
+    *out = has_all ? 1 : overlap[0];
     return rc;
 }
 
@@ -181,8 +187,6 @@ static enum shoal_err describe(const struct candidates *all, struct answer_candi
     f[FEATURE_FOLLOWS_UP] = (float)all->follows_up;
     f[FEATURE_BIAS] = 1;
     f[FEATURE_COSINE] = c->quotes[0].passage->score;
-    f[FEATURE_TOPIC] = c->quotes[0].passage->topic;
-    f[FEATURE_KIND_FITS] = (float)(answer_kind_is_seen(all->kind) && has_kind);
     f[FEATURE_KIND_MISSING] = (float)(answer_kind_is_seen(all->kind) && !has_kind);
     f[FEATURE_NAMES_MISSING] = share_of_names_missing(&all->asked, &whole_words);
     f[FEATURE_HAS_CODE] = (float)code_is_in(all->question, headed);
@@ -190,12 +194,15 @@ static enum shoal_err describe(const struct candidates *all, struct answer_candi
     f[FEATURE_ROW_OVERLAP] = is_prose ? 0 : f[FEATURE_REST_OVERLAP];
     f[FEATURE_WORDS_UNFIT] = (float)is_unfit;
     f[FEATURE_IS_OPEN] = (float)answer_kind_is_open(all->kind);
-    f[FEATURE_OPEN_SCORE] = f[FEATURE_IS_OPEN] * f[FEATURE_READER_SCORE];
     f[FEATURE_OPEN_WORDS] = f[FEATURE_IS_OPEN] * f[FEATURE_HAS_WORDS];
-    f[FEATURE_SURE_WORDS] = f[FEATURE_HAS_WORDS] * ranking_probability(c->score / 2);
     f[FEATURE_QUESTION_WORDS] = logf((float)(all->asked.len + 1) / 8);
     f[FEATURE_ANSWER_BYTES] = logf((float)said.len / 100);
     return SHOAL_OK;
+}
+
+static float unverified_max(void)
+{
+    return calibration.fitted.verified_min - UNVERIFIED_MARGIN;
 }
 
 /* A yes or no of the small models is wrong too often to be verified, however sure they are. Nor is
@@ -214,7 +221,7 @@ static void set_confidence(struct answer_candidate *c)
     }
     if (c->regression == REGRESSION_YES_NO || c->regression == REGRESSION_WORDS ||
         c->features[FEATURE_IS_PAIR] > 0) {
-        c->confidence = fminf(c->confidence, calibration.fitted.verified_min - UNVERIFIED_MARGIN);
+        c->confidence = fminf(c->confidence, unverified_max());
     }
 }
 
@@ -226,14 +233,6 @@ enum shoal_err candidates_add(struct candidates *all, struct answer_candidate c)
         all->list[all->len++] = c;
     }
     return rc;
-}
-
-void candidates_set_feature(struct candidates *all, enum feature feature, float value)
-{
-    for (size_t i = 0; i < all->len; i++) {
-        all->list[i].features[feature] = value;
-        set_confidence(&all->list[i]);
-    }
 }
 
 const struct answer_candidate *candidates_best(const struct candidates *all)
@@ -341,7 +340,7 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
     out->evidence = (struct evidence){ .words = c->words.len > 0 ? c->words : c->quotes[0].text,
                                        .score = c->score };
     out->confidence = c->confidence;
-    if (c->opening != NULL && c->confidence < calibration.reading.yes_no_sure_min) {
+    if (c->opening != NULL && c->confidence < unverified_max()) {
         out->note = SLICE_LIT("(That is a guess; judge by the sentence.)");
     }
     if (rc != SHOAL_OK) {

@@ -59,8 +59,6 @@ static inline struct model_wait candidates_wait(const struct candidates *all)
 /* Sets the features of a candidate that follow from the question and its quotes alone, and its
  * confidence, and adds it. With a full list it is dropped. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err candidates_add(struct candidates *all, struct answer_candidate c);
-/* Sets a feature of all candidates so far, and their confidences anew. */
-void candidates_set_feature(struct candidates *all, enum feature feature, float value);
 /* If the best sentence is not verified and another one of its document is nearly as likely, adds a
  * candidate that says both. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err candidates_pair(struct candidates *all);

@@ -133,12 +133,12 @@ static enum shoal_err is_rival(const struct candidates *all, const struct answer
         slice_equal(own->document, other->document)) {
         return SHOAL_OK;
     }
-    const bool is_about_it = other->overlap >= own->overlap - calibration.reading.rival_margin &&
-                             other->topic >= own->topic - calibration.reading.rival_margin;
+    const bool is_about_it = other->overlap >= own->overlap - calibration.rival.margin &&
+                             other->topic >= own->topic - calibration.rival.margin;
     const bool is_read = c->words.len > 0 ? c->score > 0 : c->features[FEATURE_SENTENCE_LOGIT] > 0;
     const bool is_likely = are_editions(own, other)
                                ? is_read || c->confidence >= calibration.fitted.answer_min
-                               : is_about_it && c->confidence >= calibration.reading.rival_min;
+                               : is_about_it && c->confidence >= calibration.rival.confidence_min;
     if (!is_likely) {
         return SHOAL_OK;
     }

@@ -1,6 +1,5 @@
 #include "server/rag/answer/focus.h"
 
-#include "server/rag/calibration.h"
 #include "text/parts.h"
 #include "text/words.h"
 
@@ -29,19 +28,16 @@ static double rarity(const struct weighed *w, uint64_t stem)
     return log(1 + (without + 0.5) / ((double)having + 0.5));
 }
 
-static double share_in(const struct weighed *w, size_t i, uint64_t stem)
+/* Whether part i has the word, or a part above it has. */
+static bool is_in_or_above(const struct weighed *w, size_t i, uint64_t stem)
 {
-    if (words_has(&w->words[i], stem)) {
-        return 1;
-    }
-    size_t above = w->parts.list[i].above;
-    for (size_t depth = 0; above != PART_NONE && depth < ABOVE_MAX; depth++) {
-        if (words_has(&w->words[above], stem)) {
-            return calibration.focus_above_weight;
+    for (size_t depth = 0; i != PART_NONE && depth <= ABOVE_MAX; depth++) {
+        if (words_has(&w->words[i], stem)) {
+            return true;
         }
-        above = w->parts.list[above].above;
+        i = w->parts.list[i].above;
     }
-    return 0;
+    return false;
 }
 
 static void score_all(const struct words *question, struct weighed *w)
@@ -54,7 +50,7 @@ static void score_all(const struct words *question, struct weighed *w)
         }
         const double weight = rarity(w, stem);
         for (size_t i = 0; i < w->parts.len; i++) {
-            w->score[i] += w->parts.list[i].is_heading ? 0 : weight * share_in(w, i, stem);
+            w->score[i] += !w->parts.list[i].is_heading && is_in_or_above(w, i, stem) ? weight : 0;
         }
     }
     w->best = PART_NONE;

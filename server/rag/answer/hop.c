@@ -312,11 +312,7 @@ static enum shoal_err propose(struct candidates *all, const struct hop_link *lin
     c.features[FEATURE_PASSAGE_GAP] = (alone - logit) / FEATURE_LOGIT_UNIT;
     c.features[FEATURE_READER_SCORE] = read_score_feature(c.score);
     c.features[FEATURE_PASSAGE_OVERLAP] = link->overlap;
-    c.features[FEATURE_HOP_GAIN] = link->gain;
     c.features[FEATURE_HOP_BY_TITLE] = (float)link->is_title;
-    /* A second document that adds to the question speaks against an answer from one. */
-    candidates_set_feature(all, FEATURE_HOP_GAIN, link->gain);
-    candidates_set_feature(all, FEATURE_HOP_BY_TITLE, (float)link->is_title);
     rc = candidate_check_words(all, &c, why);
     return rc == SHOAL_OK ? candidates_add(all, c) : rc;
 }

@@ -60,8 +60,7 @@ enum shoal_err quote_has_code(struct slice part, struct arena *arena, bool *out)
     return SHOAL_OK;
 }
 
-/* Also the full stops of other scripts, which are longer. */
-static bool ends_sentence(struct slice text)
+bool quote_ends_sentence(struct slice text)
 {
     static const char *const stops[] = { ".",
                                          "!",
@@ -100,7 +99,7 @@ enum shoal_err quote_is_prose(struct slice part, struct arena *arena, bool *out)
     *out = p.len > 0;
     for (size_t i = 0; i < p.len && *out; i++) {
         const bool stands_alone = !p.list[i].is_separate || (p.len == 1 && !parts_is_row(part));
-        *out = stands_alone && ends_sentence(parts_text(&p, i));
+        *out = stands_alone && quote_ends_sentence(parts_text(&p, i));
     }
     return SHOAL_OK;
 }

@@ -21,6 +21,9 @@ SHOAL_MUST_CHECK enum shoal_err quote_has_lines(struct slice part, struct arena 
 /* Does it have a command or a listing? Then no line of it may be left out. */
 SHOAL_MUST_CHECK enum shoal_err quote_has_code(struct slice part, struct arena *arena, bool *out);
 
+/* Does it end with a full stop or the like, of any script? */
+bool quote_ends_sentence(struct slice text);
+
 /* Is it prose that can stand as an answer: whole sentences, or one item that is a sentence? */
 SHOAL_MUST_CHECK enum shoal_err quote_is_prose(struct slice part, struct arena *arena, bool *out);
 

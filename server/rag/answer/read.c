@@ -2,7 +2,9 @@
 
 #include "server/rag/answer/focus.h"
 #include "server/rag/answer/phrase.h"
+#include "server/rag/answer/quote.h"
 #include "server/rag/retrieve/ranking.h"
+#include "text/overlap.h"
 #include "text/parts.h"
 
 #include <math.h>
@@ -10,12 +12,10 @@
 #define PASSAGES_READ_MIN 2
 #define PASSAGES_READ_MAX 3
 #define PARTS_MAX 256
-#define SENTENCES_MAX 9
+#define SENTENCES_MAX 12
 #define QUESTION_BYTES_MAX 280 /* This is about the 64 tokens that the reader takes. */
 #define SCORE_MAX 12.0f        /* The reader is no surer beyond this, either way. */
-/* An answer grows by whole sentences until it has the first length, and never beyond the second. */
-#define OPEN_BYTES_MIN 260
-#define PROSE_BYTES_MAX 560
+#define PROSE_BYTES_MAX 560    /* An answer does not grow by further sentences beyond this. */
 #define OPENING_BYTES_MAX 24
 
 /* A sentence that begins with one of these says little without the one before it. */
@@ -32,6 +32,7 @@ struct read_passage {
     struct parts parts; /* of its text */
     struct slice words; /* of the body, as the reader found them; empty: it has not read it */
     float score;
+    bool tells; /* A whole sentence of it is about the subject of an open question. */
 };
 
 struct read_sentence {
@@ -89,7 +90,7 @@ static size_t count_worth_reading(const struct passages *found)
 {
     size_t len = found->len < PASSAGES_READ_MIN ? found->len : PASSAGES_READ_MIN;
     while (len < found->len && len < PASSAGES_READ_MAX &&
-           found->list[len].logit >= found->list[0].logit - calibration.reading.passage_margin) {
+           found->list[len].logit >= found->list[0].logit - calibration.reading.third_margin) {
         len++;
     }
     return len;
@@ -159,6 +160,31 @@ static void add_part(struct passage_reading *r, const struct read_passage *p, st
     }
 }
 
+/* Titles and menus name a subject best, so the reranker's snippets are often those. What is told of
+ * the subject begins with the first whole sentence that has most of it. */
+static enum shoal_err add_telling(struct passage_reading *r, struct read_passage *p)
+{
+    struct overlap_text texts[PARTS_MAX];
+    float overlap[PARTS_MAX];
+    for (size_t i = 0; i < p->parts.len; i++) {
+        const struct slice text = parts_text(&p->parts, i);
+        const bool tells = p->parts.list[i].introduces ||
+                           (quote_ends_sentence(text) && !parts_asks(text));
+        texts[i] = (struct overlap_text){ { slice_make(text.data, tells ? text.len : 0) } };
+    }
+    const enum shoal_err rc = overlap_measure(r->all->question, texts, p->parts.len,
+                                              r->all->ctx->arena, overlap, NULL);
+    size_t best = 0;
+    for (size_t i = 1; rc == SHOAL_OK && i < p->parts.len; i++) {
+        best = overlap[i] > overlap[best] ? i : best;
+    }
+    p->tells = rc == SHOAL_OK && p->parts.len > 0 && overlap[best] > 0;
+    if (p->tells) {
+        add_part(r, p, parts_text(&p->parts, best));
+    }
+    return rc;
+}
+
 static enum shoal_err choose_sentences(struct passage_reading *r)
 {
     for (size_t i = 0; i < r->passages_len; i++) {
@@ -179,7 +205,11 @@ static enum shoal_err choose_sentences(struct passage_reading *r)
             add_part(r, p, p->passage->snippets[1].text);
         }
     }
-    return SHOAL_OK;
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; rc == SHOAL_OK && i < r->passages_len; i++) {
+        rc = answer_kind_is_open(r->all->kind) ? add_telling(r, &r->passages[i]) : rc;
+    }
+    return rc;
 }
 
 /* Finds the snippet that was made for the sentence, and takes the sentence before it out. */
@@ -302,7 +332,8 @@ static enum shoal_err widen(const struct passage_reading *r, const struct read_s
     }
     while (last + 1 < p->len && !p->list[last].introduces && !p->list[last + 1].is_line &&
            parts_bytes(p, first, last + 1) <= PROSE_BYTES_MAX) {
-        const bool is_short = is_open && parts_bytes(p, first, last) < OPEN_BYTES_MIN;
+        const bool is_short = is_open && (float)parts_bytes(p, first, last) <
+                                             calibration.reading.open_bytes_min;
         if (!is_short && (is_pointed || !goes_on(p, last) || !is_as_likely(r, s, last + 1))) {
             break;
         }
@@ -381,7 +412,6 @@ static void set_features(const struct passage_reading *r, const struct read_sent
     }
     if (r->has_reranker && !isnan(passage->logit)) {
         f[FEATURE_SENTENCE_LOGIT] = s->logit / FEATURE_LOGIT_UNIT;
-        f[FEATURE_SENTENCE_GAP] = fmaxf(0, best_other - s->logit) / FEATURE_LOGIT_UNIT;
         f[FEATURE_SENTENCE_LEAD] = fminf(1, fmaxf(0, s->logit - best_other) / FEATURE_LOGIT_UNIT);
         f[FEATURE_PASSAGE_LOGIT] = passage->logit / FEATURE_LOGIT_UNIT;
         f[FEATURE_PASSAGE_GAP] = (best_logit - passage->logit) / FEATURE_LOGIT_UNIT;
@@ -437,6 +467,36 @@ static bool is_proposed(const struct candidates *all, const struct candidate_quo
     return false;
 }
 
+/* A title, a link or an entry of a menu names a subject and tells nothing of it. It is known by
+ * having no word but the question's. Where an explanation is wanted, any line without a number is
+ * one, unless it may be the value under a heading. */
+static enum shoal_err is_label(const struct candidates *all, const struct read_sentence *s,
+                               const struct candidate_quote *q, bool is_pointed, bool *out)
+{
+    struct words said;
+    *out = false;
+    if (all->kind == ANSWER_KIND_YES_NO || all->kind == ANSWER_KIND_STEPS || q->heading.len > 0 ||
+        quote_ends_sentence(q->text)) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = words_of(q->text, all->ctx->arena, &said);
+    bool echoes = false;
+    bool adds = false;
+    bool has_number = false;
+    for (size_t i = 0; rc == SHOAL_OK && i < said.len; i++) {
+        const struct word *w = &said.list[i];
+        const bool is_asked = words_has(&all->asked, w->stem);
+        echoes = echoes || (is_asked && w->content);
+        adds = adds || (!is_asked && (w->content || w->number));
+        has_number = has_number || w->number;
+    }
+    const bool is_bare_line = s->of->parts.list[s->part].is_line && !has_number && !is_pointed &&
+                              q->text.len == parts_text(&s->of->parts, s->part).len;
+    *out = (echoes && !adds) ||
+           (all->kind == ANSWER_KIND_EXPLANATION && is_bare_line && (echoes || s->of->tells));
+    return rc;
+}
+
 static enum shoal_err propose(const struct passage_reading *r, size_t i, struct errbuf *why)
 {
     const struct read_sentence *s = &r->sentences[i];
@@ -470,7 +530,9 @@ static enum shoal_err propose(const struct passage_reading *r, size_t i, struct 
         c.features[FEATURE_HAS_WORDS] = (float)(c.words.len > 0);
         c.features[FEATURE_WORDS_SCORE] = c.words.len > 0 ? read_score_feature(p->score) : 0;
     }
-    if (rc != SHOAL_OK || is_proposed(r->all, q)) {
+    bool only_names = false;
+    rc = rc == SHOAL_OK ? is_label(r->all, s, q, is_pointed, &only_names) : rc;
+    if (rc != SHOAL_OK || only_names || is_proposed(r->all, q)) {
         return rc;
     }
     rc = candidate_check_words(r->all, &c, why);

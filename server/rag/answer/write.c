@@ -325,7 +325,7 @@ static enum shoal_err set_confidence(const struct model_writing *w)
     enum shoal_err rc = SHOAL_OK;
     if (found->is_scored) {
         rc = ranking_score(a->models, a->ctx, &request, &logit, NULL, w->why);
-        answers = rc == SHOAL_OK ? ranking_relevance(logit) : answers;
+        answers = rc == SHOAL_OK ? ranking_answers(logit) : answers;
     }
     a->out->confidence = answers * w->support;
     a->out->is_generated = true;

@@ -4,18 +4,6 @@
 #include "server/rag/answer/statement.h"
 #include "server/rag/answer/verify.h"
 
-static bool is_negated(struct slice text)
-{
-    static const char *const denials[] = { " not ",    "n't ",      " no ",  "No ",     " never ",
-                                           " cannot ", " neither ", " nor ", " unable " };
-    for (size_t i = 0; i < sizeof(denials) / sizeof(denials[0]); i++) {
-        if (memmem(text.data, text.len, denials[i], strlen(denials[i])) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum shoal_err propose(struct candidates *all, struct answer_candidate c, bool says_yes,
                               const struct entailment_verdict *sentence,
                               const struct entailment_verdict *passage)
@@ -30,9 +18,6 @@ static enum shoal_err propose(struct candidates *all, struct answer_candidate c,
     f[FEATURE_SENTENCE_DENIES] = sign * candidate_logit_feature(sentence->contradiction);
     f[FEATURE_PASSAGE_ENTAILS] = sign * candidate_logit_feature(passage->entailment);
     f[FEATURE_PASSAGE_DENIES] = sign * candidate_logit_feature(passage->contradiction);
-    f[FEATURE_NEGATED] = is_negated(c.quotes[0].text) ? sign : 0;
-    f[FEATURE_ECHOES] = sign * f[FEATURE_SENTENCE_OVERLAP];
-    f[FEATURE_RANKS] = sign * f[FEATURE_SENTENCE_LOGIT];
     return candidates_add(all, c);
 }
 

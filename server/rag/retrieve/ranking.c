@@ -36,17 +36,16 @@ struct candidate {
  * any size and subject. */
 static float relevance(const struct passage *p)
 {
-    return isnan(p->logit)
-               ? ranking_probability(calibration.reranking.retrieved.bias +
-                                     calibration.reranking.retrieved.cosine * p->score +
-                                     calibration.reranking.retrieved.overlap * p->overlap)
-               : ranking_relevance(p->logit);
+    return isnan(p->logit) ? ranking_probability(calibration.retrieved.bias +
+                                                 calibration.retrieved.cosine * p->score +
+                                                 calibration.retrieved.overlap * p->overlap)
+                           : ranking_probability(calibration.fitted.reranked.bias +
+                                                 calibration.fitted.reranked.logit * p->logit);
 }
 
-float ranking_relevance(float logit)
+float ranking_answers(float logit)
 {
-    return ranking_probability(calibration.reranking.reranked.bias +
-                               calibration.reranking.reranked.logit * logit);
+    return ranking_probability(calibration.answers.bias + calibration.answers.logit * logit);
 }
 
 static int compare_candidates(const void *a, const void *b)
@@ -156,8 +155,8 @@ static enum shoal_err order_first(struct ranking *r)
         struct candidate *c = &r->list[i];
         c->passage.overlap = overlap[i];
         c->passage.topic = topic[i];
-        c->order = c->passage.score + calibration.reranking.overlap_weight * overlap[i] +
-                   calibration.reranking.topic_weight * topic[i];
+        c->order = c->passage.score + calibration.ordering.overlap_weight * overlap[i] +
+                   calibration.ordering.topic_weight * topic[i];
         c->passage.relevance = relevance(&c->passage);
     }
     qsort(r->list, r->len, sizeof(*r->list), compare_candidates);
@@ -186,7 +185,6 @@ enum shoal_err ranking_trim(struct slice question, struct snippet *list, size_t 
 {
     enum { OWN, LED, UNDER, PLACED, WAYS };
     const struct slice none = { NULL, 0 };
-    const float gain_min = calibration.reranking.context_gain_min;
     struct overlap_text *texts = arena_array(arena, WAYS * len, sizeof(*texts));
     float *overlap = arena_array(arena, WAYS * len, sizeof(*overlap));
     if (texts == NULL || overlap == NULL) {
@@ -204,9 +202,9 @@ enum shoal_err ranking_trim(struct slice question, struct snippet *list, size_t 
         const float *o = &overlap[WAYS * i];
         const float above = fmaxf(o[UNDER], o[PLACED]);
         struct snippet *s = &list[i];
-        s->lead = o[LED] - o[OWN] > gain_min ? s->lead : none;
-        s->outer = o[UNDER] - o[OWN] > gain_min ? s->outer : none;
-        s->place = o[PLACED] - o[UNDER] > gain_min ? s->place : none;
+        s->lead = o[LED] > o[OWN] ? s->lead : none;
+        s->outer = o[UNDER] > o[OWN] ? s->outer : none;
+        s->place = o[PLACED] > o[UNDER] ? s->place : none;
         overlap_out[i] = fminf(1, o[LED] + above - o[OWN]);
     }
     return rc;
@@ -260,7 +258,7 @@ static enum shoal_err list_pieces(const struct ranking *r, size_t from, size_t t
     for (size_t i = 0; i < len; i++) {
         pieces[i].snippet = all[i];
         pieces[i].order = pieces[i].of->order +
-                          calibration.reranking.snippet_overlap_weight * overlap[i];
+                          calibration.ordering.snippet_overlap_weight * overlap[i];
     }
     qsort(pieces, len, sizeof(*pieces), compare_pieces);
     *out = pieces;
@@ -343,7 +341,7 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
     for (size_t i = from; i < to; i++) {
         struct passage *p = &r->list[i].passage;
         p->logit = isnan(p->logit) ? calibration.reranking.unread_logit : p->logit;
-        r->list[i].order += calibration.reranking.reranker_weight * p->logit;
+        r->list[i].order += calibration.ordering.reranker_weight * p->logit;
         /* The calibration does not fit a provider's scores. llama-server gives a plain answer -3,
          * so they may raise a passage's relevance, but do not lower it. */
         p->relevance = is_at_provider ? fmaxf(p->relevance, relevance(p)) : relevance(p);

@@ -50,8 +50,8 @@ SHOAL_MUST_CHECK enum shoal_err ranking_score(struct model_router *models,
                                               const struct query_context *ctx,
                                               const struct ranking_texts *texts, float *logits,
                                               bool *is_at_provider, struct errbuf *why);
-/* How likely a text with this logit of the reranker answers the question. */
-float ranking_relevance(float logit);
+/* How likely an answer's text with this logit of the reranker answers the question. */
+float ranking_answers(float logit);
 
 /* What a model says as a logit. */
 static inline float ranking_probability(float logit)
