@@ -169,7 +169,7 @@ run)
     ingest_and_ask
     ask "$LAST_QUESTION"
     headline "Running: HTTP on $HTTP, NNG on $NNG. Try, from another terminal:"
-    printf '  %s\n' "build/bin/shoal ask $COLLECTION \"How do I change my password?\"" \
+    printf '  %s\n' "build/bin/shoal ask $COLLECTION \"What is a symbolic link?\"" \
         "curl -s http://$HTTP/collections" "Ctrl-C ends it." >&2
     tell_if_quick
     wait
