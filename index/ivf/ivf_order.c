@@ -54,40 +54,54 @@ CLONED static void rank_block(const float *keys, uint32_t len, uint32_t *restric
     }
 }
 
-/* Groups that were never validated may have more places than the pool. */
-static void read_group(struct list_order *o, struct near group)
+/* Begins the next group, and fetches the one after it meanwhile. */
+static void begin_group(struct list_order *o)
 {
     const struct ivf *groups = o->ivf->groups;
-    const struct ivf_places p = ivf_places_of(groups, group.row);
-    const struct sketch_lists_terms terms = sketch_lists_terms(&o->sketch, group.key);
-    const char *block = p.blocks;
-    for (uint32_t at = 0; at < p.len && o->pool_len < o->pool_max; at += PQ_BLOCK) {
-        struct pool_block *into = &o->pool[o->pool_len++];
-        float keys[PQ_BLOCK];
-        (void)groups->sketches.kernel(&terms, block, 0, keys);
-        rank_block(keys, p.len - at, into->rough);
-        into->group = p;
-        into->first = at;
-        block += groups->sketches.block_len;
+    o->group = ivf_places_of(groups, o->next.row);
+    o->group_read = 0;
+    o->terms = sketch_lists_terms(&o->sketch, o->next.key);
+    o->has_next = list_ranking_next(&o->ranking, &o->next);
+    if (o->has_next) {
+        const struct ivf_places p = ivf_places_of(groups, o->next.row);
+        run_prefetch(p.blocks,
+                     code__round_up(p.len, PQ_BLOCK) / PQ_BLOCK * groups->sketches.block_len);
     }
-    o->places += p.len;
 }
 
-/* Reads groups until the pool has so many places, or all. Each is fetched while the one before it
- * is read. */
+static void read_block(struct list_order *o)
+{
+    const struct sketch_lists *sketches = &o->ivf->groups->sketches;
+    const uint32_t left = o->group.len - o->group_read;
+    const uint32_t len = left < PQ_BLOCK ? left : PQ_BLOCK;
+    struct pool_block *into = &o->pool[o->pool_len++];
+    float keys[PQ_BLOCK];
+    (void)sketches->kernel(
+        &o->terms, o->group.blocks + o->group_read / PQ_BLOCK * sketches->block_len, 0, keys);
+    rank_block(keys, len, into->rough);
+    into->group = o->group;
+    into->first = o->group_read;
+    o->group_read += len;
+    o->places += len;
+}
+
+/* Groups that were never validated may have more places than the pool. */
+static bool can_fill_pool(const struct list_order *o)
+{
+    return (o->has_next || o->group_read < o->group.len) && o->pool_len < o->pool_max;
+}
+
+/* Reads until the pool has so many places, or all. It may stop within a group, since the centroids
+ * of rows that are all alike make one that has most of them. */
 static void fill_pool(struct list_order *o, size_t places)
 {
-    const struct ivf *groups = o->ivf->groups;
     const uint32_t from = o->pool_len;
-    while (o->has_next && o->places < places) {
-        const struct near group = o->next;
-        o->has_next = list_ranking_next(&o->ranking, &o->next);
-        if (o->has_next) {
-            const struct ivf_places p = ivf_places_of(groups, o->next.row);
-            run_prefetch(p.blocks,
-                         code__round_up(p.len, PQ_BLOCK) / PQ_BLOCK * groups->sketches.block_len);
+    while (o->places < places && can_fill_pool(o)) {
+        if (o->group_read < o->group.len) {
+            read_block(o);
+        } else {
+            begin_group(o);
         }
-        read_group(o, group);
     }
     if (from < o->pool_len) {
         find_best(o, from);
@@ -226,7 +240,7 @@ bool list_order_next(struct list_order *o, struct near *out)
     while (o->heap_len == 0 || o->least < rank_of(o->heap[0].key)) {
         if (o->least != NONE) {
             compare_best(o);
-        } else if (o->has_next) {
+        } else if (can_fill_pool(o)) {
             fill_pool(o, o->places + 1);
         } else {
             return false;

@@ -25,7 +25,11 @@ struct list_order {
     /* All below is for groups. */
     const struct code_query *query;
     struct sketch_lists_query sketch;
-    struct near next; /* the nearest group that is not in the pool */
+    /* The group that is being read into the pool, and the nearest one after it. */
+    struct ivf_places group;
+    struct sketch_lists_terms terms;
+    uint32_t group_read;
+    struct near next;
     bool has_next;
     struct pool_block *pool;
     uint32_t pool_len;

@@ -216,6 +216,8 @@ static bool plan(struct probing *p, bool sifts)
     const double average = rows / (double)ivf->lists;
     const bool has_guests = ivf->guests != NULL;
     size_t nprobe = q->nprobe == 0 ? nprobe_default(ivf, q->k, average) : q->nprobe;
+    /* Short lists owe much to the weights, which only sketches have: without, more must be read. */
+    nprobe *= has_guests && !sifts ? ivf->hosts : 1;
     nprobe = nprobe < ivf->lists ? nprobe : ivf->lists;
     p->weighs = sifts && has_guests && distance_is_cosine(p->space->rows->distance);
     double enough = (double)nprobe * average;

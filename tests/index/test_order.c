@@ -189,6 +189,25 @@ static void test_each_row_is_in_four_lists_and_finds_itself_in_the_first(void **
     }
 }
 
+static void test_rows_that_are_all_alike_cost_no_look_at_all_centroids(void **state)
+{
+    const struct grouped *all = *state;
+    const struct index_rows rows = { .rows = LISTS, .distance = DISTANCE_COSINE };
+    struct test_index t = { .config = config_for(DISTANCE_COSINE), .rows = LISTS };
+    static float alike[LISTS][DIM];
+    struct near lists[LISTS];
+    void *ivf = NULL;
+    for (size_t row = 0; row < LISTS; row++) {
+        memcpy(alike[row], all->vectors, sizeof(alike[row]));
+    }
+    build_in(&t, FORMAT_GROUPS_VERSION, alike[0]);
+    assert_int_equal(index__ivf.open(&t.config, &rows, bytes_of(&t), &ivf, NULL), SHOAL_OK);
+    assert_in_range(order_all(ivf, alike[0], lists), FIRST, LISTS / 2);
+    assert_true(test_recall(&t, all->vectors, 2, &(struct index_query){ .k = FIRST }) > 0.99);
+    index__ivf.close(ivf);
+    test_index_release(&t);
+}
+
 static void test_damaged_groups_are_found_and_harmless(void **state)
 {
     const struct grouped *g = *state;
@@ -291,6 +310,7 @@ int main(void)
         cmocka_unit_test(test_the_nearest_lists_come_first_and_most_centroids_are_not_looked_at),
         cmocka_unit_test(test_searches_find_the_nearest_rows_with_filters_and_without_codes),
         cmocka_unit_test(test_each_row_is_in_four_lists_and_finds_itself_in_the_first),
+        cmocka_unit_test(test_rows_that_are_all_alike_cost_no_look_at_all_centroids),
         cmocka_unit_test(test_damaged_groups_are_found_and_harmless),
         cmocka_unit_test(test_a_build_without_memory_says_so_and_leaks_nothing),
         cmocka_unit_test(test_lists_of_many_rows_ask_for_groups),
