@@ -292,6 +292,26 @@ def test_points_that_cannot_be_embedded_are_named_and_hold_up_no_others(server, 
     refused(server.call("POST", "/collections/odd/points/query", query), 400, "standby")
 
 
+def test_searches_are_not_moved_to_an_embedder_that_is_gone_or_changed(server, provider):
+    notes = Notes(server, "gone").make(2)
+    notes.do("start", model="new-embed")
+    notes.wait()
+    notes.do("switch")
+    gone = whole(404, {"error": {"message": "no such model"}})
+    for fault, cause in [
+        (lambda _: gone, "old-embed does not answer"),
+        (lambda body: provider.embeddings({**body, "model": "twin-embed"}), "no longer the model"),
+    ]:
+        provider.before = lambda body, fault=fault: body["model"] == "old-embed" and fault(body)
+        assert cause in notes.status()["problem"]
+        status, body = notes.step("rollback", force=True)
+        assert status >= 400 and cause in str(body), body
+        assert notes.best(text_of(1))["score"] > 0.999
+    provider.before = lambda _: None
+    assert notes.status()["problem"] is None
+    notes.do("rollback")
+
+
 def test_tenants_keep_their_documents_and_cannot_change_the_embedder(server):
     notes = Notes(server, "shared").make(1)
     keys = {}

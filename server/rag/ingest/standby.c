@@ -75,6 +75,51 @@ static enum shoal_err count_progress(const struct collection *c, const struct qu
     return rc == SHOAL_OK ? count(c, ctx, MISSING, &out->missing, why) : rc;
 }
 
+/* Fails unless the embedder answers, and is still the model that made the collection's vectors. */
+static enum shoal_err probe_embedder(struct gateway *g, const struct collection *c,
+                                     const struct query_context *ctx, struct slice name,
+                                     const struct embedder_settings *config, struct errbuf *why)
+{
+    struct served_model model;
+    struct embedder_fingerprint found;
+    char expected[FINGERPRINT_TEXT_LEN + 1] = "";
+    const struct model_wait wait = { ctx->deadline_ns, ctx->flow };
+    const enum shoal_err rc = model_router_fingerprint(
+        model_router_for(gateway_model_router(g), ctx, c), name, wait, &model, &found, why);
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, rc, "the embedder %.*s does not answer", (int)name.len, name.data);
+    }
+    if (config != NULL) {
+        (void)slice_put(expected, sizeof(expected), 0, config->fingerprint);
+    }
+    if (expected[0] != '\0' &&
+        fingerprint_similarity(expected, found.text) < FINGERPRINT_SIMILARITY_MIN) {
+        return err_set(why, SHOAL_EEXISTS,
+                       "the embedder %s is no longer the model that made the collection's vectors",
+                       model.name);
+    }
+    return SHOAL_OK;
+}
+
+/* The background reports problems only while it has points to embed, but documents still need both
+ * embedders after that. */
+static enum shoal_err find_problem(struct gateway *g, const struct collection *c,
+                                   const struct query_context *ctx,
+                                   const struct collection_settings *s, struct slice *out)
+{
+    struct errbuf *why = arena_alloc(ctx->arena, sizeof(*why));
+    if (why == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    err_clear(why);
+    enum shoal_err rc = probe_embedder(g, c, ctx, s->embedder, s->embedder_config, why);
+    if (rc == SHOAL_OK) {
+        rc = probe_embedder(g, c, ctx, s->standby->embedder, s->standby->config, why);
+    }
+    *out = slice_from_str(rc == SHOAL_OK ? "" : err_why(why, rc));
+    return SHOAL_OK;
+}
+
 enum shoal_err standby_status(struct gateway *g, struct slice name, const struct query_context *ctx,
                               struct standby_status *out, struct errbuf *why)
 {
@@ -92,12 +137,15 @@ enum shoal_err standby_status(struct gateway *g, struct slice name, const struct
     if (rc != SHOAL_OK) {
         return rc;
     }
+    out->problem = s.standby->problem;
     rc = count_progress(c, ctx, out, why);
+    if (rc == SHOAL_OK && out->missing == 0) {
+        rc = find_problem(g, c, ctx, &s, &out->problem);
+    }
     collection_unref(c);
     out->standby = s.standby->embedder;
     out->standby_dim = dim_of(&s, SPACE_STANDBY);
     out->truncated = s.standby->truncated;
-    out->problem = out->missing > 0 ? s.standby->problem : SLICE_LIT("");
     out->state = out->missing > 0 ? STANDBY_FILLING : STANDBY_READY;
     out->state = s.standby->is_former ? STANDBY_SWITCHED : out->state;
     return rc;
@@ -365,8 +413,9 @@ static enum shoal_err switch_over(struct gateway *g, const struct collection *c,
         return err_set(why, SHOAL_EEXISTS,
                        "the collection has one embedder; `shoal embedder start` begins a change");
     }
-    if (!request->force && s.standby->is_former != swap.makes_former) {
-        rc = check_filled(c, ctx, why);
+    if (s.standby->is_former != swap.makes_former) {
+        rc = probe_embedder(g, c, ctx, s.standby->embedder, s.standby->config, why);
+        rc = rc != SHOAL_OK || request->force ? rc : check_filled(c, ctx, why);
     }
     return rc != SHOAL_OK
                ? rc
