@@ -78,6 +78,52 @@ static int post(struct cli *cli, const char *path, bool starts)
     return code;
 }
 
+static bool has_rollout_of(struct json_value list, struct slice replaced)
+{
+    struct json_value r;
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &r);) {
+        if (slice_equal(cli_text(r, "replaces", ""), replaced)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int print_removed(struct json_value before, struct json_value after)
+{
+    struct json_value r;
+    for (struct json_iter it = json_iter(before); json_next(&it, NULL, &r);) {
+        const struct slice replaced = cli_text(r, "replaces", "");
+        if (!has_rollout_of(after, replaced)) {
+            printf("The rollout of ");
+            cli_put_line(cli_text(r, "model", "?"));
+            printf(" is removed: ");
+            cli_put_line(replaced);
+            printf(" gets its requests again.\n");
+        }
+    }
+    return json_len(after) == 0 ? CLI_OK : model_rollout_print(after);
+}
+
+/* The reply does not name the old models, so the lists before and after it are compared. */
+static int roll_back(struct cli *cli)
+{
+    struct json_doc *docs[2] = { NULL, NULL };
+    struct json_value before;
+    struct json_value after;
+    int code = cli_call(cli, "GET", "/v1/rollouts", NULL, &docs[0], &before);
+    code = code == CLI_OK ? post(cli, "/v1/rollouts/rollback", false) : code;
+    if (code == CLI_OK && config_bool(cli->options, "json")) {
+        code = cli_show(cli, "/v1/rollouts", model_rollout_print);
+    } else if (code == CLI_OK) {
+        code = cli_call(cli, "GET", "/v1/rollouts", NULL, &docs[1], &after);
+        code = code == CLI_OK ? print_removed(before, after) : code;
+    }
+    json_free(docs[0]);
+    json_free(docs[1]);
+    return code;
+}
+
 int model_rollout_run(struct cli *cli)
 {
     const char *verb = cli->words[0];
@@ -85,7 +131,7 @@ int model_rollout_run(struct cli *cli)
     if (strcmp(verb, "rollout") == 0 && (cli->words_len == 2 || cli->words_len == 3)) {
         code = post(cli, "/v1/rollouts", true);
     } else if (strcmp(verb, "rollback") == 0 && cli->words_len == 2) {
-        code = post(cli, "/v1/rollouts/rollback", false);
+        return roll_back(cli);
     } else if (strcmp(verb, "rollouts") != 0 || cli->words_len != 1) {
         return cli_usage("model rollout NEW [OLD] | rollouts | rollback NEW");
     }

@@ -101,8 +101,9 @@ def test_a_good_model_takes_over_through_a_restart_and_can_be_taken_back(server)
     assert "has a rollout to new-chat" in shoal(server, "rollout", "old-chat")
     assert start(server, "newer-chat")["replaces"] == "new-chat"
     assert {chat(server) for _ in range(40)} == {"new-chat", "newer-chat"}
-    shoal(server, "rollback", "newer-chat")
-    assert "no rollout" in shoal(server, "rollback", "new-chat")
+    shown = shoal(server, "rollback", "newer-chat")
+    assert "new-chat gets its requests again" in shown and "old-chat gets" not in shown
+    assert "old-chat gets its requests again" in shoal(server, "rollback", "new-chat")
     assert chat(server) == "old-chat"
 
 
