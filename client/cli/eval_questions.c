@@ -169,7 +169,8 @@ static enum shoal_err take_line(struct eval *e, struct json_value line, struct e
     if (rc != SHOAL_OK) {
         return rc;
     }
-    q->is_unanswerable = get(line, "answerable", &id) && !json_is_true(line, "answerable");
+    q->is_unanswerable = q->key.accepted_len == 0 &&
+                         (get(line, "answerable", &id) || get(line, "answers", &id));
     q->needs_all_documents = json_has_string(line, "kind", "two-hops");
     rc = take_set(e, line, &q->set, why);
     return rc == SHOAL_OK && get(line, "id", &id) ? keep_json(e, id, &q->id) : rc;

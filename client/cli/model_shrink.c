@@ -44,13 +44,13 @@ static enum shoal_err find_model(const char *dir, const char *name, struct liste
     return rc;
 }
 
-/* What is no digit becomes a number that shrink_check refuses, with the ones that it takes. */
+/* Returns 0 for no word, and UINT32_MAX for one that is not 8, 5 or 4. */
 static uint32_t bits_of(const char *word)
 {
     if (word == NULL) {
         return 0;
     }
-    return word[0] >= '1' && word[0] <= '9' && word[1] == '\0' ? (uint32_t)(word[0] - '0')
+    return strlen(word) == 1 && strchr("854", word[0]) != NULL ? (uint32_t)(word[0] - '0')
                                                                : UINT32_MAX;
 }
 
@@ -206,6 +206,9 @@ int model_shrink_run(const struct cli *cli, const char *dir)
     struct shrink_config config = config_of(cli, dir, &base, &progress);
     if (cli->words_len < 3 || !has_method(&config)) {
         return cli_usage("model shrink NAME PATH... with --bits N, --prune N or --static");
+    }
+    if (config.bits == UINT32_MAX) {
+        return cli_usage("model shrink NAME PATH... --bits N, where N is 8, 5 or 4");
     }
     enum shoal_err rc = find_model(dir, cli->words[1], &base, &why);
     config.name = config.name != NULL ? config.name : default_name(&config, name);

@@ -203,6 +203,7 @@ struct peft {
     const struct peft_family *family;
     struct safetensors *weights;
     float alpha;
+    size_t rank; /* 0: its pairs may have any */
     bool is_rank_stabilized;
 };
 
@@ -226,6 +227,7 @@ static enum shoal_err read_peft_config(const struct lora *l, const char *dir, st
     }
     const struct json_value config = json_root(doc);
     out->alpha = (float)json_f64_or(config, "lora_alpha", 8);
+    out->rank = is_in_use(config, "rank_pattern") ? 0 : json_u32_or(config, "r", 0);
     out->is_rank_stabilized = json_is_true(config, "use_rslora");
     if (!json_has_string(config, "peft_type", "LORA")) {
         rc = err_set(l->why, SHOAL_EUNSUPPORTED, "it has no " PEFT_CONFIG " of the type LORA");
@@ -272,6 +274,11 @@ static enum shoal_err read_peft_pair(struct lora *l, const struct peft *peft, si
         l, i, (struct lora_shapes){ a->rows, a->cols, b->rows, b->cols });
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (peft->rank != 0 && peft->rank != p->rank) {
+        return err_set(l->why, SHOAL_EINVAL,
+                       PEFT_CONFIG " has \"r\": %zu, but its change of %s has the rank %zu",
+                       peft->rank, name, p->rank);
     }
     size_t head = 0; /* its rows; 0 if they keep their order */
     if (peft->family->is_interleaved && module->heads != NULL) {
@@ -323,6 +330,11 @@ enum shoal_err lora__write(struct rewrite *plan, const char *adapter, const char
     struct stat st;
     if (stat(adapter, &st) != 0) {
         return err_errno(why, errno, "adapter %s", adapter);
+    }
+    const char *extension = strrchr(adapter, '.');
+    if (!S_ISDIR(st.st_mode) && extension != NULL && strcmp(extension, ".safetensors") == 0) {
+        return err_set(why, SHOAL_EINVAL,
+                       "adapter %s: name the folder that has this file and " PEFT_CONFIG, adapter);
     }
     struct lora l = { .plan = plan,
                       .pairs = mem_calloc(plan->len + 1, sizeof(*l.pairs)),

@@ -197,23 +197,30 @@ static void release(struct shrinking *s)
 
 /* --- shrinking -------------------------------------------------------------------------------- */
 
+static bool is_base_static(const struct shrinking *s)
+{
+    struct file_tensor table;
+    return tensor_file__find(&s->source, MODEL_TENSOR_STATIC, &table);
+}
+
 static enum shoal_err check_methods(const struct shrinking *s)
 {
     const struct shrink_config *c = s->config;
-    struct file_tensor table;
     struct rewrite plan;
     if (c->bits != 0 && c->bits != 4 && c->bits != 5 && c->bits != 8) {
         return err_set(s->why, SHOAL_EINVAL, "a model can get 8, 5 or 4 bits");
     }
-    if ((c->is_static || c->prune > 0) &&
-        tensor_file__find(&s->source, MODEL_TENSOR_STATIC, &table)) {
+    if ((c->is_static || c->prune > 0) && is_base_static(s)) {
         return err_set(s->why, SHOAL_EINVAL, "%s is static already", c->base->name);
     }
+    if (c->is_static && c->base->kind != MODEL_EMBEDDER) {
+        return err_set(s->why, SHOAL_EINVAL, "only an embedder can become static, and %s is none",
+                       c->base->name);
+    }
     if (c->is_static) {
-        return c->base->kind == MODEL_EMBEDDER && c->prune == 0
+        return c->prune == 0
                    ? SHOAL_OK
-                   : err_set(s->why, SHOAL_EINVAL,
-                             "only an embedder can become static, and then has no layers to prune");
+                   : err_set(s->why, SHOAL_EINVAL, "a static embedder has no layers to prune");
     }
     if (c->prune > 0) {
         return prune__check(c, &s->source, s->why);
@@ -303,8 +310,9 @@ static enum shoal_err compare(const struct shrinking *s, struct measure_run run,
     return rc;
 }
 
-static void add_warnings(const struct shrink_config *config, struct shrink_report *r)
+static void add_warnings(const struct shrinking *s, struct shrink_report *r)
 {
+    const struct shrink_config *config = s->config;
     bool is_slower = false;
     bool is_faster = false;
     bool is_worse = false;
@@ -324,7 +332,8 @@ static void add_warnings(const struct shrink_config *config, struct shrink_repor
     } else if (!is_faster) {
         r->warnings[r->warnings_len++] = "It is hardly faster on this machine, or not at all.";
     }
-    if (config->bits != 0 && !config->is_static && config->base->kind != MODEL_GENERATOR) {
+    if (config->bits != 0 && !config->is_static && !is_base_static(s) &&
+        config->base->kind != MODEL_GENERATOR) {
         r->warnings[r->warnings_len++] = "Shoal computes the layers of a BERT with 8 bits whatever "
                                          "its file has. Fewer bits save disk, not time.";
     }
@@ -366,7 +375,9 @@ enum shoal_err shrink_model(const struct shrink_config *config, struct shrink_re
     run.texts_len = held_out;
     rc = rc == SHOAL_OK ? compare(&s, run, out) : rc;
     rc = rc == SHOAL_OK ? keep(&s, &out->model) : rc;
-    add_warnings(config, out);
+    if (rc == SHOAL_OK) {
+        add_warnings(&s, out);
+    }
     release(&s);
     return rc;
 }

@@ -212,7 +212,6 @@ def test_what_cannot_be_done_is_refused_and_leaves_nothing(store):
     before = sorted(store.dir.iterdir())
     for words, says in [
         (("shrink", "llama", texts, "--bits", "8"), "no matrix"),
-        *((("shrink", "llama", texts, "--bits", n), "8, 5 or 4") for n in ("6", "3", "0", "16")),
         (("shrink", "llama", few, "--bits", "4", "--signing-key", "no-key"), "no-key"),
         (("shrink", "llama", texts, "--static"), "only an embedder"),
         (("shrink", "llama", texts, "--prune", "3"), "at most 2"),
@@ -226,9 +225,16 @@ def test_what_cannot_be_done_is_refused_and_leaves_nothing(store):
          "only 2 of its 4"),
         (("adapt", "llama", adapter(store, "dora", {V: (32, 64)}, use_dora=True), "--as", "x"),
          "use_dora"),
+        (("adapt", "llama", adapter(store, "rank", {V: (32, 64)}, r=RANK + 1), "--as", "x"),
+         f"has the rank {RANK}"),
+        (("adapt", "llama", store.root / "rank/adapter_model.safetensors", "--as", "x"),
+         "name the folder"),
     ]:
         done = store.run("model", *words)
         assert done.returncode == 1 and says in done.stderr, (words, done.stderr)
+    for bits in "6", "0", "16":
+        done = store.run("model", "shrink", "llama", texts, "--bits", bits)
+        assert done.returncode == 2 and "8, 5 or 4" in done.stderr, done.stderr
     assert sorted(store.dir.iterdir()) == before
 
 
@@ -243,7 +249,8 @@ def test_only_answers_that_can_be_trusted_become_examples():
                       {"type": "done", "answer": "At six.", "verdict": verdict,
                        "abstained": verdict == "no_answer"})
     cases = [({}, "verified"), ({}, "unverified"), ({"answers": ["seven"]}, "verified"),
-             ({}, "no_answer"), ({"answerable": False}, "no_answer")]
+             ({}, "no_answer"), ({"answerable": False}, "no_answer"),
+             ({"answers": []}, "no_answer")]
     lines = "".join(json.dumps({"question": "When does it open?", **c}) + "\n" for c, _ in cases)
     with Provider() as server:
         server.plan("collections/c/ask", *(reply(verdict) for _, verdict in cases))
@@ -251,7 +258,8 @@ def test_only_answers_that_can_be_trusted_become_examples():
                               input=lines, capture_output=True, text=True, check=True,
                               timeout=scaled(30))
     chats = [json.loads(line)["messages"] for line in done.stdout.splitlines()]
-    assert [chat[2]["content"] for chat in chats] == ["At six. [2]", "The documents do not say."]
+    refusal = "The documents do not say."
+    assert [chat[2]["content"] for chat in chats] == ["At six. [2]", refusal, refusal]
     assert [message["role"] for message in chats[0]] == ["system", "user", "assistant"]
     assert "Passage 2:\nport\n  The port opens at six." in chats[0][1]["content"]
     assert "2 not verified, 1 wrong" in done.stderr
