@@ -14,6 +14,12 @@ static struct json_iter each_of(struct json_value object, const char *key)
     return json_iter(list);
 }
 
+/* A server of an earlier release lacks the lists about pins. */
+static bool has_items(struct json_value object, const char *key)
+{
+    return json_get(object, key, &object) && json_len(object) > 0;
+}
+
 static void put_number(struct cli_table *t, struct json_value v, const char *key)
 {
     if (cli_number(v, key) > 0) {
@@ -75,6 +81,26 @@ static struct slice state_of(struct json_value model)
     return cli_text(model, "fetch", json_is_true(model, "loading") ? "loading" : "loaded");
 }
 
+static void put_copies(struct cli_table *t, struct json_value worker, bool are_pinned_elsewhere)
+{
+    static const char *const numbers[] = { "read_tokens_per_s", "write_tokens_per_s", "running",
+                                           "waiting", "wait_ms" };
+    const char *key = are_pinned_elsewhere ? "pinned_elsewhere" : "models";
+    struct json_value model;
+    if (!has_items(worker, key)) {
+        return;
+    }
+    for (struct json_iter it = each_of(worker, key); json_next(&it, NULL, &model);) {
+        table_put(t, cli_text(model, "name", ""));
+        table_put(t, cli_text(worker, "name", ""));
+        table_put(t, are_pinned_elsewhere ? SLICE_LIT("pinned elsewhere") : state_of(model));
+        for (size_t i = 0; i < sizeof(numbers) / sizeof(*numbers); i++) {
+            put_number(t, model, numbers[i]);
+        }
+        table_put(t, cli_text(model, "device", ""));
+    }
+}
+
 static int print_copies(struct json_value fleet)
 {
     static const struct table_column columns[] = {
@@ -82,23 +108,41 @@ static int print_copies(struct json_value fleet)
         { "READS/S", TABLE_WHOLE }, { "WRITES/S", TABLE_WHOLE }, { "RUNNING", TABLE_WHOLE },
         { "WAITING", TABLE_WHOLE }, { "WAIT MS", TABLE_WHOLE },  { "DEVICE", TABLE_CUT_END },
     };
-    static const char *const numbers[] = { "read_tokens_per_s", "write_tokens_per_s", "running",
-                                           "waiting", "wait_ms" };
     struct cli_table t;
     struct json_value worker;
-    struct json_value model;
     table_init(&t, columns, sizeof(columns) / sizeof(*columns));
     for (struct json_iter it = each_of(fleet, "workers"); json_next(&it, NULL, &worker);) {
-        for (struct json_iter m = each_of(worker, "models"); json_next(&m, NULL, &model);) {
-            table_put(&t, cli_text(model, "name", ""));
-            table_put(&t, cli_text(worker, "name", ""));
-            table_put(&t, state_of(model));
-            for (size_t i = 0; i < sizeof(numbers) / sizeof(*numbers); i++) {
-                put_number(&t, model, numbers[i]);
-            }
-            table_put(&t, cli_text(model, "device", ""));
-        }
+        put_copies(&t, worker, false);
+        put_copies(&t, worker, true);
     }
+    return table_print(&t);
+}
+
+static const char *note_of_pin(struct json_value pin)
+{
+    const bool is_known = json_is_true(pin, "model_is_known");
+    if (cli_number(pin, "workers") > 0) {
+        return is_known ? "" : "no worker has this model";
+    }
+    return is_known ? "no worker has this label or name" : "no worker has this label or this model";
+}
+
+static int print_pins(struct json_value fleet)
+{
+    static const struct table_column columns[] = { { "PINNED", TABLE_WHOLE },
+                                                   { "TO", TABLE_WHOLE },
+                                                   { "WORKERS", TABLE_WHOLE },
+                                                   { "NOTE", TABLE_CUT_END } };
+    struct cli_table t;
+    struct json_value pin;
+    table_init(&t, columns, sizeof(columns) / sizeof(*columns));
+    for (struct json_iter it = each_of(fleet, "pins"); json_next(&it, NULL, &pin);) {
+        table_put(&t, cli_text(pin, "model", ""));
+        table_put(&t, cli_text(pin, "label", ""));
+        table_printf(&t, "%.0f", cli_number(pin, "workers"));
+        table_put(&t, slice_from_str(note_of_pin(pin)));
+    }
+    putchar('\n');
     return table_print(&t);
 }
 
@@ -130,6 +174,7 @@ static int print_fleet(struct json_value fleet)
     int code = print_workers(fleet);
     printf("\n");
     code = code == CLI_OK ? print_copies(fleet) : code;
+    code = code == CLI_OK && has_items(fleet, "pins") ? print_pins(fleet) : code;
     print_troubles(fleet);
     return code;
 }

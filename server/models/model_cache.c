@@ -100,7 +100,7 @@ void model_cache__unload(struct model_handle *handle)
 
 /* --- open and close --------------------------------------------------------------------------- */
 
-static void foresee_trouble(const struct model_cache *cache, struct model_cache_slot *m)
+void model_cache__foresee_trouble(const struct model_cache *cache, struct model_cache_slot *m)
 {
     err_clear(&m->trouble);
     m->has_bad_signature = signature_signer(&m->file, m->signer, &m->trouble) != SHOAL_OK;
@@ -123,7 +123,7 @@ void model_cache__describe(const struct model_cache *cache, struct model_cache_s
         m->info.dim = m->file.dim;
         m->info.context_tokens = m->file.context;
     }
-    foresee_trouble(cache, m);
+    model_cache__foresee_trouble(cache, m);
     if (m->file.kind == MODEL_EMBEDDER) {
         embedder_prefixes_read(m->file.path, m->file.name, &m->prefixes);
     }

@@ -11,13 +11,13 @@
 enum slot_state { SLOT_MISSING, SLOT_ASLEEP, SLOT_BUSY, SLOT_LOADED };
 
 struct model_cache_slot {
-    struct listed_model file; /* It gets its path when it is pulled, and is otherwise immutable. */
+    struct listed_model file; /* Only its path and signature change, and never while busy. */
     bool is_default;          /* It is the first of its kind. */
     bool in_store;            /* It is in the cache because the store lists it. */
 
     /* guarded by the cache's lock */
     bool removed; /* The store no longer lists it, so no request gets it. */
-    bool stale;   /* The store has another file of this name, so it is to be freed. */
+    bool stale;   /* It is to be freed: the store has another file, or an untrusted signature. */
     enum slot_state state;
     struct model_handle handle;   /* what its users get while it is loaded */
     struct model_info info;       /* It comes from the file's head until the model is loaded. */
@@ -68,6 +68,8 @@ struct model_cache {
 
 /* Reads what can be known of a model before it is loaded. */
 void model_cache__describe(const struct model_cache *cache, struct model_cache_slot *m);
+/* Verifies its signature, and notes what will keep it from loading. */
+void model_cache__foresee_trouble(const struct model_cache *cache, struct model_cache_slot *m);
 void model_cache__unload(struct model_handle *handle);
 /* Reserves the parts of a model that is too large, whose slot is busy. */
 SHOAL_MUST_CHECK enum shoal_err model_cache__split(const struct model_cache *cache,

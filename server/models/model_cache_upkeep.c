@@ -94,6 +94,29 @@ uint64_t model_cache_changes(struct model_cache *cache)
 
 /* --- the store, and the list ------------------------------------------------------------------ */
 
+static bool is_refused(const struct model_cache *cache, const struct model_cache_slot *m)
+{
+    return m->state != SLOT_MISSING && !trusted_keys_allow(cache->keys, m->signer);
+}
+
+/* A signature is of the file's sum, so a model that is loaded can stay. Returns false while the
+ * slot is busy. The caller holds the lock. */
+static bool take_signature(const struct model_cache *cache, struct model_cache_slot *m,
+                           const struct listed_model *file)
+{
+    if (strcmp(m->file.signature, file->signature) == 0) {
+        return true;
+    }
+    if (m->state == SLOT_BUSY) {
+        return false;
+    }
+    memcpy(m->file.signature, file->signature, sizeof(m->file.signature));
+    model_cache__foresee_trouble(cache, m);
+    m->stale = is_refused(cache, m);
+    m->retry_ns = 0;
+    return true;
+}
+
 /* Takes in a model of the store's list, which may be new or pulled again. Returns false if its
  * earlier version has to be freed first. The caller holds the lock. */
 static bool take_in(struct model_cache *cache, const struct listed_model *file)
@@ -103,14 +126,15 @@ static bool take_in(struct model_cache *cache, const struct listed_model *file)
         i++;
     }
     struct model_cache_slot *m = &cache->models[i];
+    if (i < cache->len && strcmp(m->file.sha256, file->sha256) == 0 &&
+        (m->in_store || strcmp(m->file.path, file->path) == 0)) {
+        m->removed = false;
+        return take_signature(cache, m, file);
+    }
     if (i == MODELS_MAX || (i < cache->len && !m->in_store)) {
         return true; /* There is no room, or a model that came with the program has the name. */
     }
     m->removed = false;
-    if (i < cache->len && strcmp(m->file.sha256, file->sha256) == 0 &&
-        strcmp(m->file.signature, file->signature) == 0) {
-        return true;
-    }
     if (i < cache->len && (m->state != SLOT_ASLEEP || m->waiters > 0)) {
         m->stale = true;
         return false;
@@ -209,6 +233,7 @@ size_t model_cache_list(struct model_cache *cache, struct served_model *out)
             .prefixes = m->prefixes,
             .signers_len = m->signer[0] != '\0',
             .has_bad_signature = m->has_bad_signature,
+            .is_refused = is_refused(cache, m),
         };
         memcpy(out[len - 1].signers[0], m->signer, sizeof(m->signer));
         memcpy(out[len - 1].trouble, m->trouble.text, sizeof(m->trouble.text));

@@ -81,6 +81,9 @@ static enum shoal_err describe(const struct worker_registry *r, size_t at, struc
         .models = arena_array(arena, worker->models_len + worker->refused_len + 1,
                               sizeof(*out->models)),
     };
+    if (out->models == NULL) {
+        return SHOAL_ENOMEM;
+    }
     memcpy(out->name, worker->name, sizeof(out->name));
     memcpy(out->zone, worker->zone, sizeof(out->zone));
     if (worker->is_remote) {
@@ -89,17 +92,23 @@ static enum shoal_err describe(const struct worker_registry *r, size_t at, struc
     if (order->is_fetch) {
         memcpy(out->fetching, order->model, sizeof(out->fetching));
     }
-    for (size_t k = 0; out->models != NULL && k < worker->models_len; k++) {
+    for (size_t k = 0; k < worker->models_len; k++) {
         const struct scheduler_choice model = { at, k };
         if (scheduler_allows(r->scheduler, model)) {
             out->models[out->models_len++] = scheduler_describe(r->scheduler, model,
                                                                 clock_mono_ns(r->clock));
         }
     }
-    for (size_t k = 0; out->models != NULL && k < worker->refused_len; k++) {
+    for (size_t k = 0; k < worker->refused_len; k++) {
         out->models[out->models_len++] = worker->models[worker->models_len + k];
     }
-    return out->models == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    out->pinned_elsewhere = out->models + out->models_len;
+    for (size_t k = 0; k < worker->models_len; k++) {
+        if (!scheduler_allows(r->scheduler, (struct scheduler_choice){ at, k })) {
+            out->pinned_elsewhere[out->pinned_elsewhere_len++] = worker->models[k];
+        }
+    }
+    return SHOAL_OK;
 }
 
 /* Lists the view's entries. `entries` may be NULL; otherwise each one that it gets is counted as in
@@ -127,6 +136,17 @@ static enum shoal_err list_entries(struct model_router *router, struct arena *ar
     return rc;
 }
 
+static void put_models(struct json_writer *w, const char *key, const struct served_model *models,
+                       size_t len)
+{
+    json_key(w, key);
+    json_begin_array(w);
+    for (size_t i = 0; i < len; i++) {
+        served_model_put(w, &models[i]);
+    }
+    json_end_array(w);
+}
+
 enum shoal_err model_fleet_print(struct model_router *local, struct json_writer *w)
 {
     struct arena arena;
@@ -143,18 +163,28 @@ enum shoal_err model_fleet_print(struct model_router *local, struct json_writer 
         json_member_str(w, "zone", worker->zone);
         json_member_str(w, "fetching", worker->fetching);
         worker_facts_put(w, &worker->facts);
-        json_key(w, "models");
-        json_begin_array(w);
-        for (size_t k = 0; k < worker->models_len; k++) {
-            served_model_put(w, &worker->models[k]);
-        }
-        json_end_array(w);
+        put_models(w, "models", worker->models, worker->models_len);
+        put_models(w, "pinned_elsewhere", worker->pinned_elsewhere, worker->pinned_elsewhere_len);
         json_end_object(w);
     }
     json_end_array(w);
     json_end_object(w);
     arena_release(&arena);
     return rc;
+}
+
+/* Returns NULL if there is no memory. */
+static struct served_model *parse_models(struct json_value v, const char *key, struct arena *arena,
+                                         size_t *len)
+{
+    const size_t max = json_get(v, key, &v) ? json_len(v) : 0;
+    struct served_model *models = arena_array(arena, max + 1, sizeof(*models));
+    *len = 0;
+    for (struct json_iter it = json_iter(v);
+         models != NULL && *len < max && json_next(&it, NULL, &v);) {
+        *len += served_model_parse(v, &models[*len]);
+    }
+    return models;
 }
 
 static enum shoal_err parse_worker(struct json_value v, const char *gateway, struct arena *arena,
@@ -166,15 +196,9 @@ static enum shoal_err parse_worker(struct json_value v, const char *gateway, str
     (void)json_copy_string(v, "zone", out->zone, sizeof(out->zone));
     (void)json_copy_string(v, "fetching", out->fetching, sizeof(out->fetching));
     worker_facts_parse(v, &out->facts);
-    const size_t len = json_get(v, "models", &v) ? json_len(v) : 0;
-    out->models = arena_array(arena, len + 1, sizeof(*out->models));
-    if (out->models == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (struct json_iter it = json_iter(v); out->models_len < len && json_next(&it, NULL, &v);) {
-        out->models_len += served_model_parse(v, &out->models[out->models_len]);
-    }
-    return SHOAL_OK;
+    out->models = parse_models(v, "models", arena, &out->models_len);
+    out->pinned_elsewhere = parse_models(v, "pinned_elsewhere", arena, &out->pinned_elsewhere_len);
+    return out->models == NULL || out->pinned_elsewhere == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
 /* Appends the workers of a gateway, or the entry itself if it is a worker or tells none. */
@@ -217,6 +241,52 @@ static void review(const struct worker_registry *r, struct model_fleet *fleet)
     }
 }
 
+static bool has_label(const struct fleet_worker *worker, struct slice label)
+{
+    for (const char *at = worker->facts.labels; *at != '\0'; at += strspn(at, ", ")) {
+        const struct slice each = slice_make(at, strcspn(at, ", "));
+        if (slice_equal(each, label)) {
+            return true;
+        }
+        at += each.len;
+    }
+    return slice_is(label, worker->name);
+}
+
+static bool has_model(const struct served_model *models, size_t len, struct slice name)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (scheduler_is_named(name, models[i].name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The scheduler has accepted the pins, so each is MODEL=LABEL. */
+static enum shoal_err list_pins(const char *pins, struct arena *arena, struct model_fleet *fleet)
+{
+    fleet->pins = arena_array(arena, SCHEDULER_PINS_MAX, sizeof(*fleet->pins));
+    if (fleet->pins == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (const char *at = pins + strspn(pins, " "); *at != '\0'; at += strspn(at, " ")) {
+        struct fleet_pin pin = { .model = slice_make(at, strcspn(at, "=")) };
+        at += pin.model.len + 1;
+        pin.label = slice_make(at, strcspn(at, " "));
+        at += pin.label.len;
+        for (size_t i = 0; i < fleet->workers_len; i++) {
+            const struct fleet_worker *w = &fleet->workers[i];
+            pin.workers += has_label(w, pin.label);
+            pin.is_model_known = pin.is_model_known ||
+                                 has_model(w->models, w->models_len, pin.model) ||
+                                 has_model(w->pinned_elsewhere, w->pinned_elsewhere_len, pin.model);
+        }
+        fleet->pins[fleet->pins_len++] = pin;
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err model_fleet_list(struct model_router *router, uint64_t deadline_ns,
                                 struct arena *arena, struct model_fleet *out)
 {
@@ -243,5 +313,6 @@ enum shoal_err model_fleet_list(struct model_router *router, uint64_t deadline_n
         review(r, out);
     }
     buf_release(&all);
-    return out->workers == NULL ? SHOAL_ENOMEM : rc;
+    rc = out->workers == NULL ? SHOAL_ENOMEM : rc;
+    return rc == SHOAL_OK ? list_pins(r->pins == NULL ? "" : r->pins, arena, out) : rc;
 }

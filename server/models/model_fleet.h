@@ -22,6 +22,14 @@ struct fleet_worker {
     char fetching[MODEL_NAME_MAX + 1]; /* the model that it has been ordered to fetch */
     struct served_model *models;       /* those that the pins allow there, and the refused ones */
     size_t models_len;
+    struct served_model *pinned_elsewhere; /* its other models */
+    size_t pinned_elsewhere_len;
+};
+
+struct fleet_pin {
+    struct slice model, label;
+    uint32_t workers;    /* how many have this label or name */
+    bool is_model_known; /* Some worker lists the model. */
 };
 
 struct model_fleet {
@@ -29,6 +37,8 @@ struct model_fleet {
     uint32_t held; /* requests that wait at this gateway for a worker */
     struct fleet_worker *workers;
     size_t workers_len;
+    struct fleet_pin *pins; /* of this gateway */
+    size_t pins_len;
 };
 
 /* Lists the live workers of the cluster in the arena. It asks each other gateway, and waits up to a

@@ -170,6 +170,42 @@ bool model_router_provider_may_have(struct model_router *router, enum model_kind
            provider_registry_has_trouble(router->providers, NULL);
 }
 
+static bool has_named(struct model_router *router, enum model_kind kind, struct slice name)
+{
+    struct worker_registry *r = router->registry;
+    const struct placement_request wanted = { .kind = kind, .model = name };
+    struct served_model model;
+    bool is_found = router->reach == REACH_PROVIDERS &&
+                    provider_registry_has(router->providers, &wanted, &model);
+    mutex_lock(&r->mutex);
+    const uint64_t usable = model_router__usable(router, clock_mono_ns(r->clock));
+    for (size_t i = 0; i < r->len; i++) {
+        for (size_t k = 0; (usable >> i & 1) != 0 && k < r->workers[i]->models_len; k++) {
+            const struct served_model *m = &r->workers[i]->models[k];
+            is_found = is_found || (m->kind == kind && scheduler_is_named(name, m->name));
+        }
+    }
+    mutex_unlock(&r->mutex);
+    return is_found;
+}
+
+/* Returns whether the name is that of a model of another kind, and then says so. */
+static bool blame_kind(struct model_router *router, const struct placement_request *wanted,
+                       struct errbuf *why)
+{
+    const struct slice name = wanted->model;
+    for (enum model_kind kind = 0; name.len > 0 && kind <= MODEL_ENTAILMENT; kind++) {
+        if (kind != wanted->kind && has_named(router, kind, name)) {
+            (void)err_set(why, SHOAL_EUNAVAILABLE,
+                          "%.*s is of the kind %s, and this needs a model of the kind %s",
+                          (int)name.len, name.data, model_kind_word(kind),
+                          model_kind_word(wanted->kind));
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Tells what providers, pins, signatures or zones have to do with it. Otherwise the workers'
  * refusal stands. */
 static enum shoal_err explain(struct model_router *router, const struct placement_request *wanted,
@@ -200,7 +236,7 @@ static enum shoal_err explain(struct model_router *router, const struct placemen
                        (int)(name.len < MODEL_NAME_MAX ? name.len : MODEL_NAME_MAX),
                        name.len > 0 ? name.data : "", router->zones.list);
     }
-    if (router->reach != REACH_PROVIDERS) {
+    if ((!is_at_provider && blame_kind(router, wanted, why)) || router->reach != REACH_PROVIDERS) {
         return SHOAL_EUNAVAILABLE;
     }
     if (is_at_provider && name.len == 0) {

@@ -21,12 +21,19 @@ static bool print_pins(const char *pins, const char *model, char out[ERRBUF_TEXT
     return len > 0;
 }
 
-/* A worker that the pin names may have failed to fetch the model. */
+/* A worker that the pin names may have failed to fetch the model. Its trouble is "MODEL: cause". */
 static const struct worker_entry *find_failed_order(const struct worker_registry *r,
-                                                    uint64_t usable)
+                                                    uint64_t usable, const char *model)
 {
     for (size_t i = 0; i < r->len; i++) {
-        if ((usable >> i & 1) != 0 && r->workers[i]->facts.order_trouble[0] != '\0') {
+        const char *trouble = r->workers[i]->facts.order_trouble;
+        const char *end = strstr(trouble, ": ");
+        char failed[MODEL_NAME_MAX + 1];
+        if ((usable >> i & 1) == 0 || end == NULL) {
+            continue;
+        }
+        (void)slice_put(failed, sizeof(failed), 0, slice_make(trouble, (size_t)(end - trouble)));
+        if (scheduler_is_named(slice_from_str(model), failed)) {
             return r->workers[i];
         }
     }
@@ -40,14 +47,14 @@ static bool blame_pins(const struct model_router *router, uint64_t usable, const
     if (!print_pins(router->registry->pins, model, pins)) {
         return false;
     }
-    const struct worker_entry *failed = find_failed_order(router->registry, usable);
+    const struct worker_entry *failed = find_failed_order(router->registry, usable, model);
     const bool has_zones = router->zones.is_limited;
     (void)err_set(why, SHOAL_EUNAVAILABLE,
                   "%s is pinned by %s, and no worker with such a label or name has it%s%s%s", model,
                   pins, has_zones ? " in the zones [" : "", router->zones.list,
                   has_zones ? "]" : "");
     if (failed != NULL) {
-        (void)err_set(why, SHOAL_EUNAVAILABLE, "%s; worker %s could not take a model: %s",
+        (void)err_set(why, SHOAL_EUNAVAILABLE, "%s; worker %s could not take %s",
                       err_why(why, SHOAL_EUNAVAILABLE), failed->name, failed->facts.order_trouble);
     }
     return true;

@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 
-#include <stdio.h>
+#include <string.h>
 
 /* A model waits so long for the answers of the one that it replaces. */
 #define LOAD_WAIT_NS UINT64_C(600000000000)
@@ -87,8 +87,11 @@ void worker_orders_tell(struct worker_orders *orders, struct worker_facts *facts
         facts->order_state = ORDER_DONE;
     } else {
         facts->order_state = ORDER_FAILED;
-        (void)snprintf(facts->order_trouble, sizeof(facts->order_trouble), "%s",
-                       err_why(&orders->why, orders->rc));
+        /* A gateway finds the model's name before the first ": ". */
+        struct errbuf trouble = { 0 };
+        (void)err_set(&trouble, orders->rc, "%s: %s", orders->order.model,
+                      err_why(&orders->why, orders->rc));
+        memcpy(facts->order_trouble, trouble.text, sizeof(facts->order_trouble));
     }
 }
 

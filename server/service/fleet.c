@@ -38,13 +38,26 @@ static const struct json_key worker_keys[] = {
     { JSON_OUT("fetching", struct fleet_worker, fetching), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT("trouble", struct fleet_worker, facts.order_trouble), .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_LIST("models", struct fleet_worker, models, models_len, model_type) },
+    { JSON_OUT_LIST("pinned_elsewhere", struct fleet_worker, pinned_elsewhere, pinned_elsewhere_len,
+                    model_type),
+      .description = "The models that it has, but that pins keep from running there." },
 };
 static const struct json_type worker_type = { JSON_OBJECT_TYPE(struct fleet_worker, worker_keys) };
+
+static const struct json_key pin_keys[] = {
+    { JSON_OUT("model", struct fleet_pin, model) },
+    { JSON_OUT("label", struct fleet_pin, label) },
+    { JSON_OUT("workers", struct fleet_pin, workers),
+      .description = "How many workers have this label or name." },
+    { JSON_OUT("model_is_known", struct fleet_pin, is_model_known) },
+};
+static const struct json_type pin_type = { JSON_OBJECT_TYPE(struct fleet_pin, pin_keys) };
 
 static const struct json_key fleet_keys[] = {
     { JSON_OUT("scheduler", struct model_fleet, policy) },
     { JSON_OUT("held", struct model_fleet, held) },
     { JSON_OUT_LIST("workers", struct model_fleet, workers, workers_len, worker_type) },
+    { JSON_OUT_LIST("pins", struct model_fleet, pins, pins_len, pin_type) },
 };
 static const struct json_type fleet_type = { JSON_OBJECT_TYPE(struct model_fleet, fleet_keys) };
 

@@ -131,6 +131,8 @@ def test_a_server_with_keys_names_why_it_refuses_a_model(made, store, tmp_path):
             assert status == 503 and cause in json.dumps(body), (name, body)
         assert shoal(store, "sign", "unsigned", "--signing-key", made / "ours").returncode == 0
         until(lambda: embed("unsigned")[0] == 200, [server])
+        assert shoal(store, "sign", "good", "--signing-key", made / "theirs").returncode == 0
+        until(lambda: causes["foreign"] in json.dumps(embed("good")[1]), [server])
 
 
 def status_of(server):
@@ -164,18 +166,23 @@ def test_a_gateway_with_keys_refuses_the_unsigned_models_of_workers_without(made
             check(strict)
             assert embed(lax, model="first")[0] == 200 and "refused" not in status_of(lax)
         lax.end()
-        with worker_of(strict, tmp_path / "near", store):
+        with worker_of(strict, tmp_path / "share", store):  # The store is its own.
             until(lambda: "this one" in status_of(strict), [strict])
             check(strict)
+            assert shoal(store, "sign", "first", "--signing-key", made / "ours").returncode == 0
+            until(lambda: embed(strict, model="first")[0] == 200, [strict])
 
 
 def test_the_status_names_shared_names_pins_and_models_too_large(store, tmp_path):
-    with Shoald(tmp_path / "a", args=["--pin", "second=gpu"]) as a, \
+    with Shoald(tmp_path / "a", args=["--pin", "second=gpu", "--pin", "typo=w"]) as a, \
             worker_of(a, tmp_path / "one", store, "--model-memory", "1KB"):
         until(lambda: "cannot be split" in status_of(a), [a])
         status, body = a.call("POST", "/v1/embeddings", {"input": "a", "model": "second"})
         assert status == 503 and "--pin second=gpu" in json.dumps(body), body
-        assert "--name" not in status_of(a)
+        shown = " ".join(status_of(a).split())
+        assert "--name" not in shown and "second w pinned elsewhere" in shown
+        assert "second gpu 0 no worker has this label or name" in shown
+        assert "typo w 1 no worker has this model" in shown
         with worker_of(a, tmp_path / "two", store):
             until(lambda: a.times_logged("two workers have the same name"), [a])
             assert status_of(a).count("another worker has this --name") == 2
@@ -197,6 +204,8 @@ def test_a_signature_travels_to_a_peer_that_takes_nothing_unsigned(made, store, 
                     args=["--models", wanted, "--model-keys", made / "ours.pub"]) as w:
             until(lambda: w.times_logged("model copied"), [w])
             assert w.times_logged("it is not signed") and w.times_logged("no worker has given")
+        with worker_of(a, tmp_path / "strict", store, "--model-keys", made / "ours.pub"):
+            until(lambda: "first w refused" in " ".join(status_of(a).split()), [a])
     assert listed(home / "shoal/models") == [listed(store)[1]]
 
 

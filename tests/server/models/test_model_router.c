@@ -400,8 +400,15 @@ static void test_a_refusal_quotes_the_pins_that_cause_it(void **state)
     assert_refused(f, "u", "--pin u=x,");
     assert_refused(f, "v", "no generator with");
     assert_false(model_router_withholds(f->model_router, MODEL_EMBEDDER, SLICE_LIT("t"), NULL));
-    assert_int_equal(register_models(f, MODEL ",\"order_trouble\":\"it is not signed\""), SHOAL_OK);
-    assert_refused(f, "t", "worker g could not take a model: it is not signed");
+    assert_int_equal(register_models(f, MODEL ",\"order_trouble\":\"t: not signed\""), SHOAL_OK);
+    assert_refused(f, "t", "worker g could not take t: not signed");
+    struct errbuf why = { 0 };
+    assert_true(model_router_withholds(f->model_router, MODEL_GENERATOR, SLICE_LIT("u"), &why));
+    assert_null(strstr(why.text, "not signed"));
+    struct served_model m;
+    assert_int_equal(model_router_find(f->model_router, MODEL_EMBEDDER, SLICE_LIT("t"), &m, &why),
+                     SHOAL_EUNAVAILABLE);
+    assert_non_null(strstr(why.text, "t is of the kind generator"));
 }
 
 static struct served_model signed_by(const char *letters)
