@@ -62,6 +62,6 @@ def reply_faults(operation, reply):
     if "result" not in reply or "jsonrpc" in reply:  # Model servers and MCP have no envelope.
         return faults(operation["reply"], reply)
     beside = {name: value for name, value in reply.items()
-              if name not in ("result", "status", "time", "coverage")}
+              if name not in ("result", "status", "time", "coverage", "warning")}
     return faults(operation["reply"], reply["result"]) + faults(
         operation.get("beside_result", {"properties": {}}), beside)
