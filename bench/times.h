@@ -2,21 +2,16 @@
 #ifndef SHOAL_BENCH_TIMES_H
 #define SHOAL_BENCH_TIMES_H
 
+#include "base/order.h"
+
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 
-static inline int times__compare(const void *a, const void *b)
-{
-    const uint64_t x = *(const uint64_t *)a;
-    const uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static inline void times_sort(uint64_t *ns, size_t len)
 {
     if (len > 0) {
-        qsort(ns, len, sizeof(*ns), times__compare);
+        qsort(ns, len, sizeof(*ns), order_u64);
     }
 }
 

@@ -4,7 +4,6 @@
 #include "index/kernel/kernel.h"
 #include "index/kernel/row_prefetch.h"
 #include "index/key_rank.h"
-#include "index/quantize/rabitq.h"
 
 #include <math.h>
 #include <string.h>
@@ -193,10 +192,7 @@ static void init_with_groups(struct list_order *o, const struct index_space *spa
     const struct ivf *groups = o->ivf->groups;
     const struct order_room at = room_of(o->ivf);
     struct code_query *query = (void *)(room + at.code_query);
-    if (space->codes == NULL ||
-        !rabitq_borrow(c, space->query, space->codes, space->code_query, query)) {
-        c->ops->prepare(c, space->query, query);
-    }
+    list_ranking_prepare(c, space, query);
     o->query = query;
     /* For euclid the sketches of the groups have a centre of their own. */
     o->sketch = sketch != NULL && !sketch->euclid

@@ -118,6 +118,15 @@ static void compare_best(struct list_ranking *r)
 
 /* --- the ranking ------------------------------------------------------------------------------ */
 
+void list_ranking_prepare(const struct codes *c, const struct index_space *space,
+                          struct code_query *query)
+{
+    if (space->codes == NULL ||
+        !rabitq_borrow(c, space->query, space->codes, space->code_query, query)) {
+        c->ops->prepare(c, space->query, query);
+    }
+}
+
 static size_t groups_of(size_t lists)
 {
     return code__round_up(places_of(lists) / GROUP, GROUPS_STEP);
@@ -140,10 +149,7 @@ void list_ranking_init(struct list_ranking *r, const struct ivf *ivf,
     uint32_t *ranks = room;
     float *keys = (void *)(ranks + 2 * places + groups);
     struct code_query *query = (void *)(keys + places);
-    if (space->codes == NULL ||
-        !rabitq_borrow(c, space->query, space->codes, space->code_query, query)) {
-        c->ops->prepare(c, space->query, query);
-    }
+    list_ranking_prepare(c, space, query);
     *r = (struct list_ranking){ .centroids = c,
                                 .query = query,
                                 .ranks = ranks,

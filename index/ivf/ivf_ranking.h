@@ -28,6 +28,9 @@ struct list_ranking {
     uint32_t rough_least;
 };
 
+/* Prepares the space's query for the codes of centroids, from its own prepared one if it can. */
+void list_ranking_prepare(const struct codes *c, const struct index_space *space,
+                          struct code_query *query);
 /* The bytes that a ranking of these lists needs: a multiple of 64. */
 size_t list_ranking_room_len(const struct ivf *ivf);
 /* `sketch` is the query for the sketches of the IVF, with the errors by which a centroid may be
