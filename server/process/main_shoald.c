@@ -248,8 +248,8 @@ unopened: /* some options are understood only by those that they are for */
  * to a millisecond before they sleep; on a machine that has other work, the one that is waited for
  * then waits for its turn behind those that spin, and a token takes thirty times as long. A short
  * spin costs an idle machine nothing measurable. The library reads this before main() begins, so
- * a worker starts itself once more, unless it inherits the value from its server. What the operator
- * has set stands. */
+ * a worker starts itself once more, unless it inherits the value from its server. A value that the
+ * operator has set is kept. */
 static void shorten_spinning(const struct options *o, char **argv)
 {
     static const char spin_count[] = "5000";

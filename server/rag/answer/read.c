@@ -160,8 +160,8 @@ static void add_part(struct passage_reading *r, const struct read_passage *p, st
     }
 }
 
-/* Titles and menus name a subject best, so the reranker's snippets are often those. What is told of
- * the subject begins with the first whole sentence that has most of it. */
+/* The reranker's snippets are often titles and menu entries, since these match a subject best. So
+ * this adds the first whole sentence that has the most words of the question. */
 static enum shoal_err add_telling(struct passage_reading *r, struct read_passage *p)
 {
     struct overlap_text texts[PARTS_MAX];
