@@ -30,6 +30,7 @@ static bool reaches(struct fixture *f, const char *dials, const char *listens)
     const bool may = dials != NULL && listens != NULL && strcmp(dials, "stranger") != 0 &&
                      strcmp(listens, "node") == 0;
     const bool heard = echoes(peer, SLICE_LIT("hello?"), may ? PATIENCE_MS : REFUSED_MS);
+    assert_true(gate_wait(&s.requests, heard ? 1 : 0)); /* It counts after it has answered. */
     assert_int_equal(gate_count(&s.requests), heard ? 1 : 0);
     transport_peer_free(peer);
     server_close(&s);
