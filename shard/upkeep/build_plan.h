@@ -25,14 +25,13 @@
 #define SHOAL_SHARD_BUILD_PLAN_H
 
 #include "shard/segment/generation.h"
+#include "shard/upkeep/build_cost.h"
 #include "shard/upkeep/options.h"
 
 #define BUILD_MERGE_WIDTH 4u
 #define BUILD_TIDY_TIMES 4u
 /* How many of the last segments may have fewer than seal_rows. */
 #define BUILD_SMALL_MAX 8u
-/* Most bytes of a segment's vectors: a build takes about twice that in memory. */
-#define BUILD_VECTOR_BYTES_MAX (1u << 30)
 
 struct build_rules {
     uint64_t seal_rows; /* growing rows that are always sealed; 1.. */
@@ -80,10 +79,6 @@ enum index_codec build_codec(const struct space_options *o, enum distance distan
 /* Whether a segment has lists, and no graph. */
 bool build_has_lists(const struct segment *s);
 
-/* build_rules.rows_max for this schema. */
-uint64_t build_rows_max(const struct schema *schema);
-/* The most memory that a build takes for each row. */
-uint64_t build_row_bytes(const struct generation *g, const struct shard_options *options);
 /* build_rules.few_rows for shard_options.index_kb. */
 uint64_t build_few_rows(const struct schema *schema, uint32_t kilobytes);
 
