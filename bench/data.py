@@ -1,5 +1,5 @@
 """The data sets: GloVe's words (glove.py), sentence embeddings (glosses.py), pictures
-(fashion.py) and a million passages (passages.py), made once and kept in the cache, and what the
+(fashion.py) and millions of passages (passages.py), made once and kept in the cache, and what the
 bench cuts out of them for a run."""
 
 import hashlib
@@ -65,12 +65,12 @@ def make(name: str, cache: Path, embed: Path, model: Path) -> tuple[Path, int]:
         if not (folder / "base.f32").exists():
             fashion.make(folder)
         return folder, fashion.DIM
-    if name == "passages":
-        folder = cache / "passages"
+    if name in passages.SETS:
+        folder = cache / name
         if not (folder / "base.f32").exists():
-            passages.make(folder)
+            passages.make(name, cache)
         return folder, passages.DIM
-    raise SystemExit(f"there is no data set {name!r}: glove, sentences, pictures, passages")
+    raise SystemExit(f"there is no data set {name!r}: glove, sentences, pictures, passages, many")
 
 
 def opened(name: str, folder: Path, dim: int, work: Path, rows: int, queries: int) -> Data:
