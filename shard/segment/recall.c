@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/rand.h"
+#include "index/scan.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -12,6 +13,11 @@
 #define ENOUGH 0.9985f
 /* Below, a scan costs as little as a walk. */
 #define ROWS_MIN 2048u
+/* All questions are compared with about so many bytes of vectors at a time, which stay in the first
+ * level of the cache meanwhile. */
+#define BLOCK_BYTES (24u * 1024)
+/* The disk is asked for one such window of vectors while the one before it is compared. */
+#define WINDOW_BYTES (8u << 20)
 static const uint32_t depths[RECALL_DEPTHS] = { 10, 100 };
 /* More hits tell as much with fewer questions. */
 static const uint32_t questions[RECALL_DEPTHS] = { QUESTIONS, QUESTIONS / 4 };
@@ -39,110 +45,142 @@ bool recall_is_measured(const struct recall_curve *c)
 
 /* --- measuring -------------------------------------------------------------------------------- */
 
+#define DEPTH_MAX depths[RECALL_DEPTHS - 1]
+
+struct asked_row {
+    uint32_t row;               /* an ordinal */
+    size_t position;            /* of that row among the stored vectors */
+    float *vector;              /* in `vectors` of the measuring */
+    struct topk nearest;        /* one more than its greatest depth, since it finds itself */
+    float worst[RECALL_DEPTHS]; /* the score of the last true neighbour */
+};
+
 struct measuring {
     const struct segment *s;
     const struct segment_space *space;
     const atomic_bool *cancel;
-    uint32_t asked[QUESTIONS]; /* ordinals */
-    struct index_hit *truth;   /* QUESTIONS x the greatest depth */
-    struct index_hit *hits;    /* the greatest depth, and the row that is asked for */
-    float *vector;             /* room for one */
+    struct packed stored;
+    size_t row_bytes;
+    struct asked_row asked[QUESTIONS];
+    float *vectors;         /* QUESTIONS x dim */
+    struct scan_hit *truth; /* QUESTIONS x (DEPTH_MAX + 1) */
+    struct index_hit *hits; /* DEPTH_MAX + 1 */
 };
-
-#define DEPTH_MAX depths[RECALL_DEPTHS - 1]
 
 static bool is_canceled(const struct measuring *m)
 {
     return m->cancel != NULL && atomic_load_explicit(m->cancel, memory_order_relaxed);
 }
 
-/* The k nearest of a row but itself. Effort 0: by a scan. */
-static enum shoal_err ask(const struct measuring *m, uint32_t row, size_t k, uint32_t effort,
-                          struct index_hit *hits, size_t *n_out, struct errbuf *why)
-{
-    uint32_t len;
-    const struct index_config *index = &m->space->index;
-    const struct packed stored = { .at = segment_vector(m->s, m->space->number, row, &len),
-                                   .dim = index->dim,
-                                   .element = index->element };
-    packed_open(stored, 1, index->distance, m->vector);
-    const struct index_query q = { .vector = m->vector,
-                                   .k = k + 1,
-                                   .ef = effort,
-                                   .nprobe = effort,
-                                   .exact = effort == 0,
-                                   .has_left_out = true,
-                                   .left_out = row };
-    size_t n = 0;
-    enum shoal_err rc = segment_search(m->s, m->space->number, &q, m->hits, &n, why);
-    size_t kept = 0;
-    for (size_t i = 0; i < n && kept < k; i++) {
-        if (m->hits[i].row != row) {
-            hits[kept++] = m->hits[i];
-        }
-    }
-    *n_out = rc == SHOAL_OK ? kept : 0;
-    return rc;
-}
-
-/* Rows that have a vector in the space. */
-static void draw_rows(struct measuring *m)
+/* Draws rows that have a vector in the space. */
+static void draw_questions(struct measuring *m)
 {
     struct rand_seeded rand;
     const struct segment_manifest *info = segment_info(m->s);
+    const struct index_config *index = &m->space->index;
     rand_seeded_init(&rand, info->id);
-    for (size_t i = 0; i < QUESTIONS;) {
-        m->asked[i] = (uint32_t)rand_below(&rand.source, info->rows);
-        uint32_t len;
-        i += segment_vector(m->s, m->space->number, m->asked[i], &len) != NULL;
+    for (size_t i = 0; i < QUESTIONS; i++) {
+        struct asked_row *q = &m->asked[i];
+        struct packed own = m->stored;
+        do {
+            uint32_t len;
+            q->row = (uint32_t)rand_below(&rand.source, info->rows);
+            own.at = segment_vector(m->s, m->space->number, q->row, &len);
+        } while (own.at == NULL);
+        q->position = (size_t)((const char *)own.at - (const char *)m->stored.at) / m->row_bytes;
+        q->vector = m->vectors + i * index->dim;
+        packed_open(own, 1, index->distance, q->vector);
+        const size_t k = i < questions[RECALL_DEPTHS - 1] ? DEPTH_MAX : depths[0];
+        topk_init(&q->nearest, index->distance, m->truth + i * (DEPTH_MAX + 1), k + 1);
     }
 }
 
+/* Of `len` rows from `first` on, how many the space has. */
+static size_t rows_from(const struct measuring *m, size_t first, size_t len)
+{
+    const size_t left = first < m->space->rows ? m->space->rows - first : 0;
+    return left < len ? left : len;
+}
+
+static void read_ahead(const struct measuring *m, size_t first, size_t len)
+{
+    len = rows_from(m, first, len);
+    if (len > 0) {
+        mem_read_ahead(packed_from(m->stored, first).at, len * m->row_bytes);
+    }
+}
+
+static void note_worst(struct asked_row *q)
+{
+    topk_finish(&q->nearest);
+    size_t own = 0;
+    while (own < q->nearest.len && q->nearest.hits[own].row != q->position) {
+        own++;
+    }
+    for (size_t depth = 0; depth < RECALL_DEPTHS && depths[depth] < q->nearest.len; depth++) {
+        q->worst[depth] = q->nearest.hits[depths[depth] - (own >= depths[depth])].score;
+    }
+}
+
+/* Reads the vectors once and in order for all questions, since they may not fit in memory. */
 static enum shoal_err find_truth(struct measuring *m, struct errbuf *why)
 {
-    for (size_t i = 0; i < QUESTIONS; i++) {
-        size_t n = 0;
+    const size_t block = (BLOCK_BYTES / m->row_bytes + 8) / 8 * 8;
+    const size_t window = (WINDOW_BYTES / (block * m->row_bytes) + 1) * block;
+    read_ahead(m, 0, window);
+    for (size_t first = 0; first < m->space->rows; first += block) {
         if (is_canceled(m)) {
             return err_set(why, SHOAL_ECANCELED, "the build was canceled");
         }
-        const size_t k = i < questions[RECALL_DEPTHS - 1] ? DEPTH_MAX : depths[0];
-        enum shoal_err rc = ask(m, m->asked[i], k, 0, m->truth + i * DEPTH_MAX, &n, why);
-        if (rc != SHOAL_OK) {
-            return rc;
+        if (first % window == 0) {
+            read_ahead(m, first + window, window);
         }
-        assert(n == k);
+        const struct packed from = packed_from(m->stored, first);
+        const size_t len = rows_from(m, first, block);
+        for (size_t i = 0; i < QUESTIONS; i++) {
+            scan_rows(&m->asked[i].nearest, m->asked[i].vector, from, len, first, NULL);
+        }
+    }
+    for (size_t i = 0; i < QUESTIONS; i++) {
+        note_worst(&m->asked[i]);
     }
     return SHOAL_OK;
 }
 
-/* How many of the first `k` true hits are among `n` found. A row as good as the k-th counts. */
-static size_t count_found(const struct measuring *m, const struct index_hit *truth, size_t k,
-                          const struct index_hit *hits, size_t n)
+/* Adds how many true neighbours the index finds. A row as good as the last of them counts. */
+static enum shoal_err ask(const struct measuring *m, const struct asked_row *asked, size_t depth,
+                          uint32_t effort, size_t *found, struct errbuf *why)
 {
-    const float worst = truth[k - 1].score;
-    size_t found = 0;
+    const size_t k = depths[depth];
+    const struct index_query q = { .vector = asked->vector,
+                                   .k = k + 1,
+                                   .ef = effort,
+                                   .nprobe = effort,
+                                   .has_left_out = true,
+                                   .left_out = asked->row };
+    size_t n = 0;
+    size_t met = 0;
+    enum shoal_err rc = segment_search(m->s, m->space->number, &q, m->hits, &n, why);
     for (size_t i = 0; i < n; i++) {
-        found += hits[i].score == worst ||
-                 distance_better(m->space->index.distance, hits[i].score, worst);
+        met += m->hits[i].row != asked->row &&
+               !distance_better(m->space->index.distance, asked->worst[depth], m->hits[i].score);
     }
-    return found < k ? found : k;
+    *found += met < k ? met : k;
+    return rc;
 }
 
 /* Share found at one step. */
 static enum shoal_err measure_step(struct measuring *m, size_t depth, uint32_t effort, float *out,
                                    struct errbuf *why)
 {
-    const size_t k = depths[depth];
     size_t found = 0;
     for (size_t i = 0; i < questions[depth]; i++) {
-        size_t n = 0;
-        enum shoal_err rc = ask(m, m->asked[i], k, effort, m->hits, &n, why);
+        enum shoal_err rc = ask(m, &m->asked[i], depth, effort, &found, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
-        found += count_found(m, m->truth + i * DEPTH_MAX, k, m->hits, n);
     }
-    *out = (float)found / (float)(questions[depth] * k);
+    *out = (float)found / (float)(questions[depth] * depths[depth]);
     return SHOAL_OK;
 }
 
@@ -179,15 +217,17 @@ enum shoal_err recall_measure(const struct segment *s, uint32_t space, const ato
         m.space->rows < ROWS_MIN) {
         return SHOAL_OK;
     }
-    m.truth = mem_array((size_t)QUESTIONS * DEPTH_MAX, sizeof(*m.truth));
+    m.stored = segment_dense_vectors(s, space);
+    m.row_bytes = m.stored.dim * element_size(m.stored.element);
+    m.truth = mem_array((size_t)QUESTIONS * (DEPTH_MAX + 1), sizeof(*m.truth));
     m.hits = mem_array(DEPTH_MAX + 1u, sizeof(*m.hits));
-    m.vector = mem_array(m.space->index.dim, sizeof(*m.vector));
+    m.vectors = mem_array((size_t)QUESTIONS * m.stored.dim, sizeof(*m.vectors));
     enum shoal_err rc = SHOAL_OK;
-    if (m.truth == NULL || m.hits == NULL || m.vector == NULL) {
+    if (m.truth == NULL || m.hits == NULL || m.vectors == NULL) {
         rc = err_set(why, SHOAL_ENOMEM, "out of memory to measure recall");
         goto done;
     }
-    draw_rows(&m);
+    draw_questions(&m);
     rc = find_truth(&m, why);
     if (rc != SHOAL_OK) {
         goto done;
@@ -201,7 +241,7 @@ enum shoal_err recall_measure(const struct segment *s, uint32_t space, const ato
 done:
     mem_free(m.truth);
     mem_free(m.hits);
-    mem_free(m.vector);
+    mem_free(m.vectors);
     return rc;
 }
 

@@ -19,8 +19,8 @@
 uint32_t recall_effort(enum index_kind kind, size_t step);
 bool recall_is_measured(const struct recall_curve *c);
 
-/* The curve of one dense space; others have none. Takes a scan of the segment for each of a few
- * dozen questions. SHOAL_ECANCELED, SHOAL_ENOMEM. */
+/* The curve of one dense space; others have none. Reads the vectors once, in order, for all its
+ * questions. SHOAL_ECANCELED, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err recall_measure(const struct segment *s, uint32_t space,
                                                const atomic_bool *cancel, struct recall_curve *out,
                                                struct errbuf *why);

@@ -488,6 +488,12 @@ const void *segment_vector(const struct segment *s, uint32_t space, uint32_t ord
     return segment__find_space(s, space, &i) ? vector_in(s, i, ordinal, len) : NULL;
 }
 
+struct packed segment_dense_vectors(const struct segment *s, uint32_t space)
+{
+    uint32_t i;
+    return segment__find_space(s, space, &i) ? segment__vectors(s, i) : (struct packed){ 0 };
+}
+
 void segment_vectors(const struct segment *s, uint32_t ordinal, struct vectors *out)
 {
     *out = (struct vectors){ .of = { NULL } };

@@ -213,6 +213,8 @@ enum element segment_element(const struct segment *s, uint32_t space);
  * while the segment is referenced. */
 const void *segment_vector(const struct segment *s, uint32_t space, uint32_t ordinal,
                            uint32_t *len);
+/* All vectors of a dense space that the segment has, by position. Valid as segment_vector's. */
+struct packed segment_dense_vectors(const struct segment *s, uint32_t space);
 /* All of a row's vectors. */
 void segment_vectors(const struct segment *s, uint32_t ordinal, struct vectors *out);
 /* SHOAL_ECORRUPT when the bytes are no id. */

@@ -142,6 +142,20 @@ static void test_promises_are_kept(void **state)
     }
 }
 
+/* The truth comes from another loop than the hits, and must agree with them to the last row. */
+static void test_all_lists_hold_exactly_the_truth(void **state)
+{
+    struct fixture *f = *state;
+    f->index.kind = INDEX_IVF_FLAT;
+    f->index.nlist = recall_effort(INDEX_IVF_FLAT, 3);
+    build(f, ROWS - 1);
+    const struct recall_curve c = measure(f);
+    for (size_t depth = 0; depth < RECALL_DEPTHS; depth++) {
+        assert_in_range(c.found[depth][0], 1, 60000);
+        assert_int_equal(c.found[depth][3], 65535);
+    }
+}
+
 static void test_the_least_effort_that_is_enough_is_chosen(void **state)
 {
     (void)state;
@@ -206,6 +220,7 @@ int main(void)
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
         CASE(test_promises_are_kept),
+        CASE(test_all_lists_hold_exactly_the_truth),
         CASE(test_the_least_effort_that_is_enough_is_chosen),
         CASE(test_small_and_flat_segments_are_not_measured),
         CASE(test_cancelling_and_failed_allocations_end_it),
