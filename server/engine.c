@@ -13,8 +13,8 @@
 #include <assert.h>
 #include <stdio.h>
 
-/* Jobs that may wait for a builder: more than there can be shards, each of which has two at most. A
- * shard that found no place would wait for its next write to be sealed. */
+/* Jobs that may wait for a builder: more than there can be shards, each of which has a few at most.
+ * A shard that found no place would wait for its next write to be sealed. */
 #define BUILD_QUEUE_MAX (1u << 20)
 /* More than there are cores: those that write wait for the disk most of the time. */
 #define HELPERS_LEN 16
@@ -156,9 +156,10 @@ static enum shoal_err open_node(struct engine *e, const struct engine_config *co
 {
     struct build_budget_config budget = config->budget;
     budget.merges_max = config->builder_threads == 0 ? 1 : config->builder_threads;
+    const unsigned threads = budget.merges_max + 2; /* long merges leave two: see builder.h */
     const struct pool_config builders = {
         .name = "build",
-        .threads_len = budget.merges_max + 1, /* a merge never holds the last one */
+        .threads_len = threads < POOL_THREADS_MAX ? threads : POOL_THREADS_MAX,
         .queue_len_max = BUILD_QUEUE_MAX,
         .low_priority = true,
         .clock = config->clock,

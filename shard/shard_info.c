@@ -86,7 +86,8 @@ static void tell_trouble(struct shard *s, struct shard_info *out)
 static enum shard_status status_of(const struct builder_report *r)
 {
     const bool has_work = r->plans[BUILDER_SEALS].kind != BUILD_NOTHING ||
-                          r->plans[BUILDER_MERGES].kind != BUILD_NOTHING;
+                          r->plans[BUILDER_MERGES].kind != BUILD_NOTHING ||
+                          r->plans[BUILDER_BEHIND].kind != BUILD_NOTHING;
     if (r->goes_on) {
         return SHARD_YELLOW;
     }
@@ -109,7 +110,7 @@ static void tell_work(struct shard *s, const struct generation *g, struct shard_
     report_of(s, g, &options, &r);
     out->status = status_of(&r);
     out->pending_rows = r.plans[BUILDER_SEALS].kind != BUILD_NOTHING ? g->growing_live : 0;
-    out->pending_segments = r.plans[BUILDER_MERGES].len;
+    out->pending_segments = r.plans[BUILDER_MERGES].len + r.plans[BUILDER_BEHIND].len;
     for (size_t i = 0; i < g->segments_len; i++) {
         out->pending_indexes += build_fit_of(g, i, &options) != BUILD_FITS;
     }
@@ -126,7 +127,11 @@ static enum shard_task task_of(const struct generation *g, size_t segment, bool 
                                                                       : SHARD_TASK_NONE;
 }
 
-/* What a lane builds is what it would plan now, unless segments came since. */
+static bool replaces(const struct build_plan *plan, size_t segment)
+{
+    return segment >= plan->first && segment - plan->first < plan->len;
+}
+
 enum shoal_err shard_segments(struct shard *s, struct arena *arena, struct shard_segment **out,
                               size_t *len)
 {
@@ -141,18 +146,18 @@ enum shoal_err shard_segments(struct shard *s, struct arena *arena, struct shard
         return SHOAL_ENOMEM;
     }
     report_of(s, g, &options, &r);
-    const struct build_plan *merge = &r.plans[BUILDER_MERGES];
     const bool seals = r.plans[BUILDER_SEALS].kind != BUILD_NOTHING;
     list[0] = (struct shard_segment){ .points = g->growing_live,
                                       .task = seals ? SHARD_TASK_SEAL : SHARD_TASK_NONE,
                                       .running = r.building[BUILDER_SEALS] };
     for (size_t i = 0; i < g->segments_len; i++) {
-        const bool is_next = i >= merge->first && i - merge->first < merge->len;
+        const int lane = replaces(&r.plans[BUILDER_BEHIND], i) ? BUILDER_BEHIND : BUILDER_MERGES;
+        const bool is_next = replaces(&r.plans[lane], i);
         list[i + 1] = (struct shard_segment){
             .id = segment_info(g->segments[i].segment)->id,
             .points = g->segments[i].live,
-            .task = task_of(g, i, is_next, merge->len, &options),
-            .running = is_next && r.building[BUILDER_MERGES],
+            .task = task_of(g, i, is_next, r.plans[lane].len, &options),
+            .running = is_next && r.building[lane],
         };
     }
     shard__leave(s, g);

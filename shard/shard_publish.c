@@ -314,7 +314,9 @@ static enum shoal_err make_next(struct segment_job *b, struct errbuf *why)
         goto fail;
     }
     if (b->plan.kind != BUILD_SEAL) {
-        generation_replace(b->next, b->plan.first, b->plan.len, b->view); /* takes the view */
+        /* Another merge may have replaced segments before these meanwhile. */
+        const struct build_plan moved = build_plan_in(b->now, &b->plan);
+        generation_replace(b->next, moved.first, moved.len, b->view); /* takes the view */
         return SHOAL_OK;
     }
     rc = generation_drop_growing(b->next, b->plan.row_end);

@@ -8,6 +8,8 @@
 #include <stdatomic.h>
 
 #define MIB (1u << 20)
+/* Long merges leave one part in so many of the memory. A short merge takes half of that at most. */
+#define RESERVE_PARTS 8u
 
 /* A job that waits. */
 struct parked_build {
@@ -22,7 +24,8 @@ struct build_budget {
     _Atomic int64_t disk_bytes;
     struct mutex mutex; /* guards what follows */
     unsigned builds;
-    unsigned merges;
+    unsigned merges[2];       /* by build_cost.is_long, as is the next */
+    uint64_t merges_bytes[2]; /* parts of memory_bytes */
     uint64_t memory_bytes;
     struct parked_build parked[PARKED_MAX]; /* in the order they came */
     size_t parked_len;
@@ -51,17 +54,29 @@ void build_budget_free(struct build_budget *b)
 
 /* --- turns and memory ------------------------------------------------------------------------- */
 
+static uint64_t long_bytes_max(const struct build_budget *b)
+{
+    return b->config.memory_bytes_max - b->config.memory_bytes_max / RESERVE_PARTS;
+}
+
+static bool lacks_memory(const struct build_budget *b, const struct build_cost *cost)
+{
+    const bool crowds = cost->is_long && b->merges[true] > 0 &&
+                        b->merges_bytes[true] + cost->memory_bytes > long_bytes_max(b);
+    return crowds || b->memory_bytes + cost->memory_bytes > b->config.memory_bytes_max;
+}
+
 static enum shoal_err check(const struct build_budget *b, const struct build_cost *cost,
                             struct errbuf *why)
 {
     assert(mutex_is_held(&b->mutex));
     const struct build_budget_config *c = &b->config;
-    if (cost->merge && c->merges_max > 0 && b->merges >= c->merges_max) {
-        return err_set(why, SHOAL_EBUSY, "waits for one of %u merges that are under way",
-                       b->merges);
+    const unsigned merges = b->merges[false] + b->merges[true];
+    if (cost->merge && c->merges_max > 0 &&
+        (b->merges[cost->is_long] >= c->merges_max || merges > c->merges_max)) {
+        return err_set(why, SHOAL_EBUSY, "waits for one of %u merges that are under way", merges);
     }
-    if (c->memory_bytes_max > 0 && b->builds > 0 &&
-        b->memory_bytes + cost->memory_bytes > c->memory_bytes_max) {
+    if (c->memory_bytes_max > 0 && b->builds > 0 && lacks_memory(b, cost)) {
         return err_set(why, SHOAL_EBUSY,
                        "waits for memory: a build of %" PRIu64 " MiB beside %" PRIu64
                        " MiB of others, of %" PRIu64 " MiB in all",
@@ -84,7 +99,8 @@ enum shoal_err build_budget_take(struct build_budget *b, const struct build_cost
         b->parked[b->parked_len++] = (struct parked_build){ .pool = pool, .job = job };
     } else {
         b->builds++;
-        b->merges += cost->merge;
+        b->merges[cost->is_long] += cost->merge;
+        b->merges_bytes[cost->is_long] += cost->merge ? cost->memory_bytes : 0;
         b->memory_bytes += cost->memory_bytes;
     }
     mutex_unlock(&b->mutex);
@@ -110,10 +126,11 @@ void build_budget_give(struct build_budget *b, const struct build_cost *cost)
         return;
     }
     mutex_lock(&b->mutex);
-    assert(b->builds > 0 && b->merges >= (unsigned)cost->merge);
+    assert(b->builds > 0 && b->merges[cost->is_long] >= (unsigned)cost->merge);
     assert(b->memory_bytes >= cost->memory_bytes);
     b->builds--;
-    b->merges -= cost->merge;
+    b->merges[cost->is_long] -= cost->merge;
+    b->merges_bytes[cost->is_long] -= cost->merge ? cost->memory_bytes : 0;
     b->memory_bytes -= cost->memory_bytes;
     submit_parked(b);
     mutex_unlock(&b->mutex);
@@ -139,13 +156,25 @@ bool build_budget_unpark(struct build_budget *b, struct pool_job *job)
     return found;
 }
 
-uint64_t build_budget_rows_max(const struct build_budget *b, uint64_t bytes_per_row,
-                               uint64_t rows_min)
+static uint64_t share_bytes(struct build_budget *b, enum build_share share)
+{
+    const uint64_t all = b->config.memory_bytes_max;
+    if (share != BUILD_SHARE_SEAL) {
+        return share == BUILD_SHARE_LONG ? long_bytes_max(b) : all / RESERVE_PARTS / 2;
+    }
+    mutex_lock(&b->mutex);
+    const uint64_t held = b->merges_bytes[false] + b->merges_bytes[true];
+    mutex_unlock(&b->mutex);
+    return held < all ? all - held : 0;
+}
+
+uint64_t build_budget_rows_max(struct build_budget *b, enum build_share share,
+                               uint64_t bytes_per_row, uint64_t rows_min)
 {
     if (b == NULL || b->config.memory_bytes_max == 0 || bytes_per_row == 0) {
         return UINT64_MAX;
     }
-    const uint64_t rows = b->config.memory_bytes_max / bytes_per_row;
+    const uint64_t rows = share_bytes(b, share) / bytes_per_row;
     return rows > rows_min ? rows : rows_min;
 }
 

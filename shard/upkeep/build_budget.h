@@ -7,6 +7,10 @@
  * No job is parked for disk space, which others may free at any time: the builder tries again
  * later.
  *
+ * Long merges never take everything. Together they get seven eighths of the memory, and when they
+ * hold all turns there is one more for a short merge. The last eighth is room for one short merge
+ * and for sealing.
+ *
  * Threads: any. Lock order: the caller's, then the budget's own, then a pool's. */
 #ifndef SHOAL_SHARD_BUILD_BUDGET_H
 #define SHOAL_SHARD_BUILD_BUDGET_H
@@ -21,7 +25,7 @@
 struct build_budget;
 
 struct build_budget_config {
-    unsigned merges_max;          /* at a time; 0: no limit */
+    unsigned merges_max;          /* long ones, and short ones; together one more. 0: no limit */
     uint64_t memory_bytes_max;    /* of all running builds; 0: no limit */
     uint64_t disk_bytes_max;      /* of the files of all shards, without the log; 0: no limit */
     uint64_t disk_free_bytes_min; /* that shards leave free on the file system */
@@ -30,6 +34,7 @@ struct build_budget_config {
 /* What one build takes. */
 struct build_cost {
     bool merge;
+    bool is_long; /* of a merge */
     uint64_t memory_bytes;
 };
 
@@ -47,9 +52,15 @@ void build_budget_give(struct build_budget *b, const struct build_cost *cost);
 /* Takes back a parked job, which will not be submitted. False when it is not parked. */
 bool build_budget_unpark(struct build_budget *b, struct pool_job *job);
 
-/* The most rows of one segment whose build stays within the memory limit; `rows_min` or more. */
-uint64_t build_budget_rows_max(const struct build_budget *b, uint64_t bytes_per_row,
-                               uint64_t rows_min);
+enum build_share {
+    BUILD_SHARE_LONG,  /* of a long merge, which is the largest */
+    BUILD_SHARE_SHORT, /* of a short merge */
+    BUILD_SHARE_SEAL   /* what merges leave at this moment */
+};
+/* The most rows of one segment whose build stays within a share of the memory; `rows_min` or more.
+ */
+uint64_t build_budget_rows_max(struct build_budget *b, enum build_share share,
+                               uint64_t bytes_per_row, uint64_t rows_min);
 
 /* Reports that a shard's files have grown by so many bytes. */
 void build_budget_count_disk(struct build_budget *b, int64_t bytes);

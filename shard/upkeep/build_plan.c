@@ -100,6 +100,21 @@ enum build_fit build_fit_of(const struct generation *g, size_t segment,
 
 /* --- choosing --------------------------------------------------------------------------------- */
 
+/* The segments among which a merge is chosen. */
+struct segment_span {
+    size_t begin, end;
+};
+
+/* How many segments begin before this row. */
+static size_t segments_before(const struct generation *g, uint64_t row)
+{
+    size_t len = 0;
+    while (len < g->segments_len && segment_info(g->segments[len].segment)->row_begin < row) {
+        len++;
+    }
+    return len;
+}
+
 static struct build_plan merge_of(const struct generation *g, size_t first, size_t len)
 {
     assert(len >= 1 && first + len <= g->segments_len);
@@ -172,10 +187,10 @@ static bool wants_rewriting(const struct generation *g, size_t segment,
 /* The worn segment of which least is left: that takes the least room, or none, before its file goes
  * and makes room for the next. */
 static bool choose_freeing(const struct generation *g, const struct build_rules *rules,
-                           struct build_plan *out)
+                           struct segment_span in, struct build_plan *out)
 {
     uint64_t least = UINT64_MAX;
-    for (size_t i = 0; i < g->segments_len; i++) {
+    for (size_t i = in.begin; i < in.end; i++) {
         const struct segment_view *v = &g->segments[i];
         if (is_worn(v, rules) && v->live < least) {
             least = v->live;
@@ -187,9 +202,9 @@ static bool choose_freeing(const struct generation *g, const struct build_rules 
 }
 
 static bool choose_rewrite(const struct generation *g, const struct build_rules *rules,
-                           struct build_plan *out)
+                           struct segment_span in, struct build_plan *out)
 {
-    for (size_t i = 0; i < g->segments_len; i++) {
+    for (size_t i = in.begin; i < in.end; i++) {
         if (wants_rewriting(g, i, rules)) {
             *out = merge_of(g, i, 1);
             return true;
@@ -199,9 +214,9 @@ static bool choose_rewrite(const struct generation *g, const struct build_rules 
 }
 
 static bool choose_recode(const struct generation *g, const struct build_rules *rules,
-                          struct build_plan *out)
+                          struct segment_span in, struct build_plan *out)
 {
-    for (size_t i = 0; i < g->segments_len; i++) {
+    for (size_t i = in.begin; i < in.end; i++) {
         if (build_fit_of(g, i, rules->options) == BUILD_FITS_BUT_PARTS) {
             *out = merge_of(g, i, 1);
             out->kind = BUILD_RECODE;
@@ -213,10 +228,10 @@ static bool choose_recode(const struct generation *g, const struct build_rules *
 
 /* The run of MERGE_WIDTH that costs least. */
 static bool choose_run(const struct generation *g, const struct build_rules *rules,
-                       struct build_plan *out)
+                       struct segment_span in, struct build_plan *out)
 {
     uint64_t best = UINT64_MAX;
-    for (size_t first = 0; first + BUILD_MERGE_WIDTH <= g->segments_len; first++) {
+    for (size_t first = in.begin; first + BUILD_MERGE_WIDTH <= in.end; first++) {
         uint64_t sum = 0;
         uint64_t largest = 0;
         for (size_t i = first; i < first + BUILD_MERGE_WIDTH; i++) {
@@ -235,12 +250,12 @@ static bool choose_run(const struct generation *g, const struct build_rules *rul
 /* From a small segment on, until they are no longer small together. Those that stand last may stay
  * as they are. */
 static bool choose_small(const struct generation *g, const struct build_rules *rules,
-                         struct build_plan *out)
+                         struct segment_span in, struct build_plan *out)
 {
-    for (size_t first = 0; first < g->segments_len; first++) {
+    for (size_t first = in.begin; first < in.end; first++) {
         uint64_t sum = 0;
         size_t len = 0;
-        while (first + len < g->segments_len && sum < rules->seal_rows &&
+        while (first + len < in.end && sum < rules->seal_rows &&
                sum + g->segments[first + len].live <= rules->rows_max) {
             sum += g->segments[first + len].live;
             len++;
@@ -268,13 +283,13 @@ bool build_has_lists(const struct segment *s)
 
 /* The longest run whose largest segment has lists, and not too many rows for the others. */
 static bool choose_tidying(const struct generation *g, const struct build_rules *rules,
-                           struct build_plan *out)
+                           struct segment_span in, struct build_plan *out)
 {
     size_t longest = 0;
-    for (size_t first = 0; first < g->segments_len; first++) {
+    for (size_t first = in.begin; first < in.end; first++) {
         const struct segment_view *largest = &g->segments[first];
         uint64_t sum = largest->live;
-        for (size_t len = 2; first + len <= g->segments_len && sum <= rules->rows_max; len++) {
+        for (size_t len = 2; first + len <= in.end && sum <= rules->rows_max; len++) {
             const struct segment_view *v = &g->segments[first + len - 1];
             sum += v->live;
             largest = v->live > largest->live ? v : largest;
@@ -292,13 +307,12 @@ static bool choose_tidying(const struct generation *g, const struct build_rules 
 
 /* The first run of two or more that fits one segment, as long as it goes. */
 static bool choose_all(const struct generation *g, const struct build_rules *rules,
-                       struct build_plan *out)
+                       struct segment_span in, struct build_plan *out)
 {
-    for (size_t first = 0; first + 1 < g->segments_len; first++) {
+    for (size_t first = in.begin; first + 1 < in.end; first++) {
         uint64_t sum = 0;
         size_t len = 0;
-        while (first + len < g->segments_len &&
-               sum + g->segments[first + len].live <= rules->rows_max) {
+        while (first + len < in.end && sum + g->segments[first + len].live <= rules->rows_max) {
             sum += g->segments[first + len].live;
             len++;
         }
@@ -318,22 +332,82 @@ struct build_plan build_plan_seal(const struct generation *g, const struct build
     return plan;
 }
 
-struct build_plan build_plan_merge(const struct generation *g, const struct build_rules *rules)
+static bool is_long(const struct generation *g, const struct build_rules *rules,
+                    const struct build_plan *plan)
+{
+    return rules->short_rows > 0 && build_plan_rows(g, plan) > rules->short_rows;
+}
+
+static struct build_rules short_rules(const struct build_rules *rules)
+{
+    struct build_rules cut = *rules;
+    if (rules->short_rows > 0 && rules->short_rows < rules->rows_max) {
+        cut.rows_max = rules->short_rows;
+    }
+    return cut;
+}
+
+/* The merges that keep the number of segments logarithmic. */
+static bool choose_tier(const struct generation *g, const struct build_rules *rules,
+                        struct segment_span in, struct build_plan *out)
+{
+    return choose_run(g, rules, in, out) ||
+           (rules->few_rows < rules->seal_rows && choose_small(g, rules, in, out));
+}
+
+static struct build_plan choose_merge(const struct generation *g, const struct build_rules *rules,
+                                      struct segment_span in)
 {
     struct build_plan plan = { .kind = BUILD_NOTHING };
-    if (rules->short_of_room && choose_freeing(g, rules, &plan)) {
+    struct build_plan tidying = plan;
+    if ((rules->short_of_room && choose_freeing(g, rules, in, &plan)) ||
+        (rules->merge_all && choose_all(g, rules, in, &plan)) ||
+        choose_rewrite(g, rules, in, &plan)) {
         return plan;
     }
-    if (rules->merge_all && choose_all(g, rules, &plan)) {
+    const bool tidies_long = !rules->short_of_room && choose_tidying(g, rules, in, &tidying) &&
+                             is_long(g, rules, &tidying);
+    if (tidies_long && !rules->loading) {
+        return tidying;
+    }
+    const struct build_rules cut = short_rules(rules);
+    if (choose_tier(g, rules, in, &plan) || choose_recode(g, rules, in, &plan) ||
+        (tidies_long && choose_tidying(g, &cut, in, &plan))) {
         return plan;
     }
-    const bool few = rules->few_rows < rules->seal_rows;
-    if (!choose_rewrite(g, rules, &plan) && !choose_run(g, rules, &plan) &&
-        !(few && choose_small(g, rules, &plan)) && !choose_recode(g, rules, &plan) &&
-        !rules->short_of_room) {
-        (void)choose_tidying(g, rules, &plan);
+    return tidying;
+}
+
+struct build_plan build_plan_merge(const struct generation *g, const struct build_rules *rules)
+{
+    const struct segment_span in = { .end = rules->merge_to == 0
+                                                ? g->segments_len
+                                                : segments_before(g, rules->merge_to) };
+    struct build_plan plan = choose_merge(g, rules, in);
+    plan.is_long = is_long(g, rules, &plan);
+    return plan;
+}
+
+struct build_plan build_plan_behind(const struct generation *g, const struct build_rules *rules,
+                                    uint64_t row)
+{
+    const struct segment_span in = { .begin = segments_before(g, row), .end = g->segments_len };
+    const struct build_rules cut = short_rules(rules);
+    struct build_plan plan = { .kind = BUILD_NOTHING };
+    if (!rules->short_of_room && !choose_tier(g, &cut, in, &plan)) {
+        (void)choose_tidying(g, &cut, in, &plan);
     }
     return plan;
+}
+
+struct build_plan build_plan_in(const struct generation *g, const struct build_plan *plan)
+{
+    struct build_plan moved = *plan;
+    if (plan->len > 0) {
+        moved.first = segments_before(g, plan->row_begin);
+        moved.len = segments_before(g, plan->row_end) - moved.first;
+    }
+    return moved;
 }
 
 uint64_t build_plan_rows(const struct generation *g, const struct build_plan *plan)
@@ -502,9 +576,10 @@ void build_rows_died(const struct generation *then, const struct generation *now
                      const struct build_plan *plan, build_died_fn *died, void *arg)
 {
     assert(plan->kind != BUILD_SEAL || then->growing_begin == now->growing_begin);
-    assert(plan->first + plan->len <= now->segments_len);
-    for (size_t i = plan->first; i < plan->first + plan->len; i++) {
-        segment_died(&then->segments[i], &now->segments[i], died, arg);
+    const struct build_plan moved = build_plan_in(now, plan);
+    assert(moved.len == plan->len);
+    for (size_t i = 0; i < plan->len; i++) {
+        segment_died(&then->segments[plan->first + i], &now->segments[moved.first + i], died, arg);
     }
     const size_t chunks = plan->kind == BUILD_SEAL ? chunks_of(plan) : 0;
     for (size_t c = 0; c < chunks; c++) {

@@ -12,6 +12,10 @@
  * ones. So they are merged further, until each has over BUILD_TIDY_TIMES the rows of those behind
  * it. That writes a row about twice as often, and can wait while rows are loaded.
  *
+ * A merge of over build_rules.short_rows is long. While rows are loaded, a long tidying comes after
+ * all other work, and the builder puts it off: it would write the largest segment again for each
+ * quarter that is added. Afterwards it comes first, as it saves the merges of its parts.
+ *
  * A single segment is built again when a derived part is damaged or no longer as the options and
  * the schema want it, when tenants have changed (tenants.h), or when over a third of its rows are
  * dead.
@@ -39,8 +43,11 @@ struct build_rules {
                           or more: no small segments */
     uint64_t seal_to;  /* seal the rows below, however few; 0: none */
     uint64_t rows_max; /* of one segment */
-    bool merge_all;    /* leave as few segments as possible, and no dead rows */
-    bool short_of_room;                  /* the disk is full: drop dead rows first */
+    uint64_t short_rows; /* the most rows of a short merge; 0: no merge is long */
+    uint64_t merge_to;   /* merges leave the segments from this row on alone; 0: none */
+    bool loading;        /* rows have poured in lately */
+    bool merge_all;      /* leave as few segments as possible, and no dead rows */
+    bool short_of_room;  /* the disk is full: drop dead rows first */
     const struct shard_options *options; /* how segments should be built */
 };
 
@@ -57,6 +64,7 @@ struct build_plan {
     size_t first, len;           /* BUILD_MERGE, BUILD_RECODE: the segments that it replaces */
     bool frees;                  /* BUILD_MERGE of one segment to free the room of its dead rows */
     bool tidies;                 /* BUILD_MERGE of lists, which only makes searches faster */
+    bool is_long;                /* it is no sealing, and has over short_rows */
 };
 
 /* Whether a segment is as the options and the schema want it. */
@@ -85,6 +93,11 @@ uint64_t build_few_rows(const struct schema *schema, uint32_t kilobytes);
 /* What to seal or to merge next; BUILD_NOTHING when there is no need. */
 struct build_plan build_plan_seal(const struct generation *g, const struct build_rules *rules);
 struct build_plan build_plan_merge(const struct generation *g, const struct build_rules *rules);
+/* A short merge of segments from this row on, where a long merge ends. */
+struct build_plan build_plan_behind(const struct generation *g, const struct build_rules *rules,
+                                    uint64_t row);
+/* The plan with the places that its segments have in another generation. */
+struct build_plan build_plan_in(const struct generation *g, const struct build_plan *plan);
 /* The most rows that the new segment can have: counts growing rows that are dead. */
 uint64_t build_plan_rows(const struct generation *g, const struct build_plan *plan);
 
@@ -103,8 +116,7 @@ enum element build_row_element(const struct generation *g, uint64_t origin, uint
 
 /* Calls `died` for each row of a plan that was alive in `then`, for which the plan was made, and is
  * dead in the later generation `now`. Looks only at chunks and segments in which rows have died.
- * For a sealing both have the same growing_begin, for a merge the same segments up to the plan's.
- */
+ * For a sealing both have the same growing_begin, and for a merge both have its segments. */
 typedef void build_died_fn(void *arg, uint64_t row);
 void build_rows_died(const struct generation *then, const struct generation *now,
                      const struct build_plan *plan, build_died_fn *died, void *arg);

@@ -15,27 +15,82 @@
 #define POURING_SHARE 4u
 #define POURING_NS 1000000000ull
 #define SEARCHED_NS 1000000000ull
+/* A load has ended when a sealing's rows have not come for so long. The pacer holds a batch for
+ * less. */
+#define LOADING_NS 3000000000ull
+/* A short merge has the rows of so many sealings at most, which takes seconds. Less memory makes
+ * it shorter, but it must stay above what the pacer counts as small. */
+#define SHORT_SEALINGS_MAX 64u
+#define SHORT_SEALINGS_MIN 8u
 
 /* --- plans ------------------------------------------------------------------------------------ */
 
+static bool has_claim(const struct build_lane *lane)
+{
+    assert(mutex_is_held(&lane->builder->lock));
+    return lane->claim.kind != BUILD_NOTHING;
+}
+
+static uint64_t lesser(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* The row before which BUILDER_MERGES stays; 0: none. A parked merge does not grow, or it would
+ * take from the other lane all segments that come while it waits. */
+static uint64_t merge_to(const struct builder *b)
+{
+    const struct build_lane *merges = &b->lanes[BUILDER_MERGES];
+    const struct build_lane *behind = &b->lanes[BUILDER_BEHIND];
+    if (has_claim(merges) && !b->short_of_room) {
+        return merges->claim.row_end;
+    }
+    return has_claim(behind) ? behind->claim.row_begin : 0;
+}
+
 /* The options are borrowed. */
-static struct build_rules rules_now(const struct builder *b, const struct generation *g,
+static struct build_rules rules_now(const struct builder *b, int lane, const struct generation *g,
                                     const struct shard_options *options)
 {
     assert(mutex_is_held(&b->lock));
-    const uint64_t by_schema = build_rows_max(&g->schema);
-    const uint64_t by_memory = build_budget_rows_max(b->config.budget, build_row_bytes(g, options),
-                                                     CHUNK_ROWS);
+    struct build_budget *budget = b->config.budget;
+    const uint64_t row_bytes = build_row_bytes(g, options);
+    const uint64_t by_memory = build_budget_rows_max(
+        budget, lane == BUILDER_SEALS ? BUILD_SHARE_SEAL : BUILD_SHARE_LONG, row_bytes, CHUNK_ROWS);
+    const uint64_t sealing = options->pace_rows;
+    const uint64_t short_rows = build_budget_rows_max(budget, BUILD_SHARE_SHORT, row_bytes,
+                                                      sealing * SHORT_SEALINGS_MIN);
     return (struct build_rules){
         .options = options,
         .seal_rows = options->seal_rows,
         .few_rows = options->index_kb == 0 ? options->seal_rows
                                            : build_few_rows(&g->schema, options->index_kb),
         .seal_to = b->seal_to,
-        .rows_max = by_memory < by_schema ? by_memory : by_schema,
+        .rows_max = lesser(by_memory, build_rows_max(&g->schema)),
+        .short_rows = lesser(short_rows, sealing * SHORT_SEALINGS_MAX),
+        .merge_to = merge_to(b),
+        .loading = clock_mono_ns(b->config.clock) < b->loaded_ns,
         .merge_all = b->finishing > 0,
         .short_of_room = b->short_of_room,
     };
+}
+
+/* The row from which on BUILDER_BEHIND merges; 0: it has nothing to do. */
+static uint64_t behind_row(const struct builder *b)
+{
+    assert(mutex_is_held(&b->lock));
+    const struct build_plan *claim = &b->lanes[BUILDER_MERGES].claim;
+    return claim->is_long ? claim->row_end : 0;
+}
+
+static struct build_plan plan_of(int lane, const struct generation *g,
+                                 const struct build_rules *rules, uint64_t behind)
+{
+    if (lane == BUILDER_BEHIND) {
+        return behind == 0 ? (struct build_plan){ .kind = BUILD_NOTHING }
+                           : build_plan_behind(g, rules, behind);
+    }
+    return lane == BUILDER_SEALS ? build_plan_seal(g, rules) : build_plan_merge(g, rules);
 }
 
 /* What a lane is to do now, over a generation that the caller then holds, and by which options. Who
@@ -48,20 +103,18 @@ static struct build_plan plan_now(struct builder *b, int lane, struct generation
     const struct build_plan nothing = { .kind = BUILD_NOTHING };
     *g = host->look(host->arg, options);
     mutex_lock(&b->lock);
-    const struct build_rules rules = rules_now(b, *g, options);
+    const struct build_rules rules = rules_now(b, lane, *g, options);
+    const uint64_t behind = behind_row(b);
     const bool may_merge = b->unfit.text[0] == '\0';
     mutex_unlock(&b->lock);
-    const struct build_plan seal = build_plan_seal(*g, &rules);
-    if (lane == BUILDER_SEALS) {
-        return seal;
-    }
-    if (!may_merge) {
+    if (lane != BUILDER_SEALS && !may_merge) {
         return nothing;
     }
-    const struct build_plan merge = build_plan_merge(*g, &rules);
-    const bool seal_first = rules.merge_all && seal.kind != BUILD_NOTHING &&
-                            rules.seal_to > (*g)->growing_begin;
-    return seal_first && !merge.frees ? nothing : merge;
+    const struct build_plan plan = plan_of(lane, *g, &rules, behind);
+    const bool seal_first = lane == BUILDER_MERGES && rules.merge_all &&
+                            rules.seal_to > (*g)->growing_begin &&
+                            build_plan_seal(*g, &rules).kind != BUILD_NOTHING;
+    return seal_first && !plan.frees ? nothing : plan;
 }
 
 /* The same for who only asks, and how many rows the new segment may have. */
@@ -78,7 +131,12 @@ static struct build_plan look(struct builder *b, int lane, uint64_t *rows)
 static bool has_work(struct builder *b)
 {
     uint64_t rows = 0;
-    return look(b, BUILDER_SEALS, &rows).kind != BUILD_NOTHING ||
+    mutex_lock(&b->lock);
+    /* A claim hides segments from the plans. */
+    const bool claimed = has_claim(&b->lanes[BUILDER_MERGES]) ||
+                         has_claim(&b->lanes[BUILDER_BEHIND]);
+    mutex_unlock(&b->lock);
+    return claimed || look(b, BUILDER_SEALS, &rows).kind != BUILD_NOTHING ||
            look(b, BUILDER_MERGES, &rows).kind != BUILD_NOTHING;
 }
 
@@ -87,11 +145,11 @@ void builder_report(struct builder *b, const struct generation *g,
 {
     *out = (struct builder_report){ .goes_on = false };
     mutex_lock(&b->lock);
-    const struct build_rules rules = rules_now(b, g, options);
-    out->plans[BUILDER_SEALS] = build_plan_seal(g, &rules);   /* looks at each segment once, */
-    out->plans[BUILDER_MERGES] = build_plan_merge(g, &rules); /* as does this */
     for (int i = 0; i < BUILDER_LANES_LEN; i++) {
         const struct build_lane *lane = &b->lanes[i];
+        const struct build_rules rules = rules_now(b, i, g, options);
+        out->plans[i] = has_claim(lane) ? build_plan_in(g, &lane->claim)
+                                        : plan_of(i, g, &rules, behind_row(b));
         const bool has_plan = out->plans[i].kind != BUILD_NOTHING;
         out->building[i] = lane->building;
         /* An idle lane with a plan is about to be woken by who made the work for it. */
@@ -99,7 +157,7 @@ void builder_report(struct builder *b, const struct generation *g,
         out->goes_on |= lane->building || (has_plan && comes && !lane->waits);
         if (has_plan && (lane->waits || lane->failures > 0)) {
             (void)snprintf(out->trouble, sizeof(out->trouble), "%s: %.200s",
-                           i == BUILDER_MERGES ? "merging" : "sealing",
+                           i == BUILDER_SEALS ? "sealing" : "merging",
                            err_why(&lane->why, lane->rc));
         }
     }
@@ -131,19 +189,25 @@ static void make_due(struct build_lane *lane, uint64_t due_ns)
     }
 }
 
-static void wake_lane(struct build_lane *lane, bool tidies)
+static void wake_locked(struct build_lane *lane, bool can_wait)
 {
-    struct builder *b = lane->builder;
-    mutex_lock(&b->lock);
-    if (lane->puts_off && !tidies) {
+    assert(mutex_is_held(&lane->builder->lock));
+    if (lane->puts_off && !can_wait) {
         lane->puts_off = false;
         make_due(lane, 0);
     }
     lane->again = lane->active;
-    if (!lane->active && !b->stopping) {
+    if (!lane->active && !lane->builder->stopping) {
         submit(lane);
     }
-    mutex_unlock(&b->lock);
+}
+
+/* `can_wait`: the work is a tidying of the kind that the lane puts off. */
+static void wake_lane(struct build_lane *lane, bool can_wait)
+{
+    mutex_lock(&lane->builder->lock);
+    wake_locked(lane, can_wait);
+    mutex_unlock(&lane->builder->lock);
 }
 
 /* There is work that makes room on the disk, with so many rows left. It does not wait for as long
@@ -160,6 +224,11 @@ static void hurry(struct build_lane *lane, uint64_t rows)
     mutex_unlock(&b->lock);
 }
 
+static bool may_wait(const struct builder *b, const struct build_plan *plan)
+{
+    return plan->tidies && (plan->is_long || !builder_is_searched(b));
+}
+
 void builder_wake(struct builder *b)
 {
     uint64_t rows = 0;
@@ -171,7 +240,11 @@ void builder_wake(struct builder *b)
         hurry(&b->lanes[BUILDER_MERGES], rows);
     }
     if (merge.kind != BUILD_NOTHING) {
-        wake_lane(&b->lanes[BUILDER_MERGES], merge.tidies);
+        wake_lane(&b->lanes[BUILDER_MERGES], may_wait(b, &merge));
+    }
+    const struct build_plan behind = look(b, BUILDER_BEHIND, &rows);
+    if (behind.kind != BUILD_NOTHING) {
+        wake_lane(&b->lanes[BUILDER_BEHIND], may_wait(b, &behind));
     }
 }
 
@@ -206,38 +279,84 @@ uint64_t builder_segment_id(struct builder *b, uint64_t least)
 
 /* --- one piece of work ------------------------------------------------------------------------ */
 
-enum step { STEP_IDLE, STEP_WORKED, STEP_PARKED, STEP_PUT_OFF };
+/* STEP_OUTDATED: the plan was made around claims that have changed since. */
+enum step { STEP_IDLE, STEP_WORKED, STEP_PARKED, STEP_PUT_OFF, STEP_OUTDATED };
 
-/* Takes the lane's share of the budget. SHOAL_EBUSY: the lane is parked, and its job may run again
- * at once. */
-static enum shoal_err take_budget(struct build_lane *lane, const struct build_cost *cost,
-                                  struct errbuf *why)
+/* What a job means to do. */
+struct build_intent {
+    uint64_t claims; /* of the builder, before the generation was pinned */
+    struct generation *g;
+    struct shard_options options;
+    struct build_plan plan;
+    struct build_cost cost;
+};
+
+/* NULL: the lane claims nothing. Returns whether it had a claim. */
+static bool set_claim(struct build_lane *lane, const struct build_plan *plan)
+{
+    const bool had = has_claim(lane);
+    lane->builder->claims += had || plan != NULL;
+    lane->claim = plan != NULL ? *plan : (struct build_plan){ .kind = BUILD_NOTHING };
+    return had;
+}
+
+/* Notes what a lane has begun, or is parked with. */
+static void note_intent(struct build_lane *lane, const struct build_intent *in)
+{
+    struct builder *b = lane->builder;
+    const struct build_plan *plan = &in->plan;
+    if (lane->number != BUILDER_SEALS) {
+        (void)set_claim(lane, lane->building || plan->is_long ? plan : NULL);
+    } else if (plan->row_end >= b->load_row + in->options.seal_rows) {
+        b->load_row = plan->row_end;
+        b->loaded_ns = clock_mono_ns(b->config.clock) + LOADING_NS;
+    }
+    if (plan->is_long && plan->first + plan->len + 1 < in->g->segments_len) {
+        wake_locked(&b->lanes[BUILDER_BEHIND], true);
+    }
+}
+
+/* Takes the lane's share of the budget, and claims its rows. After STEP_PARKED the generation is
+ * released, and the lane's job may run again at once. */
+static enum shoal_err take_budget(struct build_lane *lane, const struct build_intent *in,
+                                  enum step *step, struct errbuf *why)
 {
     struct builder *b = lane->builder;
     const struct builder_config *c = &b->config;
     mutex_lock(&b->lock);
     assert(lane->active && !lane->building);
-    const enum shoal_err rc = b->stopping
-                                  ? err_set(why, SHOAL_ECANCELED, "the shard is closing")
-                                  : build_budget_take(c->budget, cost, lane->pool, &lane->job, why);
+    if (lane->number != BUILDER_SEALS && in->claims != b->claims) {
+        *step = STEP_OUTDATED;
+        mutex_unlock(&b->lock);
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = b->stopping ? err_set(why, SHOAL_ECANCELED, "the shard is closing")
+                                          : build_budget_take(c->budget, &in->cost, lane->pool,
+                                                              &lane->job, why);
     lane->waits = rc == SHOAL_EBUSY;
     lane->building = rc == SHOAL_OK;
+    *step = lane->waits ? STEP_PARKED : STEP_WORKED;
+    if (lane->waits || lane->building) {
+        note_intent(lane, in);
+    }
     if (lane->waits) {
         lane->why = *why;
         lane->rc = rc;
+        generation_unref(in->g); /* once the lock is free, the shard may be gone */
     }
     mutex_unlock(&b->lock);
     return rc;
 }
 
-static void give_budget(struct build_lane *lane, const struct build_cost *cost)
+/* The lane builds and claims nothing any more. Returns whether it had a claim. */
+static bool let_go(struct build_lane *lane)
 {
     struct builder *b = lane->builder;
-    assert(lane->building);
-    build_budget_give(b->config.budget, cost);
     mutex_lock(&b->lock);
     lane->building = false;
+    const bool had = set_claim(lane, NULL);
     mutex_unlock(&b->lock);
+    return had;
 }
 
 /* In the background a build leaves the other cores to searches. */
@@ -252,48 +371,70 @@ static uint32_t threads_for(struct build_lane *lane)
 }
 
 /* Whether a tidying is to wait. */
-static bool is_loading(struct build_lane *lane, const struct generation *g,
-                       const struct shard_options *options)
+static bool is_loading(struct build_lane *lane, const struct build_intent *in)
 {
-    const bool pours = g->next_row > lane->next_row + options->seal_rows / POURING_SHARE;
-    lane->next_row = g->next_row;
-    return pours && !builder_is_searched(lane->builder);
+    struct builder *b = lane->builder;
+    if (in->plan.is_long) {
+        mutex_lock(&b->lock);
+        const bool loading = clock_mono_ns(b->config.clock) < b->loaded_ns;
+        mutex_unlock(&b->lock);
+        return loading;
+    }
+    const bool pours = in->g->next_row > lane->next_row + in->options.seal_rows / POURING_SHARE;
+    lane->next_row = in->g->next_row;
+    return pours && !builder_is_searched(b);
+}
+
+/* A merge publishes before it gives up its claim. So while builder.claims stays as it was before
+ * the look, the generation has every segment that no lane has claimed. */
+static void intend(const struct build_lane *lane, struct build_intent *out)
+{
+    struct builder *b = lane->builder;
+    mutex_lock(&b->lock);
+    out->claims = b->claims;
+    mutex_unlock(&b->lock);
+    out->plan = plan_now(b, lane->number, &out->g, &out->options);
+    out->cost = (struct build_cost){ .merge = out->plan.kind != BUILD_SEAL,
+                                     .is_long = out->plan.is_long,
+                                     .memory_bytes = build_plan_rows(out->g, &out->plan) *
+                                                     build_row_bytes(out->g, &out->options) };
+}
+
+static enum shoal_err build(struct build_lane *lane, struct build_intent *in, struct errbuf *why)
+{
+    const struct builder_host *host = &lane->builder->config.host;
+    lane->rows = build_plan_rows(in->g, &in->plan);
+    lane->few = in->plan.kind == BUILD_SEAL && lane->rows < in->options.seal_rows;
+    if (in->options.build_threads == 0) {
+        in->options.build_threads = threads_for(lane);
+    }
+    return host->build(host->arg, in->g, &in->plan, &in->options, why);
 }
 
 static enum shoal_err work_once(struct build_lane *lane, enum step *step, struct errbuf *why)
 {
-    struct builder *b = lane->builder;
-    const struct builder_host *host = &b->config.host;
-    struct generation *g = NULL;
-    struct shard_options options;
-    struct build_plan plan = plan_now(b, lane->number, &g, &options);
-    const struct build_cost cost = { .merge = plan.kind != BUILD_SEAL,
-                                     .memory_bytes = build_plan_rows(g, &plan) *
-                                                     build_row_bytes(g, &options) };
-    *step = plan.tidies && is_loading(lane, g, &options) ? STEP_PUT_OFF : STEP_IDLE;
-    generation_unref(g);
-    lane->frees = plan.frees;
-    if (plan.kind == BUILD_NOTHING || *step == STEP_PUT_OFF) {
-        return SHOAL_OK;
+    struct build_intent in;
+    enum shoal_err rc = SHOAL_OK;
+    intend(lane, &in);
+    lane->frees = in.plan.frees;
+    *step = in.plan.tidies && is_loading(lane, &in) ? STEP_PUT_OFF : STEP_IDLE;
+    if (in.plan.kind != BUILD_NOTHING && *step != STEP_PUT_OFF) {
+        rc = take_budget(lane, &in, step, why);
     }
-    enum shoal_err rc = take_budget(lane, &cost, why);
-    *step = rc == SHOAL_EBUSY ? STEP_PARKED : STEP_WORKED;
-    if (rc != SHOAL_OK) {
+    if (*step == STEP_PARKED) {
         return rc;
     }
-    /* The share was taken for a plan that may have changed since; now it holds. */
-    plan = plan_now(b, lane->number, &g, &options);
-    lane->frees = plan.frees;
-    lane->rows = build_plan_rows(g, &plan);
-    lane->few = plan.kind == BUILD_SEAL && lane->rows < options.seal_rows;
-    if (options.build_threads == 0) {
-        options.build_threads = threads_for(lane);
+    const bool has_share = *step == STEP_WORKED && rc == SHOAL_OK;
+    if (has_share) {
+        rc = build(lane, &in, why);
     }
-    if (plan.kind != BUILD_NOTHING) {
-        rc = host->build(host->arg, g, &plan, &options, why);
+    generation_unref(in.g);
+    if (has_share) {
+        build_budget_give(lane->builder->config.budget, &in.cost);
     }
-    generation_unref(g);
-    give_budget(lane, &cost);
+    if (*step != STEP_OUTDATED && let_go(lane) && *step != STEP_WORKED) {
+        *step = STEP_OUTDATED; /* the plan saw no further than the lane's own claim */
+    }
     return rc;
 }
 
@@ -349,7 +490,7 @@ static void announce_end(const struct build_lane *lane, enum shoal_err rc, const
 {
     struct builder *b = lane->builder;
     mutex_lock(&b->lock);
-    if (rc == SHOAL_ECORRUPT && lane->number == BUILDER_MERGES) {
+    if (rc == SHOAL_ECORRUPT && lane->number != BUILDER_SEALS) {
         (void)err_set(&b->unfit, rc, "%s", err_why(why, rc));
     }
     b->why = *why;
@@ -395,6 +536,9 @@ static void go_on_or_idle(struct build_lane *lane, enum step step)
     if ((step != STEP_IDLE || lane->again) && !b->stopping) {
         submit(lane);
     }
+    if (!lane->active) {
+        (void)set_claim(lane, NULL);
+    }
     lane->again = false;
     cond_broadcast(&b->ended);
     mutex_unlock(&b->lock);
@@ -435,8 +579,8 @@ static void run_job(void *arg)
     mutex_unlock(&b->lock);
     host->ended(host->arg, lane->number, rc, &why);
     announce_end(lane, rc, &why);
-    if (step == STEP_WORKED && rc == SHOAL_OK) {
-        builder_wake(b); /* what one lane did may be work for the other */
+    if (step == STEP_WORKED && (rc == SHOAL_OK || lane->number == BUILDER_BEHIND)) {
+        builder_wake(b); /* what one lane did, or had claimed, may be work for another */
     }
     go_on_or_idle(lane, step);
 }
@@ -446,7 +590,8 @@ static void run_job(void *arg)
 /* Under the lock. */
 static bool is_active(const struct builder *b)
 {
-    return b->lanes[BUILDER_SEALS].active || b->lanes[BUILDER_MERGES].active;
+    return b->lanes[BUILDER_SEALS].active || b->lanes[BUILDER_MERGES].active ||
+           b->lanes[BUILDER_BEHIND].active;
 }
 
 /* Waits until a job ends, or for less. */
@@ -483,7 +628,7 @@ static enum shoal_err await_round(struct builder *b, uint64_t *rounds, uint64_t 
     return rc;
 }
 
-/* Waits until both lanes are idle: a job may look for more work than there is. */
+/* Waits until all lanes are idle: a job may look for more work than there is. */
 static enum shoal_err await_idle(struct builder *b, uint64_t deadline_ns, struct errbuf *why)
 {
     enum shoal_err rc = SHOAL_OK;
@@ -517,8 +662,9 @@ enum shoal_err builder_finish(struct builder *b, uint64_t seal_to, uint64_t dead
     b->finishing++;
     b->seal_to = seal_to > b->seal_to ? seal_to : b->seal_to;
     b->freeing_failed = false;
-    make_due(&b->lanes[BUILDER_SEALS], 0);
-    make_due(&b->lanes[BUILDER_MERGES], 0);
+    for (int i = 0; i < BUILDER_LANES_LEN; i++) {
+        make_due(&b->lanes[i], 0);
+    }
     mutex_unlock(&b->lock);
     enum shoal_err rc = finish_all(b, rounds, deadline_ns, why);
     mutex_lock(&b->lock);
@@ -561,6 +707,7 @@ void builder_cancel(struct builder *b)
         if (lane->active && (pool_withdraw(lane->pool, &lane->job) ||
                              build_budget_unpark(b->config.budget, &lane->job))) {
             lane->active = false;
+            (void)set_claim(lane, NULL);
         }
     }
     cond_broadcast(&b->ended);

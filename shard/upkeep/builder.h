@@ -6,14 +6,17 @@
  *         -> calls host.build, which builds one segment
  *         -> submits itself again while there is work
  *
- * Two lanes. Every search compares all growing rows, so sealing must not wait for a merge that
- * takes minutes. Sealing and merging therefore have a lane each, and the pool has one thread more
- * than merges may use. A job builds one segment and then goes to the end of the pool's queue, so
- * that shards take turns. A lane has one job at most. So only the one sealing moves growing_begin,
- * and only the one merge replaces segments.
+ * Three lanes. Every search compares all growing rows and visits every segment, so neither sealing
+ * nor small merges may wait for a merge that takes minutes. One lane seals and one merges. While
+ * that one has a long merge, running or parked, the third makes short merges of the segments behind
+ * it. The pool has two threads more than long merges may use. A job builds one segment and then
+ * goes to the end of the pool's queue, so that shards take turns. A lane has one job at most, so
+ * only the one sealing moves growing_begin. A merging lane claims the rows of its plan, and the
+ * other one plans around them.
  *
  * Tidying. A merge that only makes searches faster would slow a load down, and be outdated at once.
- * So while rows pour into a shard that nobody searches it is put off, a second at a time.
+ * So while rows pour into a shard that nobody searches it is put off, a second at a time. A long
+ * one is put off even in a shard that is searched, until the load has rested for three seconds.
  *
  * Failures. A failed build is tried again after a second, then two, and so on up to a minute. After
  * a merge has met damaged bytes, sealing goes on but merging stops.
@@ -40,7 +43,7 @@
 
 #include <stdatomic.h>
 
-enum { BUILDER_SEALS, BUILDER_MERGES, BUILDER_LANES_LEN };
+enum { BUILDER_SEALS, BUILDER_MERGES, BUILDER_BEHIND, BUILDER_LANES_LEN };
 
 /* What the builder needs of its shard. */
 struct builder_host {
@@ -83,6 +86,7 @@ struct build_lane {
     uint64_t due_ns;   /* the job does not run before */
     enum shoal_err rc; /* result of the last job, or why it waits */
     struct errbuf why;
+    struct build_plan claim; /* what it builds, or the long merge with which it is parked */
     /* Of the last build. Used by the job alone. */
     uint64_t rows;
     uint64_t next_row; /* of the generation, when a tidying was last looked at */
@@ -104,7 +108,10 @@ struct builder {
     bool freeing_failed;   /* the last merge was to drop dead rows, and the disk was too full */
     uint64_t freeing_rows; /* rows of the last merge */
     uint64_t next_segment; /* for builder_segment_id */
-    uint64_t rounds;       /* jobs of both lanes that have ended */
+    uint64_t claims;       /* changes of the merging lanes' claims */
+    uint64_t load_row;     /* rows below were sealed when loaded_ns was set */
+    uint64_t loaded_ns;    /* until then the shard counts as being loaded */
+    uint64_t rounds;       /* jobs of all lanes that have ended */
     enum shoal_err rc;     /* result of the last of them */
     struct errbuf why;
     struct cond ended;            /* a job has ended */
@@ -139,7 +146,7 @@ SHOAL_MUST_CHECK enum shoal_err builder_finish(struct builder *b, uint64_t seal_
 
 /* The work that a generation needs, and what becomes of it. */
 struct builder_report {
-    struct build_plan plans[BUILDER_LANES_LEN]; /* as they would be made now */
+    struct build_plan plans[BUILDER_LANES_LEN]; /* being built, or as they would be made now */
     bool building[BUILDER_LANES_LEN];           /* a segment is being built */
     bool goes_on;                               /* a job runs or is queued; else work waits */
     char trouble[256]; /* why work waits or is tried again; empty: neither */

@@ -96,7 +96,7 @@ uint64_t scrubber_step(struct scrubber *b)
 static bool check_state(struct scrubber *b)
 {
     const struct scrubber_config *c = &b->config;
-    const struct build_cost cost = { .merge = true };
+    const struct build_cost cost = { .merge = true, .is_long = true };
     mutex_lock(&b->lock);
     const enum shoal_err rc = b->stopping
                                   ? SHOAL_ECANCELED

@@ -52,7 +52,7 @@ static void test_without_a_budget_nothing_waits(void **state)
     build_budget_give(NULL, &cost);
     build_budget_count_disk(NULL, 5);
     assert_false(build_budget_unpark(NULL, NULL));
-    assert_true(build_budget_rows_max(NULL, 100, 1) == UINT64_MAX);
+    assert_true(build_budget_rows_max(NULL, BUILD_SHARE_LONG, 100, 1) == UINT64_MAX);
     assert_int_equal(build_budget_disk_room(NULL, disk_real(), "/tmp", &room, NULL), SHOAL_OK);
     assert_true(room > 0);
     build_budget_free(NULL);
@@ -114,9 +114,42 @@ static void test_rows_of_a_segment_fit_the_memory(void **state)
     (void)state;
     struct fixture f;
     make(&f, (struct build_budget_config){ .memory_bytes_max = 10 * MIB });
-    assert_int_equal(build_budget_rows_max(f.budget, 1024, 1), 10 * 1024);
-    assert_int_equal(build_budget_rows_max(f.budget, 1024 * 1024, 4096), 4096);
+    assert_int_equal(build_budget_rows_max(f.budget, BUILD_SHARE_LONG, 1024, 1), 10 * 1024 * 7 / 8);
+    assert_int_equal(build_budget_rows_max(f.budget, BUILD_SHARE_LONG, 1024 * 1024, 4096), 4096);
     assert_int_equal(end(&f), 0);
+}
+
+static void test_long_merges_leave_room_for_a_short_one_and_a_sealing(void **state)
+{
+    (void)state;
+    struct fixture f;
+    struct errbuf why = { 0 };
+    struct build_cost costs[] = { [BUILD_SHARE_LONG] = { .merge = true, .is_long = true },
+                                  [BUILD_SHARE_SHORT] = { .merge = true },
+                                  [BUILD_SHARE_SEAL] = { .merge = false } };
+    make(&f, (struct build_budget_config){ .merges_max = 1, .memory_bytes_max = 160 * MIB });
+    for (enum build_share i = BUILD_SHARE_LONG; i <= BUILD_SHARE_SEAL; i++) {
+        costs[i].memory_bytes = build_budget_rows_max(f.budget, i, MIB, 1) * MIB;
+        assert_int_equal(costs[i].memory_bytes, (i == BUILD_SHARE_LONG ? 140 : 10) * MIB);
+        assert_int_equal(take(&f, &costs[i], &why), SHOAL_OK);
+    }
+    for (enum build_share i = BUILD_SHARE_LONG; i <= BUILD_SHARE_SEAL; i++) {
+        build_budget_give(f.budget, &costs[i]);
+    }
+    assert_int_equal(end(&f), 0);
+}
+
+static void test_several_long_merges_leave_that_room_too(void **state)
+{
+    (void)state;
+    struct fixture f;
+    struct errbuf why = { 0 };
+    const struct build_cost half = { .merge = true, .is_long = true, .memory_bytes = 80 * MIB };
+    make(&f, (struct build_budget_config){ .merges_max = 2, .memory_bytes_max = 160 * MIB });
+    assert_int_equal(take(&f, &half, &why), SHOAL_OK);
+    assert_int_equal(take(&f, &half, &why), SHOAL_EBUSY);
+    build_budget_give(f.budget, &half);
+    assert_int_equal(end(&f), 1);
 }
 
 static enum shoal_err one_gib_is_free(void *arg, const char *path, struct disk_space *out,
@@ -158,6 +191,8 @@ int main(void)
         cmocka_unit_test(test_what_is_unparked_does_not_run),
         cmocka_unit_test(test_memory_is_shared_and_never_refused_to_one_alone),
         cmocka_unit_test(test_rows_of_a_segment_fit_the_memory),
+        cmocka_unit_test(test_long_merges_leave_room_for_a_short_one_and_a_sealing),
+        cmocka_unit_test(test_several_long_merges_leave_that_room_too),
         cmocka_unit_test(test_room_on_the_disk_is_the_lesser_of_both_bounds),
     };
     return cmocka_run_group_tests_name("build budget", tests, NULL, NULL);

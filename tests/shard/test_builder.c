@@ -85,7 +85,7 @@ static void trim(void *arg)
 static void ended(void *arg, int lane, enum shoal_err rc, const struct errbuf *why)
 {
     (void)arg;
-    assert_true(lane == BUILDER_SEALS || lane == BUILDER_MERGES);
+    assert_true(lane >= BUILDER_SEALS && lane < BUILDER_LANES_LEN);
     assert_true(rc == SHOAL_OK || why->text[0] != '\0');
 }
 

@@ -52,6 +52,26 @@ static void test_each_segment_of_lists_is_far_larger_than_those_behind_it(void *
     assert_true(f->written <= seals * STEP * 7); /* twice 1 + log4(32) */
 }
 
+static void test_a_long_tidying_comes_last_during_a_load_and_first_after_it(void **state)
+{
+    struct fixture *f = *state;
+    const struct shard_options options = options_of(INDEX_IVF_FLAT);
+    struct build_rules r = rules_of(&options);
+    r.short_rows = 4 * STEP;
+    r.loading = true;
+    add_segment(f, &r, 8);
+    add_segment(f, &r, 1);
+    add_segment(f, &r, 1);
+    struct build_plan plan = build_plan_merge(f->g, &r);
+    assert_true(plan.tidies && !plan.is_long && plan.first == 1);
+    add_segment(f, &r, 1);
+    add_segment(f, &r, 1);
+    assert_false(build_plan_merge(f->g, &r).tidies);
+    r.loading = false;
+    plan = build_plan_merge(f->g, &r);
+    assert_true(plan.tidies && plan.is_long && plan.len == 5);
+}
+
 static void test_graphs_are_not_tidied(void **state)
 {
     struct fixture *f = *state;
@@ -195,6 +215,7 @@ int main(void)
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         CASE(test_each_segment_of_lists_is_far_larger_than_those_behind_it),
+        CASE(test_a_long_tidying_comes_last_during_a_load_and_first_after_it),
         CASE(test_graphs_are_not_tidied),
         CASE(test_nothing_is_tidied_without_room),
         CASE(test_the_last_small_segments_hold_writes_back_while_searched),
