@@ -44,8 +44,8 @@ def make(kind: str, cache: Path) -> Path:
         for package in PACKAGES[kind]:
             say(f"[corpus] download Debian's {package}")
             with tempfile.TemporaryDirectory(dir=path.parent) as scratch:
-                for document in read_documents(unpack_debian(package, Path(scratch))):
-                    out.write(b" ".join(WORD.findall(document.lower())) + b"\n")
+                documents = read_documents(unpack_debian(package, Path(scratch)))
+                out.writelines(b" ".join(WORD.findall(each.lower())) + b"\n" for each in documents)
     return partial.rename(path)
 
 

@@ -44,10 +44,11 @@ def embed(passages: list[str], to: Path) -> None:
     of_words = np.stack([table[own].sum(axis=0) for own in pieces])
 
     def rows_of(words: np.ndarray) -> np.ndarray:
-        rows = of_words[words[:, 0]]
+        rows: np.ndarray = of_words[words[:, 0]]
         for column in words.T[1:]:
             rows += of_words[column]
-        return rows / np.linalg.norm(rows, axis=1, keepdims=True)
+        rows /= np.linalg.norm(rows, axis=1, keepdims=True)
+        return rows
 
     rows_of(numbered[:QUERIES]).tofile(to / "query.f32")
     with open(to / "partial.f32", "wb") as out:
