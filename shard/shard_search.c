@@ -200,7 +200,7 @@ static enum shoal_err search_once(struct shard *shard, const struct shard_query 
     if (rc != SHOAL_OK) {
         goto done;
     }
-    if (plan->lists > 0) {
+    if (plan->segments > 0) {
         shard__note_search(shard);
     }
     if (plan->segments > 0 && q->scorer.kind == SCORER_NEAREST && s.space.kind == VECTOR_DENSE) {

@@ -8,6 +8,15 @@
 /* A sparse vector has any length: that of a text of some paragraphs. */
 #define SPARSE_BYTES_GUESS 1024u
 
+/* The sizes to which segments without a graph are merged during a load: the first has the rows of
+ * so many sealings, and each further one so many times more. */
+struct merge_levels {
+    uint64_t first_sealings, times;
+};
+
+static const struct merge_levels levels_searched = { .first_sealings = 4, .times = 8 };
+static const struct merge_levels levels_unsearched = { .first_sealings = 32, .times = 16 };
+
 uint64_t build_few_rows(const struct schema *schema, uint32_t kilobytes)
 {
     uint64_t largest = 1;
@@ -226,25 +235,121 @@ static bool choose_recode(const struct generation *g, const struct build_rules *
     return false;
 }
 
-/* The run of MERGE_WIDTH that costs least. */
+static bool has_graph(const struct segment *s)
+{
+    const struct segment_manifest *m = segment_info(s);
+    bool graph = false;
+    for (uint32_t i = 0; i < m->spaces_len; i++) {
+        const struct segment_space *space = &m->spaces[i];
+        graph |= space->index.kind == INDEX_HNSW || space->parts[SPACE_TENANTS].len > 0;
+    }
+    return graph;
+}
+
+bool build_has_lists(const struct segment *s)
+{
+    const struct segment_manifest *m = segment_info(s);
+    bool lists = false;
+    for (uint32_t i = 0; i < m->spaces_len; i++) {
+        lists |= m->spaces[i].index.kind == INDEX_IVF_FLAT;
+    }
+    return lists && !has_graph(s);
+}
+
+bool build_merges_by_levels(const struct segment *s)
+{
+    const struct segment_manifest *m = segment_info(s);
+    bool plain = true;
+    for (uint32_t i = 0; i < m->spaces_len; i++) {
+        plain &= segment_space_is_plain(&m->spaces[i]);
+    }
+    return !plain && !has_graph(s);
+}
+
+bool build_keeps_tidy(const struct generation *g, uint64_t pace_rows)
+{
+    return g->points <= pace_rows * BUILD_TIDY_SEALINGS_MAX;
+}
+
+/* Adjacent segments, from `first` on. */
+struct segment_run {
+    size_t first, len;
+    uint64_t rows;
+    const struct segment_view *largest; /* NULL: the run is empty */
+};
+
+static void run_extend(struct segment_run *run, const struct generation *g)
+{
+    const struct segment_view *v = &g->segments[run->first + run->len++];
+    run->rows += v->live;
+    run->largest = run->largest == NULL || v->live > run->largest->live ? v : run->largest;
+}
+
+/* Whether the largest segment at least doubles when the run is merged. */
+static bool run_doubles(const struct segment_run *run)
+{
+    return run->len >= 2 && run->largest->live <= run->rows - run->largest->live;
+}
+
+/* The run of MERGE_WIDTH that costs least. Levels and tidyings may need more room on the disk. */
 static bool choose_run(const struct generation *g, const struct build_rules *rules,
                        struct segment_span in, struct build_plan *out)
 {
     uint64_t best = UINT64_MAX;
     for (size_t first = in.begin; first + BUILD_MERGE_WIDTH <= in.end; first++) {
-        uint64_t sum = 0;
-        uint64_t largest = 0;
-        for (size_t i = first; i < first + BUILD_MERGE_WIDTH; i++) {
-            const uint64_t live = g->segments[i].live;
-            sum += live;
-            largest = live > largest ? live : largest;
+        struct segment_run run = { .first = first };
+        while (run.len < BUILD_MERGE_WIDTH) {
+            run_extend(&run, g);
         }
-        if (largest <= sum - largest && sum <= rules->rows_max && sum < best) {
-            best = sum;
+        if (run_doubles(&run) && run.rows <= rules->rows_max && run.rows < best &&
+            (rules->short_of_room || !build_merges_by_levels(run.largest->segment))) {
+            best = run.rows;
             *out = merge_of(g, first, BUILD_MERGE_WIDTH);
         }
     }
     return best != UINT64_MAX;
+}
+
+/* The first run of segments below a level that reaches it together, or that fills a segment. It
+ * ends at twice the level, so that a backlog is worked off in merges of a known length. */
+static bool choose_level(const struct generation *g, const struct build_rules *rules,
+                         struct segment_span in, uint64_t level_rows, struct build_plan *out)
+{
+    const uint64_t rows_max = level_rows > rules->rows_max / 2 ? rules->rows_max : 2 * level_rows;
+    for (size_t first = in.begin; first < in.end; first++) {
+        struct segment_run run = { .first = first };
+        bool is_full = false;
+        while (first + run.len < in.end && !is_full) {
+            const struct segment_view *next = &g->segments[first + run.len];
+            if (next->live >= level_rows || has_graph(next->segment)) {
+                break;
+            }
+            is_full = run.rows + next->live > rows_max;
+            if (!is_full) {
+                run_extend(&run, g);
+            }
+        }
+        if ((is_full || run.rows >= level_rows) && run_doubles(&run) &&
+            build_merges_by_levels(run.largest->segment)) {
+            *out = merge_of(g, first, run.len);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A higher level comes first, as it saves the merges of its parts. The highest is a full segment,
+ * and takes the place of a level of which not even two would fit into one. */
+static bool choose_levels(const struct generation *g, const struct build_rules *rules,
+                          struct segment_span in, struct build_plan *out)
+{
+    const struct merge_levels *levels = rules->searched ? &levels_searched : &levels_unsearched;
+    bool found = false;
+    for (uint64_t rows = rules->seal_rows * levels->first_sealings; rows < rules->rows_max / 2;
+         rows *= levels->times) {
+        found |= choose_level(g, rules, in, rows, out);
+    }
+    return choose_level(g, rules, in, rules->rows_max, out) || found;
 }
 
 /* From a small segment on, until they are no longer small together. Those that stand last may stay
@@ -268,41 +373,34 @@ static bool choose_small(const struct generation *g, const struct build_rules *r
     return false;
 }
 
-bool build_has_lists(const struct segment *s)
+/* A scan takes as long in one segment as in several, so flat ones only have to stay few. */
+static bool is_untidy(const struct segment_run *run)
 {
-    const struct segment_manifest *m = segment_info(s);
-    bool lists = false;
-    bool graphs = false;
-    for (uint32_t i = 0; i < m->spaces_len; i++) {
-        const struct segment_space *space = &m->spaces[i];
-        lists |= space->index.kind == INDEX_IVF_FLAT;
-        graphs |= space->index.kind == INDEX_HNSW || space->parts[SPACE_TENANTS].len > 0;
+    const uint64_t largest = run->largest->live;
+    const uint64_t others = run->rows - largest;
+    if (largest * (BUILD_MERGE_WIDTH - 1) <= others) {
+        return build_merges_by_levels(run->largest->segment);
     }
-    return lists && !graphs;
+    return largest <= BUILD_TIDY_TIMES * others && build_has_lists(run->largest->segment);
 }
 
-/* The longest run whose largest segment has lists, and not too many rows for the others. */
+/* The longest run whose largest segment has no graph, and not too many rows for the others. */
 static bool choose_tidying(const struct generation *g, const struct build_rules *rules,
                            struct segment_span in, struct build_plan *out)
 {
-    size_t longest = 0;
-    for (size_t first = in.begin; first < in.end; first++) {
-        const struct segment_view *largest = &g->segments[first];
-        uint64_t sum = largest->live;
-        for (size_t len = 2; first + len <= in.end && sum <= rules->rows_max; len++) {
-            const struct segment_view *v = &g->segments[first + len - 1];
-            sum += v->live;
-            largest = v->live > largest->live ? v : largest;
-            if (len > longest && sum <= rules->rows_max &&
-                largest->live <= BUILD_TIDY_TIMES * (sum - largest->live) &&
-                build_has_lists(largest->segment)) {
-                longest = len;
-                *out = merge_of(g, first, len);
+    size_t longest = 1;
+    for (size_t first = in.begin; first + longest < in.end; first++) {
+        struct segment_run run = { .first = first };
+        while (first + run.len < in.end && run.rows <= rules->rows_max) {
+            run_extend(&run, g);
+            if (run.len > longest && run.rows <= rules->rows_max && is_untidy(&run)) {
+                longest = run.len;
+                *out = merge_of(g, first, run.len);
                 out->tidies = true;
             }
         }
     }
-    return longest > 0;
+    return longest > 1;
 }
 
 /* The first run of two or more that fits one segment, as long as it goes. */
@@ -351,7 +449,8 @@ static struct build_rules short_rules(const struct build_rules *rules)
 static bool choose_tier(const struct generation *g, const struct build_rules *rules,
                         struct segment_span in, struct build_plan *out)
 {
-    return choose_run(g, rules, in, out) ||
+    return (!rules->short_of_room && choose_levels(g, rules, in, out)) ||
+           choose_run(g, rules, in, out) ||
            (rules->few_rows < rules->seal_rows && choose_small(g, rules, in, out));
 }
 
@@ -378,14 +477,21 @@ static struct build_plan choose_merge(const struct generation *g, const struct b
     return tidying;
 }
 
+static struct build_plan with_urgency(const struct generation *g, const struct build_rules *rules,
+                                      struct build_plan plan)
+{
+    const bool keeps_tidy = rules->searched && build_keeps_tidy(g, rules->options->pace_rows);
+    plan.is_long = is_long(g, rules, &plan);
+    plan.may_wait = plan.tidies && (plan.is_long || !keeps_tidy);
+    return plan;
+}
+
 struct build_plan build_plan_merge(const struct generation *g, const struct build_rules *rules)
 {
     const struct segment_span in = { .end = rules->merge_to == 0
                                                 ? g->segments_len
                                                 : segments_before(g, rules->merge_to) };
-    struct build_plan plan = choose_merge(g, rules, in);
-    plan.is_long = is_long(g, rules, &plan);
-    return plan;
+    return with_urgency(g, rules, choose_merge(g, rules, in));
 }
 
 struct build_plan build_plan_behind(const struct generation *g, const struct build_rules *rules,
@@ -397,7 +503,7 @@ struct build_plan build_plan_behind(const struct generation *g, const struct bui
     if (!rules->short_of_room && !choose_tier(g, &cut, in, &plan)) {
         (void)choose_tidying(g, &cut, in, &plan);
     }
-    return plan;
+    return with_urgency(g, rules, plan);
 }
 
 struct build_plan build_plan_in(const struct generation *g, const struct build_plan *plan)

@@ -3,18 +3,22 @@
  *
  * Sealing takes all growing rows below a line.
  *
- * Merging takes adjacent segments, so that the row ranges of segments never overlap. It needs
- * BUILD_MERGE_WIDTH segments of which the largest is no larger than the others together. So a row
- * is written again only when its segment at least doubles, log2(rows / seal_rows) times at most,
- * and a few segments of each size remain.
+ * Merging takes adjacent segments, so that the row ranges of segments never overlap. Graphs and
+ * plain segments need BUILD_MERGE_WIDTH segments of which the largest is no larger than the others
+ * together. So a row is written again only when its segment at least doubles, log2(rows /
+ * seal_rows) times at most, and a few segments of each size remain.
  *
  * Lists are built far sooner than graphs are, and each segment costs a search its own nearest
- * ones. So they are merged further, until each has over BUILD_TIDY_TIMES the rows of those behind
- * it. That writes a row about twice as often, and can wait while rows are loaded.
+ * ones. So they are tidied: merged until each has over BUILD_TIDY_TIMES the rows of those behind
+ * it. Flat segments are tidied when one would grow BUILD_MERGE_WIDTH times.
+ *
+ * During a load a tidying would write the largest segment again for each quarter that is added. So
+ * the builder puts it off, unless the shard is searched and small. Meanwhile these segments are
+ * merged by levels: sizes that lie 8 times apart in a shard that is searched, and 16 times in
+ * another. A row is written once for each level at most.
  *
  * A merge of over build_rules.short_rows is long. While rows are loaded, a long tidying comes after
- * all other work, and the builder puts it off: it would write the largest segment again for each
- * quarter that is added. Afterwards it comes first, as it saves the merges of its parts.
+ * all other work. Afterwards it comes first, as it saves the merges of its parts.
  *
  * A single segment is built again when a derived part is damaged or no longer as the options and
  * the schema want it, when tenants have changed (tenants.h), or when over a third of its rows are
@@ -34,6 +38,8 @@
 
 #define BUILD_MERGE_WIDTH 4u
 #define BUILD_TIDY_TIMES 4u
+/* A shard that is searched stays tidy during a load until it has the rows of so many sealings. */
+#define BUILD_TIDY_SEALINGS_MAX 128u
 /* How many of the last segments may have fewer than seal_rows. */
 #define BUILD_SMALL_MAX 8u
 
@@ -46,6 +52,7 @@ struct build_rules {
     uint64_t short_rows; /* the most rows of a short merge; 0: no merge is long */
     uint64_t merge_to;   /* merges leave the segments from this row on alone; 0: none */
     bool loading;        /* rows have poured in lately */
+    bool searched;       /* the segments were searched lately */
     bool merge_all;      /* leave as few segments as possible, and no dead rows */
     bool short_of_room;  /* the disk is full: drop dead rows first */
     const struct shard_options *options; /* how segments should be built */
@@ -63,7 +70,8 @@ struct build_plan {
     uint64_t row_begin, row_end; /* row range of the new segment */
     size_t first, len;           /* BUILD_MERGE, BUILD_RECODE: the segments that it replaces */
     bool frees;                  /* BUILD_MERGE of one segment to free the room of its dead rows */
-    bool tidies;                 /* BUILD_MERGE of lists, which only makes searches faster */
+    bool tidies;                 /* BUILD_MERGE that only makes searches faster */
+    bool may_wait;               /* a tidying that the builder puts off while rows pour in */
     bool is_long;                /* it is no sealing, and has over short_rows */
 };
 
@@ -86,6 +94,10 @@ enum index_codec build_codec(const struct space_options *o, enum distance distan
 
 /* Whether a segment has lists, and no graph. */
 bool build_has_lists(const struct segment *s);
+/* Whether a segment has enough vectors for an index, and no graph. */
+bool build_merges_by_levels(const struct segment *s);
+/* Whether a shard is small enough to be tidied during a load, if it is searched. */
+bool build_keeps_tidy(const struct generation *g, uint64_t pace_rows);
 
 /* build_rules.few_rows for shard_options.index_kb. */
 uint64_t build_few_rows(const struct schema *schema, uint32_t kilobytes);

@@ -79,11 +79,6 @@ static void hurry(struct build_lane *lane, uint64_t rows)
     mutex_unlock(&b->lock);
 }
 
-static bool may_wait(const struct builder *b, const struct build_plan *plan)
-{
-    return plan->tidies && (plan->is_long || !builder_is_searched(b));
-}
-
 void builder_wake(struct builder *b)
 {
     uint64_t rows = 0;
@@ -95,11 +90,11 @@ void builder_wake(struct builder *b)
         hurry(&b->lanes[BUILDER_MERGES], rows);
     }
     if (merge.kind != BUILD_NOTHING) {
-        wake_lane(&b->lanes[BUILDER_MERGES], may_wait(b, &merge));
+        wake_lane(&b->lanes[BUILDER_MERGES], merge.may_wait);
     }
     const struct build_plan behind = builder__look(b, BUILDER_BEHIND, &rows);
     if (behind.kind != BUILD_NOTHING) {
-        wake_lane(&b->lanes[BUILDER_BEHIND], may_wait(b, &behind));
+        wake_lane(&b->lanes[BUILDER_BEHIND], behind.may_wait);
     }
 }
 
@@ -225,19 +220,25 @@ static uint32_t threads_for(struct build_lane *lane)
     return !awaited ? 1 : cores < AWAITED_THREADS_MAX ? cores : AWAITED_THREADS_MAX;
 }
 
-/* Whether a tidying is to wait. */
+/* Whether a tidying is to wait. A long one also waits for the segments that the other lanes are
+ * building, which would otherwise be left over behind it. */
 static bool is_loading(struct build_lane *lane, const struct build_intent *in)
 {
     struct builder *b = lane->builder;
+    const uint64_t now_ns = clock_mono_ns(b->config.clock);
     if (in->plan.is_long) {
         mutex_lock(&b->lock);
-        const bool loading = clock_mono_ns(b->config.clock) < b->loaded_ns;
+        const bool loading = now_ns < b->loaded_ns || b->lanes[BUILDER_SEALS].building ||
+                             b->lanes[BUILDER_BEHIND].building;
         mutex_unlock(&b->lock);
         return loading;
     }
-    const bool pours = in->g->next_row > lane->next_row + in->options.seal_rows / POURING_SHARE;
-    lane->next_row = in->g->next_row;
-    return pours && !builder_is_searched(b);
+    if (now_ns >= lane->pours_until_ns) { /* A shorter look may fall between two batches. */
+        const bool pours = in->g->next_row > lane->next_row + in->options.seal_rows / POURING_SHARE;
+        lane->next_row = in->g->next_row;
+        lane->pours_until_ns = pours ? now_ns + POURING_NS : 0;
+    }
+    return lane->pours_until_ns != 0;
 }
 
 /* A merge publishes before it gives up its claim. So while builder.claims stays as it was before
@@ -272,7 +273,7 @@ static enum shoal_err work_once(struct build_lane *lane, enum step *step, struct
     enum shoal_err rc = SHOAL_OK;
     intend(lane, &in);
     lane->frees = in.plan.frees;
-    *step = in.plan.tidies && is_loading(lane, &in) ? STEP_PUT_OFF : STEP_IDLE;
+    *step = in.plan.may_wait && is_loading(lane, &in) ? STEP_PUT_OFF : STEP_IDLE;
     if (in.plan.kind != BUILD_NOTHING && *step != STEP_PUT_OFF) {
         rc = take_budget(lane, &in, step, why);
     }

@@ -15,8 +15,8 @@
  * other one plans around them.
  *
  * Tidying. A merge that only makes searches faster would slow a load down, and be outdated at once.
- * So while rows pour into a shard that nobody searches it is put off, a second at a time. A long
- * one is put off even in a shard that is searched, until the load has rested for three seconds.
+ * So while rows pour in it is put off, a second at a time, unless the shard is searched and small.
+ * A long one is always put off until the load has rested for three seconds.
  *
  * Failures. A failed build is tried again after a second, then two, and so on up to a minute. After
  * a merge has met damaged bytes, sealing goes on but merging stops.
@@ -89,10 +89,11 @@ struct build_lane {
     struct build_plan claim; /* what it builds, or the long merge with which it is parked */
     /* Of the last build. Used by the job alone. */
     uint64_t rows;
-    uint64_t next_row; /* of the generation, when a tidying was last looked at */
-    bool few;          /* it sealed few rows */
-    bool frees;        /* its purpose was to free room on the disk */
-    bool yields;       /* the disk was full, so builds that free room come first */
+    uint64_t next_row;       /* of the generation, when a tidying was last looked at */
+    uint64_t pours_until_ns; /* that look found rows pouring in, and counts until then; 0: not */
+    bool few;                /* it sealed few rows */
+    bool frees;              /* its purpose was to free room on the disk */
+    bool yields;             /* the disk was full, so builds that free room come first */
 };
 
 /* Embedded in its shard. Guarded by `lock`, but for the atomics and the config. */
@@ -126,7 +127,8 @@ void builder_release(struct builder *b);
 /* Starts a job in each lane that has work and no active job. Called after each change of the
  * generation or of the options. */
 void builder_wake(struct builder *b);
-/* Lists were searched; whether that was so within the last second or two. Neither takes a lock. */
+/* Segments were searched; whether that was so within the last second or two. Neither takes a lock.
+ */
 void builder_note_search(struct builder *b);
 bool builder_is_searched(const struct builder *b);
 /* Makes the next job call host.trim. Call builder_wake afterwards. */

@@ -53,6 +53,7 @@ static struct build_rules rules_now(const struct builder *b, int lane, const str
         .short_rows = lesser(short_rows, sealing * SHORT_SEALINGS_MAX),
         .merge_to = merge_to(b),
         .loading = clock_mono_ns(b->config.clock) < b->loaded_ns,
+        .searched = builder_is_searched(b),
         .merge_all = b->finishing > 0,
         .short_of_room = b->short_of_room,
     };

@@ -14,6 +14,9 @@
 #define SMALL_SEALINGS 4u
 #define SMALL_BEGIN 8u
 #define SMALL_MOST 16u
+/* A shard that nobody searches gathers many small segments for one merge (build_plan.h), and so
+ * many of them count as one. */
+#define GATHERED_PER_SMALL 8u
 /* While lists are searched, the share is the least from so many pacer_load.last_lists on, and the
  * second line lies one part in so many beyond the first. */
 #define SEARCHED_MOST 2u
@@ -78,13 +81,20 @@ static uint64_t sooner(uint64_t turn_ns, uint64_t now_ns, double was, double is)
 struct pacer_load pacer_load_of(const struct generation *g, uint32_t begin_rows, bool is_searched)
 {
     struct pacer_load load = { .growing_rows = generation_growing_rows(g),
-                               .begin_rows = begin_rows,
-                               .is_searched = is_searched };
+                               .begin_rows = begin_rows };
+    const bool keeps_tidy = build_keeps_tidy(g, begin_rows);
+    uint32_t gathered = 0;
     for (size_t i = 0; i < g->segments_len; i++) {
+        const struct segment *segment = g->segments[i].segment;
+        const bool has_lists = build_has_lists(segment);
         const bool is_small = g->segments[i].live < (uint64_t)begin_rows * SMALL_SEALINGS;
-        load.small_segments += is_small;
-        load.last_lists = is_small ? load.last_lists + build_has_lists(g->segments[i].segment) : 0;
+        const bool gathers = !is_searched && build_merges_by_levels(segment);
+        gathered += is_small && gathers;
+        load.small_segments += is_small && !gathers;
+        load.last_lists = is_small && keeps_tidy ? load.last_lists + has_lists : 0;
+        load.is_searched |= is_searched && has_lists;
     }
+    load.small_segments += gathered / GATHERED_PER_SMALL;
     return load;
 }
 

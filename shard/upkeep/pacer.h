@@ -14,7 +14,8 @@
  * on sooner when the load falls.
  *
  * While lists are searched, searches come first: the second line lies just beyond the first, and
- * already a second small segment lowers the rate. So writes keep step with merging.
+ * in a small shard already a second small segment lowers the rate. So writes keep step with
+ * merging.
  *
  * No batch waits longer than two seconds for its turn. Clients give up after some seconds, and a
  * failed import is worse than slower searches. So if the builder gets almost no CPU, rows keep
@@ -46,7 +47,8 @@ struct pacer_load {
     uint64_t growing_rows;
     uint64_t begin_rows;     /* the first line: growing rows from which on writes are slowed; 1.. */
     uint32_t small_segments; /* with few rows compared to begin_rows */
-    uint32_t last_lists;     /* those of them that have lists, and no large segment behind them */
+    uint32_t last_lists;     /* those of them that have lists, and no large segment behind them; 0
+                                in a shard that is too large to be kept tidy */
     bool is_searched;        /* lists of the shard, lately */
 };
 

@@ -13,7 +13,8 @@
 static struct shard_options options_of(enum index_kind kind)
 {
     return (struct shard_options){ .spaces = { { .index = kind, .m = 4, .ef_construction = 4 } },
-                                   .seal_rows = STEP };
+                                   .seal_rows = STEP,
+                                   .pace_rows = STEP };
 }
 
 static struct build_rules rules_of(const struct shard_options *options)
@@ -59,6 +60,7 @@ static void test_a_long_tidying_comes_last_during_a_load_and_first_after_it(void
     struct build_rules r = rules_of(&options);
     r.short_rows = 4 * STEP;
     r.loading = true;
+    r.searched = true;
     add_segment(f, &r, 8);
     add_segment(f, &r, 1);
     add_segment(f, &r, 1);
