@@ -4,6 +4,8 @@
  *     bench_filter --dir DIR --base FILE --payloads FILE --query FILE --cases FILE --dim N
  *                  --index FIELD,FIELD [--k N]
  *
+ * A DIR that exists is opened as an earlier run left it.
+ *
  * DIR is made and filled: a point for each row of BASE with the JSON object of the same line of
  * PAYLOADS, integer indexes on the fields, everything in one segment with the index of its own
  * choice. CASES has one line for each question: `CASE QUERY WORST COUNT FILTER`: the number of the
@@ -27,6 +29,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #define BATCH 1000
 #define COLLECTION "bench"
@@ -169,6 +172,8 @@ static void load(const struct bench *b)
             die("upsert", why);
         }
     }
+    /* The memory for builds may not allow one segment, which leaves too few rows for a sealing. */
+    call(b->db, "POST", "/v1/collections/" COLLECTION "/optimize?timeout=600", "{}");
     while (!is_green(b->db)) {
         if (clock_mono_ns(clock_real()) - start_ns > GREEN_WAIT_NS) {
             die("load", "the collection does not become green");
@@ -322,12 +327,15 @@ int main(int argc, char **argv)
     char why[SHOAL_WHY_MAX];
     struct buf cases;
     (void)snprintf(url, sizeof(url), "file://%s", b.o.dir);
+    const bool is_loaded = access(b.o.dir, F_OK) == 0;
     if (shoal_open(url, &options, &b.db, why) != 0) {
         die(url, why);
     }
     b.queries = (const float *)(const void *)map_file(b.o.query).data;
     read_cases(&b, &cases);
-    load(&b);
+    if (!is_loaded) {
+        load(&b);
+    }
     run_commands(&b);
     shoal_close(b.db);
     mem_free(b.questions);

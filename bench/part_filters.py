@@ -6,7 +6,8 @@
     near    10% .. 0.1%    rows at the query's own end
 
 The truth is a scan by numpy. Each engine takes the least ef with which its recall@10 is .95, and
-the ratio of QPS is that of turns at these.
+the ratio of QPS is that of turns at these. With --filter-keep the engines' directories stay, and a
+later run opens them instead of loading.
 """
 
 import json
@@ -63,18 +64,20 @@ class Workload:
         with open(self.payloads, "w") as out:
             for values in zip(*columns):
                 out.write(json.dumps(dict(zip(self.fields, values))) + "\n")
-        lines = {name: [] for name in self.ranges()}
-        for at, query in enumerate(self.queries):
-            scores = self.base @ query
+        scores = self.queries @ self.base.T
+        matching = {}  # the rows of each range
+        with open(self.cases, "w") as out:
             for name, by_query in self.ranges().items():
-                lines[name].append(self.line(name, at, scores, *by_query[at]))
-        self.cases.write_text("".join("".join(found) for found in lines.values()))
+                for at, (field, begin, end) in enumerate(by_query):
+                    if by_query[at] not in matching:
+                        values = self.fields[field]
+                        matching[by_query[at]] = np.flatnonzero((values >= begin) & (values < end))
+                    out.write(self.line(name, at, scores[at][matching[by_query[at]]], field, begin,
+                                        end))
 
     def line(self, name, at, scores, field, begin, end) -> str:
-        values = self.fields[field]
-        matching = scores[(values >= begin) & (values < end)]
-        count = min(K, len(matching))
-        worst = np.partition(matching, -count)[-count]
+        count = min(K, len(scores))
+        worst = np.partition(scores, -count)[-count]
         condition = {"must": [{"key": field, "range": {"gte": begin, "lt": end}}]}
         return f"{name} {at} {worst:.9g} {count} {json.dumps(condition)}\n"
 
@@ -83,9 +86,9 @@ def contenders(bench, load: Workload) -> list[Contender]:
     a, d = bench.args, load.data
 
     def files(engine):
-        return ["--dir", bench.work / f"filters-{d.name}-{engine}", "--base", d.base, "--payloads",
-                load.payloads, "--query", d.query, "--cases", load.cases, "--dim", d.dim, "--index",
-                ",".join(load.fields)]
+        folder = (a.filter_keep or bench.work) / f"filters-{d.name}-{d.rows}-{engine}"
+        return ["--dir", folder, "--base", d.base, "--payloads", load.payloads, "--query", d.query,
+                "--cases", load.cases, "--dim", d.dim, "--index", ",".join(load.fields)]
 
     shoal = Contender("shoal", [bench.program("bench_filter"), *files("shoal")], EFS)
     qdrant = Contender("qdrant-edge", [sys.executable, ROOT / "bench/peer_qdrant.py",
@@ -129,6 +132,8 @@ def run(bench) -> None:
         try:
             for c in pair:
                 build = c.start().line("build")
+                if build is None:  # an earlier run has loaded it
+                    continue
                 bench.keep("filter build", set=name, engine=c.name, **build)
                 say(f"{c.name:13} loaded and indexed in {build['seconds']:.1f} s "
                     f"({build['cpu_s']:.1f} CPU)")

@@ -30,7 +30,7 @@ from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from typing import Any, NamedTuple
 
-import plot_shops
+import plot_panels
 import redis_server
 from common import ratio_text, ratios, say
 
@@ -257,7 +257,7 @@ def draw(runs: dict[str, tuple[list[Asked], list[Asked]]]) -> str:
         passed[store] = [count(between(busy, s, s + 1), 200) for s in range(END)]
         p99[store] = [p99_ms(between(quiet, s, s + 1)) for s in range(END)]
     passed["their quota"] = [ON_SALE * QUOTA] * END
-    return plot_shops.draw({"Requests of the 20 shops that passed, a second": passed,
+    return plot_panels.draw({"Requests of the 20 shops that passed, a second": passed,
                             "p99 of the other shops in each second, ms": p99}, PHASES)
 
 

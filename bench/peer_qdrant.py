@@ -5,6 +5,7 @@ compared again.
     peer_qdrant.py --dir DIR --base FILE --payloads FILE --query FILE --cases FILE --dim N
                    --index FIELD,FIELD --m N --ef-construction N --threads N
 
+A DIR that exists is opened as an earlier run left it.
 Answers `search CASE EF` with `pass recall= qps= cpu_qps=`. Requests are made before anything is
 measured.
 """
@@ -20,6 +21,7 @@ import qdrant_edge as q
 
 K = 10
 BATCH = 1000
+SEGMENT_KB = 64 << 20
 # A hit as good as the worst of the truth counts; sums may have another order.
 TOLERANCE = 1e-5
 
@@ -33,7 +35,8 @@ def make(a) -> q.EdgeShard:
                                       full_scan_threshold=10000,
                                       max_indexing_threads=a.threads),
         quantization_config=q.ScalarQuantizationConfig(type=q.ScalarType.Int8, always_ram=True),
-        optimizers=q.EdgeOptimizersConfig(default_segment_number=1, indexing_threshold=1000),
+        optimizers=q.EdgeOptimizersConfig(default_segment_number=1, indexing_threshold=1000,
+                                          max_segment_size=SEGMENT_KB),
         max_search_threads=1)
     return q.EdgeShard.create(a.dir, config)
 
@@ -97,10 +100,17 @@ def main() -> None:
         parser.add_argument(f"--{name}", type=int, required=True)
     a = parser.parse_args()
     start, cpu = time.perf_counter(), time.process_time()
-    shard = make(a)
-    load(shard, a)
-    print(f"build seconds={time.perf_counter() - start:.2f} "
-          f"cpu_s={time.process_time() - cpu:.2f}", flush=True)
+    if Path(a.dir).exists():
+        shard = q.EdgeShard.load(a.dir)
+        while shard.optimize():
+            pass
+        if shard.count(q.CountRequest()) != Path(a.base).stat().st_size // (4 * a.dim):
+            raise SystemExit(f"{a.dir} was not loaded to the end; remove it")
+    else:
+        shard = make(a)
+        load(shard, a)
+        print(f"build seconds={time.perf_counter() - start:.2f} "
+              f"cpu_s={time.process_time() - cpu:.2f}", flush=True)
     cases = read_cases(a)
     print("ready", flush=True)
     for line in sys.stdin:

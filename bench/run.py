@@ -11,6 +11,8 @@
     served      over HTTP and NNG, 1 and 3 shards
     batches     many searches in one request, and who waits for them
     ingest      searching while rows pour in
+    growth      a million passages loaded into a server that is searched: time until green, bytes
+                written, p99 and recall along the way, with a plot
     load        HTTP under load that does not wait for answers, and what the server's CPU goes to
     neighbours  other servers over their own protocols: Redis, PostgreSQL with pgvector, Chroma,
                 Weaviate
@@ -71,6 +73,7 @@ PARTS = {
     "served": ("part_served", "run"),
     "batches": ("part_batches", "run"),
     "ingest": ("part_ingest", "run"),
+    "growth": ("part_growth", "run"),
     "load": ("part_load", "run"),
     "neighbours": ("part_neighbours", "run"),
     "cold": ("part_cold", "run"),
@@ -184,6 +187,11 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--filter-rows", type=int, default=100000, help="of filters")
     parser.add_argument("--filter-queries", type=int, default=300, help="of filters, a case")
     parser.add_argument("--filter-sets", default="glove,sentences")
+    parser.add_argument("--filter-keep", type=Path, metavar="DIR",
+                        help="of filters: where the loaded engines stay for later runs")
+    parser.add_argument("--growth-rows", type=int, default=1000000, help="of growth")
+    parser.add_argument("--growth-searches", type=int, default=200, metavar="N",
+                        help="of growth: searches a second during the load; 0: none")
     parser.add_argument("--ingest-rows", type=int, default=200000, help="of ingest")
     parser.add_argument("--ingest-rounds", type=int, default=3, help="of ingest and files")
     parser.add_argument("--files", type=int, default=1000, help="of files")

@@ -1,4 +1,4 @@
-"""The sale of part_shops.py as SVG: panels above each other, with a value for each second."""
+"""Curves over time as SVG: panels above each other, with a value for each second."""
 
 from plot import BOTTOM, HEIGHT, LEFT, RIGHT, TOP, WIDTH, begin, ticks
 
