@@ -75,14 +75,17 @@ enum shoal_err words_weigh(const struct collection *c, const struct query_contex
     if (weights == NULL) {
         return SHOAL_ENOMEM;
     }
+    size_t len = 0; /* A word that no text has would be looked for in every block of rows. */
     for (size_t i = 0; i < all.len; i++) {
-        weights[i] = sparse_idf(all.texts, all.counts[i]);
+        all.codes[len] = all.codes[i];
+        weights[len] = sparse_idf(all.texts, all.counts[i]);
+        len += all.counts[i] > 0;
     }
     *out = (struct shard_text){
         .key = text->key,
         .codes = all.codes,
         .weights = weights,
-        .len = all.texts > 0 ? all.len : 0,
+        .len = all.texts > 0 ? len : 0,
         .k = text->k,
         .b = text->b,
         .mean = all.texts > 0 ? (float)((double)all.tokens / (double)all.texts) : 0,

@@ -311,6 +311,7 @@ static enum shoal_err open_either(const struct shard_config *config, bool offlin
     mutex_init(&s->writer);
     mutex_init(&s->lock);
     range_cache_init(&s->ranges);
+    word_cache_init(&s->words);
     current_init(&s->current);
     health_init(&s->health, config->id);
     shard__build_init(s, config);
@@ -363,6 +364,7 @@ void shard_close(struct shard *s)
     recall_sampler_release(&s->sampler);
     health_release(&s->health);
     range_cache_release(&s->ranges);
+    word_cache_release(&s->words);
     mutex_release(&s->lock);
     mutex_release(&s->writer);
     mem_free(s->segments_dir);

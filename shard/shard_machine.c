@@ -99,6 +99,7 @@ static enum shoal_err apply(void *arg, const struct rlog_entry *entries, size_t 
     arena_init(&a.scratch, SCRATCH_BYTES_MAX);
     buf_init(&a.text, MERGED_BYTES_MAX);
     field_index_init(&a.fields);
+    a.fields.words = &s->words;
     mutex_lock(&s->writer);
     enum shoal_err rc = store_write(state_store(s->state), applying__run, &a, why);
     if (rc == SHOAL_EFULL) {

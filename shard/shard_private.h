@@ -46,6 +46,7 @@
 #include "shard/shard.h"
 #include "shard/shard_view.h"
 #include "shard/state/state.h"
+#include "shard/state/word_cache.h"
 #include "shard/upkeep/admission.h"
 #include "shard/upkeep/builder.h"
 #include "shard/upkeep/health.h"
@@ -114,6 +115,7 @@ struct shard {
     /* Each guards itself. */
     struct health health;
     struct range_cache ranges; /* of filters */
+    struct word_cache words;   /* of searches by words */
     struct builder builder;
     struct scrubber scrubber;
     struct recall_sampler sampler;

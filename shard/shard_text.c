@@ -1,28 +1,21 @@
-/* Ranks texts by BM25 (Robertson and Zaragoza, 2009), with a text index that counts words.
+/* Ranks texts by BM25 (bm25.h), with a text index that counts words.
  *
- * The score of a point is a sum over the words of the query that it has: weight * times * (k + 1) /
- * (times + k * (1 - b + b * length / mean length)). The index stores how often a text has a word
- * and how long the text is (word_counts.h), so no payload is read. The weights of the words and the
- * mean length come from all shards together (shard_words), so that scores are comparable.
- *
- * The sums are kept in an array by row. Its blocks exist only where a living row has a text. */
+ * The index stores how often a text has a word and how long the text is (word_counts.h), so no
+ * payload is read. The weights of the words and the mean length come from all shards together
+ * (shard_words), so that scores are comparable. */
 #include "base/mem.h"
+#include "base/order.h"
+#include "shard/bm25.h"
 #include "shard/field/word_counts.h"
 #include "shard/shard_search.h"
 #include "shard/state/field_keys.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
-/* Pairs between two looks at the clock. */
-#define DEADLINE_PAIRS 65536u
-/* Of one search: 128 million rows. */
+/* For the rows that the filter of one search allows. */
 #define BYTES_MAX ((size_t)1 << 30)
-
-struct block {
-    float lengths[ROWS_BLOCK];
-    float sums[ROWS_BLOCK];
-};
 
 struct texts {
     struct search *s;
@@ -30,12 +23,18 @@ struct texts {
     struct shard_view view;
     struct arena scratch;
     struct field field;
-    struct postings postings;
-    struct block **blocks; /* by row >> ROWS_BLOCK_BITS; NULL: none of its rows has a text */
-    size_t blocks_len;
-    float weight; /* of the word under way */
-    uint32_t until_look;
 };
+
+static struct word_source reader_of(const struct shard_view *v, const struct field *f,
+                                    struct arena *arena)
+{
+    return (struct word_source){ .cache = v->words,
+                                 .postings = { .state = v->state, .txn = v->txn, .arena = arena },
+                                 .field = f->number,
+                                 .applied = v->g->applied,
+                                 .next_row = v->g->next_row,
+                                 .points = v->g->points };
+}
 
 static enum shoal_err no_memory(struct errbuf *why)
 {
@@ -72,71 +71,108 @@ static bool add_word(void *arg, struct slice token)
     return a->rc == SHOAL_OK;
 }
 
+static void count_lengths(const struct word_list *list, const struct rows_block *rows,
+                          struct shard_words *out)
+{
+    if (rows->len == ROWS_BLOCK) {
+        out->texts += list->len;
+        out->tokens += list->tokens;
+        return;
+    }
+    const uint16_t *listed = rows->data;
+    const uint64_t *words = rows->data;
+    for (uint32_t i = 0; i < (rows->dense ? list->lengths_len : rows->len); i++) {
+        const uint32_t row = rows->dense ? i : listed[i];
+        const bool counts = rows->dense ? (words[i / 64] >> (i % 64) & 1) != 0
+                                        : row < list->lengths_len;
+        const uint32_t length = counts ? (uint32_t)list->lengths[row] : 0;
+        out->texts += length > 0;
+        out->tokens += length;
+    }
+}
+
+static enum shoal_err count_texts(struct word_source *r, const struct rows *rows,
+                                  struct shard_words *out, struct errbuf *why)
+{
+    for (uint64_t block = 0; block << ROWS_BLOCK_BITS < r->next_row; block++) {
+        const struct rows_block some = rows_block_of(rows, block);
+        struct word_list *lengths = NULL;
+        if (some.len == 0) {
+            continue;
+        }
+        const enum shoal_err rc = word_cache_lengths(r, block, &lengths, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        count_lengths(lengths, &some, out);
+        word_cache_unref(lengths);
+    }
+    return SHOAL_OK;
+}
+
 struct word_counting {
-    const struct rows *rows; /* that count; NULL: all */
+    struct word_source *reader;
+    const struct rows *rows; /* that count */
     struct shard_words *out;
-    uint64_t *count; /* of the word under way */
+    bool *is_counted; /* by word */
+    enum shoal_err rc;
+    struct errbuf *why;
 };
 
-static enum shoal_err count_text(void *arg, uint64_t code, uint64_t row)
+/* The postings of a word as a value lie side by side, and each knows the number of its rows. */
+static bool count_word(void *arg, struct slice token)
 {
-    const struct word_counting *c = arg;
-    if (c->rows == NULL || rows_has(c->rows, row)) {
-        c->out->texts++;
-        c->out->tokens += code;
+    struct word_counting *c = arg;
+    const uint64_t code = word_code(token);
+    const uint64_t *found = bsearch(&code, c->out->codes, c->out->len, sizeof(code), order_u64);
+    const size_t at = (size_t)(found - c->out->codes);
+    struct field_value value;
+    struct rows with;
+    if (c->is_counted[at]) {
+        return true;
     }
-    return SHOAL_OK;
-}
-
-static enum shoal_err count_row(void *arg, uint64_t code, uint64_t row)
-{
-    const struct word_counting *c = arg;
-    (void)code;
-    *c->count += c->rows == NULL || rows_has(c->rows, row);
-    return SHOAL_OK;
-}
-
-static enum shoal_err count_words(const struct shard *s, struct postings *p, const struct field *f,
-                                  const struct word_counts *words, uint64_t deadline_ns,
-                                  struct word_counting *counting, struct errbuf *why)
-{
-    struct shard_words *out = counting->out;
-    out->codes = arena_array(p->arena, words->len, sizeof(*out->codes));
-    out->counts = arena_array(p->arena, words->len, sizeof(*out->counts));
-    if (out->codes == NULL || out->counts == NULL) {
-        return no_memory(why);
-    }
-    enum shoal_err rc = postings_pairs(p, f->number, 1, WORD_CODE_FIRST - 1, count_text, counting,
-                                       why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t i = 0; i < words->len; i++) {
-        rc = shard__check_deadline(s, deadline_ns, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        out->codes[i] = words->codes[i];
-        counting->count = &out->counts[i];
-        rc = postings_pairs(p, f->number, words->codes[i] + 1, words->codes[i] + WORD_TIMES_MAX,
-                            count_row, counting, why);
-        if (rc != SHOAL_OK) {
-            return rc;
+    c->is_counted[at] = true;
+    field_value_token(token, &value);
+    arena_reset(c->reader->postings.arena);
+    c->rc = postings_value(&c->reader->postings, c->reader->field, field_value_slice(&value), &with,
+                           c->why);
+    for (size_t i = 0; c->rc == SHOAL_OK && i < with.len; i++) {
+        const struct rows_block *block = &with.blocks[i];
+        const struct rows_block some = rows_block_of(c->rows, block->number);
+        if (some.len > 0) {
+            c->out->counts[at] += some.len == ROWS_BLOCK ? block->len
+                                                         : rows_block_common(block, &some);
         }
     }
-    out->len = words->len;
-    return SHOAL_OK;
+    return c->rc == SHOAL_OK;
+}
+
+static enum shoal_err count_words(const struct field *f, struct slice text,
+                                  const struct word_counts *words, struct arena *arena,
+                                  struct word_counting *c)
+{
+    struct shard_words *out = c->out;
+    out->codes = arena_array(arena, words->len, sizeof(*out->codes));
+    out->counts = arena_array(arena, words->len, sizeof(*out->counts));
+    c->is_counted = arena_array(arena, words->len, sizeof(*c->is_counted));
+    if (out->codes == NULL || out->counts == NULL || c->is_counted == NULL) {
+        return no_memory(c->why);
+    }
+    for (; out->len < words->len; out->len++) {
+        out->codes[out->len] = words->codes[out->len];
+    }
+    if (text_tokens(&f->text, text, true, count_word, c) != SHOAL_OK) {
+        return no_memory(c->why);
+    }
+    return c->rc == SHOAL_OK ? count_texts(c->reader, c->rows, out, c->why) : c->rc;
 }
 
 static enum shoal_err ask_words(struct shard *s, const struct shard_view *v,
                                 const struct shard_ask_words *q, struct arena *arena,
                                 struct shard_words *out, struct errbuf *why)
 {
-    struct postings p = { .state = v->state, .txn = v->txn, .arena = arena };
     struct query_words a = { .rc = SHOAL_OK };
     struct rows rows;
-    struct word_counting counting = { .rows = filter_is_empty(q->filter) ? NULL : &rows,
-                                      .out = out };
     struct field field;
     enum shoal_err rc = find_field(v, q->key, arena, &field, why);
     if (rc != SHOAL_OK) {
@@ -157,9 +193,16 @@ static enum shoal_err ask_words(struct shard *s, const struct shard_view *v,
                      a.words.len, SHARD_WORDS_MAX);
         goto done;
     }
-    rc = count_words(s, &p, &field, &a.words, q->deadline_ns, &counting, why);
+    struct arena scratch;
+    struct word_source reader = reader_of(v, &field, &scratch);
+    struct word_counting counting = { .reader = &reader, .rows = &rows, .out = out, .why = why };
+    struct shard_work work;
+    arena_init(&scratch, BYTES_MAX);
+    shard__work_begin(s, q->deadline_ns, &work);
+    rc = work_end(&work.meter, count_words(&field, q->text, &a.words, arena, &counting), why);
+    postings_end(&reader.postings);
+    arena_release(&scratch);
 done:
-    postings_end(&p);
     word_counts_release(&a.words);
     return rc;
 }
@@ -181,85 +224,12 @@ done:
     return shard__note_damage(s, rc, why);
 }
 
-/* --- scores ----------------------------------------------------------------------------------- */
-
-static struct block *block_of(struct texts *t, uint64_t row, bool make)
-{
-    const size_t number = (size_t)(row >> ROWS_BLOCK_BITS);
-    if (number >= t->blocks_len) {
-        return NULL;
-    }
-    if (t->blocks[number] == NULL && make) {
-        t->blocks[number] = arena_array(&t->scratch, 1, sizeof(struct block));
-    }
-    return t->blocks[number];
-}
-
-static enum shoal_err look_at_clock(struct texts *t)
-{
-    if (t->until_look-- > 0) {
-        return SHOAL_OK;
-    }
-    t->until_look = DEADLINE_PAIRS;
-    return shard__check_deadline(t->s->shard, t->s->q->deadline_ns, NULL);
-}
-
-static enum shoal_err take_length(void *arg, uint64_t code, uint64_t row)
-{
-    struct texts *t = arg;
-    struct block *block = block_of(t, row, true);
-    if (block == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    block->lengths[row % ROWS_BLOCK] = (float)code;
-    return look_at_clock(t);
-}
-
-static enum shoal_err take_word(void *arg, uint64_t code, uint64_t row)
-{
-    struct texts *t = arg;
-    const struct shard_text *q = &t->s->q->text;
-    struct block *block = block_of(t, row, false);
-    const float times = (float)(code & WORD_TIMES_MAX);
-    if (block != NULL) {
-        const float length = 1 - q->b + q->b * block->lengths[row % ROWS_BLOCK] / q->mean;
-        block->sums[row % ROWS_BLOCK] += t->weight * times * (q->k + 1) / (times + q->k * length);
-    }
-    return look_at_clock(t);
-}
-
-static enum shoal_err sum_up(struct texts *t, struct errbuf *why)
-{
-    const struct shard_text *q = &t->s->q->text;
-    const uint32_t field = t->field.number;
-    t->blocks_len = (size_t)(t->view.g->next_row >> ROWS_BLOCK_BITS) + 1;
-    t->blocks = arena_array(&t->scratch, t->blocks_len, sizeof(struct block *));
-    if (t->blocks == NULL) {
-        return no_memory(why);
-    }
-    enum shoal_err rc = postings_pairs(&t->postings, field, 1, WORD_CODE_FIRST - 1, take_length, t,
-                                       why);
-    for (size_t i = 0; i < q->len && rc == SHOAL_OK; i++) {
-        t->weight = q->weights[i];
-        rc = postings_pairs(&t->postings, field, q->codes[i] + 1, q->codes[i] + WORD_TIMES_MAX,
-                            take_word, t, why);
-    }
-    return rc == SHOAL_OK ? rc : err_set(why, rc, "scoring texts: %s", err_text(rc));
-}
-
 /* --- the best --------------------------------------------------------------------------------- */
 
-static void push_row(struct texts *t, uint64_t row)
-{
-    const struct block *block = block_of(t, row, false);
-    if (block != NULL && block->sums[row % ROWS_BLOCK] > 0) {
-        topk_push(&t->s->top, row, block->sums[row % ROWS_BLOCK]);
-    }
-}
-
-static enum shoal_err push_listed(struct texts *t, struct errbuf *why)
+static enum shoal_err listed_rows(struct texts *t, struct rows *out, struct errbuf *why)
 {
     const struct shard_query *q = t->s->q;
+    struct rows_union all = { .arena = &t->scratch };
     for (size_t i = 0; i < q->ids_len; i++) {
         struct state_point p;
         enum shoal_err rc = state_point_get(t->view.state, t->view.txn, &q->ids[i], &p, why);
@@ -269,28 +239,32 @@ static enum shoal_err push_listed(struct texts *t, struct errbuf *why)
         if (rc != SHOAL_OK) {
             return rc;
         }
-        push_row(t, p.row);
+        uint64_t *words = rows_union_words(&all, p.row >> ROWS_BLOCK_BITS);
+        if (words == NULL) {
+            return no_memory(why);
+        }
+        words[p.row % ROWS_BLOCK / 64] |= (uint64_t)1 << (p.row % 64);
     }
-    return SHOAL_OK;
+    return rows_union_finish(&all, out) == SHOAL_OK ? SHOAL_OK : no_memory(why);
 }
 
-static enum shoal_err push_matching(struct texts *t, struct errbuf *why)
+static enum shoal_err rank(struct texts *t, struct errbuf *why)
 {
-    struct rows rows;
-    enum shoal_err rc = filter_row_numbers(t->s->shard, &t->view, t->filter, t->s->q->deadline_ns,
-                                           &t->scratch, &rows, why);
+    const struct shard_query *q = t->s->q;
+    struct rows allowed;
+    enum shoal_err rc = q->ids != NULL
+                            ? listed_rows(t, &allowed, why)
+                            : filter_row_numbers(t->s->shard, &t->view, t->filter, q->deadline_ns,
+                                                 &t->scratch, &allowed, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    for (size_t i = 0; i < t->blocks_len; i++) {
-        const struct rows_block some = rows_block_of(&rows, i);
-        for (uint32_t at = 0; t->blocks[i] != NULL && some.len > 0 && at < ROWS_BLOCK; at++) {
-            if (t->blocks[i]->sums[at] > 0 && rows_block_has(&some, (uint16_t)at)) {
-                push_row(t, (uint64_t)i << ROWS_BLOCK_BITS | at);
-            }
-        }
-    }
-    return SHOAL_OK;
+    struct word_source reader = reader_of(&t->view, &t->field, &t->scratch);
+    struct shard_work work;
+    shard__work_begin(t->s->shard, q->deadline_ns, &work);
+    rc = work_end(&work.meter, bm25_rank(&reader, &q->text, &allowed, &t->s->top, why), why);
+    postings_end(&reader.postings);
+    return rc;
 }
 
 static enum shoal_err name_best(struct texts *t, struct shard_hit *hits, size_t len,
@@ -321,7 +295,7 @@ enum shoal_err search__text(struct search *s, struct shard_hit *hits, size_t *n_
                             struct errbuf *why)
 {
     const struct shard_query *q = s->q;
-    struct texts t = { .s = s, .until_look = DEADLINE_PAIRS };
+    struct texts t = { .s = s };
     s->scratch = mem_calloc(q->k, sizeof(struct scan_hit));
     if (s->scratch == NULL) {
         return no_memory(why);
@@ -337,13 +311,7 @@ enum shoal_err search__text(struct search *s, struct shard_hit *hits, size_t *n_
     if (rc != SHOAL_OK) {
         goto done;
     }
-    t.postings = (struct postings){ .state = t.view.state, .txn = t.view.txn, .arena = &t.scratch };
-    rc = sum_up(&t, why);
-    postings_end(&t.postings);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = q->ids != NULL ? push_listed(&t, why) : push_matching(&t, why);
+    rc = rank(&t, why);
     if (rc != SHOAL_OK) {
         goto done;
     }

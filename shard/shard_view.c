@@ -109,9 +109,9 @@ static enum shoal_err try_view(struct shard *s, bool is_long, struct shard_view 
 {
     struct store *store = state_store(s->state);
     struct state_meta meta;
-    *v = (struct shard_view){ .g = current_pin(&s->current),
-                              .state = s->state,
-                              .ranges = &s->ranges };
+    *v = (struct shard_view){
+        .g = current_pin(&s->current), .state = s->state, .ranges = &s->ranges, .words = &s->words
+    };
     enum shoal_err rc = is_long ? store_read_begin_long(store, &v->txn, why)
                                 : store_read_begin(store, &v->txn, why);
     if (rc != SHOAL_OK) {

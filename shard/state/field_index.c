@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/json/json.h"
 #include "shard/state/field_keys.h"
+#include "shard/state/word_cache.h"
 
 #include <assert.h>
 
@@ -69,6 +70,9 @@ static enum shoal_err change_fields(struct field_index *x, struct field *fields,
                               .field = &fields[i],
                               .change = { .field = fields[i].number, .add = add, .row = row } };
         rc = field_keys_each(&fields[i], json_root(doc), gather, &c);
+        if (fields[i].scores && x->words != NULL) {
+            word_cache_note(x->words, row, x->index);
+        }
     }
     json_free(doc);
     return rc == SHOAL_OK ? rc : err_set(why, rc, "out of memory for postings");

@@ -11,7 +11,10 @@
 
 #include "shard/state/postings.h"
 
+struct word_cache;
+
 struct field_index {
+    struct word_cache *words; /* is told of changed word counts; the caller's to set, or NULL */
     const struct state *state;
     struct store_txn *txn;
     uint64_t index;     /* of the entry that is applied; the caller's to set */

@@ -89,6 +89,22 @@ typedef enum shoal_err posting_pair_fn(void *arg, uint64_t code, uint64_t row);
 enum shoal_err postings_pairs(struct postings *p, uint32_t field, uint64_t low, uint64_t high,
                               posting_pair_fn *each, void *arg, struct errbuf *why);
 
+/* The same for one block, in the order of the pairs, with many rows of one code at a time. */
+struct posting_codes {
+    uint32_t field;
+    uint64_t block;
+    uint64_t low, high; /* both included */
+};
+struct posting_span {
+    uint64_t code;
+    const uint16_t *rows; /* ascending; they live in the transaction */
+    uint32_t len;
+};
+typedef enum shoal_err posting_span_fn(void *arg, const struct posting_span *span,
+                                       struct errbuf *why);
+enum shoal_err postings_spans(struct postings *p, const struct posting_codes *codes,
+                              posting_span_fn *each, void *arg, struct errbuf *why);
+
 /* The same with the pairs of each block in the order of their codes. Pairs with the same code come
  * in any order. When `each` sets *enough, the rest of the block is skipped. (postings_order.c) */
 struct posting_order {

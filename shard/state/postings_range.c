@@ -268,3 +268,55 @@ enum shoal_err postings_pairs(struct postings *p, uint32_t field, uint64_t low, 
     };
     return read_range(p, &range, why);
 }
+
+/* The codes of a run are not read if its head says that all are equal. */
+static enum shoal_err show_spans(const struct posting_run *r, const struct posting_codes *codes,
+                                 posting_span_fn *each, void *arg, struct errbuf *why)
+{
+    if (r->last < codes->low || r->first > codes->high) {
+        return SHOAL_OK;
+    }
+    if (r->first == r->last) {
+        return each(arg, &(struct posting_span){ r->first, r->rows, (uint32_t)r->len }, why);
+    }
+    enum shoal_err rc = posting__check_codes(r, why);
+    for (size_t at = below(r, codes->low); rc == SHOAL_OK && at < r->len;) {
+        const uint64_t code = posting__code(r, at);
+        if (code > codes->high) {
+            break;
+        }
+        size_t end = at + 1;
+        while (end < r->len && posting__code(r, end) == code) {
+            end++;
+        }
+        rc = each(arg, &(struct posting_span){ code, r->rows + at, (uint32_t)(end - at) }, why);
+        at = end;
+    }
+    return rc;
+}
+
+enum shoal_err postings_spans(struct postings *p, const struct posting_codes *codes,
+                              posting_span_fn *each, void *arg, struct errbuf *why)
+{
+    const struct posting_range range = { .field = codes->field, .low = codes->low };
+    struct posting_key head = posting__head(codes->field, POSTING_CODE, slice_make(NULL, 0));
+    struct posting_walk w;
+    posting__put_block(&head, codes->block);
+    enum shoal_err rc = posting__walk_open(p, posting__key(&head), &w, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (rc = seek_run(&w, &range, codes->block, why); rc == SHOAL_OK;
+         rc = posting__walk_next(&w, why)) {
+        struct posting_run run;
+        rc = posting__open_run(w.key, w.sealed, &run, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        rc = show_spans(&run, codes, each, arg, why);
+        if (rc != SHOAL_OK || run.last > codes->high) {
+            return rc;
+        }
+    }
+    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+}

@@ -1,0 +1,26 @@
+/* BM25: finds the best rows for the words of a query, and scores few of the others.
+ *
+ * The score of a row is a sum over the words of the query that it has: weight * times * (k + 1) /
+ * (times + k * (1 - b + b * length / mean length)) (Robertson and Zaragoza, 2009).
+ *
+ * Each block of rows is ranked word by word, in the manner of MaxScore (Turtle and Flood, 1995).
+ * The word that can add most comes first. A row becomes a candidate only if the remaining words
+ * could lift it among the best so far, and stays one only as long. So common words are mostly
+ * looked up for a few candidates. The last candidates are summed again in the order of the query,
+ * which makes scores and ties exactly those of scoring every row.
+ *
+ * Threads: any. */
+#ifndef SHOAL_SHARD_BM25_H
+#define SHOAL_SHARD_BM25_H
+
+#include "base/point/shard_request.h"
+#include "index/scan.h"
+#include "shard/state/word_cache.h"
+
+/* Pushes the rows of `allowed` that can be among the best to `top`, which is empty. Its steps are
+ * counted by the thread's work meter, which may stop it. Other errors as word_cache_word's. */
+SHOAL_MUST_CHECK enum shoal_err bm25_rank(struct word_source *reader, const struct shard_text *q,
+                                          const struct rows *allowed, struct topk *top,
+                                          struct errbuf *why);
+
+#endif
