@@ -23,7 +23,9 @@ struct recall_sample {
     struct slice filter;  /* JSON, in `bytes`: the filter itself ends with its request */
     enum distance distance;
     uint64_t applied;
-    float scores[DEPTH];
+    bool gives_feedback;
+    uint32_t depth; /* so many hits are compared */
+    float scores[EFFORT_K_MAX];
     uint32_t len;
     char bytes[]; /* the vector, then the filter */
 };
@@ -45,22 +47,36 @@ void recall_sampler_release(struct recall_sampler *r)
 
 /* --- the other answer ------------------------------------------------------------------------- */
 
-/* How many of the truth's hits the search found. One as good as the last counts. */
+/* How many of the truth's first `len` hits the search found. One as good as the last counts. */
 static uint32_t count_found(const struct recall_sample *s, const struct shard_hit *truth,
                             size_t len)
 {
     uint32_t found = 0;
     const float worst = truth[len - 1].score;
-    for (uint32_t i = 0; i < s->len; i++) {
+    for (uint32_t i = 0; i < s->len && i < len; i++) {
         found += s->scores[i] == worst || distance_better(s->distance, s->scores[i], worst);
     }
-    return found < len ? found : (uint32_t)len;
+    return found;
+}
+
+static void report(const struct recall_sample *s, const struct shard_hit *truth, size_t len)
+{
+    const struct recall_host *host = &s->sampler->host;
+    const size_t first = len < DEPTH ? len : DEPTH;
+    host->count(host->arg, first, count_found(s, truth, first));
+    if (s->gives_feedback) {
+        const struct effort_sample sample = { .space = s->q.space,
+                                              .k = s->q.k,
+                                              .neighbours = (uint32_t)len,
+                                              .found = count_found(s, truth, len) };
+        host->feed_back(host->arg, &sample);
+    }
 }
 
 static void compare(const struct recall_sample *s)
 {
     const struct recall_sampler *r = s->sampler;
-    struct shard_hit truth[DEPTH];
+    struct shard_hit truth[EFFORT_K_MAX];
     struct shard_query q = s->q;
     struct arena arena;
     arena_init(&arena, FILTER_ARENA_MAX);
@@ -71,11 +87,11 @@ static void compare(const struct recall_sample *s)
     size_t len = 0;
     uint64_t applied = 0;
     q.params.exact = true;
-    q.k = DEPTH;
+    q.k = s->depth;
     q.deadline_ns = clock_mono_ns(r->clock) + SCAN_DEADLINE_NS;
     const enum shoal_err rc = r->host.scan(r->host.arg, &q, truth, &len, &applied);
     if (rc == SHOAL_OK && len > 0 && applied == s->applied) {
-        r->host.count(r->host.arg, len, count_found(s, truth, len));
+        report(s, truth, len);
     }
     arena_release(&arena);
 }
@@ -121,7 +137,10 @@ static struct recall_sample *copy(struct recall_sampler *r, const struct recall_
                                  .sampler = r,
                                  .q = *a->q,
                                  .distance = a->distance,
-                                 .applied = a->applied };
+                                 .applied = a->applied,
+                                 .gives_feedback = a->gives_feedback,
+                                 .depth = a->gives_feedback ? a->q->k : DEPTH };
+    assert(s->depth <= EFFORT_K_MAX);
     memcpy(s->bytes, a->q->vector, vector_len);
     if (filter.len > 0) {
         memcpy(s->bytes + vector_len, filter.data, filter.len);
@@ -129,7 +148,7 @@ static struct recall_sample *copy(struct recall_sampler *r, const struct recall_
     s->q.vector = (const float *)(const void *)s->bytes;
     s->q.filter = NULL;
     s->filter = slice_make(s->bytes + vector_len, filter.len);
-    s->len = a->len < DEPTH ? (uint32_t)a->len : DEPTH;
+    s->len = a->len < s->depth ? (uint32_t)a->len : s->depth;
     for (uint32_t i = 0; i < s->len; i++) {
         s->scores[i] = a->hits[i].score;
     }
@@ -151,14 +170,16 @@ static struct recall_sample *keep(struct recall_sampler *r, const struct recall_
 }
 
 /* Only what an exact search of the same query would answer in the same way. */
-static bool is_comparable(const struct shard_query *q)
+static bool is_comparable(const struct recall_answer *a)
 {
-    return q->k >= DEPTH && !q->has_threshold && !q->params.no_rescore && !q->params.indexed_only;
+    const struct shard_query *q = a->q;
+    return (q->k >= DEPTH || a->gives_feedback) && !q->has_threshold && !q->params.no_rescore &&
+           !q->params.indexed_only;
 }
 
 void recall_sampler_offer(struct recall_sampler *r, const struct recall_answer *answer)
 {
-    if (!is_comparable(answer->q) ||
+    if (!is_comparable(answer) ||
         clock_mono_ns(r->clock) < atomic_load_explicit(&r->next_ns, memory_order_relaxed)) {
         return;
     }

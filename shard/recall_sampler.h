@@ -3,7 +3,8 @@
  *     a search was answered by an index -> now and then it is kept, with the scores that it found
  *     a job of the builders' pool       -> repeats the search by a scan, and compares
  *
- * The result is recall@10 for what users really search, filters included: found / sampled.
+ * The result is recall@10 for what users really search, filters included: found / sampled. A search
+ * whose effort follows the live recall is also compared at its own k, for effort_feedback.h.
  *
  * One search is kept at a time, at most one in a second, and so few that their scans take 2 % of a
  * core. If something was written before the scan ended, the search is not counted, since the
@@ -19,6 +20,7 @@
 #include "base/clock.h"
 #include "base/pool.h"
 #include "base/thread.h"
+#include "shard/effort_feedback.h"
 #include "shard/shard.h"
 
 #include <stdatomic.h>
@@ -31,6 +33,8 @@ struct recall_host {
                            size_t *len, uint64_t *applied);
     /* The search has found `found` of the true neighbours. */
     void (*count)(void *arg, uint64_t neighbours, uint64_t found);
+    /* The same for all hits of a search that gives feedback. */
+    void (*feed_back)(void *arg, const struct effort_sample *sample);
     void *arg;
 };
 
@@ -60,7 +64,8 @@ struct recall_answer {
     enum distance distance; /* of the scores */
     const struct shard_hit *hits;
     size_t len;
-    uint64_t applied; /* log index of the generation that was searched */
+    uint64_t applied;    /* log index of the generation that was searched */
+    bool gives_feedback; /* then q->k is at most EFFORT_K_MAX */
 };
 /* Called after each search that an index answered. Keeps it or not. */
 void recall_sampler_offer(struct recall_sampler *r, const struct recall_answer *answer);

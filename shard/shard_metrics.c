@@ -38,6 +38,8 @@ static const struct shard_series gauges[] = {
     SERIES(pending_rows, "shoal_shard_pending_rows", "Rows that wait to be sealed."),
     SERIES(pending_segments, "shoal_shard_pending_segments", "Segments to be merged next."),
     SERIES(disk_bytes, "shoal_shard_disk_bytes", "Bytes of a shard's files."),
+    SERIES(effort_factor, "shoal_recall_effort_factor",
+           "Greatest factor by which live recall has changed the effort of searches."),
     SERIES(scrub_complete, "shoal_scrub_complete_timestamp_seconds",
            "Unix time since which each segment was read whole and found sound; 0: one is damaged."),
 };
@@ -90,6 +92,7 @@ void shard__metrics_open(struct shard *s)
         const struct metric_desc desc = desc_of(&histograms[i], labels, labels_len);
         (void)metrics_seconds(m, &desc, place_of(s, &histograms[i]));
     }
+    metric_set(s->metrics.effort_factor, 1);
 }
 
 void shard__metrics_close(struct shard *s)

@@ -3,6 +3,7 @@
 #include "shard/shard_search.h"
 
 #include "base/mem.h"
+#include "shard/effort_feedback.h"
 #include "shard/segment/recall.h"
 
 #include <math.h>
@@ -22,11 +23,13 @@
 #define RECALL_DEFAULT 0.97f
 /* Questions are farther from passages than these from each other, which the curve is measured with:
  * where it says .97, lists of sentences find .95 for questions, and .97 where it says .98. A graph
- * has its default effort at least. */
+ * has its default effort at least. Live recall corrects both (effort_feedback.h). */
 #define RECALL_DEFAULT_LISTS 0.98f
 /* A graph misses about so many of its ef nearest rows; a curve is not measured beyond this. */
 #define EF_MISSES 1.3f
 #define EF_RECALL_MAX 0.998f
+/* A search that scans more than one row in so many says too little about the indexes. */
+#define FEW_SCANNED 4u
 /* Growing rows are few up to so many bytes of vectors: a search of indexed rows only has them, too.
  */
 #define FEW_GROWING_BYTES (10000u * 1024)
@@ -208,6 +211,32 @@ static enum index_kind kind_of(const struct search *s, const struct segment *seg
     return space == NULL ? INDEX_FLAT : space->index.kind;
 }
 
+/* Whether nothing but the default effort decides what the search finds. */
+static bool is_plain(const struct search *s)
+{
+    const struct search_params *p = &s->q->params;
+    const bool names_effort = p->ef != 0 || p->nprobe != 0 || s->options.ef != 0 ||
+                              s->options.nprobe != 0 ||
+                              search__wanted_recall(s->q, &s->options) > 0;
+    return !names_effort && !s->filtered && s->q->k <= EFFORT_K_MAX && !s->q->has_threshold &&
+           !p->ignore_codes && !p->no_rescore && p->oversampling == 0 && !p->indexed_only;
+}
+
+bool search__gives_feedback(const struct search *s)
+{
+    return is_plain(s) && s->plan->scanned <= s->plan->matched / FEW_SCANNED;
+}
+
+/* The default effort as live recall has corrected it. A search that is not plain gets only an
+ * increase, since no sample would show what a decrease costs it. No increase goes beyond the end of
+ * the curves, where more effort hardly finds more. */
+static uint32_t corrected_effort(const struct search *s, enum index_kind kind, float effort)
+{
+    const float factor = shard__effort_factor(s->shard, s->q);
+    const float most = fmaxf(effort, (float)recall_effort(kind, RECALL_STEPS - 1));
+    return (uint32_t)ceilf(fminf(effort * (is_plain(s) ? factor : fmaxf(factor, 1)), most));
+}
+
 /* The least effort that was measured to find RECALL_DEFAULT. 0: nothing was measured, or no effort
  * finds as much. */
 static uint32_t measured_effort(const struct search *s, const struct segment *segment)
@@ -222,11 +251,16 @@ static uint32_t measured_effort(const struct search *s, const struct segment *se
 static uint32_t lists_effort(const struct search *s, const struct segment *segment, uint32_t ef)
 {
     const struct recall_curve *curve = segment_recall(segment, s->q->space);
-    const float wanted = ef == 0 ? RECALL_DEFAULT_LISTS
-                                 : fminf(1 - EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef),
-                                         EF_RECALL_MAX);
-    float expected = 0;
-    const uint32_t effort = recall_effort_for(INDEX_IVF_FLAT, curve, s->q->k, wanted, &expected);
+    uint32_t effort = 0;
+    if (ef == 0) {
+        effort = corrected_effort(s, INDEX_IVF_FLAT,
+                                  recall_nprobe_for(curve, s->q->k, RECALL_DEFAULT_LISTS));
+    } else {
+        const float wanted = fminf(1 - EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef),
+                                   EF_RECALL_MAX);
+        float expected = 0;
+        effort = recall_effort_for(INDEX_IVF_FLAT, curve, s->q->k, wanted, &expected);
+    }
     return effort != 0 || !recall_is_measured(curve)
                ? effort
                : recall_effort(INDEX_IVF_FLAT, RECALL_STEPS - 1);
@@ -238,11 +272,13 @@ static uint32_t lists_effort(const struct search *s, const struct segment *segme
  * rows (GloVe) lie in one segment and half in ten, beside .936 where all lie in one: with the
  * default in each .978, at several times the cost; with the default times the share to the power
  * .75 .89, and .4 .936. What was measured on the segment itself shrinks less. */
-static uint32_t graph_effort(uint32_t measured, uint64_t live, uint64_t rows)
+static uint32_t graph_effort(const struct search *s, uint32_t measured, uint64_t live,
+                             uint64_t rows)
 {
     const double share = (double)live / (double)rows;
     const double ef = fmax(INDEX_EF_DEFAULT * pow(share, 0.4), measured * pow(share, 0.2));
-    return ef < EF_LEAST ? EF_LEAST : (uint32_t)ef;
+    const uint32_t corrected = corrected_effort(s, INDEX_HNSW, (float)floor(ef));
+    return corrected < EF_LEAST ? EF_LEAST : corrected;
 }
 
 static uint64_t sealed_rows(const struct search *s)
@@ -302,7 +338,7 @@ static enum shoal_err search_share(struct search *s, const struct segment_view *
     const uint64_t rows = sealed_rows(s);
     const double expected = (double)iq.k * (double)v->live / (double)rows;
     const uint32_t few = 1 + (uint32_t)ceil(expected + 2 * sqrt(expected));
-    iq.ef = graph_effort(measured_effort(s, v->segment), v->live, rows);
+    iq.ef = graph_effort(s, measured_effort(s, v->segment), v->live, rows);
     if (few < iq.k && s->top.len == s->top.k) {
         struct index_query less = iq;
         less.k = few;
@@ -334,7 +370,7 @@ static enum shoal_err search_index(struct search *s, const struct segment_view *
     if (!s->filtered) {
         return search_share(s, v, iq, n_out, why);
     }
-    iq.ef = graph_effort(measured_effort(s, v->segment), 1, 1);
+    iq.ef = graph_effort(s, measured_effort(s, v->segment), 1, 1);
     return search_rows(s, v, &iq, n_out, why);
 }
 
@@ -352,7 +388,7 @@ static enum shoal_err search_segment(struct search *s, size_t i, struct errbuf *
     }
     ask_segment(s, i, &filter, &iq);
     if (find_tenant(s, v->segment, &iq, &tenant)) {
-        iq.ef = iq.ef == 0 ? graph_effort(0, filter.allowed_len, s->matched.len) : iq.ef;
+        iq.ef = iq.ef == 0 ? graph_effort(s, 0, filter.allowed_len, s->matched.len) : iq.ef;
         rc = segment_search_tenant(v->segment, s->q->space, tenant, &iq, s->room, &n, why);
         s->tenant_graphs++;
     } else if (is_whole_tenant(s, i)) { /* found damaged since, and nothing else lists its rows */

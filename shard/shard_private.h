@@ -67,6 +67,7 @@ struct shard_metrics {
     struct metric_counter *reads;
     struct metric_counter *recall_sampled; /* true neighbours looked for */
     struct metric_counter *recall_found;   /* and found by the search */
+    struct metric_gauge *effort_factor;
     struct metric_counter *scrub_bytes;
     struct metric_counter *scrub_damaged; /* segments in which scrubbing found damage */
     struct metric_gauge *scrub_complete;  /* Unix time */
@@ -119,7 +120,8 @@ struct shard {
     struct builder builder;
     struct scrubber scrubber;
     struct recall_sampler sampler;
-    struct pacer pacer; /* of writes */
+    struct effort_feedback feedback; /* the sampler's job adds to it */
+    struct pacer pacer;              /* of writes */
     struct admission admission;
     struct write_gate gate;
     atomic_bool has_caught_up; /* with the other replicas, once since the opening */

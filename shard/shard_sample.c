@@ -23,14 +23,30 @@ static void count(void *arg, uint64_t neighbours, uint64_t found)
     metric_add(s->metrics.recall_found, found);
 }
 
+static void feed_back(void *arg, const struct effort_sample *sample)
+{
+    struct shard *s = arg;
+    if (effort_feedback_add(&s->feedback, sample)) {
+        metric_set(s->metrics.effort_factor, (double)effort_feedback_greatest(&s->feedback));
+    }
+}
+
+float shard__effort_factor(const struct shard *s, const struct shard_query *q)
+{
+    return effort_feedback_factor(&s->feedback, q->space, q->k);
+}
+
 void shard__sample_init(struct shard *s, const struct shard_config *config)
 {
-    const struct recall_host host = { .scan = scan, .count = count, .arg = s };
+    const struct recall_host host = {
+        .scan = scan, .count = count, .feed_back = feed_back, .arg = s
+    };
+    effort_feedback_init(&s->feedback);
     recall_sampler_init(&s->sampler, config->clock, config->builders, &host);
 }
 
 void shard__sample_offer(struct shard *s, const struct shard_query *q, const struct shard_hit *hits,
-                         size_t len, const struct generation *g)
+                         size_t len, const struct generation *g, bool gives_feedback)
 {
     const struct space *space = &g->schema.spaces[q->space];
     if (s->metrics.recall_sampled == NULL) {
@@ -43,6 +59,7 @@ void shard__sample_offer(struct shard *s, const struct shard_query *q, const str
         .hits = hits,
         .len = len,
         .applied = g->applied,
+        .gives_feedback = gives_feedback,
     };
     recall_sampler_offer(&s->sampler, &answer);
 }

@@ -204,7 +204,7 @@ static enum shoal_err search_once(struct shard *shard, const struct shard_query 
         shard__note_search(shard);
     }
     if (plan->segments > 0 && q->scorer.kind == SCORER_NEAREST && s.space.kind == VECTOR_DENSE) {
-        shard__sample_offer(shard, q, hits, *n_out, s.g);
+        shard__sample_offer(shard, q, hits, *n_out, s.g, search__gives_feedback(&s));
     }
 done:
     *lost = s.lost;

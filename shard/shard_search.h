@@ -77,6 +77,8 @@ SHOAL_MUST_CHECK enum shoal_err search__prepare(struct search *s, struct errbuf 
  * query's, which is prepared; false when it is no answer: a sparse one that shares no index with
  * it. */
 bool search__nearness(const struct search *s, const void *row, uint32_t len, float *score);
+/* Whether the recall of this search, which has ended, tells if the default effort is right. */
+bool search__gives_feedback(const struct search *s);
 /* Fills the topk with the rows that are nearest to the query's vector. */
 SHOAL_MUST_CHECK enum shoal_err search__nearest(struct search *s, struct errbuf *why);
 

@@ -92,6 +92,9 @@ function collectionRow(
     red: ["bad", "Out of service"],
   };
   const { sampled, share } = recallOf(metrics, name);
+  const factors = metrics
+    .filter((metric) => metric.name === "shoal_recall_effort_factor" && metric.labels.collection === name)
+    .map((metric) => metric.value);
   return [
     h("a", { href: link({ collection: name, screen: "search" }) }, name),
     [
@@ -103,7 +106,14 @@ function collectionRow(
     number(points),
     `${shards_answered} of ${shards_asked}`,
     sampled > 0
-      ? h("span.row", {}, meter(share, share < 0.9 ? "warn" : "good"), percent(share, 1))
+      ? h(
+          "span.row",
+          {},
+          meter(share, share < 0.9 ? "warn" : "good"),
+          percent(share, 1),
+          factors.some((factor) => factor !== 1) &&
+            h("small", {}, `effort × ${number(Math.max(...factors))}`),
+        )
       : h("small", {}, "No search by an index yet"),
   ];
 }

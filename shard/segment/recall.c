@@ -247,25 +247,59 @@ done:
 
 /* --- choosing --------------------------------------------------------------------------------- */
 
-uint32_t recall_effort_for(enum index_kind kind, const struct recall_curve *c, uint32_t k,
-                           float recall, float *expected)
+static size_t depth_for(uint32_t k)
 {
     size_t depth = 0;
     while (depth + 1 < RECALL_DEPTHS && depths[depth] < k) {
         depth++;
     }
-    for (size_t step = 0; step < RECALL_STEPS; step++) {
-        const float found = (float)c->found[depth][step] / 65535.0f;
-        if (c->found[depth][step] == 0 || found < recall) {
-            continue;
-        }
-        /* More hits than were looked at need as much more of HNSW's effort. */
-        uint64_t effort = recall_effort(kind, step);
-        if (kind == INDEX_HNSW && k > depths[depth]) {
-            effort = effort * k / depths[depth];
-        }
-        *expected = found;
-        return effort <= INDEX_EF_MAX ? (uint32_t)effort : 0;
+    return depth;
+}
+
+static float share_at(const uint16_t *found, size_t step)
+{
+    return (float)found[step] / 65535.0f;
+}
+
+/* The first step that found as much, or RECALL_STEPS. */
+static size_t step_for(const uint16_t *found, float recall)
+{
+    size_t step = 0;
+    while (step < RECALL_STEPS && (found[step] == 0 || share_at(found, step) < recall)) {
+        step++;
     }
-    return 0;
+    return step;
+}
+
+uint32_t recall_effort_for(enum index_kind kind, const struct recall_curve *c, uint32_t k,
+                           float recall, float *expected)
+{
+    const size_t depth = depth_for(k);
+    const size_t step = step_for(c->found[depth], recall);
+    if (step == RECALL_STEPS) {
+        return 0;
+    }
+    /* More hits than were looked at need as much more of HNSW's effort. */
+    uint64_t effort = recall_effort(kind, step);
+    if (kind == INDEX_HNSW && k > depths[depth]) {
+        effort = effort * k / depths[depth];
+    }
+    *expected = share_at(c->found[depth], step);
+    return effort <= INDEX_EF_MAX ? (uint32_t)effort : 0;
+}
+
+float recall_nprobe_for(const struct recall_curve *c, uint32_t k, float recall)
+{
+    const uint16_t *found = c->found[depth_for(k)];
+    const size_t step = step_for(found, recall);
+    if (step == RECALL_STEPS) {
+        return 0;
+    }
+    if (step == 0 || found[step - 1] == 0) {
+        return (float)nprobes[step];
+    }
+    /* The curve bends down, so a straight line between two steps errs towards more effort. */
+    const float below = share_at(found, step - 1);
+    const float part = (recall - below) / (share_at(found, step) - below);
+    return (float)nprobes[step - 1] + part * (float)(nprobes[step] - nprobes[step - 1]);
 }

@@ -182,6 +182,18 @@ static void test_the_least_effort_that_is_enough_is_chosen(void **state)
     }
 }
 
+static void test_an_effort_between_two_steps_is_interpolated(void **state)
+{
+    (void)state;
+    const struct recall_curve c = { { { 30000, 45000, 60000, 65535 }, { 0, 0, 20000, 40000 } } };
+    const float halfway = 52500 / 65535.0f;
+    assert_true(fabsf(recall_nprobe_for(&c, 10, halfway) - 2.5f) < 0.01f);
+    /* Nothing is known below the first step that was measured, or above the last. */
+    assert_true(recall_nprobe_for(&c, 10, 0.1f) == 1);
+    assert_true(recall_nprobe_for(&c, 100, 0.1f) == 3);
+    assert_true(recall_nprobe_for(&c, 100, 0.9f) == 0);
+}
+
 static void test_small_and_flat_segments_are_not_measured(void **state)
 {
     struct fixture *f = *state;
@@ -222,6 +234,7 @@ int main(void)
         CASE(test_promises_are_kept),
         CASE(test_all_lists_hold_exactly_the_truth),
         CASE(test_the_least_effort_that_is_enough_is_chosen),
+        CASE(test_an_effort_between_two_steps_is_interpolated),
         CASE(test_small_and_flat_segments_are_not_measured),
         CASE(test_cancelling_and_failed_allocations_end_it),
     };

@@ -90,6 +90,85 @@ static void test_searches_are_measured_beside_a_scan(void **state)
     buf_release(&text);
 }
 
+/* The points lie in clusters, and these queries lie between them. */
+static struct shard_query far_query(struct world *w, uint32_t k, float vector[WORLD_DIM])
+{
+    test_vector(&w->rand.source, DISTANCE_COSINE, WORLD_DIM, vector);
+    return (struct shard_query){ .vector = vector, .k = k };
+}
+
+static void search_sampled(struct world *w, const struct shard_query *q, struct shard_hit *hits)
+{
+    struct shard_plan plan;
+    size_t n = 0;
+    hurry(w);
+    assert_int_equal(shard_search(w->shard, q, hits, &n, &plan, NULL), SHOAL_OK);
+    assert_int_equal(n, q->k);
+    assert_true(q->params.exact || plan.segments > 0);
+    recall_sampler_wait(&w->shard->sampler);
+}
+
+/* In thousandths, over so many rounds of the feedback. */
+static uint32_t recall_of_far_queries(struct world *w, uint32_t k, uint32_t rounds)
+{
+    uint32_t met = 0;
+    for (uint32_t i = 0; i < rounds * EFFORT_ROUND_SAMPLES; i++) {
+        float vector[WORLD_DIM];
+        struct shard_hit hits[EFFORT_K_MAX];
+        struct shard_hit truth[EFFORT_K_MAX];
+        struct shard_query q = far_query(w, k, vector);
+        search_sampled(w, &q, hits);
+        q.params.exact = true;
+        search_sampled(w, &q, truth);
+        for (uint32_t hit = 0; hit < k; hit++) {
+            met += hits[hit].score >= truth[k - 1].score - 1e-6f;
+        }
+    }
+    return 1000 * met / (rounds * EFFORT_ROUND_SAMPLES * k);
+}
+
+static void open_lists(struct world *w)
+{
+    w->config.options.spaces[0] = (struct space_options){ .index = INDEX_IVF_FLAT };
+    world_open_shard(w);
+    world_upsert(w, 0, WORLD_POINTS, 1);
+    world_optimize(w);
+}
+
+static void test_the_default_effort_follows_the_queries(void **state)
+{
+    struct world *w = *state;
+    open_lists(w);
+    for (uint32_t k = K; k <= EFFORT_K_MAX; k *= 10) {
+        (void)recall_of_far_queries(w, k, 5); /* about .85 at first */
+        assert_in_range(recall_of_far_queries(w, k, 15), 950, 980);
+    }
+}
+
+static void test_other_searches_give_no_feedback(void **state)
+{
+    struct world *w = *state;
+    open_lists(w);
+    const struct shard_query others[] = {
+        { .k = K, .params.nprobe = 1 },
+        { .k = K, .params.ef = K },
+        { .k = K, .params.min_recall = 0.5f },
+        { .k = K, .params.oversampling = 1 },
+        { .k = K, .filter = test_filter("{\"must_not\":{\"has_id\":[2]}}") },
+        { .k = EFFORT_K_MAX + 1 },
+    };
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+        struct shard_hit hits[EFFORT_K_MAX + 1];
+        struct shard_query q = others[i];
+        q.vector = w->points[0].vector;
+        for (uint32_t sample = 0; sample < EFFORT_ROUND_SAMPLES; sample++) {
+            search_sampled(w, &q, hits);
+        }
+        assert_int_equal(sampled(w), (i + 1) * EFFORT_ROUND_SAMPLES * K);
+        assert_true(shard__effort_factor(w->shard, &q) == 1);
+    }
+}
+
 static void test_a_write_meanwhile_spoils_a_sample(void **state)
 {
     struct world *w = *state;
@@ -100,7 +179,7 @@ static void test_a_write_meanwhile_spoils_a_sample(void **state)
     struct shard_hit hits[K] = { 0 };
     const struct shard_query q = { .vector = w->points[3].vector, .k = K };
     world_upsert(w, 0, 1, 1);
-    shard__sample_offer(w->shard, &q, hits, K, g); /* as a search that was overtaken */
+    shard__sample_offer(w->shard, &q, hits, K, g, true); /* as a search that was overtaken */
     recall_sampler_wait(&w->shard->sampler);
     assert_int_equal(sampled(w), 0);
     generation_unref(g);
@@ -140,6 +219,8 @@ int main(void)
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
         CASE(test_searches_are_measured_beside_a_scan),
+        CASE(test_the_default_effort_follows_the_queries),
+        CASE(test_other_searches_give_no_feedback),
         CASE(test_a_write_meanwhile_spoils_a_sample),
         CASE(test_closing_waits_for_what_is_kept),
         CASE(test_closing_ends_a_scan_early),
