@@ -7,8 +7,8 @@
  * A DIR that exists is opened as an earlier run left it.
  *
  * DIR is made and filled: a point for each row of BASE with the JSON object of the same line of
- * PAYLOADS, integer indexes on the fields, everything in one segment with the index of its own
- * choice. CASES has one line for each question: `CASE QUERY WORST COUNT FILTER`: the number of the
+ * PAYLOADS, integer indexes on the fields, everything in as few segments as fit, with the default
+ * index. CASES has one line for each question: `CASE QUERY WORST COUNT FILTER`: the number of the
  * query, how good the worst of the COUNT best that match the filter is, and the filter. Then it
  * does what lines of standard input say, as bench_index --commands does:
  *
@@ -33,7 +33,6 @@
 
 #define BATCH 1000
 #define COLLECTION "bench"
-#define GREEN_WAIT_NS (UINT64_C(1800) * 1000000000)
 #define TEXT_MAX (1u << 30)
 /* A hit as good as the worst of the truth counts; sums may have another order. */
 #define TOLERANCE 1e-5f
@@ -130,16 +129,10 @@ static void create(const struct bench *b, size_t rows)
     free(fields);
 }
 
-static bool is_green(struct shoal *db)
+/* The memory for builds may not allow one segment, which leaves too few rows for a sealing. */
+static void await_index(const struct bench *b)
 {
-    char *json = NULL;
-    char why[SHOAL_WHY_MAX];
-    if (shoal_collection_info(db, COLLECTION, &json, why) != 0) {
-        die("info", why);
-    }
-    const bool green = strstr(json, "\"green\"") != NULL;
-    shoal_text_free(json);
-    return green;
+    call(b->db, "POST", "/v1/collections/" COLLECTION "/optimize?timeout=3600", "{}");
 }
 
 static void load(const struct bench *b)
@@ -172,15 +165,7 @@ static void load(const struct bench *b)
             die("upsert", why);
         }
     }
-    /* The memory for builds may not allow one segment, which leaves too few rows for a sealing. */
-    call(b->db, "POST", "/v1/collections/" COLLECTION "/optimize?timeout=600", "{}");
-    while (!is_green(b->db)) {
-        if (clock_mono_ns(clock_real()) - start_ns > GREEN_WAIT_NS) {
-            die("load", "the collection does not become green");
-        }
-        const struct timespec pause = { .tv_nsec = 50000000 };
-        (void)nanosleep(&pause, NULL); /* style: polls the progress of the builders */
-    }
+    await_index(b);
     (void)printf("build rows=%zu seconds=%.2f cpu_s=%.2f\n", rows,
                  (double)(clock_mono_ns(clock_real()) - start_ns) / 1e9, process_cpu_s());
     mem_free(ids);
@@ -322,7 +307,7 @@ static struct options parse(int argc, char **argv)
 int main(int argc, char **argv)
 {
     struct bench b = { .o = parse(argc, argv) };
-    const struct shoal_options options = { .timeout_ms = 600000 };
+    const struct shoal_options options = { .timeout_ms = 3600000 };
     char url[DISK_PATH_MAX];
     char why[SHOAL_WHY_MAX];
     struct buf cases;
@@ -333,7 +318,9 @@ int main(int argc, char **argv)
     }
     b.queries = (const float *)(const void *)map_file(b.o.query).data;
     read_cases(&b, &cases);
-    if (!is_loaded) {
+    if (is_loaded) {
+        await_index(&b);
+    } else {
         load(&b);
     }
     run_commands(&b);
