@@ -11,6 +11,8 @@
 /* Up to so many matching rows of a segment no walk is cheaper than comparing them all
  * (index/hnsw/hnsw.c reckons the same way, from twice as many on). */
 #define SCAN_ROWS_MAX 4096u
+/* Beyond so many components in all, the matching rows are compared sooner by codes of four bits. */
+#define SCAN_COMPONENTS_MAX (1u << 18)
 /* With at most one dead row in so many, a segment is searched among all its rows for a few hits
  * more than asked, and the dead are left out afterwards: a filtered walk costs a quarter more, for
  * a single dead row too. */
@@ -302,14 +304,29 @@ static bool find_tenant(const struct search *s, const struct segment *segment,
                                field_value_slice(&s->trace.tenant), out);
 }
 
+/* Whether the matching rows of a segment are so few that their vectors are compared. The index
+ * compares all listed rows by their codes, which loses next to nothing with four bits. */
+static bool has_few_matches(const struct search *s, size_t i, const struct index_filter *filter)
+{
+    if (!s->filtered || s->space.kind != VECTOR_DENSE || is_whole_tenant(s, i) ||
+        filter->allowed_len > SCAN_ROWS_MAX) {
+        return false;
+    }
+    if (filter->listed == NULL || filter->allowed_len * s->space.dim <= SCAN_COMPONENTS_MAX) {
+        return true;
+    }
+    const struct segment_manifest *m = segment_info(s->g->segments[i].segment);
+    const struct segment_space *space = segment_manifest_space(m, s->q->space);
+    return space == NULL || space->index.codec != INDEX_CODEC_RABITQ4;
+}
+
 /* What is asked of a segment; the filter is the caller's. */
 static void ask_segment(struct search *s, size_t i, const struct index_filter *filter,
                         struct index_query *iq)
 {
     const struct shard_query *q = s->q;
     const struct space_options *options = &s->options;
-    const bool few = s->filtered && s->space.kind == VECTOR_DENSE && !is_whole_tenant(s, i) &&
-                     filter->allowed_len <= SCAN_ROWS_MAX;
+    const bool few = has_few_matches(s, i, filter);
     *iq = (struct index_query){
         .vector = s->vector,
         .distance = s->space.distance,
