@@ -1,7 +1,7 @@
 """A peer's index over the same rows, measured as bench_index --commands measures Shoal's: built on
 all threads, then asked on one, pass by pass, as lines on standard input say.
 
-    peers.py PEER BASE QUERY TRUTH --dim N --m N --ef-construction N --threads N
+    peers.py PEER BASE QUERY TRUTH --dim N --m N --ef-construction N --threads N [--k N]
 
 Prints `build seconds= cpu_s= memory_mb=`, then `ready`, then answers each line `search SETTING`
 with `pass recall= qps= cpu_qps=`. A setting is an ef, or `nprobe:k_factor` and the like (each class
@@ -257,6 +257,7 @@ def serve(peer, base, queries, truth) -> None:
 
 
 def main() -> None:
+    global K
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("peer", choices=PEERS)
@@ -265,7 +266,9 @@ def main() -> None:
     parser.add_argument("truth")
     for name in ("dim", "m", "ef-construction", "threads"):
         parser.add_argument(f"--{name}", type=int, required=True)
+    parser.add_argument("--k", type=int, default=K)
     args = parser.parse_args()
+    K = args.k
     # What a library prints by itself is no answer.
     sys.stdout = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)

@@ -4,6 +4,7 @@
     sentences   the same for sentence embeddings
     pictures    and for pictures, which nothing was tuned with
     sizes       the same from 100,000 passages to a million, with a plot
+    questions   questions against passages of 768 components, k 10 and 100: the default recall, QPS
     threads     two threads beside one
     build       building a graph beside hnswlib, in turns
     filters     filtered search beside Qdrant Edge, random filters and correlated ones
@@ -66,6 +67,7 @@ PARTS = {
     "sentences": ("part_search", "run", "sentences"),
     "pictures": ("part_search", "run", "pictures"),
     "sizes": ("part_sizes", "run"),
+    "questions": ("part_questions", "run"),
     "threads": ("part_search", "run_threads"),
     "build": ("part_build", "run"),
     "filters": ("part_filters", "run"),
@@ -175,6 +177,11 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--connections", type=int, default=8, help="of served, on all cores")
     parser.add_argument("--rounds", type=int, default=5, help="turns of every measurement")
     parser.add_argument("--sizes", default="100000,300000,1000000", help="of sizes: rows")
+    parser.add_argument("--question-sets", default="definitions", help="of questions")
+    parser.add_argument("--question-rows", type=int, default=20000,
+                        help="of questions: definitions; a core embeds about 25 a second, once")
+    parser.add_argument("--question-seconds", type=int, default=300,
+                        help="of questions: how long the effort follows the live recall")
     parser.add_argument("--shards", default="1,3")
     parser.add_argument("--fleet-model", default="HuggingFaceTB/SmolLM2-135M-Instruct",
                         help="of fleet: that model by its name, or as a file")

@@ -1,0 +1,133 @@
+"""Questions against passages (definitions.py), for 10 hits and for 100.
+
+A server is asked without any setting: first while it knows only its stored rows, and again after
+its effort has followed the live recall for a while. It samples one half of the queries meanwhile,
+and is judged by the other. Then Shoal's default index and the peers take turns in process, as in
+part_search.py.
+"""
+
+import random
+import re
+import time
+import urllib.request
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import data as sets
+import definitions
+import numpy as np
+from common import ratio_text, ratios, run_lines, say, spread
+from contender import take_turns
+from data import Data
+from part_search import Search
+from part_sizes import QUERIES_AT_ONCE, ROUNDING
+
+from server import Server
+
+KS = (10, 100)
+TARGET = 0.95
+OURS = "shoal-defaults"
+PEERS = ("symqg", "faiss-hnsw", "faiss-ivfpqfs")
+# A server samples one search a second at most, so more would teach it nothing.
+SEARCHES_A_SECOND = 20
+
+
+def opened(bench: Any, name: str) -> Data:
+    if name != "definitions":
+        found: Data = bench.data(name)
+        return found
+    folder, rows = bench.args.cache / name, bench.args.question_rows
+    definitions.make(folder, rows)
+    return sets.opened(name, folder, definitions.DIM, bench.work, rows, bench.args.queries)
+
+
+def with_truth(data: Data, queries: np.ndarray, k: int, stem: Path) -> Data:
+    """The set with these queries, and with the k-th best score of each as its truth."""
+    made = replace(data, query=stem.with_suffix(".query"), truth=stem.with_suffix(".truth"),
+                   queries=len(queries))
+    rows = data.vectors()
+    worst = [np.partition(queries[at:at + QUERIES_AT_ONCE] @ rows.T, -k, axis=1)[:, -k].copy()
+             for at in range(0, len(queries), QUERIES_AT_ONCE)]
+    (np.concatenate(worst) - np.float32(ROUNDING)).tofile(made.truth)
+    queries.tofile(made.query)
+    return made
+
+
+def metric(server: Server, name: str) -> float:
+    with urllib.request.urlopen(server.http + "/metrics") as answer:
+        return float(re.findall(rf"^{name}{{.*}} (\S+)$", answer.read().decode(), re.MULTILINE)[0])
+
+
+def report_defaults(bench: Any, server: Server, judged: dict[int, Data], when: str) -> None:
+    samples = round(metric(server, "shoal_recall_neighbours_sampled_total") / 10)
+    factor = metric(server, "shoal_recall_effort_factor")
+    say(f"{when}, after {samples} samples; the greatest factor on the effort is {factor:.2f}")
+    for k, data in judged.items():
+        line = run_lines([bench.program("bench_server"), "--url", server.nng, "--collection",
+                          data.name, "--dim", data.dim, "--query", data.query, "--truth",
+                          data.truth, "--k", k, "--repeat", 1])[0]
+        bench.keep("questions default", set=data.name, rows=data.rows, k=k, when=when,
+                   samples=samples, recall=line["recall"])
+        say(f"  recall@{k} {line['recall']:.4f}")
+
+
+def measure_defaults(bench: Any, data: Data, judged: dict[int, Data], live: np.ndarray) -> None:
+    draw = random.Random(1)
+    with bench.server(bench.work / f"questions-{data.name}") as server:
+        bench.load(server, data.name, data.base, data.dim, "--m", 0)
+        server.call("POST", f"/v1/collections/{data.name}/optimize")
+        server.wait_green(data.name)
+        report_defaults(bench, server, judged, "at first")
+        end = time.monotonic() + bench.args.question_seconds
+        while time.monotonic() < end:
+            server.call("POST", f"/collections/{data.name}/points/query",
+                        {"query": live[draw.randrange(len(live))].tolist(),
+                         "limit": draw.choice(KS)})
+            time.sleep(1 / SEARCHES_A_SECOND)
+        report_defaults(bench, server, judged, "settled")
+
+
+def start(search: Search, k: int) -> None:
+    for c in search.shoals() + search.peers():
+        if c.name not in (OURS, *PEERS) or c.name in search.args.skip.split(","):
+            continue
+        c.command += ["--k", str(k)]
+        if c.name != OURS and not c.grid:  # A graph needs an ef of k at least.
+            c.settings = [ef for ef in c.settings if int(ef) >= k]
+        search.contenders.append(c.start())
+
+
+def measure_speed(bench: Any, data: Data, k: int) -> None:
+    search = Search(bench, data)
+    try:
+        start(search, k)
+        wanted = {c.name: c.find(TARGET) for c in search.contenders}
+        rounds = take_turns(search.contenders, wanted, bench.args.rounds)
+    finally:
+        search.stop()
+    say(f"recall@{k} {TARGET}: QPS by CPU on one thread, median of {bench.args.rounds} rounds")
+    speeds: dict[str, list[float]] = {}
+    for c in search.contenders:
+        settings = wanted[c.name]
+        if not settings:
+            say(f"  {c.name:15} not reached")
+            continue
+        speeds[c.name] = [c.at(TARGET, settings, passes, "cpu_qps") for passes in rounds[c.name]]
+        qps = spread(speeds[c.name])["median"]
+        ratio = ratios(speeds[OURS], speeds[c.name]) if c.name != OURS and OURS in speeds else None
+        bench.keep("questions", set=data.name, rows=data.rows, k=k, engine=c.name, cpu_qps=qps,
+                   settings=settings, shoal_to_it=ratio)
+        at = " to ".join(f"{s} ({c.first(s)['recall']:.3f})" for s in settings)
+        say(f"  {c.name:15} {qps:7.0f} at {at}" + (f"; Shoal {ratio_text(ratio)}" if ratio else ""))
+
+
+def run(bench: Any) -> None:
+    for name in bench.args.question_sets.split(","):
+        data = opened(bench, name)
+        say(f"\n== {name}: {data.rows} x {data.dim}, {data.queries} queries")
+        queries = data.asked()
+        judged = {k: with_truth(data, queries[::2], k, bench.work / f"{name}-k{k}") for k in KS}
+        measure_defaults(bench, data, judged, queries[1::2])
+        for k in KS:
+            measure_speed(bench, judged[k], k)
