@@ -24,8 +24,10 @@ def panel(title: str, curves: dict[str, list[float]], phases: dict[str, int]) ->
                   f'<text x="{LEFT - 6}" y="{y + 4:.1f}" text-anchor="end">{value:g}</text>']
     for name, second in phases.items():
         x = x_at(second)
+        fits = x + NAME_WIDTH < WIDTH
+        place = f'x="{x + 4:.1f}"' if fits else f'x="{x - 4:.1f}" text-anchor="end"'
         lines += [f'<path d="M{x:.1f} {TOP}V{HEIGHT - BOTTOM + 18}" stroke="#999"/>',
-                  f'<text x="{x + 4:.1f}" y="{HEIGHT - BOTTOM + 16}">{second} s: {name}</text>']
+                  f'<text {place} y="{HEIGHT - BOTTOM + 16}">{second} s: {name}</text>']
     for i, (name, values) in enumerate(curves.items()):
         points = " ".join(f"{x_at(s + 0.5):.1f},{y_at(v):.1f}" for s, v in enumerate(values))
         x = WIDTH - RIGHT - NAME_WIDTH * (len(curves) - i)
