@@ -206,6 +206,16 @@ void index_built_release(struct index_built *built)
     *built = (struct index_built){ 0 };
 }
 
+bool index_builds_in_passes(const struct index_config *config, size_t rows)
+{
+    const enum index_codec codec = index_codec_resolve(config->codec, INDEX_IVF_FLAT,
+                                                       config->distance, config->dim);
+    const bool lists = config->kind == INDEX_IVF_FLAT ||
+                       (config->kind == INDEX_AUTO && config->group_of == NULL);
+    return lists && config->nlist == 0 && sketch_suits(INDEX_IVF_FLAT, codec, config->dim) &&
+           ivf__gets_groups(rows, config->dim);
+}
+
 enum shoal_err index_encode(const struct index_config *config, const float *vectors, size_t rows,
                             const atomic_bool *cancel, char **codes_out, size_t *codes_len_out,
                             struct errbuf *why)
@@ -431,6 +441,8 @@ static enum shoal_err search_codes(const struct index *ix, const struct index_qu
         .query = q->vector,
         .codes = &ix->codes,
         .code_query = (void *)room,
+        .vectors_on_disk = q->vectors_on_disk,
+        .codes_on_disk = q->codes_on_disk,
     };
     enum shoal_err rc = search_kind(ix, &space, &by_codes, &best, why);
     if (q->has_worst && space_takes_sketches(&space)) {

@@ -82,6 +82,7 @@ struct index_config {
     enum index_codec codec;   /* for any kind */
     uint32_t threads;         /* build only, >= 1 */
     uint64_t seed;            /* build only: same seed, threads 1 and rows give the same bytes */
+    bool saves_memory;        /* build only: large lists get half the sketches, and are slower */
     const uint32_t *group_of; /* build only: the group of each input row; NULL: no groups. Rows of a
                                  group are stored side by side if the kind allows it (groups.h) */
 };
@@ -140,6 +141,10 @@ struct index_query {
     bool no_rescore;    /* compare codes only: hits and scores are estimates */
     float oversampling; /* 1..: the best k x oversampling rows by their codes are rescored; 0: as
                            many as the codec needs */
+    /* The search would have to wait for the disk to read many of these. It then asks for several at
+     * once, which costs a system call for each. */
+    bool vectors_on_disk;
+    bool codes_on_disk;
 };
 
 struct index_hit {
@@ -163,6 +168,9 @@ SHOAL_MUST_CHECK enum shoal_err index_build(const struct index_config *config, c
                                             size_t rows, const atomic_bool *cancel,
                                             struct index_built *out, struct errbuf *why);
 void index_built_release(struct index_built *built);
+/* Whether index_build reads so many vectors only from the first to the last, a few times over. They
+ * may then lie in a mapped file that is larger than memory. If true, it is true for more rows. */
+bool index_builds_in_passes(const struct index_config *config, size_t rows);
 
 /* Makes only codes, for vectors in stored order. Uses the config's distance, dim and codec.
  * *codes_out is the caller's (mem_free). Errors as index_build. */

@@ -1,5 +1,6 @@
 #include "index/rescore.h"
 
+#include "base/mem.h"
 #include "index/kernel/row_prefetch.h"
 #include "index/quantize/rabitq.h"
 
@@ -27,6 +28,9 @@ static double compare_again(const struct index_space *space, const struct shortl
     float keys[AGAIN_ROWS];
     for (size_t end = at + len; at < end; at += len) {
         len = end - at < AGAIN_ROWS ? end - at : AGAIN_ROWS;
+        for (size_t i = 0; i < len && space->vectors_on_disk; i++) {
+            mem_read_ahead(packed_from(space->rows->vectors, best->rows[at + i]).at, row_len);
+        }
         for (size_t i = 0; i < len; i++) { /* the pages of all are looked up side by side */
             const char *row = packed_from(space->rows->vectors, best->rows[at + i]).at;
             run_prefetch(row, 1);

@@ -26,6 +26,8 @@ struct index_space {
     const struct codes *codes;              /* NULL: the vectors are compared */
     const struct code_query *code_query;    /* prepared by the codec */
     const struct sketch_rows_query *sketch; /* what a walk sifts rows by; may be NULL */
+    bool vectors_on_disk;                   /* as in index_query, as is the next */
+    bool codes_on_disk;
 };
 
 /* Whether it compares the codes that sketches go with (sketch/sketch.h). */

@@ -110,6 +110,7 @@ static enum shoal_err open_lists(const struct index_config *config, size_t rows,
         ivf->centroid_blocks = at.centroids < at.guests ? sketches + at.centroids : NULL;
         ivf->per_centre = ivf__per_centre(&ivf->centroids);
         ivf->hosts = hosts_of(h, h->version);
+        ivf->has_short_lists = h->version >= FORMAT_GROUPS_VERSION;
         ivf->sketches.has_twice = true;
         ivf->guest_begins = (const void *)(sketches + at.guests);
         ivf->guests = ivf->guest_begins + lists + 1;

@@ -55,6 +55,7 @@ struct ivf {
     size_t rows;
     uint32_t lists;
     uint32_t hosts;         /* of how many lists each row is a guest */
+    bool has_short_lists;   /* as in FORMAT_GROUPS_VERSION */
     struct codes centroids; /* borrowed from the bytes, as are all below */
     const uint32_t *begins; /* lists + 1 */
     struct sketch_lists sketches;
@@ -133,6 +134,8 @@ enum shoal_err ivf__open_groups(const struct index_config *config, size_t lists,
 
 /* The version that lists with sketches over so many rows are built in. */
 uint32_t ivf__sketches_version(size_t rows, uint32_t dim);
+/* Whether they get groups, unless the number of lists is given. */
+bool ivf__gets_groups(size_t rows, uint32_t dim);
 /* As ivf__build, in FORMAT_VERSION, FORMAT_SHORT_CENTROIDS_VERSION or FORMAT_GROUPS_VERSION. */
 enum shoal_err ivf__build_in(uint32_t version, const struct index_config *config,
                              const float *vectors, size_t rows, const atomic_bool *cancel,

@@ -61,6 +61,12 @@ uint32_t ivf__sketches_version(size_t rows, uint32_t dim)
     return pays ? FORMAT_GROUPS_VERSION : FORMAT_SHORT_CENTROIDS_VERSION;
 }
 
+bool ivf__gets_groups(size_t rows, uint32_t dim)
+{
+    return ivf__sketches_version(rows, dim) >= FORMAT_GROUPS_VERSION &&
+           short_lists((double)rows, dim) >= GROUPED_LISTS_MIN;
+}
+
 static double lists_for(const struct index_config *config, uint32_t version, double rows)
 {
     if (version == FORMAT_VERSION) {
@@ -75,12 +81,12 @@ static double lists_for(const struct index_config *config, uint32_t version, dou
 }
 
 /* Sketches are small enough for each row to have several. All of them are numbered in 32 bits. */
-static uint32_t hosts_for(uint32_t version, size_t rows)
+static uint32_t hosts_for(const struct index_config *config, uint32_t version, size_t rows)
 {
     if (version == FORMAT_VERSION) {
         return 0;
     }
-    const bool fit = rows <= UINT32_MAX / (1 + IVF_HOSTS_MAX);
+    const bool fit = !config->saves_memory && rows <= UINT32_MAX / (1 + IVF_HOSTS_MAX);
     return version >= FORMAT_GROUPS_VERSION && fit ? IVF_HOSTS_MAX : 1;
 }
 
@@ -94,7 +100,7 @@ static enum shoal_err build_init(struct ivf_build *b, struct errbuf *why)
     b->centroids = mem_array(b->opened.lists, a->config->dim * sizeof(*b->centroids));
     a->centroids = b->centroids;
     a->ivf = &b->opened;
-    a->hosts = hosts_for(b->version, a->len);
+    a->hosts = hosts_for(a->config, b->version, a->len);
     a->lists = mem_array(a->len, (1 + a->hosts) * sizeof(*a->lists));
     if (b->centroids == NULL || a->lists == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for %" PRIu32 " lists of %zu rows",
@@ -213,14 +219,10 @@ static enum shoal_err group_centroids(struct ivf_build *b, struct errbuf *why)
     return rc == SHOAL_OK ? encode_centroids(b, why) : rc;
 }
 
-/* Moves each centroid to the mean of those among `len` sampled rows that are nearest to it. `room`
- * has 2 x len + lists + 1 numbers. */
-static enum shoal_err refine(struct ivf_build *b, struct ivf_kmeans *k, size_t len, uint32_t *room,
-                             struct errbuf *why)
+/* Moves each centroid to the mean of those among `len` sampled rows that are nearest to it. */
+static enum shoal_err refine(struct ivf_build *b, struct ivf_kmeans *k, uint32_t *sample,
+                             size_t len, struct errbuf *why)
 {
-    uint32_t *sample = room;
-    uint32_t *order = sample + len;
-    uint32_t *begins = order + len;
     struct ivf_assignment homes = b->a;
     homes.sample = sample;
     homes.len = len;
@@ -230,13 +232,7 @@ static enum shoal_err refine(struct ivf_build *b, struct ivf_kmeans *k, size_t l
     if (rc != SHOAL_OK) {
         return rc;
     }
-    ivf__sort_by_list(homes.lists, len, k->lists, begins, order);
-    for (size_t i = 0; i < len; i++) {
-        order[i] = sample[order[i]];
-    }
-    for (uint32_t l = 0; l < k->lists; l++) {
-        ivf_kmeans_move(k, l, order + begins[l], begins[l + 1] - begins[l]);
-    }
+    ivf_kmeans_move(k, sample, homes.lists, len);
     return group_centroids(b, why);
 }
 
@@ -248,26 +244,24 @@ static enum shoal_err train_with_groups(struct ivf_build *b, struct errbuf *why)
                             .rows = a->len,
                             .centroids = b->centroids,
                             .lists = b->opened.lists,
-                            .sums = mem_array(a->config->dim, sizeof(double)) };
-    uint32_t *room = mem_array(2 * a->len + k.lists + 1, sizeof(*room));
+                            .counts = mem_array(b->opened.lists, sizeof(uint32_t)) };
+    uint32_t *sample = mem_array(a->len, sizeof(*sample));
     enum shoal_err rc = SHOAL_OK;
-    if (k.sums == NULL || room == NULL) {
+    if (k.counts == NULL || sample == NULL) {
         rc = err_set(why, SHOAL_ENOMEM, "out of memory for k-means");
         goto done;
     }
     rand_seeded_init(&k.rand, a->config->seed);
-    ivf_kmeans_draw(&k, room, k.lists);
-    for (uint32_t l = 0; l < k.lists; l++) {
-        ivf_kmeans_move(&k, l, &room[l], 1);
-    }
+    ivf_kmeans_draw(&k, sample, k.lists);
+    ivf_kmeans_move(&k, sample, NULL, k.lists);
     rc = group_centroids(b, why);
     for (size_t i = 0; i < sizeof(sampled_rows) / sizeof(*sampled_rows) && rc == SHOAL_OK; i++) {
         const size_t len = (size_t)sampled_rows[i] * k.lists;
-        rc = refine(b, &k, len < a->len ? len : a->len, room, why);
+        rc = refine(b, &k, sample, len < a->len ? len : a->len, why);
     }
 done:
-    mem_free(k.sums);
-    mem_free(room);
+    mem_free(k.counts);
+    mem_free(sample);
     return rc;
 }
 

@@ -13,29 +13,45 @@ void ivf_kmeans_draw(struct ivf_kmeans *k, uint32_t *sample, size_t len)
     }
 }
 
-void ivf_kmeans_move(struct ivf_kmeans *k, uint32_t list, const uint32_t *rows, size_t len)
+/* A running mean, unlike a sum, stays within the range of floats. */
+static void add_row(struct ivf_kmeans *k, size_t list, size_t row)
 {
     const size_t dim = k->config->dim;
-    uint32_t any;
-    if (len == 0) {
-        ivf_kmeans_draw(k, &any, 1);
-        rows = &any;
-        len = 1;
+    const float *vector = k->vectors + row * dim;
+    float *mean = k->centroids + list * dim;
+    const float share = 1 / (float)++k->counts[list];
+    for (size_t j = 0; j < dim; j++) {
+        mean[j] += (vector[j] - mean[j]) * share;
     }
-    double *sums = k->sums;
-    memset(sums, 0, dim * sizeof(*sums));
-    for (size_t i = 0; i < len; i++) {
-        const float *row = k->vectors + rows[i] * dim;
-        for (size_t j = 0; j < dim; j++) {
-            sums[j] += (double)row[j];
-        }
-    }
+}
+
+static void scale_to_length_1(float *centroid, size_t dim)
+{
     double squares = 0;
     for (size_t j = 0; j < dim; j++) {
-        squares += sums[j] * sums[j];
+        squares += (double)centroid[j] * (double)centroid[j];
     }
-    const double divisor = k->config->distance == DISTANCE_EUCLID ? (double)len : sqrt(squares);
-    for (size_t j = 0; j < dim; j++) {
-        k->centroids[list * dim + j] = divisor > 0 ? (float)(sums[j] / divisor) : 0;
+    const double length = sqrt(squares);
+    for (size_t j = 0; j < dim && length > 0; j++) {
+        centroid[j] = (float)((double)centroid[j] / length);
+    }
+}
+
+void ivf_kmeans_move(struct ivf_kmeans *k, const uint32_t *sample, const uint32_t *list_of,
+                     size_t len)
+{
+    const size_t dim = k->config->dim;
+    memset(k->centroids, 0, k->lists * dim * sizeof(*k->centroids));
+    memset(k->counts, 0, k->lists * sizeof(*k->counts));
+    for (size_t i = 0; i < len; i++) {
+        add_row(k, list_of == NULL ? i : list_of[i], sample[i]);
+    }
+    for (size_t list = 0; list < k->lists; list++) {
+        if (k->counts[list] == 0) {
+            add_row(k, list, rand_below(&k->rand.source, k->rows));
+        }
+        if (k->config->distance != DISTANCE_EUCLID) {
+            scale_to_length_1(k->centroids + list * dim, dim);
+        }
     }
 }

@@ -15,13 +15,15 @@ struct ivf_kmeans {
     size_t rows;
     float *centroids; /* lists x dim; but for euclid of length 1 or 0 */
     uint32_t lists;
-    double *sums; /* room for dim */
+    uint32_t *counts; /* room for lists */
     struct rand_seeded rand;
 };
 
 /* Fills `sample` with so many different rows, ascending; len is at most all of them. */
 void ivf_kmeans_draw(struct ivf_kmeans *k, uint32_t *sample, size_t len);
-/* Moves a centroid to the mean of these rows. One that has none moves to any row. */
-void ivf_kmeans_move(struct ivf_kmeans *k, uint32_t list, const uint32_t *rows, size_t len);
+/* Moves each centroid to the mean of its rows; one that has none moves to any row. Row sample[i]
+ * belongs to list_of[i], or to list i if `list_of` is NULL. Reads the rows in that order. */
+void ivf_kmeans_move(struct ivf_kmeans *k, const uint32_t *sample, const uint32_t *list_of,
+                     size_t len);
 
 #endif

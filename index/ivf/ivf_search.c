@@ -201,7 +201,10 @@ static enum shoal_err probe_by_sketches(struct probing *p, struct errbuf *why)
 static size_t nprobe_default(const struct ivf *ivf, size_t k, double average)
 {
     size_t share = ivf->lists / NPROBE_SHARE + 1;
-    share = ivf->hosts > 1 && share > NPROBE_SHORT ? NPROBE_SHORT : share;
+    if (ivf->has_short_lists) {
+        const size_t enough = NPROBE_SHORT * IVF_HOSTS_MAX / ivf->hosts;
+        share = share < enough ? share : enough;
+    }
     size_t for_k = (size_t)ceil((double)(k * ROWS_PER_HIT) / average);
     return share > for_k ? share : for_k;
 }
@@ -222,9 +225,9 @@ static bool plan(struct probing *p, bool sifts)
     p->weighs = sifts && has_guests && distance_is_cosine(p->space->rows->distance);
     double enough = (double)nprobe * average;
     const bool by_rows = q->filter != NULL || p->weighs;
-    /* Guests count as rows. Where rows weigh and have one host, nprobe stands for half the lists,
+    /* Guests count as rows. Where rows weigh and lists are long, nprobe stands for half the lists,
      * as the curves of recall in segments have it. */
-    if (has_guests && by_rows && (ivf->hosts > 1 || !p->weighs)) {
+    if (has_guests && by_rows && (ivf->has_short_lists || !p->weighs)) {
         enough *= 1 + ivf->hosts;
     }
     if (has_guests && q->filter != NULL) {

@@ -43,7 +43,11 @@ static struct ahead ahead_of(const struct ivf_sift *s, const struct near *list)
     const struct ivf_places p = ivf_places_of(s->ivf, list->row);
     const size_t blocks = s->by_sketches ? ((size_t)p.len + PQ_BLOCK - 1) / PQ_BLOCK : 0;
     run_prefetch((const char *)p.guests, (p.len - p.own_len) * sizeof(*p.guests));
-    return (struct ahead){ .at = p.blocks, .len = blocks * s->ivf->sketches.block_len };
+    const struct ahead ahead = { .at = p.blocks, .len = blocks * s->ivf->sketches.block_len };
+    if (s->space->codes_on_disk) {
+        mem_read_ahead(ahead.at, ahead.len);
+    }
+    return ahead;
 }
 
 /* --- comparing -------------------------------------------------------------------------------- */
@@ -80,7 +84,11 @@ static void pass(struct ivf_sift *s, uint32_t row)
     if (row >= s->space->rows->rows || !visited_add(&s->passed, row)) {
         return;
     }
-    run_prefetch(codes->rows + row * codes->row_len, codes->row_len);
+    const char *code = codes->rows + row * codes->row_len;
+    if (s->space->codes_on_disk) {
+        mem_read_ahead(code, codes->row_len);
+    }
+    run_prefetch(code, codes->row_len);
     s->rows[s->len++] = row;
     s->passed_len++;
     if (s->len == SIFT_ROWS) {

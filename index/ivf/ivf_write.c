@@ -6,8 +6,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-void ivf__sort_by_list(const uint32_t *list_of, size_t len, uint32_t lists, uint32_t *begins,
-                       uint32_t *order)
+/* Fills `order` with 0..len-1 by their lists, and `begins` with where each list begins in it. */
+static void sort_by_list(const uint32_t *list_of, size_t len, uint32_t lists, uint32_t *begins,
+                         uint32_t *order)
 {
     memset(begins, 0, ((size_t)lists + 1) * sizeof(*begins));
     for (size_t i = 0; i < len; i++) {
@@ -41,7 +42,7 @@ static enum shoal_err write_lists(const struct ivf_assignment *a, uint32_t versi
     }
     char *sections = out->bytes + FORMAT_HEADER_LEN;
     memcpy(sections, codes.data, codes.len);
-    ivf__sort_by_list(a->lists, a->len, lists, (void *)(sections + codes.len), out->order);
+    sort_by_list(a->lists, a->len, lists, (void *)(sections + codes.len), out->order);
     struct format_header *h = (void *)out->bytes;
     format_header_init(h, a->config, a->len, ivf_params_len(version), out->bytes_len);
     h->params[IVF_PARAM_LISTS] = lists;
@@ -54,34 +55,36 @@ static enum shoal_err write_lists(const struct ivf_assignment *a, uint32_t versi
     return SHOAL_OK;
 }
 
-/* Fills the guests behind the sketches, and with both kinds of rows `begins` (lists + 1) and
- * `order` ((1 + hosts) x rows), as sketch_lists_source has them. */
+/* Fills the guests behind the sketches, and `begins` and `place_of` as sketch_lists_source has
+ * them. */
 static void place_guests(const struct ivf_assignment *a, const struct index_built *built,
-                         uint32_t *guest_begins, uint32_t *begins, uint32_t *order)
+                         uint32_t *guest_begins, uint32_t *begins, uint32_t *place_of)
 {
     const struct format_header *h = (const void *)built->bytes;
     const uint32_t *own_begins = (const void *)(built->bytes + FORMAT_HEADER_LEN +
                                                 h->params[IVF_PARAM_CODES_LEN]);
     const uint32_t lists = a->ivf->lists;
     uint32_t *guests = guest_begins + lists + 1;
+    uint32_t *host_of = place_of;         /* until the guests are sorted */
     for (size_t i = 0; i < a->len; i++) { /* Guests are numbered as they are stored. */
         for (size_t host = 0; host < a->hosts; host++) {
-            order[i * a->hosts + host] = a->lists[(1 + host) * a->len + built->order[i]];
+            host_of[i * a->hosts + host] = a->lists[(1 + host) * a->len + built->order[i]];
         }
     }
-    ivf__sort_by_list(order, a->len * a->hosts, lists, guest_begins, guests);
-    uint32_t len = 0;
+    sort_by_list(host_of, a->len * a->hosts, lists, guest_begins, guests);
     for (uint32_t l = 0; l < lists; l++) {
-        begins[l] = len;
+        uint32_t place = 0;
+        begins[l] = own_begins[l] + guest_begins[l];
         for (uint32_t i = own_begins[l]; i < own_begins[l + 1]; i++) {
-            order[len++] = built->order[i];
+            place_of[built->order[i]] = place++;
         }
         for (uint32_t i = guest_begins[l]; i < guest_begins[l + 1]; i++) {
+            const size_t host = guests[i] % a->hosts;
             guests[i] /= a->hosts;
-            order[len++] = built->order[guests[i]];
+            place_of[(1 + host) * a->len + built->order[guests[i]]] = place++;
         }
     }
-    begins[lists] = len;
+    begins[lists] = own_begins[lists] + guest_begins[lists];
 }
 
 static enum shoal_err write_sketches(const struct ivf_assignment *a, uint32_t version,
@@ -97,12 +100,12 @@ static enum shoal_err write_sketches(const struct ivf_assignment *a, uint32_t ve
     if (rc != SHOAL_OK) {
         return rc;
     }
-    uint32_t *order = mem_array(places + lists + 1 + dim, sizeof(*order));
-    if (order == NULL) {
+    uint32_t *place_of = mem_array(places + lists + 1 + dim, sizeof(*place_of));
+    if (place_of == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
     }
-    uint32_t *begins = order + places;
-    place_guests(a, out, (void *)(sketches + at.guests), begins, order);
+    uint32_t *begins = place_of + places;
+    place_guests(a, out, (void *)(sketches + at.guests), begins, place_of);
     if (groups.len > 0) {
         memcpy(sketches + at.groups, groups.data, groups.len);
     }
@@ -113,13 +116,15 @@ static enum shoal_err write_sketches(const struct ivf_assignment *a, uint32_t ve
     }
     const struct sketch_lists_source from = { .vectors = a->vectors,
                                               .rows = a->len,
-                                              .order = order,
+                                              .copies = 1 + a->hosts,
+                                              .list_of = a->lists,
+                                              .place_of = place_of,
                                               .centroids = a->centroids,
                                               .begins = begins,
                                               .lists = lists,
                                               .centre = at.centroids < at.guests ? centre : NULL };
     rc = sketch_lists_write(a->config, &from, a->cancel, sketches, why);
-    mem_free(order);
+    mem_free(place_of);
     return rc;
 }
 

@@ -12,9 +12,4 @@
 enum shoal_err ivf__write(const struct ivf_assignment *a, uint32_t version, struct slice codes,
                           struct slice groups, struct index_built *out, struct errbuf *why);
 
-/* Sorts the numbers 0..len-1 by their lists, ascending within each. Fills begins (lists + 1) and
- * order (len). */
-void ivf__sort_by_list(const uint32_t *list_of, size_t len, uint32_t lists, uint32_t *begins,
-                       uint32_t *order);
-
 #endif

@@ -104,16 +104,22 @@ static enum shoal_err encode_rows(const struct codec_ops *ops, const struct inde
         return rc;
     }
     void *room = mem_aligned(ops->room_len(dim));
-    if (room == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for codes");
+    /* The vectors are read in their own order, since they may be on the disk. */
+    uint32_t *stored_at = order == NULL ? NULL : mem_array(rows, sizeof(*stored_at));
+    if (room == NULL || (order != NULL && stored_at == NULL)) {
+        rc = err_set(why, SHOAL_ENOMEM, "out of memory for codes");
+    }
+    for (uint32_t i = 0; i < rows && stored_at != NULL; i++) {
+        stored_at[order[i]] = i;
     }
     for (size_t i = 0; i < rows && rc == SHOAL_OK; i++) {
         if (i % CANCEL_ROWS == 0 && index__canceled(cancel)) {
             rc = err_set(why, SHOAL_ECANCELED, "the build was cancelled");
         }
-        size_t from = order == NULL ? i : order[i];
-        ops->encode(config->distance, table, vectors + from * dim, dim, room, codes, i);
+        ops->encode(config->distance, table, vectors + i * dim, dim, room, codes,
+                    stored_at == NULL ? i : stored_at[i]);
     }
+    mem_free(stored_at);
     mem_free(room);
     return rc;
 }

@@ -19,6 +19,8 @@
 #define CODES_ERRORS 0.2f
 /* Of the query's length, what rounding its table makes of an error. */
 #define TABLE_SHARE 0.02f
+/* Rows between two looks at the cancel flag. */
+#define CANCEL_ROWS 4096
 /* Components of a half of a byte. */
 #define FOUR 4
 
@@ -58,14 +60,16 @@ static float float_of(uint32_t bits)
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-/* `rest` comes as the row and `centroid` as its list's, both turned. */
-static void write_row(bool euclid, const float *centroid, float *rest, size_t dim, char *block,
-                      size_t at)
+/* Writes a place of a list. `row` and `centroid` are turned; `rest` is room for dim floats. */
+static void write_row(bool euclid, const float *centroid, const float *row, float *rest, size_t dim,
+                      char *blocks, size_t place)
 {
-    const float along = euclid ? 1 : sketch_dot(rest, centroid, dim);
+    char *block = blocks + place / PQ_BLOCK * block_len_for(dim);
+    const size_t at = place % PQ_BLOCK;
+    const float along = euclid ? 1 : sketch_dot(row, centroid, dim);
     float signs_along = 0;
     for (size_t j = 0; j < dim; j++) {
-        rest[j] -= along * centroid[j];
+        rest[j] = row[j] - along * centroid[j];
         signs_along += rest[j] >= 0 ? centroid[j] : -centroid[j];
     }
     const float scale = sketch_signs(rest, dim, (uint8_t *)block + SKETCH_BLOCK_HEAD + at,
@@ -75,47 +79,43 @@ static void write_row(bool euclid, const float *centroid, float *rest, size_t di
     ((uint32_t *)(void *)block)[at] = upper_half(scale) << 16 | upper_half(own);
 }
 
-/* The rows order[0..len), or the first. `room` has 2 x dim floats. */
-static void write_list(const struct sketch_frame *frame, bool euclid, const float *centroid,
-                       const float *vectors, const uint32_t *order, size_t len, float *room,
-                       char *blocks)
-{
-    const size_t dim = frame->dim;
-    (void)sketch_turn(frame, centroid, room);
-    for (size_t i = 0; i < len; i++) {
-        (void)sketch_turn(frame, vectors + (order == NULL ? i : order[i]) * dim, room + dim);
-        write_row(euclid, room, room + dim, dim, blocks + i / PQ_BLOCK * block_len_for(dim),
-                  i % PQ_BLOCK);
-    }
-}
-
 enum shoal_err sketch_lists_write(const struct index_config *config,
                                   const struct sketch_lists_source *from, const atomic_bool *cancel,
                                   char *bytes, struct errbuf *why)
 {
     const size_t dim = config->dim;
     const bool euclid = config->distance == DISTANCE_EUCLID;
-    float *room = mem_array(2 * dim, sizeof(*room));
-    if (room == NULL) {
+    float *centroids = mem_array(from->lists + 2, dim * sizeof(float)); /* turned */
+    if (centroids == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
     }
+    float *turned = centroids + from->lists * dim;
+    float *rest = turned + dim;
     const struct sketch_frame frame = sketch_frame_write(bytes, config->dim,
                                                          euclid ? from->vectors : NULL, from->rows);
+    for (size_t list = 0; list < from->lists; list++) {
+        (void)sketch_turn(&frame, from->centroids + list * dim, centroids + list * dim);
+    }
     char *blocks = bytes + sketch_frame_len(dim);
-    size_t list = 0;
-    for (; list < from->lists && !index__canceled(cancel); list++) {
-        const size_t begin = from->begins[list];
-        write_list(&frame, euclid, from->centroids + list * dim, from->vectors, from->order + begin,
-                   from->begins[list + 1] - begin, room,
-                   blocks + (begin / PQ_BLOCK + list) * block_len_for(dim));
+    size_t row = 0;
+    for (; row < from->rows && (row % CANCEL_ROWS != 0 || !index__canceled(cancel)); row++) {
+        (void)sketch_turn(&frame, from->vectors + row * dim, turned);
+        for (size_t i = row; i < from->copies * from->rows; i += from->rows) {
+            const size_t list = from->list_of[i];
+            write_row(euclid, centroids + list * dim, turned, rest, dim,
+                      blocks + (from->begins[list] / PQ_BLOCK + list) * block_len_for(dim),
+                      from->place_of[i]);
+        }
     }
     if (from->centre != NULL) {
-        write_list(&frame, euclid, from->centre, from->centroids, NULL, from->lists, room,
-                   bytes + sketch_lists_len(dim, from->begins[from->lists], from->lists));
+        blocks = bytes + sketch_lists_len(dim, from->begins[from->lists], from->lists);
+        (void)sketch_turn(&frame, from->centre, turned);
+        for (size_t list = 0; list < from->lists; list++) {
+            write_row(euclid, turned, centroids + list * dim, rest, dim, blocks, list);
+        }
     }
-    mem_free(room);
-    return list == from->lists ? SHOAL_OK
-                               : err_set(why, SHOAL_ECANCELED, "the build was cancelled");
+    mem_free(centroids);
+    return row == from->rows ? SHOAL_OK : err_set(why, SHOAL_ECANCELED, "the build was cancelled");
 }
 
 /* --- searching -------------------------------------------------------------------------------- */

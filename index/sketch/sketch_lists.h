@@ -64,9 +64,12 @@ struct sketch_lists_query {
 struct sketch_lists_source {
     const float *vectors; /* rows x dim */
     size_t rows;
-    const uint32_t *order;  /* begins[lists]: whose sketches follow each other; some come twice */
-    const float *centroids; /* lists x dim; but for euclid of length 1 or 0 */
-    const uint32_t *begins; /* lists + 1 */
+    /* Each row has so many sketches. These two name the first of all rows, then the second. */
+    size_t copies;
+    const uint32_t *list_of;  /* copies x rows */
+    const uint32_t *place_of; /* copies x rows: counted from the beginning of the list */
+    const float *centroids;   /* lists x dim; but for euclid of length 1 or 0 */
+    const uint32_t *begins;   /* lists + 1: the sketches before each list */
     size_t lists;
     /* The anchor of the centroids, as one of them; NULL: they get no sketches. */
     const float *centre;
@@ -75,7 +78,7 @@ struct sketch_lists_source {
 size_t sketch_lists_len(size_t dim, size_t rows, size_t lists);
 /* Of the sketches of the centroids, which may follow as one more list. */
 size_t sketch_lists_centroids_len(size_t dim, size_t lists);
-/* Fills these bytes, which are zero. SHOAL_ENOMEM, SHOAL_ECANCELED. */
+/* Fills these bytes, which are zero. Reads the vectors in order. SHOAL_ENOMEM, SHOAL_ECANCELED. */
 enum shoal_err sketch_lists_write(const struct index_config *config,
                                   const struct sketch_lists_source *from, const atomic_bool *cancel,
                                   char *bytes, struct errbuf *why);

@@ -139,7 +139,9 @@ static void check_lists(enum distance d, uint32_t dim)
     }
     const struct sketch_lists_source from = { .vectors = c.vectors,
                                               .rows = ROWS,
-                                              .order = c.numbers,
+                                              .copies = 1,
+                                              .list_of = (uint32_t[ROWS]){ 0 },
+                                              .place_of = c.numbers,
                                               .centroids = centroid,
                                               .begins = (uint32_t[]){ 0, ROWS },
                                               .lists = 1 };
