@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define LINE_MAX_BYTES (DISK_PATH_MAX + 128)
 
@@ -139,4 +140,11 @@ double cgroup_cores(const char *of_process, const char *root)
 uint64_t cgroup_memory_bytes(const char *of_process, const char *root)
 {
     return (uint64_t)find_limit(of_process, root, "memory", memory_v2, memory_v1);
+}
+
+uint64_t cgroup_usable_bytes(void)
+{
+    const uint64_t machine = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    const uint64_t group = cgroup_memory_bytes(CGROUP_OF_PROCESS, CGROUP_ROOT);
+    return group > 0 && group < machine ? group : machine;
 }

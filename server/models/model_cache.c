@@ -26,7 +26,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 _Static_assert(PULL_STATE_MAX == SERVED_MODEL_FETCH_MAX, "the state of a download is told whole");
 
@@ -149,13 +148,6 @@ static bool is_below(const char *dir, const char *path)
     return len > 0 && strncmp(path, dir, len) == 0 && path[len] == '/';
 }
 
-static uint64_t default_memory_bytes(void)
-{
-    const uint64_t machine = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
-    const uint64_t group = cgroup_memory_bytes(CGROUP_OF_PROCESS, CGROUP_ROOT);
-    return (group > 0 && group < machine ? group : machine) / 4 * 3;
-}
-
 enum shoal_err model_cache_open(const struct model_cache_config *config, struct model_cache **out)
 {
     const struct models *models = config->models;
@@ -173,7 +165,8 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
     cache->has_authenticated_links = config->has_authenticated_links;
     cache->zone = config->zone == NULL ? "" : config->zone;
     cache->is_memory_given = config->memory_bytes > 0;
-    cache->memory_bytes = cache->is_memory_given ? config->memory_bytes : default_memory_bytes();
+    cache->memory_bytes = cache->is_memory_given ? config->memory_bytes
+                                                 : cgroup_usable_bytes() / 4 * 3;
     cache->generator = config->generator;
     cache->generator.clock = config->clock;
     cache->generator.threads = config->threads;

@@ -3,7 +3,6 @@
 #include "base/cgroup.h"
 #include "base/log.h"
 
-#include <unistd.h>
 
 #define MB UINT64_C(1000000)
 /* The database, the reader of files and the system get a quarter of the memory, up to this. */
@@ -22,9 +21,7 @@ struct choice {
 
 uint64_t model_fit_budget(void)
 {
-    const uint64_t machine = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
-    const uint64_t group = cgroup_memory_bytes(CGROUP_OF_PROCESS, CGROUP_ROOT);
-    const uint64_t limit = group > 0 && group < machine ? group : machine;
+    const uint64_t limit = cgroup_usable_bytes();
     return limit - (limit / 4 < RESERVE_MAX ? limit / 4 : RESERVE_MAX);
 }
 
