@@ -313,7 +313,7 @@ static bool is_listed(const struct generation *g, const char *name)
 /* Names that building gives; whatever else lies there is somebody's. */
 static bool is_ours(const char *name)
 {
-    static const char *const endings[] = { ".mdb", ".mdb.tmp", ".mdb.tmp-lock" };
+    static const char *const endings[] = { ".mdb", ".mdb.tmp", ".mdb.tmp-lock", ".mdb.scratch" };
     const char *end = name + strspn(name, "0123456789");
     for (size_t i = 0; i < sizeof(endings) / sizeof(endings[0]) && end != name; i++) {
         if (strcmp(end, endings[i]) == 0) {

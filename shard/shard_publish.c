@@ -146,6 +146,7 @@ static struct index_config index_of(const struct segment_job *b, uint32_t space)
                                   .nlist = o->nlist,
                                   .codec = build_codec(o, of->distance),
                                   .threads = b->options.build_threads,
+                                  .saves_memory = build_budget_lacks_cache(b->s->config.budget),
                                   .seed = b->id };
 }
 
@@ -223,6 +224,7 @@ static enum shoal_err build_segment(struct segment_job *b, struct errbuf *why)
         .tenants = &b->tenants,
         .graphs = graphs,
         .tenant_rows = b->options.tenant_rows,
+        .spills = build_spills(b->from, &b->options, s->config.budget, b->rows_len),
         .cancel = &s->builder.cancel,
     };
     rc = segment_build(&build, &b->m, why);

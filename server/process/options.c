@@ -1,5 +1,6 @@
 #include "server/process/options.h"
 
+#include "base/cgroup.h"
 #include "base/mem.h"
 #include "server/front/http/http_origin.h"
 #include "server/models/worker_facts.h"
@@ -207,6 +208,17 @@ static enum shoal_err check(struct options *o, struct errbuf *why)
                                 "--help");
 }
 
+static void read_memory(const struct config *c, struct options *o)
+{
+    const uint64_t usable = cgroup_usable_bytes();
+    const uint64_t cache = config_u64(c, "cache-memory");
+    o->cache_bytes = cache == 0 ? usable : cache;
+    o->build_memory_bytes_max = config_u64(c, "build-memory");
+    if (!config_is_set(c, "build-memory") && o->build_memory_bytes_max > usable / 2) {
+        o->build_memory_bytes_max = usable / 2;
+    }
+}
+
 static void take(struct options *o)
 {
     const struct config *c = o->config;
@@ -236,7 +248,7 @@ static void take(struct options *o)
     o->prompt_cache_bytes = config_u64(c, "prompt-cache");
     o->threads = config_u64(c, "threads");
     o->builders = config_u64(c, "builders");
-    o->build_memory_bytes_max = config_u64(c, "build-memory");
+    read_memory(c, o);
     o->disk_bytes_max = config_u64(c, "disk-max");
     o->disk_free_bytes_min = config_u64(c, "disk-free");
     o->log_bytes_keep = config_u64(c, "log-keep");

@@ -367,7 +367,16 @@ const struct config_option options_table[] = {
       .value = "BYTES",
       .section = "Resources",
       .max = UINT64_MAX,
-      .help = "Memory of all builds under way; larger merges are split or wait. 0: no bound." },
+      .help = "Memory of all builds under way; larger merges work in files, are split or wait. The "
+              "default is at most half of the memory. 0: no bound." },
+    { .key = "cache-memory",
+      .kind = CONFIG_BYTES,
+      .fallback = "0",
+      .value = "BYTES",
+      .section = "Resources",
+      .max = UINT64_MAX,
+      .help = "Memory that searches can count on. With over twice as much data, large indexes are "
+              "built smaller and slower. 0: all that the process may use." },
     { .key = "disk-max",
       .kind = CONFIG_BYTES,
       .fallback = "0",

@@ -142,6 +142,7 @@ static enum shoal_err open_engine(struct process *p, struct errbuf *why)
         .rand = rand_system(),
         .builder_threads = (unsigned)o->builders,
         .budget = { .memory_bytes_max = o->build_memory_bytes_max,
+                    .cache_bytes = o->cache_bytes,
                     .disk_bytes_max = o->disk_bytes_max,
                     .disk_free_bytes_min = o->disk_free_bytes_min },
         .log_bytes_keep = o->log_bytes_keep,

@@ -569,12 +569,15 @@ static void read_ahead(struct open_space *space, uint32_t rows, const struct ind
     }
 }
 
-static enum shoal_err search_in(const struct segment *s, uint32_t i, const struct index_query *q,
+static enum shoal_err search_in(const struct segment *s, uint32_t i, struct index_query *q,
                                 struct index_hit *hits, size_t *n_out, struct errbuf *why)
 {
     const struct segment_space *space = &s->m.spaces[i];
-    read_ahead(&s->spaces[i], space->rows, q);
-    const struct index *index = s->spaces[i].index;
+    struct open_space *open = &s->spaces[i];
+    read_ahead(open, space->rows, q);
+    q->vectors_on_disk = disk_watch_is_on_disk(&open->vectors_watch, open->parts[SPACE_VECTORS]);
+    q->codes_on_disk = disk_watch_is_on_disk(&open->codes_watch, open->parts[SPACE_CODES]);
+    const struct index *index = open->index;
     return index != NULL ? index_search(index, q, hits, n_out, why)
                          : index_scan(&space->index, segment__vectors(s, i).at, space->rows, q,
                                       hits, n_out, why);

@@ -156,12 +156,13 @@ struct segment_build {
     const struct tenants *tenants;     /* of the rows; NULL: none */
     const struct index_config *graphs; /* of large tenants, for each space; flat: none */
     uint32_t tenant_rows;              /* rows from which on a tenant is large */
+    bool spills; /* keeps the vectors in files while it works (segment_spill.h) */
     const atomic_bool *cancel;
 };
 
 /* Writes the segment's file. It is durable on success, and nothing of it is left on failure. Takes
- * about twice the memory of one space's vectors. SHOAL_ECANCELED, SHOAL_EFULL, SHOAL_EIO,
- * SHOAL_ENOMEM. */
+ * about twice the memory of one space's vectors, unless it spills. SHOAL_ECANCELED, SHOAL_EFULL,
+ * SHOAL_EIO, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err segment_build(const struct segment_build *b,
                                               struct segment_manifest *out, struct errbuf *why);
 

@@ -7,7 +7,8 @@
  * With segment_build.recode the parts are copied from another segment; only other codes are made.
  *
  * All is written to <id>.mdb.tmp, one transaction per part. Memory: about twice the vectors of the
- * largest space, since a part lies in LMDB's memory until its transaction is committed.
+ * largest space, since a part lies in LMDB's memory until its transaction is committed. A build
+ * that spills has neither copy in memory (segment_spill.h).
  *
  * Until the rename the file has a name that nobody opens and that shard_open removes; between the
  * rename and the transaction that lists the segment it is a file that is not in the list, which
@@ -15,7 +16,6 @@
 #include "shard/segment/segment_space.h"
 
 #include "base/bytes.h"
-#include "base/hash.h"
 #include "shard/store/store.h"
 
 #include <assert.h>
@@ -70,7 +70,10 @@ static void fill_space(const struct segment_writer *w, char *room)
 
 static void fill_copy(const struct segment_writer *w, char *room)
 {
-    memcpy(room, w->copied.data, w->copied.len);
+    struct slice piece;
+    for (size_t at = 0; (piece = segment__piece_at(w->copied, at)).len > 0; at += piece.len) {
+        memcpy(room + at, piece.data, piece.len);
+    }
 }
 
 static enum shoal_err put_part(void *arg, struct store_txn *txn, struct errbuf *why)
@@ -86,7 +89,9 @@ static enum shoal_err put_part(void *arg, struct store_txn *txn, struct errbuf *
     }
     w->fill(w, room);
     memset((char *)room + w->len, 0, padded - w->len);
-    *w->info = (struct segment_part_info){ .len = w->len, .checksum = hash64(room, w->len) };
+    *w->info = (struct segment_part_info){
+        .len = w->len, .checksum = segment__checksum(slice_make(room, w->len))
+    };
     return SHOAL_OK;
 }
 
@@ -235,6 +240,7 @@ static enum shoal_err write_file(void *arg, const char *path, struct errbuf *why
                                          .map_bytes = bytes,
                                          .map_bytes_max = bytes * 2,
                                          .sync = STORE_SYNC_BUILD,
+                                         .maps_writes = w->b->spills,
                                          .tables_max = 1 };
     enum shoal_err rc = check_room(w, bytes, why);
     if (rc != SHOAL_OK) {

@@ -3,6 +3,7 @@
 #ifndef SHOAL_SHARD_SEGMENT_FILE_H
 #define SHOAL_SHARD_SEGMENT_FILE_H
 
+#include "shard/segment/disk_watch.h"
 #include "shard/segment/segment.h"
 #include "shard/segment/segment_tenants.h"
 #include "shard/store/store.h"
@@ -35,6 +36,12 @@ enum shoal_err segment__write_aside(const struct disk *disk, const char *dir, ui
 /* The most bytes that the file of a build can take. Uses the rows and indexes of `m`. */
 uint64_t segment__room_max(const struct segment_build *b, const struct segment_manifest *m);
 
+/* For reading a mapped part in order: the piece that begins `at` bytes into it, which is empty at
+ * its end. Asks the disk for the next piece. */
+struct slice segment__piece_at(struct slice part, size_t at);
+/* hash64 of a mapped part. */
+uint64_t segment__checksum(struct slice part);
+
 /* --- an open segment -------------------------------------------------------------------------- */
 
 /* One space of an open segment. */
@@ -51,6 +58,8 @@ struct open_space {
     atomic_bool walked; /* a search has used the index since it was opened */
     atomic_bool sifted; /* and its sketches */
     atomic_bool scanned;
+    struct disk_watch vectors_watch;
+    struct disk_watch codes_watch;
 };
 
 struct segment {

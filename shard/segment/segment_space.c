@@ -2,9 +2,13 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "shard/segment/segment_spill.h"
 
 #include <assert.h>
 #include <inttypes.h>
+
+/* A build that spills asks the disk for the vectors of so many rows before it copies them. */
+#define AHEAD_ROWS 128u
 
 /* Ordinal of the i-th row of the space, before the index has put them in order. */
 static uint32_t listed_at(const struct space_build *s, uint32_t i)
@@ -40,9 +44,15 @@ static uint32_t owner_of(const struct space_build *s, uint32_t item)
 
 /* --- what is built ---------------------------------------------------------------------------- */
 
+static bool is_by_tenant(const struct space_build *s)
+{
+    return s->b->tenants != NULL && s->b->tenants->since != 0 && s->space->kind == VECTOR_DENSE;
+}
+
 static enum shoal_err list_rows(struct space_build *s, struct errbuf *why)
 {
-    if (s->space->rows == s->segment_rows) {
+    const bool by_source = s->b->spills && s->space->kind == VECTOR_DENSE && !is_by_tenant(s);
+    if (s->space->rows == s->segment_rows && !by_source) {
         return SHOAL_OK;
     }
     s->listed = mem_array(s->space->rows, sizeof(*s->listed));
@@ -58,39 +68,33 @@ static enum shoal_err list_rows(struct space_build *s, struct errbuf *why)
         }
     }
     assert(n == s->space->rows);
-    return SHOAL_OK;
+    return by_source ? segment__sort_by_source(s->b, s->space->number, s->listed, n, why)
+                     : SHOAL_OK;
 }
 
-static enum shoal_err new_block(const struct space_build *s, uint32_t items, float **out,
-                                struct errbuf *why)
-{
-    size_t size;
-    *out = size_mul(items, s->space->index.dim * sizeof(float), &size) ? mem_aligned(size) : NULL;
-    return *out != NULL
-               ? SHOAL_OK
-               : err_set(why, SHOAL_ENOMEM, "out of memory for %" PRIu32 " vectors", items);
-}
-
-/* The single vectors of all rows in one block, each row's together, by ordinal, as an index is
- * built from them. */
-static enum shoal_err gather(const struct space_build *s, uint32_t items, float **out,
+/* The single vectors of all rows in one block, each row's together, as they are listed. */
+static enum shoal_err gather(const struct space_build *s, uint32_t items, struct float_block *out,
                              struct errbuf *why)
 {
     const struct index_config *index = &s->space->index;
     struct packed row = { .dim = index->dim, .element = index->element };
-    enum shoal_err rc = new_block(s, items, out, why);
+    struct mem_reader reader = { 0 };
+    enum shoal_err rc = float_block_open(s->b, index, items, out, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    float *at = *out;
+    float *at = out->floats;
     for (uint32_t i = 0; i < s->space->rows; i++) {
         uint32_t len = 0;
         row.at = vector_at(s, listed_at(s, i), &len);
+        if (s->b->spills && !is_by_tenant(s)) {
+            mem_reader_at(&reader, row.at);
+        }
         const uint32_t vectors = s->space->kind == VECTOR_DENSE ? 1 : len / index->dim;
         packed_open(row, vectors, index->distance, at);
         at += (size_t)vectors * index->dim;
     }
-    assert(at == *out + (size_t)items * index->dim);
+    assert(at == out->floats + (size_t)items * index->dim);
     return SHOAL_OK;
 }
 
@@ -136,17 +140,15 @@ static enum shoal_err build_by_tenant(struct space_build *s, const float *block,
 static enum shoal_err build_index(struct space_build *s, struct errbuf *why)
 {
     const uint32_t items = segment__space_items(s->space);
-    const struct tenants *tenants = s->b->tenants;
-    const bool by_tenant = tenants != NULL && tenants->since != 0;
-    float *block = NULL;
+    struct float_block block;
     enum shoal_err rc = gather(s, items, &block, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = by_tenant && s->space->kind == VECTOR_DENSE
-             ? build_by_tenant(s, block, why)
-             : index_build(&s->space->index, block, items, s->b->cancel, &s->built, why);
-    mem_free(block);
+    rc = is_by_tenant(s)
+             ? build_by_tenant(s, block.floats, why)
+             : index_build(&s->space->index, block.floats, items, s->b->cancel, &s->built, why);
+    float_block_close(&block);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -271,18 +273,18 @@ enum shoal_err segment__space_encode(struct space_build *s, struct packed vector
 {
     const struct segment_space *space = s->space;
     assert(space->kind == VECTOR_DENSE); /* the codes of others do not change */
-    float *block = NULL;
+    struct float_block block = { .floats = NULL };
     enum shoal_err rc = SHOAL_OK;
     if (!element_is_open(vectors.element, space->index.distance)) {
-        rc = new_block(s, space->rows, &block, why);
+        rc = float_block_open(s->b, &space->index, space->rows, &block, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
-        packed_open(vectors, space->rows, space->index.distance, block);
+        packed_open(vectors, space->rows, space->index.distance, block.floats);
     }
-    rc = index_encode(&space->index, block != NULL ? block : vectors.at, space->rows, s->b->cancel,
-                      &s->built.codes, &s->built.codes_len, why);
-    mem_free(block);
+    rc = index_encode(&space->index, block.floats != NULL ? block.floats : vectors.at, space->rows,
+                      s->b->cancel, &s->built.codes, &s->built.codes_len, why);
+    float_block_close(&block);
     return rc;
 }
 
@@ -302,7 +304,10 @@ static void fill_dense(const struct space_build *s, char *room)
 {
     const size_t size = segment__vector_size(&s->space->index);
     uint32_t len;
-    for (uint32_t at = 0; at < s->space->rows; at++) {
+    for (uint32_t at = 0, asked = 0; at < s->space->rows; at++) {
+        for (; s->b->spills && asked < s->space->rows && asked < at + AHEAD_ROWS; asked++) {
+            mem_read_ahead(vector_at(s, ordinal_at(s, asked), &len), size);
+        }
         memcpy(room + at * size, vector_at(s, ordinal_at(s, at), &len), size);
     }
 }

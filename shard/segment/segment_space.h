@@ -18,7 +18,7 @@ struct space_build {
     uint32_t segment_rows;
     struct segment_space *space; /* gets what was chosen: the kind of index and codec */
     /* Made by segment__space_build. */
-    uint32_t *listed; /* ordinals of the rows that have a vector in it; NULL: all */
+    uint32_t *listed; /* ordinals of the rows that have a vector in it; NULL: all, ascending */
     uint32_t *begins; /* multi: by ordinal, its first vector; and one more */
     char *sparse;     /* sparse: its rows */
     size_t sparse_len;
@@ -28,7 +28,8 @@ struct space_build {
 };
 
 /* Gathers the vectors and builds the index. What it made is there until segment__space_release,
- * which is owed after a failure, too. SHOAL_ECANCELED, SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+ * which is owed after a failure, too. SHOAL_ECANCELED, SHOAL_ENOMEM, SHOAL_ETOOBIG, and if the
+ * build spills SHOAL_EFULL and SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err segment__space_build(struct space_build *s, struct errbuf *why);
 /* Codes alone, of vectors that lie as the space has them already. The same. */
 SHOAL_MUST_CHECK enum shoal_err segment__space_encode(struct space_build *s, struct packed vectors,

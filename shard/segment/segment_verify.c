@@ -9,9 +9,34 @@
 #include <assert.h>
 #include <inttypes.h>
 
+#define PIECE_BYTES ((size_t)1 << 20)
+
+struct slice segment__piece_at(struct slice part, size_t at)
+{
+    const size_t left = part.len - at;
+    const size_t len = left < PIECE_BYTES ? left : PIECE_BYTES;
+    if (left == 0) {
+        return (struct slice){ 0 };
+    }
+    const size_t from = at == 0 ? 0 : len;
+    mem_read_ahead(part.data + at + from, (left < 2 * PIECE_BYTES ? left : 2 * PIECE_BYTES) - from);
+    return slice_make(part.data + at, len);
+}
+
+uint64_t segment__checksum(struct slice part)
+{
+    struct hash64_stream hash;
+    struct slice piece;
+    hash64_init(&hash);
+    for (size_t at = 0; (piece = segment__piece_at(part, at)).len > 0; at += piece.len) {
+        hash64_update(&hash, piece.data, piece.len);
+    }
+    return hash64_value(&hash);
+}
+
 static bool checksum_fits(struct slice part, const struct segment_part_info *info)
 {
-    return hash64(part.data, part.len) == info->checksum;
+    return segment__checksum(part) == info->checksum;
 }
 
 /* Searches do without what is derived until it is built anew. */
@@ -76,8 +101,6 @@ enum shoal_err segment_verify_bytes(struct segment *s, struct errbuf *why)
 }
 
 /* --- little by little ------------------------------------------------------------------------- */
-
-#define PIECE_BYTES ((size_t)1 << 20)
 
 struct segment_scrub {
     struct hash64_stream hash; /* of the part under way, up to `at` */
@@ -158,8 +181,7 @@ enum shoal_err segment_scrub_next(struct segment_scrub *r, size_t *bytes, struct
         uint64_t checksum = 0;
         const struct slice part = part_bytes(s, r->part, &checksum);
         if (r->at < part.len) {
-            const size_t left = part.len - r->at;
-            *bytes = left < PIECE_BYTES ? left : PIECE_BYTES;
+            *bytes = segment__piece_at(part, r->at).len;
             hash64_update(&r->hash, part.data + r->at, *bytes);
             r->at += *bytes;
             return SHOAL_OK;

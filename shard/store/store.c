@@ -12,6 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
+/* What a transaction may add to the file beside one long value. */
+#define TRANSACTION_BYTES ((uint64_t)1 << 20)
+
 const char *store__path(const struct store *s)
 {
     return s->disk.path;
@@ -61,7 +64,7 @@ static unsigned env_flags(const struct store_config *config)
     switch (config->sync) {
     case STORE_SYNC_FULL: break;
     case STORE_SYNC_NO_META: flags |= MDB_NOMETASYNC; break;
-    case STORE_SYNC_BUILD: flags |= MDB_NOSYNC; break;
+    case STORE_SYNC_BUILD: flags |= MDB_NOSYNC | (config->maps_writes ? MDB_WRITEMAP : 0); break;
     }
     return flags;
 }
@@ -132,6 +135,13 @@ uint64_t store__bytes_named(struct store *s)
     return ((uint64_t)info.me_last_pgno + 1) * stat.ms_psize;
 }
 
+enum shoal_err store__allocate_for(struct store *s, size_t len, struct errbuf *why)
+{
+    return s->maps_writes ? store_disk__allocate(
+                                s->disk.path, store__bytes_named(s) + len + TRANSACTION_BYTES, why)
+                          : SHOAL_OK;
+}
+
 static enum shoal_err open_all(struct store *s, const struct store_config *config,
                                struct errbuf *why)
 {
@@ -192,6 +202,7 @@ enum shoal_err store_open(const struct store_config *config, struct store **out,
         return SHOAL_ENOMEM;
     }
     s->keeps_reserve = !config->read_only && config->sync != STORE_SYNC_BUILD;
+    s->maps_writes = config->maps_writes && config->sync == STORE_SYNC_BUILD;
     s->clock = config->clock;
     s->map_bytes_max = store__round_to_pages(config->map_bytes_max);
     mutex_init(&s->writer);
@@ -335,7 +346,9 @@ enum shoal_err store_sync(struct store *s, struct errbuf *why)
         rc = err_set(why, rc, "%s: an earlier write failed; open it again", s->disk.path);
         goto done;
     }
-    rc = store_disk__lengthen(&s->disk, store__bytes_named(s), why);
+    /* To write through the map, LMDB has made the file as long as the map. */
+    rc = s->maps_writes ? store_disk__resize(&s->disk, store__bytes_named(s), why)
+                        : store_disk__lengthen(&s->disk, store__bytes_named(s), why);
     if (rc != SHOAL_OK) {
         goto done;
     }

@@ -49,6 +49,9 @@ struct store_config {
     size_t map_bytes;     /* first size of the map; rounded up to pages */
     size_t map_bytes_max; /* ceiling when it grows */
     enum store_sync sync;
+    /* With STORE_SYNC_BUILD: values go straight into the mapped file and take no private memory.
+     * Each transaction puts one value at most, and a long one by store_put_reserve. */
+    bool maps_writes;
     bool read_only;            /* no lock file; the file must not change while open */
     uint32_t tables_max;       /* 1..STORE_TABLES_MAX */
     const struct clock *clock; /* of waiting for readers; NULL: nobody reads beside the writer */

@@ -139,7 +139,10 @@ enum shoal_err store_put_reserve(struct store_txn *txn, store_table t, struct sl
                                  void **room, struct errbuf *why)
 {
     MDB_val v = { .mv_size = len, .mv_data = NULL };
-    const enum shoal_err rc = put(txn, t, key, &v, MDB_RESERVE, why);
+    enum shoal_err rc = store__allocate_for(txn->store, len, why);
+    if (rc == SHOAL_OK) {
+        rc = put(txn, t, key, &v, MDB_RESERVE, why);
+    }
     *room = rc == SHOAL_OK ? v.mv_data : NULL;
     return rc;
 }

@@ -197,9 +197,13 @@ enum shoal_err store_disk__lengthen(struct store_disk *d, uint64_t bytes, struct
         return err_set(why, SHOAL_ECORRUPT, "%s is cut short: %jd of %" PRIu64 " bytes", d->path,
                        (intmax_t)st.st_size, bytes);
     }
-    return ftruncate(d->fd, (off_t)bytes) == 0
-               ? SHOAL_OK
-               : err_errno(why, errno, "lengthening of %s", d->path);
+    return store_disk__resize(d, bytes, why);
+}
+
+enum shoal_err store_disk__resize(struct store_disk *d, uint64_t bytes, struct errbuf *why)
+{
+    return ftruncate(d->fd, (off_t)bytes) == 0 ? SHOAL_OK
+                                               : err_errno(why, errno, "resizing of %s", d->path);
 }
 
 enum shoal_err store_disk__check_named(const struct store_disk *d, struct errbuf *why)

@@ -32,6 +32,8 @@ void store_disk__release(struct store_disk *d);
 
 /* Makes the data file at least so long. A short read-only file is SHOAL_ECORRUPT. */
 enum shoal_err store_disk__lengthen(struct store_disk *d, uint64_t bytes, struct errbuf *why);
+/* Makes the data file exactly so long. */
+enum shoal_err store_disk__resize(struct store_disk *d, uint64_t bytes, struct errbuf *why);
 /* SHOAL_EIO when the data file was deleted or moved: what is written to it would be lost. */
 enum shoal_err store_disk__check_named(const struct store_disk *d, struct errbuf *why);
 /* Makes the data file's name durable. */

@@ -21,6 +21,7 @@ struct store {
     size_t map_bytes_max;
     const struct clock *clock; /* NULL: a growth waits for no reader */
     bool keeps_reserve;
+    bool maps_writes;
 
     struct mutex writer;    /* one write transaction; guards the three below */
     struct store_disk disk; /* its paths never change */
@@ -77,6 +78,9 @@ void store__long_end(struct store_txn *txn);
 size_t store__round_to_pages(size_t bytes);
 /* Up to the last page that the file's trees may name. */
 uint64_t store__bytes_named(struct store *s);
+/* With maps_writes: allocates the file for a transaction that puts a value of this length, since a
+ * write to a hole of the map is a SIGBUS on a full disk. SHOAL_EFULL, SHOAL_EIO. */
+enum shoal_err store__allocate_for(struct store *s, size_t len, struct errbuf *why);
 /* Pages that earlier transactions freed. */
 uint64_t store__free_pages(struct store_txn *txn);
 

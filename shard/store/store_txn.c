@@ -152,12 +152,16 @@ static enum shoal_err write_once(struct store *s, store_write_fn *fn, void *arg,
     if (s->failed != SHOAL_OK) {
         return err_set(why, s->failed, "%s: an earlier write failed; open it again", s->disk.path);
     }
+    enum shoal_err rc = store__allocate_for(s, 0, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     struct store_txn txn = { .store = s };
     int mrc = mdb_txn_begin(s->env, NULL, 0, &txn.mdb);
     if (mrc != MDB_SUCCESS) {
         return write_failed(s, store__fail(s, mrc, why, "begin writing"), why);
     }
-    enum shoal_err rc = fn(arg, &txn, why);
+    rc = fn(arg, &txn, why);
     if (rc == SHOAL_OK) {
         rc = txn.failed; /* fn may have passed over it; LMDB does not commit such a transaction */
     }

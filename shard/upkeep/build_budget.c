@@ -10,6 +10,9 @@
 #define MIB (1u << 20)
 /* Long merges leave one part in so many of the memory. A short merge takes half of that at most. */
 #define RESERVE_PARTS 8u
+/* Codes and sketches are up to a quarter of the files. The cache is short when they would take half
+ * of it, since ids, payloads and rescored vectors need it too. */
+#define FILES_PER_CACHE 2u
 
 /* A job that waits. */
 struct parked_build {
@@ -185,6 +188,15 @@ void build_budget_count_disk(struct build_budget *b, int64_t bytes)
     if (b != NULL) {
         atomic_fetch_add(&b->disk_bytes, bytes);
     }
+}
+
+bool build_budget_lacks_cache(struct build_budget *b)
+{
+    if (b == NULL || b->config.cache_bytes == 0) {
+        return false;
+    }
+    const int64_t files = atomic_load(&b->disk_bytes);
+    return files > 0 && (uint64_t)files / FILES_PER_CACHE > b->config.cache_bytes;
 }
 
 static int64_t as_bytes(uint64_t n)

@@ -27,6 +27,7 @@ struct build_budget;
 struct build_budget_config {
     unsigned merges_max;          /* long ones, and short ones; together one more. 0: no limit */
     uint64_t memory_bytes_max;    /* of all running builds; 0: no limit */
+    uint64_t cache_bytes;         /* memory in which searches may find the files; 0: enough */
     uint64_t disk_bytes_max;      /* of the files of all shards, without the log; 0: no limit */
     uint64_t disk_free_bytes_min; /* that shards leave free on the file system */
 };
@@ -64,6 +65,9 @@ uint64_t build_budget_rows_max(struct build_budget *b, enum build_share share,
 
 /* Reports that a shard's files have grown by so many bytes. */
 void build_budget_count_disk(struct build_budget *b, int64_t bytes);
+/* Whether the codes and sketches of all shards would crowd the cache if they were built for speed.
+ */
+bool build_budget_lacks_cache(struct build_budget *b);
 /* How many bytes may still be written on the file system of `dir`; negative when a limit is
  * exceeded. SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err build_budget_disk_room(struct build_budget *b,

@@ -7,16 +7,13 @@ uint64_t build_rows_max(const struct schema *schema)
         const struct space *space = &schema->spaces[i];
         dim = space->dim > dim && !space_is_gone(space) ? space->dim : dim;
     }
-    const uint64_t by_format = segment_rows_max(dim);
-    if (dim == 0) {
-        return by_format;
-    }
-    const uint64_t by_memory = BUILD_VECTOR_BYTES_MAX / ((uint64_t)dim * sizeof(float));
-    return by_memory < by_format ? by_memory : by_format;
+    return segment_rows_max(dim);
 }
 
 /* Of building, beside the rows' own vectors: a list of rows, ids, and what is rounded up. */
 #define ROW_OVERHEAD 64u
+/* Sparse vectors and multivectors are gathered, indexed and copied for the file. */
+#define STORED_TIMES 3u
 
 /* The most that a row takes in one space while it is built: the vectors twice, links and codes. The
  * graphs of tenants are built one after the other, from another copy of the tenant's vectors, and
@@ -32,13 +29,88 @@ static uint64_t memory_per_vector(const struct space *space, const struct space_
     return 2 * floats + graph + (tenants ? floats + 2 * tenant_graph : 0);
 }
 
-uint64_t build_row_bytes(const struct generation *g, const struct shard_options *options)
+/* The same for large lists that spill: a code of four bits, and sketches in blocks that are not
+ * full, each with its numbers. */
+static uint64_t memory_per_spilled(const struct space *space, bool saves_memory)
+{
+    const uint64_t sketches = saves_memory ? 2 : 4;
+    return space->dim / 2 + 16 + sketches * (space->dim / 7 + 16);
+}
+
+/* What the segments store for a row in one space, on average. */
+static uint64_t stored_per_row(const struct generation *g, uint32_t space)
+{
+    uint64_t bytes = 0;
+    uint64_t rows = 0;
+    for (size_t i = 0; i < g->segments_len; i++) {
+        const struct segment_manifest *m = segment_info(g->segments[i].segment);
+        const struct segment_space *of = segment_manifest_space(m, space);
+        bytes += of == NULL ? 0 : of->parts[SPACE_VECTORS].len;
+        rows += m->rows;
+    }
+    return rows == 0 ? 0 : bytes / rows;
+}
+
+static uint64_t greater(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* `spilled_rows`: of a build that spills; 0: it does not. */
+static uint64_t row_bytes(const struct generation *g, const struct shard_options *options,
+                          uint64_t spilled_rows, bool saves_memory)
 {
     uint64_t most = 0;
     for (uint32_t i = 0; i < g->schema.spaces_len; i++) {
-        const uint64_t bytes = memory_per_vector(&g->schema.spaces[i], &options->spaces[i],
-                                                 g->tenants != 0);
-        most = bytes > most ? bytes : most;
+        const struct space *space = &g->schema.spaces[i];
+        const struct space_options *o = &options->spaces[i];
+        const struct index_config index = { .kind = o->index,
+                                            .distance = space->distance,
+                                            .dim = space->dim,
+                                            .nlist = o->nlist,
+                                            .codec = o->codec };
+        uint64_t bytes = memory_per_vector(space, o, g->tenants != 0);
+        if (space->kind != VECTOR_DENSE) {
+            bytes = greater(bytes, STORED_TIMES * stored_per_row(g, i));
+        } else if (g->tenants == 0 && index_codec_fits(o->codec, space->distance) &&
+                   index_builds_in_passes(&index, spilled_rows)) {
+            bytes = memory_per_spilled(space, saves_memory);
+        }
+        most = greater(most, bytes);
     }
     return most + ROW_OVERHEAD;
+}
+
+uint64_t build_row_bytes(const struct generation *g, const struct shard_options *options)
+{
+    return row_bytes(g, options, 0, false);
+}
+
+static uint64_t rows_within(struct build_budget *budget, uint64_t bytes_per_row)
+{
+    return build_budget_rows_max(budget, BUILD_SHARE_LONG, bytes_per_row, CHUNK_ROWS);
+}
+
+/* Every build between the two limits must be cheap, so the smallest of them decides. */
+uint64_t build_merge_rows_max(const struct generation *g, const struct shard_options *options,
+                              struct build_budget *budget)
+{
+    const uint64_t in_memory = rows_within(budget, build_row_bytes(g, options));
+    if (in_memory == UINT64_MAX) {
+        return in_memory;
+    }
+    return rows_within(budget, row_bytes(g, options, in_memory, build_budget_lacks_cache(budget)));
+}
+
+bool build_spills(const struct generation *g, const struct shard_options *options,
+                  struct build_budget *budget, uint64_t rows)
+{
+    return rows > rows_within(budget, build_row_bytes(g, options));
+}
+
+uint64_t build_memory_bytes(const struct generation *g, const struct shard_options *options,
+                            struct build_budget *budget, uint64_t rows)
+{
+    const uint64_t spilled_rows = build_spills(g, options, budget, rows) ? rows : 0;
+    return rows * row_bytes(g, options, spilled_rows, build_budget_lacks_cache(budget));
 }

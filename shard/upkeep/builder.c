@@ -250,10 +250,11 @@ static void intend(const struct build_lane *lane, struct build_intent *out)
     out->claims = b->claims;
     mutex_unlock(&b->lock);
     out->plan = builder__plan(b, lane->number, &out->g, &out->options);
+    const uint64_t rows = build_plan_rows(out->g, &out->plan);
     out->cost = (struct build_cost){ .merge = out->plan.kind != BUILD_SEAL,
                                      .is_long = out->plan.is_long,
-                                     .memory_bytes = build_plan_rows(out->g, &out->plan) *
-                                                     build_row_bytes(out->g, &out->options) };
+                                     .memory_bytes = build_memory_bytes(out->g, &out->options,
+                                                                        b->config.budget, rows) };
 }
 
 static enum shoal_err build(struct build_lane *lane, struct build_intent *in, struct errbuf *why)

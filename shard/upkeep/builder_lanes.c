@@ -38,8 +38,10 @@ static struct build_rules rules_now(const struct builder *b, int lane, const str
     assert(mutex_is_held(&b->lock));
     struct build_budget *budget = b->config.budget;
     const uint64_t row_bytes = build_row_bytes(g, options);
-    const uint64_t by_memory = build_budget_rows_max(
-        budget, lane == BUILDER_SEALS ? BUILD_SHARE_SEAL : BUILD_SHARE_LONG, row_bytes, CHUNK_ROWS);
+    const uint64_t by_memory = lane == BUILDER_SEALS
+                                   ? build_budget_rows_max(budget, BUILD_SHARE_SEAL, row_bytes,
+                                                           CHUNK_ROWS)
+                                   : build_merge_rows_max(g, options, budget);
     const uint64_t sealing = options->pace_rows;
     const uint64_t short_rows = build_budget_rows_max(budget, BUILD_SHARE_SHORT, row_bytes,
                                                       sealing * SHORT_SEALINGS_MIN);
