@@ -13,7 +13,7 @@ static enum shoal_err map_file(int fd, const char *path, size_t len, struct scra
 {
     const int failure = posix_fallocate(fd, 0, (off_t)len);
     if (failure != 0) {
-        return err_errno(why, failure == EFBIG ? ENOSPC : failure, "room for %s", path);
+        return err_errno(why, failure, "room for %s", path);
     }
     void *bytes = mmap(NULL, len, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (bytes == MAP_FAILED) {

@@ -4,7 +4,6 @@ with none of them there; and what memory of its own an idle node holds with ever
 The rows are GloVe's, and more of them with noise beside each until there are enough.
 """
 
-import os
 import statistics
 import time
 
@@ -12,6 +11,7 @@ import numpy as np
 
 from common import say
 from data import Data
+from memory_limit import drop_cached
 
 STARTS = 5
 NOISE = 0.05
@@ -31,15 +31,6 @@ def rows_file(bench, data: Data, rows: int):
             block += noise * (at >= data.rows)[:, None]
             (block / np.linalg.norm(block, axis=1, keepdims=True)).tofile(out)
     return path
-
-
-def drop_cached(paths) -> None:
-    """Puts the files out of the page cache; the rest of the machine keeps what it has there."""
-    for path in paths:
-        file = os.open(path, os.O_RDONLY)
-        os.fsync(file)
-        os.posix_fadvise(file, 0, 0, os.POSIX_FADV_DONTNEED)
-        os.close(file)
 
 
 def load(bench, folder, path, dim: int) -> dict:

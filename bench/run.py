@@ -5,6 +5,7 @@
     pictures    and for pictures, which nothing was tuned with
     sizes       the same from 100,000 passages to a million, with a plot
     questions   questions against passages of 768 components, k 10 and 100: the default recall, QPS
+    disk        five million passages under a limit of 2 GB, beside LanceDB and zvec
     threads     two threads beside one
     build       building a graph beside hnswlib, in turns
     filters     filtered search beside Qdrant Edge, random filters and correlated ones
@@ -68,6 +69,7 @@ PARTS = {
     "pictures": ("part_search", "run", "pictures"),
     "sizes": ("part_sizes", "run"),
     "questions": ("part_questions", "run"),
+    "disk": ("part_disk", "run"),
     "threads": ("part_search", "run_threads"),
     "build": ("part_build", "run"),
     "filters": ("part_filters", "run"),
@@ -182,6 +184,8 @@ def parse() -> argparse.Namespace:
                         help="of questions: definitions; a core embeds about 25 a second, once")
     parser.add_argument("--question-seconds", type=int, default=300,
                         help="of questions: how long the effort follows the live recall")
+    parser.add_argument("--disk-folder", type=Path, metavar="DIR",
+                        help="of disk: keeps what was built there, and uses what it finds")
     parser.add_argument("--shards", default="1,3")
     parser.add_argument("--fleet-model", default="HuggingFaceTB/SmolLM2-135M-Instruct",
                         help="of fleet: that model by its name, or as a file")

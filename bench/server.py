@@ -13,10 +13,11 @@ STOP_WAIT_S = 60
 
 class Server:
     """Over a data directory, stopped at the end of the `with`. It answers questions only if `roles`
-    has the generator; `options` are more of shoald's."""
+    has the generator; `options` are more of shoald's, and `prefix` comes before its command."""
 
     def __init__(self, program: Path, data: Path, roles: str = "gateway,node,catalog",
-                 options: tuple = ()):
+                 options: tuple = (), prefix: tuple = ()):
+        self.prefix = prefix
         self.program, self.data, self.roles, self.options = program, data, roles, options
 
     def __enter__(self):
@@ -27,8 +28,9 @@ class Server:
         self.log = open(self.data.with_suffix(".log"), "ab")
         self.started = time.perf_counter()
         self.process = subprocess.Popen(
-            [self.program, "--data", self.data, "--roles", self.roles, "--http", "127.0.0.1:0",
-             "--nng", "tcp://127.0.0.1:0", "--log-level", "warn", *map(str, self.options)],
+            [*self.prefix, self.program, "--data", self.data, "--roles", self.roles, "--http",
+             "127.0.0.1:0", "--nng", "tcp://127.0.0.1:0", "--log-level", "warn",
+             *map(str, self.options)],
             stdout=subprocess.PIPE, stderr=self.log, text=True)
         line = self.process.stdout.readline()
         if not line.startswith("shoald ready"):

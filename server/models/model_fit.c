@@ -3,7 +3,6 @@
 #include "base/cgroup.h"
 #include "base/log.h"
 
-
 #define MB UINT64_C(1000000)
 /* The database, the reader of files and the system get a quarter of the memory, up to this. */
 #define RESERVE_MAX (2000 * MB)

@@ -189,6 +189,21 @@ static void test_each_row_is_in_four_lists_and_finds_itself_in_the_first(void **
     }
 }
 
+static void test_lists_that_save_memory_are_smaller_and_find_as_much(void **state)
+{
+    const struct grouped *g = *state;
+    const struct index_query on_disk = { .k = FIRST,
+                                         .vectors_on_disk = true,
+                                         .codes_on_disk = true };
+    struct test_index t = { .config = g->t.config, .rows = ROWS };
+    t.config.saves_memory = true;
+    build_in(&t, FORMAT_GROUPS_VERSION, g->vectors);
+    assert_int_equal(index_validate(t.index, NULL), SHOAL_OK);
+    assert_true(index_sketches_len(t.index) < index_sketches_len(g->t.index));
+    assert_true(test_recall(&t, g->vectors + ROWS * DIM, QUERIES, &on_disk) > 0.9);
+    test_index_release(&t);
+}
+
 static void test_rows_that_are_all_alike_cost_no_look_at_all_centroids(void **state)
 {
     const struct grouped *all = *state;
@@ -310,6 +325,7 @@ int main(void)
         cmocka_unit_test(test_the_nearest_lists_come_first_and_most_centroids_are_not_looked_at),
         cmocka_unit_test(test_searches_find_the_nearest_rows_with_filters_and_without_codes),
         cmocka_unit_test(test_each_row_is_in_four_lists_and_finds_itself_in_the_first),
+        cmocka_unit_test(test_lists_that_save_memory_are_smaller_and_find_as_much),
         cmocka_unit_test(test_rows_that_are_all_alike_cost_no_look_at_all_centroids),
         cmocka_unit_test(test_damaged_groups_are_found_and_harmless),
         cmocka_unit_test(test_a_build_without_memory_says_so_and_leaks_nothing),
