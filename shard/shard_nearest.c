@@ -253,19 +253,19 @@ static uint32_t measured_effort(const struct search *s, const struct segment *se
 static uint32_t lists_effort(const struct search *s, const struct segment *segment, uint32_t ef)
 {
     const struct recall_curve *curve = segment_recall(segment, s->q->space);
-    uint32_t effort = 0;
-    if (ef == 0) {
-        effort = corrected_effort(s, INDEX_IVF_FLAT,
-                                  recall_nprobe_for(curve, s->q->k, RECALL_DEFAULT_LISTS));
-    } else {
-        const float wanted = fminf(1 - EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef),
-                                   EF_RECALL_MAX);
-        float expected = 0;
-        effort = recall_effort_for(INDEX_IVF_FLAT, curve, s->q->k, wanted, &expected);
+    if (!recall_is_measured(curve)) {
+        return 0;
     }
-    return effort != 0 || !recall_is_measured(curve)
-               ? effort
-               : recall_effort(INDEX_IVF_FLAT, RECALL_STEPS - 1);
+    const uint32_t last = recall_effort(INDEX_IVF_FLAT, RECALL_STEPS - 1);
+    if (ef == 0) {
+        const float nprobe = recall_nprobe_for(curve, s->q->k, RECALL_DEFAULT_LISTS);
+        return corrected_effort(s, INDEX_IVF_FLAT, nprobe > 0 ? nprobe : (float)last);
+    }
+    const float wanted = fminf(1 - EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef),
+                               EF_RECALL_MAX);
+    float expected = 0;
+    const uint32_t effort = recall_effort_for(INDEX_IVF_FLAT, curve, s->q->k, wanted, &expected);
+    return effort != 0 ? effort : last;
 }
 
 /* The effort where none was asked for, in a segment with `live` of all `rows`: the default, or what
