@@ -9,6 +9,7 @@
     threads     two threads beside one
     build       building a graph beside hnswlib, in turns
     filters     filtered search beside Qdrant Edge, random filters and correlated ones
+    words       BM25 over a million passages beside tantivy, and hybrid searches
     tenants     what a tenant's search costs while the others grow
     served      over HTTP and NNG, 1 and 3 shards
     batches     many searches in one request, and who waits for them
@@ -73,6 +74,7 @@ PARTS = {
     "threads": ("part_search", "run_threads"),
     "build": ("part_build", "run"),
     "filters": ("part_filters", "run"),
+    "words": ("part_words", "run"),
     "tenants": ("part_tenants", "run"),
     "served": ("part_served", "run"),
     "batches": ("part_batches", "run"),
@@ -207,6 +209,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--ingest-rounds", type=int, default=3, help="of ingest and files")
     parser.add_argument("--files", type=int, default=1000, help="of files")
     parser.add_argument("--scan-pages", type=int, default=3, help="of scans, from each manual")
+    parser.add_argument("--words-dir", type=Path, metavar="DIR",
+                        help="of words: keeps what was loaded there, for the next run")
     parser.add_argument("--tenant-rows", type=int, default=200000, help="of tenants")
     parser.add_argument("--cold-rows", type=int, default=1000000, help="of cold")
     parser.add_argument("--collections", type=int, default=10000, help="of collections and sleep")

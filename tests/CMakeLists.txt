@@ -52,10 +52,10 @@ add_custom_target(programs_e2e)
 add_dependencies(programs_e2e product models)
 
 # `make test-sanitized` leaves out the tests with the label plain, which `make asan` has. A sanitizer is in the way
-# of the first ones, or would only slow a library down. The others repeat, over many rows and restarts, code that
-# shorter tests run under ASan.
-set(plain_tests base_mem extract_sandbox index_recall slm_embedder slm_encoder_pass slm_generator slm_model slm_reader
-    slm_reranker slm_serving)
+# of the first ones, or they need the models, which that run does not fetch. The others repeat, over many rows and
+# restarts, code that shorter tests run under ASan.
+set(plain_tests base_mem extract_sandbox index_recall server_model_cache server_model_fit slm_chat slm_embedder
+    slm_encoder_pass slm_generator slm_model slm_reader slm_reranker slm_serving)
 list(APPEND plain_tests index_codec shard_rlog_core shard_shard_change shard_shard_fields shard_shard_life
     shard_shard_search shard_snapshot shard_tenants)
 list(TRANSFORM plain_tests PREPEND test_)
@@ -75,11 +75,14 @@ function(shoal_test name)
         set_source_files_properties("${ARG_SOURCE}" PROPERTIES COMPILE_OPTIONS -fno-sanitize=undefined)
     endif()
     add_test(NAME ${name} COMMAND ${name})
+    set(environment ${SHOAL_TEST_ENVIRONMENT})
     if(NOT name IN_LIST plain_tests)
         add_dependencies(programs_unit ${name})
+        # Such a test must not pass only because an earlier run has left the models in the cache.
+        list(FILTER environment EXCLUDE REGEX "^SHOAL_MODELS=")
     endif()
     set_tests_properties(${name} PROPERTIES
-        LABELS ${ARG_LABEL} TIMEOUT ${unit_timeout} ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT}")
+        LABELS ${ARG_LABEL} TIMEOUT ${unit_timeout} ENVIRONMENT "${environment}")
 endfunction()
 
 foreach(room IN LISTS SHOAL_ROOMS)

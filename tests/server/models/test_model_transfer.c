@@ -102,7 +102,8 @@ static struct source *add_source(int i)
     struct json_doc *doc = NULL;
     char text[256];
     s->file = (struct listed_model){ .name = "m", .kind = MODEL_GENERATOR, .source = "org/m" };
-    snprintf(s->file.path, sizeof(s->file.path), "%s/%d.gguf", t.dir, i);
+    assert_true(snprintf(text, sizeof(text), "%s/%d.gguf", t.dir, i) < (int)sizeof(text));
+    snprintf(s->file.path, sizeof(s->file.path), "%s", text);
     write_file(s->file.path, FILE_BYTES);
     digest_of(t.content, FILE_BYTES, s->file.sha256);
     snprintf(text, sizeof(text), "mem://w%d", i);
