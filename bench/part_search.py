@@ -25,6 +25,8 @@ OPTIONAL_PEERS = {
     "svs": EFS,
     "symqg": EFS,
     "glass": EFS,
+    "lorann": [f"{n}:{k}" for n in (8, 16, 24, 32, 48, 64, 96, 160) for k in (100, 200, 400, 1000)],
+    "zvec": EFS,
 }
 # What is drawn: recalls from here, until a contender has passed the other.
 DRAWN_FROM, DRAWN_TO = 0.8, 0.995

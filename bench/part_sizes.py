@@ -10,7 +10,7 @@ from data import Data
 from part_search import TARGETS, Search
 from plot import BOTTOM, COLOURS, LEFT, NAMES, TALL, TOP, WIDTH, apart, begin
 
-CONTENDERS = ("shoal-defaults", "symqg", "scann", "faiss-ivfpqfs")
+CONTENDERS = ("shoal-defaults", "symqg", "zvec", "lorann", "scann", "faiss-ivfpqfs")
 QUERIES_AT_ONCE = 100
 # NumPy sums in another order than Shoal does.
 ROUNDING = 2e-6

@@ -15,6 +15,7 @@ call, since a batch takes another path there, which no single question can take.
 import argparse
 import os
 import sys
+import tempfile
 import time
 from pathlib import Path
 
@@ -196,6 +197,59 @@ class SymphonyQG:
         return self.index.search_batch(queries, K, self.ef)[0]
 
 
+class Lorann:
+    """Lists whose scores are predicted by regressions of a low rank, with the sizes that its manual
+    begins with; the setting is lists:reordered."""
+
+    batch = False
+
+    def build(self, base, a):
+        import lorann
+
+        self.index = lorann.LorannIndex(np.array(base), int(np.sqrt(len(base))),
+                                        global_dim=128 if a.dim >= 200 else None)
+        self.index.build(n_threads=a.threads)
+
+    def set(self, setting):
+        self.lists, self.reordered = map(int, setting.split(":"))
+
+    def ask(self, queries):
+        return self.index.search(queries[0], K, self.lists, self.reordered)[None]
+
+
+class Zvec:
+    """HNSW over bytes, refined by floats; the setting is ef. It has no call for many queries, so
+    Python's share is in its time."""
+
+    batch = False
+    ROWS_AT_ONCE = 1000
+
+    def build(self, base, a):
+        import zvec
+
+        zvec.init(query_threads=1, optimize_threads=a.threads)
+        self.zvec = zvec
+        self.folder = tempfile.TemporaryDirectory(dir=Path(a.truth).parent)
+        index = zvec.HnswIndexParam(zvec.MetricType.IP, a.m, a.ef_construction,
+                                    zvec.QuantizeType.INT8)
+        vectors = zvec.VectorSchema("vector", zvec.DataType.VECTOR_FP32, a.dim, index)
+        self.index = zvec.create_and_open(f"{self.folder.name}/zvec",
+                                          zvec.CollectionSchema("rows", vectors=vectors))
+        for at in range(0, len(base), self.ROWS_AT_ONCE):
+            rows = enumerate(base[at:at + self.ROWS_AT_ONCE].tolist(), at)
+            done = self.index.insert([zvec.Doc(str(i), vectors={"vector": row}) for i, row in rows])
+            if not all(status.ok() for status in done):
+                raise SystemExit(f"zvec refused one of the rows from {at} on")
+        self.index.optimize()
+
+    def set(self, setting):
+        self.effort = self.zvec.HnswQueryParam(int(setting), is_using_refiner=True, scale_factor=2)
+
+    def ask(self, queries):
+        query = self.zvec.Query("vector", vector=queries[0], param=self.effort)
+        return [[int(doc.id) for doc in self.index.query(query, topk=K, output_fields=[])]]
+
+
 class Glass:
     """HNSW over bytes, refined by half floats; the setting is ef. It is in no registry: who has
     built zilliztech/pyglass names its directory in PYTHONPATH."""
@@ -221,7 +275,8 @@ class Glass:
 
 
 PEERS = {"faiss-hnsw": Faiss, "faiss-ivfpqfs": FaissIvf, "hnswlib": Hnswlib,
-         "usearch": Usearch, "scann": Scann, "svs": Svs, "symqg": SymphonyQG, "glass": Glass}
+         "usearch": Usearch, "scann": Scann, "svs": Svs, "symqg": SymphonyQG, "glass": Glass,
+         "lorann": Lorann, "zvec": Zvec}
 
 
 def recall(base, queries, truth, ids) -> float:

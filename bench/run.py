@@ -169,7 +169,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--bin", type=Path, default=ROOT / "build/bin")
     parser.add_argument("--work", help="where indexes and data directories go for the run")
     parser.add_argument("--optional-python", default="",
-                        help="a Python with more peers: scann, svs, symqg, glass")
+                        help="a Python with the peers of optional.in")
     parser.add_argument("--skip", default="", help="contenders left out, comma separated")
     parser.add_argument("--sets", default="glove,sentences", help="of threads, build and load")
     parser.add_argument("--rows", type=int, default=0, help="use the first rows only")

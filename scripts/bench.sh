@@ -12,7 +12,7 @@ more=()
 if optional=$(deps/venv.sh build bench/optional.txt); then
     more=(--optional-python "$optional/bin/python")
 else
-    echo "bench: scann, svs and symqg have no wheels here and are left out" >&2
+    echo "bench: the peers of bench/optional.in cannot be installed here and are left out" >&2
 fi
 cache=${SHOAL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/shoal}
 exec "$venv/bin/python" bench/run.py --cache "$cache" \
