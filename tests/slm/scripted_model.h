@@ -59,7 +59,7 @@ static inline void scripted_write_vocabulary(const char *path)
     for (size_t i = 0; i < SCRIPTED_TOKENS; i++) {
         const bool is_byte = i >= SCRIPTED_WORDS;
         if (is_byte) {
-            (void)snprintf(bytes[i - SCRIPTED_WORDS], 8, "<0x%02zX>", i - SCRIPTED_WORDS);
+            (void)snprintf(bytes[i - SCRIPTED_WORDS], 8, "<0x%02X>", (uint8_t)(i - SCRIPTED_WORDS));
         }
         texts[i] = is_byte ? bytes[i - SCRIPTED_WORDS] : scripted_tokens[i].text;
         types[i] = is_byte ? LLAMA_TOKEN_TYPE_BYTE : scripted_tokens[i].type;
