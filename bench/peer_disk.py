@@ -25,6 +25,8 @@ K = 10
 BLOCK_ROWS = 100_000
 ZVEC_BATCH_ROWS = 1000
 SAMPLED_PER_LIST = 32
+# The server closes idle connections, so after so long a new one is made.
+IDLE_S = 5
 # Takes a setting and a query, and returns the numbers of the rows that it finds.
 Search = Callable[[str, np.ndarray], list[int]]
 
@@ -101,8 +103,13 @@ def open_zvec(folder: str) -> Search:
 def open_shoal(url: str) -> Search:
     """The setting is nprobe; 0 is the default. The time includes Python's JSON and HTTP."""
     connection = http.client.HTTPConnection(url.removeprefix("http://"))
+    last = time.monotonic()
 
     def search(setting: str, query: np.ndarray) -> list[int]:
+        nonlocal last
+        if time.monotonic() - last > IDLE_S:
+            connection.close()
+        last = time.monotonic()
         params = {"nprobe": int(setting)} if setting != "0" else {}
         body = json.dumps({"query": query.tolist(), "limit": K, "params": params}).encode()
         connection.request("POST", "/collections/disk/points/query", body,
