@@ -320,7 +320,8 @@ void index_close(struct index *ix)
 
 static bool goes_by_codes(const struct index *ix, const struct index_query *q)
 {
-    return ix->codes.ops != NULL && !q->exact && !q->ignore_codes;
+    return ix->codes.ops != NULL && !q->ignore_codes &&
+           (!q->exact || (q->codes_suffice && q->vectors_on_disk));
 }
 
 static enum shoal_err check_query(const struct index *ix, const struct index_query *q,
@@ -386,6 +387,7 @@ static enum shoal_err search_vectors(const struct index *ix, const struct index_
         .rows = &ix->rows,
         .kernel = kernel_for(ix->rows.distance, ix->rows.vectors.element),
         .query = q->vector,
+        .vectors_on_disk = q->vectors_on_disk,
     };
     enum shoal_err rc = SHOAL_OK;
     if (q->exact) {
@@ -444,7 +446,12 @@ static enum shoal_err search_codes(const struct index *ix, const struct index_qu
         .vectors_on_disk = q->vectors_on_disk,
         .codes_on_disk = q->codes_on_disk,
     };
-    enum shoal_err rc = search_kind(ix, &space, &by_codes, &best, why);
+    enum shoal_err rc = SHOAL_OK;
+    if (q->exact) {
+        space_scan(&space, q->filter, &best);
+    } else {
+        rc = search_kind(ix, &space, &by_codes, &best, why);
+    }
     if (q->has_worst && space_takes_sketches(&space)) {
         rescore_drop_worse(&space, q->worst, &best);
     }

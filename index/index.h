@@ -145,6 +145,8 @@ struct index_query {
      * once, which costs a system call for each. */
     bool vectors_on_disk;
     bool codes_on_disk;
+    /* An exact search of vectors on the disk compares all codes instead, and rescores the best. */
+    bool codes_suffice;
 };
 
 struct index_hit {

@@ -1,5 +1,6 @@
 #include "index/space.h"
 
+#include "base/mem.h"
 #include "index/filter.h"
 
 #include <assert.h>
@@ -10,12 +11,53 @@
 #define CACHE_LINE 64
 #define PREFETCH_BYTES_MAX 2048
 
+/* A scan of rows on the disk asks for so many at once. */
+#define STRETCH_ROWS 4096
+/* Two rows that are no more bytes apart are read together. */
+#define GAP_BYTES_MAX 4096
+
+/* The bytes that a comparison of the rows begin..end-1 reads. */
+static struct slice bytes_of(const struct index_space *s, size_t begin, size_t end)
+{
+    const struct codes *c = s->codes;
+    if (c == NULL) {
+        const char *from = packed_from(s->rows->vectors, begin).at;
+        const char *to = packed_from(s->rows->vectors, end).at;
+        return slice_make(from, (size_t)(to - from));
+    }
+    const size_t together = c->ops->rows_together;
+    const size_t first = begin / together;
+    return slice_make(c->rows + first * c->row_len,
+                      ((end + together - 1) / together - first) * c->row_len);
+}
+
+static bool is_on_disk(const struct index_space *s)
+{
+    return s->codes != NULL ? s->codes_on_disk : s->vectors_on_disk;
+}
+
+void space_read_ahead(const struct index_space *s, const uint32_t *ids, size_t ids_len)
+{
+    for (size_t i = 0; i < ids_len && is_on_disk(s);) {
+        struct slice run = bytes_of(s, ids[i], ids[i] + 1);
+        for (i++; i < ids_len && ids[i] > ids[i - 1]; i++) {
+            const struct slice next = bytes_of(s, ids[i], ids[i] + 1);
+            if (next.data > run.data + run.len + GAP_BYTES_MAX) {
+                break;
+            }
+            run.len = (size_t)(next.data - run.data) + next.len;
+        }
+        mem_read_ahead(run.data, run.len);
+    }
+}
+
 void space_scan_listed(const struct index_space *s, const uint32_t *ids, size_t ids_len,
                        struct shortlist *best)
 {
     float keys[BLOCK_ROWS];
     while (ids_len > 0) {
         size_t len = ids_len < BLOCK_ROWS ? ids_len : BLOCK_ROWS;
+        space_read_ahead(s, ids, len);
         space_gather(s, ids, len, keys);
         shortlist_push_listed(best, ids, keys, len);
         ids += len;
@@ -86,11 +128,26 @@ void space_scan_range(const struct index_space *s, size_t begin, size_t end, str
     }
 }
 
+/* Without a request the system would fetch one page at a time. */
+static void scan_all(const struct index_space *s, struct shortlist *best)
+{
+    const size_t rows = s->rows->rows;
+    const size_t step = is_on_disk(s) ? STRETCH_ROWS : rows;
+    for (size_t at = 0; at < rows; at += step) {
+        const size_t end = rows - at < step ? rows : at + step;
+        if (is_on_disk(s)) {
+            const struct slice stretch = bytes_of(s, at, end);
+            mem_read_ahead(stretch.data, stretch.len);
+        }
+        space_scan_range(s, at, end, best);
+    }
+}
+
 void space_scan(const struct index_space *s, const struct index_filter *filter,
                 struct shortlist *best)
 {
     if (filter == NULL) {
-        space_scan_range(s, 0, s->rows->rows, best);
+        scan_all(s, best);
         return;
     }
     struct filter_cursor cursor;

@@ -137,6 +137,7 @@ enum shoal_err ivf__open_groups(const struct index_config *config, size_t lists,
 struct opened {
     struct ivf lists;
     struct ivf groups;
+    struct spare_blocks rooms;
 };
 
 static enum shoal_err ivf_open(const struct index_config *config, const struct index_rows *rows,
@@ -157,13 +158,17 @@ static enum shoal_err ivf_open(const struct index_config *config, const struct i
         mem_free(o);
         return rc;
     }
+    o->rooms.len = ivf__search_room_len(&o->lists);
+    o->lists.rooms = &o->rooms;
     *state = o;
     return SHOAL_OK;
 }
 
 static void ivf_close(void *state)
 {
-    mem_free(state);
+    struct opened *o = state;
+    spare_blocks_release(&o->rooms);
+    mem_free(o);
 }
 
 static enum shoal_err validate_begins(const uint32_t *begins, uint32_t lists, size_t rows,
@@ -210,8 +215,8 @@ static enum shoal_err ivf_validate(const void *state, const struct index_rows *r
 
 static uint64_t ivf_private_bytes(const void *state)
 {
-    (void)state;
-    return sizeof(struct opened);
+    const struct opened *o = state;
+    return sizeof(*o) + spare_blocks_bytes(&o->rooms);
 }
 
 const struct index_ops index__ivf = {

@@ -30,6 +30,7 @@
 
 #include "index/index_ops.h"
 #include "index/sketch/sketch_lists.h"
+#include "index/spare_blocks.h"
 
 /* With fewer components the sketches of centroids leave out too few of them, and with fewer lists
  * there are few to leave out. Both are part of the format. */
@@ -64,6 +65,7 @@ struct ivf {
     const uint32_t *guest_begins; /* lists + 1 */
     const uint32_t *guests;       /* rows x hosts; NULL: there are none */
     const struct ivf *groups;     /* of the centroids; NULL: there are none */
+    struct spare_blocks *rooms;   /* for searches; groups have none */
 };
 
 /* The rows, or the guests, begin..end-1. */
@@ -143,6 +145,8 @@ enum shoal_err ivf__build_in(uint32_t version, const struct index_config *config
 /* As in index_ops. */
 enum shoal_err ivf__build(const struct index_config *config, const float *vectors, size_t rows,
                           const atomic_bool *cancel, struct index_built *out, struct errbuf *why);
+/* The bytes that a search needs, whatever it asks. */
+size_t ivf__search_room_len(const struct ivf *ivf);
 enum shoal_err ivf__search(const void *state, const struct index_space *space,
                            const struct index_query *q, struct shortlist *best, struct errbuf *why);
 

@@ -4,6 +4,8 @@
  * allowed rows as these hold on average: the rows that answer a filtered query lie farther out, by
  * the same factor by which the filter thins the lists, so recall does not fall with the share that
  * is allowed. Lists with guests read fewer (FEWER_ROWS_POWER), and leave small shares to a scan.
+ * So does a search that has passed rows for as long as that scan takes. Its allowed rows lie far
+ * from the query, where the order of the lists says little about them.
  *
  * Queries differ in what they need. One whose k-th hit or first centroid is much nearer than the
  * next centroid will find little more, and one in empty space much. So by cosine lists with guests
@@ -13,7 +15,6 @@
  * The effort is what finds the k best of this index. A caller that has k hits from others wants
  * only those that are better, which are fewer and lie nearer. So the effort grows with the root of
  * their share of k: several indexes then find about as much as one of all their rows. */
-#include "base/mem.h"
 #include "index/filter.h"
 #include "index/ivf/ivf_order.h"
 #include "index/ivf/ivf_sift.h"
@@ -47,9 +48,11 @@ struct probing {
     struct shortlist *best;
     struct list_order order;
     void *room; /* for the order */
+    struct visited_rows met;
     /* It has read enough with so many lists and rows: */
     size_t lists;
     size_t rows;
+    double passed_max; /* It gives up after so many rows and guests, allowed or not. */
     bool weighs;
     float first_key; /* of the nearest centroid */
 };
@@ -75,7 +78,7 @@ static size_t scan_list(const struct probing *p, struct ivf_list list)
 }
 
 /* The same for a list with its guests, but for the rows that were met in another. */
-static size_t scan_places(const struct probing *p, uint32_t number, struct visited_rows *met)
+static size_t scan_places(struct probing *p, uint32_t number)
 {
     const struct ivf_places places = ivf_places_of(p->ivf, number);
     const size_t rows = p->ivf->rows;
@@ -87,7 +90,7 @@ static size_t scan_places(const struct probing *p, uint32_t number, struct visit
             const uint32_t row = ivf_row_at(&places, at);
             if (row < rows && (p->q->filter == NULL || filter_allows(p->q->filter, rows, row))) {
                 ids[len] = row;
-                len += visited_add(met, row);
+                len += visited_add(&p->met, row);
                 allowed++;
             }
         }
@@ -96,13 +99,8 @@ static size_t scan_places(const struct probing *p, uint32_t number, struct visit
     return allowed;
 }
 
-static enum shoal_err probe_with_guests(struct probing *p, struct errbuf *why)
+static void probe_with_guests(struct probing *p)
 {
-    void *room = mem_alloc(visited_len(p->ivf->rows));
-    if (room == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
-    }
-    struct visited_rows met = visited_empty(room, p->ivf->rows);
     list_order_init(&p->order, p->ivf, p->space, NULL, p->room);
     struct near next;
     size_t read = 0;
@@ -110,10 +108,8 @@ static enum shoal_err probe_with_guests(struct probing *p, struct errbuf *why)
         if (!list_order_next(&p->order, &next)) {
             break;
         }
-        read += scan_places(p, next.row, &met);
+        read += scan_places(p, next.row);
     }
-    mem_free(room);
-    return SHOAL_OK;
 }
 
 static void probe(struct probing *p)
@@ -165,34 +161,45 @@ static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t a
            (float)read * weight_before(p, list->key, sift->bound) < rows_wanted(p, sift);
 }
 
-static void sift_lists(struct probing *p, struct ivf_sift *sift)
+/* Returns false if it gave up, because a scan of the allowed rows is better. */
+static bool sift_lists(struct probing *p, struct ivf_sift *sift)
 {
+    double passed = 0;
     struct near next;
     bool has_next = list_order_next(&p->order, &next);
     if (!has_next) { /* Damaged groups may name no list. */
-        return;
+        return true;
     }
     p->first_key = next.key;
     ivf_sift_begin(sift, &next);
     for (size_t at = 0, read = 0; has_next && wants(p, sift, at, &next, read); at++) {
         const struct near list = next;
+        if (passed > p->passed_max) {
+            return false;
+        }
+        passed += ivf_places_of(p->ivf, list.row).len;
         has_next = list_order_next(&p->order, &next);
         const bool goes_on = has_next &&
                              wants(p, sift, at + 1, &next, read + ivf_sift_len(sift, &list));
         read += ivf_sift_list(sift, &list, goes_on ? &next : NULL);
     }
+    return true;
 }
 
 static enum shoal_err probe_by_sketches(struct probing *p, struct errbuf *why)
 {
     struct ivf_sift sift;
-    const enum shoal_err rc = ivf_sift_init(&sift, p->ivf, p->space, p->q, p->best, why);
+    const enum shoal_err rc = ivf_sift_init(&sift, p->ivf, p->space, p->q, p->met, p->best, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     list_order_init(&p->order, p->ivf, p->space, &sift.query, p->room);
-    sift_lists(p, &sift);
+    const bool is_done = sift_lists(p, &sift);
     ivf_sift_finish(&sift);
+    if (!is_done) {
+        shortlist_clear(p->best);
+        space_scan(p->space, p->q->filter, p->best);
+    }
     return SHOAL_OK;
 }
 
@@ -235,10 +242,21 @@ static bool plan(struct probing *p, bool sifts)
     }
     enough = fmax(ceil(enough), (double)q->k);
     const double passed = enough * rows / allowed; /* allowed or not */
+    p->passed_max = q->filter == NULL ? INFINITY : fmax(PASSED_PER_SCANNED * allowed, 2 * passed);
     p->lists = by_rows ? 1 : nprobe;
     p->rows = by_rows ? (size_t)enough : q->k;
     return nprobe < ivf->lists && enough < allowed &&
            (!has_guests || passed < PASSED_PER_SCANNED * allowed);
+}
+
+static size_t order_len(const struct ivf *ivf)
+{
+    return code__round_up(list_order_room_len(ivf), sizeof(uint64_t));
+}
+
+size_t ivf__search_room_len(const struct ivf *ivf)
+{
+    return order_len(ivf) + visited_len(ivf->rows);
 }
 
 enum shoal_err ivf__search(const void *state, const struct index_space *space,
@@ -251,18 +269,19 @@ enum shoal_err ivf__search(const void *state, const struct index_space *space,
         space_scan(space, q->filter, best);
         return SHOAL_OK;
     }
-    p.room = mem_aligned(list_order_room_len(ivf));
+    p.room = spare_blocks_take(ivf->rooms);
     if (p.room == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
     }
+    p.met = visited_empty((char *)p.room + order_len(ivf), ivf->rows);
     enum shoal_err rc = SHOAL_OK;
     if (sifts) {
         rc = probe_by_sketches(&p, why);
     } else if (ivf->guests != NULL) {
-        rc = probe_with_guests(&p, why);
+        probe_with_guests(&p);
     } else {
         probe(&p);
     }
-    mem_free(p.room);
+    spare_blocks_give(ivf->rooms, p.room);
     return rc;
 }

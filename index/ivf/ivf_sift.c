@@ -68,6 +68,7 @@ static void note_key(struct ivf_sift *s, float key)
 static void compare_passed(struct ivf_sift *s)
 {
     float keys[SIFT_ROWS];
+    space_read_ahead(s->space, s->rows, s->len);
     space_gather(s->space, s->rows, s->len, keys);
     shortlist_push_listed(s->best, s->rows, keys, s->len);
     for (size_t i = 0; i < s->len; i++) {
@@ -85,9 +86,6 @@ static void pass(struct ivf_sift *s, uint32_t row)
         return;
     }
     const char *code = codes->rows + row * codes->row_len;
-    if (s->space->codes_on_disk) {
-        mem_read_ahead(code, codes->row_len);
-    }
     run_prefetch(code, codes->row_len);
     s->rows[s->len++] = row;
     s->passed_len++;
@@ -194,12 +192,12 @@ static void pass_stretch(struct ivf_sift *s, const struct ivf_places *p,
 
 enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
                              const struct index_space *space, const struct index_query *q,
-                             struct shortlist *best, struct errbuf *why)
+                             struct visited_rows passed, struct shortlist *best, struct errbuf *why)
 {
     const size_t rows = space->rows->rows;
     const size_t query_len = sketch_lists_room_len(ivf->sketches.frame.dim);
     const size_t nearest_len = q->k * sizeof(struct near);
-    char *room = mem_aligned(query_len + nearest_len + visited_len(rows));
+    char *room = mem_aligned(query_len + nearest_len);
     if (room == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
     }
@@ -212,7 +210,7 @@ enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
         .k = q->k,
         .room = room,
         .nearest = (void *)(room + query_len),
-        .passed = visited_empty(room + query_len + nearest_len, rows),
+        .passed = passed,
         .bound = q->has_worst ? kernel_key_bound(space->rows->distance, q->worst) : INFINITY,
     };
     s->query = sketch_lists_prepare(&ivf->sketches, space->query, space->code_query->floats, room);

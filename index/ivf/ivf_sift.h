@@ -24,7 +24,7 @@ struct ivf_sift {
     bool by_sketches;                  /* else so few rows are allowed that all of them pass */
     struct shortlist *best;
     size_t k;
-    void *room; /* owned: the query, `nearest`, `passed` */
+    void *room; /* owned: the query and `nearest` */
     struct visited_rows passed;
     size_t passed_len;
     struct sketch_lists_query query;
@@ -36,10 +36,11 @@ struct ivf_sift {
     size_t len;
 };
 
-/* The IVF has sketches, and the space fine codes. SHOAL_ENOMEM. */
+/* The IVF has sketches, and the space fine codes. `passed` is empty. SHOAL_ENOMEM. */
 enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
                              const struct index_space *space, const struct index_query *q,
-                             struct shortlist *best, struct errbuf *why);
+                             struct visited_rows passed, struct shortlist *best,
+                             struct errbuf *why);
 /* Before the first list is read; fetches it. */
 void ivf_sift_begin(struct ivf_sift *s, const struct near *first);
 /* What ivf_sift_list is likely to return. */

@@ -10,6 +10,9 @@
 #include "index/ivf/ivf_order.h"
 #include "tests/index/vectors.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 #define DIM 64
 #define LISTS 2048
 #define ROWS ((size_t)4 * LISTS)
@@ -204,6 +207,81 @@ static void test_lists_that_save_memory_are_smaller_and_find_as_much(void **stat
     test_index_release(&t);
 }
 
+struct far_rows {
+    const struct test_index *t;
+    const float *query;
+    double score; /* They have less. */
+};
+
+static bool is_far(void *arg, size_t row)
+{
+    const struct far_rows *far = arg;
+    double score = 0;
+    for (size_t i = 0; i < DIM; i++) {
+        score += (double)far->query[i] * (double)far->t->vectors[row * DIM + i];
+    }
+    return score < far->score;
+}
+
+static void test_a_filter_that_allows_only_far_rows_keeps_the_recall(void **state)
+{
+    const struct grouped *g = *state;
+    double sum = 0;
+    for (size_t q = 0; q < QUERIES; q++) {
+        struct far_rows far = { .t = &g->t, .query = g->vectors + (ROWS + q) * DIM };
+        struct index_filter filter;
+        size_t len = 0;
+        float query[DIM];
+        for (size_t i = 0; i < DIM; i++) { /* Else all hits would lie at the filter's edge. */
+            query[i] = (far.query[i] + g->vectors[q * DIM + i]) / sqrtf(2);
+        }
+        far.score = test_kth_score(&g->t, far.query, ROWS * 9 / 10, NULL, &len);
+        test_filter_fill(&filter, ROWS, is_far, &far);
+        const struct index_query shape = { .k = FIRST, .nprobe = 4, .filter = &filter };
+        sum += test_recall(&g->t, query, 1, &shape);
+        free((void *)(uintptr_t)filter.allowed);
+    }
+    assert_true(sum / QUERIES > 0.97);
+}
+
+/* The pages of a new mapping tell which vectors were read. */
+static void test_codes_suffice_to_find_the_nearest_rows_on_the_disk(void **state)
+{
+    const struct grouped *g = *state;
+    struct test_index t = g->t;
+    const size_t len = ROWS * DIM * sizeof(float);
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    const struct index_query shape = { .k = FIRST,
+                                       .nprobe = 1,
+                                       .exact = true,
+                                       .codes_suffice = true,
+                                       .vectors_on_disk = true,
+                                       .codes_on_disk = true };
+    assert_true(test_recall(&t, g->vectors + ROWS * DIM, QUERIES, &shape) > 0.99);
+
+    char *vectors = mmap(NULL, len, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    assert_true(vectors != MAP_FAILED);
+    (void)madvise(vectors, len, MADV_NOHUGEPAGE); /* A system may have no such pages. */
+    assert_int_equal(index_open(&t.config, vectors, ROWS, bytes_of(&t), &t.index, NULL), SHOAL_OK);
+    assert_int_equal(
+        index_add_codes(t.index, &t.config, slice_make(t.built.codes, t.built.codes_len), NULL),
+        SHOAL_OK);
+    struct index_query q = shape;
+    struct index_hit hits[FIRST];
+    size_t n = 0;
+    size_t touched = 0;
+    q.vector = g->vectors + ROWS * DIM;
+    assert_int_equal(index_search(t.index, &q, hits, &n, NULL), SHOAL_OK);
+    for (size_t at = 0; at < len; at += page) {
+        unsigned char resident = 0;
+        assert_int_equal(mincore(vectors + at, page, &resident), 0);
+        touched += resident & 1;
+    }
+    assert_in_range(touched, 1, len / page * 3 / 4);
+    index_close(t.index);
+    assert_int_equal(munmap(vectors, len), 0);
+}
+
 static void test_rows_that_are_all_alike_cost_no_look_at_all_centroids(void **state)
 {
     const struct grouped *all = *state;
@@ -326,6 +404,8 @@ int main(void)
         cmocka_unit_test(test_searches_find_the_nearest_rows_with_filters_and_without_codes),
         cmocka_unit_test(test_each_row_is_in_four_lists_and_finds_itself_in_the_first),
         cmocka_unit_test(test_lists_that_save_memory_are_smaller_and_find_as_much),
+        cmocka_unit_test(test_a_filter_that_allows_only_far_rows_keeps_the_recall),
+        cmocka_unit_test(test_codes_suffice_to_find_the_nearest_rows_on_the_disk),
         cmocka_unit_test(test_rows_that_are_all_alike_cost_no_look_at_all_centroids),
         cmocka_unit_test(test_damaged_groups_are_found_and_harmless),
         cmocka_unit_test(test_a_build_without_memory_says_so_and_leaks_nothing),
