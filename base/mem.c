@@ -182,3 +182,9 @@ void mem_return_free(void)
 {
     (void)malloc_trim(0);
 }
+
+void mem_keep_used(const void *bytes, size_t len)
+{
+    const uintptr_t before = (uintptr_t)bytes % (uintptr_t)sysconf(_SC_PAGESIZE);
+    (void)madvise((char *)bytes - before, len + before, MADV_NORMAL); /* It is only a hint. */
+}

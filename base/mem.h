@@ -40,6 +40,10 @@ static inline bool size_mul(size_t a, size_t b, size_t *out)
 
 /* Asks the system to read these bytes of a mapped file into memory. Returns at once. */
 void mem_read_ahead(const void *bytes, size_t len);
+/* Lets the system keep those pages of a part of a mapped file that are used often. LMDB declares
+ * its maps as read at random, and of such maps Linux drops the oldest pages, whether used or not.
+ */
+void mem_keep_used(const void *bytes, size_t len);
 
 /* Reads ahead in a mapped file whose mapping loads single pages. Call it with each place that is
  * about to be read: while these come more or less in order, it asks for more and more bytes behind

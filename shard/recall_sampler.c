@@ -10,6 +10,7 @@
 #define INTERVAL_NS 1000000000ull
 /* A scan may take one part in so many of the time. */
 #define SCAN_SHARE 50u
+#define SCAN_SHARE_ON_DISK 500u
 #define SCAN_DEADLINE_NS 10000000000ull
 /* Bytes of a filter as JSON; a longer one is not kept. */
 #define FILTER_MAX 4096u
@@ -73,27 +74,27 @@ static void report(const struct recall_sample *s, const struct shard_hit *truth,
     }
 }
 
-static void compare(const struct recall_sample *s)
+/* Returns whether the rows were on the disk. */
+static bool compare(const struct recall_sample *s)
 {
     const struct recall_sampler *r = s->sampler;
-    struct shard_hit truth[EFFORT_K_MAX];
+    struct recall_truth truth = { .len = 0 };
     struct shard_query q = s->q;
     struct arena arena;
     arena_init(&arena, FILTER_ARENA_MAX);
     if (s->filter.len > 0 && filter_parse_text(s->filter, &arena, &q.filter, NULL) != SHOAL_OK) {
         arena_release(&arena); /* out of memory */
-        return;
+        return false;
     }
-    size_t len = 0;
-    uint64_t applied = 0;
     q.params.exact = true;
     q.k = s->depth;
     q.deadline_ns = clock_mono_ns(r->clock) + SCAN_DEADLINE_NS;
-    const enum shoal_err rc = r->host.scan(r->host.arg, &q, truth, &len, &applied);
-    if (rc == SHOAL_OK && len > 0 && applied == s->applied) {
-        report(s, truth, len);
+    const enum shoal_err rc = r->host.scan(r->host.arg, &q, &truth);
+    if (rc == SHOAL_OK && truth.len > 0 && truth.applied == s->applied) {
+        report(s, truth.hits, truth.len);
     }
     arena_release(&arena);
+    return truth.on_disk;
 }
 
 static void go_idle(struct recall_sampler *r)
@@ -113,12 +114,10 @@ static void run_job(void *arg)
     mutex_lock(&r->lock);
     const bool stopping = r->stopping;
     mutex_unlock(&r->lock);
-    if (!stopping) {
-        compare(s);
-    }
+    const bool on_disk = !stopping && compare(s);
     mem_free(s);
     const uint64_t now_ns = clock_mono_ns(r->clock);
-    const uint64_t pause_ns = (now_ns - begun_ns) * SCAN_SHARE;
+    const uint64_t pause_ns = (now_ns - begun_ns) * (on_disk ? SCAN_SHARE_ON_DISK : SCAN_SHARE);
     atomic_store(&r->next_ns, now_ns + (pause_ns > INTERVAL_NS ? pause_ns : INTERVAL_NS));
     go_idle(r);
 }

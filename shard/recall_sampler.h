@@ -7,8 +7,9 @@
  * whose effort follows the live recall is also compared at its own k, for effort_feedback.h.
  *
  * One search is kept at a time, at most one in a second, and so few that their scans take 2 % of a
- * core. If something was written before the scan ended, the search is not counted, since the
- * results may then differ for another reason.
+ * core. Scans of rows on the disk slow searches down, and get a tenth of that. If something was
+ * written before the scan ended, the search is not counted, since the results may then differ for
+ * another reason.
  *
  * The job runs in the pool of the builders, whose threads have low priority. When the pool is busy
  * the sample waits, and when the queue is full it is dropped.
@@ -25,12 +26,17 @@
 
 #include <stdatomic.h>
 
+struct recall_truth {
+    struct shard_hit hits[EFFORT_K_MAX];
+    size_t len;
+    uint64_t applied; /* log index of the rows' generation */
+    bool on_disk;     /* The rows did not fit in memory. */
+};
+
 /* What the sampler needs of its shard. */
 struct recall_host {
-    /* Answers the query by comparing all rows. *applied is the log index of the rows' generation.
-     */
-    enum shoal_err (*scan)(void *arg, const struct shard_query *q, struct shard_hit *hits,
-                           size_t *len, uint64_t *applied);
+    /* Answers the query by comparing all rows. *out is zero before. */
+    enum shoal_err (*scan)(void *arg, const struct shard_query *q, struct recall_truth *out);
     /* The search has found `found` of the true neighbours. */
     void (*count)(void *arg, uint64_t neighbours, uint64_t found);
     /* The same for all hits of a search that gives feedback. */

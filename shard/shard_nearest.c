@@ -339,6 +339,7 @@ static void ask_segment(struct search *s, size_t i, const struct index_filter *f
         .oversampling = q->params.oversampling,
         .exact = q->params.exact || few || segment_is_spoilt(s->g->segments[i].segment) ||
                  !search__may_ask(s, i),
+        .codes_suffice = s->is_sample && !few && !segment_is_spoilt(s->g->segments[i].segment),
     };
     const float wanted = s->space.kind == VECTOR_SPARSE ? 0 : search__wanted_recall(q, options);
     if (wanted > 0 && !iq->exact) {

@@ -1,17 +1,19 @@
 /* What the recall sampler (recall_sampler.h) asks of its shard. */
 #include "shard/shard_private.h"
+#include "shard/shard_search.h"
 
-static enum shoal_err scan(void *arg, const struct shard_query *q, struct shard_hit *hits,
-                           size_t *len, uint64_t *applied)
+static enum shoal_err scan(void *arg, const struct shard_query *q, struct recall_truth *out)
 {
     struct shard *s = arg;
-    struct shard_plan plan;
     struct shard_work work;
     shard__work_begin(s, q->deadline_ns, &work);
-    const enum shoal_err rc = work_end(&work.meter, shard_search(s, q, hits, len, &plan, NULL),
+    const enum shoal_err rc = work_end(&work.meter, search__sample(s, q, out->hits, &out->len),
                                        NULL);
     struct generation *g = shard__pin(s);
-    *applied = g->applied;
+    out->applied = g->applied;
+    for (size_t i = 0; i < g->segments_len; i++) {
+        out->on_disk = out->on_disk || segment_is_on_disk(g->segments[i].segment, q->space);
+    }
     generation_unref(g);
     return rc;
 }

@@ -178,7 +178,7 @@ static enum shoal_err search_generation(struct search *s, struct shard_hit *hits
 }
 
 /* *lost: so many gaps are among the best. */
-static enum shoal_err search_once(struct shard *shard, const struct shard_query *q,
+static enum shoal_err search_once(struct shard *shard, const struct shard_query *q, bool is_sample,
                                   struct shard_hit *hits, size_t *n_out, struct shard_plan *plan,
                                   size_t *lost, struct errbuf *why)
 {
@@ -189,7 +189,7 @@ static enum shoal_err search_once(struct shard *shard, const struct shard_query 
         shard__leave(shard, g);
         return rc;
     }
-    struct search s = { .shard = shard, .q = q, .plan = plan, .g = g };
+    struct search s = { .shard = shard, .q = q, .plan = plan, .g = g, .is_sample = is_sample };
     take_space(&s);
     shard__space_options(shard, q->space, &s.options);
     rc = shard__check_health(shard, why);
@@ -236,10 +236,19 @@ enum shoal_err shard_search(struct shard *shard, const struct shard_query *q,
         if (rc != SHOAL_OK) {
             return rc;
         }
-        rc = search_once(shard, q, hits, n_out, plan, &lost, why);
+        rc = search_once(shard, q, false, hits, n_out, plan, &lost, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
     }
     return SHOAL_OK;
+}
+
+enum shoal_err search__sample(struct shard *shard, const struct shard_query *q,
+                              struct shard_hit *hits, size_t *n_out)
+{
+    struct shard_plan plan;
+    size_t lost = 0; /* A gap comes with a write, after which the sample is dropped anyway. */
+    *n_out = 0;
+    return search_once(shard, q, true, hits, n_out, &plan, &lost, NULL);
 }

@@ -37,6 +37,7 @@ struct search {
     struct filter_trace trace; /* filtered */
     uint32_t tenant_graphs;    /* that answered instead of a segment's whole index */
     bool filtered;
+    bool is_sample;         /* It is to find what an earlier search missed. */
     struct index_hit *room; /* k and spare ones */
     struct topk top;
     size_t lost; /* of the best, those that were deleted since, and graphs of tenants */
@@ -56,6 +57,10 @@ static inline uint64_t search_growing_code(size_t chunk, uint32_t at)
 
 /* --- shard_search.c --------------------------------------------------------------------------- */
 
+/* shard_search for the recall sampler, whose query is exact. It spares vectors that are on the
+ * disk, since reading them all would push the codes out of memory. */
+SHOAL_MUST_CHECK enum shoal_err search__sample(struct shard *shard, const struct shard_query *q,
+                                               struct shard_hit *hits, size_t *n_out);
 /* The recall that is asked for; 0: none. An effort that the query names counts more than a recall
  * that is the shard's own. */
 float search__wanted_recall(const struct shard_query *q, const struct space_options *options);

@@ -120,11 +120,30 @@ done:
     return rc;
 }
 
+/* Where vectors are not in memory, ids and points are likely to be missing as well. */
+static void read_winners_ahead(const struct search *s, size_t len)
+{
+    bool on_disk = false;
+    for (size_t i = 0; i < len; i++) {
+        const struct row_place place = place_of(s->top.hits[i].row);
+        if (place.segment == SIZE_MAX) {
+            continue;
+        }
+        const struct segment *segment = s->g->segments[place.segment].segment;
+        if (segment_is_on_disk(segment, s->q->space)) {
+            segment_read_id_ahead(segment, place.at);
+            on_disk = true;
+        }
+    }
+    store_expect_disk(state_store(shard__state(s->shard)), on_disk);
+}
+
 enum shoal_err search__winners(const struct search *s, size_t len, struct shard_hit *hits,
                                size_t *n_out, struct errbuf *why)
 {
     *n_out = 0;
     assert(len <= s->top.len);
+    read_winners_ahead(s, len);
     for (size_t i = 0; i < len; i++) {
         const struct row_place place = place_of(s->top.hits[i].row);
         enum shoal_err rc = generation_id(s->g, &place, &hits[i].id);

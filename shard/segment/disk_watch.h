@@ -25,4 +25,10 @@ struct disk_watch {
 /* Whether a noticeable share of the part is not in memory. Each call names the same part. */
 bool disk_watch_is_on_disk(struct disk_watch *w, struct slice part);
 
+/* The last answer; false before the first. */
+static inline bool disk_watch_last(const struct disk_watch *w)
+{
+    return atomic_load_explicit(&w->on_disk, memory_order_relaxed);
+}
+
 #endif

@@ -14,6 +14,8 @@
 
 /* What the first search of a segment has read ahead: a good disk takes an eighth of a second. */
 #define READ_AHEAD_MAX (256u << 20)
+/* Advice on a part splits its mapping, and a process may have only so many. */
+#define FAVOURED_BYTES_MIN (4u << 20)
 
 enum shoal_err segment__unfit(const struct segment *s, struct errbuf *why, const char *part,
                               const char *what)
@@ -510,6 +512,17 @@ enum shoal_err segment_id(const struct segment *s, uint32_t ordinal, struct poin
     return point_id_from_key(key, key[0] == POINT_ID_NUM ? 9 : SEGMENT_ID_LEN, out);
 }
 
+void segment_read_id_ahead(const struct segment *s, uint32_t ordinal)
+{
+    mem_read_ahead(s->parts[SEGMENT_IDS].data + (size_t)ordinal * SEGMENT_ID_LEN, SEGMENT_ID_LEN);
+}
+
+bool segment_is_on_disk(const struct segment *s, uint32_t space)
+{
+    uint32_t i;
+    return segment__find_space(s, space, &i) && disk_watch_last(&s->spaces[i].vectors_watch);
+}
+
 /* --- search ----------------------------------------------------------------------------------- */
 
 /* Rows of a space that a filter lets through, when not all of the segment's rows are in it. */
@@ -561,11 +574,27 @@ static struct slice sketches_of(const struct open_space *space)
  * vectors: 20 ms; and the first scan of many rows has the vectors. */
 static void read_ahead(struct open_space *space, uint32_t rows, const struct index_query *q)
 {
-    if (!q->exact) {
+    if (!q->exact || q->codes_suffice) {
         read_ahead_once(&space->sifted, sketches_of(space));
         read_ahead_once(&space->walked, space->parts[SPACE_CODES]);
     } else if (q->filter == NULL || q->filter->allowed_len > rows / 8) {
         read_ahead_once(&space->scanned, space->parts[SPACE_VECTORS]);
+    }
+}
+
+/* Each search reads a few vectors that the next will not need. They must not displace the rest. */
+static void favour_index(const struct segment *s, struct open_space *space)
+{
+    const struct slice parts[] = { space->parts[SPACE_INDEX], space->parts[SPACE_CODES],
+                                   space->parts[SPACE_ORDINALS], s->parts[SEGMENT_IDS] };
+    if (atomic_load_explicit(&space->favoured, memory_order_relaxed)) {
+        return;
+    }
+    atomic_store_explicit(&space->favoured, true, memory_order_relaxed);
+    for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
+        if (parts[i].len >= FAVOURED_BYTES_MIN) {
+            mem_keep_used(parts[i].data, parts[i].len);
+        }
     }
 }
 
@@ -577,6 +606,9 @@ static enum shoal_err search_in(const struct segment *s, uint32_t i, struct inde
     read_ahead(open, space->rows, q);
     q->vectors_on_disk = disk_watch_is_on_disk(&open->vectors_watch, open->parts[SPACE_VECTORS]);
     q->codes_on_disk = disk_watch_is_on_disk(&open->codes_watch, open->parts[SPACE_CODES]);
+    if (q->vectors_on_disk) {
+        favour_index(s, open);
+    }
     const struct index *index = open->index;
     return index != NULL ? index_search(index, q, hits, n_out, why)
                          : index_scan(&space->index, segment__vectors(s, i).at, space->rows, q,

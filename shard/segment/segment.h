@@ -220,6 +220,10 @@ struct packed segment_dense_vectors(const struct segment *s, uint32_t space);
 void segment_vectors(const struct segment *s, uint32_t ordinal, struct vectors *out);
 /* SHOAL_ECORRUPT when the bytes are no id. */
 enum shoal_err segment_id(const struct segment *s, uint32_t ordinal, struct point_id *out);
+/* Asks the system for the page with that id. */
+void segment_read_id_ahead(const struct segment *s, uint32_t ordinal);
+/* Whether the last searches of a space had to wait for the disk (disk_watch.h). */
+bool segment_is_on_disk(const struct segment *s, uint32_t space);
 /* Row numbers by ordinal. */
 const uint64_t *segment_rows(const struct segment *s);
 /* Whether row numbers are missing between the first and the last one. */

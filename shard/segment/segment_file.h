@@ -58,6 +58,7 @@ struct open_space {
     atomic_bool walked; /* a search has used the index since it was opened */
     atomic_bool sifted; /* and its sketches */
     atomic_bool scanned;
+    atomic_bool favoured; /* The system was told which parts to keep. */
     struct disk_watch vectors_watch;
     struct disk_watch codes_watch;
 };

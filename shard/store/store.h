@@ -117,6 +117,8 @@ enum shoal_err store_get(struct store_txn *txn, store_table t, struct slice key,
  * absent has NULL for its data. */
 enum shoal_err store_get_many(struct store_txn *txn, store_table t, const struct slice *keys,
                               size_t len, struct slice *values);
+/* Whether store_get_many should expect its pages on the disk, and ask for them together. */
+void store_expect_disk(struct store *s, bool on_disk);
 enum shoal_err store_put(struct store_txn *txn, store_table t, struct slice key, struct slice value,
                          struct errbuf *why);
 /* Gives room for a value to be written in place before the next store call on this txn. */

@@ -4,6 +4,7 @@
  *
  * Only committed pages of a sound store are read like this. All else is left to LMDB, and so is a
  * key whose way meets anything but a plain page and a short value: LMDB says what is wrong then. */
+#include "base/mem.h"
 #include "shard/store/store_mdb.h"
 #include "shard/store/store_page.h"
 
@@ -18,6 +19,7 @@ struct mapped_table {
     size_t page_bytes;
     uint64_t last_page;
     struct store_tree tree;
+    bool on_disk;
 };
 
 /* The last node whose key is not above the wanted one is among `left` from `at` on. */
@@ -50,7 +52,9 @@ static bool find_table(struct store_txn *txn, store_table t, struct mapped_table
     *out = (struct mapped_table){ .map = page - page_number(page) * stat.ms_psize,
                                   .page_bytes = stat.ms_psize,
                                   .last_page = info.me_last_pgno,
-                                  .tree = tree_from(v.mv_data) };
+                                  .tree = tree_from(v.mv_data),
+                                  .on_disk = atomic_load_explicit(&txn->store->on_disk,
+                                                                  memory_order_relaxed) };
     return out->tree.depth > 0 && out->tree.depth <= TREE_DEPTH_MAX &&
            (out->tree.flags & TREE_FLAGS_OF_KIND) == 0;
 }
@@ -122,6 +126,11 @@ static void search_tree(const struct mapped_table *table, const struct slice *ke
             numbers[i] = w->page == NULL ? TREE_NO_ROOT : node_child(page_node(w->page, w->at));
         }
     }
+    for (size_t i = 0; table->on_disk && i < len; i++) {
+        if (numbers[i] <= table->last_page) {
+            mem_read_ahead(table->map + numbers[i] * table->page_bytes, table->page_bytes);
+        }
+    }
     search_pages(table, numbers, PAGE_LEAF, keys, ways, len);
 }
 
@@ -139,6 +148,14 @@ static bool take_value(const struct way *w, struct slice key, struct slice *valu
     *value = slice_make(node_value(node), node_value_len(node));
     __builtin_prefetch(node_value(node) + CACHE_LINE);
     return node_flags(node) == 0;
+}
+
+/* It is written only when it changes, so that searches share no cache line that is written. */
+void store_expect_disk(struct store *s, bool on_disk)
+{
+    if (atomic_load_explicit(&s->on_disk, memory_order_relaxed) != on_disk) {
+        atomic_store_explicit(&s->on_disk, on_disk, memory_order_relaxed);
+    }
 }
 
 enum shoal_err store_get_many(struct store_txn *txn, store_table t, const struct slice *keys,

@@ -39,6 +39,7 @@ struct store {
     _Atomic uint64_t commits;
     _Atomic int condemned; /* an enum shoal_err: damaged pages were found */
     atomic_bool sound;     /* all pages were checked, or are ours: nothing need be looked at */
+    atomic_bool on_disk;   /* store_expect_disk */
 };
 
 struct store_txn {

@@ -17,14 +17,14 @@ struct fixture {
     struct recall_sampler sampler;
     uint64_t applied;  /* of the shard, when it is scanned */
     uint64_t takes_ns; /* a scan */
+    bool on_disk;
     unsigned scans;
     uint64_t neighbours, found;
     size_t live_before;
 };
 
 /* The truth is 1, 2, .. 10; smaller is nearer. */
-static enum shoal_err scan(void *arg, const struct shard_query *q, struct shard_hit *hits,
-                           size_t *len, uint64_t *applied)
+static enum shoal_err scan(void *arg, const struct shard_query *q, struct recall_truth *out)
 {
     struct fixture *f = arg;
     assert_true(q->params.exact);
@@ -34,10 +34,11 @@ static enum shoal_err scan(void *arg, const struct shard_query *q, struct shard_
     assert_int_equal(filter_print(q->filter, &test_filters, &filter, NULL), SHOAL_OK);
     assert_true(slice_is(filter, FILTER));
     for (uint32_t i = 0; i < K; i++) {
-        hits[i] = (struct shard_hit){ .score = (float)(i + 1) };
+        out->hits[i] = (struct shard_hit){ .score = (float)(i + 1) };
     }
-    *len = K;
-    *applied = f->applied;
+    out->len = K;
+    out->applied = f->applied;
+    out->on_disk = f->on_disk;
     clock_manual_advance_ns(&f->clock, f->takes_ns);
     f->scans++;
     return SHOAL_OK;
@@ -123,8 +124,15 @@ static void test_scans_take_a_small_part_of_the_time(void **state)
     offer(f, &q, K);
     assert_int_equal(f->scans, 2);
     clock_manual_advance_ns(&f->clock, 1);
+    f->on_disk = true;
     offer(f, &q, K);
     assert_int_equal(f->scans, 3);
+    clock_manual_advance_ns(&f->clock, 500 * SECOND - 1);
+    offer(f, &q, K);
+    assert_int_equal(f->scans, 3);
+    clock_manual_advance_ns(&f->clock, 1);
+    offer(f, &q, K);
+    assert_int_equal(f->scans, 4);
 }
 
 static void test_what_cannot_be_compared_is_not_kept(void **state)

@@ -70,6 +70,9 @@ static void read_mixed(struct fixture *f)
     struct store_txn *txn = NULL;
     assert_int_equal(store_read_begin(f->store, &txn, NULL), SHOAL_OK);
     assert_int_equal(get_mixed(f, txn, NULL), SHOAL_OK);
+    store_expect_disk(f->store, true);
+    assert_int_equal(get_mixed(f, txn, NULL), SHOAL_OK);
+    store_expect_disk(f->store, false);
     store_read_end(txn);
 }
 
