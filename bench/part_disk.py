@@ -29,7 +29,7 @@ RECALL_QUERIES = 300
 PASS_QUERIES = 200
 # A contender is warm after the passes for its recall, and so many more queries or seconds.
 WARM_QUERIES = 10_000
-WARM_S = 20
+WARM_S = 40
 ROWS_AT_ONCE = 50_000
 TOLERANCE = 1e-5
 SEED = 3

@@ -21,11 +21,12 @@ PEERS = {
     "usearch": EFS,
 }
 OPTIONAL_PEERS = {
-    "scann": [f"{n}:{k}" for n in (16, 24, 32, 48, 64, 96, 128) for k in (30, 60, 120, 200, 400)],
+    "scann": [f"{n}:{k}" for n in (16, 24, 32, 48, 64, 96, 128, 256)
+              for k in (30, 60, 120, 200, 400)],
     "svs": EFS,
     "symqg": EFS,
     "glass": EFS,
-    "lorann": [f"{n}:{k}" for n in (8, 16, 24, 32, 48, 64, 96, 160) for k in (100, 200, 400, 1000)],
+    "lorann": [f"{n}:{k}" for n in (24, 32, 48, 64, 96, 160, 256) for k in (200, 400, 1000)],
     "zvec": EFS,
 }
 # What is drawn: recalls from here, until a contender has passed the other.

@@ -198,8 +198,8 @@ class SymphonyQG:
 
 
 class Lorann:
-    """Lists whose scores are predicted by regressions of a low rank, with the sizes that its manual
-    begins with; the setting is lists:reordered."""
+    """Lists whose scores are predicted by regressions of a low rank, in the fastest of five shapes
+    on 100,000 passages; the setting is lists:reordered."""
 
     batch = False
 
@@ -207,7 +207,8 @@ class Lorann:
         import lorann
 
         self.index = lorann.LorannIndex(np.array(base), int(np.sqrt(len(base))),
-                                        global_dim=128 if a.dim >= 200 else None)
+                                        global_dim=256 if a.dim > 256 else None,
+                                        quantization_bits=4, rank=64)
         self.index.build(n_threads=a.threads)
 
     def set(self, setting):
