@@ -256,16 +256,15 @@ static uint32_t lists_effort(const struct search *s, const struct segment *segme
     if (!recall_is_measured(curve)) {
         return 0;
     }
-    const uint32_t last = recall_effort(INDEX_IVF_FLAT, RECALL_STEPS - 1);
     if (ef == 0) {
         const float nprobe = recall_nprobe_for(curve, s->q->k, RECALL_DEFAULT_LISTS);
-        return corrected_effort(s, INDEX_IVF_FLAT, nprobe > 0 ? nprobe : (float)last);
+        return corrected_effort(s, INDEX_IVF_FLAT, nprobe);
     }
     const float wanted = fminf(1 - EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef),
                                EF_RECALL_MAX);
     float expected = 0;
     const uint32_t effort = recall_effort_for(INDEX_IVF_FLAT, curve, s->q->k, wanted, &expected);
-    return effort != 0 ? effort : last;
+    return effort != 0 ? effort : recall_effort(INDEX_IVF_FLAT, RECALL_STEPS - 1);
 }
 
 /* The effort where none was asked for, in a segment with `live` of all `rows`: the default, or what

@@ -293,7 +293,7 @@ float recall_nprobe_for(const struct recall_curve *c, uint32_t k, float recall)
     const uint16_t *found = c->found[depth_for(k)];
     const size_t step = step_for(found, recall);
     if (step == RECALL_STEPS) {
-        return 0;
+        return (float)nprobes[RECALL_STEPS - 1];
     }
     if (step == 0 || found[step - 1] == 0) {
         return (float)nprobes[step];

@@ -29,7 +29,8 @@ SHOAL_MUST_CHECK enum shoal_err recall_measure(const struct segment *s, uint32_t
  * nothing was measured: only a scan will do. */
 uint32_t recall_effort_for(enum index_kind kind, const struct recall_curve *c, uint32_t k,
                            float recall, float *expected);
-/* The nprobe at which a curve of lists passes this recall, between two steps; 0 as above. */
+/* The nprobe at which a curve of lists passes this recall, between two steps. If it never does,
+ * that of the last step. */
 float recall_nprobe_for(const struct recall_curve *c, uint32_t k, float recall);
 
 #endif

@@ -191,7 +191,8 @@ static void test_an_effort_between_two_steps_is_interpolated(void **state)
     /* Nothing is known below the first step that was measured, or above the last. */
     assert_true(recall_nprobe_for(&c, 10, 0.1f) == 1);
     assert_true(recall_nprobe_for(&c, 100, 0.1f) == 3);
-    assert_true(recall_nprobe_for(&c, 100, 0.9f) == 0);
+    assert_true(recall_nprobe_for(&c, 100, 0.9f) ==
+                (float)recall_effort(INDEX_IVF_FLAT, RECALL_STEPS - 1));
 }
 
 static void test_small_and_flat_segments_are_not_measured(void **state)
