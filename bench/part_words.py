@@ -4,7 +4,8 @@ A passage is one of passages.py with its vector, and goes on for up to 96 more w
 document, so lengths differ and neighbours overlap. No passage has a held-out one in it. Title,
 section and path are words from nearby text. All four fields have the index that documents get.
 
-A query is the first words of a held-out passage, common ones included. None is asked twice.
+A query is the first words of a held-out passage, common ones included. Each case has a new
+server, so that no query finds its words cached by its own earlier run.
 Shoal answers over HTTP; tantivy is called in this process, and looks up no ids.
 """
 
@@ -34,9 +35,10 @@ MORE_WORDS_MAX = 96
 SECTION_WORDS, DOCUMENT_WORDS = 120, 1200
 LENGTHS = (1, 2, 4, 8, 12)
 BATCH = 4000
-WARM_QUERIES = 100
+WARM_QUERIES = 300
 TURN_QUERIES = 50
 CANDIDATES = 16  # as server/rag/retrieve/passages.c takes from each way of searching
+IDLE_WINDOW_S, IDLE_CPU_S = 2.0, 0.05
 DIGITS = 9999
 COMPONENTS = np.array([b"%5d," % n for n in range(-DIGITS, DIGITS + 1)])
 
@@ -220,6 +222,14 @@ class Rig:
         say(f"{name}, p50 and p99 in ms: {ms}")
 
 
+def wait_idle(server: Server) -> None:
+    """After its start a server checks all pages of its store, and reads slowly until then."""
+    used_s = -IDLE_CPU_S - 1
+    while server.cpu_s() - used_s > IDLE_CPU_S:
+        used_s = server.cpu_s()
+        time.sleep(IDLE_WINDOW_S)
+
+
 def run(bench: Any) -> None:
     data = bench.data("passages")
     say(f"\n== words: {data.rows} passages, top {K}")
@@ -230,15 +240,22 @@ def run(bench: Any) -> None:
         load_shoal(bench, folder / "shoal", texts, data.vectors())
         load_tantivy(folder / "tantivy", texts, data.rows)
         (folder / "loaded").touch()
-    with bench.server(folder / "shoal") as server:
-        server.wait_green(NAME)
-        with contextlib.closing(Connection(server)) as connection:
-            rig = Rig(bench, connection, tantivy.Index.open(str(folder / "tantivy")),
-                      texts.held_out[:data.queries], data.asked())
-            for length in LENGTHS:
-                rig.words(length)
-            rig.hybrid("vector and text, fused", FIELDS[:1], fused=True)
-            rig.hybrid("vector and four fields, as for a question", FIELDS, fused=False)
-        memory = server.memory_mb()
-        bench.keep("words memory", **memory)
-        say(f"private memory of the server afterwards: {memory['private_mb']:.0f} MB")
+    index = tantivy.Index.open(str(folder / "tantivy"))
+
+    @contextlib.contextmanager
+    def new_rig() -> Iterator[Rig]:
+        with bench.server(folder / "shoal") as server:
+            server.wait_green(NAME)
+            wait_idle(server)
+            with contextlib.closing(Connection(server)) as connection:
+                yield Rig(bench, connection, index, texts.held_out[:data.queries], data.asked())
+            bench.keep("words memory", **server.memory_mb())
+
+    for length in LENGTHS:
+        with new_rig() as rig:
+            rig.words(length)
+    with new_rig() as rig:
+        rig.hybrid("vector and text, fused", FIELDS[:1], fused=True)
+    with new_rig() as rig:
+        rig.hybrid("vector and four fields, as for a question", FIELDS, fused=False)
+    say(f"private memory of the server afterwards: {bench.results[-1]['private_mb']:.0f} MB")
