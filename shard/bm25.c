@@ -3,22 +3,34 @@
 #include "base/mem.h"
 #include "base/work.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* Sums in another order round differently, so bounds are compared with a floor that is lower by
  * this share for each word. */
 #define ROUNDING 5e-7F
+#define LENGTH_SLACK 1e-5
 /* A binary search takes about as long as a pass over so many listed rows. */
 #define SEARCH_ROWS 24U
 /* So few allowed rows of a block are all taken for candidates. */
 #define ALLOWED_FEW 256U
+/* So many rows are admitted at once. */
+#define ADMITTED_ROWS 256U
 
 struct bm25_term {
     struct word_list *list; /* in the block under way */
     float weight;
-    float bound; /* the most that it adds to a row of the block */
-    float rest;  /* the sum of the bounds of the terms that are taken after it */
+    float left; /* the greatest bound of its steps that come later, while these are planned */
+};
+
+/* One group of a word. */
+struct bm25_step {
+    const struct word_group *group;
+    struct bm25_term *term;
+    float bound;  /* the most that it adds to a row */
+    float others; /* the most that later steps add to a row of this group */
+    float rest;   /* the most that they add to any row */
 };
 
 struct bm25_candidate {
@@ -30,14 +42,15 @@ struct bm25_candidate {
 struct bm25_ranking {
     const struct shard_text *q;
     struct topk *top;
-    struct bm25_term *terms;    /* in the order of the query */
-    struct bm25_term **ordered; /* by falling bound */
-    struct scan_hit *room;      /* for as many hits as `top` */
-    float floor;                /* A row whose score is below it is not among the best. */
+    struct bm25_term *terms; /* in the order of the query */
+    struct scan_hit *room;   /* for as many hits as `top` */
+    float floor;             /* A row whose score is below it is not among the best. */
 
     /* Of the block under way. */
     const struct word_list *lengths;
     struct rows_block allowed;
+    struct bm25_step *steps; /* by falling bound */
+    size_t steps_len, steps_cap;
     struct bm25_candidate *candidates;
     uint32_t len, cap;
     uint64_t is_candidate[ROWS_WORDS];
@@ -185,56 +198,85 @@ static void add_term(struct bm25_ranking *r, const struct bm25_term *t)
 struct bm25_admission {
     struct shard_text q;
     float weight, times;
-    float least; /* that the word must give to a row */
+    float length_max; /* A longer text gets too little from the word. */
 };
 
-static inline void admit_row(struct bm25_ranking *r, const struct bm25_admission *a, uint32_t row)
+/* Solves the score for the length, and errs towards longer texts. */
+static float length_max_for(const struct shard_text *q, float weight, float times, float least)
 {
-    const float norm = norm_of(&a->q, r->lengths->lengths[row]);
-    const float score = score_of(&a->q, a->weight, a->times, norm);
-    if (score < a->least || has_bit(r->is_candidate, row)) {
-        return;
+    if (least <= 0 || q->k * q->b <= 0) {
+        return INFINITY;
     }
-    if (r->allowed.len == ROWS_BLOCK || rows_block_has(&r->allowed, (uint16_t)row)) {
-        add_candidate(r, row, score, norm);
+    const double most = (double)weight * times * (q->k + 1) / least * (1 + LENGTH_SLACK);
+    return (float)(((most - times) / q->k - 1 + q->b) / q->b * q->mean * (1 + LENGTH_SLACK));
+}
+
+/* The lengths are read in a loop of their own, so that their waits for memory overlap. */
+static void admit_rows(struct bm25_ranking *r, const struct bm25_admission *a, const uint16_t *rows,
+                       uint32_t len)
+{
+    const float *all = r->lengths->lengths;
+    float norms[ADMITTED_ROWS];
+    float scores[ADMITTED_ROWS];
+    uint16_t kept[ADMITTED_ROWS];
+    uint32_t kept_len = 0;
+    for (uint32_t i = 0; i < len; i++) {
+        norms[i] = all[rows[i]];
+    }
+    for (uint32_t i = 0; i < len; i++) {
+        const bool is_new = (norms[i] <= a->length_max) & !has_bit(r->is_candidate, rows[i]);
+        norms[kept_len] = norms[i];
+        kept[kept_len] = rows[i];
+        kept_len += is_new;
+    }
+    for (uint32_t i = 0; i < kept_len; i++) {
+        norms[i] = norm_of(&a->q, norms[i]);
+        scores[i] = score_of(&a->q, a->weight, a->times, norms[i]);
+    }
+    for (uint32_t i = 0; i < kept_len; i++) {
+        if (r->allowed.len == ROWS_BLOCK || rows_block_has(&r->allowed, kept[i])) {
+            add_candidate(r, kept[i], scores[i], norms[i]);
+        }
     }
 }
 
-static void admit_group(struct bm25_ranking *r, const struct bm25_term *t,
-                        const struct word_group *g)
+static void admit_bitmap(struct bm25_ranking *r, const struct bm25_admission *a,
+                         const uint64_t *words)
 {
-    const struct bm25_admission a = { *r->q, t->weight, g->times, r->floor - t->rest };
-    const uint16_t *rows = g->rows.data;
-    const uint64_t *words = g->rows.data;
-    for (uint32_t i = 0; !g->rows.dense && i < g->rows.len; i++) {
-        admit_row(r, &a, rows[i]);
-    }
-    for (uint32_t i = 0; g->rows.dense && i < ROWS_WORDS; i++) {
-        for (uint64_t w = words[i]; w != 0; w &= w - 1) {
-            admit_row(r, &a, i * 64 + (uint32_t)__builtin_ctzll(w));
+    uint16_t rows[ADMITTED_ROWS];
+    uint32_t len = 0;
+    for (uint32_t i = 0; i < ROWS_WORDS; i++) {
+        for (uint64_t w = words[i] & ~r->is_candidate[i]; w != 0; w &= w - 1) {
+            rows[len++] = (uint16_t)(i * 64 + (uint32_t)__builtin_ctzll(w));
+        }
+        if (len > ADMITTED_ROWS - 64 || i + 1 == ROWS_WORDS) {
+            admit_rows(r, a, rows, len);
+            len = 0;
         }
     }
-    (void)work_spend(2 * (uint64_t)g->rows.len);
 }
 
 /* A row that was dropped may come back here with a part of its sum. It still cannot win, because
  * the sums of the last candidates are made anew. Returns false when out of memory. */
-static bool admit_term(struct bm25_ranking *r, const struct bm25_term *t)
+static bool admit_group(struct bm25_ranking *r, const struct bm25_step *step)
 {
-    for (uint32_t i = t->list->groups_len; i-- > 0;) {
-        const struct word_group *g = &t->list->groups[i];
-        const float bound = bound_of(r->q, t->weight, g);
-        if (g->rows.len > r->len && bound + t->rest >= r->floor) {
-            raise_floor(r); /* That costs less than the group, and may spare it. */
-        }
-        if (bound + t->rest < r->floor) {
-            continue;
-        }
-        if (!make_room(r, g->rows.len)) {
-            return false;
-        }
-        admit_group(r, t, g);
+    const struct word_group *g = step->group;
+    const float weight = step->term->weight;
+    const struct bm25_admission a = {
+        *r->q, weight, g->times, length_max_for(r->q, weight, g->times, r->floor - step->others)
+    };
+    const uint16_t *rows = g->rows.data;
+    if (!make_room(r, g->rows.len)) {
+        return false;
     }
+    if (g->rows.dense) {
+        admit_bitmap(r, &a, g->rows.data);
+    }
+    for (uint32_t at = 0; !g->rows.dense && at < g->rows.len; at += ADMITTED_ROWS) {
+        const uint32_t left = g->rows.len - at;
+        admit_rows(r, &a, rows + at, left < ADMITTED_ROWS ? left : ADMITTED_ROWS);
+    }
+    (void)work_spend(2 * (uint64_t)g->rows.len);
     return true;
 }
 
@@ -252,26 +294,53 @@ static bool admit_allowed(struct bm25_ranking *r)
 
 /* --- a block ---------------------------------------------------------------------------------- */
 
-/* The order changes little from block to block, which suits an insertion sort. */
-static void order_terms(struct bm25_ranking *r)
+static bool list_steps(struct bm25_ranking *r)
 {
+    size_t len = 0;
     for (size_t i = 0; i < r->q->len; i++) {
-        struct bm25_term *t = r->ordered[i];
-        t->bound = 0;
-        for (uint32_t g = 0; g < t->list->groups_len; g++) {
-            const float bound = bound_of(r->q, t->weight, &t->list->groups[g]);
-            t->bound = bound > t->bound ? bound : t->bound;
-        }
-        size_t at = i;
-        for (; at > 0 && r->ordered[at - 1]->bound < t->bound; at--) {
-            r->ordered[at] = r->ordered[at - 1];
-        }
-        r->ordered[at] = t;
+        len += r->terms[i].list->groups_len;
     }
-    float rest = 0;
-    for (size_t i = r->q->len; i-- > 0;) {
-        r->ordered[i]->rest = rest;
-        rest += r->ordered[i]->bound;
+    if (len > r->steps_cap) {
+        struct bm25_step *grown = mem_realloc(r->steps, 2 * len * sizeof(*grown));
+        if (grown == NULL) {
+            return false;
+        }
+        r->steps = grown;
+        r->steps_cap = 2 * len;
+    }
+    r->steps_len = 0;
+    for (struct bm25_term *t = r->terms; t < r->terms + r->q->len; t++) {
+        t->left = 0;
+        for (uint32_t i = 0; i < t->list->groups_len; i++) {
+            const struct word_group *g = &t->list->groups[i];
+            r->steps[r->steps_len++] =
+                (struct bm25_step){ .group = g, .term = t, .bound = bound_of(r->q, t->weight, g) };
+        }
+    }
+    return true;
+}
+
+static int by_falling_bound(const void *a, const void *b)
+{
+    const float x = ((const struct bm25_step *)a)->bound;
+    const float y = ((const struct bm25_step *)b)->bound;
+    return (x < y) - (x > y);
+}
+
+/* A row is in one group of a word at most, so each word counts with its next step alone. */
+static void order_steps(struct bm25_ranking *r)
+{
+    double rest = 0;
+    if (r->steps_len > 1) {
+        qsort(r->steps, r->steps_len, sizeof(*r->steps), by_falling_bound);
+    }
+    for (size_t i = r->steps_len; i-- > 0;) {
+        struct bm25_step *step = &r->steps[i];
+        step->rest = (float)rest;
+        rest -= step->term->left;
+        step->others = (float)rest;
+        rest += step->bound;
+        step->term->left = step->bound;
     }
 }
 
@@ -280,17 +349,23 @@ static bool find_candidates(struct bm25_ranking *r)
     if (!r->allowed.dense && r->allowed.len <= ALLOWED_FEW) {
         return admit_allowed(r);
     }
-    order_terms(r);
-    for (size_t i = 0; i < r->q->len && work_spend(r->len); i++) {
-        const struct bm25_term *t = r->ordered[i];
-        if (t->list->len == 0) {
-            continue;
+    if (!list_steps(r)) {
+        return false;
+    }
+    order_steps(r);
+    for (size_t i = 0; i < r->steps_len; i++) {
+        const struct bm25_step *step = &r->steps[i];
+        const bool is_long = step->group->rows.len > r->len;
+        if (is_long && i > 0) { /* This costs less than the group, and may spare it. */
+            raise_floor(r);
+            prune(r, step[-1].rest);
         }
-        add_term(r, t);
-        if (!admit_term(r, t)) {
+        if (!work_spend(r->len == 0 ? 1 : add_group(r, step->term->weight, step->group))) {
+            break;
+        }
+        if (step->bound + step->others >= r->floor && !admit_group(r, step)) {
             return false;
         }
-        prune(r, t->rest);
     }
     raise_floor(r);
     prune(r, 0);
@@ -354,22 +429,18 @@ enum shoal_err bm25_rank(struct word_source *reader, const struct shard_text *q,
     }
     struct arena *arena = reader->postings.arena;
     struct bm25_term *terms = arena_array(arena, q->len, sizeof(*terms));
-    struct bm25_term **ordered = (struct bm25_term **)arena_array(arena, q->len,
-                                                                  sizeof(struct bm25_term *));
     struct scan_hit *room = arena_array(arena, top->k, sizeof(*room));
     struct bm25_ranking *r = arena_alloc(arena, sizeof(*r));
-    if (terms == NULL || ordered == NULL || room == NULL || r == NULL) {
+    if (terms == NULL || room == NULL || r == NULL) {
         return no_memory(why);
     }
     memset(r, 0, offsetof(struct bm25_ranking, place));
     r->q = q;
     r->top = top;
     r->terms = terms;
-    r->ordered = ordered;
     r->room = room;
     for (size_t i = 0; i < q->len; i++) {
         terms[i].weight = q->weights[i];
-        ordered[i] = &terms[i];
     }
     enum shoal_err rc = SHOAL_OK;
     for (uint64_t block = 0; rc == SHOAL_OK && block << ROWS_BLOCK_BITS < reader->next_row;
@@ -378,5 +449,6 @@ enum shoal_err bm25_rank(struct word_source *reader, const struct shard_text *q,
         rc = r->allowed.len > 0 ? rank_block(r, reader, block, why) : SHOAL_OK;
     }
     mem_free(r->candidates);
+    mem_free(r->steps);
     return rc;
 }

@@ -3,10 +3,12 @@
  * The score of a row is a sum over the words of the query that it has: weight * times * (k + 1) /
  * (times + k * (1 - b + b * length / mean length)) (Robertson and Zaragoza, 2009).
  *
- * Each block of rows is ranked word by word, in the manner of MaxScore (Turtle and Flood, 1995).
- * The word that can add most comes first. A row becomes a candidate only if the remaining words
- * could lift it among the best so far, and stays one only as long. So common words are mostly
- * looked up for a few candidates. The last candidates are summed again in the order of the query,
+ * Each block of rows is ranked in the manner of MaxScore (Turtle and Flood, 1995). A step takes the
+ * rows that have one word equally often, and the step that can add most comes first. A row becomes
+ * a candidate only if the remaining steps could lift it among the best so far, and stays one only
+ * as long. So common words are mostly looked up for a few candidates.
+ *
+ * The last candidates are summed again in the order of the query,
  * which makes scores and ties exactly those of scoring every row.
  *
  * Threads: any. */

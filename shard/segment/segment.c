@@ -408,6 +408,12 @@ bool segment_find(const struct segment *s, uint64_t row, uint32_t *ordinal)
     const uint64_t *rows = segment_rows(s);
     uint32_t lo = 0;
     uint32_t hi = s->m.rows;
+    if (row >= s->m.row_begin && row < s->m.row_end) { /* Only the gaps leave its place open. */
+        const uint64_t before = row - s->m.row_begin;
+        const uint64_t from = s->m.row_end - row;
+        lo = from < hi ? hi - (uint32_t)from : 0;
+        hi = before < hi ? (uint32_t)before : hi;
+    }
     while (lo < hi) {
         uint32_t mid = lo + (hi - lo) / 2;
         if (rows[mid] < row) {
