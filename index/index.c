@@ -359,12 +359,12 @@ static enum shoal_err check_query(const struct index *ix, const struct index_que
     return SHOAL_OK;
 }
 
-/* What a filter lists is compared without asking the kind. */
+/* An exact search, and what a filter lists, are compared without asking the kind. */
 static enum shoal_err search_kind(const struct index *ix, const struct index_space *space,
                                   const struct index_query *q, struct shortlist *best,
                                   struct errbuf *why)
 {
-    if (q->filter != NULL && q->filter->listed != NULL) {
+    if (q->exact || (q->filter != NULL && q->filter->listed != NULL)) {
         space_scan(space, q->filter, best);
         return SHOAL_OK;
     }
@@ -389,12 +389,7 @@ static enum shoal_err search_vectors(const struct index *ix, const struct index_
         .query = q->vector,
         .vectors_on_disk = q->vectors_on_disk,
     };
-    enum shoal_err rc = SHOAL_OK;
-    if (q->exact) {
-        space_scan(&space, q->filter, best);
-    } else {
-        rc = search_kind(ix, &space, q, best, why);
-    }
+    const enum shoal_err rc = search_kind(ix, &space, q, best, why);
     shortlist_trim(best);
     take_keys(best, top);
     return rc;
@@ -446,12 +441,7 @@ static enum shoal_err search_codes(const struct index *ix, const struct index_qu
         .vectors_on_disk = q->vectors_on_disk,
         .codes_on_disk = q->codes_on_disk,
     };
-    enum shoal_err rc = SHOAL_OK;
-    if (q->exact) {
-        space_scan(&space, q->filter, &best);
-    } else {
-        rc = search_kind(ix, &space, &by_codes, &best, why);
-    }
+    const enum shoal_err rc = search_kind(ix, &space, &by_codes, &best, why);
     if (q->has_worst && space_takes_sketches(&space)) {
         rescore_drop_worse(&space, q->worst, &best);
     }

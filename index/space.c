@@ -79,16 +79,12 @@ static void space_span(const struct index_space *s, size_t begin, size_t len, fl
 
 void space_prefetch(const struct index_space *s, size_t begin, size_t end)
 {
-    const struct codes *c = s->codes;
-    if (c == NULL) {
+    if (s->codes == NULL) {
         return; /* long enough for the hardware to see the stream */
     }
-    size_t together = c->ops->rows_together;
-    const char *from = c->rows + begin / together * c->row_len;
-    const char *to = c->rows + (end + together - 1) / together * c->row_len;
-    to = to - from > PREFETCH_BYTES_MAX ? from + PREFETCH_BYTES_MAX : to;
-    for (; from < to; from += CACHE_LINE) {
-        __builtin_prefetch(from);
+    const struct slice bytes = bytes_of(s, begin, end);
+    for (size_t at = 0; at < bytes.len && at < PREFETCH_BYTES_MAX; at += CACHE_LINE) {
+        __builtin_prefetch(bytes.data + at);
     }
 }
 

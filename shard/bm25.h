@@ -8,8 +8,8 @@
  * a candidate only if the remaining steps could lift it among the best so far, and stays one only
  * as long. So common words are mostly looked up for a few candidates.
  *
- * The last candidates are summed again in the order of the query,
- * which makes scores and ties exactly those of scoring every row.
+ * The last candidates are summed again in the order of the query, which makes scores and ties
+ * exactly those of scoring every row.
  *
  * Threads: any. */
 #ifndef SHOAL_SHARD_BM25_H

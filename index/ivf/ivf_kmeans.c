@@ -1,6 +1,5 @@
 #include "index/ivf/ivf_kmeans.h"
 
-#include <math.h>
 #include <string.h>
 
 /* One row is drawn from each of `len` equal stretches, since rows often come sorted by subject. */
@@ -25,18 +24,6 @@ static void add_row(struct ivf_kmeans *k, size_t list, size_t row)
     }
 }
 
-static void scale_to_length_1(float *centroid, size_t dim)
-{
-    double squares = 0;
-    for (size_t j = 0; j < dim; j++) {
-        squares += (double)centroid[j] * (double)centroid[j];
-    }
-    const double length = sqrt(squares);
-    for (size_t j = 0; j < dim && length > 0; j++) {
-        centroid[j] = (float)((double)centroid[j] / length);
-    }
-}
-
 void ivf_kmeans_move(struct ivf_kmeans *k, const uint32_t *sample, const uint32_t *list_of,
                      size_t len)
 {
@@ -51,7 +38,7 @@ void ivf_kmeans_move(struct ivf_kmeans *k, const uint32_t *sample, const uint32_
             add_row(k, list, rand_below(&k->rand.source, k->rows));
         }
         if (k->config->distance != DISTANCE_EUCLID) {
-            scale_to_length_1(k->centroids + list * dim, dim);
+            vector_normalize(k->centroids + list * dim, dim);
         }
     }
 }

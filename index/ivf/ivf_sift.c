@@ -85,8 +85,7 @@ static void pass(struct ivf_sift *s, uint32_t row)
     if (row >= s->space->rows->rows || !visited_add(&s->passed, row)) {
         return;
     }
-    const char *code = codes->rows + row * codes->row_len;
-    run_prefetch(code, codes->row_len);
+    run_prefetch(codes->rows + row * codes->row_len, codes->row_len);
     s->rows[s->len++] = row;
     s->passed_len++;
     if (s->len == SIFT_ROWS) {
