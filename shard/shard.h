@@ -104,6 +104,13 @@ SHOAL_MUST_CHECK enum shoal_err shard_open(const struct shard_config *config, st
 void shard_cancel_builds(struct shard *s);
 /* As rlog_resign: another replica is to lead, one of these members; NULL: any. */
 bool shard_resign(struct shard *s, const uint64_t *heirs, size_t len);
+/* Which replicas refuse writes that grow. Each knows only its own disk, so the node tells. */
+enum shard_admitter {
+    SHARD_LEADER_ADMITS, /* Most replicas have room. A shard is opened with this. */
+    SHARD_ANY_ADMITS, /* Most are short of room, and so is this one: it refuses without leading. */
+    SHARD_OTHER_ADMITS, /* Most are short of room, but not this one: it says SHOAL_ENOTLEADER. */
+};
+void shard_set_admitter(struct shard *s, enum shard_admitter admitter);
 /* False: its log works, and no replica leads the group, as far as this one knows. */
 bool shard_is_led(struct shard *s);
 /* Whether a copy from another replica would serve better: stored data was found damaged, or is

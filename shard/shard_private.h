@@ -123,6 +123,7 @@ struct shard {
     struct effort_feedback feedback; /* the sampler's job adds to it */
     struct pacer pacer;              /* of writes */
     struct admission admission;
+    _Atomic enum shard_admitter admitter;
     struct write_gate gate;
     atomic_bool has_caught_up; /* with the other replicas, once since the opening */
     atomic_bool is_following;  /* shard_follow has asked the leader, which has not answered yet */

@@ -399,12 +399,31 @@ static enum shoal_err wait_for_turn(const struct shard_write *w, struct errbuf *
     return rc;
 }
 
-/* Whether a write is refused for want of room is the leader's to say. */
 static bool only_follows(struct shard *s)
 {
-    struct rlog_status status;
-    rlog_status(s->rlog, &status);
-    return s->config.group != NULL && status.lead_index == UINT64_MAX;
+    return s->config.group != NULL && lead_index(s) == UINT64_MAX;
+}
+
+void shard_set_admitter(struct shard *s, enum shard_admitter admitter)
+{
+    atomic_store(&s->admitter, admitter);
+}
+
+/* A leader with room must not commit what most replicas cannot apply. They would stop, and take no
+ * deletes either. */
+static enum shoal_err admit_in_group(const struct shard_write *w, int64_t *cost, struct errbuf *why)
+{
+    struct shard *s = w->s;
+    const enum shard_admitter admitter = atomic_load(&s->admitter);
+    if (admitter == SHARD_OTHER_ADMITS) {
+        return err_set(why, SHOAL_ENOTLEADER, "most replicas are short of room; make room");
+    }
+    const enum shoal_err rc = admit_op(w, cost, why);
+    if (rc == SHOAL_EFULL && admitter == SHARD_LEADER_ADMITS && only_follows(s)) {
+        err_clear(why);
+        return err_set(why, SHOAL_ENOTLEADER, "this replica has no room, and does not lead");
+    }
+    return rc;
 }
 
 static enum shoal_err propose_growth(struct shard_write *w, struct shard_written *out,
@@ -420,11 +439,7 @@ static enum shoal_err propose_growth(struct shard_write *w, struct shard_written
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = admit_op(w, &cost, why);
-    if (rc == SHOAL_EFULL && only_follows(s)) {
-        err_clear(why);
-        return err_set(why, SHOAL_ENOTLEADER, "this replica has no room, and does not lead");
-    }
+    rc = admit_in_group(w, &cost, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

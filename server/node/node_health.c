@@ -11,7 +11,8 @@
  *
  * The leader admits writes by the room on its own disk, and a write needs a majority. So one with
  * room leads while a majority has room. Else one without does, which refuses writes that could not
- * be committed and lets deletes through. */
+ * be committed and lets deletes through. Until the lead has moved, the one with room admits none.
+ */
 #include "base/log.h"
 #include "server/node/lost_replica.h"
 #include "server/node/node_private.h"
@@ -67,17 +68,22 @@ static void give_up(const struct node *n, const struct catalog_collection *of, u
     }
 }
 
-/* The members that are to lead in the place of this node's, by the room that they have. */
-static size_t find_heirs(const struct node *n, const struct catalog_shard *shard,
-                         uint64_t heirs[CATALOG_REPLICAS_MAX])
+struct lead_plan {
+    uint64_t heirs[CATALOG_REPLICAS_MAX]; /* They are to lead in the place of this node's member. */
+    size_t heirs_len;
+    enum shard_admitter admitter;
+};
+
+/* The plan follows from the room that the replicas have. */
+static struct lead_plan plan_lead(const struct node *n, const struct catalog_shard *shard)
 {
+    struct lead_plan plan = { .admitter = SHARD_LEADER_ADMITS };
     size_t voters = 0;
     size_t with_room = 0;
-    size_t len = 0;
     for (size_t i = 0; i < shard->replicas_len; i++) {
         const struct catalog_node *on = catalog_map_node(n->map, shard->replicas[i].node);
         if (on == NULL) { /* of a map that the node could not follow yet */
-            return 0;
+            return plan;
         }
         voters += !shard->replicas[i].comes;
         with_room += !shard->replicas[i].comes && !on->is_lost && !on->is_full;
@@ -87,13 +93,16 @@ static size_t find_heirs(const struct node *n, const struct catalog_shard *shard
         const struct catalog_replica *r = &shard->replicas[i];
         const struct catalog_node *on = catalog_map_node(n->map, r->node);
         if (on->is_full == is_to_be_full && r->node == n->id) {
-            return 0;
+            return (struct lead_plan){ .admitter = is_to_be_full && !r->comes
+                                                       ? SHARD_ANY_ADMITS
+                                                       : SHARD_LEADER_ADMITS };
         }
-        if (on->is_full == is_to_be_full && !on->is_lost && !r->leaves) {
-            heirs[len++] = r->member;
+        if (on->is_full == is_to_be_full && !on->is_lost && !r->leaves && !r->comes) {
+            plan.heirs[plan.heirs_len++] = r->member;
+            plan.admitter = is_to_be_full ? SHARD_OTHER_ADMITS : SHARD_LEADER_ADMITS;
         }
     }
-    return len;
+    return plan;
 }
 
 /* Mutex held, and given away meanwhile. The thread alone closes: an open shard stays. */
@@ -109,8 +118,10 @@ static void look_at(struct node *n, struct node_shard *h)
     if (is_damaged) {
         why = h->failure->why;
     }
-    uint64_t heirs[CATALOG_REPLICAS_MAX];
-    const size_t heirs_len = find_heirs(n, node__shard_of(of, h->id), heirs);
+    const struct lead_plan plan = plan_lead(n, node__shard_of(of, h->id));
+    if (shard != NULL) {
+        shard_set_admitter(shard, plan.admitter);
+    }
     catalog_collection_ref(of);
     mutex_unlock(&n->mutex);
     const bool has_begun = follows && shard_follow(shard) && begins;
@@ -120,8 +131,8 @@ static void look_at(struct node *n, struct node_shard *h)
     if (shard != NULL && shard_is_damaged(shard, &why)) {
         shard_resign(shard, NULL, 0);
         is_damaged = true;
-    } else if (shard != NULL && heirs_len > 0) {
-        shard_resign(shard, heirs, heirs_len);
+    } else if (shard != NULL && plan.heirs_len > 0) {
+        shard_resign(shard, plan.heirs, plan.heirs_len);
     }
     if (is_damaged) {
         give_up(n, of, h->id, &why);
@@ -139,10 +150,21 @@ static bool is_to_begin(const struct node_shard *h)
     return !h->is_part && !h->has_begun && h->failure == NULL && h->damaged_as == 0;
 }
 
+static size_t count_full_nodes(const struct catalog_map *m)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        len += m->nodes[i].is_full;
+    }
+    return len;
+}
+
 bool node__look_at_replicas(struct node *n)
 {
     assert(mutex_is_held(&n->mutex));
-    const uint64_t wait_ns = n->some_begin ? SOON_NS : LOOK_NS;
+    const size_t full_nodes = count_full_nodes(n->map);
+    const uint64_t wait_ns = full_nodes != n->full_nodes ? 0 : n->some_begin ? SOON_NS : LOOK_NS;
+    n->full_nodes = full_nodes;
     if (clock_mono_ns(n->config.clock) < n->looked_ns + wait_ns || n->map->nodes_len < 2) {
         return n->some_begin && n->map->nodes_len > 1;
     }

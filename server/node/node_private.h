@@ -58,6 +58,7 @@ struct node {
     uint64_t next_round_ns;
     bool some_begin;       /* replicas that have not caught up since they were opened */
     uint64_t looked_ns;    /* at all replicas */
+    size_t full_nodes;     /* When their number changes, the next look does not wait. */
     struct errbuf refusal; /* why it serves nothing, for good; SHOAL_OK: it does */
     bool stopping;
 };

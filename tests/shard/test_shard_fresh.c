@@ -233,6 +233,20 @@ static void test_alone_it_shows_what_is_only_durable(void **state)
                      SHOAL_ESESSION);
 }
 
+static void test_a_leader_with_room_admits_nothing_while_most_replicas_lack_it(void **state)
+{
+    struct shard_written w = { 0 };
+    struct errbuf why;
+    struct rig *leader = &write_point(*state, 1, &w)->rig;
+    const struct point_id first = point_id_num(1);
+    struct op deletion = { .kind = OP_DELETE, .points_len = 1, .points = &first };
+    shard_set_admitter(leader->shard, SHARD_OTHER_ADMITS);
+    assert_int_equal(write_by(leader, 2, SHARD_VISIBLE, &w), SHOAL_ENOTLEADER);
+    assert_int_equal(rig_write(leader, &deletion, SHARD_VISIBLE, &w, &why), SHOAL_OK);
+    shard_set_admitter(leader->shard, SHARD_LEADER_ADMITS);
+    assert_int_equal(write_by(leader, 2, SHARD_VISIBLE, &w), SHOAL_OK);
+}
+
 int main(void)
 {
 #define WITH(test) cmocka_unit_test_setup_teardown(test, setup_replicas, teardown_replicas)
@@ -242,6 +256,7 @@ int main(void)
         WITH(test_a_replica_that_is_cut_off_refuses_no_vector),
         WITH(test_a_write_that_never_was_is_no_wait),
         WITH(test_a_session_that_saw_lost_writes_is_told_so),
+        WITH(test_a_leader_with_room_admits_nothing_while_most_replicas_lack_it),
         cmocka_unit_test_setup_teardown(test_alone_it_shows_what_is_only_durable, rig_setup,
                                         rig_teardown),
     };
