@@ -103,20 +103,26 @@ def peer_command(bench: Any, data: Data, name: str, place: object) -> list[str]:
     return [str(word) for word in words]
 
 
-class Searcher:
-    """A contender within a limit of its own, until `stack` closes."""
+def shoal_command(bench: Any, data: Data, server: Any) -> list[str]:
+    return [*peer_command(bench, data, "shoal", server.http), "--pid", str(server.process.pid)]
 
-    def __init__(self, bench: Any, data: Data, name: str, folder: Path,
+
+def limited_command(bench: Any, data: Data, name: str, folder: Path,
+                    stack: contextlib.ExitStack) -> list[str]:
+    """Of a contender within a limit of its own, until `stack` closes."""
+    drop_cached(folder.rglob("*"))
+    limit = stack.enter_context(MemoryLimit(LIMIT_BYTES))
+    if name == "shoal":
+        return shoal_command(bench, data, stack.enter_context(shoald(bench, folder, limit)))
+    return limit.prefix() + peer_command(bench, data, name, folder)
+
+
+class Searcher:
+    """A contender that runs until `stack` closes."""
+
+    def __init__(self, name: str, command: list[str], bench: Any,
                  stack: contextlib.ExitStack) -> None:
         self.name, self.setting, self.found = name, "", 0.0
-        drop_cached(folder.rglob("*"))
-        limit = stack.enter_context(MemoryLimit(LIMIT_BYTES))
-        if name == "shoal":
-            server = stack.enter_context(shoald(bench, folder, limit))
-            command = [*peer_command(bench, data, name, server.http), "--pid",
-                       str(server.process.pid)]
-        else:
-            command = limit.prefix() + peer_command(bench, data, name, folder)
         self.process = stack.enter_context(subprocess.Popen(
             [*command, "--queries", bench.work / "disk.f32"], stdin=subprocess.PIPE,
             stdout=subprocess.PIPE, text=True))
@@ -151,16 +157,24 @@ class Searcher:
                 self.ask(self.setting, RECALL_QUERIES + first, PASS_QUERIES)
 
 
+def speeds_of(passes: list[Any]) -> list[float]:
+    return [1e3 / statistics.mean(each["ms"]) for each in passes]
+
+
+def summary(passes: list[Any]) -> dict[str, float]:
+    times = np.concatenate([each["ms"] for each in passes])
+    return {"qps": round(statistics.median(speeds_of(passes)), 1),
+            "p50_ms": round(float(np.median(times)), 2),
+            "p99_ms": round(float(np.percentile(times, 99)), 2),
+            "cpu_ms": round(statistics.median(each["cpu_s"] for each in passes) * 1e3
+                            / PASS_QUERIES, 2),
+            "read_kib": round(sum(each["read_bytes"] for each in passes) / len(times) / 1024)}
+
+
 def report(bench: Any, searchers: list[Searcher], passes: dict[str, list[Any]]) -> None:
-    speeds = {name: [1e3 / statistics.mean(each["ms"]) for each in own]
-              for name, own in passes.items()}
+    speeds = {name: speeds_of(own) for name, own in passes.items()}
     for searcher in searchers:
-        own = passes[searcher.name]
-        times = np.concatenate([each["ms"] for each in own])
-        result = {"qps": round(statistics.median(speeds[searcher.name]), 1),
-                  "p50_ms": round(float(np.median(times)), 2),
-                  "p99_ms": round(float(np.percentile(times, 99)), 2),
-                  "read_kib": round(sum(each["read_bytes"] for each in own) / len(times) / 1024)}
+        result = summary(passes[searcher.name])
         bench.keep("disk", engine=searcher.name, setting=searcher.setting, recall=searcher.found,
                    **result)
         ratio = ratio_text(ratios(speeds["shoal"], speeds[searcher.name]))
@@ -174,7 +188,8 @@ def search(bench: Any, data: Data, folders: dict[str, Path]) -> None:
         searchers = []
         for name, folder in folders.items():
             try:
-                searcher = Searcher(bench, data, name, folder, stack)
+                searcher = Searcher(name, limited_command(bench, data, name, folder, stack), bench,
+                                    stack)
                 searcher.settle(data, truth)
                 searchers.append(searcher)
             except ChildProcessError as why:
@@ -188,6 +203,20 @@ def search(bench: Any, data: Data, folders: dict[str, Path]) -> None:
                 passes[searcher.name].append(searcher.ask(searcher.setting, first, PASS_QUERIES))
         report(bench, searchers, passes)
         say(f"shoal    recall@10 {searchers[0].recall('0', data, truth):.3f} without any setting")
+
+
+def search_in_memory(bench: Any, data: Data, folder: Path) -> None:
+    """The processor time of a search without a limit and without any setting, for sizing."""
+    drop_cached(folder.rglob("*"))
+    with bench.server(folder) as server, contextlib.ExitStack() as stack:
+        subprocess.run(["cat", *folder.glob("shards/*/segments/*.mdb"),
+                        *folder.glob("shards/*/state.mdb")], check=True, stdout=subprocess.DEVNULL)
+        searcher = Searcher("shoal", shoal_command(bench, data, server), bench, stack)
+        searcher.ask("0", RECALL_QUERIES, WARM_QUERIES)
+        passes = [searcher.ask("0", RECALL_QUERIES + WARM_QUERIES + turn * PASS_QUERIES,
+                               PASS_QUERIES) for turn in range(bench.args.rounds)]
+    bench.keep("disk in memory", **summary(passes))
+    say(f"shoal    without a limit: {json.dumps(summary(passes))}")
 
 
 def run(bench: Any) -> None:
@@ -212,3 +241,4 @@ def run(bench: Any) -> None:
             built = run_lines(peer_command(bench, data, name, kept / name))[0]
             say(f"{name:8} built without a limit in {built['cpu_s']} CPU s")
     search(bench, data, {name: kept / name for name in ("shoal", *peers)})
+    search_in_memory(bench, data, kept / "shoal")

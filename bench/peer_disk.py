@@ -5,7 +5,7 @@
 
 For shoal, PLACE is the URL of a server, and --pid its process. A search prints `ready`, and answers
 each line `search SETTING FIRST LEN` by asking those queries of the file one at a time. The answer
-is a line of JSON: the hits and the milliseconds of each query, and what the process read meanwhile.
+is a line of JSON: the hits and the milliseconds of each query, and what the process used meanwhile.
 """
 
 import argparse
@@ -20,6 +20,8 @@ from typing import Any
 
 import numpy as np
 from memory_limit import io_bytes
+
+from server import cpu_s
 
 K = 10
 BLOCK_ROWS = 100_000
@@ -128,11 +130,12 @@ def serve(search: Search, queries: np.ndarray, pid: int) -> None:
     for line in sys.stdin:
         _, setting, first, length = line.split()
         hits, times_ms, read = [], [], io_bytes(pid, "read_bytes")
+        used_s = cpu_s(pid)
         for query in queries[int(first):int(first) + int(length)]:
             start = time.perf_counter()
             hits.append(search(setting, query))
             times_ms.append((time.perf_counter() - start) * 1e3)
-        print(json.dumps({"hits": hits, "ms": times_ms,
+        print(json.dumps({"hits": hits, "ms": times_ms, "cpu_s": cpu_s(pid) - used_s,
                           "read_bytes": io_bytes(pid, "read_bytes") - read}), flush=True)
 
 

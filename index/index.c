@@ -18,6 +18,9 @@
 /* Rows compared again by default beyond what the codec asks for: they matter when k is small. */
 #define POOL_SPARE 16
 #define POOL_LEN_MAX INDEX_EF_MAX
+/* A pool that proves too small grows by this factor, so many times at most. */
+#define POOL_GROWTH 6
+#define POOL_GROWTHS_MAX 2
 /* So many rows beyond those compared again, and it takes longer to prepare a query for the codes
  * than the floats take altogether: 10.5 us for 19 with 340 rows of GloVe. */
 #define ROWS_BY_CODES_MIN 400
@@ -416,8 +419,8 @@ static bool has_few_rows(const struct index *ix, const struct index_query *q)
 }
 
 /* Answers by the codes. One block holds the prepared query and what is to be compared again. */
-static enum shoal_err search_codes(const struct index *ix, const struct index_query *q,
-                                   struct topk *top, struct errbuf *why)
+static enum shoal_err search_pool(const struct index *ix, const struct index_query *q,
+                                   struct topk *top, bool *was_enough, struct errbuf *why)
 {
     const size_t pool = index_pool_len(ix, q);
     struct index_query by_codes = *q;
@@ -449,10 +452,28 @@ static enum shoal_err search_codes(const struct index *ix, const struct index_qu
     if (q->no_rescore) {
         take_keys(&best, top);
     } else if (best.len > 0) {
-        rescore(&space, &best, top);
+        *was_enough = rescore(&space, &best, top);
     }
     mem_free(room);
     return rc;
+}
+
+/* Behind a filter that excludes the nearest rows, many are about equally far. Their codes cannot
+ * tell them apart, so the pool grows. That of coarse codes is large from the start. */
+static enum shoal_err search_codes(const struct index *ix, const struct index_query *q,
+                                   struct topk *top, struct errbuf *why)
+{
+    struct index_query wider = *q;
+    for (int growths = 0;; growths++) {
+        bool was_enough = true;
+        const enum shoal_err rc = search_pool(ix, &wider, top, &was_enough, why);
+        if (rc != SHOAL_OK || was_enough || q->filter == NULL || q->oversampling != 0 ||
+            ix->codes.ops->is_coarse || growths == POOL_GROWTHS_MAX) {
+            return rc;
+        }
+        wider.oversampling = (float)(POOL_GROWTH * index_pool_len(ix, &wider)) / (float)q->k;
+        topk_init(top, top->distance, top->hits, top->k);
+    }
 }
 
 /* Answers into `room`, which holds ROOM_LEN(k) bytes, and copies what was found. */

@@ -15,6 +15,8 @@
 #define ERRORS_AWAY 2.5
 /* These errors are known, not measured, and to be wrong by so many is all but impossible. */
 #define ERRORS_AWAY_WORSE 4.0f
+/* A list whose last row is nearer than this to the k-th hit may have left better rows out. */
+#define ERRORS_AWAY_LAST 1.5
 #define AGAIN_ROWS 64
 
 /* Compares `len` rows of the list from `at` on by their floats, and returns the sum of the squares
@@ -50,25 +52,30 @@ static double compare_again(const struct index_space *space, const struct shortl
     return squares;
 }
 
-void rescore(const struct index_space *space, struct shortlist *best, struct topk *top)
+bool rescore(const struct index_space *space, struct shortlist *best, struct topk *top)
 {
     const size_t spare = space->codes->ops->is_coarse ? best->k / AGAIN_SHARE : 0;
     size_t first = shortlist_front(best, top->k + spare > AGAIN_MIN ? top->k + spare : AGAIN_MIN);
     double squares = compare_again(space, best, 0, first, top);
     if (first == best->len) {
-        return;
+        return true;
     }
+    float last = -INFINITY;
     assert(top->len == top->k); /* so that the first is the k-th best */
     double worst = kernel_key_bound(top->distance, top->hits[0].score);
-    double most = worst + ERRORS_AWAY * sqrt(squares / (double)first);
+    const double error = sqrt(squares / (double)first);
+    double most = worst + ERRORS_AWAY * error;
     size_t more = first;
     for (size_t i = first; i < best->len; i++) {
         float key = best->keys[i];
+        last = key > last ? key : last;
         best->keys[more] = key;
         best->rows[more] = best->rows[i];
         more += !((double)key > most);
     }
     (void)compare_again(space, best, first, more - first, top);
+    worst = kernel_key_bound(top->distance, top->hits[0].score);
+    return best->len < best->k || !((double)last < worst + ERRORS_AWAY_LAST * error);
 }
 
 void rescore_drop_worse(const struct index_space *space, float worst, struct shortlist *best)

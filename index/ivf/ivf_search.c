@@ -7,6 +7,9 @@
  * So does a search that has passed rows for as long as that scan takes. Its allowed rows lie far
  * from the query, where the order of the lists says little about them.
  *
+ * A filter may also exclude just the nearest rows. The hits then lie behind all these, so each row
+ * that the first lists lack of the filter's share costs as much reading as a hit.
+ *
  * Queries differ in what they need. One whose k-th hit or first centroid is much nearer than the
  * next centroid will find little more, and one in empty space much. So by cosine lists with guests
  * are read by rows alone, which weigh by these two ratios, to the powers of 3 and 4 that fit words
@@ -27,6 +30,8 @@
 #define NPROBE_SHORT 16
 /* Rows compared for each hit asked for, at least. */
 #define ROWS_PER_HIT 16
+/* By chance a filter's share of some rows is off by less than so many standard deviations. */
+#define DEVIATIONS_BY_CHANCE 4
 /* Among a share of the rows that share to this power is read: as an index of them alone would. */
 #define FEWER_ROWS_POWER 0.4
 /* A scan compares an allowed row in the time in which so many rows of lists are passed. */
@@ -53,6 +58,7 @@ struct probing {
     size_t lists;
     size_t rows;
     double passed_max; /* It gives up after so many rows and guests, allowed or not. */
+    double lacking;    /* the most allowed rows that the lists read so far have lacked */
     bool weighs;
     float first_key; /* of the nearest centroid */
 };
@@ -157,8 +163,15 @@ static float rows_wanted(const struct probing *p, const struct ivf_sift *sift)
 static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t at,
                   const struct near *list, size_t read)
 {
-    return at < p->lists || (sift->passed_len < p->q->k && !p->q->has_worst) ||
+    return at < p->lists || (double)read < p->lacking * ROWS_PER_HIT || (sift->passed_len < p->q->k && !p->q->has_worst) ||
            (float)read * weight_before(p, list->key, sift->bound) < rows_wanted(p, sift);
+}
+
+static void note_lacking(struct probing *p, double passed, size_t read)
+{
+    const double share = (double)p->q->filter->allowed_len / (double)p->ivf->rows;
+    const double by_chance = DEVIATIONS_BY_CHANCE * sqrt(passed * share * (1 - share));
+    p->lacking = fmax(p->lacking, passed * share - (double)read - by_chance);
 }
 
 /* Returns false if it gave up, because a scan of the allowed rows is better. */
@@ -182,6 +195,9 @@ static bool sift_lists(struct probing *p, struct ivf_sift *sift)
         const bool goes_on = has_next &&
                              wants(p, sift, at + 1, &next, read + ivf_sift_len(sift, &list));
         read += ivf_sift_list(sift, &list, goes_on ? &next : NULL);
+        if (p->q->filter != NULL) {
+            note_lacking(p, passed, read);
+        }
     }
     return true;
 }

@@ -223,25 +223,33 @@ static bool is_far(void *arg, size_t row)
     return score < far->score;
 }
 
-static void test_a_filter_that_allows_only_far_rows_keeps_the_recall(void **state)
+/* Of searches whose filter excludes so many of the rows that are nearest to a point. The query lies
+ * `off` that point; at 0 all hits are at the filter's edge. */
+static double recall_behind(const struct grouped *g, size_t excluded, float off)
 {
-    const struct grouped *g = *state;
     double sum = 0;
     for (size_t q = 0; q < QUERIES; q++) {
         struct far_rows far = { .t = &g->t, .query = g->vectors + (ROWS + q) * DIM };
         struct index_filter filter;
         size_t len = 0;
         float query[DIM];
-        for (size_t i = 0; i < DIM; i++) { /* Else all hits would lie at the filter's edge. */
-            query[i] = (far.query[i] + g->vectors[q * DIM + i]) / sqrtf(2);
+        for (size_t i = 0; i < DIM; i++) {
+            query[i] = far.query[i] + off * g->vectors[q * DIM + i];
         }
-        far.score = test_kth_score(&g->t, far.query, ROWS * 9 / 10, NULL, &len);
+        vector_normalize(query, DIM);
+        far.score = test_kth_score(&g->t, far.query, excluded, NULL, &len);
         test_filter_fill(&filter, ROWS, is_far, &far);
         const struct index_query shape = { .k = FIRST, .nprobe = 4, .filter = &filter };
         sum += test_recall(&g->t, query, 1, &shape);
         free((void *)(uintptr_t)filter.allowed);
     }
-    assert_true(sum / QUERIES > 0.97);
+    return sum / QUERIES;
+}
+
+static void test_a_filter_that_excludes_the_nearest_rows_keeps_the_recall(void **state)
+{
+    assert_true(recall_behind(*state, ROWS / 8, 0) > 0.85);
+    assert_true(recall_behind(*state, ROWS * 9 / 10, 1) > 0.97);
 }
 
 /* The pages of a new mapping tell which vectors were read. */
@@ -404,7 +412,7 @@ int main(void)
         cmocka_unit_test(test_searches_find_the_nearest_rows_with_filters_and_without_codes),
         cmocka_unit_test(test_each_row_is_in_four_lists_and_finds_itself_in_the_first),
         cmocka_unit_test(test_lists_that_save_memory_are_smaller_and_find_as_much),
-        cmocka_unit_test(test_a_filter_that_allows_only_far_rows_keeps_the_recall),
+        cmocka_unit_test(test_a_filter_that_excludes_the_nearest_rows_keeps_the_recall),
         cmocka_unit_test(test_codes_suffice_to_find_the_nearest_rows_on_the_disk),
         cmocka_unit_test(test_rows_that_are_all_alike_cost_no_look_at_all_centroids),
         cmocka_unit_test(test_damaged_groups_are_found_and_harmless),
