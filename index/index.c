@@ -420,7 +420,7 @@ static bool has_few_rows(const struct index *ix, const struct index_query *q)
 
 /* Answers by the codes. One block holds the prepared query and what is to be compared again. */
 static enum shoal_err search_pool(const struct index *ix, const struct index_query *q,
-                                   struct topk *top, bool *was_enough, struct errbuf *why)
+                                  struct topk *top, bool *was_enough, struct errbuf *why)
 {
     const size_t pool = index_pool_len(ix, q);
     struct index_query by_codes = *q;

@@ -1,6 +1,7 @@
 #include "index/rescore.h"
 
 #include "base/mem.h"
+#include "base/page_faults.h"
 #include "index/kernel/row_prefetch.h"
 #include "index/quantize/rabitq.h"
 
@@ -30,7 +31,8 @@ static double compare_again(const struct index_space *space, const struct shortl
     float keys[AGAIN_ROWS];
     for (size_t end = at + len; at < end; at += len) {
         len = end - at < AGAIN_ROWS ? end - at : AGAIN_ROWS;
-        for (size_t i = 0; i < len && space->vectors_on_disk; i++) {
+        const bool reads_ahead = space->vectors_on_disk && page_faults_are_recent(len);
+        for (size_t i = 0; i < len && reads_ahead; i++) {
             mem_read_ahead(packed_from(space->rows->vectors, best->rows[at + i]).at, row_len);
         }
         for (size_t i = 0; i < len; i++) { /* the pages of all are looked up side by side */

@@ -1,6 +1,7 @@
 #include "index/space.h"
 
 #include "base/mem.h"
+#include "base/page_faults.h"
 #include "index/filter.h"
 
 #include <assert.h>
@@ -38,7 +39,10 @@ static bool is_on_disk(const struct index_space *s)
 
 void space_read_ahead(const struct index_space *s, const uint32_t *ids, size_t ids_len)
 {
-    for (size_t i = 0; i < ids_len && is_on_disk(s);) {
+    if (ids_len < 2 || !is_on_disk(s) || !page_faults_are_recent(ids_len)) {
+        return;
+    }
+    for (size_t i = 0; i < ids_len;) {
         struct slice run = bytes_of(s, ids[i], ids[i] + 1);
         for (i++; i < ids_len && ids[i] > ids[i - 1]; i++) {
             const struct slice next = bytes_of(s, ids[i], ids[i] + 1);

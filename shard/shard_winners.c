@@ -1,4 +1,5 @@
 /* From the best rows of a search to the points they belong to. */
+#include "base/page_faults.h"
 #include "shard/shard_search.h"
 
 #include <assert.h>
@@ -124,15 +125,16 @@ done:
 static void read_winners_ahead(const struct search *s, size_t len)
 {
     bool on_disk = false;
-    for (size_t i = 0; i < len; i++) {
+    for (size_t i = 0; i < len && !on_disk; i++) {
+        const size_t segment = place_of(s->top.hits[i].row).segment;
+        on_disk = segment != SIZE_MAX &&
+                  segment_is_on_disk(s->g->segments[segment].segment, s->q->space);
+    }
+    on_disk = on_disk && page_faults_are_recent(len);
+    for (size_t i = 0; i < len && on_disk; i++) {
         const struct row_place place = place_of(s->top.hits[i].row);
-        if (place.segment == SIZE_MAX) {
-            continue;
-        }
-        const struct segment *segment = s->g->segments[place.segment].segment;
-        if (segment_is_on_disk(segment, s->q->space)) {
-            segment_read_id_ahead(segment, place.at);
-            on_disk = true;
+        if (place.segment != SIZE_MAX) {
+            segment_read_id_ahead(s->g->segments[place.segment].segment, place.at);
         }
     }
     store_expect_disk(state_store(shard__state(s->shard)), on_disk);

@@ -163,7 +163,8 @@ static float rows_wanted(const struct probing *p, const struct ivf_sift *sift)
 static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t at,
                   const struct near *list, size_t read)
 {
-    return at < p->lists || (double)read < p->lacking * ROWS_PER_HIT || (sift->passed_len < p->q->k && !p->q->has_worst) ||
+    return at < p->lists || (double)read < p->lacking * ROWS_PER_HIT ||
+           (sift->passed_len < p->q->k && !p->q->has_worst) ||
            (float)read * weight_before(p, list->key, sift->bound) < rows_wanted(p, sift);
 }
 

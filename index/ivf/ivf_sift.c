@@ -1,6 +1,7 @@
 #include "index/ivf/ivf_sift.h"
 
 #include "base/mem.h"
+#include "base/page_faults.h"
 #include "index/filter.h"
 #include "index/kernel/clones.h"
 #include "index/kernel/row_prefetch.h"
@@ -44,7 +45,7 @@ static struct ahead ahead_of(const struct ivf_sift *s, const struct near *list)
     const size_t blocks = s->by_sketches ? ((size_t)p.len + PQ_BLOCK - 1) / PQ_BLOCK : 0;
     run_prefetch((const char *)p.guests, (p.len - p.own_len) * sizeof(*p.guests));
     const struct ahead ahead = { .at = p.blocks, .len = blocks * s->ivf->sketches.block_len };
-    if (s->space->codes_on_disk) {
+    if (s->reads_ahead) {
         mem_read_ahead(ahead.at, ahead.len);
     }
     return ahead;
@@ -205,6 +206,7 @@ enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
         .space = space,
         .filter = q->filter,
         .by_sketches = q->filter == NULL || q->filter->allowed_len * SKETCHES_PER_CODE >= rows,
+        .reads_ahead = space->codes_on_disk && page_faults_are_recent(q->k),
         .best = best,
         .k = q->k,
         .room = room,

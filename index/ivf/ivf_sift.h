@@ -22,6 +22,7 @@ struct ivf_sift {
     const struct index_space *space;
     const struct index_filter *filter; /* NULL: all rows */
     bool by_sketches;                  /* else so few rows are allowed that all of them pass */
+    bool reads_ahead;                  /* The disk is asked for the sketches of the next list. */
     struct shortlist *best;
     size_t k;
     void *room; /* owned: the query and `nearest` */
