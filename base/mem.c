@@ -188,3 +188,9 @@ void mem_keep_used(const void *bytes, size_t len)
     const uintptr_t before = (uintptr_t)bytes % (uintptr_t)sysconf(_SC_PAGESIZE);
     (void)madvise((char *)bytes - before, len + before, MADV_NORMAL); /* It is only a hint. */
 }
+
+void mem_page_out(const void *bytes, size_t len)
+{
+    const uintptr_t before = (uintptr_t)bytes % (uintptr_t)sysconf(_SC_PAGESIZE);
+    (void)madvise((char *)bytes - before, len + before, MADV_PAGEOUT); /* It is only a hint. */
+}

@@ -40,6 +40,8 @@ static inline bool size_mul(size_t a, size_t b, size_t *out)
 
 /* Asks the system to read these bytes of a mapped file into memory. Returns at once. */
 void mem_read_ahead(const void *bytes, size_t len);
+/* Asks the system to drop the pages of these bytes of a mapped file from memory. */
+void mem_page_out(const void *bytes, size_t len);
 /* Lets the system keep those pages of a part of a mapped file that are used often. LMDB declares
  * its maps as read at random, and of such maps Linux drops the oldest pages, whether used or not.
  */

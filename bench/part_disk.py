@@ -1,6 +1,7 @@
 """More data than memory: five million passages of 384 components (7.7 GB) under a limit of 2 GB,
-with the page cache inside the limit. Shoal is loaded and searched within it, as a server. LanceDB
-and zvec (peer_disk.py) are libraries; they build without a limit, and search within one.
+with the page cache inside the limit. Shoal is loaded within it, as a server. LanceDB and zvec
+build without a limit. All three are searched within one through their Python packages
+(peer_disk.py), and a copy of Shoal's files through a server besides.
 
 The set's own queries, whose truth is known, find each contender's least setting for the recall.
 The timed passes ask other queries, each only once, so that none finds its own vectors in the cache.
@@ -9,6 +10,7 @@ These are stored rows, moved by a fifth towards another row.
 
 import contextlib
 import json
+import shutil
 import statistics
 import subprocess
 import time
@@ -33,9 +35,11 @@ WARM_S = 40
 ROWS_AT_ONCE = 50_000
 TOLERANCE = 1e-5
 SEED = 3
+OURS = ("shoal", "shoal-http")
 # From the least effort on.
 SETTINGS = {
-    "shoal": [str(probes) for probes in (12, 16, 24, 32, 40, 48, 64, 80, 96, 128, 192, 256)],
+    "shoal": [str(ef) for ef in (16, 20, 24, 28, 32, 40, 48, 64, 96, 128)],
+    "shoal-http": [str(probes) for probes in (12, 16, 24, 32, 40, 48, 64, 80, 96, 128, 192, 256)],
     "lancedb": ["16:4", "24:4", "32:5", "48:6", "64:8", "96:10", "128:12", "192:16"],
     "zvec": [str(probes) for probes in (16, 24, 32, 48, 64, 80, 96, 128, 192, 256)],
 }
@@ -103,8 +107,9 @@ def peer_command(bench: Any, data: Data, name: str, place: object) -> list[str]:
     return [str(word) for word in words]
 
 
-def shoal_command(bench: Any, data: Data, server: Any) -> list[str]:
-    return [*peer_command(bench, data, "shoal", server.http), "--pid", str(server.process.pid)]
+def client_command(bench: Any, data: Data, server: Any) -> list[str]:
+    return [*peer_command(bench, data, "shoal-http", server.http), "--pid",
+            str(server.process.pid)]
 
 
 def limited_command(bench: Any, data: Data, name: str, folder: Path,
@@ -112,9 +117,11 @@ def limited_command(bench: Any, data: Data, name: str, folder: Path,
     """Of a contender within a limit of its own, until `stack` closes."""
     drop_cached(folder.rglob("*"))
     limit = stack.enter_context(MemoryLimit(LIMIT_BYTES))
-    if name == "shoal":
-        return shoal_command(bench, data, stack.enter_context(shoald(bench, folder, limit)))
-    return limit.prefix() + peer_command(bench, data, name, folder)
+    if name == "shoal-http":
+        return client_command(bench, data, stack.enter_context(shoald(bench, folder, limit)))
+    package = [f"PYTHONPATH={ROOT / 'python'}",
+               f"SHOAL_LIBRARY={bench.args.bin.parent / 'lib/libshoal-embedded.so'}"]
+    return [*limit.prefix(), "env", *package, *peer_command(bench, data, name, folder)]
 
 
 class Searcher:
@@ -177,8 +184,9 @@ def report(bench: Any, searchers: list[Searcher], passes: dict[str, list[Any]]) 
         result = summary(passes[searcher.name])
         bench.keep("disk", engine=searcher.name, setting=searcher.setting, recall=searcher.found,
                    **result)
-        ratio = ratio_text(ratios(speeds["shoal"], speeds[searcher.name]))
-        say(f"{searcher.name:8} {json.dumps(result)}; shoal is {ratio} of it")
+        own = [f"{name} is {ratio_text(ratios(speeds[name], speeds[searcher.name]))} of it"
+               for name in OURS if searcher.name not in OURS]
+        say("; ".join([f"{searcher.name:10} {json.dumps(result)}", *own]))
 
 
 def search(bench: Any, data: Data, folders: dict[str, Path]) -> None:
@@ -193,7 +201,7 @@ def search(bench: Any, data: Data, folders: dict[str, Path]) -> None:
                 searcher.settle(data, truth)
                 searchers.append(searcher)
             except ChildProcessError as why:
-                if name == "shoal":
+                if name in OURS:
                     raise
                 say(f"{name:8} left out: {why}")
         passes: dict[str, list[Any]] = {searcher.name: [] for searcher in searchers}
@@ -211,7 +219,7 @@ def search_in_memory(bench: Any, data: Data, folder: Path) -> None:
     with bench.server(folder) as server, contextlib.ExitStack() as stack:
         subprocess.run(["cat", *folder.glob("shards/*/segments/*.mdb"),
                         *folder.glob("shards/*/state.mdb")], check=True, stdout=subprocess.DEVNULL)
-        searcher = Searcher("shoal", shoal_command(bench, data, server), bench, stack)
+        searcher = Searcher("shoal-http", client_command(bench, data, server), bench, stack)
         searcher.ask("0", RECALL_QUERIES, WARM_QUERIES)
         passes = [searcher.ask("0", RECALL_QUERIES + WARM_QUERIES + turn * PASS_QUERIES,
                                PASS_QUERIES) for turn in range(bench.args.rounds)]
@@ -236,9 +244,11 @@ def run(bench: Any) -> None:
     peers = [name for name in ("lancedb", "zvec") if name not in bench.args.skip.split(",")]
     if not (kept / "shoal").exists():
         load(bench, data, kept / "shoal")
+    if not (kept / "shoal-http").exists():
+        shutil.copytree(kept / "shoal", kept / "shoal-http")
     for name in peers:
         if not (kept / name).exists():
             built = run_lines(peer_command(bench, data, name, kept / name))[0]
             say(f"{name:8} built without a limit in {built['cpu_s']} CPU s")
-    search(bench, data, {name: kept / name for name in ("shoal", *peers)})
+    search(bench, data, {name: kept / name for name in (*OURS, *peers)})
     search_in_memory(bench, data, kept / "shoal")

@@ -1,11 +1,12 @@
-"""One contender of part_disk.py: a peer that keeps its data on the disk, or a client of Shoal.
+"""One contender of part_disk.py: a library that keeps its data on the disk, or a client of shoald.
 
     peer_disk.py PEER PLACE BASE --dim N                      builds in the folder PLACE
     peer_disk.py PEER PLACE BASE --dim N --queries FILE       searches there
 
-For shoal, PLACE is the URL of a server, and --pid its process. A search prints `ready`, and answers
-each line `search SETTING FIRST LEN` by asking those queries of the file one at a time. The answer
-is a line of JSON: the hits and the milliseconds of each query, and what the process used meanwhile.
+For shoal-http, PLACE is the URL of a server, and --pid its process. A search prints `ready`, and
+answers each line `search SETTING FIRST LEN` by asking those queries of the file one at a time. The
+answer is a line of JSON: the hits and the milliseconds of each query, and what the process used
+meanwhile.
 """
 
 import argparse
@@ -102,7 +103,20 @@ def open_zvec(folder: str) -> Search:
     return search
 
 
-def open_shoal(url: str) -> Search:
+def open_shoal(folder: str) -> Search:
+    """The Python package, with the engine in this process. The setting is ef."""
+    import shoal
+
+    collection = shoal.open(folder, local_models=False)["disk"]
+
+    def search(setting: str, query: np.ndarray) -> list[int]:
+        found = collection.nearest(query, limit=K, with_payload=False, ef=int(setting))
+        return [int(point.id) for point in found]
+
+    return search
+
+
+def open_shoal_http(url: str) -> Search:
     """The setting is nprobe; 0 is the default. The time includes Python's JSON and HTTP."""
     connection = http.client.HTTPConnection(url.removeprefix("http://"))
     last = time.monotonic()
@@ -122,7 +136,8 @@ def open_shoal(url: str) -> Search:
 
 
 BUILDS = {"lancedb": build_lancedb, "zvec": build_zvec}
-OPENS = {"lancedb": open_lancedb, "zvec": open_zvec, "shoal": open_shoal}
+OPENS = {"lancedb": open_lancedb, "zvec": open_zvec, "shoal": open_shoal,
+         "shoal-http": open_shoal_http}
 
 
 def serve(search: Search, queries: np.ndarray, pid: int) -> None:

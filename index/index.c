@@ -401,7 +401,7 @@ static enum shoal_err search_vectors(const struct index *ix, const struct index_
 size_t index_pool_len(const struct index *ix, const struct index_query *q)
 {
     if (q->no_rescore) {
-        return q->k;
+        return q->k + q->spare_hits;
     }
     double len = q->oversampling == 0
                      ? (double)q->k * (double)ix->codes.ops->oversampling(ix->rows.vectors.dim) +
@@ -476,14 +476,15 @@ static enum shoal_err search_codes(const struct index *ix, const struct index_qu
     }
 }
 
-/* Answers into `room`, which holds ROOM_LEN(k) bytes, and copies what was found. */
+/* Answers into `room`, which holds ROOM_LEN(k + spare_hits) bytes, and copies what was found. */
 static enum shoal_err search_in(const struct index *ix, const struct index_query *q, char *room,
                                 struct index_hit *hits, size_t *n_out, struct errbuf *why)
 {
     struct topk top;
     struct shortlist best;
+    const size_t most = q->k + q->spare_hits;
     shortlist_init(&best, q->k, room);
-    topk_init(&top, ix->rows.distance, (void *)(room + SHORTLIST_BYTES(q->k)), q->k);
+    topk_init(&top, ix->rows.distance, (void *)(room + SHORTLIST_BYTES(most)), most);
     enum shoal_err rc = goes_by_codes(ix, q) ? search_codes(ix, q, &top, why)
                                              : search_vectors(ix, q, &best, &top, why);
     if (rc != SHOAL_OK) {
@@ -518,6 +519,7 @@ enum shoal_err index_search(const struct index *ix, const struct index_query *q,
     if (q->filter != NULL && q->filter->allowed_len == 0) {
         return SHOAL_OK;
     }
+    clamped.spare_hits = q->no_rescore ? q->spare_hits : 0;
     if (clamped.k > ix->rows.rows) {
         clamped.k = ix->rows.rows;
     }
@@ -528,10 +530,10 @@ enum shoal_err index_search(const struct index *ix, const struct index_query *q,
         clamped.exact = true;
     }
     _Alignas(64) char few[ROOM_LEN(K_ON_STACK)];
-    if (clamped.k <= K_ON_STACK) {
+    if (clamped.k + clamped.spare_hits <= K_ON_STACK) {
         return search_in(ix, &clamped, few, hits, n_out, why);
     }
-    char *room = mem_aligned(ROOM_LEN(clamped.k));
+    char *room = mem_aligned(ROOM_LEN(clamped.k + clamped.spare_hits));
     if (room == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for %zu hits", clamped.k);
     }

@@ -58,14 +58,17 @@ enum shoal_err search__prepare(struct search *s, struct errbuf *why)
     const size_t size = vector_bytes(s->space.kind, s->space.dim, s->q->vector_len);
     const size_t k = s->q->k;
     const bool copied = wants_scaling(s, size / sizeof(float));
-    const size_t room = k + SPARE_HITS(k);
-    const size_t hits_len = k * sizeof(struct scan_hit) + room * sizeof(struct index_hit);
+    const size_t spare = search__spare_candidates(s);
+    const size_t candidates = spare == 0 ? 0 : k + spare;
+    const size_t room = k + SPARE_HITS(k) + spare;
+    const size_t hits_len = (k + candidates) * sizeof(struct scan_hit) +
+                            room * sizeof(struct index_hit);
     s->scratch = mem_alloc(hits_len + (copied ? size : 0));
     if (s->scratch == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for %zu hits", k);
     }
     struct scan_hit *hits = s->scratch;
-    s->room = (struct index_hit *)(void *)(hits + k);
+    s->room = (struct index_hit *)(void *)(hits + k + candidates);
     s->vector = s->q->vector;
     if (copied) {
         float *vector = (float *)(void *)(s->room + room);
@@ -74,6 +77,10 @@ enum shoal_err search__prepare(struct search *s, struct errbuf *why)
         s->vector = vector;
     }
     topk_init(&s->top, s->space.distance, hits, k);
+    s->candidates = (struct topk){ .k = 0 };
+    if (candidates > 0) {
+        topk_init(&s->candidates, s->space.distance, hits + k, candidates);
+    }
     return SHOAL_OK;
 }
 
@@ -369,6 +376,15 @@ static enum shoal_err search_share(struct search *s, const struct segment_view *
     return search_rows(s, v, &iq, n_out, why);
 }
 
+/* Whether search__rescore is to compare the vectors of this segment's best rows. Coarser codes need
+ * more candidates than it keeps. */
+static bool leaves_rescoring(const struct search *s, const struct segment *segment)
+{
+    const struct segment_space *space = segment_manifest_space(segment_info(segment), s->q->space);
+    return s->candidates.k > 0 && space != NULL && space->index.kind == INDEX_IVF_FLAT &&
+           space->index.codec == INDEX_CODEC_RABITQ4;
+}
+
 /* By the effort that was asked for, or else by what the segment needs. */
 static enum shoal_err search_index(struct search *s, const struct segment_view *v,
                                    struct index_query iq, size_t *n_out, struct errbuf *why)
@@ -380,6 +396,10 @@ static enum shoal_err search_index(struct search *s, const struct segment_view *
     if (kind == INDEX_IVF_FLAT && s->space.kind == VECTOR_DENSE && s->top.len == s->top.k) {
         iq.has_worst = true;
         iq.worst = s->top.hits[0].score;
+    }
+    if (leaves_rescoring(s, v->segment)) {
+        iq.no_rescore = true;
+        iq.spare_hits = s->candidates.k - s->top.k;
     }
     if (kind != INDEX_HNSW || iq.ef != 0 || iq.exact) {
         return search_rows(s, v, &iq, n_out, why);
@@ -425,6 +445,9 @@ static enum shoal_err search_segment(struct search *s, size_t i, struct errbuf *
     }
     for (size_t j = n; j-- > 0;) { /* the worst first: then the heap moves none */
         topk_push(&s->top, search_code(i, s->room[j].row), s->room[j].score);
+        if (s->candidates.k > 0) {
+            topk_push(&s->candidates, search_code(i, s->room[j].row), s->room[j].score);
+        }
     }
     return SHOAL_OK;
 }
@@ -539,6 +562,9 @@ enum shoal_err search__nearest(struct search *s, struct errbuf *why)
         if (rc != SHOAL_OK) {
             return rc;
         }
+    }
+    if (s->candidates.len > 0) {
+        search__rescore(s);
     }
     const size_t chunks = s->g->growing_live > 0 && search__wants_growing(s) ? s->g->chunks_len : 0;
     for (size_t i = 0; i < chunks; i++) {

@@ -2,6 +2,7 @@
  *
  *     shard_search.c   checks a query, evaluates its filter, and has it answered by one of these:
  *     shard_nearest.c  nearness to one vector, by the indexes
+ *     shard_rescore.c  the vectors of all segments' best rows, read from the disk together
  *     shard_score.c    scorers over many examples, and the scoring of points that are listed
  *     shard_formula.c  the scores of listed points by a formula
  *     shard_text.c     texts ranked by their words
@@ -40,7 +41,8 @@ struct search {
     bool is_sample;         /* It is to find what an earlier search missed. */
     struct index_hit *room; /* k and spare ones */
     struct topk top;
-    size_t lost; /* of the best, those that were deleted since, and graphs of tenants */
+    struct topk candidates; /* of search__rescore; its k is 0 where each segment rescores */
+    size_t lost;            /* of the best, those that were deleted since, and graphs of tenants */
     struct shard_plan *plan;
     void *scratch; /* owned: room for the hits, and the vectors that had to be copied */
 };
@@ -86,6 +88,13 @@ bool search__nearness(const struct search *s, const void *row, uint32_t len, flo
 bool search__gives_feedback(const struct search *s);
 /* Fills the topk with the rows that are nearest to the query's vector. */
 SHOAL_MUST_CHECK enum shoal_err search__nearest(struct search *s, struct errbuf *why);
+
+/* --- shard_rescore.c -------------------------------------------------------------------------- */
+
+/* How many candidates beyond the k best are kept for search__rescore; 0: it is not to be used. */
+size_t search__spare_candidates(const struct search *s);
+/* Fills the topk anew, with those candidates that are the best by their vectors. */
+void search__rescore(struct search *s);
 
 /* --- shard_plan.c ----------------------------------------------------------------------------- */
 

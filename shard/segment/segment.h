@@ -224,6 +224,8 @@ enum shoal_err segment_id(const struct segment *s, uint32_t ordinal, struct poin
 void segment_read_id_ahead(const struct segment *s, uint32_t ordinal);
 /* Whether the last searches of a space had to wait for the disk (disk_watch.h). */
 bool segment_is_on_disk(const struct segment *s, uint32_t space);
+/* Whether even some of its codes were missing from memory. */
+bool segment_lacks_cached_codes(const struct segment *s, uint32_t space);
 /* Row numbers by ordinal. */
 const uint64_t *segment_rows(const struct segment *s);
 /* Whether row numbers are missing between the first and the last one. */

@@ -20,6 +20,12 @@ bool segment_is_on_disk(const struct segment *s, uint32_t space)
     return segment__find_space(s, space, &i) && disk_watch_last(&s->spaces[i].vectors_watch);
 }
 
+bool segment_lacks_cached_codes(const struct segment *s, uint32_t space)
+{
+    uint32_t i;
+    return segment__find_space(s, space, &i) && disk_watch_last(&s->spaces[i].codes_watch);
+}
+
 /* Rows of a space that a filter lets through, when not all of the segment's rows are in it. */
 static size_t count_allowed(const struct index_filter *f, uint32_t rows)
 {
@@ -81,7 +87,8 @@ static void read_ahead(struct open_space *space, uint32_t rows, const struct ind
 static void favour_index(const struct segment *s, struct open_space *space)
 {
     const struct slice parts[] = { space->parts[SPACE_INDEX], space->parts[SPACE_CODES],
-                                   space->parts[SPACE_ORDINALS], s->parts[SEGMENT_IDS] };
+                                   space->parts[SPACE_ORDINALS], space->parts[SPACE_POSITIONS],
+                                   s->parts[SEGMENT_IDS] };
     if (atomic_load_explicit(&space->favoured, memory_order_relaxed)) {
         return;
     }

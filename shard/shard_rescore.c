@@ -1,0 +1,101 @@
+/* Rescoring on a node that has far more data than memory.
+ *
+ * Each vector then costs a read from the disk. If each segment rescored its own best rows, most of
+ * these reads would be for rows that a later segment beats. So the segments answer by their codes
+ * alone, and the best of all are rescored here, as index/rescore.c does it for one index. */
+#include "base/mem.h"
+#include "base/page_faults.h"
+#include "shard/shard_search.h"
+#include "shard/upkeep/build_budget.h"
+
+#include <math.h>
+
+#define SPARE_CANDIDATES(k) ((k) / 2 + 16)
+/* The errors of the codes are measured with so many rows at least. */
+#define FIRST_ROWS_MIN 10
+/* A row that is farther than so many errors behind the k-th hit is left out. */
+#define ERRORS_AWAY 2.5f
+
+size_t search__spare_candidates(const struct search *s)
+{
+    const struct search_params *p = &s->q->params;
+    const bool is_plain = s->space.kind == VECTOR_DENSE && !s->filtered && !p->exact &&
+                          !p->ignore_codes && !p->no_rescore && p->oversampling == 0;
+    return is_plain && build_budget_lacks_cache(shard__config(s->shard)->budget)
+               ? SPARE_CANDIDATES(s->q->k)
+               : 0;
+}
+
+static const struct segment *segment_of(const struct search *s, const struct scan_hit *hit)
+{
+    return s->g->segments[hit->row >> 32].segment;
+}
+
+static struct packed vector_of(const struct search *s, const struct scan_hit *hit)
+{
+    const struct segment *segment = segment_of(s, hit);
+    uint32_t len = 0;
+    return (struct packed){ .at = segment_vector(segment, s->q->space, (uint32_t)hit->row, &len),
+                            .dim = s->space.dim,
+                            .element = segment_element(segment, s->q->space) };
+}
+
+/* Returns the root of the mean square of what the estimates were wrong by. Some candidates come
+ * with true scores, and say nothing about that. */
+static float compare_vectors(struct search *s, const struct scan_hit *hits, size_t len)
+{
+    const bool reads_ahead = len > 1 && page_faults_are_recent(len);
+    for (size_t i = 0; i < len && reads_ahead; i++) {
+        const struct packed v = vector_of(s, &hits[i]);
+        mem_read_ahead(v.at, v.at == NULL ? 0 : v.dim * element_size(v.element));
+    }
+    double squares = 0;
+    size_t estimates = 0;
+    for (size_t i = 0; i < len; i++) {
+        const struct packed v = vector_of(s, &hits[i]);
+        if (v.at == NULL) { /* Only a damaged file lacks it. */
+            s->lost++;
+            continue;
+        }
+        const float score = scan_score(s->space.distance, s->vector, v);
+        const double wrong = (double)score - (double)hits[i].score;
+        squares += wrong * wrong;
+        estimates += wrong != 0;
+        topk_push(&s->top, hits[i].row, score);
+    }
+    return estimates == 0 ? INFINITY : (float)sqrt(squares / (double)estimates);
+}
+
+/* A page of codes serves many searches, and one of vectors hardly a second one. */
+static void make_room_for_codes(const struct search *s, const struct scan_hit *hits, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        const struct packed v = vector_of(s, &hits[i]);
+        if (v.at != NULL && segment_lacks_cached_codes(segment_of(s, &hits[i]), s->q->space)) {
+            mem_page_out(v.at, v.dim * element_size(v.element));
+        }
+    }
+}
+
+static bool may_be_a_hit(const struct search *s, float estimate, float error)
+{
+    return s->top.len < s->top.k ||
+           distance_better(s->space.distance, estimate, s->top.hits[0].score) ||
+           !(fabsf(estimate - s->top.hits[0].score) > ERRORS_AWAY * error);
+}
+
+void search__rescore(struct search *s)
+{
+    topk_finish(&s->candidates);
+    topk_init(&s->top, s->top.distance, s->top.hits, s->top.k);
+    const struct scan_hit *hits = s->candidates.hits;
+    const size_t wanted = s->top.k > FIRST_ROWS_MIN ? s->top.k : FIRST_ROWS_MIN;
+    const size_t first = wanted < s->candidates.len ? wanted : s->candidates.len;
+    const float error = compare_vectors(s, hits, first);
+    size_t end = first;
+    while (end < s->candidates.len && may_be_a_hit(s, hits[end].score, error)) {
+        end++;
+    }
+    (void)compare_vectors(s, hits + first, end - first);
+    make_room_for_codes(s, hits, end);
+}

@@ -1,0 +1,88 @@
+/* Searches on a node that lacks memory, where the best rows of all segments are rescored together.
+ */
+#define WORLD_DIM 64u
+#include "tests/shard/test_shard_world.h"
+
+#include "shard/shard_search.h"
+#include "shard/upkeep/build_budget.h"
+
+#define ROWS 6000u
+#define SMALL_ROWS 600u /* A segment of these is too small to be merged with the rest. */
+#define QUERIES 40u
+#define K_MAX 50u
+
+/* Each hit has its true score, and hardly any of the true hits is missing. */
+static void check_hits(struct world *w, uint32_t k)
+{
+    static const struct world_filter all;
+    size_t found = 0;
+    for (uint32_t n = 0; n < QUERIES; n++) {
+        struct scan_hit truth[2 * K_MAX];
+        struct shard_hit hits[K_MAX];
+        struct shard_plan plan;
+        size_t len = 0;
+        float query[WORLD_DIM];
+        test_vector(&w->rand.source, w->config.schema.spaces[0].distance, WORLD_DIM, query);
+        const struct shard_query q = { .vector = query, .k = k, .params = { .nprobe = ROWS } };
+        const struct search s = { .shard = w->shard, .q = &q, .space = { .kind = VECTOR_DENSE } };
+        assert_true(search__spare_candidates(&s) > 0);
+        assert_int_equal(shard_search(w->shard, &q, hits, &len, &plan, NULL), SHOAL_OK);
+        assert_int_equal(len, k);
+        assert_true(plan.lists > 0);
+        const size_t known = world_truth(w, query, &all, 2 * K_MAX, truth);
+        for (size_t i = 0; i < len; i++) {
+            size_t rank = 0;
+            while (rank < known && truth[rank].row != world_number(&hits[i].id)) {
+                rank++;
+            }
+            assert_true(rank < known);
+            assert_float_equal(hits[i].score, truth[rank].score, 1e-4);
+            found += rank < k;
+        }
+    }
+    assert_true(found * 100 >= (size_t)QUERIES * k * 97);
+}
+
+static void check_world(enum element element, enum distance distance)
+{
+    const struct build_budget_config config = { .cache_bytes = 1 };
+    struct build_budget *budget = NULL;
+    assert_int_equal(build_budget_new(&config, &budget), SHOAL_OK);
+    struct world *w = world_new(test_seed());
+    w->config.budget = budget;
+    w->config.schema.spaces[0].element = element;
+    w->config.schema.spaces[0].distance = distance;
+    w->config.options.seal_rows = SMALL_ROWS;
+    w->config.options.spaces[0] = (struct space_options){ .index = INDEX_IVF_FLAT,
+                                                          .codec = INDEX_CODEC_RABITQ4 };
+    world_open_shard(w);
+    world_upsert(w, SMALL_ROWS, ROWS, 1);
+    world_optimize(w);
+    world_upsert(w, 0, SMALL_ROWS, 1);
+    world_await_green(w);
+    assert_true(world_info(w).segments > 1);
+    check_hits(w, 1);
+    check_hits(w, K_MAX);
+    world_upsert(w, 0, ROWS, 40); /* A few rows die, and as many grow. */
+    check_hits(w, 10);
+    world_delete(w, 0, ROWS, 12);
+    check_hits(w, 10);
+    assert_true(world_free(w));
+    build_budget_free(budget);
+}
+
+static void test_hits_have_true_scores_and_few_are_missed(void **state)
+{
+    (void)state;
+    check_world(ELEMENT_F32, DISTANCE_COSINE);
+    check_world(ELEMENT_F16, DISTANCE_EUCLID);
+}
+
+int main(void)
+{
+    test_heap_install();
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_hits_have_true_scores_and_few_are_missed),
+    };
+    return cmocka_run_group_tests_name("shard_rescore", tests, NULL, NULL);
+}
