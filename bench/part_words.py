@@ -162,8 +162,10 @@ def by_words(text: str, field: str, limit: int) -> dict[str, Any]:
     return {"query": {"text": text}, "using": field, "limit": limit}
 
 
-def percentiles(seconds: list[float]) -> list[float]:
-    return [round(float(ms), 3) for ms in np.percentile(seconds, (50, 99)) * 1000]
+def summary_ms(seconds: list[float]) -> list[float]:
+    """The mean, the median and the 99th percentile."""
+    summary = (np.mean(seconds), *np.percentile(seconds, (50, 99)))
+    return [round(float(each) * 1000, 3) for each in summary]
 
 
 @dataclass
@@ -200,10 +202,10 @@ class Rig:
                 if points:
                     shared.append(len(ids & {point["id"] for point in points}) / len(points))
                     same_scores.append(points[-1]["score"] / found.hits[-1][0])
-        ms = {side: percentiles(seconds[WARM_QUERIES:]) for side, seconds in times.items()}
+        ms = {side: summary_ms(seconds[WARM_QUERIES:]) for side, seconds in times.items()}
         overlap, tenth = float(np.mean(shared)), float(np.median(same_scores))
         self.bench.keep("words", words=length, overlap=overlap, last_score_ratio=tenth, **ms)
-        say(f"{length:2} words, p50 and p99 in ms: Shoal {ms['shoal']}, inside the server "
+        say(f"{length:2} words, mean, p50, p99 in ms: Shoal {ms['shoal']}, inside the server "
             f"{ms['inside']}, tantivy {ms['tantivy']}; overlap {overlap:.3f}, "
             f"ratio of the last scores {tenth:.3f}")
 
@@ -217,9 +219,9 @@ class Rig:
             seconds.append(self.connection.ask(query({
                 "prefetch": ways, "query": {"fusion": "rrf"} if fused else vector,
                 "limit": K if fused else CANDIDATES * len(ways), "with_payload": True}))[0])
-        ms = percentiles(seconds[WARM_QUERIES:])
+        ms = summary_ms(seconds[WARM_QUERIES:])
         self.bench.keep("words hybrid", case=name, ms=ms)
-        say(f"{name}, p50 and p99 in ms: {ms}")
+        say(f"{name}, mean, p50, p99 in ms: {ms}")
 
 
 def wait_idle(server: Server) -> None:
