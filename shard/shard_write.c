@@ -406,6 +406,9 @@ static bool only_follows(struct shard *s)
 
 void shard_set_admitter(struct shard *s, enum shard_admitter admitter)
 {
+    if (admitter == SHARD_ANY_ADMITS) {
+        admission_expire(&s->admission);
+    }
     atomic_store(&s->admitter, admitter);
 }
 

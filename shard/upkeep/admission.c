@@ -31,6 +31,11 @@ bool admission_take(struct admission *a, int64_t cost)
     return false;
 }
 
+void admission_expire(struct admission *a)
+{
+    atomic_store(&a->left, 0);
+}
+
 static int64_t as_bytes(uint64_t n)
 {
     return n > INT64_MAX ? INT64_MAX : (int64_t)n;

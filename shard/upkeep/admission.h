@@ -51,6 +51,8 @@ void admission_release(struct admission *a);
 
 /* Admits a write of this cost (1..). False: call admission_measure. */
 bool admission_take(struct admission *a, int64_t cost);
+/* Has the next write measure the room again, for somebody else has taken it. */
+void admission_expire(struct admission *a);
 /* Measures the free bytes and admits the write if there is room. `state` is that of state.mdb.
  * SHOAL_EFULL, SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err admission_measure(struct admission *a,

@@ -96,7 +96,9 @@ def test_two_full_disks_refuse_what_grows_and_take_deletes(cluster):
     for node in cluster:
         wait(cluster, lambda node=node: is_refused(node))
     before = count(a)
-    a.ok("POST", f"{POINTS}/delete?wait=true", {"points": list(range(BATCH))})
+    # A build may take the last of a disk for a moment, and the log then has no room even for this.
+    deletion = {"points": list(range(BATCH))}
+    wait(cluster, lambda: a.call("POST", f"{POINTS}/delete?wait=true", deletion)[0] == 200)
     assert count(a) == before - BATCH
     fillers[0].unlink()
     wait(cluster, lambda: writer.write(c)[0] == 200)
