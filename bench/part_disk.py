@@ -107,18 +107,14 @@ def peer_command(bench: Any, data: Data, name: str, place: object) -> list[str]:
     return [str(word) for word in words]
 
 
-def client_command(bench: Any, data: Data, server: Any) -> list[str]:
-    return [*peer_command(bench, data, "shoal-http", server.http), "--pid",
-            str(server.process.pid)]
-
-
 def limited_command(bench: Any, data: Data, name: str, folder: Path,
                     stack: contextlib.ExitStack) -> list[str]:
     """Of a contender within a limit of its own, until `stack` closes."""
     drop_cached(folder.rglob("*"))
     limit = stack.enter_context(MemoryLimit(LIMIT_BYTES))
     if name == "shoal-http":
-        return client_command(bench, data, stack.enter_context(shoald(bench, folder, limit)))
+        server = stack.enter_context(shoald(bench, folder, limit))
+        return [*peer_command(bench, data, name, server.http), "--pid", str(server.process.pid)]
     package = [f"PYTHONPATH={ROOT / 'python'}",
                f"SHOAL_LIBRARY={bench.args.bin.parent / 'lib/libshoal-embedded.so'}"]
     return [*limit.prefix(), "env", *package, *peer_command(bench, data, name, folder)]
@@ -213,20 +209,6 @@ def search(bench: Any, data: Data, folders: dict[str, Path]) -> None:
         say(f"shoal    recall@10 {searchers[0].recall('0', data, truth):.3f} without any setting")
 
 
-def search_in_memory(bench: Any, data: Data, folder: Path) -> None:
-    """The processor time of a search without a limit and without any setting, for sizing."""
-    drop_cached(folder.rglob("*"))
-    with bench.server(folder) as server, contextlib.ExitStack() as stack:
-        subprocess.run(["cat", *folder.glob("shards/*/segments/*.mdb"),
-                        *folder.glob("shards/*/state.mdb")], check=True, stdout=subprocess.DEVNULL)
-        searcher = Searcher("shoal-http", client_command(bench, data, server), bench, stack)
-        searcher.ask("0", RECALL_QUERIES, WARM_QUERIES)
-        passes = [searcher.ask("0", RECALL_QUERIES + WARM_QUERIES + turn * PASS_QUERIES,
-                               PASS_QUERIES) for turn in range(bench.args.rounds)]
-    bench.keep("disk in memory", **summary(passes))
-    say(f"shoal    without a limit: {json.dumps(summary(passes))}")
-
-
 def run(bench: Any) -> None:
     say("\n== disk: more data than memory")
     try:
@@ -251,4 +233,3 @@ def run(bench: Any) -> None:
             built = run_lines(peer_command(bench, data, name, kept / name))[0]
             say(f"{name:8} built without a limit in {built['cpu_s']} CPU s")
     search(bench, data, {name: kept / name for name in (*OURS, *peers)})
-    search_in_memory(bench, data, kept / "shoal")

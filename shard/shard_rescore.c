@@ -3,7 +3,6 @@
  * Each vector then costs a read from the disk. If each segment rescored its own best rows, most of
  * these reads would be for rows that a later segment beats. So the segments answer by their codes
  * alone, and the best of all are rescored here, as index/rescore.c does it for one index. */
-#include "base/mem.h"
 #include "base/page_faults.h"
 #include "shard/shard_search.h"
 #include "shard/upkeep/build_budget.h"
@@ -46,8 +45,7 @@ static float compare_vectors(struct search *s, const struct scan_hit *hits, size
 {
     const bool reads_ahead = len > 1 && page_faults_are_recent(len);
     for (size_t i = 0; i < len && reads_ahead; i++) {
-        const struct packed v = vector_of(s, &hits[i]);
-        mem_read_ahead(v.at, v.at == NULL ? 0 : v.dim * element_size(v.element));
+        segment_read_vector_ahead(segment_of(s, &hits[i]), s->q->space, (uint32_t)hits[i].row);
     }
     double squares = 0;
     size_t estimates = 0;
@@ -64,17 +62,6 @@ static float compare_vectors(struct search *s, const struct scan_hit *hits, size
         topk_push(&s->top, hits[i].row, score);
     }
     return estimates == 0 ? INFINITY : (float)sqrt(squares / (double)estimates);
-}
-
-/* A page of codes serves many searches, and one of vectors hardly a second one. */
-static void make_room_for_codes(const struct search *s, const struct scan_hit *hits, size_t len)
-{
-    for (size_t i = 0; i < len; i++) {
-        const struct packed v = vector_of(s, &hits[i]);
-        if (v.at != NULL && segment_lacks_cached_codes(segment_of(s, &hits[i]), s->q->space)) {
-            mem_page_out(v.at, v.dim * element_size(v.element));
-        }
-    }
 }
 
 static bool may_be_a_hit(const struct search *s, float estimate, float error)
@@ -97,5 +84,7 @@ void search__rescore(struct search *s)
         end++;
     }
     (void)compare_vectors(s, hits + first, end - first);
-    make_room_for_codes(s, hits, end);
+    for (size_t i = 0; i < end; i++) {
+        segment_yield_vector(segment_of(s, &hits[i]), s->q->space, (uint32_t)hits[i].row);
+    }
 }

@@ -9,6 +9,7 @@
  * A scorer with negative examples only has its best rows far from all of them, where no index
  * leads. Then every row is compared. */
 #include "base/mem.h"
+#include "base/page_faults.h"
 #include "shard/shard_search.h"
 
 #include <assert.h>
@@ -377,6 +378,9 @@ enum shoal_err search__score(struct search *s, struct errbuf *why)
 
 /* --- listed points ---------------------------------------------------------------------------- */
 
+/* The disk is asked for the vectors of so many at once. */
+#define READ_AHEAD_POINTS 128u
+
 struct listed {
     struct scoring scoring;
     struct search_formula formula;
@@ -448,6 +452,37 @@ static enum shoal_err push_listed(struct listed *l, size_t i, struct errbuf *why
     return s->q->formula.tree != NULL ? push_formula(l, i, &p, why) : push_vector(l, i, &p, why);
 }
 
+static bool has_vectors_on_disk(const struct generation *g, uint32_t space)
+{
+    for (size_t i = 0; i < g->segments_len; i++) {
+        if (segment_is_on_disk(g->segments[i].segment, space)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A point that cannot be looked up is left to push_listed, which reports the failure. */
+static void read_listed_ahead(const struct listed *l, size_t first)
+{
+    const struct shard_query *q = l->scoring.s->q;
+    const struct generation *g = l->view.g;
+    const size_t len = q->ids_len - first < READ_AHEAD_POINTS ? q->ids_len - first
+                                                              : READ_AHEAD_POINTS;
+    if (q->formula.tree != NULL || !has_vectors_on_disk(g, q->space) ||
+        !page_faults_are_recent(len)) {
+        return;
+    }
+    for (size_t i = first; i < first + len; i++) {
+        struct state_point p;
+        struct row_place place;
+        if (state_point_get(l->view.state, l->view.txn, &q->ids[i], &p, NULL) == SHOAL_OK &&
+            generation_find(g, p.row, &place) && place.segment != SIZE_MAX) {
+            segment_read_vector_ahead(g->segments[place.segment].segment, q->space, place.at);
+        }
+    }
+}
+
 static void name_listed(const struct listed *l, size_t len, struct shard_hit *hits)
 {
     const struct search *s = l->scoring.s;
@@ -499,6 +534,9 @@ enum shoal_err search__listed(struct search *s, struct shard_hit *hits, size_t *
         }
     }
     for (size_t i = 0; i < s->q->ids_len; i++) {
+        if (i % READ_AHEAD_POINTS == 0) {
+            read_listed_ahead(&l, i);
+        }
         rc = push_listed(&l, i, why);
         if (rc != SHOAL_OK) {
             goto done;

@@ -222,10 +222,13 @@ void segment_vectors(const struct segment *s, uint32_t ordinal, struct vectors *
 enum shoal_err segment_id(const struct segment *s, uint32_t ordinal, struct point_id *out);
 /* Asks the system for the page with that id. */
 void segment_read_id_ahead(const struct segment *s, uint32_t ordinal);
+/* The same for a row's dense vector, if it has one. */
+void segment_read_vector_ahead(const struct segment *s, uint32_t space, uint32_t ordinal);
+/* Drops the pages of that vector from memory, if the last searches have missed some of the codes. A
+ * page of codes serves many searches, and one of vectors hardly a second one. */
+void segment_yield_vector(const struct segment *s, uint32_t space, uint32_t ordinal);
 /* Whether the last searches of a space had to wait for the disk (disk_watch.h). */
 bool segment_is_on_disk(const struct segment *s, uint32_t space);
-/* Whether even some of its codes were missing from memory. */
-bool segment_lacks_cached_codes(const struct segment *s, uint32_t space);
 /* Row numbers by ordinal. */
 const uint64_t *segment_rows(const struct segment *s);
 /* Whether row numbers are missing between the first and the last one. */

@@ -20,10 +20,33 @@ bool segment_is_on_disk(const struct segment *s, uint32_t space)
     return segment__find_space(s, space, &i) && disk_watch_last(&s->spaces[i].vectors_watch);
 }
 
-bool segment_lacks_cached_codes(const struct segment *s, uint32_t space)
+/* The bytes are none if the row has no dense vector in the i-th space. */
+static struct slice dense_bytes(const struct segment *s, uint32_t i, uint32_t ordinal)
 {
-    uint32_t i;
-    return segment__find_space(s, space, &i) && disk_watch_last(&s->spaces[i].codes_watch);
+    uint32_t position = 0;
+    if (s->m.spaces[i].kind != VECTOR_DENSE || !segment__position_of(s, i, ordinal, &position)) {
+        return (struct slice){ 0 };
+    }
+    return slice_make(packed_from(segment__vectors(s, i), position).at,
+                      segment__vector_size(&s->m.spaces[i].index));
+}
+
+void segment_read_vector_ahead(const struct segment *s, uint32_t space, uint32_t ordinal)
+{
+    uint32_t i = 0;
+    if (segment__find_space(s, space, &i)) {
+        const struct slice bytes = dense_bytes(s, i, ordinal);
+        mem_read_ahead(bytes.data, bytes.len);
+    }
+}
+
+void segment_yield_vector(const struct segment *s, uint32_t space, uint32_t ordinal)
+{
+    uint32_t i = 0;
+    if (segment__find_space(s, space, &i) && disk_watch_last(&s->spaces[i].codes_watch)) {
+        const struct slice bytes = dense_bytes(s, i, ordinal);
+        mem_page_out(bytes.data, bytes.len);
+    }
 }
 
 /* Rows of a space that a filter lets through, when not all of the segment's rows are in it. */
