@@ -55,6 +55,7 @@ struct bm25_ranking {
     uint32_t len, cap;
     uint64_t is_candidate[ROWS_WORDS];
     uint16_t place[ROWS_BLOCK]; /* among the candidates; set only for these */
+    uint16_t found[ROWS_BLOCK]; /* the rows that find_in_group has listed */
 };
 
 static enum shoal_err no_memory(struct errbuf *why)
@@ -154,34 +155,50 @@ static inline bool is_listed(const uint16_t *rows, uint32_t len, uint32_t row)
     return *rows == row;
 }
 
+/* Lists the candidates that are in the group, and returns how many there are. About every other
+ * one is, so the loops do not branch on it. *steps is the work that it took. */
+static uint32_t find_in_group(struct bm25_ranking *r, const struct rows_block *group,
+                              uint32_t *steps)
+{
+    const struct bm25_candidate *candidates = r->candidates;
+    const uint16_t *rows = group->data;
+    uint16_t *found = r->found;
+    uint32_t len = 0;
+    if (group->dense) {
+        const uint64_t *words = group->data;
+        *steps = r->len;
+        for (uint32_t i = 0; i < *steps; i++) {
+            found[len] = (uint16_t)candidates[i].row;
+            len += has_bit(words, candidates[i].row);
+        }
+    } else if (r->len * SEARCH_ROWS < group->len) {
+        *steps = r->len * SEARCH_ROWS;
+        for (uint32_t i = 0; i < r->len; i++) {
+            found[len] = (uint16_t)candidates[i].row;
+            len += is_listed(rows, group->len, candidates[i].row);
+        }
+    } else {
+        *steps = group->len;
+        for (uint32_t i = 0; i < *steps; i++) {
+            found[len] = rows[i];
+            len += has_bit(r->is_candidate, rows[i]);
+        }
+    }
+    return len;
+}
+
 /* Returns the steps that it took. */
 static uint32_t add_group(struct bm25_ranking *r, float weight, const struct word_group *g)
 {
     const struct shard_text q = *r->q;
-    const uint16_t *rows = g->rows.data;
-    const uint32_t len = g->rows.len;
-    if (g->rows.dense) {
-        for (struct bm25_candidate *c = r->candidates; c < r->candidates + r->len; c++) {
-            const float times = g->times * (float)has_bit(g->rows.data, c->row);
-            c->sum += times > 0 ? score_of(&q, weight, times, c->norm) : 0;
-        }
-        return r->len;
-    }
-    if (r->len * SEARCH_ROWS < len) {
-        for (struct bm25_candidate *c = r->candidates; c < r->candidates + r->len; c++) {
-            if (is_listed(rows, len, c->row)) {
-                c->sum += score_of(&q, weight, g->times, c->norm);
-            }
-        }
-        return r->len * SEARCH_ROWS;
-    }
+    const float times = g->times;
+    uint32_t steps = 0;
+    const uint32_t len = find_in_group(r, &g->rows, &steps);
     for (uint32_t i = 0; i < len; i++) {
-        if (has_bit(r->is_candidate, rows[i])) {
-            struct bm25_candidate *c = &r->candidates[r->place[rows[i]]];
-            c->sum += score_of(&q, weight, g->times, c->norm);
-        }
+        struct bm25_candidate *c = &r->candidates[r->place[r->found[i]]];
+        c->sum += score_of(&q, weight, times, c->norm);
     }
-    return len;
+    return steps;
 }
 
 static void add_term(struct bm25_ranking *r, const struct bm25_term *t)
