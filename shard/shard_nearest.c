@@ -547,14 +547,10 @@ bool search__wants_growing(const struct search *s)
 
 /* --- both ------------------------------------------------------------------------------------- */
 
-enum shoal_err search__nearest(struct search *s, struct errbuf *why)
+static enum shoal_err search_segments(struct search *s, struct errbuf *why)
 {
-    enum shoal_err rc = search__prepare(s, why);
-    if (rc != SHOAL_OK || s->plan->matched == 0) {
-        return rc;
-    }
     for (size_t i = 0; i < s->g->segments_len; i++) {
-        rc = shard__check_deadline(s->shard, s->q->deadline_ns, why);
+        enum shoal_err rc = shard__check_deadline(s->shard, s->q->deadline_ns, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -563,8 +559,37 @@ enum shoal_err search__nearest(struct search *s, struct errbuf *why)
             return rc;
         }
     }
-    if (s->candidates.len > 0) {
-        search__rescore(s);
+    return SHOAL_OK;
+}
+
+/* Where the codes cannot tell the best rows apart, each segment rescores its own after all. */
+static enum shoal_err search_and_rescore(struct search *s, struct errbuf *why)
+{
+    const struct shard_plan before = *s->plan;
+    bool has_estimates = false;
+    for (size_t i = 0; s->candidates.k > 0 && i < s->g->segments_len; i++) {
+        has_estimates = has_estimates || leaves_rescoring(s, s->g->segments[i].segment);
+    }
+    s->candidates.k = has_estimates ? s->candidates.k : 0;
+    const enum shoal_err rc = search_segments(s, why);
+    if (rc != SHOAL_OK || s->candidates.len == 0 || search__rescore(s)) {
+        return rc;
+    }
+    *s->plan = before;
+    s->candidates = (struct topk){ .k = 0 };
+    topk_init(&s->top, s->top.distance, s->top.hits, s->top.k);
+    return search_segments(s, why);
+}
+
+enum shoal_err search__nearest(struct search *s, struct errbuf *why)
+{
+    enum shoal_err rc = search__prepare(s, why);
+    if (rc != SHOAL_OK || s->plan->matched == 0) {
+        return rc;
+    }
+    rc = search_and_rescore(s, why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     const size_t chunks = s->g->growing_live > 0 && search__wants_growing(s) ? s->g->chunks_len : 0;
     for (size_t i = 0; i < chunks; i++) {

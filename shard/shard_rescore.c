@@ -9,9 +9,11 @@
 
 #include <math.h>
 
-#define SPARE_CANDIDATES(k) ((k) / 2 + 16)
+#define SPARE_CANDIDATES(k) (2 * (k) + 16)
 /* The errors of the codes are measured with so many rows at least. */
 #define FIRST_ROWS_MIN 10
+/* Fewer different errors than these say too little of the others. */
+#define ERRORS_MIN 3
 /* A row that is farther than so many errors behind the k-th hit is left out. */
 #define ERRORS_AWAY 2.5f
 
@@ -39,16 +41,26 @@ static struct packed vector_of(const struct search *s, const struct scan_hit *hi
                             .element = segment_element(segment, s->q->space) };
 }
 
-/* Returns the root of the mean square of what the estimates were wrong by. Some candidates come
- * with true scores, and say nothing about that. */
-static float compare_vectors(struct search *s, const struct scan_hit *hits, size_t len)
+/* What the estimates were wrong by. Candidates that came with true scores do not count, and copies
+ * of a vector count once. */
+struct code_errors {
+    double squares;
+    double last;
+    size_t len;
+};
+
+static float mean_error(const struct code_errors *e)
+{
+    return e->len == 0 ? 0 : (float)sqrt(e->squares / (double)e->len);
+}
+
+static void compare_vectors(struct search *s, const struct scan_hit *hits, size_t len,
+                            struct code_errors *errors)
 {
     const bool reads_ahead = len > 1 && page_faults_are_recent(len);
     for (size_t i = 0; i < len && reads_ahead; i++) {
         segment_read_vector_ahead(segment_of(s, &hits[i]), s->q->space, (uint32_t)hits[i].row);
     }
-    double squares = 0;
-    size_t estimates = 0;
     for (size_t i = 0; i < len; i++) {
         const struct packed v = vector_of(s, &hits[i]);
         if (v.at == NULL) { /* Only a damaged file lacks it. */
@@ -57,11 +69,13 @@ static float compare_vectors(struct search *s, const struct scan_hit *hits, size
         }
         const float score = scan_score(s->space.distance, s->vector, v);
         const double wrong = (double)score - (double)hits[i].score;
-        squares += wrong * wrong;
-        estimates += wrong != 0;
+        if (wrong != 0 && wrong != errors->last) {
+            errors->squares += wrong * wrong;
+            errors->last = wrong;
+            errors->len++;
+        }
         topk_push(&s->top, hits[i].row, score);
     }
-    return estimates == 0 ? INFINITY : (float)sqrt(squares / (double)estimates);
 }
 
 static bool may_be_a_hit(const struct search *s, float estimate, float error)
@@ -71,20 +85,23 @@ static bool may_be_a_hit(const struct search *s, float estimate, float error)
            !(fabsf(estimate - s->top.hits[0].score) > ERRORS_AWAY * error);
 }
 
-void search__rescore(struct search *s)
+bool search__rescore(struct search *s)
 {
     topk_finish(&s->candidates);
     topk_init(&s->top, s->top.distance, s->top.hits, s->top.k);
     const struct scan_hit *hits = s->candidates.hits;
     const size_t wanted = s->top.k > FIRST_ROWS_MIN ? s->top.k : FIRST_ROWS_MIN;
     const size_t first = wanted < s->candidates.len ? wanted : s->candidates.len;
-    const float error = compare_vectors(s, hits, first);
+    struct code_errors errors = { .len = 0 };
+    compare_vectors(s, hits, first, &errors);
+    const float error = errors.len < ERRORS_MIN ? INFINITY : mean_error(&errors);
     size_t end = first;
     while (end < s->candidates.len && may_be_a_hit(s, hits[end].score, error)) {
         end++;
     }
-    (void)compare_vectors(s, hits + first, end - first);
+    compare_vectors(s, hits + first, end - first, &errors);
     for (size_t i = 0; i < end; i++) {
         segment_yield_vector(segment_of(s, &hits[i]), s->q->space, (uint32_t)hits[i].row);
     }
+    return end < s->candidates.k || !may_be_a_hit(s, hits[end - 1].score, mean_error(&errors));
 }

@@ -93,8 +93,9 @@ SHOAL_MUST_CHECK enum shoal_err search__nearest(struct search *s, struct errbuf 
 
 /* How many candidates beyond the k best are kept for search__rescore; 0: it is not to be used. */
 size_t search__spare_candidates(const struct search *s);
-/* Fills the topk anew, with those candidates that are the best by their vectors. */
-void search__rescore(struct search *s);
+/* Fills the topk anew, with those candidates that are the best by their vectors. Returns false
+ * if they were too few: even the last one may be among the best. */
+bool search__rescore(struct search *s);
 
 /* --- shard_plan.c ----------------------------------------------------------------------------- */
 

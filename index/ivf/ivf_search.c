@@ -8,7 +8,7 @@
  * from the query, where the order of the lists says little about them.
  *
  * A filter may also exclude just the nearest rows. The hits then lie behind all these, so each row
- * that the first lists lack of the filter's share costs as much reading as a hit.
+ * that the first lists lack of the filter's share counts as one more hit that is wanted.
  *
  * Queries differ in what they need. One whose k-th hit or first centroid is much nearer than the
  * next centroid will find little more, and one in empty space much. So by cosine lists with guests
@@ -42,6 +42,9 @@
 #define EVEN_TO_FIRST 1.5f
 #define WEIGHT_MAX 4.0f
 #define NEAR_ZERO 1e-6f
+/* A list of copies of the query has it for its centroid, which says nothing of the hits behind
+ * them. So the first centroid counts as no nearer than this share of the k-th hit. */
+#define FIRST_TO_HIT_MIN 0.5f
 
 #define KEYS_BLOCK 256
 
@@ -145,7 +148,8 @@ static float weight_before(const struct probing *p, float key, float bound)
         return 1;
     }
     const float to_hit = (1 + key) / (fmaxf(1 + bound, NEAR_ZERO) * EVEN_TO_HIT);
-    const float to_first = (1 + key) / (fmaxf(1 + p->first_key, NEAR_ZERO) * EVEN_TO_FIRST);
+    const float first = fmaxf(1 + p->first_key, FIRST_TO_HIT_MIN * (1 + bound));
+    const float to_first = (1 + key) / (fmaxf(first, NEAR_ZERO) * EVEN_TO_FIRST);
     const float both = to_hit * to_first;
     return code__clamp(both * both * both * to_first, 1 / WEIGHT_MAX, WEIGHT_MAX);
 }
@@ -153,10 +157,11 @@ static float weight_before(const struct probing *p, float key, float bound)
 /* How many rows are enough, by the hits that were found so far. */
 static float rows_wanted(const struct probing *p, const struct ivf_sift *sift)
 {
+    const float rows = (float)p->rows * sqrtf(1 + (float)p->lacking / (float)p->q->k);
     if (!p->q->has_worst) {
-        return (float)p->rows;
+        return rows;
     }
-    return (float)p->rows * sqrtf((float)(sift->nearest_len + 1) / (float)(p->q->k + 1));
+    return rows * sqrtf((float)(sift->nearest_len + 1) / (float)(p->q->k + 1));
 }
 
 /* Whether the list at this rank is wanted after so many rows. */

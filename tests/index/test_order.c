@@ -252,6 +252,25 @@ static void test_a_filter_that_excludes_the_nearest_rows_keeps_the_recall(void *
     assert_true(recall_behind(*state, ROWS * 9 / 10, 1) > 0.97);
 }
 
+/* Their list has the query for its centroid, which must not end the search early. */
+static void test_copies_of_the_query_cost_the_hits_behind_them_no_recall(void **state)
+{
+    const struct grouped *g = *state;
+    const struct index_query shape = { .k = 100, .nprobe = 24 };
+    struct test_index t = { .config = g->t.config, .rows = ROWS };
+    float *vectors = malloc(sizeof(*vectors) * ROWS * DIM);
+    assert_non_null(vectors);
+    memcpy(vectors, g->vectors, sizeof(*vectors) * ROWS * DIM);
+    for (size_t row = 0; row < (size_t)QUERIES * FIRST; row++) {
+        memcpy(vectors + row * DIM, g->vectors + (ROWS + row % QUERIES) * DIM,
+               sizeof(*vectors) * DIM);
+    }
+    build_in(&t, FORMAT_GROUPS_VERSION, vectors);
+    assert_true(test_recall(&t, g->vectors + ROWS * DIM, QUERIES, &shape) > 0.77);
+    test_index_release(&t);
+    free(vectors);
+}
+
 /* The pages of a new mapping tell which vectors were read. */
 static void test_codes_suffice_to_find_the_nearest_rows_on_the_disk(void **state)
 {
@@ -413,6 +432,7 @@ int main(void)
         cmocka_unit_test(test_each_row_is_in_four_lists_and_finds_itself_in_the_first),
         cmocka_unit_test(test_lists_that_save_memory_are_smaller_and_find_as_much),
         cmocka_unit_test(test_a_filter_that_excludes_the_nearest_rows_keeps_the_recall),
+        cmocka_unit_test(test_copies_of_the_query_cost_the_hits_behind_them_no_recall),
         cmocka_unit_test(test_codes_suffice_to_find_the_nearest_rows_on_the_disk),
         cmocka_unit_test(test_rows_that_are_all_alike_cost_no_look_at_all_centroids),
         cmocka_unit_test(test_damaged_groups_are_found_and_harmless),

@@ -10,6 +10,7 @@
 #define SMALL_ROWS 600u /* A segment of these is too small to be merged with the rest. */
 #define QUERIES 40u
 #define K_MAX 50u
+#define NEAR_COPIES 50u
 
 /* Each hit has its true score, and hardly any of the true hits is missing. */
 static void check_hits(struct world *w, uint32_t k)
@@ -43,6 +44,41 @@ static void check_hits(struct world *w, uint32_t k)
     assert_true(found * 100 >= (size_t)QUERIES * k * 97);
 }
 
+/* The first rows of each segment differ by less than their codes can tell. Together they are more
+ * than the candidates that a search keeps. */
+static void put_near_copies(struct world *w, uint32_t first)
+{
+    uint32_t numbers[NEAR_COPIES];
+    for (uint32_t i = 0; i < NEAR_COPIES; i++) {
+        float room[WORLD_DIM];
+        struct world_point *p = &w->points[first + i];
+        numbers[i] = first + i;
+        p->exists = true;
+        memcpy(p->vector, w->points[ROWS - 1].vector, sizeof(p->vector));
+        p->vector[0] += (float)((i * 37 + first) % 101) * 1e-4f;
+        (void)world_pack(w, p->vector, room);
+    }
+    world_put(w, numbers, NEAR_COPIES);
+}
+
+static void check_near_copies(struct world *w)
+{
+    static const struct world_filter all;
+    struct scan_hit truth[K_MAX];
+    struct shard_hit hits[K_MAX];
+    struct shard_plan plan;
+    size_t len = 0;
+    float query[WORLD_DIM];
+    memcpy(query, w->points[ROWS - 1].vector, sizeof(query));
+    query[0] += 0.1f;
+    const struct shard_query q = { .vector = query, .k = 10, .params = { .nprobe = ROWS } };
+    assert_int_equal(shard_search(w->shard, &q, hits, &len, &plan, NULL), SHOAL_OK);
+    assert_int_equal(world_truth(w, query, &all, q.k, truth), len);
+    for (size_t i = 0; i < len; i++) {
+        assert_float_equal(hits[i].score, truth[i].score, 1e-5);
+    }
+}
+
 static void check_world(enum element element, enum distance distance)
 {
     const struct build_budget_config config = { .cache_bytes = 1 };
@@ -56,11 +92,21 @@ static void check_world(enum element element, enum distance distance)
     w->config.options.spaces[0] = (struct space_options){ .index = INDEX_IVF_FLAT,
                                                           .codec = INDEX_CODEC_RABITQ4 };
     world_open_shard(w);
-    world_upsert(w, SMALL_ROWS, ROWS, 1);
+    const uint32_t copies = distance == DISTANCE_EUCLID ? NEAR_COPIES : 0;
+    world_upsert(w, SMALL_ROWS + copies, ROWS, 1);
+    if (copies > 0) {
+        put_near_copies(w, SMALL_ROWS);
+    }
     world_optimize(w);
-    world_upsert(w, 0, SMALL_ROWS, 1);
+    if (copies > 0) {
+        put_near_copies(w, 0);
+    }
+    world_upsert(w, copies, SMALL_ROWS, 1);
     world_await_green(w);
     assert_true(world_info(w).segments > 1);
+    if (copies > 0) {
+        check_near_copies(w);
+    }
     check_hits(w, 1);
     check_hits(w, K_MAX);
     world_upsert(w, 0, ROWS, 40); /* A few rows die, and as many grow. */
@@ -75,7 +121,8 @@ static void test_hits_have_true_scores_and_few_are_missed(void **state)
 {
     (void)state;
     check_world(ELEMENT_F32, DISTANCE_COSINE);
-    check_world(ELEMENT_F16, DISTANCE_EUCLID);
+    check_world(ELEMENT_F16, DISTANCE_DOT);
+    check_world(ELEMENT_F32, DISTANCE_EUCLID);
 }
 
 int main(void)
