@@ -183,14 +183,19 @@ void mem_return_free(void)
     (void)malloc_trim(0);
 }
 
-void mem_keep_used(const void *bytes, size_t len)
+/* Advice is only a hint, so its failure changes nothing. */
+static void advise(const void *bytes, size_t len, int advice)
 {
     const uintptr_t before = (uintptr_t)bytes % (uintptr_t)sysconf(_SC_PAGESIZE);
-    (void)madvise((char *)bytes - before, len + before, MADV_NORMAL); /* It is only a hint. */
+    (void)madvise((char *)bytes - before, len + before, advice);
+}
+
+void mem_keep_used(const void *bytes, size_t len)
+{
+    advise(bytes, len, MADV_NORMAL);
 }
 
 void mem_page_out(const void *bytes, size_t len)
 {
-    const uintptr_t before = (uintptr_t)bytes % (uintptr_t)sysconf(_SC_PAGESIZE);
-    (void)madvise((char *)bytes - before, len + before, MADV_PAGEOUT); /* It is only a hint. */
+    advise(bytes, len, MADV_PAGEOUT);
 }

@@ -139,8 +139,7 @@ struct index_query {
     /* Without codes these have no effect. */
     bool ignore_codes;  /* compare vectors only */
     bool no_rescore;    /* compare codes only: hits and scores are estimates */
-    size_t spare_hits;  /* With no_rescore, so many of the next best rows that were met may follow
-                           the  k hits. They add nothing to the effort. */
+    size_t spare_hits;  /* With no_rescore, so many of the next best rows may follow the hits. */
     float oversampling; /* 1..: the best k x oversampling rows by their codes are rescored; 0: as
                            many as the codec needs */
     /* The search would have to wait for the disk to read many of these. It then asks for several at

@@ -53,12 +53,33 @@ static bool wants_scaling(const struct search *s, size_t words)
     return !unit;
 }
 
+/* Whether search__rescore can stand in for the segment's own rescoring. Coarser codes need more
+ * candidates than it keeps. */
+static bool may_leave_rescoring(const struct search *s, const struct segment *segment)
+{
+    const struct segment_space *space = segment_manifest_space(segment_info(segment), s->q->space);
+    return space != NULL && space->index.kind == INDEX_IVF_FLAT &&
+           space->index.codec == INDEX_CODEC_RABITQ4;
+}
+
+/* Listed points are compared by their vectors at once, and need none. */
+static size_t spare_candidates(const struct search *s)
+{
+    const size_t spare = s->q->ids == NULL ? search__spare_candidates(s) : 0;
+    for (size_t i = 0; spare > 0 && i < s->g->segments_len; i++) {
+        if (may_leave_rescoring(s, s->g->segments[i].segment)) {
+            return spare;
+        }
+    }
+    return 0;
+}
+
 enum shoal_err search__prepare(struct search *s, struct errbuf *why)
 {
     const size_t size = vector_bytes(s->space.kind, s->space.dim, s->q->vector_len);
     const size_t k = s->q->k;
     const bool copied = wants_scaling(s, size / sizeof(float));
-    const size_t spare = search__spare_candidates(s);
+    const size_t spare = spare_candidates(s);
     const size_t candidates = spare == 0 ? 0 : k + spare;
     const size_t room = k + SPARE_HITS(k) + spare;
     const size_t hits_len = (k + candidates) * sizeof(struct scan_hit) +
@@ -376,15 +397,6 @@ static enum shoal_err search_share(struct search *s, const struct segment_view *
     return search_rows(s, v, &iq, n_out, why);
 }
 
-/* Whether search__rescore is to compare the vectors of this segment's best rows. Coarser codes need
- * more candidates than it keeps. */
-static bool leaves_rescoring(const struct search *s, const struct segment *segment)
-{
-    const struct segment_space *space = segment_manifest_space(segment_info(segment), s->q->space);
-    return s->candidates.k > 0 && space != NULL && space->index.kind == INDEX_IVF_FLAT &&
-           space->index.codec == INDEX_CODEC_RABITQ4;
-}
-
 /* By the effort that was asked for, or else by what the segment needs. */
 static enum shoal_err search_index(struct search *s, const struct segment_view *v,
                                    struct index_query iq, size_t *n_out, struct errbuf *why)
@@ -397,7 +409,7 @@ static enum shoal_err search_index(struct search *s, const struct segment_view *
         iq.has_worst = true;
         iq.worst = s->top.hits[0].score;
     }
-    if (leaves_rescoring(s, v->segment)) {
+    if (s->candidates.k > 0 && may_leave_rescoring(s, v->segment)) {
         iq.no_rescore = true;
         iq.spare_hits = s->candidates.k - s->top.k;
     }
@@ -566,11 +578,6 @@ static enum shoal_err search_segments(struct search *s, struct errbuf *why)
 static enum shoal_err search_and_rescore(struct search *s, struct errbuf *why)
 {
     const struct shard_plan before = *s->plan;
-    bool has_estimates = false;
-    for (size_t i = 0; s->candidates.k > 0 && i < s->g->segments_len; i++) {
-        has_estimates = has_estimates || leaves_rescoring(s, s->g->segments[i].segment);
-    }
-    s->candidates.k = has_estimates ? s->candidates.k : 0;
     const enum shoal_err rc = search_segments(s, why);
     if (rc != SHOAL_OK || s->candidates.len == 0 || search__rescore(s)) {
         return rc;

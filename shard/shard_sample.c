@@ -11,9 +11,7 @@ static enum shoal_err scan(void *arg, const struct shard_query *q, struct recall
                                        NULL);
     struct generation *g = shard__pin(s);
     out->applied = g->applied;
-    for (size_t i = 0; i < g->segments_len; i++) {
-        out->on_disk = out->on_disk || segment_is_on_disk(g->segments[i].segment, q->space);
-    }
+    out->on_disk = out->on_disk || generation_is_on_disk(g, q->space);
     generation_unref(g);
     return rc;
 }

@@ -452,16 +452,6 @@ static enum shoal_err push_listed(struct listed *l, size_t i, struct errbuf *why
     return s->q->formula.tree != NULL ? push_formula(l, i, &p, why) : push_vector(l, i, &p, why);
 }
 
-static bool has_vectors_on_disk(const struct generation *g, uint32_t space)
-{
-    for (size_t i = 0; i < g->segments_len; i++) {
-        if (segment_is_on_disk(g->segments[i].segment, space)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A point that cannot be looked up is left to push_listed, which reports the failure. */
 static void read_listed_ahead(const struct listed *l, size_t first)
 {
@@ -469,7 +459,7 @@ static void read_listed_ahead(const struct listed *l, size_t first)
     const struct generation *g = l->view.g;
     const size_t len = q->ids_len - first < READ_AHEAD_POINTS ? q->ids_len - first
                                                               : READ_AHEAD_POINTS;
-    if (q->formula.tree != NULL || !has_vectors_on_disk(g, q->space) ||
+    if (q->formula.tree != NULL || !generation_is_on_disk(g, q->space) ||
         !page_faults_are_recent(len)) {
         return;
     }

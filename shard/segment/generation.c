@@ -184,6 +184,16 @@ bool generation_segment_counts(const struct generation *g, size_t segment, uint3
     return segment_info(g->segments[segment].segment)->row_end > g->schema.spaces[space].first_row;
 }
 
+bool generation_is_on_disk(const struct generation *g, uint32_t space)
+{
+    for (size_t i = 0; i < g->segments_len; i++) {
+        if (segment_is_on_disk(g->segments[i].segment, space)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum shoal_err generation_id(const struct generation *g, const struct row_place *place,
                              struct point_id *out)
 {

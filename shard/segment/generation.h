@@ -94,6 +94,8 @@ SHOAL_MUST_CHECK enum shoal_err generation_set_schema(struct generation *g,
 /* Whether a segment or a chunk has vectors that count in the space. False for an empty chunk. */
 bool generation_segment_counts(const struct generation *g, size_t segment, uint32_t space);
 bool generation_chunk_counts(const struct generation *g, size_t chunk, uint32_t space);
+/* Whether segment_is_on_disk holds for any segment. */
+bool generation_is_on_disk(const struct generation *g, uint32_t space);
 /* Adds a growing row, and returns its number. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err generation_append(struct generation *g, const struct point_id *id,
                                                   const struct vectors *vectors, uint64_t *row);
