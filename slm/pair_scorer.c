@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define CONTEXT_TOKENS_MAX 512
 #define TEXT_TOKENS_MIN 16 /* The context must have room for so many besides the marks. */
 
 /* --- open and close --------------------------------------------------------------------------- */
@@ -46,7 +45,7 @@ enum shoal_err pair_scorer__init(struct pair_scorer *s, const struct model_file 
         .len = model__threads(threads),
         .threads_each = 1,
         .tokens_min = (uint32_t)pair_layout__marks_len(&s->layout) + TEXT_TOKENS_MIN,
-        .tokens_max = CONTEXT_TOKENS_MAX,
+        .tokens_max = PAIR_SCORER_TOKENS_MAX,
         .pooling = choose_pooling(m, file->path),
     };
     rc = cross_encoder__add_slots(e, &slots, why);

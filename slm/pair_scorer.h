@@ -10,7 +10,8 @@
 #include "slm/cross_encoder.h"
 #include "slm/pair_layout.h"
 
-#define PAIR_SCORER_TEXTS_MAX 256 /* in one call */
+#define PAIR_SCORER_TEXTS_MAX 256  /* in one call */
+#define PAIR_SCORER_TOKENS_MAX 512 /* of a pair */
 
 struct pair_scorer {
     struct cross_encoder encoder;

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "slm/pair_scorer.h"
+#include "slm/probe.h"
 
 #include <float.h>
 #include <math.h>
@@ -69,4 +70,20 @@ enum shoal_err reranker_score(struct reranker *r, struct slice question, const s
                         : outputs[i];
     }
     return rc;
+}
+
+enum shoal_err reranker_locate(struct reranker *r, struct slice question, const struct slice *texts,
+                               size_t len, uint64_t deadline_ns, struct answer_location *out,
+                               struct errbuf *why)
+{
+    const struct probe *probe = probe__find(&r->scorer.encoder.model);
+    if (probe == NULL) {
+        return err_set(why, SHOAL_EUNSUPPORTED, "%s has no probe", reranker_info(r)->name);
+    }
+    if (len > RERANKER_LOCATE_TEXTS_MAX) {
+        return err_set(why, SHOAL_EINVAL, "%zu texts to look through; at most %d", len,
+                       RERANKER_LOCATE_TEXTS_MAX);
+    }
+    const struct text_pairs pairs = { question, texts, len, deadline_ns };
+    return probe__locate(probe, &r->scorer, &pairs, out, why);
 }

@@ -20,6 +20,8 @@
 #include <stdint.h>
 
 #define RERANKER_TEXTS_MAX 256 /* in one call */
+#define RERANKER_LOCATE_TEXTS_MAX 8
+#define RERANKER_LINES_MAX 128
 
 struct reranker;
 
@@ -46,5 +48,20 @@ SHOAL_MUST_CHECK enum shoal_err reranker_score(struct reranker *r, struct slice 
                                                const struct slice *texts, size_t len,
                                                uint64_t deadline_ns, float *scores,
                                                struct model_input *each_out, struct errbuf *why);
+
+/* Where in a text the answer stands. */
+struct answer_location {
+    float lines[RERANKER_LINES_MAX]; /* the logit that each has the answer */
+    size_t lines_len;                /* The context had no room for further ones. */
+    uint32_t tokens;
+};
+
+/* Reads each text as a whole, and scores its lines (probe.h). Of a long question its beginning
+ * counts. SHOAL_EUNSUPPORTED: the model has no probe. SHOAL_EINVAL over RERANKER_LOCATE_TEXTS_MAX;
+ * SHOAL_ETIMEOUT; SHOAL_EIO the model failed; SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err reranker_locate(struct reranker *r, struct slice question,
+                                                const struct slice *texts, size_t len,
+                                                uint64_t deadline_ns, struct answer_location *out,
+                                                struct errbuf *why);
 
 #endif

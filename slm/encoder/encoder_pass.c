@@ -111,8 +111,8 @@ bool encoder_pass__run(struct encoder_pass *p)
         return llama_decode(p->context.ctx, *batch) == 0;
     }
     const size_t len = (size_t)batch->n_tokens;
-    const bool is_first_enough = p->pooling == LLAMA_POOLING_TYPE_CLS ||
-                                 p->pooling == LLAMA_POOLING_TYPE_RANK;
+    const bool is_first_enough = !p->wants_all_states && (p->pooling == LLAMA_POOLING_TYPE_CLS ||
+                                                          p->pooling == LLAMA_POOLING_TYPE_RANK);
     p->states = bert_pass__run(p->bert_pass, batch,
                                is_first_enough ? len - (size_t)batch->pos[len - 1] : len,
                                p->second_type_from);

@@ -23,6 +23,7 @@ struct encoder_pass {
 
     /* The rest is set only for a BERT. */
     size_t second_type_from; /* The caller may set it, as bert_pass__run takes it. */
+    bool wants_all_states;   /* The caller sets it if it needs more than the pooling does. */
     const struct bert *bert;
     struct bert_pass *bert_pass;
     const float *states; /* of the last batch's tokens */

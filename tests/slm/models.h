@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/disk.h"
 #include "base/json/json.h"
+#include "base/json/json_members.h"
 
 #include <stdbool.h>
 #include <stdio.h>
@@ -24,12 +25,12 @@ static inline bool test_model_entry(const char *dir, struct json_value entry, co
                                     struct test_model *out)
 {
     struct json_value v;
-    struct slice found = { NULL, 0 };
     struct slice file = { NULL, 0 };
     struct slice sha256 = { NULL, 0 };
-    if (!json_get(entry, "kind", &v) || !json_string(v, &found) || !slice_is(found, kind) ||
-        !json_get(entry, "file", &v) || !json_string(v, &file) || !json_get(entry, "sha256", &v) ||
-        !json_string(v, &sha256)) {
+    const bool is_meant = slice_is(json_string_or(entry, "kind", ""), kind) ||
+                          slice_is(json_string_or(entry, "name", ""), kind);
+    if (!is_meant || !json_get(entry, "file", &v) || !json_string(v, &file) ||
+        !json_get(entry, "sha256", &v) || !json_string(v, &sha256)) {
         return false;
     }
     snprintf(out->path, sizeof(out->path), "%s/%.*s", dir, (int)file.len, file.data);
@@ -37,7 +38,7 @@ static inline bool test_model_entry(const char *dir, struct json_value entry, co
     return true;
 }
 
-/* kind is "embedder", "generator" or "reader". */
+/* Finds the first model of a kind, such as "embedder", or the one of this name. */
 static inline bool test_model_find(const char *kind, struct test_model *out)
 {
     const char *dir = getenv("SHOAL_MODELS");
