@@ -24,6 +24,8 @@ FILES = {
                 "| Rent of premises | 418 | 395 | 371 |\n| Insurance | 64 | 58 | 53 |\n",
     "north/boats.md": "| Boat | Seats |\n|---|---|\n| Pike | 2 |\n| Heron | 6 |\n",
     "south/boats.md": "| Boat | Seats |\n|---|---|\n| Swan | 4 |\n| Otter | 8 |\n",
+    "menu.txt": "Organics | Recycling | Garbage\nGlass | Paper | Contact\n\n"
+                "Call the depot if the recycling was not collected.\n",
     "minutes/2025-01-09.md": "# Board\n\nThe board approved a new boiler.\n",
     "minutes/2025-03-06.md": "# Board\n\nThe board approved two boilers and a van.\n",
 }
@@ -109,6 +111,16 @@ def test_a_model_chooses_the_query_and_shoal_calculates(running, ask):
     assert f"= {total} " in answer["answer"] and answer["verdict"] != "verified"
     assert '"enum": ["Sale", "Shop", "Amount", "Status"]' in json.dumps(
         provider.sent("chat/completions")[0])
+
+
+def test_a_menu_is_no_table_for_a_model_to_query(running, ask):
+    provider = running[1]
+    provider.requests.clear()
+    provider.plan("chat/completions", stream(chunk(content="Call the depot [1]."), chunk("stop"),
+                                             b"data: [DONE]\n\n"))
+    answer = ask("What do I do if the recycling was not collected?", effort="thorough")
+    assert "Call the depot" in answer["answer"]
+    assert not any("response_format" in sent for sent in provider.sent("chat/completions"))
 
 
 def test_questions_about_the_files(ask):

@@ -9,6 +9,7 @@
 
 #define PARAMETERS_MIN 1000000000u /* of a model that is asked */
 #define COLUMNS_MAX 40
+#define WORDS_ROWS_MIN 6    /* of a table without numbers */
 #define VALUES_SHOWN_MAX 12 /* of a column of texts; of others 2 are shown */
 #define VALUE_BYTES_MAX 60
 #define TOKENS_MAX 120
@@ -319,6 +320,16 @@ static enum shoal_err take_query(const struct table *t, const struct question_te
     return rc;
 }
 
+/* A few rows of words are as often a menu as a table, and can be read without a query. */
+static bool is_worth_a_query(const struct table *t)
+{
+    bool has_numbers = false;
+    for (size_t i = 0; i < t->columns_len; i++) {
+        has_numbers = has_numbers || t->columns[i].kind == COLUMN_NUMBER;
+    }
+    return has_numbers || t->rows_len >= WORDS_ROWS_MIN;
+}
+
 enum shoal_err model_query_answer(const struct compute_request *r, const struct table *t,
                                   const struct question_terms *question,
                                   struct table_answer *answer, struct errbuf *why)
@@ -331,7 +342,7 @@ enum shoal_err model_query_answer(const struct compute_request *r, const struct 
                             terms_with(question, ROLE_DIFFERENCE) |
                             terms_with(question, ROLE_RATIO) | terms_with(question, ROLE_PERCENT) |
                             terms_with(question, ROLE_SHARE);
-    if (beyond != 0 || t->columns_len > COLUMNS_MAX) {
+    if (beyond != 0 || t->columns_len > COLUMNS_MAX || !is_worth_a_query(t)) {
         return SHOAL_OK;
     }
     enum shoal_err rc = alias_plan_find(r->models, SLICE_LIT(""), &model, why);
