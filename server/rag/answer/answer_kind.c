@@ -40,6 +40,7 @@ static const struct question_cue cues[] = {
     { DATE, "quelle|quel annee|date|heure|jour|siecle|epoque" },
     { DATE, "que ano|fecha|hora|dia|siglo" },
     { NAME, "comment s' appelle|appelait|appellent" },
+    { ANSWER_KIND_ANY, "when must|should|would|can i|you|we|one" }, /* It may want a condition. */
     { DATE, "when|wann|quand|cuando" },
     { NUMBER, "combien|cuanto|cuanta|cuantos|cuantas|wieviel|wieviele" },
     { NAME, "who|whom|whose|wer|wen|wem|qui|quien|quienes" },

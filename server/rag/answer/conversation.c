@@ -148,7 +148,8 @@ static bool points_back(const struct phrase_words *words, size_t i)
     }
     if (has_at("there", words, i)) {
         static const char being[] = "is|are|was|were|be|been|a|an|any";
-        return i > 0 && !has_at(being, words, i - 1) && !has_at(being, words, i + 1);
+        return i > 0 && !has_at(being, words, i - 1) && !has_at("out", words, i - 1) &&
+               !has_at(being, words, i + 1) && !has_at("is|are|be", words, i + 2);
     }
     if (has_at("that", words, i)) { /* It does not in "a lid that fits". */
         return i == 0 || i + 1 == words->len || !tells(words, i - 1);

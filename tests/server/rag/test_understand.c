@@ -119,6 +119,8 @@ static void test_a_whole_question_stays_and_has_a_topic(void **state)
     static const char *const questions[] = {
         "Where do visitors park?",
         "Is there a lift?",
+        "Are many boats out there?",
+        "So there really is a lift?",
         "How long does it take to walk to the station?",
         "Who founded Norvik, and where is its harbour?",
         "Which is the lid that fits the pot?",
@@ -139,6 +141,7 @@ static void test_the_kind_of_answer_is_told(void **state)
         const char *question;
     } cases[] = {
         { ANSWER_KIND_DATE, "When does the harbour open?" },
+        { ANSWER_KIND_ANY, "When must I wear a life jacket?" },
         { ANSWER_KIND_DATE, "The man who built it died in what year?" },
         { ANSWER_KIND_DATE, "Do you know when it opens?" },
         { ANSWER_KIND_DATE, "En quelle année le port a-t-il ouvert ?" },
