@@ -79,6 +79,7 @@ READER = {
     "open_words": 0,
     "words_unfit": -1,
 }
+PROBE = {"located": 1, "located_share": 1}
 HOP = {
     "bias": 0,
     "sentence_logit": 1,
@@ -111,8 +112,9 @@ REGRESSIONS = {
     "full": (WORDS | RERANKER | READER, ["full"]),
     "reader": (WORDS | READER, ["full"]),
     "reranker": (WORDS | RERANKER, ["full"]),
-    "multilingual": (WORDS | RERANKER, ["multilingual"]),
-    "words": (WORDS, ["full", "multilingual"]),
+    "multilingual": (WORDS | RERANKER, ["probe"]),
+    "probe": (WORDS | RERANKER | PROBE, ["probe"]),
+    "words": (WORDS, ["full", "probe"]),
     "hop": (HOP, ["hop"]),
     "yes_no": (YES_NO, ["yes_no"]),
 }

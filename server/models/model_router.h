@@ -35,6 +35,7 @@
 #include "server/models/served_model.h"
 #include "slm/chat_types.h"
 #include "slm/entailment.h"
+#include "slm/reranker.h"
 
 #define MODEL_ROUTER_STALE_MS 5000
 #define MODEL_ROUTER_START_MS 30000
@@ -224,8 +225,8 @@ SHOAL_MUST_CHECK enum shoal_err model_router_rank(struct model_router *router,
                                                   struct rank_stats *stats, struct errbuf *why);
 
 struct worker_texts {
-    struct slice model;   /* empty: the default */
-    struct slice premise; /* only for entailment */
+    struct slice model; /* empty: the default */
+    struct slice first; /* the premise or the question */
     const struct slice *list;
     size_t len; /* at most WORKER_TEXTS_MAX */
     struct model_wait wait;
@@ -237,6 +238,12 @@ struct worker_texts {
 SHOAL_MUST_CHECK enum shoal_err model_router_entail(struct model_router *router,
                                                     const struct worker_texts *texts,
                                                     struct entailment_verdict *out,
+                                                    struct errbuf *why);
+/* Has a reranker score the lines of each text (slm/reranker.h). The locations tell no tokens.
+ * SHOAL_EUNSUPPORTED: the model or its place cannot. */
+SHOAL_MUST_CHECK enum shoal_err model_router_locate(struct model_router *router,
+                                                    const struct worker_texts *texts,
+                                                    struct answer_location *out,
                                                     struct errbuf *why);
 /* Counts the tokens that each text has for an embedder, which reads *tokens_max of them.
  * SHOAL_EUNSUPPORTED: its place cannot count (served_model_knows_calls). */

@@ -1,4 +1,4 @@
-/* The inference calls that only workers answer, each about a list of texts: entail and count. */
+/* The inference calls that only workers answer, each about a list of texts. */
 #include "base/json/json_members.h"
 #include "server/models/model_router_private.h"
 #include "server/models/model_worker_calls.h"
@@ -33,7 +33,8 @@ static enum shoal_err attempt_request(struct model_route *route, void *arg, stru
         }
     }
     const enum shoal_err rc = model_route__call(route, r->op, &w, r->flow, &r->reply, why);
-    if (rc == SHOAL_OK && json_get(json_root(r->reply), "probabilities", &v)) {
+    if (rc == SHOAL_OK && (json_get(json_root(r->reply), "probabilities", &v) ||
+                           json_get(json_root(r->reply), "locations", &v))) {
         model_meter_texts(&route->meter, json_len(v),
                           json_u64_or(json_root(r->reply), "tokens", 0));
     }
@@ -57,10 +58,10 @@ enum shoal_err model_router__call_worker(struct model_router *router, struct sli
     return rc;
 }
 
-/* Sends the texts under the name `list`, and finds the reply's list `results`, which has an entry
- * for each. The caller frees *reply, after a failure too. */
+/* Sends the texts under the names `first` and `list`, and finds the reply's list `results`, which
+ * has an entry for each. The caller frees *reply, after a failure too. */
 struct texts_call {
-    const char *op, *list, *results;
+    const char *op, *first, *list, *results;
     const struct worker_texts *texts;
 };
 
@@ -81,7 +82,9 @@ static enum shoal_err call_with_texts(struct model_router *router, const struct 
     json_writer_init(&w, &json);
     json_begin_object(&w);
     json_member_string(&w, "model", t->model);
-    json_member_string(&w, "premise", t->premise);
+    if (call->first != NULL) {
+        json_member_string(&w, call->first, t->first);
+    }
     json_key(&w, call->list);
     json_begin_array(&w);
     for (size_t i = 0; i < t->len; i++) {
@@ -108,7 +111,7 @@ static enum shoal_err call_with_texts(struct model_router *router, const struct 
 enum shoal_err model_router_entail(struct model_router *router, const struct worker_texts *texts,
                                    struct entailment_verdict *out, struct errbuf *why)
 {
-    const struct texts_call call = { "entail", "hypotheses", "probabilities", texts };
+    const struct texts_call call = { "entail", "premise", "hypotheses", "probabilities", texts };
     struct json_doc *reply = NULL;
     struct json_value list;
     struct json_value v;
@@ -134,10 +137,35 @@ done:
     return rc;
 }
 
+enum shoal_err model_router_locate(struct model_router *router, const struct worker_texts *texts,
+                                   struct answer_location *out, struct errbuf *why)
+{
+    const struct texts_call call = { "locate", "question", "texts", "locations", texts };
+    struct json_doc *reply = NULL;
+    struct json_value list;
+    struct json_value v;
+    enum shoal_err rc = call_with_texts(router, &call, &reply, &list, why);
+    if (rc != SHOAL_OK) {
+        /* A worker of an earlier release refuses the call as unknown. */
+        rc = rc == SHOAL_EPROTO && reply == NULL ? SHOAL_EUNSUPPORTED : rc;
+        goto done;
+    }
+    for (struct json_iter it = json_iter(list); rc == SHOAL_OK && json_next(&it, NULL, &v);) {
+        *out = (struct answer_location){ .lines_len = json_len(v) };
+        if (out->lines_len > RERANKER_LINES_MAX || !json_floats(v, out->lines, out->lines_len)) {
+            rc = err_set(why, SHOAL_EPROTO, "locate: the generator's reply does not fit");
+        }
+        out++;
+    }
+done:
+    json_free(reply);
+    return rc;
+}
+
 enum shoal_err model_router_count(struct model_router *router, const struct worker_texts *texts,
                                   uint32_t *tokens, uint32_t *tokens_max, struct errbuf *why)
 {
-    const struct texts_call call = { "count", "texts", "tokens_each", texts };
+    const struct texts_call call = { "count", NULL, "texts", "tokens_each", texts };
     struct json_doc *reply = NULL;
     struct json_value list;
     struct json_value v;

@@ -74,6 +74,28 @@ static enum shoal_err rank_texts(const struct worker_call *call, const struct mo
     return SHOAL_OK;
 }
 
+static enum shoal_err locate_lines(const struct worker_call *call, const struct model_handle *model,
+                                   const struct call_texts *texts, struct json_writer *out,
+                                   struct errbuf *why)
+{
+    struct answer_location found[RERANKER_LOCATE_TEXTS_MAX];
+    uint64_t tokens = 0;
+    const enum shoal_err rc = reranker_locate(model->reranker, texts->first, texts->list,
+                                              texts->len, call->deadline_ns, found, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_key(out, "locations");
+    json_begin_array(out);
+    for (size_t i = 0; i < texts->len; i++) {
+        json_put_floats(out, found[i].lines, found[i].lines_len);
+        tokens += found[i].tokens;
+    }
+    json_end_array(out);
+    json_member_u64(out, "tokens", tokens);
+    return SHOAL_OK;
+}
+
 static enum shoal_err judge_texts(const struct worker_call *call, const struct model_handle *model,
                                   const struct call_texts *texts, struct json_writer *out,
                                   struct errbuf *why)
@@ -131,6 +153,7 @@ static const struct call_row {
 } rows[] = {
     { "read", MODEL_READER, "question", NULL, read_text },
     { "rank", MODEL_RERANKER, "question", "texts", rank_texts },
+    { "locate", MODEL_RERANKER, "question", "texts", locate_lines },
     { "entail", MODEL_ENTAILMENT, "premise", "hypotheses", judge_texts },
     { "count", MODEL_EMBEDDER, NULL, "texts", count_tokens },
 };

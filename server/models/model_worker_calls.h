@@ -2,8 +2,11 @@
  *
  *     read     {"question", "text"}               {"begin", "end", "score"}
  *     rank     {"question", "texts", "within_ms"} {"scores", "tokens", "truncated"}
+ *     locate   {"question", "texts"}              {"locations", "tokens"}
  *     entail   {"premise", "hypotheses"}          {"probabilities", "tokens", "truncated"}
  *     count    {"texts"}                          {"tokens_each", "tokens_max"}
+ *
+ * A location is the list of the logits of a text's lines (slm/probe.h).
  *
  * "tokens" are those that the model has read, and "truncated" lists the places of the texts that
  * were cut. A text that was not begun within "within_ms" scores null. "probabilities" has those of

@@ -26,6 +26,8 @@
     X(SENTENCE_LEAD, sentence_lead)   /* how far it is above all other sentences' */              \
     X(PASSAGE_LOGIT, passage_logit)   /* of its passage's best snippet */                         \
     X(PASSAGE_GAP, passage_gap)       /* how far that is below the best passage's */              \
+    X(LOCATED, located)               /* the logit that it has the answer, by the probe */        \
+    X(LOCATED_SHARE, located_share)   /* its share of the odds of all that was read */            \
     X(READER_SCORE, reader_score)     /* of the best words in its passage */                      \
     X(HAS_WORDS, has_words)           /* It has those words. */                                   \
     X(WORDS_SCORE, words_score)       /* the product of these two */                              \
@@ -71,6 +73,7 @@ enum regression {
     REGRESSION_WORDS,        /* no model but the embedder */
     REGRESSION_HOP,          /* the reranker and the reader, of two passages together */
     REGRESSION_YES_NO,       /* the reranker and the entailment model */
+    REGRESSION_PROBE,        /* the multilingual reranker and its probe */
     REGRESSIONS_LEN
 };
 

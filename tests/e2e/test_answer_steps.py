@@ -207,7 +207,7 @@ def test_other_languages_have_a_reranker_of_their_own(ask):
     assert "vier Wochen" in ask("Wie lange darf ich Bücher ausleihen?")["answer"]
     answer = ask("博物馆是哪一年建的？")
     read = next(step for step in answer["trace"] if "candidates" in step)
-    assert "1952" in answer["answer"] and read["candidates"][0]["regression"] == "multilingual"
+    assert "1952" in answer["answer"] and read["candidates"][0]["regression"] == "probe"
 
 
 def test_the_trace_is_given_when_it_is_asked_for(running, ask):
@@ -279,6 +279,14 @@ def test_the_models_no_stands_though_its_reason_does_not(ask, model_says):
     assert answer["answer"].startswith("No. ") and "1972" not in answer["answer"]
     assert answer["verdict"] == "unverified"
     assert provider.sent("chat/completions")[0]["messages"][1]["content"].endswith("Yes or No.")
+
+
+def test_a_sentence_that_repeats_the_question_is_no_surer_than_its_draft(ask, model_says):
+    question = "Which island does the harbour master live on?"
+    model_says("The harbour master is Ingrid Solberg [1].")
+    answer = ask(question, effort="auto")
+    assert answer["generated"] and answer["verdict"] == "unverified"
+    assert answer["confidence"] <= max(ask(question)["confidence"], 0.5)
 
 
 def test_a_true_sentence_beside_the_point_is_not_supported(ask, model_says):

@@ -1,6 +1,7 @@
 #include "server/rag/answer/read.h"
 
 #include "server/rag/answer/focus.h"
+#include "server/rag/answer/locate.h"
 #include "server/rag/answer/phrase.h"
 #include "server/rag/answer/quote.h"
 #include "server/rag/retrieve/ranking.h"
@@ -12,7 +13,7 @@
 #define PASSAGES_READ_MIN 2
 #define PASSAGES_READ_MAX 3
 #define PARTS_MAX 256
-#define SENTENCES_MAX 12
+#define SENTENCES_MAX 15
 #define QUESTION_BYTES_MAX 280 /* This is about the 64 tokens that the reader takes. */
 #define SCORE_MAX 12.0f        /* The reader is no surer beyond this, either way. */
 #define PROSE_BYTES_MAX 560    /* An answer does not grow by further sentences beyond this. */
@@ -45,12 +46,13 @@ struct read_sentence {
 struct passage_reading {
     struct candidates *all;
     struct read_passage passages[PASSAGES_READ_MAX];
+    struct located located[PASSAGES_READ_MAX];
     size_t passages_len;
     struct read_sentence sentences[SENTENCES_MAX];
     struct snippet snippets[SENTENCES_MAX]; /* of the sentences, with all that is above them */
     bool is_headed[SENTENCES_MAX]; /* What is above the sentence adds words of the question. */
     size_t len;
-    bool has_reader, has_reranker;
+    bool has_reader, has_reranker, has_probe;
 };
 
 float read_score_feature(float score)
@@ -110,6 +112,19 @@ static enum shoal_err read_one(struct passage_reading *r, const struct passage *
     rc = model_router_read(all->models, read_question(all), p->body, candidates_wait(all),
                            &p->words, &p->score, why);
     r->has_reader = rc == SHOAL_OK;
+    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+}
+
+static enum shoal_err locate(struct passage_reading *r, struct errbuf *why)
+{
+    for (size_t i = 0; i < r->passages_len; i++) {
+        const struct read_passage *p = &r->passages[i];
+        r->located[i] = (struct located){ .above = slice_make(p->body.data,
+                                                              p->body.len - p->passage->text.len),
+                                          .parts = &p->parts };
+    }
+    const enum shoal_err rc = locate_answer(r->all, r->located, r->passages_len, why);
+    r->has_probe = rc == SHOAL_OK;
     return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
 }
 
@@ -203,6 +218,11 @@ static enum shoal_err choose_sentences(struct passage_reading *r)
         add_part(r, p, likeliest);
         if (i == 0) {
             add_part(r, p, p->passage->snippets[1].text);
+        }
+    }
+    for (size_t i = 0; r->has_probe && i < r->passages_len; i++) {
+        for (size_t k = 0; k < LOCATED_LIKELIEST; k++) {
+            add_part(r, &r->passages[i], r->located[i].likeliest[k]);
         }
     }
     enum shoal_err rc = SHOAL_OK;
@@ -390,7 +410,7 @@ static enum shoal_err add_headings(const struct candidates *all, const struct sn
 static enum regression regression_of(const struct passage_reading *r)
 {
     if (r->has_reranker && !r->all->found->is_english) {
-        return REGRESSION_MULTILINGUAL;
+        return r->has_probe ? REGRESSION_PROBE : REGRESSION_MULTILINGUAL;
     }
     return r->has_reranker ? (r->has_reader ? REGRESSION_FULL : REGRESSION_RERANKER)
                            : (r->has_reader ? REGRESSION_READER : REGRESSION_WORDS);
@@ -521,6 +541,10 @@ static enum shoal_err propose(const struct passage_reading *r, size_t i, struct 
     q->heading = p->score > 0 ? heading : q->heading;
     rc = add_headings(r->all, &r->snippets[i], q);
     set_features(r, s, c.features);
+    if (r->has_probe) {
+        locate_describe(r->located, r->passages_len, (size_t)(p - r->passages), q->text,
+                        c.features);
+    }
     c.features[FEATURE_IS_HEADED] = (float)(q->heading.len > 0 || r->is_headed[i]);
     if (r->has_reader) {
         const bool is_in_heading = heading.len > 0 && heading.data == q->heading.data;
@@ -550,6 +574,7 @@ enum shoal_err read_passages(struct candidates *all, struct errbuf *why)
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
         rc = read_one(&r, &found->list[i], why);
     }
+    rc = rc == SHOAL_OK && r.has_reranker && !found->is_english ? locate(&r, why) : rc;
     rc = rc == SHOAL_OK ? choose_sentences(&r) : rc;
     rc = rc == SHOAL_OK && r.len > 0 ? score_sentences(&r, why) : rc;
     bool is_done[SENTENCES_MAX] = { false };

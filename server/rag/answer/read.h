@@ -10,7 +10,8 @@
  *     the sentences behind it, if the question is open,
  *     its heading or its file, if the answer stands there.
  *
- * The reader knows only English. A model that is missing leaves the others to judge.
+ * The reader knows only English, and in other languages locate.h takes its place. A model that is
+ * missing leaves the others to judge.
  *
  * Private to the directory. Threads: that of the answer; blocks. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_READ_H

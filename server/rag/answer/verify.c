@@ -23,7 +23,7 @@ enum shoal_err verify_entails(struct model_router *models, const struct query_co
     (void)buf_append_slice(&premise, heading);
     (void)buf_append_str(&premise, heading.len > 0 ? ": " : "");
     (void)buf_append_slice(&premise, part);
-    const enum shoal_err rc = buf_keep(&premise, ctx->arena, &texts.premise);
+    const enum shoal_err rc = buf_keep(&premise, ctx->arena, &texts.first);
     return rc == SHOAL_OK ? model_router_entail(models, &texts, out, why) : rc;
 }
 

@@ -313,7 +313,7 @@ static enum shoal_err build_prompt(const struct model_writing *w, const struct s
     return prompt_build(&config, a->ctx->arena, out, why);
 }
 
-/* The text is as likely right as it is borne out and answers the question. */
+/* Sets how far the text is borne out and answers the question. */
 static enum shoal_err set_confidence(const struct model_writing *w)
 {
     struct answer_run *a = w->run;
@@ -367,7 +367,7 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
     return judge_written(w, true);
 }
 
-static bool is_verified(const struct answer *out)
+static bool passes_checks(const struct answer *out)
 {
     bool is_supported = out->is_generated;
     for (size_t i = 0; i < out->sentences_len; i++) {
@@ -388,7 +388,13 @@ enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
         rc = set_confidence(&w);
     }
     if (rc == SHOAL_OK && !a->stopped && a->model_trouble.code == SHOAL_OK) {
-        rollout_trial_note_answer(a->models, &a->plan->targets[a->plan->at], is_verified(a->out));
+        rollout_trial_note_answer(a->models, &a->plan->targets[a->plan->at], passes_checks(a->out));
+    }
+    /* A model repeats the question in its answer, which the reranker takes for answering it. So the
+     * checks can lower the confidence that the passages have earned, but not raise it. */
+    if (a->draft.passages->is_scored) {
+        a->out->confidence = fminf(a->out->confidence,
+                                   fmaxf(a->draft.confidence, calibration.fitted.answer_min));
     }
     (void)answer__trace(a, ANSWER_STEP_WRITE,
                         "%s read %zu passages; %zu sentences were left out of: %.*s", model->name,

@@ -110,6 +110,19 @@ enum shoal_err ranking_score(struct model_router *models, const struct query_con
     return rc;
 }
 
+enum shoal_err ranking_locate(struct model_router *models, const struct query_context *ctx,
+                              const struct ranking_texts *texts, struct answer_location *out,
+                              struct errbuf *why)
+{
+    struct worker_texts request = { .first = texts->question,
+                                    .list = texts->list,
+                                    .len = texts->len,
+                                    .wait = { ctx->deadline_ns, ctx->flow } };
+    return choose_model(models, texts->is_english, &request.model)
+               ? model_router_locate(models, &request, out, why)
+               : err_set(why, SHOAL_EUNAVAILABLE, "no reranker knows the language");
+}
+
 /* One question and its candidates. */
 struct ranking {
     struct model_router *models;

@@ -13,6 +13,7 @@
 #define SHOAL_SERVER_RAG_RETRIEVE_RANKING_H
 
 #include "server/rag/retrieve/passages.h"
+#include "slm/reranker.h"
 
 #include <math.h>
 
@@ -50,6 +51,11 @@ SHOAL_MUST_CHECK enum shoal_err ranking_score(struct model_router *models,
                                               const struct query_context *ctx,
                                               const struct ranking_texts *texts, float *logits,
                                               bool *is_at_provider, struct errbuf *why);
+/* Has the reranker score the lines of each text. Errors as model_router_locate's. */
+SHOAL_MUST_CHECK enum shoal_err ranking_locate(struct model_router *models,
+                                               const struct query_context *ctx,
+                                               const struct ranking_texts *texts,
+                                               struct answer_location *out, struct errbuf *why);
 /* How likely an answer's text with this logit of the reranker answers the question. */
 float ranking_answers(float logit);
 

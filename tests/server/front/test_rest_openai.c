@@ -476,7 +476,7 @@ static void test_the_router_brings_verdicts_of_entailment(void **state)
 {
     struct rest_fixture *f = *state;
     const struct slice hypotheses[] = { SLICE_LIT("a"), SLICE_LIT("b") };
-    struct worker_texts texts = { .premise = SLICE_LIT("p"),
+    struct worker_texts texts = { .first = SLICE_LIT("p"),
                                   .list = hypotheses,
                                   .len = 2,
                                   .wait.deadline_ns = clock_mono_ns(clock_real()) +
