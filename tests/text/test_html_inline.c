@@ -113,6 +113,20 @@ static void test_tex_in_markdown(void **state)
     CHECK(DOCUMENT_MARKDOWN, rows);
 }
 
+static void test_directives_in_markdown(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "````{tab} Linux\n```\n~/.cache\n```\n````\n\nx", "[]Linux:\n\n~/.cache\n\nx" },
+        { "```{versionadded} 8.0\r\n\r\n```\r\n", "[]Added in version 8.0." },
+        { "~~~{note} It is *hot*.\n~~~\nx", "[]Note: It is hot.\n\nx" },
+        { "```{warning}\n\nIt is *hot*.", "[]Warning:\n\nIt is hot." },
+        { "```{python}\na *b*\n```", "[]a *b*" },
+        { "````md\n```{note} a\n```\n````", "[]```{note} a\n```" },
+    };
+    CHECK(DOCUMENT_MARKDOWN, rows);
+}
+
 static void test_words_in_angle_brackets(void **state)
 {
     (void)state;
@@ -161,7 +175,7 @@ int main(void)
         cmocka_unit_test(test_links),           cmocka_unit_test(test_usual_targets),
         cmocka_unit_test(test_pictures),        cmocka_unit_test(test_formulas_stand_once),
         cmocka_unit_test(test_tex_in_markdown), cmocka_unit_test(test_words_in_angle_brackets),
-        cmocka_unit_test(test_line_breaks),
+        cmocka_unit_test(test_line_breaks),     cmocka_unit_test(test_directives_in_markdown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 
 #include "base/scan.h"
 #include "text/document.h"
+#include "text/parse/markdown_directives.h"
 #include "text/parse/markdown_math.h"
 #include "text/parse/parse_heap.h"
 
@@ -135,6 +136,19 @@ static void convert(void *arg)
     }
 }
 
+/* Rewrites what CommonMark does not know. The caller releases `out`, after a failure too. */
+static enum shoal_err prepare(struct slice source, struct buf *out)
+{
+    struct buf opened;
+    buf_init(&opened, 2 * source.len + 1);
+    markdown__open_directives(source, &opened);
+    buf_init(out, 2 * opened.len + 1);
+    markdown__guard_math(buf_slice(&opened), out);
+    const enum shoal_err rc = opened.failed != SHOAL_OK ? opened.failed : out->failed;
+    buf_release(&opened);
+    return rc;
+}
+
 enum shoal_err markdown__to_html(struct slice source, struct buf *out, struct errbuf *why)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
@@ -143,9 +157,7 @@ enum shoal_err markdown__to_html(struct slice source, struct buf *out, struct er
     struct markdown_job job = { .html = NULL };
     assert(current == NULL);
     pthread_once(&once, find_tables);
-    buf_init(&guarded, 2 * source.len + 1);
-    markdown__guard_math(source, &guarded);
-    enum shoal_err rc = guarded.failed;
+    enum shoal_err rc = prepare(source, &guarded);
     if (rc != SHOAL_OK) {
         buf_release(&guarded);
         return rc;

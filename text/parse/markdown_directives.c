@@ -1,0 +1,101 @@
+#include "text/parse/markdown_directives.h"
+
+#include "base/scan.h"
+
+#include <string.h>
+
+#define FENCE_MIN 3
+#define DEPTH_MAX 8 /* A deeper directive stays code. */
+
+/* The title is `before`, the argument and `behind`. Other names, such as "{python}", are code. */
+static const struct directive {
+    const char *name, *before, *behind;
+} directives[] = {
+    { "{admonition}", "", ":" },
+    { "{attention}", "Attention: ", "" },
+    { "{caution}", "Caution: ", "" },
+    { "{danger}", "Danger: ", "" },
+    { "{deprecated}", "Deprecated since version ", "." },
+    { "{dropdown}", "", ":" },
+    { "{hint}", "Hint: ", "" },
+    { "{important}", "Important: ", "" },
+    { "{note}", "Note: ", "" },
+    { "{seealso}", "See also: ", "" },
+    { "{tab}", "", ":" },
+    { "{tab-item}", "", ":" },
+    { "{tab-set}", "", "" },
+    { "{tip}", "Tip: ", "" },
+    { "{versionadded}", "Added in version ", "." },
+    { "{versionchanged}", "Changed in version ", "." },
+    { "{warning}", "Warning: ", "" },
+};
+
+struct fence {
+    char sign;
+    size_t len; /* 0: the line is none */
+    struct slice info;
+};
+
+static struct fence fence_of(struct slice line)
+{
+    const struct slice s = line_trim(line);
+    size_t len = 0;
+    while (len < s.len && s.data[len] == s.data[0]) {
+        len++;
+    }
+    if (len < FENCE_MIN || (s.data[0] != '`' && s.data[0] != '~')) {
+        return (struct fence){ .len = 0 };
+    }
+    return (struct fence){ s.data[0], len, line_trim(slice_make(s.data + len, s.len - len)) };
+}
+
+static bool closes(struct fence f, struct fence open)
+{
+    return f.sign == open.sign && f.len >= open.len && f.info.len == 0;
+}
+
+/* Returns false, and appends nothing, if the fence opens no directive of prose. */
+static bool put_title(struct slice line, struct fence f, struct buf *out)
+{
+    for (size_t i = 0; i < sizeof(directives) / sizeof(directives[0]); i++) {
+        const struct directive *d = &directives[i];
+        const size_t len = strlen(d->name);
+        if (f.info.len >= len && memcmp(f.info.data, d->name, len) == 0) {
+            const struct slice argument = line_trim(
+                slice_make(f.info.data + len, f.info.len - len));
+            (void)buf_append(out, line.data, (size_t)(line_trim(line).data - line.data));
+            (void)buf_append_str(out, d->before);
+            (void)buf_append_slice(out, argument);
+            (void)buf_append_str(out, argument.len > 0 ? d->behind : "");
+            return true;
+        }
+    }
+    return false;
+}
+
+void markdown__open_directives(struct slice source, struct buf *out)
+{
+    struct fence open[DEPTH_MAX];
+    struct fence code = { .len = 0 };
+    size_t depth = 0;
+    for (size_t at = 0; at < source.len;) {
+        const size_t end = line_end(source, at);
+        const struct slice line = slice_make(source.data + at, end - at);
+        const struct fence f = fence_of(line);
+        bool is_kept = true;
+        if (code.len > 0) {
+            code.len = closes(f, code) ? 0 : code.len;
+        } else if (depth > 0 && closes(f, open[depth - 1])) {
+            depth--;
+            is_kept = false;
+        } else if (f.len > 0 && depth < DEPTH_MAX && put_title(line, f, out)) {
+            open[depth++] = f;
+            is_kept = false;
+        } else {
+            code = f;
+        }
+        (void)buf_append(out, line.data, is_kept ? line.len : 0);
+        (void)buf_append_str(out, end < source.len ? "\n" : "");
+        at = end + 1;
+    }
+}
