@@ -111,9 +111,9 @@ def examples(sources: Path, qa: Path) -> list[Example]:
     return hard + list(islice(xquad(sources, qa, draw), EXAMPLES - len(hard)))
 
 
-@torch.no_grad()
 def read(cases: list[Example]) -> Reading:
     tokenizer, model = AutoTokenizer.from_pretrained(RERANKER), AutoModel.from_pretrained(RERANKER)
+    model.requires_grad_(False)
     states, is_answer, part = [], [], []
     parts_before = 0
     for case in cases:
