@@ -35,6 +35,8 @@ FILES = {
     "birch wood, and it seats eight.\n",
     "sprocket.md": "# Sprocket\n\n- Usage\n- Licence\n\n## Licence\n\nSprocket is under the ISC "
     "licence.\n\n## Installation\n\nJust unzip the archive.\n",
+    "larch.md": "# Larch\n\nInstead of `larch.sh build`, use:\n\n```\n$ larch make .\n```\n\n"
+    "Instead of `larch.sh develop`, use:\n\n```\n$ larch make -e .\n```\n",
     "printer.md": "# Printer\n\nThe password of the printer is on the sticker under the lid.\n",
     "bibliothek.md": "# Bibliothek\n\nDie Bibliothek liegt am Marktplatz. Bücher dürfen vier "
     "Wochen lang ausgeliehen werden. Im Lesesaal ist das Essen verboten.\n",
@@ -164,6 +166,11 @@ def test_steps_are_told_to_their_end(ask):
     assert "make tools" in answer and "make check" in answer
 
 
+def test_a_command_comes_with_what_it_is_for(ask):
+    answer = ask("What should I use instead of larch.sh develop?")["answer"]
+    assert answer.startswith("The documents say:\n\nInstead of") and "larch make -e ." in answer
+
+
 def test_what_is_struck_out_is_no_answer(ask):
     answer = ask("How much is the mooring fee?")["answer"]
     assert "300" in answer and "250" not in answer
@@ -281,8 +288,8 @@ def test_the_models_no_stands_though_its_reason_does_not(ask, model_says):
     assert provider.sent("chat/completions")[0]["messages"][1]["content"].endswith("Yes or No.")
 
 
-def test_a_sentence_that_repeats_the_question_is_no_surer_than_its_draft(ask, model_says):
-    question = "Which island does the harbour master live on?"
+def test_a_sentence_with_the_questions_words_is_no_surer_than_its_draft(ask, model_says):
+    question = "Who was the harbour master before Ingrid Solberg?"
     model_says("The harbour master is Ingrid Solberg [1].")
     answer = ask(question, effort="auto")
     assert answer["generated"] and answer["verdict"] == "unverified"

@@ -118,8 +118,8 @@ def test_a_menu_is_no_table_for_a_model_to_query(running, ask):
     provider.requests.clear()
     provider.plan("chat/completions", stream(chunk(content="Call the depot [1]."), chunk("stop"),
                                              b"data: [DONE]\n\n"))
-    answer = ask("What do I do if the recycling was not collected?", effort="thorough")
-    assert "Call the depot" in answer["answer"]
+    answer = ask("Who takes the recycling?", effort="thorough")
+    assert answer["passages"][0]["document"].endswith("menu.txt") and answer["step"] != "compute"
     assert not any("response_format" in sent for sent in provider.sent("chat/completions"))
 
 

@@ -9,6 +9,7 @@
 #include "server/rag/retrieve/ranking.h"
 #include "text/code.h"
 #include "text/overlap.h"
+#include "text/parts.h"
 
 #include <math.h>
 
@@ -295,8 +296,8 @@ static enum shoal_err put_quote(const struct answer_candidate *c, const struct c
         return rc;
     }
     const bool is_sentence = !has_lines && (is_prose || c->quotes_len > 1);
-    const bool says_words = !is_sentence && !has_lines && c->opening == NULL && c->words.len > 0 &&
-                            c->words.len < q->text.len &&
+    const bool says_words = !is_sentence && !has_lines && parts_is_row(q->text) &&
+                            c->opening == NULL && c->words.len > 0 && c->words.len < q->text.len &&
                             c->confidence >= calibration.fitted.verified_min;
     const struct slice before = q->heading.len > 0 || !says_words ? q->heading : c->words;
     if (before.len > 0) {

@@ -217,6 +217,31 @@ static bool asks_again(const struct talk_so_far *c, const struct phrase_words *w
     return false;
 }
 
+/* "And on Windows?" asks the last question again, with other words behind its "on". */
+static bool asks_elsewhere(const struct talk_so_far *c, const struct phrase_words *words,
+                           struct slice *old, struct slice *other)
+{
+    struct phrase_words last;
+    struct phrase_match m;
+    const struct phrase_range all = { 0, words->len };
+    if (!phrase__fits("and on|in|at|for|with|under _", words, all, &m) ||
+        !phrase__split(c->question, &last)) {
+        return false;
+    }
+    for (size_t i = last.len; i-- > 1;) {
+        if (has_at(words->list[1].folded, &last, i - 1)) {
+            const size_t noun = i + has_at("the|a|an|my|our", &last, i);
+            const size_t end = run_end(&last, noun);
+            if (end > noun) {
+                *old = phrase__text(&last, (struct phrase_range){ i, end });
+                *other = phrase__text(words, m.subjects[0]);
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static struct slice find_again(struct slice text, struct slice part)
 {
     const char *at = memmem(text.data, text.len, part.data, part.len);
@@ -228,6 +253,8 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
 {
     struct phrase_words words;
     struct slice subject = c->subject;
+    struct slice old;
+    struct slice other;
     enum shoal_err rc = SHOAL_OK;
     *out = turn;
     const struct slice asking = answer_kind_last_question(turn);
@@ -245,6 +272,9 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
         return parts_asks(turn)
                    ? replace(turn, slice_make(turn.data, 0), "", c->question, " ", c->arena, out)
                    : SHOAL_OK;
+    } else if (asks_elsewhere(c, &words, &old, &other)) {
+        rc = replace(c->question, old, "", other, "", c->arena, out);
+        subject = memmem(old.data, old.len, subject.data, subject.len) != NULL ? other : subject;
     } else if (asks_again(c, &words, &subject)) {
         rc = replace(c->question, c->subject, "", subject, "", c->arena, out);
     } else if (pronoun < words.len) {

@@ -1,5 +1,6 @@
 #include "server/rag/answer/hop.h"
 
+#include "server/rag/answer/focus.h"
 #include "server/rag/answer/read.h"
 #include "server/rag/retrieve/ranking.h"
 #include "text/overlap.h"
@@ -236,8 +237,9 @@ static enum shoal_err find_sentence(const struct candidates *all, const struct p
                                           : overlap[i] > overlap[best];
         best = is_better ? i : best;
     }
-    *out = parts_text(&parts, best);
-    return rc;
+    const struct part *found = &parts.list[best];
+    return rc == SHOAL_OK ? focus_around(p->text, found->begin, found->end, all->ctx->arena, out)
+                          : rc;
 }
 
 static enum shoal_err add_quote(const struct candidates *all, const struct passage *p,

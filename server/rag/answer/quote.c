@@ -3,6 +3,7 @@
 #include "text/clean.h"
 #include "text/parts.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #define PARTS_MAX 256
@@ -14,11 +15,20 @@ static bool has_option(struct slice text)
            memmem(text.data, text.len, "  # ", 4) != NULL;
 }
 
+/* The stop at the end of "$ pip install ." is an argument. */
+static bool has_prompt(struct slice text)
+{
+    return text.len > 2 && memcmp(text.data, "$ ", 2) == 0 && isalpha((unsigned char)text.data[2]);
+}
+
 /* Is the block that begins with part i a command or a listing? Prose and lists are told by their
  * ends and beginnings; what a colon introduces and is neither, is meant to be typed or copied. */
 static bool is_code(const struct parts *p, size_t i)
 {
     const size_t above = p->list[i].above;
+    if (has_prompt(parts_text(p, i))) {
+        return true;
+    }
     if ((above == PART_NONE || !p->list[above].introduces) && !has_option(parts_text(p, i))) {
         return false;
     }
@@ -75,7 +85,7 @@ bool quote_ends_sentence(struct slice text)
     for (size_t i = 0; i < sizeof(stops) / sizeof(stops[0]); i++) {
         const size_t len = strlen(stops[i]);
         if (text.len >= len && memcmp(text.data + text.len - len, stops[i], len) == 0) {
-            return true;
+            return !has_prompt(text);
         }
     }
     return false;

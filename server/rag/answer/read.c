@@ -340,9 +340,10 @@ static enum shoal_err widen(const struct passage_reading *r, const struct read_s
     const size_t above = p->list[s->part].above;
     size_t first = s->part;
     size_t last = s->part;
-    if (is_open && p->list[first].is_separate && above != PART_NONE && p->list[above].introduces &&
+    const bool is_step = p->list[first].is_separate || !quote_ends_sentence(parts_text(p, first));
+    if (is_open && is_step && above != PART_NONE && p->list[above].introduces &&
         parts_bytes(p, above, last) <= FOCUS_BYTES_MAX) {
-        first = last = above; /* One step of several does not tell how. */
+        first = last = above; /* One step of several does not tell how, nor a command what for. */
     }
     if (first > 0 && goes_on(p, first - 1)) {
         const size_t bytes = parts_bytes(p, first - 1, last);
