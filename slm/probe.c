@@ -2,12 +2,12 @@
 
 #include "base/mem.h"
 #include "base/pool_each.h"
+#include "base/scan.h"
 #include "slm/encoder/bert.h"
 
 #include <assert.h>
 #include <float.h>
 #include <math.h>
-#include <string.h>
 #include <strings.h>
 
 const struct probe *probe__find(const struct model *m)
@@ -40,8 +40,7 @@ static enum shoal_err tokenize_lines(const struct pair_layout *layout, struct sl
                                      size_t room, struct line_tokens *out)
 {
     for (size_t at = 0; at < text.len && out->lines_len < RERANKER_LINES_MAX;) {
-        const char *newline = memchr(text.data + at, '\n', text.len - at);
-        const size_t end = newline == NULL ? text.len : (size_t)(newline - text.data);
+        const size_t end = line_end(text, at);
         struct token_run line = { .list = NULL };
         const enum shoal_err rc = pair_layout__tokenize(
             layout, 1, slice_make(text.data + at, end - at), &line);

@@ -56,9 +56,9 @@ struct answer_location {
     uint32_t tokens;
 };
 
-/* Reads each text as a whole, and scores its lines (probe.h). Of a long question its beginning
- * counts. SHOAL_EUNSUPPORTED: the model has no probe. SHOAL_EINVAL over RERANKER_LOCATE_TEXTS_MAX;
- * SHOAL_ETIMEOUT; SHOAL_EIO the model failed; SHOAL_ENOMEM. */
+/* Reads each text as a whole, and scores its lines (probe.h). A question is truncated to a quarter
+ * of the context. SHOAL_EUNSUPPORTED: the model has no probe. SHOAL_EINVAL over
+ * RERANKER_LOCATE_TEXTS_MAX; SHOAL_ETIMEOUT; SHOAL_EIO the model failed; SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err reranker_locate(struct reranker *r, struct slice question,
                                                 const struct slice *texts, size_t len,
                                                 uint64_t deadline_ns, struct answer_location *out,

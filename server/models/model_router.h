@@ -239,8 +239,8 @@ SHOAL_MUST_CHECK enum shoal_err model_router_entail(struct model_router *router,
                                                     const struct worker_texts *texts,
                                                     struct entailment_verdict *out,
                                                     struct errbuf *why);
-/* Has a reranker score the lines of each text (slm/reranker.h). The locations tell no tokens.
- * SHOAL_EUNSUPPORTED: the model or its place cannot. */
+/* Has a reranker score the lines of each text (slm/reranker.h). Each `tokens` is left 0.
+ * SHOAL_EUNSUPPORTED: the model has no probe, or its worker or provider lacks the call. */
 SHOAL_MUST_CHECK enum shoal_err model_router_locate(struct model_router *router,
                                                     const struct worker_texts *texts,
                                                     struct answer_location *out,

@@ -39,14 +39,11 @@ struct fence {
 static struct fence fence_of(struct slice line)
 {
     const struct slice s = line_trim(line);
-    size_t len = 0;
-    while (len < s.len && s.data[len] == s.data[0]) {
-        len++;
-    }
+    const size_t len = line_run(s);
     if (len < FENCE_MIN || (s.data[0] != '`' && s.data[0] != '~')) {
         return (struct fence){ .len = 0 };
     }
-    return (struct fence){ s.data[0], len, line_trim(slice_make(s.data + len, s.len - len)) };
+    return (struct fence){ s.data[0], len, line_trim(line_from(s, len)) };
 }
 
 static bool closes(struct fence f, struct fence open)
@@ -61,9 +58,8 @@ static bool put_title(struct slice line, struct fence f, struct buf *out)
         const struct directive *d = &directives[i];
         const size_t len = strlen(d->name);
         if (f.info.len >= len && memcmp(f.info.data, d->name, len) == 0) {
-            const struct slice argument = line_trim(
-                slice_make(f.info.data + len, f.info.len - len));
-            (void)buf_append(out, line.data, (size_t)(line_trim(line).data - line.data));
+            const struct slice argument = line_trim(line_from(f.info, len));
+            (void)buf_append(out, line.data, line_indent(line));
             (void)buf_append_str(out, d->before);
             (void)buf_append_slice(out, argument);
             (void)buf_append_str(out, argument.len > 0 ? d->behind : "");

@@ -343,7 +343,7 @@ static enum shoal_err widen(const struct passage_reading *r, const struct read_s
     const bool is_step = p->list[first].is_separate || !quote_ends_sentence(parts_text(p, first));
     if (is_open && is_step && above != PART_NONE && p->list[above].introduces &&
         parts_bytes(p, above, last) <= FOCUS_BYTES_MAX) {
-        first = last = above; /* One step of several does not tell how, nor a command what for. */
+        first = last = above; /* A step or a command is quoted with its introduction. */
     }
     if (first > 0 && goes_on(p, first - 1)) {
         const size_t bytes = parts_bytes(p, first - 1, last);
