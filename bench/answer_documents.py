@@ -57,18 +57,22 @@ def fetch(documents: list[dict], to: Path) -> None:
             found = hashlib.sha256(content).hexdigest()
             if found != document["sha256"]:
                 raise SystemExit(f"{document['file']} of {archive.name} has changed: SHA-256 "
-                                 f"{found}. Check its questions, then {LISTED.name}")
-            (to / document["name"]).write_bytes(content)
+                                 f"{found}. Check its questions, then its {LISTED.name}")
+            path = to / document["name"]
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
 
 
-def folders(cache: Path) -> list[Path]:
-    """Where the documents lie; those that are missing are fetched."""
-    to = cache / "answers"
-    to.mkdir(parents=True, exist_ok=True)
+def fetch_missing(listed: list[dict], to: Path) -> Path:
     packages: dict[str, list[dict]] = {}
-    for document in read_json_lines(LISTED):
+    for document in listed:
         if "package" in document and not (to / document["name"]).exists():
             packages.setdefault(document["package"], []).append(document)
     for documents in packages.values():
         fetch(documents, to)
-    return [to, WRITTEN]
+    return to
+
+
+def folders(cache: Path) -> list[Path]:
+    """Where the documents lie; those that are missing are fetched."""
+    return [fetch_missing(read_json_lines(LISTED), cache / "answers"), WRITTEN]

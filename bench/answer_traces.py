@@ -4,8 +4,9 @@ of its question.
     answer_traces.py OUT.jsonl FOLDER.. [--half tune|judge] [--sets NAME..] [--data DIR]
 
 A FOLDER has a folder for each set, with documents.jsonl and questions.jsonl as `shoal eval` reads
-them; answer_sources.py makes such folders. With --half, that half of the sets `qa` and `everyday`
-of part_answers.py is asked too.
+them; answer_sources.py makes such folders. In those of answers/folders/, documents.jsonl names
+files of packages instead (answer_documents.py). With --half, that half of the sets `qa` and
+`everyday` of part_answers.py is asked too.
 """
 
 from __future__ import annotations
@@ -21,6 +22,7 @@ from typing import Any
 
 import answer_ask
 import part_answers
+from answer_documents import fetch_missing
 from answer_judge import is_right, words_of
 from common import ROOT, read_json_lines
 
@@ -109,9 +111,13 @@ def own_questions(server: Server, args: argparse.Namespace, name: str) -> Iterat
         }
 
 
-def folder_questions(server: Server, folder: Path) -> Iterator[Line]:
+def folder_questions(server: Server, shoal: Path, folder: Path) -> Iterator[Line]:
     documents = read_json_lines(folder / "documents.jsonl")
-    answer_ask.store_texts(server, [{k: v for k, v in d.items() if v} for d in documents])
+    if "package" in documents[0]:
+        files = fetch_missing(documents, part_answers.cache_folder() / "folders" / folder.name)
+        answer_ask.store_files(server, shoal, [files])
+    else:
+        answer_ask.store_texts(server, [{k: v for k, v in d.items() if v} for d in documents])
     yield from read_json_lines(folder / "questions.jsonl")
 
 
@@ -120,7 +126,8 @@ def ask_all(server: Server, args: argparse.Namespace) -> Iterator[Traced]:
         path for folder in args.folders for path in sorted(folder.iterdir()) if path.is_dir()
     ]
     sets: list[tuple[str, str, Iterator[Line]]] = [
-        (f.name, f"{f.parent.name}-{f.name}", folder_questions(server, f)) for f in folders
+        (f.name, f"{f.parent.name}-{f.name}", folder_questions(server, args.bin / "shoal", f))
+        for f in folders
     ]
     sets += [
         (name, name, own_questions(server, args, name)) for name in ("qa", "everyday") if args.half
