@@ -60,6 +60,9 @@ static struct encoder_pass *take_free_slot(struct cross_encoder *e)
 
 struct encoder_pass *cross_encoder__acquire(struct cross_encoder *e, uint64_t deadline_ns)
 {
+    if (clock_mono_ns(e->clock) >= deadline_ns) {
+        return NULL;
+    }
     mutex_lock(&e->lock);
     struct encoder_pass *slot = take_free_slot(e);
     while (slot == NULL && clock_wait_until(e->clock, &e->freed, &e->lock, deadline_ns)) {

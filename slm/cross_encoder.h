@@ -46,7 +46,7 @@ SHOAL_MUST_CHECK enum shoal_err cross_encoder__add_slots(struct cross_encoder *e
                                                          struct errbuf *why);
 void cross_encoder__release(struct cross_encoder *e);
 
-/* Waits for a free slot. Returns NULL if the deadline passes first. */
+/* Waits for a free slot. Returns NULL if the deadline has passed, or passes first. */
 struct encoder_pass *cross_encoder__acquire(struct cross_encoder *e, uint64_t deadline_ns);
 void cross_encoder__give_back(struct cross_encoder *e, const struct encoder_pass *slot);
 

@@ -129,8 +129,7 @@ static bool score_pair(void *arg, size_t i, unsigned worker)
     if (c->rcs[i] != SHOAL_OK) {
         return false;
     }
-    const bool in_time = clock_mono_ns(e->clock) < deadline_ns;
-    struct encoder_pass *slot = in_time ? cross_encoder__acquire(e, deadline_ns) : NULL;
+    struct encoder_pass *slot = cross_encoder__acquire(e, deadline_ns);
     if (slot != NULL) {
         c->rcs[i] = compute(c, i, second, slot);
         cross_encoder__give_back(e, slot);

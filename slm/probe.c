@@ -106,9 +106,7 @@ static bool locate_in_text(void *arg, size_t i, unsigned worker)
     l->rcs[i] = tokenize_lines(&l->scorer->layout, l->pairs->seconds[i],
                                room_of(l->scorer) - l->question.len, &text);
     if (l->rcs[i] == SHOAL_OK) {
-        const uint64_t deadline_ns = l->pairs->deadline_ns;
-        const bool in_time = clock_mono_ns(e->clock) < deadline_ns;
-        struct encoder_pass *slot = in_time ? cross_encoder__acquire(e, deadline_ns) : NULL;
+        struct encoder_pass *slot = cross_encoder__acquire(e, l->pairs->deadline_ns);
         l->rcs[i] = slot == NULL ? SHOAL_ETIMEOUT : read_lines(l, &text, slot, &l->out[i]);
         if (slot != NULL) {
             cross_encoder__give_back(e, slot);
