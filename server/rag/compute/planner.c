@@ -414,8 +414,8 @@ static bool plan_lookup(struct query_planner *p, size_t opener, size_t subject)
         }
     }
     if (s->columns_len == 0 && of_periods && !has_cell_condition(p)) {
-        s->columns[s->columns_len++] = planner__date_column(p, false);
-        return s->columns[0] != TABLE_NONE;
+        planner__add_date_columns(p, s);
+        return s->columns_len > 0;
     }
     if (s->columns_len > 0 && !planner__has_measure(p)) {
         return true;

@@ -74,6 +74,21 @@ size_t planner__implied_measure(struct query_planner *p)
     return total != TABLE_NONE || p->table->is_report ? total : money;
 }
 
+void planner__add_date_columns(struct query_planner *p, struct table_selection *s)
+{
+    for (size_t i = 0; i < p->links_len; i++) {
+        if (planner__names(p, i, COLUMN_DATE)) {
+            s->columns[s->columns_len++] = planner__date_column(p, false);
+            return;
+        }
+    }
+    for (size_t c = 0; c < p->table->columns_len && s->columns_len < SELECTION_COLUMNS_MAX; c++) {
+        if (p->table->columns[c].kind == COLUMN_DATE) {
+            s->columns[s->columns_len++] = c;
+        }
+    }
+}
+
 size_t planner__date_column(struct query_planner *p, bool with_text)
 {
     size_t first = TABLE_NONE;

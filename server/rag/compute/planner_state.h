@@ -122,6 +122,8 @@ bool planner__is_in_period(const struct typed_column *column, const struct asked
 size_t planner__implied_measure(struct query_planner *p);
 /* Returns the column of dates that the question names, or else the first one, or TABLE_NONE. */
 size_t planner__date_column(struct query_planner *p, bool with_text);
+/* Adds the column of dates that the question names, or else all. The selection has none so far. */
+void planner__add_date_columns(struct query_planner *p, struct table_selection *s);
 /* Adds the columns of numbers that are meant. Returns false if there are none. */
 bool planner__select_measures(struct query_planner *p, struct left_out without,
                               struct table_selection *out);

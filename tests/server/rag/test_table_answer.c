@@ -282,6 +282,19 @@ static void test_a_model_may_only_name_what_table_and_question_have(void **state
     arena_release(&arena);
 }
 
+static void test_when_has_all_dates_unless_one_is_named(void **state)
+{
+    (void)state;
+    static const char models[] = "Model: Brook | Designed: 2021-10-14 | Sold: 2022-04-21\n"
+                                 "Model: Crisp | Designed: 2022-04-21 | Sold: 2022-10-20\n"
+                                 "Model: Larch | Designed: 2022-10-20 | Sold: 2023-04-20";
+    static const struct table_case cases[] = {
+        { "When was Brook?", "- Brook, Designed: 2021-10-14\n- Brook, Sold: 2022-04-21" },
+        { "When was Brook sold?", "Brook, Sold: 2022-04-21" },
+    };
+    CHECK(models, cases);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -294,6 +307,7 @@ int main(void)
         cmocka_unit_test(test_all_rows_count_also_behind_a_repeated_caption),
         cmocka_unit_test(test_a_table_with_too_many_columns_is_refused),
         cmocka_unit_test(test_a_model_may_only_name_what_table_and_question_have),
+        cmocka_unit_test(test_when_has_all_dates_unless_one_is_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
 }
