@@ -34,14 +34,15 @@ FOLDS = 5
 RIDGE = 1.0
 # Of the verified answers so many must be right.
 VERIFIED_RIGHT = 0.92
-# The threshold for an answer comes as near to all these aims as it can. They are shares: of the
+# The threshold for an answer comes as near to these aims as it can. They are shares: of the
 # answerable questions that get a right answer, of all that get a wrong one, and of the others that
-# are refused; and of right answers in two of the sets, and in the worst one.
+# are refused.
 RIGHT_AIM, WRONG_AIM, REFUSALS_AIM = 0.72, 0.12, 0.85
-SET_AIMS = {"qa": 0.88, "everyday": 0.80}
-WORST_SET_AIM = 0.50
 # These sets are of files as users have them. The others are of encyclopedias, and larger.
 SET_WEIGHTS = {"notes": 3, "everyday": 2}
+# A question without an answer counts so many times. At the same share of right answers, that
+# refuses more of them. It also makes the confidence cautious.
+NO_ANSWER_WEIGHT = 2
 
 # The features of a regression, each with the sign that its weight must have, or 0 for either. The
 # signs keep a fit from learning the accidents of its sets.
@@ -57,7 +58,9 @@ WORDS = {
     "rest_overlap": 1,
     "row_overlap": 1,
     "is_headed": 1,
+    "is_first": 1,
     "follows_up": 0,
+    "topic_gap": -1,
     "not_prose": 0,
     "uncalculated": -1,
     "is_foreign": 1,
@@ -68,6 +71,9 @@ WORDS = {
 RERANKER = {
     "sentence_logit": 1,
     "sentence_lead": 1,
+    "quote_logit": 1,
+    "quote_share": 1,
+    "open_share": 0,
     "passage_logit": 1,
     "passage_gap": -1,
 }
@@ -107,6 +113,19 @@ YES_NO = {
     "passage_logit": 1,
     "passage_overlap": 1,
 }
+# The other regressions mostly learn which sentence is best. This one weighs anew whether the
+# passage answers at all. The models are less sure of a right answer in a manual than in an
+# encyclopedia.
+FINAL = {
+    "bias": 0,
+    "best_logit": 1,
+    "has_section": 1,
+    "passage_logit": 1,
+    "quote_logit": 0,
+    "reader_score": 1,
+    "located": 1,
+    "rest_overlap": 1,
+}
 # A regression has its features, and the regressions whose candidates it is fitted to.
 REGRESSIONS = {
     "full": (WORDS | RERANKER | READER, ["full"]),
@@ -117,6 +136,7 @@ REGRESSIONS = {
     "words": (WORDS, ["full", "probe"]),
     "hop": (HOP, ["hop"]),
     "yes_no": (YES_NO, ["yes_no"]),
+    "final": (FINAL, ["final"]),
 }
 
 
@@ -172,6 +192,7 @@ def fit(name: str, samples: list[Sample]) -> dict[str, float]:
 def samples_of(traced: Traced) -> list[Sample]:
     fold = zlib.crc32(f"{traced.set}{traced.question.get('documents')}".encode()) % FOLDS
     weight = SET_WEIGHTS.get(traced.set, 1)
+    weight *= 1 if traced.question["answers"] else NO_ANSWER_WEIGHT
     return [
         Sample(c["regression"], c["features"], says(traced.question, c["text"]), fold, weight)
         for c in traced.candidates
@@ -182,6 +203,19 @@ def as_given(traced: Traced) -> Outcome:
     r = traced.response
     is_right = not r["abstained"] and says(traced.question, r["answer"])
     return Outcome(traced.set, bool(traced.question["answers"]), r["confidence"], is_right)
+
+
+def choose(own: list[Sample], weights: dict[str, dict[str, float]]) -> tuple[float, Sample]:
+    """Returns the logit of a question's answer, and its candidate. A final one is the last."""
+
+    def logit(regression: str, features: dict[str, float]) -> float:
+        return sum(w * features.get(name, 0) for name, w in weights[regression].items())
+
+    firsts = [(logit(s.regression, s.features), s) for s in own if s.regression != "final"]
+    best_logit, best = max(firsts, key=lambda pair: pair[0])
+    if own[-1].regression != "final":
+        return best_logit, best
+    return logit("final", own[-1].features | {"best_logit": best_logit / LOGIT_UNIT}), own[-1]
 
 
 def cross_validate(traces: list[Traced], samples: list[list[Sample]]) -> list[Outcome]:
@@ -195,17 +229,11 @@ def cross_validate(traces: list[Traced], samples: list[list[Sample]]) -> list[Ou
     for traced, own in zip(traces, samples, strict=True):
         outcome = as_given(traced)
         if traced.response["step"] in ("read", "hop", "entail"):
-            logits = [
-                sum(w * s.features.get(n, 0) for n, w in weights[s.fold][s.regression].items())
-                for s in own
-            ]
-            best = int(np.argmax(logits))
-            outcome.confidence = float(sigmoid(np.array(logits))[best])
-            outcome.is_right = own[best].is_right
-            # As set_confidence() in server/rag/answer/candidate.c says.
-            outcome.may_be_verified = (
-                own[best].regression != "yes_no" and "is_pair" not in own[best].features
-            )
+            logit, best = choose(own, weights[own[0].fold])
+            outcome.confidence = float(sigmoid(np.array(logit)))
+            outcome.is_right = best.is_right
+            # As candidate_set_confidence() in server/rag/answer/candidate.c says.
+            outcome.may_be_verified = best.regression != "yes_no"
         outcomes.append(outcome)
     return outcomes
 
@@ -222,18 +250,7 @@ def shares_at(outcomes: list[Outcome], least: float) -> tuple[float, float, floa
 def misses(outcomes: list[Outcome], least: float) -> list[float]:
     """By how much each aim is missed. It is met where that is negative."""
     right, wrong, refusals = shares_at(outcomes, least)
-    sets: dict[str, list[bool]] = {}
-    for o in outcomes:
-        if o.is_answerable:
-            sets.setdefault(o.set, []).append(o.is_right and o.confidence >= least)
-    shares = {name: statistics.fmean(own) for name, own in sets.items()}
-    return [
-        RIGHT_AIM - right,
-        wrong - WRONG_AIM,
-        REFUSALS_AIM - refusals,
-        WORST_SET_AIM - min(shares.values()),
-        *(aim - shares[name] for name, aim in SET_AIMS.items() if name in shares),
-    ]
+    return [RIGHT_AIM - right, wrong - WRONG_AIM, REFUSALS_AIM - refusals]
 
 
 def show_curve(outcomes: list[Outcome], lowest: float) -> None:
@@ -340,6 +357,8 @@ def judge(traces: list[Traced], plot: Path | None) -> None:
     show_table(outcomes, is_given, [t.response["verdict"] == "verified" for t in traces])
     given = [o for o, is_one in zip(outcomes, is_given, strict=True) if is_one]
     show_curve(outcomes, min(o.confidence for o in given))
+    sizes = [len(t.response["answer"].encode()) for t in traces if not t.response["abstained"]]
+    print(f"median length of an answer: {statistics.median(sizes):.0f} bytes")
     waits = [t.response["timings"]["first_token_ms"] for t in traces]
     print(f"median time to the first words: {statistics.median(waits):.0f} ms")
     if plot is not None:

@@ -28,8 +28,9 @@ GRID = {
     "snippet_overlap_weight": (0.25, 0.5, 1.0),
     "third_margin": (0.0, 3.0),
     "sentence_margin": (0.0, 1.5, 3.0),
+    "sentence_temperature": (1.0, 2.0, 3.0),
     "open_bytes_min": (130.0, 260.0, 400.0),
-    "pair_odds_min": (0.2, 0.4, 0.7),
+    "combine_gain_min": (0.05, 0.1, 0.2),
     "hop_gain_min": (0.0, 0.04),
     "hop_title_bonus": (0.0, 0.2),
 }

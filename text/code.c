@@ -1,5 +1,6 @@
 #include "text/code.h"
 
+#include <ctype.h>
 #include <string.h>
 
 /* "1.1.1", "X.25", "RFC-2616": a digit, and something else within. */
@@ -36,4 +37,23 @@ bool code_is_in(struct slice question, struct slice text)
         at = end + 1;
     }
     return any;
+}
+
+bool code_is_identifier(struct slice text)
+{
+    const unsigned char *s = (const unsigned char *)text.data;
+    bool is_marked = text.len > 1 && s[0] == '-' && s[1] != ' ';
+    if (is_marked) {
+        return true;
+    }
+    for (size_t i = 1; i < text.len; i++) {
+        if (s[i] == '(') {
+            return true;
+        }
+        if (s[i] == ' ') {
+            return false;
+        }
+        is_marked = is_marked || s[i] == '_' || (islower(s[i - 1]) && isupper(s[i]));
+    }
+    return is_marked;
 }

@@ -20,43 +20,49 @@
 
 /* What is known of a candidate for an answer. Logits and scores are divided by FEATURE_LOGIT_UNIT,
  * so that all features are about as large as 1. A feature that does not apply is 0. */
-#define FEATURES(X)                                                                               \
-    X(BIAS, bias)                     /* is 1 */                                                  \
-    X(SENTENCE_LOGIT, sentence_logit) /* of its sentence, by the reranker */                      \
-    X(SENTENCE_LEAD, sentence_lead)   /* how far it is above all other sentences' */              \
-    X(PASSAGE_LOGIT, passage_logit)   /* of its passage's best snippet */                         \
-    X(PASSAGE_GAP, passage_gap)       /* how far that is below the best passage's */              \
-    X(LOCATED, located)               /* the logit that it has the answer, by the probe */        \
-    X(LOCATED_SHARE, located_share)   /* its share of the odds of all that was read */            \
-    X(READER_SCORE, reader_score)     /* of the best words in its passage */                      \
-    X(HAS_WORDS, has_words)           /* It has those words. */                                   \
-    X(WORDS_SCORE, words_score)       /* the product of these two */                              \
-    X(OPEN_WORDS, open_words)         /* It has them, and the question is open. */                \
-    X(IS_HEADED, is_headed) /* A heading above it has words of the question, or the answer. */    \
-    X(SENTENCE_OVERLAP, sentence_overlap) /* how much of the question its sentence has */         \
-    X(PASSAGE_OVERLAP, passage_overlap)   /* and how much its passage has */                      \
-    X(OVERLAP_GAP, overlap_gap)           /* how far that is below the best passage's */          \
-    X(REST_OVERLAP, rest_overlap)         /* the same for the words that are not of its place */  \
-    X(ENTAILED, entailed)           /* the logit that it entails the question with those words */ \
-    X(IS_PAIR, is_pair)             /* It has the second-best sentence too. */                    \
-    X(FOLLOWS_UP, follows_up)       /* The question is one of a conversation. */                  \
-    X(WORDS_UNFIT, words_unfit)     /* Those words are the question's, or of another kind. */     \
-    X(ROW_OVERLAP, row_overlap)     /* that overlap, if it is a row, an item or a command */      \
-    X(COSINE, cosine)               /* of its passage */                                          \
-    X(KIND_MISSING, kind_missing)   /* It has none. */                                            \
-    X(NAMES_MISSING, names_missing) /* the share of the question's names that it lacks */         \
-    X(HAS_CODE, has_code)           /* It has the question's version or part number. */           \
-    X(NOT_PROSE, not_prose)         /* It is a row, an item or a command. */                      \
-    X(UNCALCULATED, uncalculated)   /* It is of a table, and the question wants arithmetic. */    \
-    X(IS_FOREIGN, is_foreign)       /* One of the question and its passage is English. */         \
-    X(IS_OPEN, is_open)             /* The question wants steps or an explanation. */             \
-    X(QUESTION_WORDS, question_words) /* the logarithm of their number */                         \
-    X(ANSWER_BYTES, answer_bytes)     /* the logarithm of its length, in hundreds of bytes */     \
-    X(HOP_BY_TITLE, hop_by_title)     /* One passage names the other's title. */                  \
-    X(SAYS_YES, says_yes)             /* is 1 for yes and -1 for no, and multiplies the next */   \
-    X(SENTENCE_ENTAILS, sentence_entails) /* the logit that its sentences entail the statement */ \
-    X(SENTENCE_DENIES, sentence_denies)   /* and that they contradict it */                       \
-    X(PASSAGE_ENTAILS, passage_entails)   /* the same for its passage */                          \
+#define FEATURES(X)                                                                                \
+    X(BIAS, bias)                     /* is 1 */                                                   \
+    X(SENTENCE_LOGIT, sentence_logit) /* of its sentence, by the reranker */                       \
+    X(SENTENCE_LEAD, sentence_lead)   /* how far it is above all other sentences' */               \
+    X(QUOTE_LOGIT, quote_logit)       /* of all its sentences together */                          \
+    X(QUOTE_SHARE, quote_share)       /* their share of all sentences' odds */                     \
+    X(OPEN_SHARE, open_share)         /* that share, if the question is open */                    \
+    X(IS_FIRST, is_first)             /* Its passage is the best one. */                           \
+    X(PASSAGE_LOGIT, passage_logit)   /* of its passage */                                         \
+    X(PASSAGE_GAP, passage_gap)       /* how far that is below the best passage's */               \
+    X(LOCATED, located)               /* the logit that it has the answer, by the probe */         \
+    X(LOCATED_SHARE, located_share)   /* its share of the odds of all that was read */             \
+    X(READER_SCORE, reader_score)     /* of the best words in its passage */                       \
+    X(HAS_WORDS, has_words)           /* It has those words. */                                    \
+    X(WORDS_SCORE, words_score)       /* the product of these two */                               \
+    X(OPEN_WORDS, open_words)         /* It has them, and the question is open. */                 \
+    X(IS_HEADED, is_headed) /* A heading above it has words of the question, or the answer. */     \
+    X(SENTENCE_OVERLAP, sentence_overlap) /* how much of the question its sentence has */          \
+    X(PASSAGE_OVERLAP, passage_overlap)   /* and how much its passage has */                       \
+    X(OVERLAP_GAP, overlap_gap)           /* how far that is below the best passage's */           \
+    X(TOPIC_GAP, topic_gap)               /* the same for the overlap with the turn before */      \
+    X(REST_OVERLAP, rest_overlap)         /* its overlap with the words that its place lacks */    \
+    X(ROW_OVERLAP, row_overlap)           /* that overlap, if it is a row, an item or a command */ \
+    X(ENTAILED, entailed)           /* the logit that it entails the question with those words */  \
+    X(FOLLOWS_UP, follows_up)       /* The question is one of a conversation. */                   \
+    X(WORDS_UNFIT, words_unfit)     /* Those words are the question's, or of another kind. */      \
+    X(COSINE, cosine)               /* of its passage */                                           \
+    X(KIND_MISSING, kind_missing)   /* It lacks the date, number or name that is wanted. */        \
+    X(NAMES_MISSING, names_missing) /* the share of the question's names that it lacks */          \
+    X(HAS_CODE, has_code)           /* It has the question's version or part number. */            \
+    X(NOT_PROSE, not_prose)         /* It is a row, an item or a command. */                       \
+    X(UNCALCULATED, uncalculated)   /* It is of a table, and the question wants arithmetic. */     \
+    X(IS_FOREIGN, is_foreign)       /* One of the question and its passage is English. */          \
+    X(IS_OPEN, is_open)             /* The question wants steps or an explanation. */              \
+    X(QUESTION_WORDS, question_words) /* the logarithm of their number */                          \
+    X(ANSWER_BYTES, answer_bytes)     /* the logarithm of its length, in hundreds of bytes */      \
+    X(HOP_BY_TITLE, hop_by_title)     /* One passage names the other's title. */                   \
+    X(BEST_LOGIT, best_logit)         /* of the confidence of the best candidate in it */          \
+    X(HAS_SECTION, has_section)       /* Its document has headings, as a manual has. */            \
+    X(SAYS_YES, says_yes)             /* is 1 for yes and -1 for no, and multiplies the next */    \
+    X(SENTENCE_ENTAILS, sentence_entails) /* the logit that its sentences entail the statement */  \
+    X(SENTENCE_DENIES, sentence_denies)   /* and that they contradict it */                        \
+    X(PASSAGE_ENTAILS, passage_entails)   /* the same for its passage */                           \
     X(PASSAGE_DENIES, passage_denies)     /* and that it contradicts it */
 
 #define FEATURE_LOGIT_UNIT 5.0f
@@ -74,6 +80,7 @@ enum regression {
     REGRESSION_HOP,          /* the reranker and the reader, of two passages together */
     REGRESSION_YES_NO,       /* the reranker and the entailment model */
     REGRESSION_PROBE,        /* the multilingual reranker and its probe */
+    REGRESSION_FINAL,        /* one of these, by which it is the best (answer/combine.h) */
     REGRESSIONS_LEN
 };
 
@@ -100,12 +107,13 @@ struct calibration {
         float snippet_overlap_weight;
     } ordering;
 
-    /* These choose what is read, and what an answer shows (answer/read.c, candidate.c, hop.c). */
+    /* These choose what is read, and what an answer shows (server/rag/answer/). */
     struct {
         float third_margin;    /* A third passage is read if its logit is so near the best one. */
         float sentence_margin; /* A neighbour whose logit is so near is said with a sentence. */
-        float open_bytes_min;  /* The answer to an open question grows to this length. */
-        float pair_odds_min;   /* A second sentence is said with this share of the best's odds. */
+        float sentence_temperature; /* It divides logits before their odds are added. */
+        float open_bytes_min;       /* The answer to an open question grows to this length. */
+        float combine_gain_min;     /* A further quote must raise the chance by so much. */
         float hop_gain_min;    /* Two passages are read together if that adds so much overlap. */
         float hop_title_bonus; /* A pair of passages gains this if a title links them. */
     } reading;
@@ -115,6 +123,9 @@ struct calibration {
         /* A search reranks only the passages within this margin of the first. It reranks the next
          * ones too if the first is then less relevant than `relevant_min`. */
         float margin, relevant_min;
+        /* Unless a snippet has this logit, `ask` has the first passages read as a whole too. That
+         * finds as many as reading them always. */
+        float sure_logit;
         /* These logits are assumed for a snippet that there was no time to read, and for a passage
          * that had no snippet worth reading. */
         float late_logit, unread_logit;
@@ -134,6 +145,10 @@ struct calibration {
         float margin;         /* A passage whose overlap is so near is about the same thing, */
         float confidence_min; /* and with this confidence it is shown if it disagrees. */
     } rival;
+
+    /* In "And on Sundays?" the new word replaces a word of the last question whose cosine with it
+     * is so far above all others' (answer/parallel.c). Few labelled questions have that form. */
+    float parallel_margin;
 
     /* The logit that a written answer or a list answers the question is linear in the reranker's.
      * The labelled questions get too few such answers. */

@@ -3,6 +3,8 @@
 The small models are the real ones. The language model is a mock provider that says what a test
 has planned."""
 
+import re
+
 import pytest
 from provider import Provider, chunk, stream
 from shoald import ALL_ROLES, Shoald, until
@@ -37,6 +39,10 @@ FILES = {
     "licence.\n\n## Installation\n\nJust unzip the archive.\n",
     "larch.md": "# Larch\n\nInstead of `larch.sh build`, use:\n\n```\n$ larch make .\n```\n\n"
     "Instead of `larch.sh develop`, use:\n\n```\n$ larch make -e .\n```\n",
+    "jar.md": "# Jar\n\n## readCrumbs(headers)\n\nParses the cookies of a response.\n\n"
+    "## dropCrumb(name)\n\nDeletes one cookie.\n",
+    "aquarium.md": "# Norvik Aquarium\n\nA ticket costs 12 euros for adults.\n\nA ticket costs 5 "
+    "euros for children.\n",
     "printer.md": "# Printer\n\nThe password of the printer is on the sticker under the lid.\n",
     "bibliothek.md": "# Bibliothek\n\nDie Bibliothek liegt am Marktplatz. Bücher dürfen vier "
     "Wochen lang ausgeliehen werden. Im Lesesaal ist das Essen verboten.\n",
@@ -129,6 +135,26 @@ def test_a_follow_up_is_about_the_subject_before_it(ask):
     assert answer["understood"] == "How long is Crisp toaster's warranty?"
 
 
+def test_a_follow_up_replaces_the_word_that_is_like_its_own(ask):
+    first = "What does a ticket of the Norvik Aquarium cost for adults?"
+    answer = ask(first, "12 euros.", "And children?")
+    assert answer["understood"] == first.replace("adults", "children")
+    assert "5 euros" in answer["answer"]
+
+
+@pytest.mark.parametrize(
+    "said, wanted",
+    [("The Brook kettle holds 1.2 litres.", "two"), ("The Crisp toaster has four slots.", "five")],
+)
+def test_a_follow_up_stays_with_the_last_answer(ask, said, wanted):
+    answer = ask("Recommend something, please.", said, "How long is the warranty?")
+    assert f"{wanted} years" in answer["answer"]
+
+
+def test_the_name_of_a_function_is_said_with_what_it_does(ask):
+    assert "dropCrumb(name)" in ask("How do I delete a cookie?")["answer"]
+
+
 def test_typing_errors_are_mended_and_told(ask):
     answer = ask("where is the printr pasword")
     assert "sticker" in answer["answer"]
@@ -217,6 +243,19 @@ def test_other_languages_have_a_reranker_of_their_own(ask):
     assert "1952" in answer["answer"] and read["candidates"][0]["regression"] == "probe"
 
 
+def test_a_passage_in_another_language_is_read_whole_by_its_own_reranker(running):
+    server = running[0]
+    documents = [
+        {"id": "a", "text": "The shop sells books about boats, and it has a long shelf of maps."},
+        {"id": "b", "text": "Bücher dürfen vier Wochen lang ausgeliehen werden."},
+    ]
+    server.ok("PUT", "/v1/collections/two", {})
+    server.ok("PUT", "/v1/collections/two/documents", {"documents": documents}, timeout=120)
+    body = {"question": "For how long can books be borrowed?", "effort": "quick"}
+    answer = server.ok("POST", "/v1/collections/two/ask", body, timeout=120)
+    assert "vier Wochen" in answer["answer"]
+
+
 def test_the_trace_is_given_when_it_is_asked_for(running, ask):
     question = "Who is the harbour master?"
     steps = [step["step"] for step in ask(question)["trace"]]
@@ -293,7 +332,8 @@ def test_a_sentence_with_the_questions_words_is_no_surer_than_its_draft(ask, mod
     model_says("The harbour master is Ingrid Solberg [1].")
     answer = ask(question, effort="auto")
     assert answer["generated"] and answer["verdict"] == "unverified"
-    assert answer["confidence"] <= max(ask(question)["confidence"], 0.5)
+    least = float(re.search(r"needs ([\d.]+),", answer["trace"][-1]["detail"])[1])
+    assert answer["confidence"] <= max(ask(question)["confidence"], least)
 
 
 def test_a_true_sentence_beside_the_point_is_not_supported(ask, model_says):

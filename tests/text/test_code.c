@@ -30,11 +30,26 @@ static void test_words_and_numbers_are_no_codes(void **state)
     assert_false(is_in("", ""));
 }
 
+static void test_identifiers_are_told_from_headings_in_words(void **state)
+{
+    (void)state;
+    static const char *const are[] = { "pool.close([callback, x])", "maxSize", "NO_PROXY",
+                                       "-f, --force" };
+    static const char *const are_not[] = { "", "Options", "Fees (2024)", "- a", "About maxSize" };
+    for (size_t i = 0; i < sizeof(are) / sizeof(are[0]); i++) {
+        assert_true(code_is_identifier(slice_from_str(are[i])));
+    }
+    for (size_t i = 0; i < sizeof(are_not) / sizeof(are_not[0]); i++) {
+        assert_false(code_is_identifier(slice_from_str(are_not[i])));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_version_is_another_than_the_next),
         cmocka_unit_test(test_words_and_numbers_are_no_codes),
+        cmocka_unit_test(test_identifiers_are_told_from_headings_in_words),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -80,9 +80,9 @@ static const struct json_type features_type = {
     .write = write_features
 };
 
-static const char *const regression_words[] = { "full",         "reader", "reranker",
-                                                "multilingual", "words",  "hop",
-                                                "yes_no",       "probe",  NULL };
+static const char *const regression_words[] = { "full",  "reader", "reranker", "multilingual",
+                                                "words", "hop",    "yes_no",   "probe",
+                                                "final", NULL };
 static const struct json_type regression_type = { JSON_WORD_TYPE(regression_words) };
 
 static const struct json_key candidate_keys[] = {

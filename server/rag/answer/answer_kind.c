@@ -50,6 +50,9 @@ static const struct question_cue cues[] = {
                        "quels|quelles|que|qu'|cual|cuales|donde" },
 };
 
+/* "When a host fails, which one is asked?" wants no date. */
+static const char conditions[] = "when|quand i|you|we|a|an|the|my|it|that|je|j'|on";
+
 /* These are looked for as they are written. */
 static const struct question_cue written_cues[] = {
     { DATE, "什么时候" },   { DATE, "何时" },          { DATE, "哪一年" },
@@ -156,6 +159,23 @@ static const struct question_cue *cue_at(const struct phrase_words *words, size_
     return NULL;
 }
 
+static bool has_comma(const struct phrase_words *words, size_t begin)
+{
+    while (begin < words->len && !fits_at(",", words, begin, 1)) {
+        begin++;
+    }
+    return begin < words->len;
+}
+
+/* A condition follows other words of the question, or a comma follows it. */
+static const struct question_cue *asking_cue_at(const struct phrase_words *words, size_t begin,
+                                                size_t at)
+{
+    const bool is_condition = fits_at(conditions, words, at, 2) &&
+                              (at > begin || has_comma(words, at));
+    return is_condition ? NULL : cue_at(words, at);
+}
+
 /* "Is it red or green?" wants a colour. */
 static bool asks_yes_or_no(const struct phrase_words *words, size_t begin)
 {
@@ -172,10 +192,10 @@ static bool asks_yes_or_no(const struct phrase_words *words, size_t begin)
  * nothing in "The man who built it died in what year?". */
 static enum answer_kind kind_of_words(const struct phrase_words *words, size_t begin)
 {
-    const struct question_cue *cue = cue_at(words, begin);
-    cue = cue != NULL ? cue : cue_at(words, begin + 1);
+    const struct question_cue *cue = asking_cue_at(words, begin, begin);
+    cue = cue != NULL ? cue : asking_cue_at(words, begin, begin + 1);
     for (size_t at = words->len; cue == NULL && at-- > begin;) {
-        cue = cue_at(words, at);
+        cue = asking_cue_at(words, begin, at);
     }
     const bool defines = words->len - begin <= DEFINITION_WORDS_MAX &&
                          fits_at("what is|are", words, begin, 2) &&

@@ -1,9 +1,11 @@
 /* The steps that make drafts of an answer without a language model. ask.h lists them. */
 #include "server/rag/answer/answer_points.h"
 #include "server/rag/answer/answer_run.h"
+#include "server/rag/answer/combine.h"
 #include "server/rag/answer/conversation.h"
 #include "server/rag/answer/editions.h"
 #include "server/rag/answer/hop.h"
+#include "server/rag/answer/parallel.h"
 #include "server/rag/answer/read.h"
 #include "server/rag/answer/yes_no.h"
 #include "server/rag/compute/files.h"
@@ -17,7 +19,7 @@
 
 struct steps {
     struct answer_run *run;
-    struct slice topic;
+    struct slice topic; /* the turn before the question, with its answer */
     const struct filter *filter;
     struct passages *found;
     struct answer_draft *offer; /* room for the draft of the step under way */
@@ -39,19 +41,22 @@ static void take_if_better(const struct steps *s)
 
 /* --- understand and retrieve ------------------------------------------------------------------ */
 
-static enum shoal_err understand(struct steps *s)
+static enum shoal_err understand(struct steps *s, struct errbuf *why)
 {
     struct answer_run *a = s->run;
     const struct ask_request *r = a->request;
     struct follow_up whole;
     struct slice asking;
-    const enum shoal_err rc = conversation_resolve(r->history, r->history_len, r->question,
-                                                   a->ctx->arena, &whole);
+    enum shoal_err rc = conversation_resolve(r->history, r->history_len, r->question, a->ctx->arena,
+                                             &whole);
+    rc = rc == SHOAL_OK ? parallel_replace(a->models, a->collection, a->ctx, &whole, why) : rc;
+    if (rc == SHOAL_OK && whole.topic.len > 0) {
+        rc = answer_join(whole.topic, " ", whole.answer, a->ctx->arena, &s->topic);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }
     a->question = whole.question;
-    s->topic = whole.topic;
     (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "\"%.*s\" wants %s", TEXT(a->question),
                         answer_kind_word(answer_kind_of(a->question, &asking)));
     return SHOAL_OK;
@@ -276,7 +281,9 @@ static enum shoal_err propose(const struct steps *s, struct candidates *all, str
         entry = answer__trace(s->run, is_yes_no ? ANSWER_STEP_ENTAIL : ANSWER_STEP_HOP, "%.*s",
                               TEXT(detail));
     }
-    rc = rc == SHOAL_OK ? candidates_pair(all) : rc;
+    if (rc == SHOAL_OK) {
+        combine_likeliest(all);
+    }
     return rc == SHOAL_OK && entry != NULL ? candidates_trace(all, entry) : rc;
 }
 
@@ -314,7 +321,7 @@ static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
 {
     const struct answer_run *a = s->run;
     bool has_points = false;
-    enum shoal_err rc = understand(s);
+    enum shoal_err rc = understand(s, why);
     rc = rc == SHOAL_OK ? compute(s, ANSWER_STEP_FILES, files_answer, why) : rc;
     if (rc != SHOAL_OK || a->draft.text.len > 0) {
         return rc;

@@ -15,7 +15,6 @@
 
 #define TEXT_BYTES_MAX (1u << 20)
 #define UNVERIFIED_MARGIN 0.001f
-#define APART_BYTES 40 /* Two quotes overlap if one has so much of the other's beginning. */
 
 bool candidates_can_do_without(enum shoal_err rc, struct errbuf *why)
 {
@@ -196,6 +195,7 @@ static enum shoal_err describe(const struct candidates *all, struct answer_candi
     f[FEATURE_WORDS_UNFIT] = (float)is_unfit;
     f[FEATURE_IS_OPEN] = (float)answer_kind_is_open(all->kind);
     f[FEATURE_OPEN_WORDS] = f[FEATURE_IS_OPEN] * f[FEATURE_HAS_WORDS];
+    f[FEATURE_OPEN_SHARE] = f[FEATURE_IS_OPEN] * f[FEATURE_QUOTE_SHARE];
     f[FEATURE_QUESTION_WORDS] = logf((float)(all->asked.len + 1) / 8);
     f[FEATURE_ANSWER_BYTES] = logf((float)said.len / 100);
     return SHOAL_OK;
@@ -207,8 +207,8 @@ static float unverified_max(void)
 }
 
 /* A yes or no of the small models is wrong too often to be verified, however sure they are. Nor is
- * a pair of sentences, which is a doubt, or a sentence that no model has read. */
-static void set_confidence(struct answer_candidate *c)
+ * a sentence that no model has read. */
+void candidate_set_confidence(struct answer_candidate *c)
 {
     float logit = 0;
     for (size_t i = 0; i < FEATURES_LEN; i++) {
@@ -220,8 +220,7 @@ static void set_confidence(struct answer_candidate *c)
         c->features[FEATURE_KIND_MISSING] == 0 && c->step == ANSWER_STEP_READ) {
         c->confidence = fmaxf(c->confidence, calibration.fitted.answer_min);
     }
-    if (c->regression == REGRESSION_YES_NO || c->regression == REGRESSION_WORDS ||
-        c->features[FEATURE_IS_PAIR] > 0) {
+    if (c->regression == REGRESSION_YES_NO || c->regression == REGRESSION_WORDS) {
         c->confidence = fminf(c->confidence, unverified_max());
     }
 }
@@ -230,7 +229,7 @@ enum shoal_err candidates_add(struct candidates *all, struct answer_candidate c)
 {
     const enum shoal_err rc = describe(all, &c);
     if (rc == SHOAL_OK && all->len < CANDIDATES_MAX_LEN) {
-        set_confidence(&c);
+        candidate_set_confidence(&c);
         all->list[all->len++] = c;
     }
     return rc;
@@ -240,65 +239,30 @@ const struct answer_candidate *candidates_best(const struct candidates *all)
 {
     const struct answer_candidate *best = NULL;
     for (size_t i = 0; i < all->len; i++) {
-        best = best == NULL || all->list[i].confidence > best->confidence ? &all->list[i] : best;
+        const struct answer_candidate *c = &all->list[i];
+        if (best == NULL || c->confidence > best->confidence || c->regression == REGRESSION_FINAL) {
+            best = c;
+        }
     }
     return best;
-}
-
-static bool are_apart(struct slice a, struct slice b)
-{
-    return memmem(a.data, a.len, b.data, b.len < APART_BYTES ? b.len : APART_BYTES) == NULL &&
-           memmem(b.data, b.len, a.data, a.len < APART_BYTES ? a.len : APART_BYTES) == NULL;
-}
-
-static float odds(float probability)
-{
-    return probability / (1 - probability);
-}
-
-enum shoal_err candidates_pair(struct candidates *all)
-{
-    const struct answer_candidate *best = candidates_best(all);
-    const struct answer_candidate *second = NULL;
-    if (best == NULL || best->step != ANSWER_STEP_READ || best->features[FEATURE_NOT_PROSE] > 0 ||
-        best->confidence >= calibration.fitted.verified_min) {
-        return SHOAL_OK;
-    }
-    const struct candidate_quote *first = &best->quotes[0];
-    for (const struct answer_candidate *c = all->list; c < all->list + all->len; c++) {
-        const bool fits = c->step == ANSWER_STEP_READ && c->features[FEATURE_NOT_PROSE] == 0 &&
-                          slice_equal(c->quotes[0].passage->document, first->passage->document) &&
-                          are_apart(c->quotes[0].text, first->text);
-        second = fits && (second == NULL || c->confidence > second->confidence) ? c : second;
-    }
-    if (second == NULL ||
-        odds(second->confidence) < calibration.reading.pair_odds_min * odds(best->confidence)) {
-        return SHOAL_OK;
-    }
-    struct answer_candidate pair = *best;
-    pair.quotes[pair.quotes_len++] = second->quotes[0];
-    pair.features[FEATURE_IS_PAIR] = 1;
-    return candidates_add(all, pair);
 }
 
 /* --- as an answer ----------------------------------------------------------------------------- */
 
 /* Prose is said as it stands. Anything else is shown as a quote, which keeps its lines. Before a
- * row stand the reader's words if they are verified, for a row says many things. */
+ * row stand the reader's words if it is sure of them, for a row says many things. */
 static enum shoal_err put_quote(const struct answer_candidate *c, const struct candidate_quote *q,
-                                struct arena *arena, struct buf *out)
+                                bool has_lines, struct arena *arena, struct buf *out)
 {
     bool is_prose = false;
-    bool has_lines = false;
-    enum shoal_err rc = quote_is_prose(q->text, arena, &is_prose);
-    rc = rc == SHOAL_OK ? quote_has_lines(q->text, arena, &has_lines) : rc;
+    const enum shoal_err rc = quote_is_prose(q->text, arena, &is_prose);
     if (rc != SHOAL_OK) {
         return rc;
     }
     const bool is_sentence = !has_lines && (is_prose || c->quotes_len > 1);
     const bool says_words = !is_sentence && !has_lines && parts_is_row(q->text) &&
                             c->opening == NULL && c->words.len > 0 && c->words.len < q->text.len &&
-                            c->confidence >= calibration.fitted.verified_min;
+                            c->score > 0 && c->confidence >= calibration.fitted.verified_min;
     const struct slice before = q->heading.len > 0 || !says_words ? q->heading : c->words;
     if (before.len > 0) {
         quote_put_line(before, out);
@@ -310,13 +274,15 @@ static enum shoal_err put_quote(const struct answer_candidate *c, const struct c
         quote_put_line(q->text, out);
         return out->failed;
     }
-    return quote_put(q->text, arena, out);
+    return c->quotes_len > 1 ? quote_put_lines(q->text, arena, out)
+                             : quote_put(q->text, arena, out);
 }
 
 enum shoal_err candidate_draft(const struct answer_candidate *c, const struct passages *found,
                                struct arena *arena, struct answer_draft *out)
 {
     struct buf text;
+    bool is_block = false;
     enum shoal_err rc = answer_draft_init(out, c->step, found, arena);
     buf_init(&text, TEXT_BYTES_MAX);
     for (size_t i = 0; rc == SHOAL_OK && i < c->quotes_len; i++) {
@@ -325,17 +291,19 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
         if (cited == out->cited_len) {
             out->passages->list[out->cited_len++].quote = q->text;
         }
-        (void)buf_append_str(&text, i > 0 ? " " : "");
+        const bool follows_block = is_block;
+        rc = quote_has_lines(q->text, arena, &is_block);
+        (void)buf_append_str(&text, i == 0 ? "" : is_block || follows_block ? "\n\n" : " ");
         const size_t begin = text.len;
         if (i == 0 && c->opening != NULL) {
             (void)buf_printf(&text, "%s ", c->opening);
         }
-        rc = put_quote(c, q, arena, &text);
+        rc = rc == SHOAL_OK ? put_quote(c, q, is_block, arena, &text) : rc;
         out->sentences[out->sentences_len++] = (struct answer_sentence){
             .begin = begin, .end = text.len, .citation = cited, .quote = q->text
         };
         if (c->quotes_len > 1) {
-            (void)buf_printf(&text, " [%zu]", cited + 1);
+            (void)buf_printf(&text, "%s[%zu]", is_block ? "\n\n" : " ", cited + 1);
         }
     }
     out->evidence = (struct evidence){ .words = c->words.len > 0 ? c->words : c->quotes[0].text,

@@ -1,7 +1,8 @@
 /* Candidate: a possible answer that is made of the passages' own sentences, with what is known of
  * it and the confidence that follows from that (server/rag/calibration.h).
  *
- * read.h, hop.h and yes_no.h propose candidates, and editions.h compares the best with its rivals.
+ * read.h, hop.h and yes_no.h propose candidates, combine.h joins the likeliest ones, and editions.h
+ * compares the best with its rivals.
  *
  * Private to the directory. Threads: that of the answer. Everything lies in ctx->arena. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_CANDIDATE_H
@@ -12,8 +13,8 @@
 #include "server/rag/answer/answer_kind.h"
 #include "server/rag/calibration.h"
 
-#define CANDIDATES_MAX_LEN 16
-#define CANDIDATE_QUOTES_MAX 3
+#define CANDIDATES_MAX_LEN 48
+#define CANDIDATE_QUOTES_MAX 4
 
 struct candidate_quote {
     const struct passage *passage;
@@ -59,10 +60,9 @@ static inline struct model_wait candidates_wait(const struct candidates *all)
 /* Sets the features of a candidate that follow from the question and its quotes alone, and its
  * confidence, and adds it. With a full list it is dropped. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err candidates_add(struct candidates *all, struct answer_candidate c);
-/* If the best sentence is not verified and another one of its document is nearly as likely, adds a
- * candidate that says both. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err candidates_pair(struct candidates *all);
-/* Returns the one with most confidence, or NULL. */
+/* Sets the confidence from the features alone. */
+void candidate_set_confidence(struct answer_candidate *c);
+/* Returns the final one, or else the one with most confidence, or NULL. */
 const struct answer_candidate *candidates_best(const struct candidates *all);
 
 /* Has the entailment model judge whether the candidate says what the question does with the

@@ -5,6 +5,7 @@
 #include "server/rag/answer/phrase.h"
 #include "shard/field/stop_words.h"
 #include "text/parts.h"
+#include "text/utf8.h"
 
 #define MESSAGES_MAX 16 /* Older ones are not looked at. */
 #define OBJECT_WORTH 6
@@ -37,6 +38,7 @@ struct talk_so_far {
     struct slice question; /* the last one that said something, made whole */
     struct slice subject;  /* a part of that question, or of an earlier one */
     struct slice person;   /* whom the last answer has named, if it was asked who */
+    struct slice other;    /* of which the last turn has asked the question again; may be empty */
 };
 
 static bool is_name(const struct phrase_words *words, size_t i)
@@ -211,13 +213,15 @@ static bool asks_again(const struct talk_so_far *c, const struct phrase_words *w
             r.begin += r.end - r.begin > 1 &&
                        has_at("the|a|an|der|die|das|le|la|el", words, r.begin);
             *other = phrase__text(words, r);
-            return run_end(words, r.begin) == r.end;
+            return run_end(words, r.begin) == r.end &&
+                   memmem(c->question.data, c->question.len, other->data, other->len) == NULL;
         }
     }
     return false;
 }
 
-/* "And on Windows?" asks the last question again, with other words behind its "on". */
+/* "And on Windows?" asks the last question again, with other words behind its "on". If it has no
+ * "on", *old is empty and stands at its end. "And for X?" is then left to asks_again(). */
 static bool asks_elsewhere(const struct talk_so_far *c, const struct phrase_words *words,
                            struct slice *old, struct slice *other)
 {
@@ -225,7 +229,7 @@ static bool asks_elsewhere(const struct talk_so_far *c, const struct phrase_word
     struct phrase_match m;
     const struct phrase_range all = { 0, words->len };
     if (!phrase__fits("and on|in|at|for|with|under _", words, all, &m) ||
-        !phrase__split(c->question, &last)) {
+        !phrase__split(c->question, &last) || last.len == 0) {
         return false;
     }
     for (size_t i = last.len; i-- > 1;) {
@@ -239,7 +243,10 @@ static bool asks_elsewhere(const struct talk_so_far *c, const struct phrase_word
             }
         }
     }
-    return false;
+    const struct slice end = last.list[last.len - 1].text;
+    *old = slice_make(end.data + end.len, 0);
+    *other = phrase__text(words, (struct phrase_range){ 1, words->len });
+    return !has_at("for", words, 1);
 }
 
 static struct slice find_again(struct slice text, struct slice part)
@@ -257,6 +264,7 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
     struct slice other;
     enum shoal_err rc = SHOAL_OK;
     *out = turn;
+    c->other = (struct slice){ NULL, 0 };
     const struct slice asking = answer_kind_last_question(turn);
     if (turn.len > TURN_BYTES_MAX || !phrase__split(asking, &words)) {
         *c = (struct talk_so_far){ .arena = c->arena };
@@ -273,9 +281,10 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
                    ? replace(turn, slice_make(turn.data, 0), "", c->question, " ", c->arena, out)
                    : SHOAL_OK;
     } else if (asks_elsewhere(c, &words, &old, &other)) {
-        rc = replace(c->question, old, "", other, "", c->arena, out);
+        rc = replace(c->question, old, old.len > 0 ? "" : " ", other, "", c->arena, out);
         subject = memmem(old.data, old.len, subject.data, subject.len) != NULL ? other : subject;
     } else if (asks_again(c, &words, &subject)) {
+        c->other = subject;
         rc = replace(c->question, c->subject, "", subject, "", c->arena, out);
     } else if (pronoun < words.len) {
         const bool is_person = c->person.len > 0 && has_at(of_person, &words, pronoun);
@@ -289,8 +298,8 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
     return rc;
 }
 
-/* The answer to "Who ..?" is its first name that the question lacks. A capital that begins a
- * sentence makes a name only before another one, or if the word stands alone. */
+/* The answer to "Who ..?" is its first name that the question lacks and that is no date. A capital
+ * that begins a sentence makes a name only before another one, or if the word stands alone. */
 static enum shoal_err take_answer(struct talk_so_far *c, struct slice answer)
 {
     struct slice asking;
@@ -313,8 +322,12 @@ static enum shoal_err take_answer(struct talk_so_far *c, struct slice answer)
                said.list[i + 1].begin == said.list[i].end + 1) {
             is_new = !words_has(&asked, said.list[++i].stem) || is_new;
         }
-        if (is_new && (said.list[i].name || said.len == 1)) {
-            c->person = slice_make(answer.data + first->begin, said.list[i].end - first->begin);
+        const struct slice name = slice_make(answer.data + first->begin,
+                                             said.list[i].end - first->begin);
+        bool is_date = false;
+        rc = answer_kind_is_in(ANSWER_KIND_DATE, &asked, name, c->arena, &is_date);
+        if (is_new && !is_date && (said.list[i].name || said.len == 1)) {
+            c->person = name;
         }
     }
     return rc;
@@ -334,6 +347,14 @@ enum shoal_err conversation_resolve(const struct chat_message *history, size_t l
             return rc;
         }
     }
-    out->topic = question.len <= TURN_BYTES_MAX ? c.question : (struct slice){ NULL, 0 };
-    return take_turn(&c, question, &out->question);
+    *out = (struct follow_up){ .question = question };
+    if (question.len <= TURN_BYTES_MAX && c.question.len > 0) {
+        out->topic = c.question;
+        out->answer = slice_is(history[len - 1].role, "assistant") ? history[len - 1].content
+                                                                   : out->answer;
+        out->answer.len = utf8_cut(out->answer, TURN_BYTES_MAX);
+    }
+    const enum shoal_err rc = take_turn(&c, question, &out->question);
+    out->other = c.other;
+    return rc;
 }

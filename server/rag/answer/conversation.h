@@ -10,7 +10,8 @@
  * After "Who runs the harbour?", "he" and "she" mean the person whom the answer has named.
  *
  * Any other question stays as it is, and the turn before it is only its topic. Pronouns are known
- * in English, German, French, Spanish and Chinese.
+ * in English, German, French, Spanish and Chinese. parallel.h may find a better place for the new
+ * word of "What about ..?".
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_CONVERSATION_H
@@ -23,6 +24,8 @@
 struct follow_up {
     struct slice question; /* It can be understood without the conversation. */
     struct slice topic;    /* the question before it, made whole in the same way; may be empty */
+    struct slice answer;   /* the beginning of the answer to that one; may be empty */
+    struct slice other;    /* the "toaster" of "What about the toaster?"; may be empty */
 };
 
 /* `history` has the messages before the question, oldest first. Texts of *out lie in the arena or

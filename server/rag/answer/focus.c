@@ -1,179 +1,137 @@
 #include "server/rag/answer/focus.h"
 
-#include "text/parts.h"
-#include "text/words.h"
+#include "server/rag/answer/phrase.h"
+#include "server/rag/answer/quote.h"
+#include "server/rag/calibration.h"
 
-#include <math.h>
+#define PROSE_BYTES_MAX 560 /* A quote does not grow by further sentences beyond this. */
+#define OPENING_BYTES_MAX 24
 
-/* A heading above the sentence that introduces a list: no deeper. */
-#define ABOVE_MAX 3
+static const char leaning[] = "it|its|he|his|she|her|they|their|this|these|that|those|such|however|"
+                              "but|then|there|er|sie|dies|diese|dieser|dieses|dort|il|elle|ils|"
+                              "elles|ce|cet|cette|ces|celui-ci|celle-ci|son|sa|ses|este|esta|ella";
 
-struct weighed {
-    struct parts parts;
-    struct words *words; /* by part */
-    double *score;       /* by part */
-    size_t best;         /* PART_NONE: none has a word of the question */
-};
+static const char *const written_leaning[] = { "因此", "这", "该",   "此",   "其",   "他",
+                                               "她",   "它", "この", "その", "これ", "それ" };
 
-/* --- weighing ------------------------------------------------------------------------------- */
-
-/* A word that every part has tells none of them apart. */
-static double rarity(const struct weighed *w, uint64_t stem)
+bool focus_leans_back(struct slice sentence)
 {
-    size_t having = 0;
-    for (size_t i = 0; i < w->parts.len; i++) {
-        having += words_has(&w->words[i], stem);
-    }
-    const double without = (double)(w->parts.len - having);
-    return log(1 + (without + 0.5) / ((double)having + 0.5));
-}
-
-/* Whether part i has the word, or a part above it has. */
-static bool is_in_or_above(const struct weighed *w, size_t i, uint64_t stem)
-{
-    for (size_t depth = 0; i != PART_NONE && depth <= ABOVE_MAX; depth++) {
-        if (words_has(&w->words[i], stem)) {
+    struct phrase_words words;
+    for (size_t i = 0; i < sizeof(written_leaning) / sizeof(written_leaning[0]); i++) {
+        const size_t len = strlen(written_leaning[i]);
+        if (sentence.len > len && memcmp(sentence.data, written_leaning[i], len) == 0) {
             return true;
         }
-        i = w->parts.list[i].above;
     }
-    return false;
+    sentence.len = sentence.len < OPENING_BYTES_MAX ? sentence.len : OPENING_BYTES_MAX;
+    return phrase__split(sentence, &words) && words.len > 0 && phrase__has(leaning, &words.list[0]);
 }
 
-static void score_all(const struct words *question, struct weighed *w)
+/* Whether part i + 1 goes on with the paragraph or the item of part i. */
+static bool goes_on(const struct parts *p, size_t i)
 {
-    for (size_t q = 0; q < question->len; q++) {
-        const struct words before = { .list = question->list, .len = q };
-        const uint64_t stem = question->list[q].stem;
-        if (!question->list[q].content || words_has(&before, stem)) {
-            continue;
-        }
-        const double weight = rarity(w, stem);
-        for (size_t i = 0; i < w->parts.len; i++) {
-            w->score[i] += !w->parts.list[i].is_heading && is_in_or_above(w, i, stem) ? weight : 0;
-        }
+    return i + 1 < p->len && p->list[i].block == p->list[i + 1].block &&
+           !p->list[i + 1].is_separate;
+}
+
+static bool shares_line(const struct parts *p, size_t i)
+{
+    return goes_on(p, i) && memchr(p->text.data + p->list[i].end, '\n',
+                                   p->list[i + 1].begin - p->list[i].end) == NULL;
+}
+
+/* "Default: 5." says nothing without the option that its item begins with. */
+static void add_rest_of_item(const struct parts *p, size_t *first, size_t *last)
+{
+    size_t head = *first;
+    while (head > 0 && shares_line(p, head - 1)) {
+        head--;
     }
-    w->best = PART_NONE;
-    for (size_t i = 0; i < w->parts.len; i++) {
-        if (w->score[i] > (w->best == PART_NONE ? 0 : w->score[w->best])) {
-            w->best = i;
-        }
+    if (!p->list[head].is_separate || parts_bytes(p, head, *last) > PROSE_BYTES_MAX) {
+        return;
+    }
+    *first = head;
+    while (shares_line(p, *last) && parts_bytes(p, head, *last + 1) <= PROSE_BYTES_MAX) {
+        ++*last;
     }
 }
 
-static enum shoal_err weigh_parts(struct slice question, struct slice text, struct arena *arena,
-                                  struct weighed *out)
+/* Steps are often told as "First do this:", a command, "Then do that:" and another command. Returns
+ * the part that introduces the last of those that follow part `last`. */
+static size_t last_step(const struct parts *p, size_t first, size_t last)
 {
-    struct words asked;
-    enum shoal_err rc = parts_of(text, FOCUS_PARTS_MAX, arena, &out->parts);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    out->words = arena_array(arena, out->parts.len, sizeof(*out->words));
-    out->score = arena_array(arena, out->parts.len, sizeof(*out->score));
-    if (out->words == NULL || out->score == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < out->parts.len; i++) {
-        rc = words_of(parts_text(&out->parts, i), arena, &out->words[i]);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    rc = words_of(question, arena, &asked);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    score_all(&asked, out);
-    return SHOAL_OK;
-}
-
-/* --- what a part needs ---------------------------------------------------------------------- */
-
-/* Parts first..last with what they introduce. A heading alone says little: the paragraph behind it
- * comes with it. */
-static struct slice add_what_belongs(const struct parts *p, size_t first, size_t last)
-{
-    if (p->list[last].is_heading && parts_bytes(p, first, last + 1) <= FOCUS_BYTES_MAX) {
-        last++;
-    }
-    while (p->list[last].introduces) {
-        const size_t end = parts_block_end(p, last + 1);
-        size_t next = last;
-        while (next + 1 < end && parts_bytes(p, first, next + 1) <= FOCUS_BYTES_MAX) {
-            next++;
-        }
-        if (next == last || next + 1 < end) {
-            last = next;
+    while (p->list[last].introduces && last + 1 < p->len) {
+        const size_t next = parts_block_end(p, last + 1);
+        if (next + 1 >= p->len || !p->list[next].introduces || p->list[next].is_heading ||
+            parts_bytes(p, first, parts_block_end(p, next + 1) - 1) > FOCUS_BYTES_MAX) {
             break;
         }
         last = next;
     }
+    return last;
+}
+
+/* Returns parts first..last with what they introduce, as far as there is room for it. */
+static struct slice with_introduced(const struct parts *p, size_t first, size_t last)
+{
+    while (p->list[last].introduces) {
+        const size_t end = parts_block_end(p, last + 1);
+        while (last + 1 < end && parts_bytes(p, first, last + 1) <= FOCUS_BYTES_MAX) {
+            last++;
+        }
+        if (last + 1 < end) {
+            break;
+        }
+    }
     return slice_make(p->text.data + p->list[first].begin, parts_bytes(p, first, last));
 }
 
-/* The sentence that introduces a part, or the part itself. */
-static size_t introduction_of(const struct parts *p, size_t first, size_t last)
+/* Whether parts i and i + 1 are sentences of one paragraph. */
+static bool are_prose(const struct parts *p, size_t i)
 {
-    const size_t above = p->list[first].above;
-    return above != PART_NONE && p->list[above].introduces &&
-                   parts_bytes(p, above, last) <= FOCUS_BYTES_MAX
-               ? above
-               : first;
+    return goes_on(p, i) && !p->list[i].is_separate;
 }
 
-/* --- the calls ------------------------------------------------------------------------------ */
-
-/* In prose the better neighbour within the paragraph comes with a sentence. */
-static struct slice with_neighbour(const struct weighed *w, size_t best)
+static bool wants_previous(const struct parts *p, size_t first, size_t last, const bool *is_likely)
 {
-    const struct part *list = w->parts.list;
-    size_t first = best;
-    size_t last = best;
-    const bool before = best > 0 && list[best - 1].block == list[best].block;
-    const bool behind = best + 1 < w->parts.len && list[best + 1].block == list[best].block;
-    if (!list[best].is_separate) {
-        if (before && (!behind || w->score[best - 1] > w->score[best + 1])) {
-            first--;
-        } else if (behind) {
-            last++;
+    if (first == 0 || !are_prose(p, first - 1)) {
+        return false;
+    }
+    const size_t bytes = parts_bytes(p, first - 1, last);
+    return (bytes <= FOCUS_BYTES_MAX && focus_leans_back(parts_text(p, first))) ||
+           (bytes <= PROSE_BYTES_MAX && is_likely != NULL && is_likely[first - 1]);
+}
+
+struct slice focus_on(const struct parts *p, size_t i, enum answer_kind kind, const bool *is_likely)
+{
+    const bool is_open = answer_kind_is_open(kind);
+    const size_t above = p->list[i].above;
+    size_t first = i;
+    size_t last = i;
+    add_rest_of_item(p, &first, &last);
+    const bool is_step = p->list[first].is_separate || !quote_ends_sentence(parts_text(p, i));
+    if (is_open && is_step && above != PART_NONE && p->list[above].introduces &&
+        parts_bytes(p, above, last) <= FOCUS_BYTES_MAX) {
+        first = last = above;
+    }
+    first -= wants_previous(p, first, last, is_likely);
+    while (last + 1 < p->len && !p->list[last].introduces && !p->list[last + 1].is_line &&
+           parts_bytes(p, first, last + 1) <= PROSE_BYTES_MAX) {
+        const bool is_short = is_open && !parts_is_row(parts_text(p, first)) &&
+                              (float)parts_bytes(p, first, last) <
+                                  calibration.reading.open_bytes_min;
+        if (!is_short && (is_likely == NULL || !are_prose(p, last) || !is_likely[last + 1])) {
+            break;
         }
+        last++;
     }
-    return add_what_belongs(&w->parts, introduction_of(&w->parts, first, last), last);
+    return with_introduced(p, first, kind == ANSWER_KIND_STEPS ? last_step(p, first, last) : last);
 }
 
-enum shoal_err focus_find(struct slice question, struct slice text, struct arena *arena,
-                          struct slice *out)
+struct slice focus_alone(const struct parts *p, size_t i)
 {
-    struct weighed w;
-    *out = text;
-    const enum shoal_err rc = weigh_parts(question, text, arena, &w);
-    if (rc != SHOAL_OK || w.best == PART_NONE) {
-        return rc;
-    }
-    *out = with_neighbour(&w, w.best);
-    return SHOAL_OK;
-}
-
-enum shoal_err focus_around(struct slice text, size_t begin, size_t end, struct arena *arena,
-                            struct slice *out)
-{
-    struct parts parts;
-    *out = slice_make(text.data + begin, end - begin);
-    const enum shoal_err rc = parts_of(text, FOCUS_PARTS_MAX, arena, &parts);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    size_t first = PART_NONE;
-    size_t last = 0;
-    for (size_t i = 0; i < parts.len; i++) {
-        if (parts.list[i].end > begin && parts.list[i].begin < end) {
-            first = first == PART_NONE ? i : first;
-            last = i;
-        }
-    }
-    if (first != PART_NONE) {
-        *out = add_what_belongs(&parts, first, last);
-    }
-    return SHOAL_OK;
+    size_t first = i;
+    size_t last = i + (p->list[i].is_heading && parts_bytes(p, i, i + 1) <= FOCUS_BYTES_MAX);
+    add_rest_of_item(p, &first, &last);
+    return with_introduced(p, first, last);
 }

@@ -237,9 +237,8 @@ static enum shoal_err find_sentence(const struct candidates *all, const struct p
                                           : overlap[i] > overlap[best];
         best = is_better ? i : best;
     }
-    const struct part *found = &parts.list[best];
-    return rc == SHOAL_OK ? focus_around(p->text, found->begin, found->end, all->ctx->arena, out)
-                          : rc;
+    *out = focus_alone(&parts, best);
+    return rc;
 }
 
 static enum shoal_err add_quote(const struct candidates *all, const struct passage *p,
@@ -253,7 +252,7 @@ static enum shoal_err add_quote(const struct candidates *all, const struct passa
         }
     }
     const bool is_first = c->quotes_len == 0 || c->quotes[c->quotes_len - 1].passage != p;
-    q.heading = is_first && read_leans_back(q.text) ? p->title : q.heading;
+    q.heading = is_first && focus_leans_back(q.text) ? p->title : q.heading;
     c->quotes[c->quotes_len++] = q;
     return rc;
 }

@@ -37,23 +37,9 @@ static enum shoal_err take_odds(const struct answer_location *found, struct aren
     for (size_t i = 0; i < l->parts->len; i++) {
         const float logit = i + 1 < found->lines_len ? found->lines[i + 1] : -LOGIT_MAX;
         l->odds[i] = expf(fmaxf(-LOGIT_MAX, fminf(LOGIT_MAX, logit)));
+        l->likeliest = l->odds[i] > l->odds[l->likeliest] ? i : l->likeliest;
     }
     return SHOAL_OK;
-}
-
-static void find_likeliest(struct located *l)
-{
-    float below = INFINITY;
-    for (size_t k = 0; k < LOCATED_LIKELIEST; k++) {
-        float best = expf(-LOGIT_MAX);
-        for (size_t i = 0; i < l->parts->len; i++) {
-            if (l->odds[i] > best && l->odds[i] < below && !l->parts->list[i].is_heading) {
-                best = l->odds[i];
-                l->likeliest[k] = parts_text(l->parts, i);
-            }
-        }
-        below = best;
-    }
 }
 
 enum shoal_err locate_answer(const struct candidates *all, struct located *list, size_t len,
@@ -70,9 +56,6 @@ enum shoal_err locate_answer(const struct candidates *all, struct located *list,
     rc = rc == SHOAL_OK ? ranking_locate(all->models, all->ctx, &request, found, why) : rc;
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
         rc = take_odds(&found[i], all->ctx->arena, &list[i]);
-    }
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        find_likeliest(&list[i]);
     }
     return rc;
 }

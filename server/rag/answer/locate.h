@@ -9,14 +9,12 @@
 #include "server/rag/answer/candidate.h"
 #include "text/parts.h"
 
-#define LOCATED_LIKELIEST 2
-
 struct located {
     struct slice above; /* the place and the headings of the passage */
     const struct parts *parts;
     /* These are the results. */
-    float *odds;                               /* that each part has the answer; in the arena */
-    struct slice likeliest[LOCATED_LIKELIEST]; /* of the parts that are no headings; may be empty */
+    float *odds;      /* that each part has the answer; in the arena */
+    size_t likeliest; /* the part with the greatest odds */
 };
 
 /* Reads at most RERANKER_LOCATE_TEXTS_MAX passages. Errors as model_router_locate's. */

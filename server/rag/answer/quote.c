@@ -34,7 +34,7 @@ static bool is_code(const struct parts *p, size_t i)
     }
     for (size_t k = i; k < parts_block_end(p, i); k++) {
         const struct slice text = parts_text(p, k);
-        if (p->list[k].is_separate || (text.len > 0 && strchr(".!?", text.data[text.len - 1]))) {
+        if (p->list[i].is_separate || (text.len > 0 && strchr(".!?", text.data[text.len - 1]))) {
             return false;
         }
     }
@@ -108,7 +108,7 @@ enum shoal_err quote_is_prose(struct slice part, struct arena *arena, bool *out)
     }
     *out = p.len > 0;
     for (size_t i = 0; i < p.len && *out; i++) {
-        const bool stands_alone = !p.list[i].is_separate || (p.len == 1 && !parts_is_row(part));
+        const bool stands_alone = !p.list[i].is_separate || (i == 0 && !parts_is_row(part));
         *out = stands_alone && quote_ends_sentence(parts_text(&p, i));
     }
     return SHOAL_OK;
@@ -135,28 +135,33 @@ void quote_put_line(struct slice part, struct buf *out)
     clean_line(without_bullet(part), out);
 }
 
-enum shoal_err quote_put(struct slice part, struct arena *arena, struct buf *out)
+enum shoal_err quote_put_lines(struct slice part, struct arena *arena, struct buf *out)
 {
     struct parts p;
-    bool has_lines = false;
-    enum shoal_err rc = quote_has_lines(part, arena, &has_lines);
+    const enum shoal_err rc = parts_of(part, PARTS_MAX, arena, &p);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = parts_of(part, PARTS_MAX, arena, &p);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (!has_lines) {
-        (void)buf_append_str(out, "The documents say: \"");
-        clean_line(part, out);
-        (void)buf_append_char(out, '"');
-        return out->failed;
-    }
-    (void)buf_append_str(out, "The documents say:");
     for (size_t i = 0; i < p.len; i = parts_block_end(&p, i)) {
-        (void)buf_append_str(out, "\n\n");
+        (void)buf_append_str(out, i > 0 ? "\n\n" : "");
         put_block(&p, i, out);
     }
+    return out->failed;
+}
+
+enum shoal_err quote_put(struct slice part, struct arena *arena, struct buf *out)
+{
+    bool has_lines = false;
+    const enum shoal_err rc = quote_has_lines(part, arena, &has_lines);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (has_lines) {
+        (void)buf_append_str(out, "The documents say:\n\n");
+        return quote_put_lines(part, arena, out);
+    }
+    (void)buf_append_str(out, "The documents say: \"");
+    clean_line(part, out);
+    (void)buf_append_char(out, '"');
     return out->failed;
 }

@@ -24,11 +24,15 @@ SHOAL_MUST_CHECK enum shoal_err quote_has_code(struct slice part, struct arena *
 /* Does it end with a full stop or the like, of any script? */
 bool quote_ends_sentence(struct slice text);
 
-/* Is it prose that can stand as an answer: whole sentences, or one item that is a sentence? */
+/* Is it prose that can stand as an answer: whole sentences, or one item of such? */
 SHOAL_MUST_CHECK enum shoal_err quote_is_prose(struct slice part, struct arena *arena, bool *out);
 
 /* Appends it as one line, without quotation marks and bullet. Errors stay in buf.failed. */
 void quote_put_line(struct slice part, struct buf *out);
+
+/* Appends it with its lines, and commands set as code. */
+SHOAL_MUST_CHECK enum shoal_err quote_put_lines(struct slice part, struct arena *arena,
+                                                struct buf *out);
 
 /* Appends `The documents say: "..."`. */
 SHOAL_MUST_CHECK enum shoal_err quote_put(struct slice part, struct arena *arena, struct buf *out);

@@ -2,9 +2,9 @@
 
 #include "server/rag/answer/focus.h"
 #include "server/rag/answer/locate.h"
-#include "server/rag/answer/phrase.h"
 #include "server/rag/answer/quote.h"
 #include "server/rag/retrieve/ranking.h"
+#include "text/code.h"
 #include "text/overlap.h"
 #include "text/parts.h"
 
@@ -13,19 +13,11 @@
 #define PASSAGES_READ_MIN 2
 #define PASSAGES_READ_MAX 3
 #define PARTS_MAX 256
-#define SENTENCES_MAX 15
+#define SENTENCES_OF_FIRST 24 /* So many of the best passage are scored, and of each other one: */
+#define SENTENCES_OF_OTHER 10
+#define SENTENCES_MAX (SENTENCES_OF_FIRST + (PASSAGES_READ_MAX - 1) * SENTENCES_OF_OTHER)
 #define QUESTION_BYTES_MAX 280 /* This is about the 64 tokens that the reader takes. */
 #define SCORE_MAX 12.0f        /* The reader is no surer beyond this, either way. */
-#define PROSE_BYTES_MAX 560    /* An answer does not grow by further sentences beyond this. */
-#define OPENING_BYTES_MAX 24
-
-/* A sentence that begins with one of these says little without the one before it. */
-static const char leaning[] = "it|its|he|his|she|her|they|their|this|these|that|those|such|however|"
-                              "but|then|there|er|sie|dies|diese|dieser|dieses|dort|il|elle|ils|"
-                              "elles|ce|cet|cette|ces|celui-ci|celle-ci|son|sa|ses|este|esta|ella";
-
-static const char *const written_leaning[] = { "因此", "这", "该",   "此",   "其",   "他",
-                                               "她",   "它", "この", "その", "これ", "それ" };
 
 struct read_passage {
     const struct passage *passage;
@@ -33,7 +25,7 @@ struct read_passage {
     struct parts parts; /* of its text */
     struct slice words; /* of the body, as the reader found them; empty: it has not read it */
     float score;
-    bool tells; /* A whole sentence of it is about the subject of an open question. */
+    bool tells; /* A whole sentence of it has words of the question. */
 };
 
 struct read_sentence {
@@ -145,91 +137,57 @@ static bool is_struck(struct slice sentence)
     return sentence.len > mark.len && memcmp(sentence.data, mark.data, mark.len) == 0;
 }
 
-/* Adds the first `most` sentences that overlap bytes [begin, end) of the passage's text. */
-static void add_sentences(struct passage_reading *r, const struct read_passage *p, size_t begin,
-                          size_t end, size_t most)
+static bool has_part(struct slice piece, const struct parts *parts, size_t i)
 {
-    for (size_t i = 0; i < p->parts.len && r->len < SENTENCES_MAX && most > 0; i++) {
+    const char *at = parts_text(parts, i).data;
+    return piece.len > 0 && at >= piece.data && at < piece.data + piece.len;
+}
+
+/* Whether the reader, the reranker or its probe has singled the part out. */
+static bool is_marked(const struct passage_reading *r, const struct read_passage *p, size_t i)
+{
+    const struct part *part = &p->parts.list[i];
+    const size_t at = r->has_reader && p->words.len > 0 ? words_at(p) : SIZE_MAX;
+    return (at >= part->begin && at < part->end) ||
+           has_part(p->passage->snippets[0].text, &p->parts, i) ||
+           (r->has_probe && r->located[p - r->passages].likeliest == i);
+}
+
+/* Adds all sentences of the passage. Of too many it adds those that are marked, and those that have
+ * most of the question. */
+static enum shoal_err add_sentences(struct passage_reading *r, struct read_passage *p)
+{
+    struct overlap_text texts[PARTS_MAX];
+    float worth[PARTS_MAX];
+    const size_t len = p->parts.len;
+    const size_t most = p == r->passages ? SENTENCES_OF_FIRST : SENTENCES_OF_OTHER;
+    for (size_t i = 0; i < len; i++) {
+        const size_t above = p->parts.list[i].above;
+        texts[i] = (struct overlap_text){ { parts_text(&p->parts, i) } };
+        texts[i].parts[1] = above == PART_NONE ? texts[i].parts[1] : parts_text(&p->parts, above);
+    }
+    const enum shoal_err rc = overlap_measure(r->all->question, texts, len, r->all->ctx->arena,
+                                              worth, NULL);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < len; i++) {
         const struct part *part = &p->parts.list[i];
         const struct slice text = parts_text(&p->parts, i);
         const bool says = !part->is_heading && !parts_asks(text) && !is_struck(text);
-        if (part->end <= begin || part->begin >= end || !says) {
-            continue;
+        p->tells |= says && worth[i] > 0 && (part->introduces || quote_ends_sentence(text));
+        worth[i] = says ? worth[i] + (float)is_marked(r, p, i) : -1;
+    }
+    for (size_t i = 0; i < len; i++) {
+        size_t better = 0;
+        for (size_t k = 0; k < len; k++) {
+            better += worth[k] > worth[i] || (worth[k] == worth[i] && k < i);
         }
-        bool is_new = true;
-        for (size_t k = 0; k < r->len; k++) {
-            is_new = is_new && (r->sentences[k].of != p || r->sentences[k].part != i);
-        }
-        if (is_new) {
+        if (worth[i] >= 0 && better < most) {
             r->sentences[r->len++] = (struct read_sentence){ .of = p, .part = i };
         }
-        most = part->introduces ? 0 : most - 1; /* What it introduces is said with it. */
     }
-}
-
-static void add_part(struct passage_reading *r, const struct read_passage *p, struct slice part)
-{
-    if (part.len > 0) {
-        const size_t at = (size_t)(part.data - p->passage->text.data);
-        add_sentences(r, p, at, at + part.len, 2);
-    }
-}
-
-/* The reranker's snippets are often titles and menu entries, since these match a subject best. So
- * this adds the first whole sentence that has the most words of the question. */
-static enum shoal_err add_telling(struct passage_reading *r, struct read_passage *p)
-{
-    struct overlap_text texts[PARTS_MAX];
-    float overlap[PARTS_MAX];
-    for (size_t i = 0; i < p->parts.len; i++) {
-        const struct slice text = parts_text(&p->parts, i);
-        const bool tells = p->parts.list[i].introduces ||
-                           (quote_ends_sentence(text) && !parts_asks(text));
-        texts[i] = (struct overlap_text){ { slice_make(text.data, tells ? text.len : 0) } };
-    }
-    const enum shoal_err rc = overlap_measure(r->all->question, texts, p->parts.len,
-                                              r->all->ctx->arena, overlap, NULL);
-    size_t best = 0;
-    for (size_t i = 1; rc == SHOAL_OK && i < p->parts.len; i++) {
-        best = overlap[i] > overlap[best] ? i : best;
-    }
-    p->tells = rc == SHOAL_OK && p->parts.len > 0 && overlap[best] > 0;
-    if (p->tells) {
-        add_part(r, p, parts_text(&p->parts, best));
-    }
-    return rc;
-}
-
-static enum shoal_err choose_sentences(struct passage_reading *r)
-{
-    for (size_t i = 0; i < r->passages_len; i++) {
-        const struct read_passage *p = &r->passages[i];
-        struct slice likeliest = p->passage->snippets[0].text;
-        if (likeliest.len == 0) {
-            const enum shoal_err rc = focus_find(r->all->question, p->passage->text,
-                                                 r->all->ctx->arena, &likeliest);
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
-        }
-        if (r->has_reader && p->words.len > 0 && words_at(p) != SIZE_MAX) {
-            add_sentences(r, p, words_at(p), SIZE_MAX, 1);
-        }
-        add_part(r, p, likeliest);
-        if (i == 0) {
-            add_part(r, p, p->passage->snippets[1].text);
-        }
-    }
-    for (size_t i = 0; r->has_probe && i < r->passages_len; i++) {
-        for (size_t k = 0; k < LOCATED_LIKELIEST; k++) {
-            add_part(r, &r->passages[i], r->located[i].likeliest[k]);
-        }
-    }
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; rc == SHOAL_OK && i < r->passages_len; i++) {
-        rc = answer_kind_is_open(r->all->kind) ? add_telling(r, &r->passages[i]) : rc;
-    }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Finds the snippet that was made for the sentence, and takes the sentence before it out. */
@@ -284,87 +242,7 @@ static enum shoal_err score_sentences(struct passage_reading *r, struct errbuf *
     return rc;
 }
 
-/* --- what a sentence needs -------------------------------------------------------------------- */
-
-bool read_leans_back(struct slice sentence)
-{
-    struct phrase_words words;
-    for (size_t i = 0; i < sizeof(written_leaning) / sizeof(written_leaning[0]); i++) {
-        const size_t len = strlen(written_leaning[i]);
-        if (sentence.len > len && memcmp(sentence.data, written_leaning[i], len) == 0) {
-            return true;
-        }
-    }
-    sentence.len = sentence.len < OPENING_BYTES_MAX ? sentence.len : OPENING_BYTES_MAX;
-    return phrase__split(sentence, &words) && words.len > 0 && phrase__has(leaning, &words.list[0]);
-}
-
-/* Whether part i + 1 goes on with the paragraph of part i. */
-static bool goes_on(const struct parts *p, size_t i)
-{
-    return i + 1 < p->len && p->list[i].block == p->list[i + 1].block && !p->list[i].is_separate &&
-           !p->list[i + 1].is_separate;
-}
-
-/* Whether the reranker finds part i about as likely as the sentence. */
-static bool is_as_likely(const struct passage_reading *r, const struct read_sentence *s, size_t i)
-{
-    for (size_t k = 0; k < r->len && r->has_reranker; k++) {
-        if (r->sentences[k].of == s->of && r->sentences[k].part == i) {
-            return r->sentences[k].logit >= s->logit - calibration.reading.sentence_margin;
-        }
-    }
-    return false;
-}
-
-/* Steps are often told as "First do this:", a command, "Then do that:" and another command. Returns
- * the part that introduces the last of those that follow part `last`. */
-static size_t last_step(const struct parts *p, size_t first, size_t last)
-{
-    while (p->list[last].introduces && last + 1 < p->len) {
-        const size_t next = parts_block_end(p, last + 1);
-        if (next + 1 >= p->len || !p->list[next].introduces || p->list[next].is_heading ||
-            parts_bytes(p, first, parts_block_end(p, next + 1) - 1) > FOCUS_BYTES_MAX) {
-            break;
-        }
-        last = next;
-    }
-    return last;
-}
-
-static enum shoal_err widen(const struct passage_reading *r, const struct read_sentence *s,
-                            bool is_pointed, struct slice *out)
-{
-    const struct parts *p = &s->of->parts;
-    const bool is_open = answer_kind_is_open(r->all->kind);
-    const size_t above = p->list[s->part].above;
-    size_t first = s->part;
-    size_t last = s->part;
-    const bool is_step = p->list[first].is_separate || !quote_ends_sentence(parts_text(p, first));
-    if (is_open && is_step && above != PART_NONE && p->list[above].introduces &&
-        parts_bytes(p, above, last) <= FOCUS_BYTES_MAX) {
-        first = last = above; /* A step or a command is quoted with its introduction. */
-    }
-    if (first > 0 && goes_on(p, first - 1)) {
-        const size_t bytes = parts_bytes(p, first - 1, last);
-        const bool is_needed = read_leans_back(parts_text(p, first)) && bytes <= FOCUS_BYTES_MAX;
-        first -= is_needed ||
-                 (!is_pointed && is_as_likely(r, s, first - 1) && bytes <= PROSE_BYTES_MAX);
-    }
-    while (last + 1 < p->len && !p->list[last].introduces && !p->list[last + 1].is_line &&
-           parts_bytes(p, first, last + 1) <= PROSE_BYTES_MAX) {
-        const bool is_short = is_open && (float)parts_bytes(p, first, last) <
-                                             calibration.reading.open_bytes_min;
-        if (!is_short && (is_pointed || !goes_on(p, last) || !is_as_likely(r, s, last + 1))) {
-            break;
-        }
-        last++;
-    }
-    if (r->all->kind == ANSWER_KIND_STEPS) {
-        last = last_step(p, first, last);
-    }
-    return focus_around(p->text, p->list[first].begin, p->list[last].end, r->all->ctx->arena, out);
-}
+/* --- headings --------------------------------------------------------------------------------- */
 
 /* The heading that has the reader's words, if they stand above the sentence. */
 static struct slice heading_with_words(const struct read_passage *p, const struct snippet *s)
@@ -387,7 +265,8 @@ static struct slice heading_with_words(const struct read_passage *p, const struc
 }
 
 /* Sets what stands above the quote. The nearest heading with a date or a number is said, if the
- * text lacks the one that is wanted. */
+ * text lacks the one that is wanted. So is the name of a function or an option, which the text
+ * below it describes without naming it. */
 static enum shoal_err add_headings(const struct candidates *all, const struct snippet *s,
                                    struct candidate_quote *q)
 {
@@ -401,6 +280,10 @@ static enum shoal_err add_headings(const struct candidates *all, const struct sn
             return rc;
         }
         q->heading = has && i > 0 ? texts[i] : q->heading;
+    }
+    if (q->heading.len == 0 && code_is_identifier(s->heading) &&
+        memmem(q->text.data, q->text.len, s->heading.data, s->heading.len) == NULL) {
+        q->heading = s->heading;
     }
     const struct snippet above = { .outer = s->outer, .heading = s->heading, .lead = s->lead };
     return snippet_join(&above, all->ctx->arena, &q->above);
@@ -424,12 +307,14 @@ static void set_features(const struct passage_reading *r, const struct read_sent
     float best_other = -2 * FEATURE_LOGIT_UNIT;
     float best_logit = passage->logit;
     float best_overlap = 0;
+    float best_topic = 0;
     for (size_t i = 0; i < r->len; i++) {
         best_other = &r->sentences[i] == s ? best_other : fmaxf(best_other, r->sentences[i].logit);
     }
     for (size_t i = 0; i < found->len; i++) {
         best_logit = fmaxf(best_logit, found->list[i].logit);
         best_overlap = fmaxf(best_overlap, found->list[i].overlap);
+        best_topic = fmaxf(best_topic, found->list[i].topic);
     }
     if (r->has_reranker && !isnan(passage->logit)) {
         f[FEATURE_SENTENCE_LOGIT] = s->logit / FEATURE_LOGIT_UNIT;
@@ -440,6 +325,26 @@ static void set_features(const struct passage_reading *r, const struct read_sent
     f[FEATURE_SENTENCE_OVERLAP] = s->overlap;
     f[FEATURE_PASSAGE_OVERLAP] = passage->overlap;
     f[FEATURE_OVERLAP_GAP] = best_overlap - passage->overlap;
+    f[FEATURE_TOPIC_GAP] = best_topic - passage->topic;
+    f[FEATURE_IS_FIRST] = (float)(s->of == &r->passages[0]);
+}
+
+static void set_quote_features(const struct passage_reading *r, const struct candidate_quote *q,
+                               float *f)
+{
+    const double temperature = (double)calibration.reading.sentence_temperature;
+    double in_quote = 0;
+    double in_all = 0;
+    for (const struct read_sentence *s = r->sentences; s < r->sentences + r->len; s++) {
+        const double odds = exp((double)s->logit / temperature);
+        const bool is_own = s->of->passage == q->passage;
+        in_quote += is_own && has_part(q->text, &s->of->parts, s->part) ? odds : 0;
+        in_all += odds;
+    }
+    if (r->has_reranker && in_quote > 0) {
+        f[FEATURE_QUOTE_LOGIT] = (float)(temperature * log(in_quote)) / FEATURE_LOGIT_UNIT;
+        f[FEATURE_QUOTE_SHARE] = (float)(in_quote / in_all);
+    }
 }
 
 /* Sets bit i of *out if the text has word i of the question, and that word tells something. */
@@ -518,6 +423,19 @@ static enum shoal_err is_label(const struct candidates *all, const struct read_s
     return rc;
 }
 
+/* The reranker's doubts between neighbours do not count where the reader is sure. */
+static struct slice quote_of(const struct passage_reading *r, const struct read_sentence *s,
+                             bool is_pointed)
+{
+    bool is_likely[PARTS_MAX] = { false };
+    for (const struct read_sentence *o = r->sentences; o < r->sentences + r->len; o++) {
+        is_likely[o->part] |= o->of == s->of &&
+                              o->logit >= s->logit - calibration.reading.sentence_margin;
+    }
+    return focus_on(&s->of->parts, s->part, r->all->kind,
+                    r->has_reranker && !is_pointed ? is_likely : NULL);
+}
+
 static enum shoal_err propose(const struct passage_reading *r, size_t i, struct errbuf *why)
 {
     const struct read_sentence *s = &r->sentences[i];
@@ -530,18 +448,16 @@ static enum shoal_err propose(const struct passage_reading *r, size_t i, struct 
     struct candidate_quote *q = &c.quotes[0];
     const size_t at = r->has_reader && p->words.len > 0 ? words_at(p) : SIZE_MAX;
     const bool is_pointed = at >= part->begin && at < part->end && p->score > 0;
-    enum shoal_err rc = widen(r, s, is_pointed, &q->text);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    q->text = quote_of(r, s, is_pointed);
     const size_t begin = (size_t)(q->text.data - p->passage->text.data);
     const bool is_in_text = at >= begin && at - begin < q->text.len;
     const struct slice heading = r->has_reader && !is_in_text
                                      ? heading_with_words(p, &r->snippets[i])
                                      : q->heading;
     q->heading = p->score > 0 ? heading : q->heading;
-    rc = add_headings(r->all, &r->snippets[i], q);
+    enum shoal_err rc = add_headings(r->all, &r->snippets[i], q);
     set_features(r, s, c.features);
+    set_quote_features(r, q, c.features);
     if (r->has_probe) {
         locate_describe(r->located, r->passages_len, (size_t)(p - r->passages), q->text,
                         c.features);
@@ -576,7 +492,9 @@ enum shoal_err read_passages(struct candidates *all, struct errbuf *why)
         rc = read_one(&r, &found->list[i], why);
     }
     rc = rc == SHOAL_OK && r.has_reranker && !found->is_english ? locate(&r, why) : rc;
-    rc = rc == SHOAL_OK ? choose_sentences(&r) : rc;
+    for (size_t i = 0; rc == SHOAL_OK && i < r.passages_len; i++) {
+        rc = add_sentences(&r, &r.passages[i]);
+    }
     rc = rc == SHOAL_OK && r.len > 0 ? score_sentences(&r, why) : rc;
     bool is_done[SENTENCES_MAX] = { false };
     for (size_t round = 0; rc == SHOAL_OK && round < r.len; round++) {

@@ -2,13 +2,8 @@
  *
  * Two models give their opinions apart. The reader reads each of the two or three best passages
  * whole, with its path, title and headings, and finds the few words that answer. The reranker
- * scores the sentence with these words, and those of the passage's best snippets. Each such
- * sentence is a candidate, together with what it needs to be understood:
- *
- *     the sentence before it, if it begins with "It" or the like,
- *     the list or command that it introduces,
- *     the sentences behind it, if the question is open,
- *     its heading or its file, if the answer stands there.
+ * scores their sentences. Each sentence is a candidate, together with what it needs to be
+ * understood (focus.h), and with its heading or its file if the answer stands there.
  *
  * The reader knows only English, and in other languages locate.h takes its place. A model that is
  * missing leaves the others to judge.
@@ -27,8 +22,6 @@ SHOAL_MUST_CHECK enum shoal_err read_passages(struct candidates *all, struct err
 
 /* What the reader is asked: of a question that is too long for it, the sentence that asks. */
 struct slice read_question(const struct candidates *all);
-/* Whether a sentence begins with a word like "It", and so says little without the one before it. */
-bool read_leans_back(struct slice sentence);
 /* Scales a score of the reader to a feature. */
 float read_score_feature(float score);
 

@@ -29,11 +29,7 @@ enum shoal_err yes_no_decide(struct candidates *all, struct slice *statement, st
     if (all->len == 0 || all->list[0].regression != REGRESSION_RERANKER) {
         return SHOAL_OK;
     }
-    struct answer_candidate best = all->list[0];
-    for (size_t i = 1; i < all->len; i++) {
-        const float logit = all->list[i].features[FEATURE_SENTENCE_LOGIT];
-        best = logit > best.features[FEATURE_SENTENCE_LOGIT] ? all->list[i] : best;
-    }
+    const struct answer_candidate best = *candidates_best(all);
     const struct passage *p = best.quotes[0].passage;
     /* The entailment model would believe what a passage has struck out. */
     const bool has_struck = memmem(p->text.data, p->text.len, READ_STRUCK_MARK,

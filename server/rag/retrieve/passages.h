@@ -45,7 +45,7 @@ struct passage {
     struct slice place; /* the words of its path, and its title, as the models are shown them */
     float overlap;      /* 0..1: how much of the question its place and text have */
     float topic;        /* 0..1: the same for the topic of the conversation */
-    float logit;        /* of its best snippet, by the reranker; NaN: it was not read */
+    float logit;        /* of its best snippet or its whole, by the reranker; NaN: not read */
     /* The parts of the text that answer best, best first. They are empty if it was not read. */
     struct snippet snippets[PASSAGE_SNIPPETS];
     struct slice quote; /* of the text, what the question is about; empty: not looked for */
@@ -55,7 +55,7 @@ struct passages {
     struct passage list[PASSAGES_MAX]; /* best first */
     size_t len;
     bool truncated;  /* The embedder has not read the end of the question. */
-    bool is_english; /* The question is, and so is the passage that its words found first. */
+    bool is_english; /* The question is, and so is the passage that came first. */
     bool is_scored;  /* A reranker has read passages, and its logits fit the calibration. */
     struct query_coverage coverage;
     const struct query_shard_trace *shards;

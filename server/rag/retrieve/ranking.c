@@ -14,6 +14,7 @@
 
 #define READ_MAX 8
 #define READ_ALWAYS 10
+#define READ_WHOLE_MAX 8
 /* The model reads so many snippets of one passage, and so many in all: of 200 questions the snippet
  * that answers best was among the first twelve as often as among all eighty. Where the question is
  * in another language than the passages, shared words do not tell which those are, so it reads
@@ -29,6 +30,7 @@ struct candidate {
     struct passage passage;
     float second_logit; /* of its second snippet */
     float order;        /* greatest first */
+    size_t first_rank;  /* its index before any was read */
     bool is_copy;       /* An earlier one has the same text. */
 };
 
@@ -174,6 +176,9 @@ static enum shoal_err order_first(struct ranking *r)
     }
     qsort(r->list, r->len, sizeof(*r->list), compare_candidates);
     move_copies_back(r);
+    for (size_t i = 0; i < r->len; i++) {
+        r->list[i].first_rank = i;
+    }
     return SHOAL_OK;
 }
 
@@ -232,6 +237,8 @@ enum shoal_err ranking_snippets(const struct passage *p, struct arena *arena, st
         s->place = p->place;
         if (s->heading.len == 0) {
             s->heading = passage_heading(p, &s->outer);
+        } else if (s->outer.len == 0 && p->section.len > 0) {
+            s->outer = passage_heading(p, NULL);
         }
     }
     return rc;
@@ -363,6 +370,55 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
     return SHOAL_OK;
 }
 
+/* Has those of the first passages read as a whole that are for the reranker of this language. */
+static enum shoal_err read_whole_in(struct ranking *r, bool is_english, size_t len,
+                                    struct errbuf *why)
+{
+    struct slice texts[READ_WHOLE_MAX];
+    float logits[READ_WHOLE_MAX];
+    struct candidate *own[READ_WHOLE_MAX];
+    struct ranking_texts request = { r->query->text, is_english, texts, 0, 0 };
+    enum shoal_err rc = SHOAL_OK;
+    for (struct candidate *c = r->list; rc == SHOAL_OK && c < r->list + len; c++) {
+        if (c->first_rank < READ_WHOLE_MAX &&
+            is_english == (r->out->is_english && english_is(c->passage.text))) {
+            struct snippet all = { .place = c->passage.place, .text = c->passage.text };
+            all.heading = passage_heading(&c->passage, &all.outer);
+            own[request.len] = c;
+            rc = snippet_join(&all, r->ctx->arena, &texts[request.len++]);
+        }
+    }
+    if (rc != SHOAL_OK || request.len == 0) {
+        return rc;
+    }
+    rc = ranking_score(r->models, r->ctx, &request, logits, NULL, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    lower_other_codes(r->query->text, texts, request.len, logits);
+    for (size_t i = 0; i < request.len; i++) {
+        struct passage *p = &own[i]->passage;
+        const float gain = fmaxf(0, logits[i] - p->logit);
+        own[i]->order += calibration.ordering.reranker_weight * gain;
+        p->logit += gain;
+        p->relevance = relevance(p);
+    }
+    qsort(r->list, len, sizeof(*r->list), compare_candidates);
+    return SHOAL_OK;
+}
+
+/* Snippets are chosen by the words that they share with the question, so they miss an answer in
+ * other words, or in another language. Whole passages do not. */
+static enum shoal_err read_whole(struct ranking *r, size_t len, struct errbuf *why)
+{
+    enum shoal_err rc = read_whole_in(r, true, len, why);
+    rc = rc == SHOAL_OK ? read_whole_in(r, false, len, why) : rc;
+    if (rc == SHOAL_OK) {
+        r->out->is_english = english_is(r->query->text) && english_is(r->list[0].passage.text);
+    }
+    return rc;
+}
+
 static size_t count_close(const struct ranking *r, size_t most)
 {
     size_t n = 1;
@@ -385,6 +441,10 @@ static enum shoal_err read_doubtful(struct ranking *r, struct errbuf *why)
     if (rc == SHOAL_OK && close < most &&
         r->list[0].passage.relevance < calibration.reranking.relevant_min) {
         rc = read_some(r, close, most, why);
+    }
+    if (rc == SHOAL_OK && reads_all && r->out->is_scored &&
+        r->list[0].passage.logit < calibration.reranking.sure_logit) {
+        rc = read_whole(r, most, why);
     }
     if (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ETIMEOUT || rc == SHOAL_EBUSY) {
         err_clear(why);

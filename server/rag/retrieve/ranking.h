@@ -5,8 +5,9 @@
  * them at first. Mostly the first is then far ahead, and right. Where others are close behind it, a
  * reranking model reads the likeliest pieces of these (text/snippet.h) together with the question,
  * which costs some ten milliseconds a piece; and where nothing that was read answers the question,
- * it reads some of other passages. A passage is as good as its best piece. Copies of a text stand
- * behind all other passages, so that they crowd none out.
+ * it reads some of other passages. A passage is as good as its best piece. If all are to be read
+ * and no piece clearly answers, whole passages count as pieces too. Copies of a text stand behind
+ * all other passages, so that they crowd none out.
  *
  * Threads: any; blocks. */
 #ifndef SHOAL_SERVER_RAG_RETRIEVE_RANKING_H

@@ -80,8 +80,11 @@ static void test_a_follow_up_gets_its_subject(void **state)
         { { "How do I install larch on Arch Linux?", "Is it free?" }, "Is larch free?" },
         { { "Where is the larch cache on macOS?", "And on Windows?" },
           "Where is the larch cache on Windows?" },
+        { { "How do I install larch?", "And on Windows?" }, "How do I install larch on Windows?" },
+        { { "What does the kettle cost?", "And for the toaster?" }, "What does the toaster cost?" },
         { { "When does the pool open in the summer?", "And in winter?" },
           "When does the pool open in winter?" },
+        { { "¿Cuánto cuesta sin desayuno?", "¿Y con desayuno?" }, "¿Y con desayuno?" },
         { { "Who built the tower?", "And when?" }, "Who built the tower? And when?" },
         { { "Was kostet der Wasserkocher?", "Wie lang ist seine Garantie?" },
           "Wie lang ist seine Garantie (Wasserkocher)?" },
@@ -99,6 +102,8 @@ static void test_he_and_she_are_whom_the_answer_has_named(void **state)
           "How old is Ingrid Solberg?" },
         { "Who runs Norvik?", "Ingrid Solberg runs it.", "What is her address?",
           "What is Ingrid Solberg's address?" },
+        { "Who runs Norvik?", "Since August 1995, Ingrid Solberg has run it.", "How old is she?",
+          "How old is Ingrid Solberg?" },
         { "Who runs Norvik?", "Solberg.", "How old is she?", "How old is Solberg?" },
         { "Who runs Norvik?", "Ingrid Solberg runs it.", "How old is it?", "How old is Norvik?" },
         { "Where does Solberg live?", "She lives on Hitra.", "How old is she?",
@@ -134,6 +139,7 @@ static void test_a_whole_question_stays_and_has_a_topic(void **state)
         const struct follow_up whole = resolve(turns);
         assert_text(whole.question, questions[i]);
         assert_text(whole.topic, turns[0]);
+        assert_text(whole.answer, "Ask Someone Else.");
     }
 }
 
@@ -146,6 +152,8 @@ static void test_the_kind_of_answer_is_told(void **state)
     } cases[] = {
         { ANSWER_KIND_DATE, "When does the harbour open?" },
         { ANSWER_KIND_ANY, "When must I wear a life jacket?" },
+        { ANSWER_KIND_ANY, "When a host fails, which one is asked next?" },
+        { ANSWER_KIND_NUMBER, "When I leave early, how much do I get back?" },
         { ANSWER_KIND_DATE, "The man who built it died in what year?" },
         { ANSWER_KIND_DATE, "Do you know when it opens?" },
         { ANSWER_KIND_DATE, "En quelle année le port a-t-il ouvert ?" },
