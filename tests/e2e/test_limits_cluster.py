@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from conftest import SEED
 from links import linked_processes, may_link
-from shoald import Shoald, processes, restart, scaled
+from shoald import Shoald, processes, restart, scaled, until
 
 GATEWAYS = 3
 RATE, BURST = 200, 50
@@ -89,6 +89,15 @@ def key_of(node: Shoald, tenant: str, limits: str) -> dict[str, str]:
     return {"api-key": made["key"]}
 
 
+def pass_once(node: Shoald, key: dict[str, str]) -> None:
+    """A key that was just made at another node gets 401 until this one has the new catalog."""
+    def status_if_known() -> int:
+        status = node.call("GET", "/collections", headers=key)[0]
+        return 0 if status == 401 else int(status)
+
+    assert until(status_if_known, [node]) == 200
+
+
 def check_quota(nodes: list[Shoald]) -> None:
     """A quota of a day holds when the whole cluster is killed in the middle of it."""
     deadline = time.monotonic() + scaled(30)
@@ -97,7 +106,7 @@ def check_quota(nodes: list[Shoald]) -> None:
         time.sleep(0.05)
     key = key_of(nodes[0], "ada", f"q=requests:{QUOTA}/day")
     for node in nodes * 30:
-        node.ok("GET", "/collections", headers=key)
+        pass_once(node, key)
     restart(nodes)
     # No gateway remembers the tenant, but the catalog does.
     while nodes[1].call("GET", "/readyz")[0] != 200 or not (
@@ -122,7 +131,7 @@ def check_places(nodes: list[Shoald]) -> None:
     """Nodes have their places together, and those that a dead one held are free again."""
     key = key_of(nodes[0], "eve", "c=concurrent_requests:1")
     for node in nodes * 10:  # whoever sends one request after the other is not refused
-        node.ok("GET", "/collections", headers=key)
+        pass_once(node, key)
     assert [holds(node) for node in nodes] == [True] * 3
     time.sleep(1.1)  # for longer than a lease
     assert [holds(node) for node in nodes] == [False] * 3
