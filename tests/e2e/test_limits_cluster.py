@@ -105,8 +105,10 @@ def check_quota(nodes: list[Shoald]) -> None:
         assert time.monotonic() < deadline
         time.sleep(0.05)
     key = key_of(nodes[0], "ada", f"q=requests:{QUOTA}/day")
-    for node in nodes * 30:
+    for node in nodes:
         pass_once(node, key)
+    for node in nodes * 29:
+        node.ok("GET", "/collections", headers=key)
     restart(nodes)
     # No gateway remembers the tenant, but the catalog does.
     while nodes[1].call("GET", "/readyz")[0] != 200 or not (
@@ -130,8 +132,10 @@ def holds(node: Shoald) -> bool:
 def check_places(nodes: list[Shoald]) -> None:
     """Nodes have their places together, and those that a dead one held are free again."""
     key = key_of(nodes[0], "eve", "c=concurrent_requests:1")
-    for node in nodes * 10:  # whoever sends one request after the other is not refused
+    for node in nodes:
         pass_once(node, key)
+    for node in nodes * 10:  # whoever sends one request after the other is not refused
+        node.ok("GET", "/collections", headers=key)
     assert [holds(node) for node in nodes] == [True] * 3
     time.sleep(1.1)  # for longer than a lease
     assert [holds(node) for node in nodes] == [False] * 3
