@@ -113,19 +113,20 @@ static bool is_wanted(const struct answer_candidate *best, const struct answer_c
            (has_hop && c->confidence >= calibration.fitted.answer_min);
 }
 
-/* Returns the likeliest candidate that can be added to `so_far`, or NULL. */
-static const struct answer_candidate *find_next(const struct candidates *all,
-                                                const struct answer_candidate *so_far)
+/* Adds the likeliest candidate that fits. Returns false if there is none. */
+static bool add_next(const struct candidates *all, struct answer_candidate *combined)
 {
+    const struct answer_candidate so_far = *combined;
     const struct answer_candidate *next = NULL;
     for (const struct answer_candidate *c = all->list; c < all->list + all->len; c++) {
         struct answer_candidate both;
-        if (is_wanted(so_far, c) && (next == NULL || c->confidence > next->confidence) &&
-            has_document(so_far, c) && join(so_far, c, &both)) {
+        if (is_wanted(&so_far, c) && (next == NULL || c->confidence > next->confidence) &&
+            has_document(&so_far, c) && join(&so_far, c, &both)) {
             next = c;
+            *combined = both;
         }
     }
-    return next;
+    return next != NULL;
 }
 
 void combine_likeliest(struct candidates *all)
@@ -137,13 +138,9 @@ void combine_likeliest(struct candidates *all)
     }
     const struct passage *p = best->quotes[0].passage;
     struct answer_candidate combined = *best;
-    for (size_t added = 0; added < ADDED_MAX; added++) {
-        const struct answer_candidate *next = find_next(all, &combined);
-        if (next == NULL) {
-            break;
-        }
-        const struct answer_candidate before = combined;
-        (void)join(&before, next, &combined);
+    size_t added = 0;
+    while (added < ADDED_MAX && add_next(all, &combined)) {
+        added++;
     }
     combined.regression = REGRESSION_FINAL;
     combined.features[FEATURE_HAS_SECTION] = (float)(p->section.len > 0 &&

@@ -333,6 +333,11 @@ static enum shoal_err take_answer(struct talk_so_far *c, struct slice answer)
     return rc;
 }
 
+enum shoal_err conversation_replace(struct follow_up *f, struct slice word, struct arena *arena)
+{
+    return replace(f->topic, word, "", f->other, "", arena, &f->question);
+}
+
 enum shoal_err conversation_resolve(const struct chat_message *history, size_t len,
                                     struct slice question, struct arena *arena,
                                     struct follow_up *out)

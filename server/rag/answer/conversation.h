@@ -33,5 +33,9 @@ struct follow_up {
 SHOAL_MUST_CHECK enum shoal_err conversation_resolve(const struct chat_message *history, size_t len,
                                                      struct slice question, struct arena *arena,
                                                      struct follow_up *out);
+/* Sets f->question to f->topic with f->other in place of `word`, which is a part of the topic.
+ * SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err conversation_replace(struct follow_up *f, struct slice word,
+                                                     struct arena *arena);
 
 #endif

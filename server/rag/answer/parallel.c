@@ -1,6 +1,5 @@
 #include "server/rag/answer/parallel.h"
 
-#include "base/buf.h"
 #include "server/rag/calibration.h"
 #include "text/words.h"
 
@@ -46,15 +45,5 @@ enum shoal_err parallel_replace(struct model_router *models, const struct collec
     struct embed_result got;
     rc = metered_embed(models, ctx, &texts, &got, why);
     const size_t likest = rc == SHOAL_OK ? find_likest(&got, texts.len) : 0;
-    if (likest == 0) {
-        return rc;
-    }
-    const size_t begin = (size_t)(list[likest].data - f->topic.data);
-    const size_t end = begin + list[likest].len;
-    struct buf text;
-    buf_init(&text, f->topic.len + f->other.len);
-    (void)buf_append(&text, f->topic.data, begin);
-    (void)buf_append_slice(&text, f->other);
-    (void)buf_append(&text, f->topic.data + end, f->topic.len - end);
-    return buf_keep(&text, ctx->arena, &f->question);
+    return likest == 0 ? rc : conversation_replace(f, list[likest], ctx->arena);
 }

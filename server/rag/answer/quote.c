@@ -34,11 +34,11 @@ static bool is_code(const struct parts *p, size_t i)
     }
     for (size_t k = i; k < parts_block_end(p, i); k++) {
         const struct slice text = parts_text(p, k);
-        if (p->list[i].is_separate || (text.len > 0 && strchr(".!?", text.data[text.len - 1]))) {
+        if (text.len > 0 && strchr(".!?", text.data[text.len - 1])) {
             return false;
         }
     }
-    return true;
+    return !p->list[i].is_separate;
 }
 
 enum shoal_err quote_has_lines(struct slice part, struct arena *arena, bool *out)

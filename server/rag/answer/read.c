@@ -13,7 +13,8 @@
 #define PASSAGES_READ_MIN 2
 #define PASSAGES_READ_MAX 3
 #define PARTS_MAX 256
-#define SENTENCES_OF_FIRST 24 /* So many of the best passage are scored, and of each other one: */
+/* At most so many sentences are scored of the best passage, and of each other one. */
+#define SENTENCES_OF_FIRST 24
 #define SENTENCES_OF_OTHER 10
 #define SENTENCES_MAX (SENTENCES_OF_FIRST + (PASSAGES_READ_MAX - 1) * SENTENCES_OF_OTHER)
 #define QUESTION_BYTES_MAX 280 /* This is about the 64 tokens that the reader takes. */
@@ -21,8 +22,10 @@
 
 struct read_passage {
     const struct passage *passage;
-    struct slice body;  /* its place and its headings, each a paragraph, and its text */
-    struct parts parts; /* of its text */
+    struct slice body;        /* its place and its headings, each a paragraph, and its text */
+    struct parts parts;       /* of its text */
+    struct snippet *snippets; /* of those parts that are no headings and no questions */
+    size_t snippets_len;
     struct slice words; /* of the body, as the reader found them; empty: it has not read it */
     float score;
     bool tells; /* A whole sentence of it has words of the question. */
@@ -98,6 +101,9 @@ static enum shoal_err read_one(struct passage_reading *r, const struct passage *
     *p = (struct read_passage){ .passage = passage };
     enum shoal_err rc = put_body(passage, all->ctx->arena, &p->body);
     rc = rc == SHOAL_OK ? parts_of(passage->text, PARTS_MAX, all->ctx->arena, &p->parts) : rc;
+    if (rc == SHOAL_OK) {
+        rc = ranking_snippets(passage, all->ctx->arena, &p->snippets, &p->snippets_len);
+    }
     if (rc != SHOAL_OK || !r->has_reader) {
         return rc;
     }
@@ -153,8 +159,8 @@ static bool is_marked(const struct passage_reading *r, const struct read_passage
            (r->has_probe && r->located[p - r->passages].likeliest == i);
 }
 
-/* Adds all sentences of the passage. Of too many it adds those that are marked, and those that have
- * most of the question. */
+/* Adds the sentences of the passage, up to its limit. Marked sentences come first, and then those
+ * with the greatest overlap with the question. */
 static enum shoal_err add_sentences(struct passage_reading *r, struct read_passage *p)
 {
     struct overlap_text texts[PARTS_MAX];
@@ -191,23 +197,19 @@ static enum shoal_err add_sentences(struct passage_reading *r, struct read_passa
 }
 
 /* Finds the snippet that was made for the sentence, and takes the sentence before it out. */
-static enum shoal_err find_snippet(const struct read_sentence *s, struct arena *arena,
-                                   struct snippet *out)
+static struct snippet find_snippet(const struct read_sentence *s)
 {
     const struct slice own = parts_text(&s->of->parts, s->part);
-    struct snippet *list = NULL;
-    size_t len = 0;
+    struct snippet found = { .text = own };
     size_t index = 0;
-    const enum shoal_err rc = ranking_snippets(s->of->passage, arena, &list, &len);
     for (size_t i = 0; i < s->part; i++) {
         index += !s->of->parts.list[i].is_heading && !parts_asks(parts_text(&s->of->parts, i));
     }
-    *out = (struct snippet){ .text = own };
-    if (rc == SHOAL_OK && index < len) {
-        *out = list[index];
-        out->text = slice_make(own.data, (size_t)(out->text.data + out->text.len - own.data));
+    if (index < s->of->snippets_len) {
+        found = s->of->snippets[index];
+        found.text = slice_make(own.data, (size_t)(found.text.data + found.text.len - own.data));
     }
-    return rc;
+    return found;
 }
 
 static enum shoal_err score_sentences(struct passage_reading *r, struct errbuf *why)
@@ -218,12 +220,10 @@ static enum shoal_err score_sentences(struct passage_reading *r, struct errbuf *
     struct slice texts[SENTENCES_MAX];
     float overlap[SENTENCES_MAX] = { 0 };
     float logits[SENTENCES_MAX] = { 0 };
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; rc == SHOAL_OK && i < r->len; i++) {
-        rc = find_snippet(&r->sentences[i], arena, &r->snippets[i]);
-        trimmed[i] = r->snippets[i];
+    for (size_t i = 0; i < r->len; i++) {
+        trimmed[i] = r->snippets[i] = find_snippet(&r->sentences[i]);
     }
-    rc = rc == SHOAL_OK ? ranking_trim(all->question, trimmed, r->len, arena, overlap) : rc;
+    enum shoal_err rc = ranking_trim(all->question, trimmed, r->len, arena, overlap);
     for (size_t i = 0; rc == SHOAL_OK && i < r->len; i++) {
         r->is_headed[i] = trimmed[i].place.len > 0 || trimmed[i].outer.len > 0;
         rc = snippet_join(&trimmed[i], arena, &texts[i]);

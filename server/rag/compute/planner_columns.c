@@ -74,13 +74,24 @@ size_t planner__implied_measure(struct query_planner *p)
     return total != TABLE_NONE || p->table->is_report ? total : money;
 }
 
-void planner__add_date_columns(struct query_planner *p, struct table_selection *s)
+/* Returns the column of dates that the question names, or TABLE_NONE. Its link is then used. */
+static size_t take_named_dates(struct query_planner *p)
 {
     for (size_t i = 0; i < p->links_len; i++) {
         if (planner__names(p, i, COLUMN_DATE)) {
-            s->columns[s->columns_len++] = planner__date_column(p, false);
-            return;
+            p->uses[i] = LINK_QUALIFIES;
+            return p->links[i].column;
         }
+    }
+    return TABLE_NONE;
+}
+
+void planner__add_date_columns(struct query_planner *p, struct table_selection *s)
+{
+    const size_t named = take_named_dates(p);
+    if (named != TABLE_NONE) {
+        s->columns[s->columns_len++] = named;
+        return;
     }
     for (size_t c = 0; c < p->table->columns_len && s->columns_len < SELECTION_COLUMNS_MAX; c++) {
         if (p->table->columns[c].kind == COLUMN_DATE) {
@@ -91,12 +102,9 @@ void planner__add_date_columns(struct query_planner *p, struct table_selection *
 
 size_t planner__date_column(struct query_planner *p, bool with_text)
 {
-    size_t first = TABLE_NONE;
-    for (size_t i = 0; i < p->links_len; i++) {
-        if (planner__names(p, i, COLUMN_DATE)) {
-            p->uses[i] = LINK_QUALIFIES;
-            return p->links[i].column;
-        }
+    size_t first = take_named_dates(p);
+    if (first != TABLE_NONE) {
+        return first;
     }
     for (size_t c = 0; c < p->table->columns_len; c++) {
         if (p->table->columns[c].kind == COLUMN_DATE) {
