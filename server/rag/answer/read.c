@@ -281,7 +281,7 @@ static enum shoal_err add_headings(const struct candidates *all, const struct sn
         }
         q->heading = has && i > 0 ? texts[i] : q->heading;
     }
-    if (q->heading.len == 0 && code_is_identifier(s->heading) &&
+    if (q->heading.len == 0 && s->heading.len > 0 && code_is_identifier(s->heading) &&
         memmem(q->text.data, q->text.len, s->heading.data, s->heading.len) == NULL) {
         q->heading = s->heading;
     }
