@@ -143,8 +143,7 @@ void combine_likeliest(struct candidates *all)
         added++;
     }
     combined.regression = REGRESSION_FINAL;
-    combined.features[FEATURE_HAS_SECTION] = (float)(p->section.len > 0 &&
-                                                     !slice_equal(p->section, p->title));
+    combined.features[FEATURE_HAS_SECTION] = (float)(p->section.len > 0);
     combined.features[FEATURE_BEST_LOGIT] = candidate_logit_feature(best->confidence);
     candidate_set_confidence(&combined);
     all->list[all->len++] = combined;
