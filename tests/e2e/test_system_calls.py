@@ -99,7 +99,7 @@ def fresh(directory, template):
 
 
 def all_faults(directory, templates, persistent):
-    """(template, thread, call, n, how)"""
+    """(template, thread, call, n, how), where `how` has a place for the n."""
     faults = []
     for name, template in templates.items():
         for thread in ("main", *THREADS) if name == "empty" else ("main",):
@@ -107,31 +107,46 @@ def all_faults(directory, templates, persistent):
             for call, most in counts(directory, thread).items():
                 for n in range(1, most + 1):
                     hows = ["signal=KILL", "error=EIO", "error=ENOSPC"]
-                    faults += [(name, thread, call, n, f"{how}:when={n}") for how in hows]
+                    faults += [(name, thread, call, n, how + ":when={}") for how in hows]
                     if persistent and (n < 3 or n % 16 == 0):
-                        faults += [(name, thread, call, n, f"{how}:when={n}+") for how in hows[1:]]
+                        faults += [(name, thread, call, n, how + ":when={}+") for how in hows[1:]]
     return faults
 
 
-def try_fault(directory, template, thread, call, how):
-    """None, or what is wrong; and whether the call was reached."""
-    fresh(directory, template)
-    try:
-        traced = Strace(directory, thread, call, how)
-    except subprocess.TimeoutExpired:
-        return "the run hangs", True
+def problem_after(traced, how):
+    """None, or what is wrong with the run and with what it has left."""
     killed = traced.code in (-9, 137)
     if "KILL" in how:
         if killed != traced.reached or (not killed and traced.code != 0):
-            return f"exit {traced.code}: {traced.said}", traced.reached
+            return f"exit {traced.code}: {traced.said}"
     elif traced.code not in (0, FAILED) or (traced.code == FAILED and not traced.said.strip()):
-        return f"exit {traced.code}: {traced.said}", traced.reached
+        return f"exit {traced.code}: {traced.said}"
     if not traced.reached and traced.code != 0:
-        return f"failed without a fault: {traced.said}", False
-    done = run("check", directory, WORK_SEED)
+        return f"failed without a fault: {traced.said}"
+    done = run("check", traced.directory, WORK_SEED)
     if done.returncode != 0:
-        return f"after exit {traced.code} ({traced.said.strip()}): {done.stderr}", traced.reached
-    return None, traced.reached
+        return f"after exit {traced.code} ({traced.said.strip()}): {done.stderr}"
+    return None
+
+
+def try_fault(directory, template, thread, call, n, how):
+    """None, or what is wrong; and whether the fault was reached.
+
+    How many calls a run makes depends on the timing of its threads. If a run ends before the n-th,
+    the next one has the fault at the last call that this one has made."""
+    while n > 0:
+        fresh(directory, template)
+        fault = how.format(n)
+        try:
+            traced = Strace(directory, thread, call, fault)
+        except subprocess.TimeoutExpired:
+            return f"{fault}: the run hangs", True
+        if problem := problem_after(traced, how):
+            return f"{fault}: {problem}", traced.reached
+        if traced.reached:
+            return None, True
+        n = min(n - 1, len(re.findall(rf"^{call}\(", traced.trace, re.MULTILINE)))
+    return None, False
 
 
 def unfinished(directory, to):
@@ -155,16 +170,16 @@ def test_a_fault_at_any_system_call_loses_nothing(fast_dir):  # noqa: F811
     if FAULTS != "all":
         faults = random.Random(SEED).sample(faults, min(known, int(FAULTS)))
     wrong, reached = [], 0
-    for name, thread, call, _, how in faults:
-        problem, hit = try_fault(directory, templates[name], thread, call, how)
+    for name, thread, call, n, how in faults:
+        problem, hit = try_fault(directory, templates[name], thread, call, n, how)
         reached += hit
         if problem:
-            wrong.append(f"{name}, thread {thread}, {call}, {how}: {problem}")
+            wrong.append(f"{name}, thread {thread}, {call}, {problem}")
             keep = pathlib.Path(f"{fast_dir}-wrong-{len(wrong)}")
             if len(wrong) <= 3 and os.environ.get("SHOAL_TEST_KEEP"):
                 shutil.copytree(directory, keep)
     print(f"SHOAL_TEST_SEED={SEED}: {len(faults)} of {known} faults, {reached} reached, "
           f"{len(wrong)} wrong")
     assert not wrong, f"seed {SEED}:\n" + "\n".join(wrong)
-    # A run makes a few calls more or less than the one before.
+    # A fault is missed only if the run has made no call of its kind at all.
     assert reached > len(faults) * 0.9
