@@ -34,11 +34,40 @@ static size_t subject_end(const struct phrase_words *words)
         }
     }
     for (size_t i = first; i < words->len; i++) {
-        if (phrase__has(prepositions, &words->list[i])) {
+        if (phrase__has(prepositions, &words->list[i]) || phrase__has("any", &words->list[i])) {
             return i > first ? i - 1 : i; /* "Are spiders dangerous to us?" */
         }
     }
     return words->len - 1;
+}
+
+/* "Ever" and "any" belong to questions and denials, so the model reads a statement with them as a
+ * denial. */
+static struct slice affirmative_of(const struct phrase_word *w)
+{
+    static const char *const pairs[][2] = {
+        { "ever", "once" },        { "any", "some" },           { "anyone", "someone" },
+        { "anybody", "somebody" }, { "anything", "something" }, { "anywhere", "somewhere" },
+    };
+    for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
+        if (slice_is(w->text, pairs[i][0])) {
+            return slice_from_str(pairs[i][1]);
+        }
+    }
+    return w->text;
+}
+
+/* Appends the words with what stands between them. */
+static void put_affirmed(const struct phrase_words *words, size_t begin, size_t end,
+                         struct buf *out)
+{
+    for (size_t i = begin; i < end; i++) {
+        const char *behind = words->list[i].text.data + words->list[i].text.len;
+        (void)buf_append_slice(out, affirmative_of(&words->list[i]));
+        if (i + 1 < end) {
+            (void)buf_append(out, behind, (size_t)(words->list[i + 1].text.data - behind));
+        }
+    }
 }
 
 enum shoal_err statement_of(struct slice question, struct arena *arena, struct slice *out)
@@ -51,7 +80,7 @@ enum shoal_err statement_of(struct slice question, struct arena *arena, struct s
     const size_t end = subject_end(&words);
     struct buf text;
     buf_init(&text, 2 * question.len + 4);
-    (void)buf_append_slice(&text, phrase__text(&words, (struct phrase_range){ 1, end }));
+    put_affirmed(&words, 1, end, &text);
     if (!phrase__has("do|does|did|don't|doesn't", &words.list[0])) {
         /* "Isn't it open?" asks whether it is. */
         const char *verb = words.list[0].folded;
@@ -60,7 +89,7 @@ enum shoal_err statement_of(struct slice question, struct arena *arena, struct s
         (void)buf_printf(&text, " %.*s", len, verb);
     }
     (void)buf_append_char(&text, ' ');
-    (void)buf_append_slice(&text, phrase__text(&words, (struct phrase_range){ end, words.len }));
+    put_affirmed(&words, end, words.len, &text);
     (void)buf_append_char(&text, '.');
     return buf_keep(&text, arena, out);
 }

@@ -214,6 +214,8 @@ static void test_a_question_becomes_a_statement(void **state)
         { "Was the bank of the river flooded in May?",
           "the bank of the river was flooded in May." },
         { "Isn't it free?", "it is free." },
+        { "Has anyone ever swum to Hitra?", "someone has once swum to Hitra." },
+        { "Can the storm cause any damage?", "the storm can cause some damage." },
     };
     for (size_t i = 0; i < LEN_OF(cases); i++) {
         struct slice statement;
