@@ -83,9 +83,14 @@ class Traced:
     response: Line
 
     @property
+    def readings(self) -> list[list[Line]]:
+        """The candidates for the question, and then those that its translation has found."""
+        return [step["candidates"] for step in self.response["trace"] if step.get("candidates")]
+
+    @property
     def candidates(self) -> list[Line]:
         """Those that the answer was chosen from."""
-        return [c for step in self.response["trace"] for c in step.get("candidates", [])]
+        return [c for reading in self.readings for c in reading]
 
 
 def read_traces(path: Path) -> list[Traced]:

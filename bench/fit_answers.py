@@ -17,6 +17,7 @@ import argparse
 import statistics
 import zlib
 from dataclasses import dataclass
+from itertools import groupby
 from pathlib import Path
 
 import numpy as np
@@ -38,6 +39,9 @@ VERIFIED_RIGHT = 0.92
 # answerable questions that get a right answer, of all that get a wrong one, and of the others that
 # are refused.
 RIGHT_AIM, WRONG_AIM, REFUSALS_AIM = 0.72, 0.12, 0.85
+# It is never so high that fewer of XQuAD's answers are right. That is a floor of .88, and a standard
+# error of 80 questions above it.
+XQUAD_RIGHT_MIN = 0.91
 # These sets are of files as users have them. The others are of encyclopedias, and larger.
 SET_WEIGHTS = {"notes": 3, "everyday": 2}
 # A question without an answer counts so many times. At the same share of right answers, that
@@ -147,6 +151,7 @@ class Sample:
     is_right: bool
     fold: int
     weight: int
+    reading: int  # the index in Traced.readings
 
 
 @dataclass
@@ -194,8 +199,9 @@ def samples_of(traced: Traced) -> list[Sample]:
     weight = SET_WEIGHTS.get(traced.set, 1)
     weight *= 1 if traced.question["answers"] else NO_ANSWER_WEIGHT
     return [
-        Sample(c["regression"], c["features"], says(traced.question, c["text"]), fold, weight)
-        for c in traced.candidates
+        Sample(c["regression"], c["features"], says(traced.question, c["text"]), fold, weight, i)
+        for i, reading in enumerate(traced.readings)
+        for c in reading
     ]
 
 
@@ -206,7 +212,7 @@ def as_given(traced: Traced) -> Outcome:
 
 
 def choose(own: list[Sample], weights: dict[str, dict[str, float]]) -> tuple[float, Sample]:
-    """Returns the logit of a question's answer, and its candidate. A final one is the last."""
+    """Returns the logit of a reading's answer, and its candidate. A final one is the last."""
 
     def logit(regression: str, features: dict[str, float]) -> float:
         return sum(w * features.get(name, 0) for name, w in weights[regression].items())
@@ -229,7 +235,9 @@ def cross_validate(traces: list[Traced], samples: list[list[Sample]]) -> list[Ou
     for traced, own in zip(traces, samples, strict=True):
         outcome = as_given(traced)
         if traced.response["step"] in ("read", "hop", "entail"):
-            logit, best = choose(own, weights[own[0].fold])
+            readings = [list(group) for _, group in groupby(own, lambda s: s.reading)]
+            chosen = [choose(reading, weights[own[0].fold]) for reading in readings]
+            logit, best = max(chosen, key=lambda pair: pair[0])
             outcome.confidence = float(sigmoid(np.array(logit)))
             outcome.is_right = best.is_right
             # As candidate_set_confidence() in server/rag/answer/candidate.c says.
@@ -276,7 +284,9 @@ def choose_thresholds(outcomes: list[Outcome]) -> tuple[float, float]:
 
     steps = [step / 100 for step in range(10, 100)]
     verified_min = min((s for s in steps if share_right(s) >= VERIFIED_RIGHT), default=steps[-1])
-    return min(steps, key=shortfall), verified_min
+    xquad = [o for o in outcomes if o.set == "qa"]
+    allowed = [s for s in steps if not xquad or shares_at(xquad, s)[0] >= XQUAD_RIGHT_MIN]
+    return min(allowed or steps[:1], key=shortfall), verified_min
 
 
 def show_table(outcomes: list[Outcome], is_given: list[bool], is_verified: list[bool]) -> None:

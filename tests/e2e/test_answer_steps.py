@@ -6,7 +6,7 @@ has planned."""
 import re
 
 import pytest
-from provider import Provider, chunk, stream
+from provider import Provider, chunk, stream, whole
 from shoald import ALL_ROLES, Shoald, until
 
 FILES = {
@@ -65,6 +65,16 @@ QUESTIONS = [
     ("What is the password of the wifi?", None),
     ("Wer leitet das Schwimmbad?", None),
 ]
+REFUSAL = "The documents do not say."
+IN_RUSSIAN = "Где найти пароль от принтера?"
+
+
+def reply(*pieces):
+    return stream(*(chunk(content=piece) for piece in pieces), chunk("stop"), b"data: [DONE]\n\n")
+
+
+def least_confidence(answer):
+    return float(re.search(r"needs ([\d.]+),", answer["trace"][-1]["detail"])[1])
 
 
 @pytest.fixture(scope="module")
@@ -106,8 +116,7 @@ def model_says(running):
     provider.requests.clear()
 
     def plan(*pieces):
-        chunks = [chunk(content=piece) for piece in pieces]
-        provider.plan("chat/completions", stream(*chunks, chunk("stop"), b"data: [DONE]\n\n"))
+        provider.plan("chat/completions", reply(*pieces))
         return provider
 
     return plan
@@ -256,6 +265,28 @@ def test_a_passage_in_another_language_is_read_whole_by_its_own_reranker(running
     assert "vier Wochen" in answer["answer"]
 
 
+def test_a_translation_finds_the_english_passage(ask, model_says):
+    provider = model_says("Where is the password of the printer?")
+    assert ask(IN_RUSSIAN)["abstained"] and not provider.sent("chat/completions")
+    answer = ask(IN_RUSSIAN, effort="auto")
+    assert "sticker" in answer["answer"] and answer["citations"][0]["document"] == "printer.md"
+    assert IN_RUSSIAN in provider.sent("chat/completions")[0]["messages"][-1]["content"]
+    assert any("translated as" in step["detail"] for step in answer["trace"])
+
+
+def test_the_question_is_answered_and_not_its_wrong_translation(running, ask):
+    running[1].plan("chat/completions", reply("How much is the toaster?"), reply(REFUSAL))
+    answer = ask("Кто директор школы?", effort="auto")
+    assert answer["abstained"] and answer["evidence"]["sure"] < least_confidence(answer)
+
+
+def test_a_refusal_tells_that_the_translation_has_failed(running, ask):
+    failure = whole(400, {"error": {"message": "no such luck"}})
+    running[1].plan("chat/completions", failure, reply(REFUSAL))
+    answer = ask(IN_RUSSIAN, effort="auto")
+    assert answer["abstained"] and "not searched for in English" in answer["notes"][0]
+
+
 def test_the_trace_is_given_when_it_is_asked_for(running, ask):
     question = "Who is the harbour master?"
     steps = [step["step"] for step in ask(question)["trace"]]
@@ -332,14 +363,20 @@ def test_a_sentence_with_the_questions_words_is_no_surer_than_its_draft(ask, mod
     model_says("The harbour master is Ingrid Solberg [1].")
     answer = ask(question, effort="auto")
     assert answer["generated"] and answer["verdict"] == "unverified"
-    least = float(re.search(r"needs ([\d.]+),", answer["trace"][-1]["detail"])[1])
-    assert answer["confidence"] <= max(ask(question)["confidence"], least)
+    assert answer["confidence"] <= max(ask(question)["confidence"], least_confidence(answer))
 
 
 def test_a_true_sentence_beside_the_point_is_not_supported(ask, model_says):
     model_says("The harbour opens at six in the morning [1].")
     answer = ask("Who is the harbour master?", effort="thorough")
-    assert answer["verdict"] == "unverified" and (answer["supported"], answer["unsupported"]) == (
-        0,
-        1,
-    )
+    assert answer["verdict"] == "unverified" and not answer["sentences"][0]["supported"]
+
+
+def test_a_written_answer_without_the_readers_words_is_followed_by_their_sentence(ask, model_says):
+    model_says("The harbour opens at six in the morning [1].")
+    answer = ask("Who is the harbour master?", effort="thorough")
+    written, quoted = answer["sentences"]
+    assert answer["answer"] == f"{written['text']}\n\n{quoted['text']}"
+    assert quoted["text"].startswith("The documents say") and "Solberg" in quoted["quote"]
+    model_says("Ingrid Solberg is the harbour master [1].")
+    assert len(ask("Who is the harbour master?", effort="thorough")["sentences"]) == 1

@@ -13,7 +13,7 @@
 #include "server/rag/retrieve/passages.h"
 
 #define ANSWER_SENTENCES_MAX 256
-#define ANSWER_NOTES_MAX 6
+#define ANSWER_NOTES_MAX 7
 #define ANSWER_DRAFT_SENTENCES_MAX 64
 #define ANSWER_TRACE_MAX 16
 

@@ -26,10 +26,11 @@ struct answer_run {
     struct answer_draft draft; /* the best so far; its passages are set once ask_steps.c is done */
     bool has_writer;           /* The effort allows a language model, and there is one. */
     struct served_model writer;
-    struct alias_plan *plan;     /* the models that may write; see escalate.c */
-    bool model_refuses;          /* The language model has found no answer. */
-    struct errbuf model_trouble; /* why a provider has not written the answer; may be empty */
-    struct buf text;             /* of the answer so far */
+    struct alias_plan *plan;           /* the models that may write; see escalate.c */
+    bool model_refuses;                /* The language model has found no answer. */
+    struct errbuf model_trouble;       /* why a provider has not written the answer; may be empty */
+    struct errbuf translation_trouble; /* why the question was not translated; may be empty */
+    struct buf text;                   /* of the answer so far */
     uint64_t start_ns;
     uint64_t step_ns; /* when the step under way began */
 };

@@ -60,6 +60,53 @@ static enum shoal_err say_draft(struct answer_run *a)
     return answer__say(a, d->text);
 }
 
+/* Returns the sentence of the draft that has the reader's words, or else its first one. */
+static struct answer_sentence find_evidence(const struct answer_draft *d)
+{
+    const struct slice words = d->evidence.words;
+    for (size_t i = 0; i < d->sentences_len; i++) {
+        const struct slice quote = d->sentences[i].quote;
+        if (memmem(quote.data, quote.len, words.data, words.len) != NULL) {
+            return d->sentences[i];
+        }
+    }
+    return d->sentences[0];
+}
+
+/* A language model and the reader fail on different questions. So a draft that would do is quoted
+ * behind a written answer that lacks its words. */
+static enum shoal_err say_evidence(struct answer_run *a)
+{
+    struct answer_draft *d = &a->draft;
+    struct answer *out = a->out;
+    const struct slice words = d->evidence.words;
+    if ((d->step != ANSWER_STEP_READ && d->step != ANSWER_STEP_HOP) ||
+        d->confidence < calibration.fitted.answer_min ||
+        out->sentences_len == ANSWER_SENTENCES_MAX ||
+        memmem(a->text.data, a->text.len, words.data, words.len) != NULL) {
+        return SHOAL_OK;
+    }
+    const struct slice gap = SLICE_LIT("\n\n");
+    struct answer_sentence s = find_evidence(d);
+    struct slice said;
+    struct buf text;
+    buf_init(&text, ANSWER_BYTES_MAX);
+    (void)buf_append_slice(&text, gap);
+    enum shoal_err rc = quote_put(s.quote, a->ctx->arena, &text);
+    const enum shoal_err kept = buf_keep(&text, a->ctx->arena, &said);
+    rc = rc == SHOAL_OK ? kept : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    s.begin = a->text.len + gap.len;
+    s.end = a->text.len + said.len;
+    s.supported = true;
+    s.support = d->confidence;
+    out->sentences[out->sentences_len++] = s;
+    d->cited_len = s.citation < d->cited_len ? d->cited_len : s.citation + 1;
+    return answer__say(a, said);
+}
+
 static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
 {
     bool is_wanted = false;
@@ -68,7 +115,10 @@ static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
         rc = answer__write_in_turn(a, why);
         a->out->step = ANSWER_STEP_WRITE;
     }
-    return rc != SHOAL_OK || a->stopped || a->out->is_generated ? rc : say_draft(a);
+    if (rc != SHOAL_OK || a->stopped) {
+        return rc;
+    }
+    return a->out->is_generated ? say_evidence(a) : say_draft(a);
 }
 
 /* A sentence that a passage bears out is supported only if it also answers the question. */
@@ -150,6 +200,14 @@ static enum shoal_err add_notes(struct answer_run *a)
     if (a->model_trouble.code != SHOAL_OK) {
         snprintf(text, sizeof(text), "(No language model has written this: %s.)",
                  a->model_trouble.text);
+        rc = note(a, text);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    if (a->translation_trouble.code != SHOAL_OK && a->out->abstained) {
+        snprintf(text, sizeof(text), "(The question was not searched for in English: %s.)",
+                 a->translation_trouble.text);
         rc = note(a, text);
         if (rc != SHOAL_OK) {
             return rc;

@@ -8,6 +8,8 @@
  *     read         the passages' own sentences (read.h, hop.h, yes_no.h, combine.h, editions.h)
  *     write        a language model's sentences, as far as the passages bear them out (verify.h)
  *
+ * A question in another language may be retrieved and read again by its translation (translate.h).
+ *
  * Each step that can answer makes a draft with a confidence. A verified draft ends the question.
  * Otherwise the later steps try, and the language model is asked if the effort allows it. Below a
  * confidence (server/rag/calibration.h) the answer abstains, and shows the nearest passage as such.
@@ -24,7 +26,7 @@
 #define ASK_ABSTAIN_TEXT "The documents do not say."
 
 enum ask_effort {
-    ASK_EFFORT_AUTO,     /* A large default generator is asked unless an answer is verified. */
+    ASK_EFFORT_AUTO,     /* A large default generator writes unless an answer is verified. */
     ASK_EFFORT_QUICK,    /* No generator is asked. */
     ASK_EFFORT_THOROUGH, /* The largest generator writes every answer that is prose. */
 };

@@ -1,4 +1,6 @@
 /* The steps that make drafts of an answer without a language model. ask.h lists them. */
+#include "limit/budget.h"
+#include "server/models/alias_plan.h"
 #include "server/rag/answer/answer_points.h"
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/combine.h"
@@ -7,8 +9,10 @@
 #include "server/rag/answer/hop.h"
 #include "server/rag/answer/parallel.h"
 #include "server/rag/answer/read.h"
+#include "server/rag/answer/translate.h"
 #include "server/rag/answer/yes_no.h"
 #include "server/rag/compute/files.h"
+#include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 #include "server/rag/retrieve/spelling.h"
 
@@ -19,7 +23,8 @@
 
 struct steps {
     struct answer_run *run;
-    struct slice topic; /* the turn before the question, with its answer */
+    struct slice topic;       /* the turn before the question, with its answer */
+    struct slice translation; /* of the question, while that is searched for; or empty */
     const struct filter *filter;
     struct passages *found;
     struct answer_draft *offer; /* room for the draft of the step under way */
@@ -77,14 +82,15 @@ static enum shoal_err retrieve(struct steps *s, struct errbuf *why)
     struct answer_run *a = s->run;
     const uint32_t limit = a->request->limit;
     struct passages_query q = {
+        .translation = s->translation,
         .topic = s->topic,
         .limit = limit == 0 || limit > PASSAGES_WORKED_WITH ? limit : PASSAGES_WORKED_WITH,
         .filter = s->filter,
         .rerank = PASSAGES_RERANK,
     };
-    struct slice mended;
+    struct slice mended = a->question;
     enum shoal_err rc = search(s, &q, why);
-    rc = rc == SHOAL_OK
+    rc = rc == SHOAL_OK && s->translation.len == 0
              ? spelling_mend(a->gateway, a->collection, a->ctx, &q, s->found, &mended, why)
              : rc;
     if (rc == SHOAL_OK && !slice_equal(mended, a->question)) {
@@ -315,6 +321,42 @@ static enum shoal_err read_found(const struct steps *s, struct errbuf *why)
     return rc;
 }
 
+/* --- in English ------------------------------------------------------------------------------- */
+
+/* An answer from a passage in the question's own language is not worth the time of a second try. */
+static bool wants_translation(const struct steps *s)
+{
+    const struct answer_run *a = s->run;
+    struct served_model model;
+    if (a->request->effort == ASK_EFFORT_QUICK || is_verified(a) || !s->found->is_scored ||
+        a->question.len > TRANSLATE_BYTES_MAX || english_is(a->question)) {
+        return false;
+    }
+    return (a->draft.confidence < calibration.fitted.answer_min ||
+            english_is(a->draft.passages->list[0].text)) &&
+           alias_plan_find(a->models, SLICE_LIT(""), &model, NULL) == SHOAL_OK;
+}
+
+/* The drafts so far stand if the model fails, or if the limits do not allow it. */
+static enum shoal_err read_translated(struct steps *s, struct errbuf *why)
+{
+    struct answer_run *a = s->run;
+    enum shoal_err rc = translate_to_english(a->models, a->ctx, a->question, &s->translation, why);
+    if (rc != SHOAL_OK && rc != SHOAL_ENOMEM && rc != SHOAL_ECANCELED) {
+        (void)err_set(&a->translation_trouble, rc, "%s", err_why(why, rc));
+        budget_forget_refusal(a->ctx->budget);
+        err_clear(why);
+        return SHOAL_OK;
+    }
+    if (rc != SHOAL_OK || s->translation.len == 0) {
+        return rc;
+    }
+    (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "translated as \"%.*s\"", TEXT(s->translation));
+    s->found = arena_array(a->ctx->arena, 1, sizeof(*s->found)); /* A draft may have the others. */
+    rc = s->found == NULL ? SHOAL_ENOMEM : retrieve(s, why);
+    return rc == SHOAL_OK && s->found->is_scored ? read_found(s, why) : rc;
+}
+
 /* --- all of them ------------------------------------------------------------------------------ */
 
 static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
@@ -333,7 +375,11 @@ static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
         return rc;
     }
     rc = find_points(s, &has_points, why);
-    return rc != SHOAL_OK || has_points || is_verified(a) ? rc : read_found(s, why);
+    if (rc != SHOAL_OK || has_points || is_verified(a)) {
+        return rc;
+    }
+    rc = read_found(s, why);
+    return rc == SHOAL_OK && wants_translation(s) ? read_translated(s, why) : rc;
 }
 
 enum shoal_err answer__draft(struct answer_run *a, struct errbuf *why)

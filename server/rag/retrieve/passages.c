@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "server/models/metered.h"
+#include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 #include "server/rag/retrieve/word_index.h"
 #include "text/document.h"
@@ -184,7 +185,7 @@ static enum shoal_err search_fields(const struct hybrid_search *s, size_t fields
                                            .limit = s->each } };
     size_t len = 1;
     for (size_t i = 0; i < fields; i++) {
-        ways[len++] = by_words(word_index_fields[i], s->query->text, s->each);
+        ways[len++] = by_words(word_index_fields[i], passages_wording(s->query), s->each);
     }
     if (s->query->words.len > 0) {
         ways[len++] = by_words(word_index_fields[0], s->query->words, s->each);
@@ -266,8 +267,8 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = embed(g, c, ctx, q->text, c->schema.spaces[s.space].dim, &s.vector.vector, &out->truncated,
-               why);
+    rc = embed(g, c, ctx, passages_wording(q), c->schema.spaces[s.space].dim, &s.vector.vector,
+               &out->truncated, why);
     out->embed_ns = clock_mono_ns(clock) - start_ns;
     if (rc != SHOAL_OK) {
         return rc;
@@ -299,7 +300,7 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
         if (rc != SHOAL_OK) {
             return rc;
         }
-        len += is_passage;
+        len += is_passage && (q->translation.len == 0 || english_is(list[len].text));
     }
     const uint64_t found_ns = clock_mono_ns(clock);
     rc = ranking_sort(model_router_for(gateway_model_router(g), ctx, c), ctx, q, list, len, out,

@@ -72,12 +72,21 @@ enum passages_rerank {
 
 struct passages_query {
     struct slice text;
+    /* The text in English; may be empty. Otherwise only English passages are found, by this. The
+     * reranker still reads `text`. */
+    struct slice translation;
     struct slice words; /* Passages with these words are candidates as well; may be empty. */
     struct slice topic; /* Passages about this come earlier; may be empty. */
     uint32_t limit;     /* 1..PASSAGES_MAX */
     const struct filter *filter; /* NULL: none */
     enum passages_rerank rerank;
 };
+
+/* The text whose meaning and words are looked for. */
+static inline struct slice passages_wording(const struct passages_query *q)
+{
+    return q->translation.len > 0 ? q->translation : q->text;
+}
 
 /* The space in which a collection's documents have their vectors. SHOAL_EINVAL. */
 SHOAL_MUST_CHECK enum shoal_err passages_space(const struct collection *c, uint32_t *space,

@@ -159,7 +159,8 @@ static enum shoal_err order_first(struct ranking *r)
         const struct passage *p = &r->list[i].passage;
         texts[i] = (struct overlap_text){ .parts = { p->place, p->section, p->text } };
     }
-    enum shoal_err rc = overlap_measure(r->query->text, texts, r->len, arena, overlap, NULL);
+    enum shoal_err rc = overlap_measure(passages_wording(r->query), texts, r->len, arena, overlap,
+                                        NULL);
     if (rc == SHOAL_OK && r->query->topic.len > 0) {
         rc = overlap_measure(r->query->topic, texts, r->len, arena, topic, NULL);
     }
@@ -274,7 +275,7 @@ static enum shoal_err list_pieces(const struct ranking *r, size_t from, size_t t
             all[len] = lists[i - from][k];
         }
     }
-    const enum shoal_err rc = ranking_trim(r->query->text, all, len, arena, overlap);
+    const enum shoal_err rc = ranking_trim(passages_wording(r->query), all, len, arena, overlap);
     for (size_t i = 0; i < len; i++) {
         pieces[i].snippet = all[i];
         pieces[i].order = pieces[i].of->order +
@@ -332,7 +333,8 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
     const size_t most = SNIPPETS_EACH * (to - from);
     len = len < most ? len : most;
     const bool reads_more = r->query->rerank == PASSAGES_RERANK &&
-                            english_is(r->query->text) != english_is(r->list[0].passage.text);
+                            english_is(passages_wording(r->query)) !=
+                                english_is(r->list[0].passage.text);
     const size_t limit = reads_more ? SNIPPETS_MAX : SNIPPETS_USUAL_MAX;
     len = len < limit ? len : limit;
     for (size_t i = 0; i < len; i++) {
