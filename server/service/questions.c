@@ -148,7 +148,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
     const struct ask_listener listener = { relay_event, relay_is_gone, &relay };
     rc = ask_run(call->gateway, &call->service->ingests, call_strict(call).collection, &call->ctx,
                  &granted, &listener, out, &call->why);
-    call_settle_tokens(call, out->generation.generated_tokens);
+    call_settle_tokens(call, out->generation.generated_tokens + out->step_tokens);
     return relay.is_gone ? err_set(&call->why, SHOAL_ECANCELED, "the client has gone") : rc;
 }
 

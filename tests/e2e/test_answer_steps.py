@@ -80,13 +80,14 @@ def least_confidence(answer):
 @pytest.fixture(scope="module")
 def running(tmp_path_factory):
     kinds = ["embedder", "reranker", "reader", "entailment"]
+    folder = tmp_path_factory.mktemp("steps")
     with (
         Provider(["big-chat"]) as provider,
         Shoald(
-            tmp_path_factory.mktemp("steps") / "data",
+            folder / "data",
             roles=ALL_ROLES,
             kinds=kinds,
-            args=["--provider", f"{provider.url},generator=big-chat"],
+            args=["--provider", f"{provider.url},generator=big-chat", "--request-log", folder / "log"],
         ) as server,
     ):
         server.wait_models()
@@ -278,6 +279,15 @@ def test_the_question_is_answered_and_not_its_wrong_translation(running, ask):
     running[1].plan("chat/completions", reply("How much is the toaster?"), reply(REFUSAL))
     answer = ask("Кто директор школы?", effort="auto")
     assert answer["abstained"] and answer["evidence"]["sure"] < least_confidence(answer)
+
+
+def test_the_tokens_of_a_translation_are_counted(running, ask):
+    server, provider = running
+    usage = {"choices": [], "usage": {"prompt_tokens": 90, "completion_tokens": 4321}}
+    said = [chunk(content="Where is the password of the printer?"), chunk("stop"), usage]
+    provider.plan("chat/completions", stream(*said, b"data: [DONE]\n\n"))
+    assert ask(IN_RUSSIAN, effort="auto")["verdict"] == "verified"
+    until(lambda: '"generated_tokens":4321' in server.data.with_name("log").read_text(), [server])
 
 
 def test_a_refusal_tells_that_the_translation_has_failed(running, ask):

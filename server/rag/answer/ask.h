@@ -53,8 +53,8 @@ struct ask_listener {
 };
 
 /* Hands each event to the listener and fills *out, whose texts lie in ctx->arena. A failure before
- * the first event is only returned; a later one is also told as an event. out->generation counts
- * the generated tokens after a failure too. */
+ * the first event is only returned; a later one is also told as an event. out->generation and
+ * out->step_tokens count the generated tokens after a failure too. */
 SHOAL_MUST_CHECK enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
                                         const struct collection *c, const struct query_context *ctx,
                                         const struct ask_request *request,

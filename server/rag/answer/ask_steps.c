@@ -121,6 +121,7 @@ static struct compute_request compute_request_of(const struct steps *s)
         .filter = s->filter,
         .question = a->question,
         .may_generate = a->has_writer,
+        .generated_tokens = &a->out->step_tokens,
     };
 }
 
@@ -341,7 +342,8 @@ static bool wants_translation(const struct steps *s)
 static enum shoal_err read_translated(struct steps *s, struct errbuf *why)
 {
     struct answer_run *a = s->run;
-    enum shoal_err rc = translate_to_english(a->models, a->ctx, a->question, &s->translation, why);
+    enum shoal_err rc = translate_to_english(a->models, a->ctx, a->question, &s->translation,
+                                             &a->out->step_tokens, why);
     if (rc != SHOAL_OK && rc != SHOAL_ENOMEM && rc != SHOAL_ECANCELED) {
         (void)err_set(&a->translation_trouble, rc, "%s", err_why(why, rc));
         budget_forget_refusal(a->ctx->budget);

@@ -59,7 +59,8 @@ static bool is_gone(void *said)
 }
 
 enum shoal_err translate_to_english(struct model_router *models, const struct query_context *ctx,
-                                    struct slice question, struct slice *out, struct errbuf *why)
+                                    struct slice question, struct slice *out,
+                                    uint64_t *generated_tokens, struct errbuf *why)
 {
     struct chat_message messages[MESSAGES_LEN];
     struct alias_plan plan;
@@ -81,6 +82,7 @@ enum shoal_err translate_to_english(struct model_router *models, const struct qu
     enum shoal_err rc = put_messages(question, ctx->arena, messages);
     rc = rc == SHOAL_OK ? alias_plan_make(models, MODEL_GENERATOR, SLICE_LIT(""), &plan, why) : rc;
     rc = rc == SHOAL_OK ? alias_chat(models, ctx, &plan, &chat, &listener, &stats, why) : rc;
+    *generated_tokens += stats.generated_tokens;
     const enum shoal_err kept = buf_keep(&said, ctx->arena, out);
     rc = rc == SHOAL_OK ? kept : rc;
     if (rc != SHOAL_OK || !english_is(*out)) {

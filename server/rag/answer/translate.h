@@ -13,11 +13,12 @@
 /* A longer question is not translated. */
 #define TRANSLATE_BYTES_MAX 400
 
-/* *out lies in ctx->arena. It is empty if the model has not written English. Errors as
- * alias_chat's. */
+/* *out lies in ctx->arena. It is empty if the model has not written English. What it has written is
+ * added to *generated_tokens, after a failure too. Errors as alias_chat's. */
 SHOAL_MUST_CHECK enum shoal_err translate_to_english(struct model_router *models,
                                                      const struct query_context *ctx,
                                                      struct slice question, struct slice *out,
+                                                     uint64_t *generated_tokens,
                                                      struct errbuf *why);
 
 #endif

@@ -21,7 +21,8 @@ struct compute_request {
     const struct query_context *ctx;
     const struct filter *filter; /* NULL: none */
     struct slice question;
-    bool may_generate; /* A language model may be asked to choose the query. */
+    bool may_generate;          /* A language model may be asked to choose the query. */
+    uint64_t *generated_tokens; /* What it writes is added to this. */
 };
 
 struct computation {

@@ -154,6 +154,7 @@ static enum shoal_err generate(const struct compute_request *r, const struct tab
     if (rc == SHOAL_OK) {
         plan.parameters_min = PARAMETERS_MIN;
         rc = alias_chat(r->models, r->ctx, &plan, &chat, &listener, &stats, why);
+        *r->generated_tokens += stats.generated_tokens;
     }
     buf_release(&schema);
     buf_release(&prompt);
