@@ -87,7 +87,12 @@ def running(tmp_path_factory):
             folder / "data",
             roles=ALL_ROLES,
             kinds=kinds,
-            args=["--provider", f"{provider.url},generator=big-chat", "--request-log", folder / "log"],
+            args=[
+                "--provider",
+                f"{provider.url},generator=big-chat",
+                "--request-log",
+                folder / "log",
+            ],
         ) as server,
     ):
         server.wait_models()
