@@ -5,6 +5,7 @@
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents.h"
 #include "server/rag/retrieve/spans.h"
+#include "text/words.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -73,18 +74,36 @@ static struct answer_sentence find_evidence(const struct answer_draft *d)
     return d->sentences[0];
 }
 
+/* Tells whether the answer so far has all telling words of the draft's evidence. */
+static enum shoal_err has_evidence(const struct answer_run *a, bool *out)
+{
+    struct words said;
+    struct words wanted;
+    enum shoal_err rc = words_of(buf_slice(&a->text), a->ctx->arena, &said);
+    rc = rc == SHOAL_OK ? words_of(a->draft.evidence.words, a->ctx->arena, &wanted) : rc;
+    *out = true;
+    for (size_t i = 0; rc == SHOAL_OK && i < wanted.len; i++) {
+        const struct word *w = &wanted.list[i];
+        *out = *out && (!(w->content || w->number) || words_has(&said, w->stem));
+    }
+    return rc;
+}
+
 /* A language model and the reader fail on different questions. So a draft that would do is quoted
  * behind a written answer that lacks its words. */
 static enum shoal_err say_evidence(struct answer_run *a)
 {
     struct answer_draft *d = &a->draft;
     struct answer *out = a->out;
-    const struct slice words = d->evidence.words;
     if ((d->step != ANSWER_STEP_READ && d->step != ANSWER_STEP_HOP) ||
         d->confidence < calibration.fitted.answer_min ||
-        out->sentences_len == ANSWER_SENTENCES_MAX ||
-        memmem(a->text.data, a->text.len, words.data, words.len) != NULL) {
+        out->sentences_len == ANSWER_SENTENCES_MAX) {
         return SHOAL_OK;
+    }
+    bool is_said = false;
+    enum shoal_err rc = has_evidence(a, &is_said);
+    if (rc != SHOAL_OK || is_said) {
+        return rc;
     }
     const struct slice gap = SLICE_LIT("\n\n");
     struct answer_sentence s = find_evidence(d);
@@ -92,7 +111,7 @@ static enum shoal_err say_evidence(struct answer_run *a)
     struct buf text;
     buf_init(&text, ANSWER_BYTES_MAX);
     (void)buf_append_slice(&text, gap);
-    enum shoal_err rc = quote_put(s.quote, a->ctx->arena, &text);
+    rc = quote_put(s.quote, a->ctx->arena, &text);
     const enum shoal_err kept = buf_keep(&text, a->ctx->arena, &said);
     rc = rc == SHOAL_OK ? kept : rc;
     if (rc != SHOAL_OK) {
