@@ -384,7 +384,8 @@ def test_a_sentence_with_the_questions_words_is_no_surer_than_its_draft(ask, mod
 def test_a_true_sentence_beside_the_point_is_not_supported(ask, model_says):
     model_says("The harbour opens at six in the morning [1].")
     answer = ask("Who is the harbour master?", effort="thorough")
-    assert answer["verdict"] == "unverified" and not answer["sentences"][0]["supported"]
+    assert answer["verdict"] == "unverified"
+    assert (answer["supported"], answer["unsupported"]) == (0, 2)  # The quote is the second.
 
 
 def test_a_written_answer_without_the_readers_words_is_followed_by_their_sentence(ask, model_says):
