@@ -1,4 +1,4 @@
-/* The steps that make drafts of an answer without a language model. ask.h lists them. */
+/* The steps that make drafts of an answer before a language model writes. ask.h lists them. */
 #include "limit/budget.h"
 #include "server/models/alias_plan.h"
 #include "server/rag/answer/answer_points.h"

@@ -47,25 +47,12 @@ static enum shoal_err put_messages(struct slice question, struct arena *arena,
     return buf_keep(&text, arena, &out->content);
 }
 
-static bool on_piece(void *said, struct slice piece)
-{
-    return buf_append_slice(said, piece) == SHOAL_OK;
-}
-
-static bool is_gone(void *said)
-{
-    (void)said;
-    return false; /* The text is short, and the deadline ends it. */
-}
-
 enum shoal_err translate_to_english(struct model_router *models, const struct query_context *ctx,
                                     struct slice question, struct slice *out,
                                     uint64_t *generated_tokens, struct errbuf *why)
 {
     struct chat_message messages[MESSAGES_LEN];
-    struct alias_plan plan;
     struct buf said;
-    struct generate_stats stats = { .prompt_tokens = 0 };
     const struct slice stop = SLICE_LIT("\n");
     const struct generator_request chat = {
         .messages = messages,
@@ -75,14 +62,9 @@ enum shoal_err translate_to_english(struct model_router *models, const struct qu
         .stops = &stop,
         .stops_len = 1,
     };
-    const struct generate_listener listener = { .piece = on_piece,
-                                                .is_gone = is_gone,
-                                                .arg = &said };
     buf_init(&said, TEXT_BYTES_MAX);
     enum shoal_err rc = put_messages(question, ctx->arena, messages);
-    rc = rc == SHOAL_OK ? alias_plan_make(models, MODEL_GENERATOR, SLICE_LIT(""), &plan, why) : rc;
-    rc = rc == SHOAL_OK ? alias_chat(models, ctx, &plan, &chat, &listener, &stats, why) : rc;
-    *generated_tokens += stats.generated_tokens;
+    rc = rc == SHOAL_OK ? alias_chat_text(models, ctx, &chat, 0, &said, generated_tokens, why) : rc;
     const enum shoal_err kept = buf_keep(&said, ctx->arena, out);
     rc = rc == SHOAL_OK ? kept : rc;
     if (rc != SHOAL_OK || !english_is(*out)) {

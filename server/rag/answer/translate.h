@@ -13,8 +13,8 @@
 /* A longer question is not translated. */
 #define TRANSLATE_BYTES_MAX 400
 
-/* *out lies in ctx->arena. It is empty if the model has not written English. What it has written is
- * added to *generated_tokens, after a failure too. Errors as alias_chat's. */
+/* The translation lies in ctx->arena. It is empty if the model's reply is not English. Tokens are
+ * counted and errors returned as by alias_chat_text. */
 SHOAL_MUST_CHECK enum shoal_err translate_to_english(struct model_router *models,
                                                      const struct query_context *ctx,
                                                      struct slice question, struct slice *out,

@@ -22,7 +22,7 @@ struct compute_request {
     const struct filter *filter; /* NULL: none */
     struct slice question;
     bool may_generate;          /* A language model may be asked to choose the query. */
-    uint64_t *generated_tokens; /* What it writes is added to this. */
+    uint64_t *generated_tokens; /* Its generated tokens are added to this. */
 };
 
 struct computation {

@@ -113,23 +113,11 @@ static void put_prompt(const struct table *t, struct slice question, struct buf 
     (void)buf_append_slice(out, question);
 }
 
-static bool on_piece(void *arg, struct slice piece)
-{
-    return buf_append_slice(arg, piece) == SHOAL_OK;
-}
-
-static bool is_gone(void *arg)
-{
-    (void)arg;
-    return false; /* The text is short, and the deadline ends it. */
-}
-
 static enum shoal_err generate(const struct compute_request *r, const struct table *t,
                                struct buf *said, struct errbuf *why)
 {
     struct buf schema;
     struct buf prompt;
-    struct generate_stats stats = { .prompt_tokens = 0 };
     buf_init(&schema, TEXT_BYTES_MAX);
     buf_init(&prompt, TEXT_BYTES_MAX);
     put_schema(t, &schema);
@@ -144,17 +132,10 @@ static enum shoal_err generate(const struct compute_request *r, const struct tab
                                             .format = OUTPUT_JSON_SCHEMA,
                                             .schema = buf_slice(&schema),
                                             .max_tokens = TOKENS_MAX };
-    const struct generate_listener listener = { .piece = on_piece,
-                                                .is_gone = is_gone,
-                                                .arg = said };
     enum shoal_err rc = schema.failed != SHOAL_OK ? schema.failed : prompt.failed;
-    struct alias_plan plan;
-    rc = rc == SHOAL_OK ? alias_plan_make(r->models, MODEL_GENERATOR, SLICE_LIT(""), &plan, why)
-                        : rc;
     if (rc == SHOAL_OK) {
-        plan.parameters_min = PARAMETERS_MIN;
-        rc = alias_chat(r->models, r->ctx, &plan, &chat, &listener, &stats, why);
-        *r->generated_tokens += stats.generated_tokens;
+        rc = alias_chat_text(r->models, r->ctx, &chat, PARAMETERS_MIN, said, r->generated_tokens,
+                             why);
     }
     buf_release(&schema);
     buf_release(&prompt);

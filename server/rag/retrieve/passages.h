@@ -72,8 +72,8 @@ enum passages_rerank {
 
 struct passages_query {
     struct slice text;
-    /* The text in English; may be empty. Otherwise only English passages are found, by this. The
-     * reranker still reads `text`. */
+    /* An English translation of the text may be given. It is then searched for instead, and only
+     * English passages are found. The reranker still reads `text`. */
     struct slice translation;
     struct slice words; /* Passages with these words are candidates as well; may be empty. */
     struct slice topic; /* Passages about this come earlier; may be empty. */
