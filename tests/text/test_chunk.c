@@ -2,6 +2,7 @@
 #include "base/buf.h"
 #include "tests/support/heap.h"
 #include "text/chunk/chunk.h"
+#include "text/chunk/condense.h"
 #include "text/chunk/halve.h"
 #include "text/parse/parse.h"
 
@@ -326,6 +327,27 @@ static void test_embedded_text(void **state)
     }
 }
 
+static void test_rows_are_condensed_to_their_new_words(void **state)
+{
+    (void)state;
+    static const char *const rows[][2] = {
+        { "Orders:\nNo: 1 | Town: Yorkshire | Sum: 7\nNo: 2 | Town: York | Sum: 8\n"
+          "No: 3 | Town: York | Sum: none\nNo: 4 | Town: Köln | Sum: none\n\nAll are paid.",
+          "Orders:\nNo: 1 | Town: Yorkshire | Sum: 7, York, none, Köln\n\nAll are paid." },
+        { "a | 1\nb | 2\n | ", "a | 1, b" },
+        { "One row:\nNo: 1 | Sum: 7\n", "One row:\nNo: 1 | Sum: 7\n" },
+    };
+    struct arena arena;
+    arena_init(&arena, 1u << 20);
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct text_chunk c = { .text = slice_from_str(rows[i][0]), .end = strlen(rows[i][0]) };
+        assert_int_equal(chunk_condense(&c, &arena), SHOAL_OK);
+        assert_true(slice_is(c.text, rows[i][1]));
+        assert_int_equal(c.end - c.begin, c.text.len);
+    }
+    arena_release(&arena);
+}
+
 static void test_each_failed_allocation(void **state)
 {
     (void)state;
@@ -405,6 +427,7 @@ int main(void)
         cmocka_unit_test(test_nothing_gives_nothing),
         cmocka_unit_test(test_config_is_checked),
         cmocka_unit_test(test_embedded_text),
+        cmocka_unit_test(test_rows_are_condensed_to_their_new_words),
         cmocka_unit_test(test_halves_end_at_the_best_border_near_the_middle),
         cmocka_unit_test(test_each_failed_allocation),
     };

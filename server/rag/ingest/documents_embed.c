@@ -3,6 +3,7 @@
 #include "server/models/metered.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_split.h"
+#include "text/chunk/condense.h"
 
 #include <math.h>
 #include <string.h>
@@ -10,6 +11,8 @@
 /* Texts of one call to the embedder. */
 #define EMBED_BATCH 128
 #define EMBED_TEXT_MAX (1u << 20)
+/* Rows behind so much of a document, or behind its first part, are condensed to be embedded. */
+#define WHOLE_BYTES_MAX (256u << 10)
 
 /* --- what is there -------------------------------------------------------------------------- */
 
@@ -101,6 +104,10 @@ static enum shoal_err list_new(struct documents_batch *b, struct chunk_part **ou
                 return SHOAL_ENOMEM;
             }
             **out = (struct chunk_part){ .chunk = d->chunks[k], .document = d, .whole = k };
+            const bool is_late = d->part > 0 || d->chunks[k].begin >= WHOLE_BYTES_MAX;
+            if (is_late && chunk_condense(&(*out)->chunk, b->ctx->arena) != SHOAL_OK) {
+                return SHOAL_ENOMEM;
+            }
             out = &(*out)->next;
         }
     }
