@@ -31,6 +31,7 @@ struct ingest_event {
     const char *path;
     const char *text;
     uint64_t files_done, files_total, text_done, text_left;
+    uint64_t chunks_done; /* also of files that are not whole yet */
     uint32_t page, pages; /* of `path`, while OCR reads it; else 0 */
     struct ingest_sums so_far;
 };

@@ -20,6 +20,7 @@ static struct ingest_event look(struct sender *s)
     mutex_lock(&s->mutex);
     const struct ingest_event now = { .files_done = s->files_done,
                                       .files_total = s->files_total,
+                                      .chunks_done = s->chunks_done,
                                       .text_done = s->estimate.text,
                                       .text_left = estimate_left(&s->estimate) };
     mutex_unlock(&s->mutex);
@@ -50,20 +51,22 @@ static void show_end(struct sender *s)
 }
 
 /* Of a part the text's bytes stand for those of the file, as far as it has so many. */
-static void advance(struct sender *s, struct ingest_file *file, size_t text, bool ends)
+static void advance(struct sender *s, struct ingest_file *file, size_t text, size_t chunks,
+                    bool ends)
 {
     mutex_lock(&s->mutex);
     const uint64_t left = file->bytes - file->bytes_sent;
     const uint64_t more = ends || text > left ? left : text;
     file->bytes_sent += more;
     s->files_done += ends;
+    s->chunks_done += chunks;
     estimate_take(&s->estimate, file->path, more, text);
     mutex_unlock(&s->mutex);
 }
 
 void sender_skip(struct sender *s, struct ingest_file *file)
 {
-    advance(s, file, 0, true);
+    advance(s, file, 0, 0, true);
     show_now(s);
 }
 
@@ -179,7 +182,7 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
         report_stored(s->report, file->chunks);
         file->is_settled = true;
     }
-    advance(s, file, t->text.len, t->is_last || file->is_refused);
+    advance(s, file, t->text.len, chunks, t->is_last || file->is_refused);
 }
 
 /* Versions up to commit 60f6744 refuse each document that names its reader. */
@@ -311,7 +314,7 @@ static enum shoal_err send(struct sender *s, const struct send_text *texts, size
     }
     report_failed(s->report, texts->file->path, err_why(why, rc));
     texts->file->is_refused = true;
-    advance(s, texts->file, 0, true);
+    advance(s, texts->file, 0, 0, true);
     s->refused++;
     return s->has_stored || s->refused < REFUSED_MAX ? SHOAL_OK : rc;
 }

@@ -60,7 +60,7 @@ struct sender {
     bool is_ending;
     enum shoal_err rc; /* not SHOAL_OK: nothing can be stored any more */
     struct errbuf why;
-    uint64_t files_done;
+    uint64_t files_done, chunks_done;
     struct estimate estimate;
     /* the thread's */
     bool has_collection;

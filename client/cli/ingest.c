@@ -62,7 +62,7 @@ static void show(struct said *said, const struct ingest_event *e)
     progress_show(&said->progress, last ? 1 : e->text_done, last ? 1 : e->text_done + e->text_left,
                   last, "%" PRIu64 "/%" PRIu64 " files, %.1f MB of text, %.1f chunks/s%s",
                   e->files_done, e->files_total, (double)e->text_done / 1e6,
-                  (double)e->so_far.chunks / seconds, left);
+                  (double)e->chunks_done / seconds, left);
 }
 
 /* The first `len` bytes of the text. */
