@@ -182,6 +182,15 @@ static bool begin_model(const struct provider_spec *spec, struct slice name,
     return name.len > 0 && name.len + 1 + strlen(spec->name) <= MODEL_NAME_MAX;
 }
 
+/* What the settings say of a language model counts before what its provider tells. */
+static void take_sizes(const struct provider_spec *spec, struct served_model *m)
+{
+    if (m->kind == MODEL_GENERATOR) {
+        m->context = spec->context > 0 ? spec->context : m->context;
+        m->parameters = spec->billions > 0 ? spec->billions * UINT64_C(1000000000) : m->parameters;
+    }
+}
+
 static void take_listed(struct json_value entry, struct provider_model *m)
 {
     static const char *const contexts[] = { "max_model_len", "context_length", "context_window",
@@ -278,7 +287,7 @@ static void add_defaults(const struct provider_spec *spec, const struct provider
         }
         (void)take_default(spec, m);
         m->is_assumed = true;
-        m->served.context = m->served.kind == MODEL_GENERATOR ? spec->context : 0;
+        take_sizes(spec, &m->served);
         const struct provider_model *before = find_known(known, m);
         *m = before != NULL ? *before : *m;
         out->len++;
@@ -319,9 +328,7 @@ static enum shoal_err take_list(struct provider *p, struct json_value list,
         }
         *m = before != NULL ? *before : *m;
         m->served.context = context > 0 ? context : m->served.context;
-        if (m->served.kind == MODEL_GENERATOR && s.spec->context > 0) {
-            m->served.context = s.spec->context;
-        }
+        take_sizes(s.spec, &m->served);
         out->len++;
     }
     if (left_out > 0) {

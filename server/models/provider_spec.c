@@ -122,6 +122,7 @@ static enum shoal_err take_setting(const char *text, struct provider_spec *out, 
         { "embedder", out->defaults[1], NULL, sizeof(out->defaults[1]) },
         { "reranker", out->defaults[2], NULL, sizeof(out->defaults[2]) },
         { "context", NULL, &out->context, UINT32_MAX },
+        { "billions", NULL, &out->billions, UINT16_MAX },
         { "batch", NULL, &out->batch_len, PROVIDER_BATCH_LEN_MAX },
         { "timeout", NULL, &out->silence_s, 3600 },
     };
@@ -133,7 +134,7 @@ static enum shoal_err take_setting(const char *text, struct provider_spec *out, 
     }
     return err_set(why, SHOAL_EINVAL,
                    "a setting is not known; there are name=, zone=, key-env=, key-file=, "
-                   "generator=, embedder=, reranker=, context=, batch= and timeout=");
+                   "generator=, embedder=, reranker=, context=, billions=, batch= and timeout=");
 }
 
 static enum shoal_err parse_spec(struct slice spec, struct provider_spec *out, struct errbuf *why)

@@ -30,6 +30,7 @@ struct provider_spec {
     char key_file[1024];
     char defaults[PROVIDER_KINDS_LEN][MODEL_NAME_MAX + 1]; /* in the order of provider_kinds */
     uint32_t context;   /* of its language models, in tokens; 0: as the provider tells */
+    uint32_t billions;  /* of their parameters; 0: as the provider tells */
     uint32_t batch_len; /* texts of one request */
     uint32_t silence_s; /* A request fails when the provider sends nothing for so long. */
 };
