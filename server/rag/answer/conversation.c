@@ -25,6 +25,8 @@ static const char small_talk[] = "thanks|thank|ok|okay|great|good|fine|nice|plea
                                  "gracias|,";
 /* What follows one of these is a verb. */
 static const char before_verb[] = "who|i|you|we|to|they";
+/* Each of these asks for one circumstance of the same event. */
+static const char circumstances[] = "who|when|where|wer|wann|wo|quand|ou|cuando|donde";
 /* After one of these the subject is followed by its verb. */
 static const char before_subject[] = "do|does|did|can|will|should|would";
 
@@ -41,10 +43,14 @@ struct talk_so_far {
     struct slice other;    /* of which the last turn has asked the question again; may be empty */
 };
 
+static bool has_capital(struct slice word)
+{
+    return word.len > 1 && word.data[0] >= 'A' && word.data[0] <= 'Z';
+}
+
 static bool is_name(const struct phrase_words *words, size_t i)
 {
-    const struct slice text = words->list[i].text;
-    return i > 0 && text.len > 1 && text.data[0] >= 'A' && text.data[0] <= 'Z';
+    return i > 0 && has_capital(words->list[i].text);
 }
 
 static bool tells(const struct phrase_words *words, size_t i)
@@ -153,6 +159,9 @@ static bool points_back(const struct phrase_words *words, size_t i)
         return i > 0 && !has_at(being, words, i - 1) && !has_at("out", words, i - 1) &&
                !has_at(being, words, i + 1) && !has_at("is|are|be", words, i + 2);
     }
+    if (has_at("one", words, i)) { /* It does in "How do I delete one?" */
+        return i > 1 && i + 1 == words->len && has_at(before_verb, words, i - 2);
+    }
     if (has_at("that", words, i)) { /* It does not in "a lid that fits". */
         return i == 0 || i + 1 == words->len || !tells(words, i - 1);
     }
@@ -199,6 +208,25 @@ static enum shoal_err fill_in(const struct talk_so_far *c, struct slice turn,
     return replace(turn, pronoun, before, c->subject, behind, c->arena, out);
 }
 
+/* In "When did he write it?" the person becomes the subject, and "it" is the one before. */
+static enum shoal_err fill_in_all(struct talk_so_far *c, struct slice turn,
+                                  const struct phrase_words *words, size_t first, struct slice *out)
+{
+    if (c->person.len == 0 || !has_at(of_person, words, first)) {
+        return fill_in(c, turn, words, first, out);
+    }
+    struct phrase_words filled;
+    enum shoal_err rc = SHOAL_OK;
+    if (has_at("it|them", words, words->len - 1)) {
+        rc = fill_in(c, turn, words, words->len - 1, &turn);
+    }
+    c->subject = c->person;
+    *out = turn;
+    return rc == SHOAL_OK && phrase__split(answer_kind_last_question(turn), &filled)
+               ? fill_in(c, turn, &filled, first, out)
+               : rc;
+}
+
 /* "What about the toaster?" asks the last question again, of something else. */
 static bool asks_again(const struct talk_so_far *c, const struct phrase_words *words,
                        struct slice *other)
@@ -218,6 +246,41 @@ static bool asks_again(const struct talk_so_far *c, const struct phrase_words *w
         }
     }
     return false;
+}
+
+/* Returns what `other` replaces in the subject. After "the budget of project Falcon", "And Heron?"
+ * replaces only the name. */
+static struct slice find_replaced(struct slice subject, struct slice other)
+{
+    struct phrase_words old;
+    struct phrase_words said;
+    if (!phrase__split(subject, &old) || !phrase__split(other, &said)) {
+        return subject;
+    }
+    for (size_t i = 0; i < said.len; i++) {
+        if (!has_capital(said.list[i].text)) {
+            return subject;
+        }
+    }
+    size_t begin = old.len;
+    while (begin > 0 && has_capital(old.list[begin - 1].text)) {
+        begin--;
+    }
+    return begin == old.len ? subject : phrase__text(&old, (struct phrase_range){ begin, old.len });
+}
+
+/* After "When is the drill?", "And where?" asks the same with another first word. */
+static bool asks_circumstance(const struct talk_so_far *c, const struct phrase_words *words,
+                              struct slice *old)
+{
+    struct phrase_words last;
+    const bool is_bare = words->len == 1 || (words->len == 2 && has_at("and|und|et|y", words, 0));
+    if (!is_bare || !has_at(circumstances, words, words->len - 1) ||
+        !phrase__split(c->question, &last) || !has_at(circumstances, &last, 0)) {
+        return false;
+    }
+    *old = last.list[0].text;
+    return true;
 }
 
 /* "And on Windows?" asks the last question again, with other words behind its "on". If it has no
@@ -275,6 +338,8 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
     const size_t pronoun = find_pronoun(&words);
     if (c->subject.len == 0) {
         subject = own;
+    } else if (asks_circumstance(c, &words, &old)) {
+        rc = replace(c->question, old, "", words.list[words.len - 1].text, "", c->arena, out);
     } else if (!tells_anything(&words) || has_written_pronoun(turn)) {
         /* Small talk asks nothing, and does not change the subject either. */
         return parts_asks(turn)
@@ -284,12 +349,12 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
         rc = replace(c->question, old, old.len > 0 ? "" : " ", other, "", c->arena, out);
         subject = memmem(old.data, old.len, subject.data, subject.len) != NULL ? other : subject;
     } else if (asks_again(c, &words, &subject)) {
-        c->other = subject;
-        rc = replace(c->question, c->subject, "", subject, "", c->arena, out);
+        old = find_replaced(c->subject, subject);
+        c->other = old.len == c->subject.len ? subject : c->other;
+        rc = replace(c->question, old, "", subject, "", c->arena, out);
     } else if (pronoun < words.len) {
-        const bool is_person = c->person.len > 0 && has_at(of_person, &words, pronoun);
-        subject = c->subject = is_person ? c->person : c->subject;
-        rc = fill_in(c, turn, &words, pronoun, out);
+        rc = fill_in_all(c, turn, &words, pronoun, out);
+        subject = c->subject;
     } else {
         subject = own.len > 0 ? own : c->subject;
     }
