@@ -128,6 +128,31 @@ static struct date_field read_number(struct slice text, size_t at)
     return f;
 }
 
+/* Makes a quarter of the field if it is the first word of "second quarter". */
+static void read_quarter(struct slice text, struct date_field *f)
+{
+    static const char *const ordinals[] = {
+        "first 1st erste ersten erstes premier 1er primer",
+        "second 2nd zweite zweiten zweites deuxieme segundo",
+        "third 3rd dritte dritten drittes troisieme tercer",
+        "fourth 4th vierte vierten viertes quatrieme cuarto",
+    };
+    char room[WORD_BYTES_MAX];
+    const size_t end = f->end < text.len ? word_end(text, f->end + 1) : f->end;
+    if (end == f->end || text.data[f->end] != ' ' ||
+        !line_is_one_of(fold_word(slice_make(text.data + f->end + 1, end - f->end - 1), room),
+                        "quarter quartal trimestre")) {
+        return;
+    }
+    const struct slice word = slice_make(text.data + f->begin, f->end - f->begin);
+    for (unsigned i = 0; i < 4; i++) {
+        if (line_is_one_of(is_digit(word.data[0]) ? word : fold_word(word, room), ordinals[i])) {
+            *f = (struct date_field){ f->begin, end, FIELD_QUARTER, 3 * i + 1 };
+            return;
+        }
+    }
+}
+
 static struct date_field read_word(struct slice text, size_t at)
 {
     struct date_field f = { .begin = at, .end = word_end(text, at), .kind = FIELD_OTHER };
@@ -157,6 +182,7 @@ static bool next_field(struct slice text, size_t at, struct date_field *out)
         return false;
     }
     *out = is_digit(text.data[at]) ? read_number(text, at) : read_word(text, at);
+    read_quarter(text, out);
     return true;
 }
 
@@ -250,6 +276,18 @@ static bool read_date(struct slice text, struct date_field first, struct date *o
     out->month = first.value / 100 % 100;
     out->day = first.value % 100;
     return is_valid(out) && out->day > 0;
+}
+
+void date_print_key(uint32_t key, struct buf *out)
+{
+    const struct date d = { .year = key / 10000, .month = key / 100 % 100, .day = key % 100 };
+    (void)buf_printf(out, "%u", d.year);
+    if (d.month >= 1 && d.month <= 12) {
+        (void)buf_printf(out, "-%02u", d.month);
+    }
+    if (is_valid(&d) && d.day >= 1) {
+        (void)buf_printf(out, "-%02u", d.day);
+    }
 }
 
 bool date_next(struct slice text, size_t from, struct date *out)

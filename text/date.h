@@ -10,6 +10,7 @@
 #ifndef SHOAL_TEXT_DATE_H
 #define SHOAL_TEXT_DATE_H
 
+#include "base/buf.h"
 #include "base/slice.h"
 
 #include <stdbool.h>
@@ -43,6 +44,9 @@ static inline uint32_t date_last_key(const struct date *d)
 {
     return date_key(d) + (d->day != 0 ? 0 : d->is_quarter ? 299 : d->month != 0 ? 99 : 9999);
 }
+
+/* Appends as much of "2024-03-05" as the key has. */
+void date_print_key(uint32_t key, struct buf *out);
 
 /* Returns 1..12 for the name of a month, and 0 for any other word. */
 unsigned date_month(struct slice word);
