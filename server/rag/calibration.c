@@ -179,6 +179,12 @@ const struct calibration calibration = {
                 [FEATURE_LOCATED] = 0.36f,
                 [FEATURE_REST_OVERLAP] = 0.35f,
             },
+            [REGRESSION_WRITE] = {
+                [FEATURE_BIAS] = 1.94f,
+                [FEATURE_BEST_LOGIT] = 0.76f,
+                [FEATURE_HAS_WORDS] = 0.38f,
+                [FEATURE_ENTAILED] = 0.42f,
+            },
         },
         .reranked = { .bias = -0.62f, .logit = 0.29f },
         .answer_min = 0.46f,
@@ -217,8 +223,8 @@ const struct calibration calibration = {
     .support = {
         .passage_margin = 5.0f,
         .entailed_min = 0.5f,
-        .contradicted_min = 0.5f,
-        .overlap_min = 0.6f,
+        .strict = { .contradicted_min = 0.5f, .overlap_min = 0.6f },
+        .trusted = { .contradicted_min = 0.9f, .overlap_min = 0.5f },
     },
     .document_name_min = 0.75f,
     .summary = {

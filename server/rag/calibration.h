@@ -81,6 +81,7 @@ enum regression {
     REGRESSION_YES_NO,       /* the reranker and the entailment model */
     REGRESSION_PROBE,        /* the multilingual reranker and its probe */
     REGRESSION_FINAL,        /* one of these, by which it is the best (answer/combine.h) */
+    REGRESSION_WRITE,        /* all of them, of what a trusted language model has written */
     REGRESSIONS_LEN
 };
 
@@ -157,12 +158,14 @@ struct calibration {
     } answers;
 
     /* These choose what a language model reads, and judge its sentences (answer/write.c, verify.c).
-     * With the default models none writes, so there are no sentences to fit them to. */
+     * A fit needs wrong sentences, and a trusted model writes hardly any. */
     struct {
         float passage_margin; /* It reads the passages whose logits are so near the first one's. */
         float entailed_min;   /* It is supported if a passage entails it so likely. */
-        float contradicted_min; /* It is left out if its passage contradicts it so likely, */
-        float overlap_min;      /* or if it is not supported and its passages have less of it. */
+        struct sentence_limits {
+            float contradicted_min; /* It is left out if its passage contradicts it so likely, */
+            float overlap_min; /* or if it is not supported and its passages have less of it. */
+        } strict, trusted;
     } support;
 
     /* The rest is for summaries, comparisons and lists. Too few labelled questions ask for these,
@@ -203,5 +206,11 @@ struct calibration {
 };
 
 extern const struct calibration calibration;
+
+/* Returns the most confidence of an answer that must not be verified. It shows in two digits. */
+static inline float calibration_unverified_max(void)
+{
+    return calibration.fitted.verified_min - 0.01f;
+}
 
 #endif

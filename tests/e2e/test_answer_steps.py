@@ -1,7 +1,8 @@
 """The steps of an answer, and a floor for their quality. The questions are model-labelled.
 
 The small models are the real ones. The language model is a mock provider that says what a test
-has planned."""
+has planned. Its models have three billion parameters, or are trusted under the name "cloud".
+"""
 
 import re
 
@@ -82,14 +83,16 @@ def running(tmp_path_factory):
     kinds = ["embedder", "reranker", "reader", "entailment"]
     folder = tmp_path_factory.mktemp("steps")
     with (
-        Provider(["big-chat"]) as provider,
+        Provider(["big-chat", "best-chat"]) as provider,
         Shoald(
             folder / "data",
             roles=ALL_ROLES,
             kinds=kinds,
             args=[
                 "--provider",
-                f"{provider.url},generator=big-chat",
+                f"{provider.url},generator=big-chat,billions=3",
+                "--provider",
+                f"{provider.url},name=cloud",
                 "--request-log",
                 folder / "log",
             ],
@@ -126,6 +129,31 @@ def model_says(running):
         return provider
 
     return plan
+
+
+@pytest.fixture
+def trusted(running):
+    server = running[0]
+    until(lambda: server.ok("GET", "/v1/status")["providers"][1]["up"], [server])
+    server.ok("PUT", "/v1/model-aliases/default", {"targets": [{"model": "best-chat@cloud"}]})
+    yield
+    server.ok("DELETE", "/v1/model-aliases/default")
+
+
+@pytest.fixture
+def ask_of(running, request):
+    """Asks a collection that has only these documents."""
+
+    def call(files, question):
+        path = f"/v1/collections/{request.node.originalname[:60]}"
+        documents = [
+            {"id": name, "text": text, "type": "text/markdown"} for name, text in files.items()
+        ]
+        running[0].call("PUT", path, {})
+        running[0].ok("PUT", f"{path}/documents", {"documents": documents}, timeout=120)
+        return running[0].ok("POST", f"{path}/ask", {"question": question, "effort": "quick"})
+
+    return call
 
 
 def test_the_floor_of_quality(ask):
@@ -229,6 +257,35 @@ def test_the_newer_edition_answers_unless_a_year_is_asked_for(ask):
     assert "leave-2021.md" in answer["notes"][0]
     answer = ask("How many days of holiday did employees get in 2021?")
     assert "25" in answer["answer"] and "28" not in answer["answer"]
+
+
+def test_yes_or_no_is_decided_by_the_newer_edition(ask_of):
+    editions = {
+        "remote_v1.md": "Working from abroad is not allowed.",
+        "remote_v2.md": "Since the move, staff may work abroad.",
+    }
+    answer = ask_of(editions, "Is working from abroad allowed?")
+    assert answer["answer"].startswith("Yes.") and "v2" in answer["citations"][0]["document"]
+
+
+def test_editions_that_agree_have_no_note(ask_of):
+    size = "The committee has at most 8 members."
+    filling = "If seats are empty, the committee can add members until it has at most 6 members."
+    editions = {
+        "rules_v1.md": f"{size} It meets in May.",
+        "rules_v2.md": f"{size}\n\n# Seats\n\n{filling}",
+    }
+    answer = ask_of(editions, "How many members can the committee have at most?")
+    assert "8 members" in answer["answer"] and not answer.get("notes")
+
+
+def test_the_date_in_the_name_of_a_file_is_said(ask_of):
+    minutes = {
+        "minutes/2025-03-11 board.md": "# Board minutes\n\nPresent: Tom Okafor, Priya Nair\n\n"
+        "## Decisions\n\n- We will buy two cargo bikes for deliveries.\n- The canteen stays."
+    }
+    answer = ask_of(minutes, "When did the board decide to buy cargo bikes?")
+    assert "2025-03-11" in answer["answer"]
 
 
 def test_documents_that_disagree_are_both_shown(ask):
@@ -396,3 +453,40 @@ def test_a_written_answer_without_the_readers_words_is_followed_by_their_sentenc
     assert quoted["text"].startswith("The documents say") and "Solberg" in quoted["quote"]
     model_says("Ingrid Solberg is the harbour master [1].")
     assert len(ask("Who is the harbour master?", effort="thorough")["sentences"]) == 1
+
+
+def test_only_a_trusted_model_needs_no_confirmation(request, ask, model_says):
+    written = "The harbour master Ingrid Solberg likes fishing in the morning [1]."
+    model_says(written)
+    assert not ask("Who is the harbour master?", effort="thorough")["generated"]
+    request.getfixturevalue("trusted")
+    model_says(written)
+    answer = ask("Who is the harbour master?", effort="thorough")
+    assert (answer["answer"], answer["verdict"]) == (written, "unverified")
+
+
+@pytest.mark.parametrize(
+    "written", ["Westfjord Marine built Selma in 1989 [1].", "Selma was not built in 1998 [1]."]
+)
+def test_a_trusted_model_is_checked_too(trusted, ask, model_says, written):
+    model_says(written)
+    answer = ask("When was Selma built?", effort="thorough")
+    assert not answer["generated"] and "Westfjord Marine in 1998" in answer["answer"]
+
+
+def test_only_a_trusted_models_refusal_outweighs_a_likely_draft(request, ask, model_says):
+    model_says(REFUSAL)
+    assert ask("Can visitors use the showers?", effort="auto")["answer"].startswith("Yes.")
+    request.getfixturevalue("trusted")
+    model_says(REFUSAL)
+    assert ask("Can visitors use the showers?", effort="auto")["abstained"]
+
+
+def test_a_trusted_models_answer_is_verified_if_it_answers(trusted, ask, model_says):
+    model_says("Yes, visitors can use the showers for free [1].")
+    answer = ask("Can visitors use the showers?", effort="auto")
+    assert (answer["step"], answer["verdict"]) == ("write", "verified")
+    model_says("No, visitors can use the showers for free [1].")
+    assert ask("Can visitors use the showers?", effort="auto")["verdict"] == "unverified"
+    model_says("The harbour opens at six in the morning [1].")
+    assert ask("Who is the harbour master?", effort="thorough")["verdict"] == "unverified"

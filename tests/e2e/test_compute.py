@@ -24,6 +24,8 @@ FILES = {
                 "| Rent of premises | 418 | 395 | 371 |\n| Insurance | 64 | 58 | 53 |\n",
     "north/boats.md": "| Boat | Seats |\n|---|---|\n| Pike | 2 |\n| Heron | 6 |\n",
     "south/boats.md": "| Boat | Seats |\n|---|---|\n| Swan | 4 |\n| Otter | 8 |\n",
+    "staff.csv": "Name,Salary\nAda,700\nBo,500\n",
+    "gifts.csv": "Donor,Amount\nCy,70\nDi,50\n",
     "menu.txt": "Organics | Recycling | Garbage\nGlass | Paper | Contact\n\n"
                 "Call the depot if the recycling was not collected.\n",
     "minutes/2025-01-09.md": "# Board\n\nThe board approved a new boiler.\n",
@@ -38,7 +40,8 @@ def running(tmp_path_factory):
         (home / "files" / name).parent.mkdir(parents=True, exist_ok=True)
         (home / "files" / name).write_text(text)
     with Provider() as provider, Shoald(home / "data", args=[
-            "--provider", f"{provider.url},generator=big-chat,embedder=word-embed"]) as server:
+            "--provider", f"{provider.url},generator=big-chat,embedder=word-embed",
+            "--request-log", home / "log"]) as server:
         until(lambda: server.ok("GET", "/v1/status")["providers"][0]["up"], [server])
         subprocess.run([BIN / "shoal", "--url", f"http://{server.http}", "ingest", "c", "."],
                        cwd=home / "files", check=True, capture_output=True)
@@ -63,6 +66,14 @@ def test_a_sum_has_all_rows_of_a_sheet_in_several_parts(running, ask):
     assert answer["verdict"] == "verified"
 
 
+def test_late_rows_of_a_sheet_are_embedded_without_their_numbers(running):
+    texts = [text for body in running[1].sent("embeddings") for text in body["input"]]
+    of_sales = [text for text in texts if "Sale: " in text]
+    assert {text.count("Sale: ") > 1 for text in of_sales} == {True, False}
+    assert sum(text.count("Sale: ") for text in of_sales) < len(SALES) / 3
+    assert sum("late" in text for text in of_sales) == sum(sale[3] == "late" for sale in SALES)
+
+
 def test_each_listed_row_cites_its_own_chunk(ask):
     answer = ask("Which sales are not paid?")
     lines = answer["answer"].split("\n")
@@ -77,7 +88,8 @@ def test_rows_that_are_longer_than_a_chunk_are_whole(ask):
 
 
 def test_a_table_over_a_limit_is_not_summed_in_part(ask):
-    assert "too large to calculate with" in ask("What is the total score?")["answer"]
+    survey = {"must": [{"key": "document", "match": {"value": "survey.csv"}}]}
+    assert "too large to calculate with" in ask("What is the total score?", filter=survey)["answer"]
 
 
 def test_a_value_keeps_its_year_and_unit(ask):
@@ -90,11 +102,18 @@ def test_tables_that_disagree_are_both_shown(ask):
     assert all(word in answer for word in ("north/boats.md", "Heron", "south/boats.md", "Otter"))
 
 
+def test_an_unlike_table_that_the_question_does_not_name_is_no_rival(ask):
+    some = {"must": [{"key": "document", "match": {"any": ["staff.csv", "gifts.csv"]}}]}
+    answer = ask("Who earns the most?", filter=some)
+    assert answer["step"] == "compute" and len(answer["citations"]) == 1
+
+
 def test_a_filter_hides_rows_and_the_answer_says_so(ask):
     first = {"must": [{"key": "chunk", "range": {"lt": 3}}]}
-    answer = ask("How many sales are paid?", filter=first)["answer"]
-    count = int(answer.split("): ")[1].split()[0])
-    assert count < 100 and f"Only {count} rows of the table could be read" in answer
+    answer = ask("How many sales are paid?", filter=first)
+    count = int(answer["answer"].split("): ")[1].split()[0])
+    assert count < 100 and f"Only {count} rows of the table could be read" in answer["answer"]
+    assert answer["verdict"] == "unverified"
 
 
 def test_a_model_chooses_the_query_and_shoal_calculates(running, ask):
@@ -102,8 +121,10 @@ def test_a_model_chooses_the_query_and_shoal_calculates(running, ask):
              "where": [{"column": "Status", "is": "=", "value": "late"}]}
     provider = running[1]
     provider.requests.clear()
+    usage = {"choices": [], "usage": {"prompt_tokens": 90, "completion_tokens": 4321}}
     provider.plan("chat/completions",
-                  stream(chunk(content=json.dumps(query)), chunk("stop"), b"data: [DONE]\n\n"),
+                  stream(chunk(content=json.dumps(query)), chunk("stop"), usage,
+                         b"data: [DONE]\n\n"),
                   stream(chunk(content="The documents do not say."), chunk("stop"),
                          b"data: [DONE]\n\n"))
     answer = ask("What amount is outstanding from sales?", effort="thorough")
@@ -111,6 +132,8 @@ def test_a_model_chooses_the_query_and_shoal_calculates(running, ask):
     assert f"= {total} " in answer["answer"] and answer["verdict"] != "verified"
     assert '"enum": ["Sale", "Shop", "Amount", "Status"]' in json.dumps(
         provider.sent("chat/completions")[0])
+    log = running[0].data.with_name("log")
+    until(lambda: '"generated_tokens":4321' in log.read_text(), [running[0]])
 
 
 def test_a_menu_is_no_table_for_a_model_to_query(running, ask):
@@ -135,3 +158,8 @@ def test_the_latest_minutes_are_searched_alone(ask):
     for word, day in (("last", "2025-03-06"), ("first", "2025-01-09")):
         passages = ask(f"What did the board approve in the {word} meeting?")["passages"]
         assert passages and all(day in p["document"] for p in passages)
+
+
+def test_the_date_of_the_latest_minutes_is_that_of_their_name(ask):
+    assert ask("When was the last board meeting?")["answer"] == "2025-03-06 (minutes/2025-03-06.md)"
+    assert ask("When did the last meeting approve a van?")["step"] != "files"

@@ -12,6 +12,13 @@
 
 #define ANSWER_BYTES_MAX (1u << 20)
 
+/* Language models are told apart by their size. */
+enum writer_class {
+    WRITER_SMALL,   /* It answers worse than the passages' own sentences do. */
+    WRITER_LARGE,   /* It is about as good as they are, and fails on other questions. */
+    WRITER_TRUSTED, /* It errs less often than the small models that check it. */
+};
+
 struct answer_run {
     struct gateway *gateway;
     struct model_router *models; /* the view for the collection */
@@ -26,9 +33,9 @@ struct answer_run {
     struct answer_draft draft; /* the best so far; its passages are set once ask_steps.c is done */
     bool has_writer;           /* The effort allows a language model, and there is one. */
     struct served_model writer;
-    struct alias_plan *plan;           /* the models that may write; see escalate.c */
-    bool model_refuses;                /* The language model has found no answer. */
-    struct errbuf model_trouble;       /* why a provider has not written the answer; may be empty */
+    struct alias_plan *plan;     /* the models that may write; see escalate.c */
+    float draft_min;             /* A draft needs this confidence. A model's refusal raises it. */
+    struct errbuf model_trouble; /* why a provider has not written the answer; may be empty */
     struct errbuf translation_trouble; /* why the question was not translated; may be empty */
     struct buf text;                   /* of the answer so far */
     uint64_t start_ns;
@@ -49,6 +56,9 @@ SHOAL_MUST_CHECK enum shoal_err answer__say(struct answer_run *a, struct slice t
 struct trace_step *answer__trace(struct answer_run *a, enum answer_step step, const char *format,
                                  ...) SHOAL_PRINTF(3, 4);
 
+/* Tells whether the answer so far has all telling words of the draft's evidence. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err answer__has_evidence(const struct answer_run *a, bool *out);
+
 /* Returns the models that the collection may use, in the arena, or NULL if there is no memory. */
 const struct served_model *answer__list_models(const struct answer_run *a, size_t *len);
 
@@ -59,10 +69,17 @@ SHOAL_MUST_CHECK enum shoal_err answer__draft(struct answer_run *a, struct errbu
 bool answer__choose_writer(struct answer_run *a);
 /* Fills a->plan with that generator, or with the targets of its alias. */
 SHOAL_MUST_CHECK enum shoal_err answer__plan_writers(struct answer_run *a, struct errbuf *why);
+/* Returns the class of the model whose turn it is in that plan. */
+enum writer_class answer__writer_class(const struct answer_run *a);
 /* Makes the plan, and calls answer__write until an answer has the confidence that it demands. */
 SHOAL_MUST_CHECK enum shoal_err answer__write_in_turn(struct answer_run *a, struct errbuf *why);
 /* Has that model answer from the draft's passages, and says what these bear out. If it says
  * anything, it sets the answer's sentences and confidence, and the draft's number of citations. */
 SHOAL_MUST_CHECK enum shoal_err answer__write(struct answer_run *a, struct errbuf *why);
+/* Sets the confidence of what the model has said. `entry` is the writing's step of the trace, or
+ * NULL. *passes tells whether the checks alone would verify it. */
+SHOAL_MUST_CHECK enum shoal_err answer__weigh_written(struct answer_run *a,
+                                                      struct trace_step *entry, bool *passes,
+                                                      struct errbuf *why);
 
 #endif

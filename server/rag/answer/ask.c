@@ -5,7 +5,6 @@
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents.h"
 #include "server/rag/retrieve/spans.h"
-#include "text/words.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -32,22 +31,13 @@ static enum shoal_err wants_writer(const struct answer_run *a, bool *out)
     return rc;
 }
 
-/* A draft must be likelier to stand against a language model that has found no answer. */
-static bool draft_stands(const struct answer_run *a)
-{
-    const float least = calibration.fitted.answer_min;
-    const float against_model = (least + calibration.fitted.verified_min) / 2;
-    return a->draft.text.len > 0 &&
-           a->draft.confidence >= (a->model_refuses ? against_model : least);
-}
-
 static enum shoal_err say_draft(struct answer_run *a)
 {
     const struct answer_draft *d = &a->draft;
     struct answer *out = a->out;
     out->confidence = d->confidence;
     out->step = d->step;
-    if (!draft_stands(a)) {
+    if (d->text.len == 0 || d->confidence < a->draft_min) {
         out->abstained = true;
         out->nearest = out->passages.len > 0 ? &out->passages.list[0] : NULL;
         return answer__say(a, SLICE_LIT(ASK_ABSTAIN_TEXT));
@@ -74,21 +64,6 @@ static struct answer_sentence find_evidence(const struct answer_draft *d)
     return d->sentences[0];
 }
 
-/* Tells whether the answer so far has all telling words of the draft's evidence. */
-static enum shoal_err has_evidence(const struct answer_run *a, bool *out)
-{
-    struct words said;
-    struct words wanted;
-    enum shoal_err rc = words_of(buf_slice(&a->text), a->ctx->arena, &said);
-    rc = rc == SHOAL_OK ? words_of(a->draft.evidence.words, a->ctx->arena, &wanted) : rc;
-    *out = true;
-    for (size_t i = 0; rc == SHOAL_OK && i < wanted.len; i++) {
-        const struct word *w = &wanted.list[i];
-        *out = *out && (!(w->content || w->number) || words_has(&said, w->stem));
-    }
-    return rc;
-}
-
 /* A language model and the reader fail on different questions. So a draft that would do is quoted
  * behind a written answer that lacks its words. */
 static enum shoal_err say_evidence(struct answer_run *a)
@@ -101,7 +76,7 @@ static enum shoal_err say_evidence(struct answer_run *a)
         return SHOAL_OK;
     }
     bool is_said = false;
-    enum shoal_err rc = has_evidence(a, &is_said);
+    enum shoal_err rc = answer__has_evidence(a, &is_said);
     if (rc != SHOAL_OK || is_said) {
         return rc;
     }
@@ -364,7 +339,8 @@ enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
                               .request = request,
                               .listener = listener,
                               .out = out,
-                              .question = request->question };
+                              .question = request->question,
+                              .draft_min = calibration.fitted.answer_min };
     a->start_ns = a->step_ns = answer__now_ns(a);
     buf_init(&a->text, ANSWER_BYTES_MAX);
     const enum shoal_err rc = answer_question(a, &begun, why);

@@ -201,6 +201,12 @@ static enum shoal_err choose_file(struct steps *s, struct errbuf *why)
         s->run->question = choice.question;
         (void)answer__trace(s->run, ANSWER_STEP_FILES, "%.*s is meant", TEXT(choice.document));
     }
+    if (rc == SHOAL_OK && choice.answer.len > 0) {
+        struct answer_draft *d = &s->run->draft;
+        d->step = ANSWER_STEP_FILES;
+        d->text = d->evidence.words = choice.answer;
+        d->confidence = choice.confidence;
+    }
     return rc;
 }
 
@@ -367,11 +373,11 @@ static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
     bool has_points = false;
     enum shoal_err rc = understand(s, why);
     rc = rc == SHOAL_OK ? compute(s, ANSWER_STEP_FILES, files_answer, why) : rc;
+    rc = rc == SHOAL_OK && a->draft.text.len == 0 ? choose_file(s, why) : rc;
     if (rc != SHOAL_OK || a->draft.text.len > 0) {
         return rc;
     }
-    rc = choose_file(s, why);
-    rc = rc == SHOAL_OK ? retrieve(s, why) : rc;
+    rc = retrieve(s, why);
     rc = rc == SHOAL_OK ? compute(s, ANSWER_STEP_COMPUTE, compute_answer, why) : rc;
     if (rc != SHOAL_OK || is_verified(a)) {
         return rc;

@@ -14,7 +14,6 @@
 #include <math.h>
 
 #define TEXT_BYTES_MAX (1u << 20)
-#define UNVERIFIED_MARGIN 0.001f
 
 bool candidates_can_do_without(enum shoal_err rc, struct errbuf *why)
 {
@@ -201,27 +200,27 @@ static enum shoal_err describe(const struct candidates *all, struct answer_candi
     return SHOAL_OK;
 }
 
-static float unverified_max(void)
+float candidate_weigh(enum regression regression, const float features[FEATURES_LEN])
 {
-    return calibration.fitted.verified_min - UNVERIFIED_MARGIN;
+    float logit = 0;
+    for (size_t i = 0; i < FEATURES_LEN; i++) {
+        logit += calibration.fitted.weights[regression][i] * features[i];
+    }
+    return ranking_probability(logit);
 }
 
 /* A yes or no of the small models is wrong too often to be verified, however sure they are. Nor is
  * a sentence that no model has read. */
 void candidate_set_confidence(struct answer_candidate *c)
 {
-    float logit = 0;
-    for (size_t i = 0; i < FEATURES_LEN; i++) {
-        logit += calibration.fitted.weights[c->regression][i] * c->features[i];
-    }
-    c->confidence = ranking_probability(logit);
+    c->confidence = candidate_weigh(c->regression, c->features);
     /* A version or a part number means nothing to the models, and everything to who asks. */
     if (c->features[FEATURE_HAS_CODE] > 0 && c->features[FEATURE_SENTENCE_LEAD] > 0 &&
         c->features[FEATURE_KIND_MISSING] == 0 && c->step == ANSWER_STEP_READ) {
         c->confidence = fmaxf(c->confidence, calibration.fitted.answer_min);
     }
     if (c->regression == REGRESSION_YES_NO || c->regression == REGRESSION_WORDS) {
-        c->confidence = fminf(c->confidence, unverified_max());
+        c->confidence = fminf(c->confidence, calibration_unverified_max());
     }
 }
 
@@ -309,7 +308,7 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
     out->evidence = (struct evidence){ .words = c->words.len > 0 ? c->words : c->quotes[0].text,
                                        .score = c->score };
     out->confidence = c->confidence;
-    if (c->opening != NULL && c->confidence < unverified_max()) {
+    if (c->opening != NULL && c->confidence < calibration_unverified_max()) {
         out->note = SLICE_LIT("(That is a guess; judge by the sentence.)");
     }
     if (rc != SHOAL_OK) {

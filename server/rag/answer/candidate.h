@@ -60,6 +60,8 @@ static inline struct model_wait candidates_wait(const struct candidates *all)
 /* Sets the features of a candidate that follow from the question and its quotes alone, and its
  * confidence, and adds it. With a full list it is dropped. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err candidates_add(struct candidates *all, struct answer_candidate c);
+/* Returns the probability that the regression gives to the features. */
+float candidate_weigh(enum regression regression, const float features[FEATURES_LEN]);
 /* Sets the confidence from the features alone. */
 void candidate_set_confidence(struct answer_candidate *c);
 /* Returns the final one, or else the one with most confidence, or NULL. */

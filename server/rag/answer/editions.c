@@ -4,6 +4,7 @@
 #include "text/date.h"
 
 #include <ctype.h>
+#include <math.h>
 
 #define NOTE_BYTES_MAX (1u << 16)
 #define OPENING_BYTES_MAX 200 /* A document tells its date so near its beginning. */
@@ -121,16 +122,28 @@ static enum shoal_err disagree(const struct candidates *all, const struct answer
     return rc;
 }
 
-/* Documents that are no editions must both be likely to answer. */
-static enum shoal_err is_rival(const struct candidates *all, const struct answer_candidate *best,
-                               const struct answer_candidate *c, bool *out)
+/* A document speaks by its likeliest sentence. Its others differ from any answer. */
+static bool speaks_for_document(const struct candidates *all, const struct answer_candidate *c)
+{
+    const struct slice document = c->quotes[0].passage->document;
+    for (const struct answer_candidate *o = all->list; o < all->list + all->len; o++) {
+        if (o->step == ANSWER_STEP_READ && o->confidence > c->confidence &&
+            slice_equal(o->quotes[0].passage->document, document)) {
+            return false;
+        }
+    }
+    return c->step == ANSWER_STEP_READ && c->quotes_len == 1;
+}
+
+/* Tells whether `c` is another document's answer. Only an edition's need not be a likely one. */
+static enum shoal_err answers_too(const struct candidates *all, const struct answer_candidate *best,
+                                  const struct answer_candidate *c, bool *out)
 {
     const struct passage *own = best->quotes[0].passage;
     const struct passage *other = c->quotes[0].passage;
     bool is_apart = false;
     *out = false;
-    if (c->step != ANSWER_STEP_READ || c->quotes_len > 1 ||
-        slice_equal(own->document, other->document)) {
+    if (slice_equal(own->document, other->document) || !speaks_for_document(all, c)) {
         return SHOAL_OK;
     }
     const bool is_about_it = other->overlap >= own->overlap - calibration.rival.margin &&
@@ -139,11 +152,9 @@ static enum shoal_err is_rival(const struct candidates *all, const struct answer
     const bool is_likely = are_editions(own, other)
                                ? is_read || c->confidence >= calibration.fitted.answer_min
                                : is_about_it && c->confidence >= calibration.rival.confidence_min;
-    if (!is_likely) {
-        return SHOAL_OK;
-    }
-    const enum shoal_err rc = is_named_apart(all, own, other, &is_apart);
-    return rc != SHOAL_OK || is_apart ? rc : disagree(all, best, c, out);
+    const enum shoal_err rc = is_likely ? is_named_apart(all, own, other, &is_apart) : SHOAL_OK;
+    *out = is_likely && !is_apart;
+    return rc;
 }
 
 static enum shoal_err find_rival(const struct candidates *all, const struct answer_candidate *best,
@@ -154,11 +165,33 @@ static enum shoal_err find_rival(const struct candidates *all, const struct answ
     for (size_t i = 0; i < all->len && is_fact; i++) {
         const struct answer_candidate *c = &all->list[i];
         bool is = false;
-        const enum shoal_err rc = is_rival(all, best, c, &is);
+        enum shoal_err rc = answers_too(all, best, c, &is);
+        rc = rc == SHOAL_OK && is ? disagree(all, best, c, &is) : rc;
         if (rc != SHOAL_OK) {
             return rc;
         }
         *out = is && (*out == NULL || c->confidence > (*out)->confidence) ? c : *out;
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err editions_choose(const struct candidates *all, const struct answer_candidate **out)
+{
+    const struct answer_candidate *best = candidates_best(all);
+    *out = best;
+    for (const struct answer_candidate *c = all->list; c < all->list + all->len; c++) {
+        const struct passage *chosen = (*out)->quotes[0].passage;
+        const struct passage *other = c->quotes[0].passage;
+        bool answers = false;
+        bool is_asked = false;
+        const enum shoal_err rc = answers_too(all, best, c, &answers);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        if (answers && are_editions(chosen, other) &&
+            compare_editions(all->question, chosen, other, &is_asked) < 0) {
+            *out = c;
+        }
     }
     return SHOAL_OK;
 }
@@ -194,7 +227,10 @@ enum shoal_err editions_draft(const struct candidates *all, struct answer_draft 
                           ? compare_editions(all->question, own, other, &is_asked)
                           : 0;
     struct answer_candidate said = order >= 0 ? *best : *rival;
-    said.confidence = best->confidence;
+    /* A sentence gains by standing where an edition has the answer, but is not verified by it. */
+    said.confidence = said.confidence >= calibration.fitted.answer_min
+                          ? best->confidence
+                          : fminf(best->confidence, calibration_unverified_max());
     if (order == 0) {
         said.quotes[1] = rival->quotes[0];
         said.quotes_len = 2;

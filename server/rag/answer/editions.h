@@ -1,9 +1,10 @@
 /* Editions: makes the draft of the best candidate, and minds the documents that disagree with it.
  *
- * A rival is a candidate of another document that is about the same thing, and has other numbers or
- * other words of the reader. The two documents are editions if they have one title, or one name but
- * for its digits. Of editions with dates, the one of the year that is asked for answers, or else
- * the newer one, and a note tells of the other. In any other case the answer shows both.
+ * A rival is the best candidate of another document that is about the same thing, and has other
+ * numbers or other words of the reader. The two documents are editions if they have one title, or
+ * one name but for its digits. Of editions with dates, the one of the year that is asked for
+ * answers, or else the newer one, and a note tells of the other. In any other case the answer shows
+ * both.
  *
  * Private to the directory. Pure. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_EDITIONS_H
@@ -14,5 +15,9 @@
 /* There is a candidate. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err editions_draft(const struct candidates *all,
                                                struct answer_draft *out);
+/* Finds the best candidate or, in its place, that of the edition which answers, whether they
+ * disagree or not. There is a candidate. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err editions_choose(const struct candidates *all,
+                                                const struct answer_candidate **out);
 
 #endif

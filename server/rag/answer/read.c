@@ -5,6 +5,7 @@
 #include "server/rag/answer/quote.h"
 #include "server/rag/retrieve/ranking.h"
 #include "text/code.h"
+#include "text/date.h"
 #include "text/overlap.h"
 #include "text/parts.h"
 
@@ -265,8 +266,8 @@ static struct slice heading_with_words(const struct read_passage *p, const struc
 }
 
 /* Sets what stands above the quote. The nearest heading with a date or a number is said, if the
- * text lacks the one that is wanted. So is the name of a function or an option, which the text
- * below it describes without naming it. */
+ * text lacks the one that is wanted, or else a file's name with a date. So is the name of a
+ * function or an option, which the text below it describes without naming it. */
 static enum shoal_err add_headings(const struct candidates *all, const struct snippet *s,
                                    struct candidate_quote *q)
 {
@@ -280,6 +281,11 @@ static enum shoal_err add_headings(const struct candidates *all, const struct sn
             return rc;
         }
         q->heading = has && i > 0 ? texts[i] : q->heading;
+    }
+    struct date date;
+    if (all->kind == ANSWER_KIND_DATE && q->heading.len == 0 && !date_find(q->text, &date) &&
+        date_find(q->passage->document, &date) && date.day > 0) {
+        q->heading = q->passage->document;
     }
     if (q->heading.len == 0 && s->heading.len > 0 && code_is_identifier(s->heading) &&
         memmem(q->text.data, q->text.len, s->heading.data, s->heading.len) == NULL) {

@@ -6,6 +6,7 @@
 #include "text/words.h"
 
 #include <ctype.h>
+#include <math.h>
 
 #define TEXT_BYTES_MAX (1u << 20)
 #define WINDOW_BYTES 500 /* The entailment model has learnt short premises. */
@@ -133,28 +134,33 @@ static enum shoal_err judge(const struct verify_request *r, struct slice claim,
                             const struct grounds *g, struct entailment_verdict *out,
                             struct errbuf *why)
 {
-    const float least = calibration.support.entailed_min;
-    const struct passage *first = &r->passages[g->passages[0]];
-    enum shoal_err rc = verify_entails(r->models, r->ctx, first, g->sentence, claim, out, why);
-    if (rc == SHOAL_OK && out->entailment < least && g->parts[0].len > g->sentence.len) {
-        rc = verify_entails(r->models, r->ctx, first, g->parts[0], claim, out, why);
-    }
-    if (rc != SHOAL_OK || g->len < 2 || out->entailment >= least) {
-        return rc;
-    }
-    struct entailment_verdict together;
-    struct slice both;
+    struct slice premises[] = { g->sentence, g->parts[0], { NULL, 0 } };
+    const size_t len = g->len + 1;
+    float least_contradiction = 1;
     struct buf text;
     buf_init(&text, TEXT_BYTES_MAX);
     (void)buf_append_slice(&text, g->parts[0]);
     (void)buf_append_char(&text, ' ');
     (void)buf_append_slice(&text, g->parts[1]);
-    rc = buf_keep(&text, r->ctx->arena, &both);
-    rc = rc == SHOAL_OK ? verify_entails(r->models, r->ctx, first, both, claim, &together, why)
-                        : rc;
-    if (rc == SHOAL_OK && together.entailment >= least) {
-        *out = together;
+    enum shoal_err rc = buf_keep(&text, r->ctx->arena, &premises[2]);
+    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
+        struct entailment_verdict verdict;
+        if (i == 1 && premises[1].len <= premises[0].len) {
+            continue;
+        }
+        rc = verify_entails(r->models, r->ctx, &r->passages[g->passages[0]], premises[i], claim,
+                            &verdict, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        if (verdict.entailment >= calibration.support.entailed_min) {
+            *out = verdict;
+            return SHOAL_OK;
+        }
+        *out = i < 2 ? verdict : *out;
+        least_contradiction = fminf(least_contradiction, verdict.contradiction);
     }
+    out->contradiction = r->is_trusted ? least_contradiction : out->contradiction;
     return rc;
 }
 
@@ -183,13 +189,15 @@ enum shoal_err verify_sentence(const struct verify_request *r, struct verificati
         out->is_judged = rc == SHOAL_OK;
         rc = candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
     }
+    const struct sentence_limits *limits = r->is_trusted ? &calibration.support.trusted
+                                                         : &calibration.support.strict;
     const bool is_entailed = verdict.entailment >= calibration.support.entailed_min;
     out->support = is_entailed ? verdict.entailment : grounds.overlap * verdict.neutral / 2;
     if (is_entailed) {
         out->finding = FINDING_ENTAILED;
-    } else if (verdict.contradiction >= calibration.support.contradicted_min) {
+    } else if (verdict.contradiction >= limits->contradicted_min) {
         out->finding = FINDING_CONTRADICTED;
-    } else if (is_translated || grounds.overlap >= calibration.support.overlap_min) {
+    } else if (is_translated || grounds.overlap >= limits->overlap_min) {
         out->finding = FINDING_PLAUSIBLE;
     }
     return rc;

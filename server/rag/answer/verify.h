@@ -4,7 +4,8 @@
  * entailment model judges it against the passage that has most of its words, and against the best
  * two together. That model knows only English. Without its word a sentence can be plausible at
  * best, which it is if the passages have most of its words, or if it translates them into the
- * language of the question.
+ * language of the question. It finds contradictions in right sentences too, so a trusted sentence
+ * counts as contradicted only if it is so by each of these premises.
  *
  * Threads: any; blocks. Everything lies in ctx->arena. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_VERIFY_H
@@ -27,6 +28,7 @@ struct verify_request {
     const struct passage *passages; /* as the sentence numbers them; at least one */
     size_t passages_len;
     struct slice sentence; /* It may cite, as in "It opens at six [2]." */
+    bool is_trusted;       /* Its model errs less often than the entailment model does. */
 };
 
 struct verification {

@@ -3,70 +3,18 @@
 #include "server/models/alias_chat.h"
 #include "server/models/rollout_trial.h"
 #include "server/rag/answer/answer_run.h"
-#include "server/rag/answer/candidate.h"
 #include "server/rag/answer/prompt.h"
 #include "server/rag/answer/quote.h"
 #include "server/rag/answer/verify.h"
-#include "server/rag/retrieve/ranking.h"
 #include "text/sentence.h"
 
-#include <math.h>
 #include <string.h>
 
-/* A model with fewer parameters answers worse than the passages' own sentences do. */
-#define LARGE_PARAMETERS 1000000000u
 /* The model gets what this machine reads in so long. */
 #define AUTO_READ_MS 5000u
 #define THOROUGH_READ_MS 20000u
 #define PASSAGES_MIN 2
 #define CHECK_ARENA_MAX (16u << 20)
-
-/* A provider that does not tell the size of its model has a large one. */
-static uint64_t parameters_of(const struct served_model *model)
-{
-    const bool is_unknown = model->parameters == 0 && model->provider[0] != '\0';
-    return is_unknown ? LARGE_PARAMETERS : model->parameters;
-}
-
-/* The default generator is the operator's choice. Only one of the cluster's own takes its place. */
-static void take_largest(const struct answer_run *a, struct served_model *best)
-{
-    size_t len = 0;
-    const struct served_model *list = answer__list_models(a, &len);
-    for (size_t i = 0; i < len && best->provider[0] == '\0'; i++) {
-        if (list[i].kind == MODEL_GENERATOR && list[i].provider[0] == '\0' &&
-            list[i].fetch[0] == '\0' && list[i].parameters > best->parameters) {
-            *best = list[i];
-        }
-    }
-}
-
-bool answer__choose_writer(struct answer_run *a)
-{
-    struct served_model *out = &a->writer;
-    const struct slice any = { NULL, 0 };
-    if (a->request->effort == ASK_EFFORT_QUICK ||
-        alias_plan_find(a->models, any, out, NULL) != SHOAL_OK) {
-        return false;
-    }
-    if (a->request->effort == ASK_EFFORT_AUTO) {
-        return parameters_of(out) >= LARGE_PARAMETERS;
-    }
-    if (strcmp(out->name, MODEL_ALIAS_DEFAULT) != 0) {
-        take_largest(a, out);
-    }
-    return true;
-}
-
-enum shoal_err answer__plan_writers(struct answer_run *a, struct errbuf *why)
-{
-    const bool is_thorough = a->request->effort == ASK_EFFORT_THOROUGH;
-    const char *name = is_thorough && a->writer.provider[0] == '\0' ? a->writer.name : "";
-    const enum shoal_err rc = alias_plan_make(a->models, MODEL_GENERATOR, slice_from_str(name),
-                                              a->plan, why);
-    a->plan->parameters_min = is_thorough ? 0 : LARGE_PARAMETERS;
-    return rc;
-}
 
 struct model_writing {
     struct answer_run *run;
@@ -76,7 +24,6 @@ struct model_writing {
     struct buf written;
     size_t judged;   /* bytes of what is written */
     size_t left_out; /* sentences */
-    float support;   /* the least of a sentence that was said */
     enum shoal_err rc;
     struct errbuf *why;
 };
@@ -112,7 +59,6 @@ static enum shoal_err say_sentence(struct model_writing *w, struct slice text,
         .support = ground->support,
         .quote = ground->quote,
     };
-    w->support = fminf(w->support, ground->support);
     return answer__say(a, spaced);
 }
 
@@ -192,17 +138,19 @@ static enum shoal_err judge_sentence(struct model_writing *w, struct slice sente
     struct verification ground;
     arena_init(&arena, CHECK_ARENA_MAX);
     ctx.arena = &arena;
+    const enum writer_class writer = answer__writer_class(a);
     const struct verify_request request = { .models = a->models,
                                             .ctx = &ctx,
                                             .question = a->question,
                                             .passages = a->draft.passages->list,
                                             .passages_len = w->passages_len,
-                                            .sentence = claim_of(sentence) };
+                                            .sentence = claim_of(sentence),
+                                            .is_trusted = writer == WRITER_TRUSTED };
     const enum shoal_err rc = verify_sentence(&request, &ground, w->why);
     arena_release(&arena);
-    /* What the entailment model has not confirmed does not push a draft aside that would do. */
+    /* Only a trusted model pushes a draft aside that would do, without being confirmed. */
     const bool is_first = a->out->sentences_len == 0;
-    const bool must_be_entailed = ground.is_judged && is_first &&
+    const bool must_be_entailed = ground.is_judged && is_first && writer != WRITER_TRUSTED &&
                                   a->draft.confidence >= calibration.fitted.answer_min;
     if (rc != SHOAL_OK) {
         return rc;
@@ -213,8 +161,22 @@ static enum shoal_err judge_sentence(struct model_writing *w, struct slice sente
     w->left_out++;
     w->is_over = is_first;
     const bool decides = is_first && w->is_yes_no && opening_of(sentence) != NULL &&
-                         a->draft.step == ANSWER_STEP_ENTAIL;
+                         a->draft.step == ANSWER_STEP_ENTAIL && writer != WRITER_SMALL;
     return decides ? say_opening(w, opening_of(sentence)) : SHOAL_OK;
+}
+
+/* A draft must be likelier to stand against a model that has found no answer. But "No, the
+ * documents do not say so" speaks no more against it than for it. */
+static void take_refusal(struct model_writing *w, struct slice sentence)
+{
+    struct answer_run *a = w->run;
+    const float verified = calibration.fitted.verified_min;
+    w->is_over = a->out->sentences_len == 0;
+    if (w->is_over && !(w->is_yes_no && opening_of(sentence) != NULL)) {
+        a->draft_min = answer__writer_class(a) == WRITER_TRUSTED
+                           ? verified
+                           : (calibration.fitted.answer_min + verified) / 2;
+    }
 }
 
 /* Says the sentences that hold. One is whole when another follows, or at the end. A bare "Yes." is
@@ -240,9 +202,7 @@ static enum shoal_err judge_written(struct model_writing *w, bool at_end)
         const struct slice sentence = slice_make(rest.data + s.begin, s.end - s.begin);
         w->judged += s.end;
         if (is_refusal(sentence)) {
-            /* "No, the documents do not say so" speaks no more against a draft than for it. */
-            w->is_over = w->run->out->sentences_len == 0;
-            w->run->model_refuses = w->is_over && !(w->is_yes_no && opening_of(sentence) != NULL);
+            take_refusal(w, sentence);
             continue;
         }
         const enum shoal_err rc = is_only_marks(sentence) ? SHOAL_OK : judge_sentence(w, sentence);
@@ -313,26 +273,6 @@ static enum shoal_err build_prompt(const struct model_writing *w, const struct s
     return prompt_build(&config, a->ctx->arena, out, why);
 }
 
-/* Sets how far the text is borne out and answers the question. */
-static enum shoal_err set_confidence(const struct model_writing *w)
-{
-    struct answer_run *a = w->run;
-    const struct passages *found = a->draft.passages;
-    const struct slice text = buf_slice(&a->text);
-    const struct ranking_texts request = { a->question, found->is_english, &text, 1, 0 };
-    float answers = found->list[a->out->sentences[0].citation].relevance;
-    float logit = 0;
-    enum shoal_err rc = SHOAL_OK;
-    if (found->is_scored) {
-        rc = ranking_score(a->models, a->ctx, &request, &logit, NULL, w->why);
-        answers = rc == SHOAL_OK ? ranking_answers(logit) : answers;
-    }
-    a->out->confidence = answers * w->support;
-    a->out->is_generated = true;
-    a->draft.cited_len = w->passages_len;
-    return candidates_can_do_without(rc, w->why) ? SHOAL_OK : rc;
-}
-
 static enum shoal_err generate(struct model_writing *w, const struct served_model *model)
 {
     struct answer_run *a = w->run;
@@ -367,39 +307,27 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
     return judge_written(w, true);
 }
 
-static bool passes_checks(const struct answer *out)
-{
-    bool is_supported = out->is_generated;
-    for (size_t i = 0; i < out->sentences_len; i++) {
-        is_supported = is_supported && out->sentences[i].supported;
-    }
-    return is_supported && out->confidence >= calibration.fitted.verified_min;
-}
-
 enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
 {
     const struct served_model *model = &a->writer;
-    struct model_writing w = { .run = a, .support = 1, .why = why };
+    struct model_writing w = { .run = a, .why = why };
     struct slice asking;
     w.is_yes_no = answer_kind_of(a->question, &asking) == ANSWER_KIND_YES_NO;
     buf_init(&w.written, ANSWER_BYTES_MAX);
     enum shoal_err rc = generate(&w, model);
+    struct trace_step *entry = answer__trace(
+        a, ANSWER_STEP_WRITE, "%s read %zu passages; %zu sentences were left out of: %.*s",
+        model->name, w.passages_len, w.left_out, (int)w.written.len,
+        w.written.len > 0 ? w.written.data : "");
+    buf_release(&w.written);
+    bool passes = false;
     if (rc == SHOAL_OK && a->out->sentences_len > 0) {
-        rc = set_confidence(&w);
+        a->out->is_generated = true;
+        a->draft.cited_len = w.passages_len;
+        rc = answer__weigh_written(a, entry, &passes, why);
     }
     if (rc == SHOAL_OK && !a->stopped && a->model_trouble.code == SHOAL_OK) {
-        rollout_trial_note_answer(a->models, &a->plan->targets[a->plan->at], passes_checks(a->out));
+        rollout_trial_note_answer(a->models, &a->plan->targets[a->plan->at], passes);
     }
-    /* A model repeats the question in its answer, which the reranker takes for answering it. So the
-     * checks can lower the confidence that the passages have earned, but not raise it. */
-    if (a->draft.passages->is_scored) {
-        a->out->confidence = fminf(a->out->confidence,
-                                   fmaxf(a->draft.confidence, calibration.fitted.answer_min));
-    }
-    (void)answer__trace(a, ANSWER_STEP_WRITE,
-                        "%s read %zu passages; %zu sentences were left out of: %.*s", model->name,
-                        w.passages_len, w.left_out, (int)w.written.len,
-                        w.written.len > 0 ? w.written.data : "");
-    buf_release(&w.written);
     return rc;
 }

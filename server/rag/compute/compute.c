@@ -1,10 +1,13 @@
 #include "server/rag/compute/compute.h"
 
 #include "base/scan.h"
+#include "server/rag/calibration.h"
 #include "server/rag/compute/citing.h"
 #include "server/rag/compute/model_query.h"
 #include "server/rag/compute/table_source.h"
 #include "server/rag/compute/table_wording.h"
+
+#include <math.h>
 
 #define SOURCES_MAX 5 /* the first passages with rows, whose tables are asked */
 #define CANDIDATES_MAX 12
@@ -218,9 +221,20 @@ static void put_candidate(struct table_search *s, const struct table_candidate *
     }
 }
 
+/* A table of which the question names nothing answers as well only if it has the same columns. */
+static bool is_rival(const struct table_candidate *best, const struct table_candidate *c)
+{
+    bool is_alike = c->table.columns_len == best->table.columns_len;
+    for (size_t i = 0; is_alike && i < c->table.columns_len; i++) {
+        is_alike = slice_equal(c->table.columns[i].name, best->table.columns[i].name);
+    }
+    return c->answer.confidence >= best->answer.confidence - CONFIDENCE_MARGIN &&
+           (c->answer.is_linked || is_alike);
+}
+
 /* Tables that answer equally well, but differently, are all shown under their names. */
-static enum shoal_err put_answers(struct table_search *s, float best, struct answer_texts *t,
-                                  struct computation *out)
+static enum shoal_err put_answers(struct table_search *s, const struct table_candidate *best,
+                                  struct answer_texts *t, struct computation *out)
 {
     struct table_wording *wordings = arena_array(s->arena, RIVALS_MAX, sizeof(*wordings));
     const struct table_candidate *chosen[RIVALS_MAX];
@@ -228,7 +242,7 @@ static enum shoal_err put_answers(struct table_search *s, float best, struct ans
     size_t len = 0;
     for (size_t i = 0; i < s->len && len < RIVALS_MAX && rc == SHOAL_OK; i++) {
         const struct table_candidate *c = s->candidates[i];
-        bool is_new = c->answer.confidence >= best - CONFIDENCE_MARGIN;
+        bool is_new = is_rival(best, c);
         if (!is_new) {
             continue;
         }
@@ -268,11 +282,12 @@ static enum shoal_err put_computation(struct table_search *s, const struct table
     buf_init(&t.text, TEXT_BYTES_MAX);
     buf_init(&t.quote, s->arena->max);
     buf_init(&t.query, TEXT_BYTES_MAX);
-    const enum shoal_err put = put_answers(s, best->answer.confidence, &t, out);
+    const enum shoal_err put = put_answers(s, best, &t, out);
     const enum shoal_err text = buf_keep(&t.text, s->arena, &out->text);
     const enum shoal_err quote = buf_keep(&t.quote, s->arena, &out->quote);
     const enum shoal_err query = buf_keep(&t.query, s->arena, &out->query);
-    out->confidence = best->confidence;
+    const bool lacks_rows = best->source->state == SOURCE_PARTIAL && !best->answer.names_rows;
+    out->confidence = fminf(best->confidence, lacks_rows ? calibration_unverified_max() : 1);
     return put != SHOAL_OK ? put : text != SHOAL_OK ? text : quote != SHOAL_OK ? quote : query;
 }
 

@@ -126,6 +126,24 @@ struct file_rank file_phrase_rank(const struct question_terms *q, const struct f
     return rank;
 }
 
+bool file_phrase_asks_date(const struct question_terms *q, const struct file_phrase *phrase,
+                           struct slice path, struct slice title)
+{
+    bool asks = false;
+    for (size_t i = 0; i < q->len; i++) {
+        const bool is_date = q->roles[i] == ROLE_WHEN || q->roles[i] == ROLE_YEAR;
+        const bool names_file = (phrase->rank & term_bit(i)) != 0 || i == phrase->noun ||
+                                is_listed(q, i, LIST_MEETINGS) ||
+                                token_is_in(&q->tokens[i], path) ||
+                                token_is_in(&q->tokens[i], title);
+        if (!is_date && !names_file && !role_joins(q->roles[i])) {
+            return false;
+        }
+        asks = asks || is_date;
+    }
+    return asks;
+}
+
 static int compare(const struct file_phrase *phrase, const struct file_rank *a,
                    const struct file_rank *b)
 {

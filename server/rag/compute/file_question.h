@@ -35,6 +35,10 @@ struct file_rank {
  */
 struct file_rank file_phrase_rank(const struct question_terms *q, const struct file_phrase *phrase,
                                   struct slice path, struct slice title, struct slice date);
+/* Tells whether the question asks for the date of that document, and for nothing that stands in it.
+ */
+bool file_phrase_asks_date(const struct question_terms *q, const struct file_phrase *phrase,
+                           struct slice path, struct slice title);
 /* Returns the index of the one document that is meant. SIZE_MAX: fewer than two have a date or a
  * version, or two are equally late. */
 size_t file_phrase_choose(const struct file_phrase *phrase, const struct file_rank *ranks,

@@ -292,6 +292,16 @@ static enum shoal_err put_choice(const struct compute_request *r, const struct q
     return buf_keep(&text, r->ctx->arena, &out->question);
 }
 
+static enum shoal_err put_date(uint32_t key, struct slice document, struct arena *arena,
+                               struct slice *out)
+{
+    struct buf text;
+    buf_init(&text, TEXT_BYTES_MAX);
+    date_print_key(key, &text);
+    (void)buf_printf(&text, " (%.*s)", (int)document.len, document.data);
+    return buf_keep(&text, arena, out);
+}
+
 enum shoal_err files_choose(const struct compute_request *r, struct file_choice *out,
                             struct errbuf *why)
 {
@@ -318,5 +328,14 @@ enum shoal_err files_choose(const struct compute_request *r, struct file_choice 
         ranks[i] = file_phrase_rank(&q, &phrase, f.list[i].document, f.list[i].title, f.dates[i]);
     }
     const size_t chosen = file_phrase_choose(&phrase, ranks, f.len);
-    return chosen == SIZE_MAX ? SHOAL_OK : put_choice(r, &q, phrase.rank, &f.list[chosen], out);
+    if (chosen == SIZE_MAX) {
+        return SHOAL_OK;
+    }
+    const struct passage *p = &f.list[chosen];
+    if (ranks[chosen].date != 0 && file_phrase_asks_date(&q, &phrase, p->document, p->title)) {
+        out->document = p->document;
+        out->confidence = CONFIDENCE_PLAIN;
+        return put_date(ranks[chosen].date, p->document, r->ctx->arena, &out->answer);
+    }
+    return put_choice(r, &q, phrase.rank, p, out);
 }

@@ -19,6 +19,8 @@ struct file_choice {
     struct slice document;       /* its id; empty: the question chooses none */
     struct slice question;       /* without the word that chose it, such as "latest" */
     const struct filter *filter; /* the request's filter, narrowed to the document */
+    struct slice answer;         /* its date and id, if only that date is asked for; or empty */
+    float confidence;            /* of that answer */
 };
 
 /* Finds the one document that "the latest minutes" or "the first report" means, by the dates in the

@@ -239,6 +239,12 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
     },
     [LIST_CONTAINS] = { "contain,include", "enthalten,steht", "contiennent", "contienen" },
     [LIST_OR] = { "or", "oder", "ou", "o" },
+    [LIST_AGAINST] = {
+        "than,over,above,exceed*,under,below",
+        "als,uber,ubersteig*,unter",
+        "que,depass*,dessus,superieur*,dessous,inferieur*",
+        "que,encima,supera*,superior*,debajo,inferior*",
+    },
     [LIST_WHO] = { "who,whom", "wer,wen,wem", "qui", "quien,quienes" },
     [LIST_EDITIONS] = {
         "version,edition,revision,issue",

@@ -541,7 +541,7 @@ bool planner_make(const struct planner_input *in, struct planned_query *out)
     }
     out->query.arithmetic = planner__take_arithmetic(&p);
     const bool has_two = out->query.arithmetic != ARITHMETIC_NONE;
-    if (!planner__read_periods(&p, !has_two)) {
+    if (!planner__read_periods(&p, !has_two) || (!has_two && !planner__compare_columns(&p))) {
         return false;
     }
     planner__drop_rivals(&p, has_two &&

@@ -231,6 +231,14 @@ static bool add_periods(struct query_planner *p, const struct table_link *link, 
     return periods > 0 || add_best(p, link, NULL, out);
 }
 
+size_t planner__named_measure(struct query_planner *p, size_t link)
+{
+    struct table_selection named = { .columns_len = 0 };
+    const bool is_valid = add_periods(p, &p->links[link], 0, &named);
+    p->out->columns_named = 0;
+    return is_valid && named.columns_len == 1 ? named.columns[0] : TABLE_NONE;
+}
+
 bool planner__select_measures(struct query_planner *p, struct left_out without,
                               struct table_selection *out)
 {

@@ -95,6 +95,8 @@ void planner__drop_rivals(struct query_planner *p, bool keeps_pair);
 /* Returns whether an "and" or a comma stands between two links. */
 bool planner__are_joined(const struct query_planner *p, size_t first, size_t second);
 bool planner__read_comparisons(struct query_planner *p);
+/* Reads "stock below the minimum". The periods have been read. */
+bool planner__compare_columns(struct query_planner *p);
 
 bool planner__read_negations(struct query_planner *p, size_t subject);
 bool planner__select_rows(struct query_planner *p, struct left_out without,
@@ -120,6 +122,8 @@ bool planner__read_periods(struct query_planner *p, bool joins_ranges);
 bool planner__is_in_period(const struct typed_column *column, const struct asked_period *period);
 /* Returns the column of numbers that a question means which names none, or TABLE_NONE. */
 size_t planner__implied_measure(struct query_planner *p);
+/* Returns the one column of numbers that the link and the periods name, or TABLE_NONE. */
+size_t planner__named_measure(struct query_planner *p, size_t link);
 /* Returns the column of dates that the question names, or else the first one, or TABLE_NONE. */
 size_t planner__date_column(struct query_planner *p, bool with_text);
 /* Adds the column of dates that the question names, or else all. The selection has none so far. */

@@ -123,6 +123,9 @@ static void print_condition(struct buf *sql, const struct table_condition *c, si
             (void)buf_printf(sql, "%s%" PRIu32, k == 0 ? "" : ", ", c->values[k]);
         }
         (void)buf_append_char(sql, ')');
+    } else if (c->other_column != TABLE_GROUP) {
+        (void)buf_printf(sql, "number(r, %zu) %s number(r, %zu)", c->column, signs[c->test],
+                         c->other_column);
     } else {
         print_call(sql, "number", c->column);
         (void)buf_printf(sql, " %s ?%zu", signs[c->test], i + 1);
@@ -197,7 +200,8 @@ static bool is_same_selection(const struct table_selection *a, const struct tabl
         const struct table_condition *x = &a->conditions[i];
         const struct table_condition *y = &b->conditions[i];
         is_same = x->column == y->column && x->test == y->test && x->is_negated == y->is_negated &&
-                  x->number == y->number && x->values_len == y->values_len &&
+                  x->number == y->number && x->other_column == y->other_column &&
+                  x->values_len == y->values_len &&
                   memcmp(x->values, y->values, x->values_len * sizeof(*x->values)) == 0;
     }
     return is_same;

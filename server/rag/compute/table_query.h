@@ -33,6 +33,7 @@ struct table_condition {
     enum table_test test;
     bool is_negated;
     double number;
+    size_t other_column; /* Its number stands in place of `number`. TABLE_GROUP: there is none. */
     uint32_t values[CONDITION_VALUES_MAX];
     size_t values_len;
 };

@@ -1,6 +1,7 @@
 #include "server/rag/compute/table_wording.h"
 
 #include "base/scan.h"
+#include "text/date.h"
 
 #include <math.h>
 
@@ -172,19 +173,6 @@ static void put_cell_name(const struct answer_writer *w, const struct selected_i
     put_part(w, ", ", w->table->columns[item->column].name, &is_first);
 }
 
-static void put_date(const struct answer_writer *w, uint32_t key)
-{
-    const unsigned month = key / 100 % 100;
-    const unsigned day = key % 100;
-    (void)buf_printf(w->text, "%u", (unsigned)(key / 10000));
-    if (month >= 1 && month <= 12) {
-        (void)buf_printf(w->text, "-%02u", month);
-    }
-    if (month >= 1 && month <= 12 && day >= 1 && day <= 31) {
-        (void)buf_printf(w->text, "-%02u", day);
-    }
-}
-
 /* An open period is said by the date that bounds it. The key behind the last day of a month or year
  * is no date, so such a bound is said by the key before it. */
 static void put_period(const struct answer_writer *w, uint32_t low, uint32_t high)
@@ -192,16 +180,16 @@ static void put_period(const struct answer_writer *w, uint32_t low, uint32_t hig
     if (low == 1) {
         const bool ends_with_date = high % 100 == 99 ? high % 10000 != 99 : high % 100 != 0;
         put(w, ends_with_date ? "≤ " : "< ");
-        put_date(w, ends_with_date ? high : high + 1);
+        date_print_key(ends_with_date ? high : high + 1, w->text);
     } else if (high == DATE_KEY_MAX) {
         const bool begins_with_date = low % 100 <= 31 && low / 100 % 100 <= 12;
         put(w, begins_with_date ? "≥ " : "> ");
-        put_date(w, begins_with_date ? low : low - 1);
+        date_print_key(begins_with_date ? low : low - 1, w->text);
     } else {
-        put_date(w, low);
+        date_print_key(low, w->text);
         if (high != low && high - low != (low % 10000 == 0 ? 9999 : 99)) {
             put(w, " … ");
-            put_date(w, high);
+            date_print_key(high, w->text);
         }
     }
 }
@@ -225,10 +213,17 @@ static void put_condition(const struct answer_writer *w, const struct table_cond
     }
     if (c->test >= TEST_EQUAL) {
         (void)buf_printf(w->text, "%s ", signs[c->test]);
+    }
+    if (column != NULL && c->other_column != TABLE_GROUP) {
+        (void)buf_append_slice(w->text, w->table->columns[c->other_column].name);
+    } else if (c->test >= TEST_EQUAL) {
         put_number(w, (struct quantity){ .mark = w->table->mark }, c->number);
     }
     for (size_t i = 0; column != NULL && i < c->values_len; i += c->test == TEST_DURING ? 2 : 1) {
         put(w, i == 0 ? "" : ", ");
+        if (i > 0 && c->is_negated) {
+            (void)buf_printf(w->text, "%s ", lexicon_say(w->language, SAY_NOT));
+        }
         if (c->test == TEST_DURING) {
             put_period(w, c->values[i], c->values[i + 1]);
         } else if (c->test == TEST_MONTH) {
@@ -293,7 +288,8 @@ static bool is_named(const struct table_selection *s, size_t column)
         is_there = is_there || s->columns[i] == column;
     }
     for (size_t i = 0; i < s->conditions_len; i++) {
-        is_there = is_there || s->conditions[i].column == column;
+        is_there = is_there || s->conditions[i].column == column ||
+                   (s->conditions[i].other_column == column && column != TABLE_GROUP);
     }
     return is_there;
 }
@@ -325,7 +321,7 @@ static void put_item(const struct answer_writer *w, const struct selected *s,
         struct quantity form = { .mark = w->table->mark };
         const struct table_value *group = table_cell(w->table, item->row, q->group_by);
         if (q->period > 0) {
-            put_date(w, group->date / q->period * q->period);
+            date_print_key(group->date / q->period * q->period, w->text);
         } else {
             (void)buf_append_slice(w->text, group->text);
         }

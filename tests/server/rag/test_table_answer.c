@@ -89,6 +89,10 @@ static void test_records_are_filtered_counted_and_summed(void **state)
           "Count (Customer): 3 (Birch Cafe, Harbour Inn, Mill Bakery)" },
         { "How many orders were there in March 2025?", "Count (Day: 2025-03): 2 (1004, 1005)" },
         { "How many orders were there before 2025?", "Count (Day: ≤ 2024): 2 (1001, 1002)" },
+        { "How many orders were there in the first quarter of 2025?",
+          "Count (Day: 2025-01 … 2025-03): 3 (1003, 1004, 1005)" },
+        { "How many orders are not paid and not overdue?",
+          "Count (Status: not paid, not overdue): 2 (1002, 1005)" },
         { "Which orders are over 900?", NULL },
         { "Which order has the highest amount?",
           "Order: 1004 | Day: 2025-03-15 | Customer: Mill Bakery | Amount: 260 | Status: overdue" },
@@ -103,6 +107,31 @@ static void test_records_are_filtered_counted_and_summed(void **state)
           "Count (Status: paid) / Count (rows): 2 / 5 = 40%" },
     };
     CHECK(orders, cases);
+}
+
+static void test_a_column_is_compared_with_another(void **state)
+{
+    (void)state;
+    static const char stock[] = "Part: Bolt | Stock: 40 | Minimum: 50 | Price: 2\n"
+                                "Part: Nut | Stock: 90 | Minimum: 50 | Price: 1\n"
+                                "Part: Hinge | Stock: 7 | Minimum: 10 | Price: 9";
+    static const struct table_case of_stock[] = {
+        { "How many parts have a stock below the minimum?",
+          "Count (Stock < Minimum): 2 (Bolt, Hinge)" },
+        { "Which parts have more stock than the minimum?",
+          "Part: Nut | Stock: 90 | Minimum: 50 | Price: 1" },
+        { "Which parts are below the minimum?", NULL },
+    };
+    static const char budget[] =
+        "Item: Rent | 2024 Plan: 24 | 2024 Actual: 23 | 2025 Plan: 26 | 2025 Actual: 25\n"
+        "Item: Travel | 2024 Plan: 8 | 2024 Actual: 7 | 2025 Plan: 5 | 2025 Actual: 9";
+    static const struct table_case of_budget[] = {
+        { "Which items were over plan in 2025?",
+          "Item: Travel | 2024 Plan: 8 | 2024 Actual: 7 | 2025 Plan: 5 | 2025 Actual: 9" },
+        { "Which items were over plan?", NULL },
+    };
+    CHECK(stock, of_stock);
+    CHECK(budget, of_budget);
 }
 
 static void test_reports_are_read_by_row_and_year(void **state)
@@ -299,6 +328,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_records_are_filtered_counted_and_summed),
+        cmocka_unit_test(test_a_column_is_compared_with_another),
         cmocka_unit_test(test_reports_are_read_by_row_and_year),
         cmocka_unit_test(test_months_are_periods_and_numbers_are_no_ids),
         cmocka_unit_test(test_what_a_table_does_not_say_is_not_answered),
