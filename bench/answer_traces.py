@@ -6,7 +6,8 @@ of its question.
 A FOLDER has a folder for each set, with documents.jsonl and questions.jsonl as `shoal eval` reads
 them; answer_sources.py makes such folders. In those of answers/folders/, documents.jsonl names
 files of packages instead (answer_documents.py). With --half, that half of the sets `qa` and
-`everyday` of part_answers.py is asked too.
+`everyday` of part_answers.py is asked too. With --replies, the language model is one whose replies
+were recorded (answer_replies.py). Prompts without one go to OUT.missing, and fail the run.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ import json
 import re
 import tempfile
 from collections.abc import Iterator
+from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -24,6 +26,7 @@ import answer_ask
 import part_answers
 from answer_documents import fetch_missing
 from answer_judge import is_right, words_of
+from answer_replies import Replies, replaying
 from common import ROOT, read_json_lines
 
 from server import Server
@@ -85,7 +88,14 @@ class Traced:
     @property
     def readings(self) -> list[list[Line]]:
         """The candidates for the question, and then those that its translation has found."""
-        return [step["candidates"] for step in self.response["trace"] if step.get("candidates")]
+        steps = [step for step in self.response["trace"] if step["step"] != "write"]
+        return [step["candidates"] for step in steps if step.get("candidates")]
+
+    @property
+    def written(self) -> list[Line]:
+        """What a trusted language model has said, as a candidate."""
+        steps = [step for step in self.response["trace"] if step["step"] == "write"]
+        return [c for step in steps for c in step.get("candidates", [])]
 
     @property
     def candidates(self) -> list[Line]:
@@ -145,6 +155,11 @@ def ask_all(server: Server, args: argparse.Namespace) -> Iterator[Traced]:
             yield Traced(name, q, server.call("POST", path, {**body, "effort": args.effort}))
 
 
+def keep_missing(replies: Replies, path: Path) -> None:
+    path.write_text("".join(json.dumps({"key": k, **c}) + "\n" for k, c in replies.missing.items()))
+    raise SystemExit(f"{len(replies.missing)} prompts have no reply; they are in {path}")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
@@ -157,6 +172,7 @@ def main() -> None:
     parser.add_argument("--effort", default="auto", choices=["quick", "auto", "thorough"])
     parser.add_argument("--bin", type=Path, default=ROOT / "build/bin")
     parser.add_argument("--shoald", default="", help="more options of the server")
+    parser.add_argument("--replies", type=Path, help="of a language model, to be replayed")
     parser.add_argument(
         "--data", type=Path, help="keep the stored documents there for the next run"
     )
@@ -164,16 +180,19 @@ def main() -> None:
     with (
         tempfile.TemporaryDirectory() as scratch,
         args.out.open("w", buffering=1) as out,
+        replaying(args.replies) if args.replies else nullcontext() as replies,
         Server(
             args.bin / "shoald",
             args.data or Path(scratch) / "data",
             part_answers.ROLES,
-            tuple(args.shoald.split()),
+            (*args.shoald.split(), *(replies.options if replies else ())),
         ) as server,
     ):
         server.wait_models()
         for traced in ask_all(server, args):
             print(json.dumps(vars(traced)), file=out)
+    if replies and replies.missing:
+        keep_missing(replies, args.out.with_suffix(".missing"))
 
 
 if __name__ == "__main__":

@@ -1,14 +1,15 @@
 """Fits the confidence of answers, and writes it into server/rag/calibration.c.
 
     fit_answers.py TRACES.jsonl..                   prints what a fit would give
-    fit_answers.py TRACES.jsonl.. --write           and writes it
+    fit_answers.py TRACES.jsonl.. --written TRACES.jsonl --write     and writes it
     fit_answers.py TRACES.jsonl.. --judge [--plot FILE.svg]   judges the answers as they were given
 
 answer_traces.py makes the traces. Each candidate in them is labelled by the rule of its question,
 and each logistic regression of server/rag/calibration.h is fitted to its candidates. A regression
 for fewer models is fitted to the same candidates without the features of the missing ones. The two
 thresholds and the printed table come from cross-validation: no question is judged by weights that
-it was fitted with.
+it was fitted with. The traces behind --written are asked with a trusted language model, and only
+the confidence of its answers is fitted to them.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from __future__ import annotations
 import argparse
 import statistics
 import zlib
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby
 from pathlib import Path
 
@@ -130,6 +131,7 @@ FINAL = {
     "located": 1,
     "rest_overlap": 1,
 }
+WRITE = {"bias": 0, "best_logit": 1, "has_words": 1, "entailed": 1}
 # A regression has its features, and the regressions whose candidates it is fitted to.
 REGRESSIONS = {
     "full": (WORDS | RERANKER | READER, ["full"]),
@@ -141,6 +143,7 @@ REGRESSIONS = {
     "hop": (HOP, ["hop"]),
     "yes_no": (YES_NO, ["yes_no"]),
     "final": (FINAL, ["final"]),
+    "write": (WRITE, ["write"]),
 }
 
 
@@ -203,6 +206,15 @@ def samples_of(traced: Traced) -> list[Sample]:
         for i, reading in enumerate(traced.readings)
         for c in reading
     ]
+
+
+def written_samples(traced: Traced) -> list[Sample]:
+    """The answer is judged as it was given, with a quote that may follow it. Rules that count
+    shared words fail half of the right answers in other words, so they are left out."""
+    if traced.question.get("judge") in ("evidence", "reference"):
+        return []
+    is_right = as_given(traced).is_right
+    return [Sample("write", c["features"], is_right, 0, 1, 0) for c in traced.written]
 
 
 def as_given(traced: Traced) -> Outcome:
@@ -366,7 +378,8 @@ def judge(traces: list[Traced], plot: Path | None) -> None:
     is_given = [not t.response["abstained"] for t in traces]
     show_table(outcomes, is_given, [t.response["verdict"] == "verified" for t in traces])
     given = [o for o, is_one in zip(outcomes, is_given, strict=True) if is_one]
-    show_curve(outcomes, min(o.confidence for o in given))
+    refused = [replace(as_given(t), confidence=0) for t in traces if t.response["abstained"]]
+    show_curve(given + refused, min(o.confidence for o in given))
     sizes = [len(t.response["answer"].encode()) for t in traces if not t.response["abstained"]]
     print(f"median length of an answer: {statistics.median(sizes):.0f} bytes")
     waits = [t.response["timings"]["first_token_ms"] for t in traces]
@@ -381,9 +394,12 @@ def main() -> None:
     )
     parser.add_argument("traces", type=Path, nargs="+")
     parser.add_argument("--write", action="store_true")
+    parser.add_argument("--written", type=Path)
     parser.add_argument("--judge", action="store_true")
     parser.add_argument("--plot", type=Path)
     args = parser.parse_args()
+    if args.write and args.written is None:
+        parser.error("--write needs --written")
     traces = [traced for path in args.traces for traced in read_traces(path)]
     if args.judge:
         judge(traces, args.plot)
@@ -399,6 +415,7 @@ def main() -> None:
     show_curve(outcomes, 0)
     print(f"an answer needs {answer_min}, and a verified one {verified_min}")
     if args.write:
+        samples += [written_samples(traced) for traced in read_traces(args.written)]
         write(traces, [s for own in samples for s in own], answer_min, verified_min)
 
 
