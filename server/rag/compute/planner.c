@@ -313,6 +313,14 @@ static bool has_cell_condition(const struct query_planner *p)
     return p->shared.conditions_len > 0 && p->shared.conditions[0].column == TABLE_EACH_CELL;
 }
 
+/* "Which projects are within budget?" names a column for a condition that was not understood. */
+static void doubt_idle_measure(struct query_planner *p)
+{
+    const bool is_idle = !p->table->is_report && p->out->query.first.conditions_len == 0 &&
+                         planner__has_measure(p);
+    p->out->doubts.of[DOUBT_UNKNOWN_WORD] += is_idle ? 1 : 0;
+}
+
 static bool plan_count(struct query_planner *p, size_t opener, size_t subject)
 {
     struct table_query *q = &p->out->query;
@@ -341,6 +349,7 @@ static bool plan_count(struct query_planner *p, size_t opener, size_t subject)
     planner__doubt_unlike_rows(p, of_periods ? 0 : has_cell_condition(p) ? 1 : 2);
     planner__take_row_noun(p, opener);
     planner__doubt_open_names(p);
+    doubt_idle_measure(p);
     *(of_periods ? &p->out->columns_named : &p->out->rows_named) = 0;
     return of_periods || q->first.totals != TOTALS_ONLY;
 }
@@ -373,6 +382,9 @@ static bool plan_list(struct query_planner *p, size_t opener, size_t subject)
     }
     planner__take_row_noun(p, opener);
     planner__doubt_unlike_rows(p, 1);
+    if (planner__has(p, ROLE_WHICH) && !planner__has(p, ROLE_AND)) {
+        doubt_idle_measure(p);
+    }
     /* "What is Birch Cafe" asks for no rows, but "orders of Birch Cafe" does. */
     const bool asks_for_rows = planner__has(p, ROLE_WHICH) || planner__has(p, ROLE_PARTS) ||
                                subject != LINK_NONE ||
@@ -532,6 +544,10 @@ bool planner_make(const struct planner_input *in, struct planned_query *out)
     out->query.group_by = TABLE_NONE;
     for (size_t i = 0; i < p.links_len; i++) {
         p.linked |= p.links[i].terms;
+    }
+    for (size_t i = 0; i < p.question->dates_len; i++) { /* "The second quarter" ranks nothing. */
+        const struct term_date *d = &p.question->dates[i];
+        out->used |= d->date.is_quarter ? d->all & ~d->year : 0;
     }
     const term_set subjects = p.linked | terms_with(p.question, ROLE_CONTENT) |
                               terms_with(p.question, ROLE_MONEY) | terms_with(p.question, ROLE_ROW);

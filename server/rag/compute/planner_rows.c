@@ -391,68 +391,6 @@ bool planner__read_comparisons(struct query_planner *p)
     return is_valid;
 }
 
-/* Returns the link to the column that stands behind "over" or "than", or LINK_NONE. In "which has
- * the higher revenue" the column is not compared with anything. */
-static size_t find_yardstick(const struct query_planner *p, size_t operator)
-{
-    const struct question_terms *q = p->question;
-    for (size_t i = operator; i < q->len; i++) {
-        const size_t link = planner__link_after(p, i);
-        if (lexicon_place(q->language, LIST_AGAINST, token_slice(&q->tokens[i])) > 0 &&
-            planner__names(p, link, COLUMN_NUMBER) && p->uses[link] == LINK_OPEN) {
-            return link;
-        }
-    }
-    return LINK_NONE;
-}
-
-/* Returns the column that is named before the yardstick, or else the only other one of its period,
- * or TABLE_NONE. */
-static size_t find_compared(struct query_planner *p, size_t link, size_t yardstick)
-{
-    const struct table *t = p->table;
-    for (size_t i = link; i-- > 0;) {
-        if (planner__names(p, i, COLUMN_NUMBER) && p->uses[i] == LINK_OPEN) {
-            p->uses[i] = LINK_QUALIFIES;
-            return planner__named_measure(p, i);
-        }
-    }
-    size_t found = TABLE_NONE;
-    size_t count = 0;
-    for (size_t c = 0; c < t->columns_len; c++) {
-        if (c != yardstick && c != t->key && t->columns[c].kind == COLUMN_NUMBER &&
-            t->columns[c].date == t->columns[yardstick].date) {
-            found = c;
-            count++;
-        }
-    }
-    return count == 1 ? found : TABLE_NONE;
-}
-
-bool planner__compare_columns(struct query_planner *p)
-{
-    const bool is_more = planner__has(p, ROLE_MORE);
-    const size_t operator= planner__find(p, is_more ? ROLE_MORE : ROLE_LESS);
-    const size_t link = find_yardstick(p, operator);
-    if (link == LINK_NONE) {
-        return true;
-    }
-    p->uses[link] = LINK_QUALIFIES;
-    const size_t yardstick = planner__named_measure(p, link);
-    const size_t column = yardstick == TABLE_NONE ? TABLE_NONE : find_compared(p, link, yardstick);
-    if (column == TABLE_NONE || planner__names_row(p) ||
-        p->table->columns[column].has_mixed_units || p->table->columns[yardstick].has_mixed_units) {
-        return false;
-    }
-    struct table_condition *c = add_condition(&p->shared, column, is_more ? TEST_MORE : TEST_LESS,
-                                              planner__take_negation(p, operator));
-    p->out->used |= p->question->phrases[operator];
-    if (c != NULL) {
-        c->other_column = yardstick;
-    }
-    return c != NULL;
-}
-
 /* --- all conditions ------------------------------------------------------------------------- */
 
 static bool add_link(struct query_planner *p, size_t link, struct table_selection *out)

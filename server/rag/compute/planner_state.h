@@ -95,8 +95,6 @@ void planner__drop_rivals(struct query_planner *p, bool keeps_pair);
 /* Returns whether an "and" or a comma stands between two links. */
 bool planner__are_joined(const struct query_planner *p, size_t first, size_t second);
 bool planner__read_comparisons(struct query_planner *p);
-/* Reads "stock below the minimum". The periods have been read. */
-bool planner__compare_columns(struct query_planner *p);
 
 bool planner__read_negations(struct query_planner *p, size_t subject);
 bool planner__select_rows(struct query_planner *p, struct left_out without,
@@ -111,6 +109,11 @@ struct table_condition *planner__condition_for(struct table_selection *s, size_t
 bool planner__add_value(struct table_condition *c, uint32_t value);
 /* Uses a "not" before the term, if only small words and names of columns stand between. */
 bool planner__take_negation(struct query_planner *p, size_t term);
+
+/* --- planner_compare.c ---------------------------------------------------------------------- */
+
+/* The periods have been read. Returns false if it is not plain which columns are compared. */
+bool planner__compare_columns(struct query_planner *p);
 
 /* --- planner_periods.c ---------------------------------------------------------------------- */
 

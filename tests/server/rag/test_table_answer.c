@@ -109,6 +109,19 @@ static void test_records_are_filtered_counted_and_summed(void **state)
     CHECK(orders, cases);
 }
 
+static void test_the_second_quarter_is_a_period(void **state)
+{
+    (void)state;
+    static const char sales[] = "Sale: 1 | Day: 2025-03-31 | Amount: 5\n"
+                                "Sale: 2 | Day: 2025-04-01 | Amount: 7\n"
+                                "Sale: 3 | Day: 2025-06-30 | Amount: 9";
+    static const struct table_case cases[] = {
+        { "What is the total amount in the second quarter of 2025?",
+          "Sum (Amount; Day: 2025-04 … 2025-06): 7 + 9 = 16" },
+    };
+    CHECK(sales, cases);
+}
+
 static void test_a_column_is_compared_with_another(void **state)
 {
     (void)state;
@@ -130,6 +143,23 @@ static void test_a_column_is_compared_with_another(void **state)
           "Item: Travel | 2024 Plan: 8 | 2024 Actual: 7 | 2025 Plan: 5 | 2025 Actual: 9" },
         { "Which items were over plan?", NULL },
     };
+    static const char projects[] = "Project: Web | Budget: 10 | Spent: 12\n"
+                                   "Project: Fleet | Budget: 20 | Spent: 19\n"
+                                   "Project: Fair | Budget: 8 | Spent: 9";
+    static const struct table_case of_projects[] = {
+        { "What is the total spent on projects that are over budget?",
+          "Sum (Spent; Spent > Budget): 12 + 9 = 21" },
+        { "Which projects are within budget?", NULL },
+        { "How many projects are within budget?", NULL },
+    };
+    static const char items[] = "Item: Saw | Stock: 4 | Minimum stock: 5 | Price: 20\n"
+                                "Item: Glue | Stock: 9 | Minimum stock: 5 | Price: 3";
+    static const struct table_case of_items[] = {
+        { "Which items have stock below the minimum?",
+          "Item: Saw | Stock: 4 | Minimum stock: 5 | Price: 20" },
+    };
+    CHECK(projects, of_projects);
+    CHECK(items, of_items);
     CHECK(stock, of_stock);
     CHECK(budget, of_budget);
 }
@@ -328,6 +358,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_records_are_filtered_counted_and_summed),
+        cmocka_unit_test(test_the_second_quarter_is_a_period),
         cmocka_unit_test(test_a_column_is_compared_with_another),
         cmocka_unit_test(test_reports_are_read_by_row_and_year),
         cmocka_unit_test(test_months_are_periods_and_numbers_are_no_ids),
