@@ -183,6 +183,8 @@ def test_a_follow_up_replaces_the_word_that_is_like_its_own(ask):
     answer = ask(first, "12 euros.", "And children?")
     assert answer["understood"] == first.replace("adults", "children")
     assert "5 euros" in answer["answer"]
+    answer = ask("What is the total for Birch Cafe?", "215.", "And Mill Bakery?")
+    assert answer["understood"] == "What is the total for Mill Bakery?"
 
 
 @pytest.mark.parametrize(
@@ -257,6 +259,15 @@ def test_the_newer_edition_answers_unless_a_year_is_asked_for(ask):
     assert "leave-2021.md" in answer["notes"][0]
     answer = ask("How many days of holiday did employees get in 2021?")
     assert "25" in answer["answer"] and "28" not in answer["answer"]
+
+
+def test_an_edition_holds_until_the_next_one(ask_of):
+    editions = {
+        "rules-2023.md": "Staff may work from home two days a week.",
+        "rules-2025.md": "Staff may work from home three days a week.",
+    }
+    answer = ask_of(editions, "How many days a week could staff work from home in 2024?")
+    assert answer["answer"] == editions["rules-2023.md"]
 
 
 def test_yes_or_no_is_decided_by_the_newer_edition(ask_of):
@@ -428,6 +439,11 @@ def test_the_models_no_stands_though_its_reason_does_not(ask, model_says):
     assert answer["answer"].startswith("No. ") and "1972" not in answer["answer"]
     assert answer["verdict"] == "unverified"
     assert provider.sent("chat/completions")[0]["messages"][1]["content"].endswith("Yes or No.")
+
+
+def test_the_models_yes_falls_with_a_reason_that_is_contradicted(ask, model_says):
+    model_says("Yes, fishing inside the harbour is allowed [1].")
+    assert ask("Is fishing allowed in the harbour?", effort="auto")["answer"].startswith("No. ")
 
 
 def test_a_sentence_with_the_questions_words_is_no_surer_than_its_draft(ask, model_says):

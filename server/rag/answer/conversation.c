@@ -248,25 +248,30 @@ static bool asks_again(const struct talk_so_far *c, const struct phrase_words *w
     return false;
 }
 
-/* Returns what `other` replaces in the subject. After "the budget of project Falcon", "And Heron?"
- * replaces only the name. */
-static struct slice find_replaced(struct slice subject, struct slice other)
+/* Returns the name in the subject that `other` replaces if that is a name too, or an empty text.
+ * After "the budget of project Falcon", "And Heron?" replaces only "Falcon". */
+static struct slice find_name(struct slice subject, struct slice other)
 {
     struct phrase_words old;
     struct phrase_words said;
+    struct slice name = { NULL, 0 };
     if (!phrase__split(subject, &old) || !phrase__split(other, &said)) {
-        return subject;
+        return name;
     }
     for (size_t i = 0; i < said.len; i++) {
         if (!has_capital(said.list[i].text)) {
-            return subject;
+            return name;
         }
     }
-    size_t begin = old.len;
-    while (begin > 0 && has_capital(old.list[begin - 1].text)) {
-        begin--;
+    for (size_t i = 0, begin = 0; i < old.len; i++) {
+        if (has_capital(old.list[i].text)) {
+            name = phrase__text(&old, (struct phrase_range){ begin, i + 1 });
+        } else {
+            begin = i + 1;
+        }
     }
-    return begin == old.len ? subject : phrase__text(&old, (struct phrase_range){ begin, old.len });
+    name.len -= name.len > 2 && memcmp(name.data + name.len - 2, "'s", 2) == 0 ? 2 : 0;
+    return name;
 }
 
 /* After "When is the drill?", "And where?" asks the same with another first word. */
@@ -349,9 +354,9 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
         rc = replace(c->question, old, old.len > 0 ? "" : " ", other, "", c->arena, out);
         subject = memmem(old.data, old.len, subject.data, subject.len) != NULL ? other : subject;
     } else if (asks_again(c, &words, &subject)) {
-        old = find_replaced(c->subject, subject);
-        c->other = old.len == c->subject.len ? subject : c->other;
-        rc = replace(c->question, old, "", subject, "", c->arena, out);
+        old = find_name(c->subject, subject);
+        c->other = old.len == 0 ? subject : c->other;
+        rc = replace(c->question, old.len == 0 ? c->subject : old, "", subject, "", c->arena, out);
     } else if (pronoun < words.len) {
         rc = fill_in_all(c, turn, &words, pronoun, out);
         subject = c->subject;

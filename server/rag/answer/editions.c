@@ -69,17 +69,19 @@ static bool are_editions(const struct passage *a, const struct passage *b)
 }
 
 /* Returns above 0 if `a` is the edition that answers, below 0 if `b` is, and 0 if that is not
- * plain. *is_asked tells whether the question names its year. */
+ * plain. *is_asked tells whether the question names a year in which it held. */
 static int compare_editions(struct slice question, const struct passage *a, const struct passage *b,
                             bool *is_asked)
 {
     const struct edition x = edition_of(a);
     const struct edition y = edition_of(b);
     struct date asked;
-    *is_asked = x.year != y.year && date_find(question, &asked) &&
-                (asked.year == x.year || asked.year == y.year);
+    const unsigned first = x.year < y.year ? x.year : y.year;
+    const unsigned last = x.year < y.year ? y.year : x.year;
+    *is_asked = first != last && date_find(question, &asked) &&
+                (asked.year == last || (first > 0 && asked.year >= first && asked.year < last));
     if (*is_asked) {
-        return asked.year == x.year ? 1 : -1;
+        return (asked.year == last) == (x.year == last) ? 1 : -1;
     }
     if (x.date > 0 && y.date > 0 && x.date != y.date) {
         return x.date > y.date ? 1 : -1;

@@ -161,7 +161,8 @@ static enum shoal_err judge_sentence(struct model_writing *w, struct slice sente
     w->left_out++;
     w->is_over = is_first;
     const bool decides = is_first && w->is_yes_no && opening_of(sentence) != NULL &&
-                         a->draft.step == ANSWER_STEP_ENTAIL && writer != WRITER_SMALL;
+                         a->draft.step == ANSWER_STEP_ENTAIL && writer != WRITER_SMALL &&
+                         ground.finding != FINDING_CONTRADICTED;
     return decides ? say_opening(w, opening_of(sentence)) : SHOAL_OK;
 }
 

@@ -90,6 +90,7 @@ static void test_a_follow_up_gets_its_subject(void **state)
         { { "Wer hat Norvik gegründet?", "Und wann?" }, "wann hat Norvik gegründet?" },
         { { "What is the budget of project Falcon?", "And Heron?" },
           "What is the budget of project Heron?" },
+        { { "What is Ben Ortiz's extension?", "And Clara?" }, "What is Clara's extension?" },
         { { "How do I create a signed tag?", "And how do I delete one?" },
           "And how do I delete signed tag?" },
         { { "How do I create a signed tag?", "What happens on day one?" },
