@@ -93,14 +93,9 @@ enum shoal_err alias_plan_make(struct model_router *router, enum model_kind kind
     return make_plan(router, kind, name, true, out, why);
 }
 
-static uint64_t size_of(const struct served_model *model)
-{
-    return model->parameters == 0 && model->provider[0] != '\0' ? UINT64_MAX : model->parameters;
-}
-
 bool alias_plan_takes(const struct alias_plan *plan, const struct served_model *model)
 {
-    return plan->alias[0] == '\0' || size_of(model) >= plan->parameters_min;
+    return plan->alias[0] == '\0' || served_model_size(model) >= plan->parameters_min;
 }
 
 enum shoal_err alias_plan_find(struct model_router *router, struct slice name,
@@ -120,7 +115,7 @@ enum shoal_err alias_plan_find(struct model_router *router, struct slice name,
         /* The first target is the one to repair, so its reason is kept. */
         rc = model_router_find(router, MODEL_GENERATOR, slice_from_str(plan.targets[i].model),
                                &model, i == 0 ? why : NULL);
-        if (rc == SHOAL_OK && (!is_found || size_of(&model) > size_of(out))) {
+        if (rc == SHOAL_OK && (!is_found || served_model_size(&model) > served_model_size(out))) {
             *out = model;
             is_found = true;
         }

@@ -79,4 +79,10 @@ void served_model_put(struct json_writer *w, const struct served_model *model);
  * dimension. */
 bool served_model_parse(struct json_value v, struct served_model *out);
 
+/* Returns its parameters. A provider's model of unknown size counts as larger than any other. */
+static inline uint64_t served_model_size(const struct served_model *model)
+{
+    return model->parameters == 0 && model->provider[0] != '\0' ? UINT64_MAX : model->parameters;
+}
+
 #endif

@@ -7,13 +7,6 @@
 #define LARGE_PARAMETERS UINT64_C(1000000000)
 #define TRUSTED_PARAMETERS UINT64_C(7000000000)
 
-/* A provider that does not tell the size of its model has a trusted one. */
-static uint64_t parameters_of(const struct served_model *model)
-{
-    const bool is_unknown = model->parameters == 0 && model->provider[0] != '\0';
-    return is_unknown ? TRUSTED_PARAMETERS : model->parameters;
-}
-
 /* The default generator is the operator's choice. Only one of the cluster's own takes its place. */
 static void take_largest(const struct answer_run *a, struct served_model *best)
 {
@@ -36,7 +29,7 @@ bool answer__choose_writer(struct answer_run *a)
         return false;
     }
     if (a->request->effort == ASK_EFFORT_AUTO) {
-        return parameters_of(out) >= LARGE_PARAMETERS;
+        return served_model_size(out) >= LARGE_PARAMETERS;
     }
     if (strcmp(out->name, MODEL_ALIAS_DEFAULT) != 0) {
         take_largest(a, out);
@@ -61,7 +54,7 @@ enum writer_class answer__writer_class(const struct answer_run *a)
     if (model_router_find(a->models, MODEL_GENERATOR, name, &model, NULL) != SHOAL_OK) {
         return WRITER_SMALL;
     }
-    return parameters_of(&model) >= TRUSTED_PARAMETERS ? WRITER_TRUSTED
-           : parameters_of(&model) >= LARGE_PARAMETERS ? WRITER_LARGE
-                                                       : WRITER_SMALL;
+    return served_model_size(&model) >= TRUSTED_PARAMETERS ? WRITER_TRUSTED
+           : served_model_size(&model) >= LARGE_PARAMETERS ? WRITER_LARGE
+                                                           : WRITER_SMALL;
 }

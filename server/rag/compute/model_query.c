@@ -329,8 +329,7 @@ enum shoal_err model_query_answer(const struct compute_request *r, const struct 
     }
     enum shoal_err rc = alias_plan_find(r->models, SLICE_LIT(""), &model, why);
     buf_init(&said, TEXT_BYTES_MAX);
-    if (rc == SHOAL_OK && (model.parameters >= PARAMETERS_MIN ||
-                           (model.parameters == 0 && model.provider[0] != '\0'))) {
+    if (rc == SHOAL_OK && served_model_size(&model) >= PARAMETERS_MIN) {
         rc = generate(r, t, &said, why);
         rc = rc != SHOAL_OK ? rc : take_query(t, question, buf_slice(&said), answer, why);
     }
