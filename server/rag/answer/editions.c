@@ -124,7 +124,7 @@ static enum shoal_err disagree(const struct candidates *all, const struct answer
     return rc;
 }
 
-/* A document speaks by its likeliest sentence. Its others differ from any answer. */
+/* Only a document's best candidate is compared, since its other sentences would always disagree. */
 static bool speaks_for_document(const struct candidates *all, const struct answer_candidate *c)
 {
     const struct slice document = c->quotes[0].passage->document;
@@ -137,7 +137,7 @@ static bool speaks_for_document(const struct candidates *all, const struct answe
     return c->step == ANSWER_STEP_READ && c->quotes_len == 1;
 }
 
-/* Tells whether `c` is another document's answer. Only an edition's need not be a likely one. */
+/* Tells whether `c` is another document's answer. An edition needs less confidence for that. */
 static enum shoal_err answers_too(const struct candidates *all, const struct answer_candidate *best,
                                   const struct answer_candidate *c, bool *out)
 {
@@ -229,7 +229,7 @@ enum shoal_err editions_draft(const struct candidates *all, struct answer_draft 
                           ? compare_editions(all->question, own, other, &is_asked)
                           : 0;
     struct answer_candidate said = order >= 0 ? *best : *rival;
-    /* A sentence gains by standing where an edition has the answer, but is not verified by it. */
+    /* A rival inherits the best one's confidence. A weak rival stays unverified. */
     said.confidence = said.confidence >= calibration.fitted.answer_min
                           ? best->confidence
                           : fminf(best->confidence, calibration_unverified_max());

@@ -2,9 +2,9 @@
  *
  * A rival is the best candidate of another document that is about the same thing, and has other
  * numbers or other words of the reader. The two documents are editions if they have one title, or
- * one name but for its digits. Of editions with dates, the one of the year that is asked for
- * answers, or else the newer one, and a note tells of the other. In any other case the answer shows
- * both.
+ * one name but for its digits. If the question names a year, the edition that held then answers.
+ * Otherwise the newer edition answers, and a note names the older one. In any other case the answer
+ * shows both.
  *
  * Private to the directory. Pure. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_EDITIONS_H

@@ -22,10 +22,10 @@ static size_t column_with_word(const struct query_planner *p, size_t term)
 
 /* Returns the term behind "over" or "than" that names a column, or TERM_NONE. In "which has the
  * higher revenue" the column is not compared with anything. "Minimum" alone is never linked. */
-static size_t find_yardstick(const struct query_planner *p, size_t operator)
+static size_t find_yardstick(const struct query_planner *p, size_t comparative)
 {
     const struct question_terms *q = p->question;
-    for (size_t i = operator; i < q->len; i++) {
+    for (size_t i = comparative; i < q->len; i++) {
         const size_t word = planner__word_after(p, i);
         const size_t link = planner__link_after(p, i);
         if (word == TERM_NONE ||
@@ -94,8 +94,8 @@ static size_t find_compared(struct query_planner *p, size_t term, size_t yardsti
 bool planner__compare_columns(struct query_planner *p)
 {
     const bool is_more = planner__has(p, ROLE_MORE);
-    const size_t operator= planner__find(p, is_more ? ROLE_MORE : ROLE_LESS);
-    const size_t term = find_yardstick(p, operator);
+    const size_t comparative = planner__find(p, is_more ? ROLE_MORE : ROLE_LESS);
+    const size_t term = find_yardstick(p, comparative);
     if (term == TERM_NONE) {
         return true;
     }
@@ -109,9 +109,9 @@ bool planner__compare_columns(struct query_planner *p)
     p->shared.conditions[p->shared.conditions_len++] = (struct table_condition){
         .column = column,
         .test = is_more ? TEST_MORE : TEST_LESS,
-        .is_negated = planner__take_negation(p, operator),
+        .is_negated = planner__take_negation(p, comparative),
         .other_column = yardstick,
     };
-    p->out->used |= p->question->phrases[operator];
+    p->out->used |= p->question->phrases[comparative];
     return true;
 }
