@@ -483,6 +483,7 @@ static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m
     const struct pull_config config = {
         .reference = m->file.source,
         .dir = dir,
+        .only_if_missing = is_new,
         .progress = on_progress,
         .arg = &fetching,
         .clock = cache->clock,

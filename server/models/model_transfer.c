@@ -12,8 +12,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define OP_OFFER MODEL_TRANSFER_OPS "offer"
@@ -367,19 +365,8 @@ static enum shoal_err lock_folder(struct model_fetch *t, int *fd, struct errbuf 
     if (strchr(c->name, '/') != NULL || len < 0 || (size_t)len >= sizeof(t->folder)) {
         return err_set(why, SHOAL_EINVAL, "no file can have this name");
     }
-    const enum shoal_err rc = disk->make_dir(disk->arg, t->folder, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    *fd = open(t->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (*fd < 0 && errno != ENOENT) {
-        return err_errno(why, errno, "%s", t->folder);
-    }
-    /* Whoever had the lock may have removed the folder meanwhile. */
-    struct stat st;
-    return *fd >= 0 && flock(*fd, LOCK_EX | LOCK_NB) == 0 && fstat(*fd, &st) == 0 && st.st_nlink > 0
-               ? SHOAL_OK
-               : err_set(why, SHOAL_EBUSY, "it is being copied into this store already");
+    const enum shoal_err rc = disk->make_dir(disk->arg, c->dir, why);
+    return rc == SHOAL_OK ? store_lock_folder(t->folder, fd, why) : rc;
 }
 
 static enum shoal_err fetch_locked(struct model_fetch *t, struct errbuf *why)

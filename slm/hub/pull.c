@@ -14,10 +14,8 @@
 #include "slm/hub/trial.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -259,18 +257,15 @@ static enum shoal_err fetch_all(struct pull *p, struct fetch *f)
 /* What two would fetch into one directory would be neither's. */
 static enum shoal_err lock_fetched(struct pull *p)
 {
-    const struct disk *disk = disk_shared();
-    const enum shoal_err rc = disk->make_dir(disk->arg, p->fetched, p->why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    char flat[sizeof(p->reference.repository)];
+    (void)snprintf(flat, sizeof(flat), "%s", p->reference.repository);
+    *strchr(flat, '/') = '_'; /* no name of an owner has one */
+    const int n = snprintf(p->fetched, sizeof(p->fetched), "%s/fetched-%s", p->config->dir, flat);
+    if (n < 0 || (size_t)n >= sizeof(p->fetched)) {
+        return err_set(p->why, SHOAL_ETOOBIG, "the store's path is too long");
     }
-    p->lock = open(p->fetched, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (p->lock < 0) {
-        return err_errno(p->why, errno, "%s", p->fetched);
-    }
-    return flock(p->lock, LOCK_EX | LOCK_NB) == 0
-               ? SHOAL_OK
-               : err_set(p->why, SHOAL_EBUSY, "another process is fetching it now");
+    memcpy(p->from, p->fetched, sizeof(p->from));
+    return store_lock_folder(p->fetched, &p->lock, p->why);
 }
 
 static enum shoal_err fetch_model(struct pull *p)
@@ -283,24 +278,8 @@ static enum shoal_err fetch_model(struct pull *p)
         .clock = p->config->clock,
     };
     struct fetch *f = NULL;
-    char flat[sizeof(p->reference.repository)];
-    (void)snprintf(flat, sizeof(flat), "%s", p->reference.repository);
-    *strchr(flat, '/') = '_'; /* no name of an owner has one */
-    const int n = snprintf(p->fetched, sizeof(p->fetched), "%s/fetched-%s", p->config->dir, flat);
-    if (n < 0 || (size_t)n >= sizeof(p->fetched)) {
-        return err_set(p->why, SHOAL_ETOOBIG, "the store's path is too long");
-    }
-    memcpy(p->from, p->fetched, sizeof(p->from));
-    enum shoal_err rc = lock_fetched(p);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = fetch_open(&config, &f, p->why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = fetch_all(p, f);
-done:
+    enum shoal_err rc = fetch_open(&config, &f, p->why);
+    rc = rc == SHOAL_OK ? fetch_all(p, f) : rc;
     fetch_close(f);
     return rc;
 }
@@ -325,16 +304,6 @@ static enum shoal_err make_model(struct pull *p)
     return gguf_parts_join(p->gguf, p->fresh, is_fetched, p->why);
 }
 
-static const struct listed_model *find_listed(const struct models *list, const char *name)
-{
-    for (size_t i = 0; i < list->len; i++) {
-        if (strcmp(list->files[i].name, name) == 0) {
-            return &list->files[i];
-        }
-    }
-    return NULL;
-}
-
 /* The caller frees *out, after a failure too. */
 static enum shoal_err read_list(const struct pull *p, struct models **out)
 {
@@ -348,10 +317,24 @@ static enum shoal_err check_name(const struct pull *p)
 {
     struct models *list = NULL;
     enum shoal_err rc = read_list(p, &list);
-    const struct listed_model *m = rc == SHOAL_OK ? find_listed(list, p->model->name) : NULL;
+    const struct listed_model *m = rc == SHOAL_OK ? store_find_name(list, p->model->name) : NULL;
     if (m != NULL && strcasecmp(m->source, p->model->source) != 0) {
         rc = err_set(p->why, SHOAL_EEXISTS, "%s is here already, from %s: remove it first", m->name,
                      m->source[0] == '\0' ? "this machine" : m->source);
+    }
+    mem_free(list);
+    return rc;
+}
+
+/* Takes the store's model of this name for the result, if it has a file. */
+static enum shoal_err take_listed(const struct pull *p, bool *taken)
+{
+    struct models *list = NULL;
+    const enum shoal_err rc = read_list(p, &list);
+    const struct listed_model *m = rc == SHOAL_OK ? store_find_name(list, p->model->name) : NULL;
+    *taken = m != NULL && m->path[0] != '\0';
+    if (*taken) {
+        *p->model = *m;
     }
     mem_free(list);
     return rc;
@@ -382,7 +365,7 @@ static enum shoal_err choose_name(struct pull *p)
     memcpy(first, name, sizeof(first));
     enum shoal_err rc = read_list(p, &list);
     for (unsigned version = 2; rc == SHOAL_OK; version++) {
-        rc = must_stay(p, find_listed(list, name), &stays);
+        rc = must_stay(p, store_find_name(list, name), &stays);
         if (rc != SHOAL_OK || !stays) {
             break;
         }
@@ -466,11 +449,25 @@ static enum shoal_err take_reference(struct pull *p)
                : err_set(p->why, SHOAL_EINVAL, "\"%s\" gives the model no name", given);
 }
 
+static enum shoal_err pull_anew(struct pull *p)
+{
+    enum shoal_err rc = SHOAL_OK;
+    if (p->gguf[0] != '\0') {
+        rc = check_sum_applies(p, p->gguf);
+        rc = rc == SHOAL_OK ? trial_of_head(p->gguf, &p->model->kind, p->why) : rc;
+    } else if (p->fetched[0] != '\0') {
+        rc = fetch_model(p);
+    }
+    rc = rc == SHOAL_OK ? check_weights(p, p->why) : rc;
+    return rc == SHOAL_OK ? keep_model(p) : rc;
+}
+
 enum shoal_err pull_model(const struct pull_config *config, struct listed_model *out,
                           struct errbuf *why)
 {
     const struct disk *disk = disk_shared();
     struct pull p = { .config = config, .why = why, .model = out, .lock = -1 };
+    bool is_taken = false;
     *out = (struct listed_model){ .dim = 0 };
     enum shoal_err rc = disk->make_dir(disk->arg, config->dir, why);
     rc = rc == SHOAL_OK ? take_reference(&p) : rc;
@@ -478,30 +475,19 @@ enum shoal_err pull_model(const struct pull_config *config, struct listed_model 
         return rc;
     }
     rc = check_name(&p);
-    if (rc != SHOAL_OK) {
-        goto done;
+    if (rc == SHOAL_OK && out->source[0] != '\0') {
+        rc = lock_fetched(&p);
     }
-    if (p.gguf[0] != '\0') {
-        rc = check_sum_applies(&p, p.gguf);
-        rc = rc == SHOAL_OK ? trial_of_head(p.gguf, &out->kind, why) : rc;
-    } else if (p.from[0] == '\0') {
-        rc = fetch_model(&p);
+    /* Only under the lock is it certain that no other process is about to list the model. */
+    if (rc == SHOAL_OK && config->only_if_missing) {
+        rc = take_listed(&p, &is_taken);
     }
-    if (rc != SHOAL_OK) {
-        goto done;
+    if (rc == SHOAL_OK && !is_taken) {
+        rc = pull_anew(&p);
     }
-    rc = check_weights(&p, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = keep_model(&p);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    if (p.fetched[0] != '\0') {
+    if (rc == SHOAL_OK && p.lock >= 0) {
         (void)disk->remove_tree(disk->arg, p.fetched, NULL);
     }
-done:
     if (p.lock >= 0) {
         close(p.lock);
     }

@@ -37,8 +37,9 @@
 
 struct pull_config {
     const char *reference;
-    const char *dir;    /* the store; made when it is not there */
-    const char *sha256; /* that the weights must have, 64 hex digits; NULL: what the hub tells */
+    const char *dir;      /* the store; made when it is not there */
+    const char *sha256;   /* that the weights must have, 64 hex digits; NULL: what the hub tells */
+    bool only_if_missing; /* If the store has the model, that is the result. */
     /* Told now and then what is done: "fetching model.safetensors", and how far it is in bytes, 0
      * of 0 when that is not known. False gives up. May be NULL. */
     bool (*progress)(void *arg, const char *step, uint64_t done, uint64_t total);

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* --- reading ---------------------------------------------------------------------------------- */
@@ -336,4 +337,35 @@ done:
     close(fd);
     mem_free(list);
     return rc;
+}
+
+/* --- downloads -------------------------------------------------------------------------------- */
+
+static bool is_file_at(int fd, const char *path)
+{
+    struct stat opened;
+    struct stat named;
+    return fstat(fd, &opened) == 0 && stat(path, &named) == 0 && opened.st_dev == named.st_dev &&
+           opened.st_ino == named.st_ino;
+}
+
+enum shoal_err store_lock_folder(const char *path, int *fd, struct errbuf *why)
+{
+    *fd = -1;
+    if (mkdir(path, 0755) != 0 && errno != EEXIST) {
+        return err_errno(why, errno, "%s", path);
+    }
+    /* Between any two of these steps the last holder may remove the folder. */
+    const int opened = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (opened < 0 && errno != ENOENT) {
+        return err_errno(why, errno, "%s", path);
+    }
+    if (opened >= 0 && flock(opened, LOCK_EX | LOCK_NB) == 0 && is_file_at(opened, path)) {
+        *fd = opened;
+        return SHOAL_OK;
+    }
+    if (opened >= 0) {
+        close(opened);
+    }
+    return err_set(why, SHOAL_EBUSY, "another process is fetching it now");
 }

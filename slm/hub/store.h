@@ -73,4 +73,9 @@ SHOAL_MUST_CHECK enum shoal_err store_add(const char *dir, const struct listed_m
 /* Takes it off and removes its file. SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err store_remove(const char *dir, const char *name, struct errbuf *why);
 
+/* Makes a folder for the parts of a download in a store that exists, and locks it until *fd is
+ * closed, also by the death of the process. The holder may remove it. SHOAL_EBUSY: another has it,
+ * or had it a moment ago. After a failure *fd is -1. */
+SHOAL_MUST_CHECK enum shoal_err store_lock_folder(const char *path, int *fd, struct errbuf *why);
+
 #endif
