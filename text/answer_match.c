@@ -19,8 +19,7 @@
 /* Shoal begins a quote with these words. */
 #define QUOTE_LEAD " the documents say "
 
-const char *const match_rule_names[MATCH_RULES] = { "any",    "all",      "number",
-                                                    "yes-no", "evidence", "reference" };
+const char *const match_rule_names[MATCH_RULES] = { "any", "all", "most", "number", "yes-no", "evidence", "reference" };
 
 /* After a failure, which `rc` keeps, every text is empty. */
 struct matcher {
@@ -145,7 +144,10 @@ static bool has_texts(struct matcher *m, const struct answer_key *key, struct sl
         count_contained(m, key, slice_make(normal.data, (size_t)(quote - normal.data) + 1)) == 0) {
         return false;
     }
-    return count_contained(m, key, normal) >= (key->rule == MATCH_ALL ? key->accepted_len : 1);
+    const size_t contained = count_contained(m, key, normal);
+    return key->rule == MATCH_ALL    ? contained == key->accepted_len
+           : key->rule == MATCH_MOST ? 2 * contained >= key->accepted_len
+                                     : contained > 0;
 }
 
 /* `wanted` may have been rounded to two places or more, and a share may be given in per cent. */
@@ -276,7 +278,7 @@ enum shoal_err answer_key_check(const struct answer_key *key, struct errbuf *why
 static bool matches(struct matcher *m, const struct answer_key *key, struct slice answer)
 {
     const struct slice normal = normalize(m, answer);
-    if (key->rule == MATCH_ANY || key->rule == MATCH_ALL) {
+    if (key->rule == MATCH_ANY || key->rule == MATCH_ALL || key->rule == MATCH_MOST) {
         return has_texts(m, key, normal);
     }
     if (key->rule == MATCH_EVIDENCE || key->rule == MATCH_REFERENCE) {

@@ -14,6 +14,7 @@
 enum match_rule {
     MATCH_ANY,
     MATCH_ALL,
+    MATCH_MOST,
     MATCH_NUMBER,
     MATCH_YES_NO,
     MATCH_EVIDENCE,
@@ -21,7 +22,7 @@ enum match_rule {
     MATCH_RULES
 };
 
-/* "any", "all", "number", "yes-no", "evidence", "reference" */
+/* "any", "all", "most", "number", "yes-no", "evidence", "reference" */
 extern const char *const match_rule_names[MATCH_RULES];
 
 /* What a right answer to one question has to say. */

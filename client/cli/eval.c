@@ -112,7 +112,9 @@ static enum shoal_err find_evidence(const struct eval_question *q, struct json_v
     bool has_it = q->documents_len == 0 ? !is_stated
                                         : found >= (q->needs_all_documents ? q->documents_len : 1);
     struct answer_key key = q->key;
-    key.rule = key.rule == MATCH_ALL ? MATCH_ANY : key.rule; /* They may be in several passages. */
+    if (key.rule == MATCH_ALL || key.rule == MATCH_MOST) {
+        key.rule = MATCH_ANY; /* They may be in several passages. */
+    }
     enum shoal_err rc = SHOAL_OK;
     for (struct json_iter it = json_iter(passages);
          rc == SHOAL_OK && is_stated && !has_it && json_next(&it, NULL, &passage);) {

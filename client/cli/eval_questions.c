@@ -106,7 +106,7 @@ static enum shoal_err take_rule(struct json_value line, struct answer_key *key, 
         }
     }
     return err_set(why, SHOAL_EINVAL,
-                   "\"judge\" must be any, all, number, yes-no, evidence or reference");
+                   "\"judge\" must be any, all, most, number, yes-no, evidence or reference");
 }
 
 static enum shoal_err take_key(struct eval *e, struct json_value line, struct answer_key *key,

@@ -34,6 +34,18 @@ static void test_texts_match_as_whole_words_in_any_spelling(void **state)
     assert_false(is_right(MATCH_ALL, "65.8", "62.8", "$65.8"));
 }
 
+static void test_a_list_needs_half_of_its_items(void **state)
+{
+    (void)state;
+    const struct slice items[] = { SLICE_LIT("oak"), SLICE_LIT("elm"), SLICE_LIT("ash") };
+    const struct answer_key key = { .rule = MATCH_MOST, .accepted = items, .accepted_len = 3 };
+    bool right = false;
+    assert_int_equal(answer_match(&key, SLICE_LIT("Oak, fir and ash."), &right), SHOAL_OK);
+    assert_true(right);
+    assert_int_equal(answer_match(&key, SLICE_LIT("Oak and fir."), &right), SHOAL_OK);
+    assert_false(right);
+}
+
 static void test_a_quote_does_not_mend_a_wrong_number(void **state)
 {
     (void)state;
@@ -89,6 +101,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_texts_match_as_whole_words_in_any_spelling),
+        cmocka_unit_test(test_a_list_needs_half_of_its_items),
         cmocka_unit_test(test_a_quote_does_not_mend_a_wrong_number),
         cmocka_unit_test(test_numbers_may_be_rounded_or_in_per_cent),
         cmocka_unit_test(test_yes_or_no_must_come_first_and_alone),
