@@ -8,12 +8,15 @@ them; answer_sources.py makes such folders. In those of answers/folders/, docume
 files of packages instead (answer_documents.py). With --half, that half of the sets `qa` and
 `everyday` of part_answers.py is asked too. With --replies, the language model is one whose replies
 were recorded (answer_replies.py). Prompts without one go to OUT.missing, and fail the run.
+With --points, the questions are those of each points.jsonl: their sets are summary, comparison and list.
+With --search, passages are only searched for, without a reranker.
 """
 
 from __future__ import annotations
 
 import argparse
 import json
+import math
 import re
 import tempfile
 from collections.abc import Iterator
@@ -32,6 +35,7 @@ from common import ROOT, read_json_lines
 from server import Server
 
 Line = dict[str, Any]
+CALIBRATION = ROOT / "server/rag/calibration.c"
 
 # An answer is right if it has this share of the words of a sentence that the labellers marked.
 EVIDENCE_SHARE = 0.7
@@ -52,6 +56,12 @@ def stems(text: str) -> set[str]:
     return {word[:5] for word in words_of(re.sub(r"\[\d+\]", "", text)) if word not in SMALL_WORDS}
 
 
+def share_said(question: Line, text: str) -> float:
+    """The share of the question's accepted texts that stand in the text."""
+    answers = question["answers"]
+    return sum(is_right(text, [answer]) for answer in answers) / max(1, len(answers))
+
+
 def says(question: Line, text: str) -> bool:
     """Whether the text is a right answer."""
     rule, answers = question.get("judge", "any"), question["answers"]
@@ -59,6 +69,8 @@ def says(question: Line, text: str) -> bool:
         return False
     if rule == "yes-no":
         return re.match(rf"{answers[0]}[.,]", text, re.IGNORECASE) is not None
+    if rule == "most":
+        return share_said(question, text) >= 0.5
     if rule == "number":
         wanted = abs(float(answers[0]))
         numbers = [float(n) for n in re.findall(r"\d+(?:\.\d+)?", text.replace(",", ""))]
@@ -87,14 +99,13 @@ class Traced:
 
     @property
     def readings(self) -> list[list[Line]]:
-        """The candidates for the question, and then those that its translation has found."""
-        steps = [step for step in self.response["trace"] if step["step"] != "write"]
+        """The candidates for the question, and then those of each second try."""
+        steps = [s for s in self.response["trace"] if s["step"] not in ("write", "points")]
         return [step["candidates"] for step in steps if step.get("candidates")]
 
-    @property
-    def written(self) -> list[Line]:
-        """What a trusted language model has said, as a candidate."""
-        steps = [step for step in self.response["trace"] if step["step"] == "write"]
+    def weighed_in(self, name: str) -> list[Line]:
+        """The candidates of the step "write" or "points"."""
+        steps = [step for step in self.response["trace"] if step["step"] == name]
         return [c for step in steps for c in step.get("candidates", [])]
 
     @property
@@ -126,33 +137,61 @@ def own_questions(server: Server, args: argparse.Namespace, name: str) -> Iterat
         }
 
 
-def folder_questions(server: Server, shoal: Path, folder: Path) -> Iterator[Line]:
+def folder_questions(server: Server, shoal: Path, questions: Path) -> Iterator[Line]:
+    folder = questions.parent
     documents = read_json_lines(folder / "documents.jsonl")
     if "package" in documents[0]:
         files = fetch_missing(documents, part_answers.cache_folder() / "folders" / folder.name)
         answer_ask.store_files(server, shoal, [files])
     else:
         answer_ask.store_texts(server, [{k: v for k, v in d.items() if v} for d in documents])
-    yield from read_json_lines(folder / "questions.jsonl")
+    yield from read_json_lines(questions)
+
+
+def with_overlaps(passages: list[Line]) -> Iterator[Line]:
+    """A passage's overlap follows from its relevance, by the weights that the server was built
+    with. One whose relevance was lowered to that of the passage before is left out."""
+    (weights,) = re.findall(r"\.retrieved = \{(.*?)\}", CALIBRATION.read_text())
+    bias, by_cosine, by_overlap = map(float, re.findall(r"-?\d+\.\d+", weights))
+    before = 1.0
+    for p in passages:
+        if 0 < p["relevance"] < before:
+            logit = math.log(p["relevance"] / (1 - p["relevance"]))
+            yield p | {"overlap": (logit - bias - by_cosine * p["score"]) / by_overlap}
+        before = p["relevance"]
+
+
+def ask(server: Server, args: argparse.Namespace, question: Line) -> Line:
+    path = f"/v1/collections/{answer_ask.COLLECTION}"
+    body = {key: question[key] for key in ("question", "messages", "filter") if key in question}
+    if args.search:
+        text = body["messages"][-1]["content"] if "messages" in body else body["question"]
+        found = server.call("POST", f"{path}/search", {"text": text, "rerank": False})
+        return {"passages": list(with_overlaps(found["passages"]))}
+    body["effort"] = args.effort
+    return dict(server.call("POST", f"{path}/ask?trace=true&timeout=600", body))
 
 
 def ask_all(server: Server, args: argparse.Namespace) -> Iterator[Traced]:
-    folders = [
-        path for folder in args.folders for path in sorted(folder.iterdir()) if path.is_dir()
-    ]
+    pattern = "*/points.jsonl" if args.points else "*/questions.jsonl"
     sets: list[tuple[str, str, Iterator[Line]]] = [
-        (f.name, f"{f.parent.name}-{f.name}", folder_questions(server, args.bin / "shoal", f))
-        for f in folders
+        (
+            path.parent.name,
+            f"{folder.name}-{path.parent.name}",
+            folder_questions(server, args.bin / "shoal", path),
+        )
+        for folder in args.folders
+        for path in sorted(folder.glob(pattern))
     ]
     sets += [
         (name, name, own_questions(server, args, name)) for name in ("qa", "everyday") if args.half
     ]
     for name, collection, questions in sets:
         answer_ask.COLLECTION = collection
-        for q in questions if name in (args.sets or [name]) else []:
-            body = {key: q[key] for key in ("question", "messages", "filter") if key in q}
-            path = f"/v1/collections/{collection}/ask?trace=true&timeout=600"
-            yield Traced(name, q, server.call("POST", path, {**body, "effort": args.effort}))
+        for q in questions if args.points or name in (args.sets or [name]) else []:
+            group = q["kind"] if args.points else name
+            if group in (args.sets or [group]):
+                yield Traced(group, q, ask(server, args, q))
 
 
 def keep_missing(replies: Replies, path: Path) -> None:
@@ -168,6 +207,8 @@ def main() -> None:
     parser.add_argument("folders", type=Path, nargs="*")
     parser.add_argument("--half", choices=["tune", "judge"])
     parser.add_argument("--sets", nargs="+", help="ask only these")
+    parser.add_argument("--points", action="store_true")
+    parser.add_argument("--search", action="store_true")
     parser.add_argument("--qa", type=Path, default=ROOT.parent / "shared/data/qa")
     parser.add_argument("--effort", default="auto", choices=["quick", "auto", "thorough"])
     parser.add_argument("--bin", type=Path, default=ROOT / "build/bin")

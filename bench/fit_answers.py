@@ -1,15 +1,16 @@
 """Fits the confidence of answers, and writes it into server/rag/calibration.c.
 
     fit_answers.py TRACES.jsonl..                   prints what a fit would give
-    fit_answers.py TRACES.jsonl.. --written TRACES.jsonl --write     and writes it
+    fit_answers.py TRACES.jsonl.. --write WRITTEN.jsonl POINTS.jsonl SEARCHED.jsonl   and writes it
     fit_answers.py TRACES.jsonl.. --judge [--plot FILE.svg]   judges the answers as they were given
 
 answer_traces.py makes the traces. Each candidate in them is labelled by the rule of its question,
 and each logistic regression of server/rag/calibration.h is fitted to its candidates. A regression
 for fewer models is fitted to the same candidates without the features of the missing ones. The two
 thresholds and the printed table come from cross-validation: no question is judged by weights that
-it was fitted with. The traces behind --written are asked with a trusted language model, and only
-the confidence of its answers is fitted to them.
+it was fitted with. The three further traces are made with --replies, --points and --search. They
+are for the confidence of a trusted language model, for that of lists and comparisons, and for the
+relevance of a passage that is not reranked.
 """
 
 from __future__ import annotations
@@ -22,13 +23,11 @@ from itertools import groupby
 from pathlib import Path
 
 import numpy as np
-from answer_traces import Line, Traced, read_traces, says
-from common import ROOT
+from answer_traces import CALIBRATION, Line, Traced, read_traces, says, share_said
 from numpy.typing import NDArray
 from plot_confidence import plot_confidence
 
 Vector = NDArray[np.float64]
-CALIBRATION = ROOT / "server/rag/calibration.c"
 BEGIN = "    /* bench/fit_answers.py writes from here. */\n"
 END = "    /* bench/fit_answers.py writes up to here. */\n"
 LOGIT_UNIT = 5.0  # FEATURE_LOGIT_UNIT of calibration.h
@@ -44,7 +43,7 @@ RIGHT_AIM, WRONG_AIM, REFUSALS_AIM = 0.72, 0.12, 0.85
 # standard error of 80 questions above it.
 XQUAD_RIGHT_MIN = 0.91
 # These sets are of files as users have them. The others are of encyclopedias, and larger.
-SET_WEIGHTS = {"notes": 3, "everyday": 2}
+SET_WEIGHTS = {"notes": 3, "everyday": 2, "office": 2}
 # A question without an answer counts so many times. At the same share of right answers, that
 # refuses more of them. It also makes the confidence cautious.
 NO_ANSWER_WEIGHT = 2
@@ -130,8 +129,30 @@ FINAL = {
     "reader_score": 1,
     "located": 1,
     "rest_overlap": 1,
+    "wants_several": -1,
 }
 WRITE = {"bias": 0, "best_logit": 1, "has_words": 1, "entailed": 1}
+HEADINGS = {"bias": 0, "cosine": 1, "nearest_share": 1, "heading_asked": 1, "not_prose": 0}
+LIST = HEADINGS | {
+    "headings_share": 1,
+    "sentence_overlap": 1,
+    "passage_logit": 1,
+    "quote_logit": 1,
+    "passage_gap": -1,
+    "items": 0,
+    "of_headings": 0,
+    "of_paragraphs": 0,
+    "wants_several": 1,
+}
+SIDE = HEADINGS | {
+    "sentence_logit": 1,
+    "is_first": 1,
+    "begins": 1,
+    "opens": 1,
+    "opens_document": 1,
+    "has_others": 0,
+    "answer_bytes": 0,
+}
 # A regression has its features, and the regressions whose candidates it is fitted to.
 REGRESSIONS = {
     "full": (WORDS | RERANKER | READER, ["full"]),
@@ -144,6 +165,8 @@ REGRESSIONS = {
     "yes_no": (YES_NO, ["yes_no"]),
     "final": (FINAL, ["final"]),
     "write": (WRITE, ["write"]),
+    "list": (LIST, ["list"]),
+    "side": (SIDE, ["side"]),
 }
 
 
@@ -214,7 +237,16 @@ def written_samples(traced: Traced) -> list[Sample]:
     if traced.question.get("judge") in ("evidence", "reference"):
         return []
     is_right = as_given(traced).is_right
-    return [Sample("write", c["features"], is_right, 0, 1, 0) for c in traced.written]
+    return [Sample("write", c["features"], is_right, 0, 1, 0) for c in traced.weighed_in("write")]
+
+
+def points_samples(traced: Traced) -> list[Sample]:
+    """A list is judged like an answer. A side of a comparison needs only one accepted text."""
+    return [
+        Sample(c["regression"], c["features"], judged(traced.question, c["text"]) > 0, 0, 1, 0)
+        for c in traced.weighed_in("points")
+        for judged in [says if c["regression"] == "list" else share_said]
+    ]
 
 
 def as_given(traced: Traced) -> Outcome:
@@ -237,7 +269,8 @@ def choose(own: list[Sample], weights: dict[str, dict[str, float]]) -> tuple[flo
 
 
 def cross_validate(traces: list[Traced], samples: list[list[Sample]]) -> list[Outcome]:
-    """An answer of a step without candidates, such as a calculation, counts as it was given."""
+    """An answer of a step without candidates, such as a calculation, counts as it was given. So
+    does that of a follow-up which was tried with its subject."""
     flat = [s for own in samples for s in own]
     weights = [
         {name: fit(name, [s for s in flat if s.fold != fold]) for name in REGRESSIONS}
@@ -246,7 +279,8 @@ def cross_validate(traces: list[Traced], samples: list[list[Sample]]) -> list[Ou
     outcomes = []
     for traced, own in zip(traces, samples, strict=True):
         outcome = as_given(traced)
-        if traced.response["step"] in ("read", "hop", "entail"):
+        is_tried = any(step["detail"].startswith("tried as") for step in traced.response["trace"])
+        if traced.response["step"] in ("read", "hop", "entail") and not is_tried:
             readings = [list(group) for _, group in groupby(own, lambda s: s.reading)]
             chosen = [choose(reading, weights[own[0].fold]) for reading in readings]
             logit, best = max(chosen, key=lambda pair: pair[0])
@@ -349,9 +383,37 @@ def fit_relevance(traces: list[Traced]) -> Vector:
     return newton(table[:, 1:], table[:, 0])
 
 
+def fit_answering(samples: list[Sample]) -> Vector:
+    """The bias and the weight of the reranker's logit in the chance that a text answers."""
+    table = np.array(
+        [
+            (s.is_right, 1, LOGIT_UNIT * s.features["quote_logit"])
+            for s in samples
+            if s.regression == "final" and "quote_logit" in s.features
+        ]
+    )
+    return newton(table[:, 1:], table[:, 0])
+
+
+def fit_retrieved(searched: list[Traced]) -> Vector:
+    """The bias and the weights of cosine and overlap in a passage's relevance."""
+    rows = [
+        (has_answer(traced.question, p), 1, p["score"], p["overlap"])
+        for traced in searched
+        for p in traced.response["passages"]
+    ]
+    table = np.array(rows, dtype=np.float64)
+    return newton(table[:, 1:], table[:, 0])
+
+
 def write(
-    traces: list[Traced], samples: list[Sample], answer_min: float, verified_min: float
+    traces: list[Traced], further: list[Path], answer_min: float, verified_min: float
 ) -> None:
+    written, points, searched = map(read_traces, further)
+    samples = [s for traced in traces for s in samples_of(traced)]
+    samples += [s for traced in points for s in samples_of(traced) if s.regression == "final"]
+    samples += [s for traced in written for s in written_samples(traced)]
+    samples += [s for traced in traces + points for s in points_samples(traced)]
     lines = [".fitted = {", "    .weights = {"]
     for name in REGRESSIONS:
         lines.append(f"        [REGRESSION_{name.upper()}] = {{")
@@ -360,10 +422,13 @@ def write(
             for feature, weight in fit(name, samples).items()
         ]
         lines.append("        },")
-    bias, logit = fit_relevance(traces)
+    linear = "    .{} = {{ .bias = {:.2f}f, .logit = {:.2f}f }},".format
+    retrieved = "    .retrieved = {{ .bias = {:.2f}f, .cosine = {:.2f}f, .overlap = {:.2f}f }},"
     lines += [
         "    },",
-        f"    .reranked = {{ .bias = {bias:.2f}f, .logit = {logit:.2f}f }},",
+        linear("reranked", *fit_relevance(traces)),
+        retrieved.format(*fit_retrieved(searched)),
+        linear("answers", *fit_answering(samples)),
         f"    .answer_min = {answer_min:.2f}f,",
         f"    .verified_min = {verified_min:.2f}f,",
         "},",
@@ -393,13 +458,10 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("traces", type=Path, nargs="+")
-    parser.add_argument("--write", action="store_true")
-    parser.add_argument("--written", type=Path)
+    parser.add_argument("--write", type=Path, nargs=3, metavar=("WRITTEN", "POINTS", "SEARCHED"))
     parser.add_argument("--judge", action="store_true")
     parser.add_argument("--plot", type=Path)
     args = parser.parse_args()
-    if args.write and args.written is None:
-        parser.error("--write needs --written")
     traces = [traced for path in args.traces for traced in read_traces(path)]
     if args.judge:
         judge(traces, args.plot)
@@ -415,8 +477,7 @@ def main() -> None:
     show_curve(outcomes, 0)
     print(f"an answer needs {answer_min}, and a verified one {verified_min}")
     if args.write:
-        samples += [written_samples(traced) for traced in read_traces(args.written)]
-        write(traces, [s for own in samples for s in own], answer_min, verified_min)
+        write(traces, args.write, answer_min, verified_min)
 
 
 if __name__ == "__main__":

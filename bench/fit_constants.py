@@ -17,22 +17,36 @@ import re
 import subprocess
 from pathlib import Path
 
-from answer_traces import Traced, read_traces, says
-from fit_answers import CALIBRATION, SET_WEIGHTS
+from answer_traces import CALIBRATION, Traced, read_traces, says, share_said
+from fit_answers import SET_WEIGHTS
 
 # The values that are tried for each constant.
 GRID = {
-    "overlap_weight": (0.4, 0.7, 1.2),
-    "topic_weight": (0.0, 0.3, 0.8),
-    "reranker_weight": (0.1, 0.2, 0.4),
-    "snippet_overlap_weight": (0.25, 0.5, 1.0),
-    "third_margin": (0.0, 3.0),
-    "sentence_margin": (0.0, 1.5, 3.0),
-    "sentence_temperature": (1.0, 2.0, 3.0),
-    "open_bytes_min": (130.0, 260.0, 400.0),
-    "combine_gain_min": (0.05, 0.1, 0.2),
-    "hop_gain_min": (0.0, 0.04),
-    "hop_title_bonus": (0.0, 0.2),
+    "ordering.overlap_weight": (0.4, 0.7, 1.2),
+    "ordering.topic_weight": (0.0, 0.3, 0.8),
+    "ordering.reranker_weight": (0.1, 0.2, 0.4),
+    "ordering.snippet_overlap_weight": (0.25, 0.5, 1.0),
+    "reading.third_margin": (0.0, 3.0),
+    "reading.sentence_margin": (0.0, 1.5, 3.0),
+    "reading.sentence_temperature": (1.0, 2.0, 3.0),
+    "reading.open_bytes_min": (130.0, 260.0, 400.0),
+    "reading.combine_gain_min": (0.05, 0.1, 0.2),
+    "reading.hop_gain_min": (0.0, 0.04),
+    "reading.hop_title_bonus": (0.0, 0.2),
+    "reranking.sure_logit": (2.0, 4.0, 6.0),
+    "reranking.unread_logit": (-11.0, -6.0),
+    "reranking.other_code_penalty": (0.0, 3.0, 6.0),
+    "rival.confidence_min": (0.3, 0.5, 0.7),
+    "parallel.margin": (0.05, 0.1, 0.2),
+    "trusted.contradicted_min": (0.5, 0.9, 0.99),
+    "trusted.overlap_min": (0.3, 0.5, 0.7),
+    "support.entailed_min": (0.3, 0.5, 0.8),
+    "summary.name_min": (0.5, 0.75, 0.9),
+    "summary.subject_min": (0.05, 0.15, 0.3),
+    "summary.first_bonus": (0.15, 0.4, 1.0),
+    "summary.section_first_bonus": (0.0, 0.08, 0.2),
+    "summary.repeat_penalty": (0.0, 0.3, 0.7),
+    "list.likely_min": (0.1, 0.2, 0.4),
 }
 # A longer answer has the accepted words more often, and takes longer to read. So many bytes cost as
 # much as a right answer is worth.
@@ -42,7 +56,9 @@ BLUR = 0.1
 
 
 def place_of(name: str, text: str) -> re.Match[str]:
-    (found,) = re.finditer(rf"\.{name} = (-?[\d.]+)f", text)
+    """A name is "member" or "group.member"."""
+    path = r" = \{[^}]*?\.".join(name.split("."))
+    (found,) = re.finditer(rf"\.{path} = (-?[\d.]+)f", text)
     return found
 
 
@@ -57,7 +73,7 @@ def put(name: str, value: float) -> None:
 
 
 def worth(traced: Traced, answer_min: float) -> float:
-    """A right answer is worth 1, a wrong one -1, and a refusal nothing."""
+    """A right answer is worth 1, a wrong one -1, and a refusal nothing. A list is worth its part."""
     response = traced.response
     text = response["answer"]
     if response["abstained"]:
@@ -65,7 +81,9 @@ def worth(traced: Traced, answer_min: float) -> float:
             return 0
         text = max(traced.candidates, key=lambda c: float(c["confidence"]))["text"]
     given = min(1.0, max(0.0, 0.5 + (float(response["confidence"]) - answer_min) / (2 * BLUR)))
-    value = (1 if says(traced.question, text) else -1) - len(text.encode()) / BYTES_PER_ANSWER
+    is_list = traced.question.get("judge") == "most"
+    right = share_said(traced.question, text) if is_list else says(traced.question, text)
+    value = 2 * right - 1 - len(text.encode()) / BYTES_PER_ANSWER
     return SET_WEIGHTS.get(traced.set, 1) * given * value
 
 
@@ -81,10 +99,10 @@ def main() -> None:
     )
     parser.add_argument("command")
     parser.add_argument("traces", type=Path, nargs="+")
-    parser.add_argument("--only", nargs="+", choices=list(GRID), default=list(GRID), metavar="NAME")
+    parser.add_argument("--only", nargs="+", default=[""], metavar="NAME", help="or its beginning")
     args = parser.parse_args()
     best = measure(args.command, args.traces)
-    for name in args.only:
+    for name in (name for name in GRID if name.startswith(tuple(args.only))):
         first = kept = get(name)
         try:
             for value in (value for value in GRID[name] if value != first):

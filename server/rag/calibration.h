@@ -3,8 +3,8 @@
  * of three kinds:
  *
  * - bench/fit_answers.py fits those of `fitted` to labelled questions, and writes them there.
- * - bench/fit_constants.py searches the values of `ordering` and `reading` on the same questions.
- * - All others are chosen by hand, for no labelled question decides them. Each says why.
+ * - bench/fit_constants.py searches the others, by asking the questions anew for each value.
+ * - Six are chosen by hand, for no labelled question can decide them. Each says why.
  *
  * They belong to the models that they were fitted with, which are the default ones of
  * deps/models.txt. Other models score on other scales, and get the same values all the same.
@@ -63,7 +63,18 @@
     X(SENTENCE_ENTAILS, sentence_entails) /* the logit that its sentences entail the statement */  \
     X(SENTENCE_DENIES, sentence_denies)   /* and that they contradict it */                        \
     X(PASSAGE_ENTAILS, passage_entails)   /* the same for its passage */                           \
-    X(PASSAGE_DENIES, passage_denies)     /* and that it contradicts it */
+    X(PASSAGE_DENIES, passage_denies)     /* and that it contradicts it */                         \
+    X(HEADINGS_SHARE, headings_share)     /* how much of what is wanted its headings have */       \
+    X(NEAREST_SHARE, nearest_share)       /* and how much the nearest one has */                   \
+    X(HEADING_ASKED, heading_asked)       /* how much of that heading is asked for */              \
+    X(ITEMS, items)                       /* the logarithm of the number of its items */           \
+    X(OF_HEADINGS, of_headings)           /* Its items are headings. */                            \
+    X(WANTS_SEVERAL, wants_several)       /* The question wants a list or a comparison. */         \
+    X(BEGINS, begins)                     /* It begins with the compared thing. */                 \
+    X(OPENS, opens)                       /* It is the first sentence under its heading. */        \
+    X(OPENS_DOCUMENT, opens_document)     /* Its passage is the first of its document. */          \
+    X(OF_PARAGRAPHS, of_paragraphs)       /* Its items are paragraphs. */                          \
+    X(HAS_OTHERS, has_others)             /* It names the other things too. */
 
 #define FEATURE_LOGIT_UNIT 5.0f
 #define FEATURE_CONSTANT(constant, name) FEATURE_##constant,
@@ -82,16 +93,23 @@ enum regression {
     REGRESSION_PROBE,        /* the multilingual reranker and its probe */
     REGRESSION_FINAL,        /* one of these, by which it is the best (answer/combine.h) */
     REGRESSION_WRITE,        /* all of them, of what a trusted language model has written */
+    REGRESSION_LIST,         /* the reranker, of a list (answer/answer_list.c) */
+    REGRESSION_SIDE,         /* the reranker, of what is said of a compared thing */
     REGRESSIONS_LEN
 };
 
 struct calibration {
     struct {
         float weights[REGRESSIONS_LEN][FEATURES_LEN];
-        /* The logit of a reranked passage's relevance is linear in the reranker's logit. */
+        /* Two logits are linear in the reranker's: that of a passage's relevance, and that a
+         * written text answers the question. */
         struct {
             float bias, logit;
-        } reranked;
+        } reranked, answers;
+        /* Without reranking, that of a passage's relevance is linear in its cosine and overlap. */
+        struct {
+            float bias, cosine, overlap;
+        } retrieved;
         float answer_min;   /* With less confidence Shoal abstains. */
         float verified_min; /* With so much an answer is verified, and ends the question. */
     } fitted;
@@ -122,43 +140,34 @@ struct calibration {
     /* These trade time for certainty, or stand in for a logit (retrieve/ranking.c). */
     struct {
         /* A search reranks only the passages within this margin of the first. It reranks the next
-         * ones too if the first is then less relevant than `relevant_min`. */
+         * ones too if the first is then less relevant than `relevant_min`. Both only save time, and
+         * are chosen by hand. */
         float margin, relevant_min;
-        /* Unless a snippet has this logit, `ask` has the first passages read as a whole too. That
-         * finds as many as reading them always. */
+        /* Unless a snippet has this logit, `ask` has the first passages read as a whole too. */
         float sure_logit;
-        /* These logits are assumed for a snippet that there was no time to read, and for a passage
-         * that had no snippet worth reading. */
-        float late_logit, unread_logit;
-        /* A snippet's logit loses this if it lacks a version or part number that others have. The
-         * labelled questions get the same answers without it. It is for lists of like numbers. */
+        /* This is assumed for a snippet that there was no time to read. No labelled question is so
+         * late, so it is chosen by hand. */
+        float late_logit;
+        float unread_logit; /* This is assumed for a passage without a snippet worth reading. */
+        /* A snippet's logit loses this if it lacks a version or part number that others have. */
         float other_code_penalty;
     } reranking;
 
-    /* Without reranking, the logit of a passage's relevance is linear in its cosine and overlap.
-     * Traces tell these only of the two or three best passages. */
+    /* With so much confidence, another document's answer is shown if it disagrees
+     * (answer/editions.c). */
     struct {
-        float bias, cosine, overlap;
-    } retrieved;
-
-    /* Too few labelled questions have documents that disagree (answer/editions.c). */
-    struct {
-        float margin;         /* A passage whose overlap is so near is about the same thing, */
-        float confidence_min; /* and with this confidence it is shown if it disagrees. */
+        float confidence_min;
     } rival;
 
     /* In "And on Sundays?" the new word replaces a word of the last question whose cosine with it
-     * is so far above all others' (answer/parallel.c). Few labelled questions have that form. */
-    float parallel_margin;
-
-    /* The logit that a written answer or a list answers the question is linear in the reranker's.
-     * The labelled questions get too few such answers. */
+     * is so far above all others' (answer/parallel.c). */
     struct {
-        float bias, logit;
-    } answers;
+        float margin;
+    } parallel;
 
     /* These choose what a language model reads, and judge its sentences (answer/write.c, verify.c).
-     * A fit needs wrong sentences, and a trusted model writes hardly any. */
+     * The recorded replies are a trusted model's, and hold only for their prompts. So `strict` and
+     * `passage_margin` are chosen by hand. */
     struct {
         float passage_margin; /* It reads the passages whose logits are so near the first one's. */
         float entailed_min;   /* It is supported if a passage entails it so likely. */
@@ -168,40 +177,21 @@ struct calibration {
         } strict, trusted;
     } support;
 
-    /* The rest is for summaries, comparisons and lists. Too few labelled questions ask for these,
-     * and a rule cannot tell whether a summary is good. */
-
-    /* A document must have this share of the name that it is asked for by
-     * (ingest/documents_named.c): all of it, but for an ending. */
-    float document_name_min;
-
     /* Summaries (answer/answer_summary.c, summary.c) depend on the embedder and the reranker. */
     struct {
+        /* A document must have this share of the name that it is asked for by
+         * (ingest/documents_named.c). */
+        float name_min;
         float subject_min; /* A less relevant passage does not tell which document is meant. */
-        /* A sentence's nearness of 0 to 1 gains these for being first in the document or in its
-         * section. */
+        /* A sentence's nearness of 0 to 1 gains the first, divided by its number in the document,
+         * and the second for being first in its section. */
         float first_bonus, section_first_bonus;
-        /* It loses the first times its likeness to a chosen sentence, and the second if one was
-         * chosen from its section. */
-        float repeat_penalty, same_section_penalty;
+        float repeat_penalty; /* It loses this times its likeness to a chosen sentence. */
     } summary;
 
-    /* Comparisons (answer/answer_comparison.c) depend on the reranker. */
+    /* Where there is no list, sentences are told that are so likely (answer/answer_list.c). */
     struct {
-        float likely_min; /* A less likely part tells nothing about the compared thing. */
-        /* A part gains these if it begins with the thing, and if it lacks the others. */
-        float begins_bonus, alone_bonus;
-    } comparison;
-
-    /* Lists (answer/answer_list.c) depend on the embedder and the reranker. */
-    struct {
-        /* A list must have so much of what is asked for: with its headings, and in them alone. */
-        float whole_min, headings_min;
-        /* Its fit is its passage's cosine, plus these times the share in all its headings and in
-         * the nearest one. */
-        float headings_weight, nearest_weight;
-        float margin;     /* Lists of other documents that fit within this margin are told too. */
-        float likely_min; /* Where there is no list, sentences are told that are so likely. */
+        float likely_min;
     } list;
 };
 

@@ -118,6 +118,15 @@ def test_a_filter_hides_documents_from_a_summary(server):
     assert all(p["document"] != "papers/notes.txt" for p in answer["passages"])
 
 
+def test_a_file_that_is_not_there_is_not_replaced_by_another(server):
+    assert ask(server, "Summarise report-2025.txt")["abstained"]
+
+
+def test_a_document_is_named_by_its_path(server):
+    answer = ask(server, "What does papers/notes.txt cover?")
+    assert answer["answer"].startswith("notes.txt:\n\n- The garden needs a new fence")
+
+
 def test_what_several_documents_are_about_may_be_a_fact(server):
     answer = ask(server, "What is the harbour about?")
     assert answer["evidence"]["sure"] < 1 and ":\n\n- " not in answer["answer"]

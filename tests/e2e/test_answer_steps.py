@@ -196,6 +196,20 @@ def test_a_follow_up_stays_with_the_last_answer(ask, said, wanted):
     assert f"{wanted} years" in answer["answer"]
 
 
+def test_a_name_replaces_a_name_that_is_not_the_subject(ask):
+    answer = ask("Where is the first aid kit in Norvik?", "At the gate.", "What about Hitra?")
+    assert answer["understood"] == "Where is the first aid kit in Hitra?"
+
+
+def test_a_follow_up_without_an_answer_is_tried_with_the_subject(ask):
+    turns = ["Tell me about the Brook kettle", "It is popular."]
+    answer = ask(*turns, "What is the capacity?")
+    assert answer["understood"] == "What is the capacity (Brook kettle)?"
+    assert "1.2 litres" in answer["answer"] and answer["verdict"] == "unverified"
+    answer = ask(*turns, "Who is the mayor?")
+    assert answer["abstained"] and "understood" not in answer
+
+
 def test_the_name_of_a_function_is_said_with_what_it_does(ask):
     assert "dropCrumb(name)" in ask("How do I delete a cookie?")["answer"]
 
@@ -268,6 +282,17 @@ def test_an_edition_holds_until_the_next_one(ask_of):
     }
     answer = ask_of(editions, "How many days a week could staff work from home in 2024?")
     assert answer["answer"] == editions["rules-2023.md"]
+
+
+def test_the_old_edition_is_the_one_before_the_newest(ask_of):
+    files = {
+        f"leave-{year}.md": f"# Leave policy\n\nEmployees get {days} days of holiday a year. The old "
+        f"office is closed for {days - 20} days.\n"
+        for year, days in ((2019, 23), (2021, 25), (2024, 28))
+    }
+    answer = ask_of(files, "How many days of holiday did the old policy give?")
+    assert "25 days" in answer["answer"] and "28" not in answer["answer"]
+    assert "8 days." in ask_of(files, "For how many days is the old office closed?")["answer"]
 
 
 def test_yes_or_no_is_decided_by_the_newer_edition(ask_of):

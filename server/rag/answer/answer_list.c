@@ -1,213 +1,220 @@
 #include "server/rag/answer/answer_list.h"
 
-#include "server/rag/answer/listing.h"
+#include "server/rag/answer/candidate.h"
+#include "server/rag/answer/lists.h"
 #include "server/rag/answer/mention.h"
 #include "server/rag/calibration.h"
-#include "server/rag/retrieve/ranking.h"
+#include "server/rag/compute/terms.h"
+#include "server/rag/retrieve/english.h"
 #include "text/parts.h"
+#include "text/sentence.h"
+#include "text/utf8.h"
+#include "text/words.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-/* Lists of one passage, and of all. */
-#define LISTS_EACH 4
-#define LISTS_MAX ((size_t)PASSAGES_MAX * LISTS_EACH)
-#define ITEMS_MAX 1024
-/* Sentences from this many passages are read. */
-#define SENTENCES_MAX 12
+#define LISTS_READ 8     /* The reranker reads so many lists, */
+#define READ_BYTES 500   /* and so much of each. */
+#define SENTENCES_MAX 12 /* Sentences from this many passages are read. */
+#define TEXT_BYTES_MAX (1u << 22)
 
-/* A piece of a list: what of it stands in one passage. */
-struct list_piece {
-    const struct passage *passage;
-    struct listing listing;
-    float fit; /* 0: it is no answer, or is taken already */
+struct list_candidate {
+    struct found_list list;
+    struct slice text; /* its items, each in a line */
+    float features[FEATURES_LEN];
+    float confidence;
 };
 
-struct items {
-    struct slice text[ITEMS_MAX];
-    const struct passage *passage[ITEMS_MAX];
-    size_t len;
+struct list_search {
+    const struct answer_search *search;
+    struct slice wanted;          /* "countries in Oceania" */
+    const struct passages *first; /* for the question, as the reranker has ordered them */
+    bool takes_rows;
 };
 
 /* --- lists ---------------------------------------------------------------------------------- */
 
-static int compare_places(const void *a, const void *b)
+/* A condition on rows is for server/rag/compute/, which knows "not" and "more than". */
+static bool takes_rows(const struct answer_search *s)
 {
-    const struct passage *x = a;
-    const struct passage *y = b;
-    const int documents = slice_compare(x->document, y->document);
-    return documents != 0 ? documents : (x->begin > y->begin) - (x->begin < y->begin);
+    struct question_terms terms;
+    return terms_read(s->text, &terms) && terms_where(&terms, role_operates) == 0;
 }
 
-static enum shoal_err list_pieces(const struct passages *all, struct arena *arena,
-                                  struct list_piece *out, size_t *len)
+/* Keeps the items that have what tells them apart from the others. */
+static enum shoal_err narrow(const struct list_search *l, struct found_list *list)
 {
-    struct listing lists[LISTS_EACH];
-    size_t there = 0;
-    *len = 0;
-    for (size_t i = 0; i < all->len; i++) {
-        const enum shoal_err rc = listing_find(all->list[i].text, LISTS_EACH, arena, lists, &there);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        for (size_t k = 0; k < there; k++) {
-            out[(*len)++] = (struct list_piece){ .passage = &all->list[i], .listing = lists[k] };
-        }
-    }
-    return SHOAL_OK;
-}
-
-/* What the list stands under: its document and section, and the sentence that introduces it. */
-static enum shoal_err put_heads(const struct list_piece *piece, struct arena *arena,
-                                struct slice *out)
-{
-    const enum shoal_err rc = answer_join(piece->passage->title, "\n", piece->passage->section,
-                                          arena, out);
-    return rc == SHOAL_OK ? answer_join(*out, "\n", piece->listing.above, arena, out) : rc;
-}
-
-/* What stands right above it: its introduction, or the last heading. */
-static struct slice nearest_heading(const struct list_piece *piece)
-{
-    return piece->listing.above.len > 0 ? piece->listing.above
-                                        : passage_heading(piece->passage, NULL);
-}
-
-/* By the words of what is wanted: the reranking model sees little in lists. Of lists that have the
- * same the one whose passage is more like the question. */
-static enum shoal_err measure_fit(struct slice wanted, struct list_piece *piece,
-                                  struct arena *arena)
-{
-    const struct listing *l = &piece->listing;
-    float headed = 0;
-    float near = 0;
-    float whole = 0;
-    struct slice heads;
-    struct slice all;
-    enum shoal_err rc = put_heads(piece, arena, &heads);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = listing_share(wanted, heads, arena, &headed);
-    if (rc != SHOAL_OK || headed < calibration.list.headings_min) {
-        return rc;
-    }
-    rc = answer_join(heads, "\n", l->whole, arena, &all);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = listing_share(wanted, all, arena, &whole);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = listing_share(wanted, nearest_heading(piece), arena, &near);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (whole >= calibration.list.whole_min) {
-        piece->fit = calibration.list.headings_weight * headed +
-                     calibration.list.nearest_weight * near + piece->passage->score;
-    }
-    return SHOAL_OK;
-}
-
-/* Is b introduced by what introduces a? A piece that goes on with a list has that as context. */
-static bool is_introduced_by(const struct list_piece *b, const struct list_piece *a)
-{
-    const struct slice above = a->listing.above;
-    const struct slice context = b->passage->context;
-    return slice_equal(above, b->listing.above) ||
-           (above.len > 0 && memmem(context.data, context.len, above.data, above.len) != NULL);
-}
-
-static bool is_same_list(const struct list_piece *a, const struct list_piece *b)
-{
-    return slice_equal(a->passage->document, b->passage->document) &&
-           slice_equal(a->passage->section, b->passage->section) &&
-           (is_introduced_by(a, b) || is_introduced_by(b, a));
-}
-
-/* Takes all pieces of the list, in the document's order, and of them the items that are wanted. */
-static enum shoal_err take_list(struct slice wanted, const struct list_piece *list,
-                                const struct list_piece *pieces, size_t len, struct arena *arena,
-                                struct items *out)
-{
-    const size_t before = out->len;
-    bool is_wanted[ITEMS_MAX];
-    struct slice heads;
-    for (size_t i = 0; i < len; i++) {
-        const struct listing *l = &pieces[i].listing;
-        for (size_t k = 0; k < l->items_len && is_same_list(&pieces[i], list); k++) {
-            const bool is_again = /* the next piece may begin with the end of the one before */
-                out->len > before && slice_equal(out->text[out->len - 1], l->items[k]);
-            if (!is_again && out->len < ITEMS_MAX) {
-                out->text[out->len] = l->items[k];
-                out->passage[out->len++] = pieces[i].passage;
-            }
-        }
-    }
-    enum shoal_err rc = put_heads(list, arena, &heads);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = listing_narrow(wanted, heads, out->text + before, out->len - before, arena, is_wanted);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    size_t kept = before;
-    for (size_t i = before; i < out->len; i++) {
-        if (is_wanted[i - before]) {
-            out->text[kept] = out->text[i];
-            out->passage[kept++] = out->passage[i];
-        }
-    }
-    out->len = kept;
-    return SHOAL_OK;
-}
-
-/* The best list, and that of each other document that fits as well. */
-static enum shoal_err find_lists(struct slice wanted, struct passages *all, struct arena *arena,
-                                 struct items *out)
-{
-    struct list_piece *pieces = arena_array(arena, LISTS_MAX, sizeof(*pieces));
-    size_t len = 0;
-    float enough = 0;
-    if (pieces == NULL) {
+    struct arena *arena = l->search->ctx->arena;
+    struct slice *texts = arena_array(arena, list->len, sizeof(*texts));
+    bool *is_wanted = arena_array(arena, list->len, sizeof(*is_wanted));
+    if (texts == NULL || is_wanted == NULL) {
         return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = list_pieces(all, arena, pieces, &len);
-    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
-        rc = measure_fit(wanted, &pieces[i], arena);
+    for (size_t i = 0; i < list->len; i++) {
+        texts[i] = list->items[i].text;
     }
-    while (rc == SHOAL_OK) {
-        const struct list_piece *best = NULL;
-        for (size_t i = 0; i < len; i++) {
-            if (pieces[i].fit > (best == NULL ? enough : best->fit)) {
-                best = &pieces[i];
-            }
+    const enum shoal_err rc = listing_narrow(l->wanted, list->headings, texts, list->len, arena,
+                                             is_wanted);
+    size_t kept = 0;
+    for (size_t i = 0; rc == SHOAL_OK && i < list->len; i++) {
+        if (is_wanted[i]) {
+            list->items[kept++] = list->items[i];
         }
-        if (best == NULL) {
-            break;
-        }
-        enough = enough == 0 ? best->fit - calibration.list.margin : enough;
-        rc = take_list(wanted, best, pieces, len, arena, out);
-        const struct slice document = best->passage->document;
-        for (size_t i = 0; i < len; i++) {
-            const bool is_done = slice_equal(pieces[i].passage->document, document);
-            pieces[i].fit = is_done ? 0 : pieces[i].fit;
-        }
+    }
+    list->len = kept;
+    return rc;
+}
+
+/* Tells whether the text has each name and number that is wanted. In other languages a capital
+ * does not make a name. */
+static enum shoal_err has_names(const struct list_search *l, struct slice text, bool *out)
+{
+    struct words wanted;
+    struct words said;
+    const bool is_english = english_is(l->search->text);
+    enum shoal_err rc = words_of(l->wanted, l->search->ctx->arena, &wanted);
+    rc = rc == SHOAL_OK ? words_of(text, l->search->ctx->arena, &said) : rc;
+    *out = true;
+    for (size_t i = 0; rc == SHOAL_OK && i < wanted.len; i++) {
+        const struct word *w = &wanted.list[i];
+        *out = *out && (!(w->number || (w->name && is_english)) || words_has(&said, w->stem));
     }
     return rc;
 }
 
+static float best_logit_of(const struct list_search *l, const struct found_list *list)
+{
+    float best = calibration.reranking.unread_logit;
+    for (const struct passage *p = l->first->list; p < l->first->list + l->first->len; p++) {
+        for (size_t i = 0; i < list->len; i++) {
+            const bool is_own = point_id_compare(&p->id, &list->items[i].passage->id) == 0;
+            best = is_own ? fmaxf(best, p->logit) : best;
+        }
+    }
+    return l->first->is_scored ? best : 0;
+}
+
+/* Sets the features that need no model. *can_answer is false if the list is out of the question. */
+static enum shoal_err describe(const struct list_search *l, struct list_candidate *c,
+                               bool *can_answer)
+{
+    struct arena *arena = l->search->ctx->arena;
+    struct found_list *list = &c->list;
+    struct slice whole;
+    struct buf text;
+    float *f = c->features;
+    enum shoal_err rc = list->kind == LISTING_ITEMS ? narrow(l, list) : SHOAL_OK;
+    *can_answer = list->len > 1 && (list->kind != LISTING_ROWS || l->takes_rows) &&
+                  (list->kind != LISTING_PARAGRAPHS || !l->search->question.in_doubt);
+    if (rc != SHOAL_OK || !*can_answer) {
+        return rc;
+    }
+    buf_init(&text, TEXT_BYTES_MAX);
+    for (size_t i = 0; i < list->len && i < ANSWER_POINTS_MAX; i++) {
+        (void)buf_append_slice(&text, list->items[i].text);
+        (void)buf_append_char(&text, '\n');
+    }
+    rc = buf_keep(&text, arena, &c->text);
+    rc = rc == SHOAL_OK ? answer_join(list->headings, "", c->text, arena, &whole) : rc;
+    rc = rc == SHOAL_OK
+             ? has_names(l, list->kind == LISTING_ROWS ? list->headings : whole, can_answer)
+             : rc;
+    rc = rc == SHOAL_OK
+             ? listing_share(l->wanted, list->headings, arena, &f[FEATURE_HEADINGS_SHARE])
+             : rc;
+    rc = rc == SHOAL_OK ? listing_share(l->wanted, list->nearest, arena, &f[FEATURE_NEAREST_SHARE])
+                        : rc;
+    rc = rc == SHOAL_OK ? listing_share(list->nearest, l->wanted, arena, &f[FEATURE_HEADING_ASKED])
+                        : rc;
+    rc = rc == SHOAL_OK ? listing_share(l->wanted, whole, arena, &f[FEATURE_SENTENCE_OVERLAP]) : rc;
+    f[FEATURE_COSINE] = list->cosine;
+    f[FEATURE_PASSAGE_LOGIT] = best_logit_of(l, list) / FEATURE_LOGIT_UNIT;
+    f[FEATURE_ITEMS] = logf((float)list->len / 4);
+    f[FEATURE_OF_HEADINGS] = (float)(list->kind == LISTING_HEADINGS);
+    f[FEATURE_OF_PARAGRAPHS] = (float)(list->kind == LISTING_PARAGRAPHS);
+    f[FEATURE_NOT_PROSE] = (float)(list->kind == LISTING_ROWS);
+    f[FEATURE_WANTS_SEVERAL] = (float)question_wants_several(&l->search->question);
+    c->confidence = candidate_weigh(REGRESSION_LIST, f);
+    return rc;
+}
+
+static int compare_confidences(const void *a, const void *b)
+{
+    const struct list_candidate *x = a;
+    const struct list_candidate *y = b;
+    if (x->confidence != y->confidence) {
+        return x->confidence < y->confidence ? 1 : -1;
+    }
+    return (x->list.items > y->list.items) - (x->list.items < y->list.items);
+}
+
+static enum shoal_err read_lists(const struct list_search *l, struct list_candidate *all,
+                                 size_t len, struct answer_points *points, struct errbuf *why)
+{
+    const struct answer_search *s = l->search;
+    struct slice texts[LISTS_READ];
+    float logits[LISTS_READ];
+    bool is_read = false;
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
+        rc = answer_join(all[i].list.headings, "", all[i].text, s->ctx->arena, &texts[i]);
+        texts[i].len = utf8_cut(texts[i], READ_BYTES);
+    }
+    const struct ranking_texts request = { s->text, l->first->is_english, texts, len, 0 };
+    rc = rc == SHOAL_OK ? answer_points_score(s, &request, logits, &is_read, why) : rc;
+    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
+        struct trace_candidate c = { .text = all[i].text,
+                                     .document = all[i].list.items[0].passage->document,
+                                     .regression = REGRESSION_LIST };
+        float best_other = calibration.reranking.unread_logit;
+        for (size_t k = 0; k < len; k++) {
+            best_other = k == i ? best_other : fmaxf(best_other, logits[k]);
+        }
+        memcpy(c.features, all[i].features, sizeof(c.features));
+        c.features[FEATURE_QUOTE_LOGIT] = logits[i] / FEATURE_LOGIT_UNIT;
+        c.features[FEATURE_PASSAGE_GAP] = fmaxf(0, best_other - logits[i]) / FEATURE_LOGIT_UNIT;
+        all[i].confidence = answer_points_weigh(points, c, is_read);
+    }
+    qsort(all, len, sizeof(*all), compare_confidences);
+    return rc;
+}
+
+/* Finds the lists that may be meant, the likeliest first. */
+static enum shoal_err find_lists(const struct list_search *l, struct passages *all,
+                                 struct list_candidate **out, size_t *len,
+                                 struct answer_points *points, struct errbuf *why)
+{
+    struct arena *arena = l->search->ctx->arena;
+    struct found_list *lists = NULL;
+    size_t lists_len = 0;
+    enum shoal_err rc = lists_find(all, arena, &lists, &lists_len);
+    *out = arena_array(arena, lists_len + 1, sizeof(**out));
+    *len = 0;
+    rc = rc == SHOAL_OK && *out == NULL ? SHOAL_ENOMEM : rc;
+    for (size_t i = 0; rc == SHOAL_OK && i < lists_len; i++) {
+        bool can_answer = false;
+        (*out)[*len] = (struct list_candidate){ .list = lists[i] };
+        rc = describe(l, &(*out)[*len], &can_answer);
+        *len += can_answer;
+    }
+    if (rc != SHOAL_OK || *len == 0) {
+        return rc;
+    }
+    qsort(*out, *len, sizeof(**out), compare_confidences);
+    *len = *len < LISTS_READ ? *len : LISTS_READ;
+    return read_lists(l, *out, *len, points, why);
+}
+
 /* --- sentences ------------------------------------------------------------------------------ */
 
-/* Of each passage the first sentence that speaks of it, if it is likely to be an answer. */
-static enum shoal_err find_sentences(const struct answer_search *s, struct slice wanted,
-                                     const struct passages *all, struct items *out,
-                                     struct errbuf *why)
+/* Of each passage the first sentence that speaks of it, if it is likely to be an answer. `out` has
+ * room for SENTENCES_MAX. */
+static enum shoal_err find_sentences(const struct list_search *l, const struct passages *all,
+                                     struct found_list *out, struct errbuf *why)
 {
+    const struct answer_search *s = l->search;
     struct mention m;
     struct slice texts[SENTENCES_MAX];
     const struct passage *passages[SENTENCES_MAX];
@@ -229,14 +236,13 @@ static enum shoal_err find_sentences(const struct answer_search *s, struct slice
     if (len < 2) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = ranking_read(s->models, s->ctx, wanted, texts, len, likely, NULL, why);
+    enum shoal_err rc = ranking_read(s->models, s->ctx, l->wanted, texts, len, likely, NULL, why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_EUNAVAILABLE ? SHOAL_OK : rc;
     }
     for (size_t i = 0; i < len; i++) {
         if (likely[i] >= calibration.list.likely_min) {
-            out->text[out->len] = texts[i];
-            out->passage[out->len++] = passages[i];
+            out->items[out->len++] = (struct list_item){ .text = texts[i], .passage = passages[i] };
         }
     }
     return SHOAL_OK;
@@ -244,58 +250,88 @@ static enum shoal_err find_sentences(const struct answer_search *s, struct slice
 
 /* --- the answer ----------------------------------------------------------------------------- */
 
-static enum shoal_err put_points(const struct items *items, struct arena *arena,
-                                 struct passages *found, struct answer_points *out)
+/* Returns how many items there was no room for. */
+static size_t add_points(const struct found_list *list, struct passages *found,
+                         struct answer_points *out)
+{
+    size_t i = 0;
+    for (; i < list->len && out->len < ANSWER_POINTS_MAX; i++) {
+        const struct list_item *item = &list->items[i];
+        struct answer_point point = { .passage = answer_points_cite(out, found, item->passage),
+                                      .quote = item->text };
+        if (item->is_section) {
+            struct sentence first = { .end = item->passage->text.len };
+            struct sentence_iter it = sentence_iter(item->passage->text);
+            (void)sentence_next(&it, &first);
+            point.about = item->text;
+            point.quote = slice_make(item->passage->text.data, first.end);
+            point.is_heading = true;
+        }
+        found->list[point.passage].quote = point.quote;
+        out->list[out->len++] = point;
+    }
+    return list->len - i;
+}
+
+/* Adds the best list, and that of each other document which would be verified by itself. */
+static enum shoal_err add_lists(const struct list_candidate *all, size_t len, struct arena *arena,
+                                struct passages *found, struct answer_points *out)
 {
     char note[64];
-    for (size_t i = 0; i < items->len && out->len < ANSWER_POINTS_MAX; i++) {
-        const size_t at = answer_points_cite(out, found, items->passage[i]);
-        found->list[at].quote = items->text[i];
-        out->list[out->len++] = (struct answer_point){ .passage = at, .quote = items->text[i] };
+    size_t left_out = 0;
+    for (size_t i = 0; i < len && (i == 0 || all[i].confidence >= calibration.fitted.verified_min);
+         i++) {
+        const struct slice document = all[i].list.items[0].passage->document;
+        bool is_new = true;
+        for (size_t k = 0; k < i; k++) {
+            is_new = is_new && !slice_equal(all[k].list.items[0].passage->document, document);
+        }
+        left_out += is_new ? add_points(&all[i].list, found, out) : 0;
     }
-    found->len = out->cited_len; /* the others were only looked through */
-    if (items->len > out->len) {
-        const int len = snprintf(note, sizeof(note), "(The documents list %zu more.)",
-                                 items->len - out->len);
-        out->note = slice_make(arena_strndup(arena, note, (size_t)len), (size_t)len);
+    out->confidence = all[0].confidence;
+    found->len = out->cited_len; /* The others were only looked through. */
+    if (left_out == 0) {
+        return SHOAL_OK;
     }
-    return items->len > out->len && out->note.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    const int n = snprintf(note, sizeof(note), "(The documents list %zu more.)", left_out);
+    out->note = slice_make(arena_strndup(arena, note, (size_t)n), (size_t)n);
+    return out->note.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
 enum shoal_err answer_list(const struct answer_search *s, struct passages *found,
                            struct answer_points *out, struct errbuf *why)
 {
     struct arena *arena = s->ctx->arena;
-    struct passages *all = arena_array(arena, 1, sizeof(*all));
-    struct items *items = arena_array(arena, 1, sizeof(*items));
-    struct slice wanted;
-    if (all == NULL || items == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    struct passages *all = arena_array(arena, 2, sizeof(*all));
+    struct list_search l = { .search = s, .first = found, .takes_rows = takes_rows(s) };
+    struct list_candidate *lists = NULL;
+    size_t len = 0;
     const struct passages_query q = {
         .text = s->text, .limit = PASSAGES_MAX, .filter = s->filter, .rerank = PASSAGES_RERANK_NOT
     };
-    enum shoal_err rc = passages_find(s->gateway, s->collection, s->ctx, &q, all, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    enum shoal_err rc = all == NULL
+                            ? SHOAL_ENOMEM
+                            : passages_find(s->gateway, s->collection, s->ctx, &q, all, why);
     /* The subject may be "countries", and the aspect "in Oceania". */
-    rc = answer_join(s->question.subjects[0], " ", s->question.aspect, arena, &wanted);
+    rc = rc == SHOAL_OK
+             ? answer_join(s->question.subjects[0], " ", s->question.aspect, arena, &l.wanted)
+             : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    *found = *all; /* in the order of relevance */
-    qsort(all->list, all->len, sizeof(all->list[0]), compare_places);
-    rc = find_lists(wanted, all, arena, items);
-    if (rc != SHOAL_OK) {
+    struct passages *by_place = &all[1];
+    *by_place = *all;
+    rc = find_lists(&l, by_place, &lists, &len, out, why);
+    struct list_item items[SENTENCES_MAX];
+    struct list_candidate sentences = { .list = { .items = items },
+                                        .confidence = calibration.fitted.answer_min };
+    const bool has_list = len > 0 && lists[0].confidence >= sentences.confidence;
+    if (rc == SHOAL_OK && !has_list && !s->question.in_doubt) {
+        rc = find_sentences(&l, all, &sentences.list, why);
+    }
+    if (rc != SHOAL_OK || (!has_list && sentences.list.len < 2)) {
         return rc;
     }
-    if (items->len < 2 && !s->question.in_doubt) {
-        items->len = 0;
-        rc = find_sentences(s, wanted, found, items, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    return items->len > 1 ? put_points(items, arena, found, out) : SHOAL_OK;
+    return has_list ? add_lists(lists, len, arena, found, out)
+                    : add_lists(&sentences, 1, arena, found, out);
 }

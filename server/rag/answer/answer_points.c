@@ -3,13 +3,22 @@
 #include "server/rag/answer/answer_comparison.h"
 #include "server/rag/answer/answer_list.h"
 #include "server/rag/answer/answer_summary.h"
+#include "server/rag/answer/candidate.h"
 #include "server/rag/answer/quote.h"
+
+#include <math.h>
 
 enum shoal_err answer_points_find(struct answer_search *s, struct passages *found,
                                   struct answer_points *out, struct errbuf *why)
 {
     *out = (struct answer_points){ .len = 0 };
     question_read(s->text, &s->question);
+    if (s->question.kind != QUESTION_FACT) {
+        out->weighed = arena_array(s->ctx->arena, ANSWER_POINTS_WEIGHED_MAX, sizeof(*out->weighed));
+        if (out->weighed == NULL) {
+            return SHOAL_ENOMEM;
+        }
+    }
     switch (s->question.kind) {
     case QUESTION_SUMMARY: return answer_summary(s, found, out, why);
     case QUESTION_COMPARISON: return answer_comparison(s, found, out, why);
@@ -17,6 +26,29 @@ enum shoal_err answer_points_find(struct answer_search *s, struct passages *foun
     case QUESTION_FACT: break;
     }
     return SHOAL_OK;
+}
+
+enum shoal_err answer_points_score(const struct answer_search *s, const struct ranking_texts *texts,
+                                   float *logits, bool *is_read, struct errbuf *why)
+{
+    bool is_at_provider = false;
+    const enum shoal_err rc = ranking_score(s->models, s->ctx, texts, logits, &is_at_provider, why);
+    *is_read = rc == SHOAL_OK && !is_at_provider;
+    if (rc != SHOAL_OK) {
+        memset(logits, 0, texts->len * sizeof(*logits));
+    }
+    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+}
+
+float answer_points_weigh(struct answer_points *p, struct trace_candidate c, bool is_read)
+{
+    c.features[FEATURE_BIAS] = 1;
+    c.confidence = fminf(candidate_weigh(c.regression, c.features),
+                         is_read ? 1 : calibration_unverified_max());
+    if (p->weighed_len < ANSWER_POINTS_WEIGHED_MAX) {
+        p->weighed[p->weighed_len++] = c;
+    }
+    return c.confidence;
 }
 
 enum shoal_err answer_join(struct slice a, const char *between, struct slice b, struct arena *arena,
@@ -41,7 +73,7 @@ size_t answer_points_cite(struct answer_points *p, struct passages *found,
 static void put_point(const struct answer_point *p, struct buf *out, struct answer_sentence *said,
                       size_t *said_len)
 {
-    if (p->about.len > 0) {
+    if (p->about.len > 0 && !p->is_heading) {
         (void)buf_append_slice(out, p->about);
         (void)buf_append_str(out, ": ");
     }
@@ -50,7 +82,7 @@ static void put_point(const struct answer_point *p, struct buf *out, struct answ
         return;
     }
     const size_t begin = out->len;
-    quote_put_line(p->quote, out);
+    quote_put_line(p->is_heading ? p->about : p->quote, out);
     said[(*said_len)++] = (struct answer_sentence){
         .begin = begin, .end = out->len, .citation = p->passage, .quote = p->quote
     };

@@ -12,25 +12,30 @@
 #include "server/rag/answer/answer.h"
 #include "server/rag/answer/question.h"
 #include "server/rag/retrieve/passages.h"
+#include "server/rag/retrieve/ranking.h"
 
 #include <stddef.h>
 
 #define ANSWER_POINTS_MAX 32
+#define ANSWER_POINTS_WEIGHED_MAX 128
 _Static_assert(ANSWER_POINTS_MAX <= ANSWER_DRAFT_SENTENCES_MAX, "a draft holds all points");
 
 struct answer_point {
     size_t passage;     /* index in the list of passages; those that are cited stand first in it */
     struct slice about; /* whom or what it tells of; empty: it says so itself */
     struct slice quote; /* of the passage; empty: none says anything about it */
+    bool is_heading;    /* Only `about` is said. It is the heading above the quote. */
 };
 
 struct answer_points {
     struct slice heading; /* stands above them; empty: none */
     struct answer_point list[ANSWER_POINTS_MAX];
     size_t len;
-    size_t cited_len;  /* passages */
-    bool is_guess;     /* The question does not name the document that is summarised. */
-    struct slice note; /* what makes them less than they seem; empty: nothing */
+    size_t cited_len;                /* passages */
+    float confidence;                /* that they answer the question */
+    struct slice note;               /* what makes them less than they seem; empty: nothing */
+    struct trace_candidate *weighed; /* what they were chosen from, for the trace */
+    size_t weighed_len;
 };
 
 /* What the points of a question are looked for in. */
@@ -50,6 +55,17 @@ struct answer_search {
  * Everything lies in ctx->arena. Errors as passages_find's. */
 SHOAL_MUST_CHECK enum shoal_err answer_points_find(struct answer_search *s, struct passages *found,
                                                    struct answer_points *out, struct errbuf *why);
+
+/* Has the reranker give each text a logit for the question. Without a reranker all are 0, and
+ * *is_read is false. Errors as ranking_score's. */
+SHOAL_MUST_CHECK enum shoal_err answer_points_score(const struct answer_search *s,
+                                                    const struct ranking_texts *texts,
+                                                    float *logits, bool *is_read,
+                                                    struct errbuf *why);
+
+/* Returns the confidence of a candidate by its regression, and keeps it for the trace. One that no
+ * reranker has read cannot be verified. */
+float answer_points_weigh(struct answer_points *p, struct trace_candidate c, bool is_read);
 
 /* Joins two texts in the arena. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err answer_join(struct slice a, const char *between, struct slice b,

@@ -5,6 +5,7 @@
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents_named.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,14 +35,13 @@ static enum shoal_err note_others(const struct document_name *names, size_t len,
     return buf_keep(&text, arena, out);
 }
 
-/* The document of the passage that is likeliest to be about the subject, if it is likely. */
+/* Finds the document whose beginning is likeliest to be about the subject, if it is likely. */
 static enum shoal_err find_by_subject(const struct answer_search *s, struct passages *found,
                                       struct document_name *out, struct errbuf *why)
 {
-    const struct passages_query q = { .text = s->question.subjects[0],
-                                      .limit = 1,
-                                      .filter = s->filter };
-    const enum shoal_err rc = passages_find(s->gateway, s->collection, s->ctx, &q, found, why);
+    struct passages_query q = { .text = s->question.subjects[0], .limit = 1 };
+    enum shoal_err rc = documents_beginnings(s->filter, s->ctx->arena, &q.filter);
+    rc = rc == SHOAL_OK ? passages_find(s->gateway, s->collection, s->ctx, &q, found, why) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -52,7 +52,15 @@ static enum shoal_err find_by_subject(const struct answer_search *s, struct pass
     return SHOAL_OK;
 }
 
-/* An empty id: none. */
+/* "notes.md" is the name of a file, and "Node.js streams" is not. */
+static bool is_file_name(struct slice name)
+{
+    const char *dot = memrchr(name.data, '.', name.len);
+    return dot != NULL && dot + 1 < name.data + name.len && isalpha((unsigned char)dot[1]) &&
+           memchr(name.data, ' ', name.len) == NULL;
+}
+
+/* An empty id: none. A summary is as sure as it is that this document is meant. */
 static enum shoal_err find_document(const struct answer_search *s, struct passages *found,
                                     struct document_name *out, struct answer_points *points,
                                     struct errbuf *why)
@@ -62,14 +70,17 @@ static enum shoal_err find_document(const struct answer_search *s, struct passag
     size_t len = 0;
     size_t equal = 0;
     *out = (struct document_name){ .id = { NULL, 0 } };
+    points->confidence = 1;
     if (q->subjects_len > 0) {
         const enum shoal_err rc = documents_named(s->collection, s->ctx, q->subjects[0], s->filter,
                                                   names, &len, &equal, why);
-        if (rc != SHOAL_OK || (q->in_doubt && len != 1)) {
+        if (rc != SHOAL_OK || (q->in_doubt && len != 1) ||
+            (len == 0 && is_file_name(q->subjects[0]))) {
             return rc;
         }
         if (len > 0) {
             *out = names[0];
+            points->confidence = equal > 1 ? calibration_unverified_max() : 1;
             return note_others(names, equal, s->ctx->arena, &points->note);
         }
     }
@@ -83,8 +94,11 @@ static enum shoal_err find_document(const struct answer_search *s, struct passag
         *out = names[0];
         return SHOAL_OK;
     }
-    points->is_guess = q->subjects_len > 0;
-    return q->subjects_len > 0 ? find_by_subject(s, found, out, why) : SHOAL_OK;
+    if (q->subjects_len == 0) {
+        return SHOAL_OK;
+    }
+    points->confidence = calibration.fitted.answer_min;
+    return find_by_subject(s, found, out, why);
 }
 
 /* --- what it says --------------------------------------------------------------------------- */

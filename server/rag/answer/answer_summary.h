@@ -2,9 +2,9 @@
  * documents" a sentence of each.
  *
  * The document is the one with the name that the question says (documents_named.h), else the only
- * one there is, else the one whose passage is likeliest to be about it. At most PASSAGES_MAX of its
- * passages are read, so that a book takes as long as a chapter, and the sentences that say most of
- * the whole are chosen (server/rag/answer/summary.h).
+ * one there is, else the one whose beginning is likeliest to be about it. At most PASSAGES_MAX of
+ * its passages are read, so that a book takes as long as a chapter, and the sentences that say most
+ * of the whole are chosen (server/rag/answer/summary.h).
  *
  * Threads: any; blocks. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_SUMMARY_H

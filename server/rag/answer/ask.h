@@ -8,7 +8,8 @@
  *     read         the passages' own sentences (read.h, hop.h, yes_no.h, combine.h, editions.h)
  *     write        a language model's sentences, as far as the passages bear them out (verify.h)
  *
- * A question in another language may be retrieved and read again by its translation (translate.h).
+ * A follow-up without an answer is retrieved and read again with its subject, and a question in
+ * another language by its translation (translate.h).
  *
  * Each step that can answer makes a draft with a confidence. A verified draft ends the question.
  * Otherwise the later steps try, and the language model is asked if the effort allows it. Below a

@@ -12,9 +12,12 @@
 #include "server/rag/answer/translate.h"
 #include "server/rag/answer/yes_no.h"
 #include "server/rag/compute/files.h"
+#include "server/rag/ingest/documents_named.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 #include "server/rag/retrieve/spelling.h"
+
+#include <math.h>
 
 /* So many passages are looked at, though the request may want to see fewer. */
 #define PASSAGES_WORKED_WITH 8
@@ -23,12 +26,18 @@
 
 struct steps {
     struct answer_run *run;
-    struct slice topic;       /* the turn before the question, with its answer */
-    struct slice translation; /* of the question, while that is searched for; or empty */
+    struct slice topic;        /* the turn before the question, with its answer */
+    struct slice with_subject; /* the question with the subject that it may have left out */
+    struct slice translation;  /* of the question, while that is searched for; or empty */
     const struct filter *filter;
     struct passages *found;
     struct answer_draft *offer; /* room for the draft of the step under way */
 };
+
+static bool has_answer(const struct answer_run *a)
+{
+    return a->draft.text.len > 0 && a->draft.confidence >= calibration.fitted.answer_min;
+}
 
 static bool is_verified(const struct answer_run *a)
 {
@@ -62,6 +71,7 @@ static enum shoal_err understand(struct steps *s, struct errbuf *why)
         return rc;
     }
     a->question = whole.question;
+    s->with_subject = whole.with_subject;
     (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "\"%.*s\" wants %s", TEXT(a->question),
                         answer_kind_word(answer_kind_of(a->question, &asking)));
     return SHOAL_OK;
@@ -91,7 +101,8 @@ static enum shoal_err retrieve(struct steps *s, struct errbuf *why)
     struct slice mended = a->question;
     enum shoal_err rc = search(s, &q, why);
     rc = rc == SHOAL_OK && s->translation.len == 0
-             ? spelling_mend(a->gateway, a->collection, a->ctx, &q, s->found, &mended, why)
+             ? spelling_mend(a->gateway, a->collection, a->ctx, &q, question_matter(q.text),
+                             s->found, &mended, why)
              : rc;
     if (rc == SHOAL_OK && !slice_equal(mended, a->question)) {
         a->question = mended;
@@ -210,34 +221,22 @@ static enum shoal_err choose_file(struct steps *s, struct errbuf *why)
     return rc;
 }
 
-/* --- summaries, comparisons and lists --------------------------------------------------------- */
-
-/* A summary is right if its document is the one that was meant. Other points are judged by the
- * reranker, or without one by their first passage. */
-static enum shoal_err judge_points(const struct steps *s, const struct question *asked,
-                                   const struct answer_points *points, struct errbuf *why)
+/* "The old policy" is one document too, and it is searched anew. */
+static enum shoal_err choose_edition(struct steps *s, struct errbuf *why)
 {
-    const struct answer_run *a = s->run;
-    struct answer_draft *d = s->offer;
-    float logit = 0;
-    if (asked->kind == QUESTION_SUMMARY) {
-        d->confidence = points->is_guess ? calibration.fitted.answer_min : 1;
-        return SHOAL_OK;
+    struct answer_run *a = s->run;
+    struct earlier_edition meant;
+    enum shoal_err rc = editions_find_earlier(a->question, s->found, a->ctx->arena, &meant);
+    if (rc != SHOAL_OK || meant.document.len == 0) {
+        return rc;
     }
-    d->confidence = d->passages->list[0].relevance;
-    if (!s->found->is_scored) {
-        return SHOAL_OK;
-    }
-    struct slice text;
-    enum shoal_err rc = answer_join(d->passages->list[0].section, "\n", d->text, a->ctx->arena,
-                                    &text);
-    const struct ranking_texts request = { a->question, s->found->is_english, &text, 1, 0 };
-    rc = rc == SHOAL_OK ? ranking_score(a->models, a->ctx, &request, &logit, NULL, why) : rc;
-    if (rc == SHOAL_OK) {
-        d->confidence = ranking_answers(logit);
-    }
-    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+    a->question = meant.question;
+    (void)answer__trace(a, ANSWER_STEP_FILES, "%.*s is meant", TEXT(meant.document));
+    rc = documents_only(meant.document, s->filter, a->ctx->arena, &s->filter);
+    return rc == SHOAL_OK ? retrieve(s, why) : rc;
 }
+
+/* --- summaries, comparisons and lists --------------------------------------------------------- */
 
 /* *is_meant tells whether the question surely wants points, and has got them. */
 static enum shoal_err find_points(const struct steps *s, bool *is_meant, struct errbuf *why)
@@ -254,26 +253,30 @@ static enum shoal_err find_points(const struct steps *s, bool *is_meant, struct 
                                     .filter = s->filter };
     enum shoal_err rc = answer_draft_init(d, ANSWER_STEP_POINTS, s->found, a->ctx->arena);
     rc = rc == SHOAL_OK ? answer_points_find(&search, d->passages, &points, why) : rc;
-    if (rc != SHOAL_OK || points.len == 0) {
+    if (rc != SHOAL_OK || points.len + points.weighed_len == 0) {
         return rc;
+    }
+    struct trace_step *entry = answer__trace(a, ANSWER_STEP_POINTS,
+                                             "%zu points, with confidence %.2f", points.len,
+                                             (double)points.confidence);
+    if (entry != NULL) {
+        entry->candidates = points.weighed;
+        entry->candidates_len = points.weighed_len;
+    }
+    if (points.len == 0) {
+        return SHOAL_OK;
     }
     buf_init(&text, ANSWER_BYTES_MAX);
     rc = answer_points_put(&points, &text, d->sentences, &d->sentences_len);
     const enum shoal_err kept = buf_keep(&text, a->ctx->arena, &d->text);
-    rc = rc == SHOAL_OK ? kept : rc;
-    rc = rc == SHOAL_OK ? judge_points(s, &search.question, &points, why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
+    if (rc != SHOAL_OK || kept != SHOAL_OK) {
+        return rc != SHOAL_OK ? rc : kept;
     }
     d->cited_len = points.cited_len;
     d->note = points.note;
-    *is_meant = !search.question.in_doubt || search.question.kind == QUESTION_SUMMARY;
-    if (*is_meant && d->confidence < calibration.fitted.answer_min) {
-        d->confidence =
-            calibration.fitted.answer_min; /* The steps of points have their own bars. */
-    }
-    (void)answer__trace(a, ANSWER_STEP_POINTS, "%zu points, with confidence %.2f", points.len,
-                        (double)d->confidence);
+    d->confidence = points.confidence;
+    *is_meant = (!search.question.in_doubt || search.question.kind == QUESTION_SUMMARY) &&
+                d->confidence >= calibration.fitted.answer_min;
     take_if_better(s);
     return SHOAL_OK;
 }
@@ -328,7 +331,48 @@ static enum shoal_err read_found(const struct steps *s, struct errbuf *why)
     return rc;
 }
 
-/* --- in English ------------------------------------------------------------------------------- */
+/* --- second tries ----------------------------------------------------------------------------- */
+
+static enum shoal_err find_and_read_again(struct steps *s, struct errbuf *why)
+{
+    /* A draft may have the passages of the first try. */
+    s->found = arena_array(s->run->ctx->arena, 1, sizeof(*s->found));
+    const enum shoal_err rc = s->found == NULL ? SHOAL_ENOMEM : retrieve(s, why);
+    return rc == SHOAL_OK && s->found->is_scored ? read_found(s, why) : rc;
+}
+
+static bool quote_alike(const struct answer_draft *a, const struct answer_draft *b)
+{
+    for (size_t i = 0; i < a->sentences_len && b->sentences_len > 0; i++) {
+        const struct slice x = a->sentences[i].quote;
+        const struct slice y = b->sentences[0].quote;
+        if (memmem(x.data, x.len, y.data, y.len) != NULL ||
+            memmem(y.data, y.len, x.data, x.len) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A follow-up may have too little confidence only because it has left its subject out. With the
+ * subject, anything about that looks like an answer. So the second try counts only if it is sure,
+ * or finds the sentence of the first. It is never verified. */
+static enum shoal_err read_with_subject(struct steps *s, struct errbuf *why)
+{
+    struct answer_run *a = s->run;
+    const struct slice question = a->question;
+    const struct answer_draft first = a->draft;
+    a->question = s->with_subject;
+    (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "tried as \"%.*s\"", TEXT(a->question));
+    const enum shoal_err rc = find_and_read_again(s, why);
+    const bool counts = is_verified(a) || (has_answer(a) && quote_alike(&a->draft, &first));
+    a->draft.confidence = fminf(a->draft.confidence, calibration_unverified_max());
+    if (!counts) {
+        a->question = question;
+        a->draft = first;
+    }
+    return rc;
+}
 
 /* An answer from a passage in the question's own language is not worth the time of a second try. */
 static bool wants_translation(const struct steps *s)
@@ -339,8 +383,7 @@ static bool wants_translation(const struct steps *s)
         a->question.len > TRANSLATE_BYTES_MAX || english_is(a->question)) {
         return false;
     }
-    return (a->draft.confidence < calibration.fitted.answer_min ||
-            english_is(a->draft.passages->list[0].text)) &&
+    return (!has_answer(a) || english_is(a->draft.passages->list[0].text)) &&
            alias_plan_find(a->models, SLICE_LIT(""), &model, NULL) == SHOAL_OK;
 }
 
@@ -360,9 +403,7 @@ static enum shoal_err read_translated(struct steps *s, struct errbuf *why)
         return rc;
     }
     (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "translated as \"%.*s\"", TEXT(s->translation));
-    s->found = arena_array(a->ctx->arena, 1, sizeof(*s->found)); /* A draft may have the others. */
-    rc = s->found == NULL ? SHOAL_ENOMEM : retrieve(s, why);
-    return rc == SHOAL_OK && s->found->is_scored ? read_found(s, why) : rc;
+    return find_and_read_again(s, why);
 }
 
 /* --- all of them ------------------------------------------------------------------------------ */
@@ -378,6 +419,7 @@ static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
         return rc;
     }
     rc = retrieve(s, why);
+    rc = rc == SHOAL_OK ? choose_edition(s, why) : rc;
     rc = rc == SHOAL_OK ? compute(s, ANSWER_STEP_COMPUTE, compute_answer, why) : rc;
     if (rc != SHOAL_OK || is_verified(a)) {
         return rc;
@@ -387,6 +429,10 @@ static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
         return rc;
     }
     rc = read_found(s, why);
+    if (rc == SHOAL_OK && !has_answer(a) && s->with_subject.len > 0 && s->found->is_scored &&
+        a->draft.sentences_len > 0) {
+        rc = read_with_subject(s, why);
+    }
     return rc == SHOAL_OK && wants_translation(s) ? read_translated(s, why) : rc;
 }
 

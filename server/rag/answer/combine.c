@@ -1,5 +1,7 @@
 #include "server/rag/answer/combine.h"
 
+#include "server/rag/answer/question.h"
+
 #include <ctype.h>
 
 #define ADDED_MAX 2
@@ -138,12 +140,15 @@ void combine_likeliest(struct candidates *all)
     }
     const struct passage *p = best->quotes[0].passage;
     struct answer_candidate combined = *best;
+    struct question question;
     size_t added = 0;
+    question_read(all->question, &question);
     while (added < ADDED_MAX && add_next(all, &combined)) {
         added++;
     }
     combined.regression = REGRESSION_FINAL;
     combined.features[FEATURE_HAS_SECTION] = (float)(p->section.len > 0);
+    combined.features[FEATURE_WANTS_SEVERAL] = (float)question_wants_several(&question);
     combined.features[FEATURE_BEST_LOGIT] = candidate_logit_feature(best->confidence);
     candidate_set_confidence(&combined);
     all->list[all->len++] = combined;

@@ -41,6 +41,7 @@ struct talk_so_far {
     struct slice subject;  /* a part of that question, or of an earlier one */
     struct slice person;   /* whom the last answer has named, if it was asked who */
     struct slice other;    /* of which the last turn has asked the question again; may be empty */
+    struct slice with_subject; /* the last turn with the subject that it may have left out */
 };
 
 static bool has_capital(struct slice word)
@@ -193,15 +194,20 @@ static bool has_written_pronoun(struct slice turn)
     return false;
 }
 
+static enum shoal_err put_behind(struct slice turn, const struct phrase_words *words,
+                                 struct slice subject, struct arena *arena, struct slice *out)
+{
+    const struct slice last = words->list[words->len - 1].text;
+    return replace(turn, slice_make(last.data + last.len, 0), " (", subject, ")", arena, out);
+}
+
 static enum shoal_err fill_in(const struct talk_so_far *c, struct slice turn,
                               const struct phrase_words *words, size_t i, struct slice *out)
 {
     const struct slice pronoun = words->list[i].text;
     const bool has_noun = i + 1 < words->len && tells(words, i + 1);
     if (has_at(foreign, words, i) || (has_at(pointing, words, i) && has_noun)) {
-        const struct slice last = words->list[words->len - 1].text;
-        const struct slice end = slice_make(last.data + last.len, 0);
-        return replace(turn, end, " (", c->subject, ")", c->arena, out);
+        return put_behind(turn, words, c->subject, c->arena, out);
     }
     const char *before = has_at("there", words, i) ? "in " : "";
     const char *behind = has_at(possessive, words, i) && has_noun ? "'s" : "";
@@ -248,14 +254,14 @@ static bool asks_again(const struct talk_so_far *c, const struct phrase_words *w
     return false;
 }
 
-/* Returns the name in the subject that `other` replaces if that is a name too, or an empty text.
- * After "the budget of project Falcon", "And Heron?" replaces only "Falcon". */
-static struct slice find_name(struct slice subject, struct slice other)
+/* Returns the last name from word `first` of the text on, if `other` is a name too, or an empty
+ * text. After "the budget of project Falcon", "And Heron?" replaces only "Falcon". */
+static struct slice find_name(struct slice text, struct slice other, size_t first)
 {
     struct phrase_words old;
     struct phrase_words said;
     struct slice name = { NULL, 0 };
-    if (!phrase__split(subject, &old) || !phrase__split(other, &said)) {
+    if (!phrase__split(text, &old) || !phrase__split(other, &said)) {
         return name;
     }
     for (size_t i = 0; i < said.len; i++) {
@@ -263,7 +269,7 @@ static struct slice find_name(struct slice subject, struct slice other)
             return name;
         }
     }
-    for (size_t i = 0, begin = 0; i < old.len; i++) {
+    for (size_t i = first, begin = first; i < old.len; i++) {
         if (has_capital(old.list[i].text)) {
             name = phrase__text(&old, (struct phrase_range){ begin, i + 1 });
         } else {
@@ -332,7 +338,7 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
     struct slice other;
     enum shoal_err rc = SHOAL_OK;
     *out = turn;
-    c->other = (struct slice){ NULL, 0 };
+    c->other = c->with_subject = (struct slice){ NULL, 0 };
     const struct slice asking = answer_kind_last_question(turn);
     if (turn.len > TURN_BYTES_MAX || !phrase__split(asking, &words)) {
         *c = (struct talk_so_far){ .arena = c->arena };
@@ -354,13 +360,17 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
         rc = replace(c->question, old, old.len > 0 ? "" : " ", other, "", c->arena, out);
         subject = memmem(old.data, old.len, subject.data, subject.len) != NULL ? other : subject;
     } else if (asks_again(c, &words, &subject)) {
-        old = find_name(c->subject, subject);
+        old = find_name(c->subject, subject, 0);
+        old = old.len > 0 ? old : find_name(c->question, subject, 1);
         c->other = old.len == 0 ? subject : c->other;
         rc = replace(c->question, old.len == 0 ? c->subject : old, "", subject, "", c->arena, out);
     } else if (pronoun < words.len) {
         rc = fill_in_all(c, turn, &words, pronoun, out);
         subject = c->subject;
     } else {
+        if (memmem(turn.data, turn.len, subject.data, subject.len) == NULL) {
+            rc = put_behind(turn, &words, subject, c->arena, &c->with_subject);
+        }
         subject = own.len > 0 ? own : c->subject;
     }
     c->question = *out;
@@ -431,5 +441,6 @@ enum shoal_err conversation_resolve(const struct chat_message *history, size_t l
     }
     const enum shoal_err rc = take_turn(&c, question, &out->question);
     out->other = c.other;
+    out->with_subject = c.with_subject;
     return rc;
 }

@@ -9,7 +9,8 @@
  *
  * After "Who runs the harbour?", "he" and "she" mean the person whom the answer has named.
  *
- * Any other question stays as it is, and the turn before it is only its topic. Pronouns are known
+ * Any other question stays as it is, since it may have changed the subject. The turn before it is
+ * its topic, and a second form of it has the subject behind it in brackets. Pronouns are known
  * in English, German, French, Spanish and Chinese. parallel.h may find a better place for the new
  * word of "What about ..?".
  *
@@ -26,6 +27,9 @@ struct follow_up {
     struct slice topic;    /* the question before it, made whole in the same way; may be empty */
     struct slice answer;   /* the beginning of the answer to that one; may be empty */
     struct slice other;    /* the "toaster" of "What about the toaster?"; may be empty */
+    /* If the question has stayed as it is and lacks the subject, this has both. Else it is empty.
+     */
+    struct slice with_subject;
 };
 
 /* `history` has the messages before the question, oldest first. Texts of *out lie in the arena or

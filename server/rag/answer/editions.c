@@ -1,5 +1,6 @@
 #include "server/rag/answer/editions.h"
 
+#include "server/rag/answer/phrase.h"
 #include "server/rag/answer/verify.h"
 #include "text/date.h"
 
@@ -89,6 +90,61 @@ static int compare_editions(struct slice question, const struct passage *a, cons
     return x.version > 0 && y.version > 0 ? (x.version > y.version) - (x.version < y.version) : 0;
 }
 
+/* Returns "old policy" of "the old policy", or an empty text. *noun is where "policy" begins. */
+static struct slice find_earlier_thing(struct slice question, const char **noun)
+{
+    static const char earlier[] = "old|previous|former|earlier|alte|alten|fruhere|fruheren|ancien|"
+                                  "ancienne|antiguo|antigua";
+    struct phrase_words words;
+    const bool is_split = phrase__split(question, &words);
+    for (size_t i = 1; is_split && i + 1 < words.len; i++) {
+        if (phrase__has(earlier, &words.list[i]) &&
+            phrase__has("the|our|my|der|die|das|dem|den|l'|el|la", &words.list[i - 1])) {
+            *noun = words.list[i + 1].text.data;
+            return phrase__text(&words, (struct phrase_range){ i, i + 2 });
+        }
+    }
+    return (struct slice){ NULL, 0 };
+}
+
+/* Returns the newest edition of the first passage's document that is older than `limit`, if given.
+ */
+static const struct passage *find_newest(const struct passages *found, const struct passage *limit)
+{
+    const struct slice no_year = SLICE_LIT("");
+    const struct passage *newest = NULL;
+    bool unused = false;
+    for (const struct passage *p = found->list; p < found->list + found->len; p++) {
+        if ((p == found->list || are_editions(found->list, p)) &&
+            (limit == NULL || compare_editions(no_year, limit, p, &unused) > 0) &&
+            (newest == NULL || compare_editions(no_year, p, newest, &unused) > 0)) {
+            newest = p;
+        }
+    }
+    return newest;
+}
+
+enum shoal_err editions_find_earlier(struct slice question, const struct passages *found,
+                                     struct arena *arena, struct earlier_edition *out)
+{
+    const char *noun = NULL;
+    const struct slice thing = find_earlier_thing(question, &noun);
+    const struct passage *earlier = thing.len == 0 ? NULL
+                                                   : find_newest(found, find_newest(found, NULL));
+    *out = (struct earlier_edition){ .question = question };
+    /* "The old town" is no edition, as the document itself shows. */
+    if (earlier == NULL ||
+        memmem(found->list[0].text.data, found->list[0].text.len, thing.data, thing.len) != NULL) {
+        return SHOAL_OK;
+    }
+    struct buf rest;
+    buf_init(&rest, question.len);
+    (void)buf_append(&rest, question.data, (size_t)(thing.data - question.data));
+    (void)buf_append(&rest, noun, (size_t)(question.data + question.len - noun));
+    out->document = earlier->document;
+    return buf_keep(&rest, arena, &out->question);
+}
+
 /* Whether the question names something of a's path or title that b's have not, as a customer. */
 static enum shoal_err is_named_apart(const struct candidates *all, const struct passage *a,
                                      const struct passage *b, bool *out)
@@ -148,12 +204,10 @@ static enum shoal_err answers_too(const struct candidates *all, const struct ans
     if (slice_equal(own->document, other->document) || !speaks_for_document(all, c)) {
         return SHOAL_OK;
     }
-    const bool is_about_it = other->overlap >= own->overlap - calibration.rival.margin &&
-                             other->topic >= own->topic - calibration.rival.margin;
     const bool is_read = c->words.len > 0 ? c->score > 0 : c->features[FEATURE_SENTENCE_LOGIT] > 0;
     const bool is_likely = are_editions(own, other)
                                ? is_read || c->confidence >= calibration.fitted.answer_min
-                               : is_about_it && c->confidence >= calibration.rival.confidence_min;
+                               : c->confidence >= calibration.rival.confidence_min;
     const enum shoal_err rc = is_likely ? is_named_apart(all, own, other, &is_apart) : SHOAL_OK;
     *out = is_likely && !is_apart;
     return rc;

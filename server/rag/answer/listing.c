@@ -1,5 +1,6 @@
 #include "server/rag/answer/listing.h"
 
+#include "server/rag/answer/quote.h"
 #include "text/parts.h"
 #include "text/words.h"
 
@@ -9,19 +10,21 @@
 #define PARTS_MAX 256
 #define WORD_BYTES_MIN 3
 
-/* Where the items that begin with part i end. Empty lines between them do not part them. */
-static size_t items_end(const struct parts *p, size_t i)
+static bool is_of_kind(const struct parts *p, size_t i, enum listing_kind kind)
 {
-    const size_t above = p->list[i].above;
-    while (i < p->len && p->list[i].is_separate && p->list[i].above == above &&
-           !parts_is_row(parts_text(p, i))) {
-        i++;
+    if (kind == LISTING_HEADINGS) {
+        return p->list[i].is_heading;
     }
-    return i;
+    if (kind == LISTING_PARAGRAPHS) {
+        return !p->list[i].is_separate && !p->list[i].is_line && !p->list[i].introduces &&
+               (i == 0 || p->list[i - 1].block != p->list[i].block) &&
+               quote_ends_sentence(parts_text(p, i));
+    }
+    return p->list[i].is_separate && parts_is_row(parts_text(p, i)) == (kind == LISTING_ROWS);
 }
 
-enum shoal_err listing_find(struct slice text, size_t max, struct arena *arena, struct listing *out,
-                            size_t *len)
+enum shoal_err listing_find(struct slice text, enum listing_kind kind, size_t max,
+                            struct arena *arena, struct listing *out, size_t *len)
 {
     struct parts parts;
     *len = 0;
@@ -29,26 +32,30 @@ enum shoal_err listing_find(struct slice text, size_t max, struct arena *arena, 
     if (rc != SHOAL_OK) {
         return rc;
     }
-    for (size_t i = 0, end; i < parts.len && *len < max; i = end) {
-        const struct part *first = &parts.list[i];
-        end = items_end(&parts, i);
-        if (end == i) {
-            end++;
+    struct slice *items = arena_array(arena, parts.len + 1, sizeof(*items));
+    if (items == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const struct part *last = NULL; /* the item before, unless a paragraph has ended its list */
+    for (size_t i = 0; i < parts.len; i++) {
+        const struct part *part = &parts.list[i];
+        if (!is_of_kind(&parts, i, kind)) {
+            const bool is_between = last != NULL && last->block != part->block;
+            last = is_between && kind != LISTING_HEADINGS ? NULL : last;
             continue;
         }
-        struct listing *l = &out[(*len)++];
-        *l = (struct listing){ .whole = slice_make(text.data + first->begin,
-                                                   parts.list[end - 1].end - first->begin),
-                               .items = arena_array(arena, end - i, sizeof(*l->items)) };
-        if (l->items == NULL) {
-            return SHOAL_ENOMEM;
+        if (last == NULL || last->above != part->above) {
+            if (*len == max) {
+                break;
+            }
+            out[(*len)++] = (struct listing){ .items = items };
+            if (part->above != PART_NONE) {
+                out[*len - 1].above = parts_text(&parts, part->above);
+            }
         }
-        if (first->above != PART_NONE) {
-            l->above = parts_text(&parts, first->above);
-        }
-        for (size_t k = i; k < end; k++) {
-            l->items[l->items_len++] = parts_text(&parts, k);
-        }
+        *items++ = parts_text(&parts, i);
+        out[*len - 1].items_len++;
+        last = part;
     }
     return SHOAL_OK;
 }

@@ -1,5 +1,4 @@
-/* Listing: the lists of a text, each with what introduces it. Rows of tables are no items, because
- * server/rag/compute/ answers from them.
+/* Listing: the lists of a text, each with what introduces it.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_LISTING_H
@@ -12,18 +11,26 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+/* What a list consists of. An item of several sentences is told by its first one. */
+enum listing_kind {
+    LISTING_ITEMS,
+    LISTING_ROWS,
+    LISTING_HEADINGS,
+    LISTING_PARAGRAPHS,
+    LISTING_KINDS
+};
+
 /* Everything is a slice of the text. */
 struct listing {
     struct slice above; /* the sentence or the heading that it stands under; empty: none */
-    struct slice whole; /* from the first item to the last */
     struct slice *items;
     size_t items_len;
 };
 
 /* At most `max` of them, in order. A single item is one too: the others may be in the text before
  * or behind. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err listing_find(struct slice text, size_t max, struct arena *arena,
-                                             struct listing *out, size_t *len);
+SHOAL_MUST_CHECK enum shoal_err listing_find(struct slice text, enum listing_kind kind, size_t max,
+                                             struct arena *arena, struct listing *out, size_t *len);
 
 /* How much of the subject a text has, 0 to 1. Of "file types" it is "file" alone, since a list of
  * them may as well say "kinds of files". SHOAL_ENOMEM. */

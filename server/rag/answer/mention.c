@@ -85,12 +85,29 @@ static enum shoal_err begins_with(const struct words *name, struct slice text, s
     return SHOAL_OK;
 }
 
+enum shoal_err mention_begins(struct slice name, struct slice text, struct arena *arena, bool *out)
+{
+    struct words named;
+    *out = false;
+    const enum shoal_err rc = words_of(name, arena, &named);
+    return rc == SHOAL_OK ? begins_with(&named, text, arena, out) : rc;
+}
+
 /* Lines of code end as they like. */
 static enum shoal_err says_something(const struct part *part, struct slice text,
                                      struct arena *arena, bool *out)
 {
     *out = part->is_separate && text.data[0] != '#';
     return *out ? SHOAL_OK : quote_is_prose(text, arena, out);
+}
+
+static struct slice rest_of_paragraph(const struct parts *p, size_t i)
+{
+    size_t last = i;
+    while (last + 1 < parts_block_end(p, i) && !p->list[last + 1].is_separate) {
+        last++;
+    }
+    return slice_make(parts_text(p, i).data, parts_bytes(p, i, last));
 }
 
 enum shoal_err mention_list(struct slice name, struct slice section, struct slice text, size_t max,
@@ -139,6 +156,8 @@ enum shoal_err mention_list(struct slice name, struct slice section, struct slic
         if (rc != SHOAL_OK) {
             return rc;
         }
+        m.opens = i == 0 || parts.list[i - 1].is_heading;
+        m.paragraph = rest_of_paragraph(&parts, i);
         out[(*len)++] = m;
     }
     return SHOAL_OK;

@@ -18,10 +18,17 @@
 SHOAL_MUST_CHECK enum shoal_err mention_find(struct slice name, struct slice text,
                                              struct arena *arena, bool *out);
 
+/* Tells whether the name is among the first words of the text. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err mention_begins(struct slice name, struct slice text,
+                                               struct arena *arena, bool *out);
+
 struct mention {
     struct slice text;  /* a sentence, an item or a row */
     struct slice above; /* the heading or the sentence that it stands under; empty: none */
     bool is_begin;      /* it begins with the name, and so tells of the thing itself */
+    bool opens;         /* It is the first part of the text, or the first behind a heading. */
+    struct slice
+        paragraph; /* It begins with `text`, and goes to the end of that paragraph or item. */
 };
 
 /* The first `max` parts of the text that mention the thing, by themselves or by what they stand

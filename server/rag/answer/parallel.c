@@ -22,7 +22,7 @@ static size_t find_likest(const struct embed_result *got, size_t len)
         second = fmaxf(second, fminf(best, cosine));
         best = fmaxf(best, cosine);
     }
-    return best - second >= calibration.parallel_margin ? likest : 0;
+    return best - second >= calibration.parallel.margin ? likest : 0;
 }
 
 enum shoal_err parallel_replace(struct model_router *models, const struct collection *c,

@@ -26,7 +26,10 @@ static const struct {
     { COMPARISON, SURELY, "how does|do|is|are _ differ|different from _" },
     { COMPARISON, SURELY, "how does|do _ compare to|with _" },
     { COMPARISON, SURELY, "how does|do _ differ|compare" },
+    { COMPARISON, SURELY, "what distinguishes _ from _" },
     { COMPARISON, MAYBE, "_ vs|versus _" },
+    { COMPARISON, SURELY, "_ ,? what's the difference" },
+    { COMPARISON, MAYBE, "should i|we use|take|choose _ or _" },
     { COMPARISON, MAYBE, "is|are|was|were _ + than _" },
     { COMPARISON, MAYBE, "is|are|was|were _ + * than _" },
     { COMPARISON, MAYBE, "is|are|was|were _ or _ +" },
@@ -37,13 +40,16 @@ static const struct {
     { COMPARISON, MAYBE, "which|what|who * + ,? _ or _" },
     { SUMMARY, SURELY, "summarise|summarize|recap _" },
     { SUMMARY, SURELY, "sum up _" },
-    { SUMMARY, SURELY, "summary|overview|recap of _" },
+    { SUMMARY, SURELY, "summary|overview|recap|gist of _" },
     { SUMMARY, SURELY, "main|key|important points|ideas|topics|takeaways of|from|in _" },
     { SUMMARY, SURELY, "tldr|tl;dr of|for? _" },
     { SUMMARY, MAYBE, "what is|are _ about" },
     { SUMMARY, MAYBE, "what's _ about" },
-    { SUMMARY, MAYBE, "what does|do _ say" },
+    { SUMMARY, MAYBE, "what does|do _ say|cover" },
     { SUMMARY, MAYBE, "tell me about _" },
+    { SUMMARY, MAYBE, "describe _" },
+    { SUMMARY, MAYBE, "what's in _" },
+    { SUMMARY, MAYBE, "what is in _" },
     { LIST, SURELY, "list|enumerate _" },
     { LIST, SURELY, "list of _" },
     { LIST, SURELY, "name|give|show|tell me? all|every _" },
@@ -52,6 +58,8 @@ static const struct {
     { LIST, SURELY, "what|which _ are there" },
     { LIST, SURELY, "what|which _ exist" },
     { LIST, MAYBE, "what|which _ can|may|must|do|does i|we|you|it|they ?" },
+    { LIST, MAYBE, "what|which _ do|does * have|offer|need|support|accept|show" },
+    { LIST, MAYBE, "what|which _ can|may i|we|you *" },
     { LIST, MAYBE, "what|which _ are ?" },
     { LIST, MAYBE, "what|which _ are *" },
     { LIST, MAYBE, "what are the _" },
@@ -67,7 +75,7 @@ static const struct {
     { SUMMARY, SURELY, "_ zusammenfassen" },
     { SUMMARY, SURELY, "zusammenfassung|uberblick von|vom|der|des|uber|zu|zum|zur _" },
     { SUMMARY, SURELY, "wichtigsten punkte|aussagen|themen von|vom|der|des|in|im|aus _" },
-    { SUMMARY, MAYBE, "worum geht es in|im|bei|beim _" },
+    { SUMMARY, MAYBE, "worum geht es in|im|bei|beim|auf _" },
     { SUMMARY, MAYBE, "wovon handelt|handeln _" },
     { SUMMARY, MAYBE, "was steht in|im _" },
     { LIST, SURELY, "liste|zahle|zahlen sie? _ auf" },
@@ -77,6 +85,7 @@ static const struct {
     { LIST, SURELY, "wer sind die _" },
     { LIST, SURELY, "welche _ gibt es" },
     { LIST, MAYBE, "welche _ kann|konnen|darf|durfen ich|man|wir|sie ?" },
+    { LIST, MAYBE, "welche _ kann|konnen|darf|durfen|gibt ich|man|wir|sie|es *" },
     /* French */
     { COMPARISON, SURELY, "difference|differences entre _" },
     { COMPARISON, SURELY, "compare|comparer|comparez _ avec|a|au|aux _" },
@@ -85,7 +94,8 @@ static const struct {
     { COMPARISON, MAYBE, "_ est-il|est-elle|sont-ils|sont-elles plus|moins * que _" },
     { SUMMARY, SURELY, "resume|resumer|resumez|resume-moi|resumez-moi _" }, /* Spanish too */
     { SUMMARY, SURELY, "resume de|du|des _" },
-    { SUMMARY, SURELY, "points|idees principaux|principales|importants|cles de|du|des|dans _" },
+    { SUMMARY, SURELY,
+      "points|idees principaux|principales|importants|essentiels|cles de|du|des|dans _" },
     { SUMMARY, MAYBE, "de quoi parle|parlent|traite|traitent _" },
     { LIST, SURELY, "liste|lister|listez|enumere|enumerer|enumerez _" },
     { LIST, SURELY, "liste de|des|du _" },
@@ -111,11 +121,12 @@ static const struct {
     { LIST, SURELY, "quienes son los|las _" },
     { LIST, SURELY, "que|cuales _ hay" },
     { LIST, MAYBE, "que _ puedo|podemos ?" },
+    { LIST, MAYBE, "que _ hay|puedo|podemos *" },
 };
 
 /* Said before a question, one after the other, without changing it. */
 static const char *const openings[] = {
-    "please|briefly",
+    "please|briefly ,?",
     "can|could|will|would you",
     "i want|need you? to?",
     "i would? like",
@@ -147,7 +158,8 @@ static const char *const openings[] = {
 
 /* Said behind it. */
 static const char *const endings[] = {
-    "please|briefly|bitte|kurz", "for me", "in short|brief", "s'il te|vous plait", "por favor",
+    "please|briefly|bitte|kurz", "for me",    "in short|brief", "in a few words|sentences",
+    "s'il te|vous plait",        "por favor",
 };
 
 /* What a subject may begin with, and does not need. */
@@ -164,9 +176,12 @@ static const char pronouns[] = "it|this|that|they|them|these|those|all|there|you
 /* Say that it is a document, and not which. */
 static const char nouns[] =
     "file|files|document|documents|page|pages|text|texts|pdf|content|contents|everything|"
+    "doc|docs|documentation|chapter|kapitel|chapitre|capitulo|pagina|"
     "alles|tout|todo|datei|dateien|dokument|dokumente|dokumenten|seite|seiten|inhalt|"
     "fichier|fichiers|texte|contenu|"
     "archivo|archivos|fichero|ficheros|documento|documentos|texto|contenido";
+/* These stand between such a noun and the document's subject. */
+static const char about[] = "on|about|uber|zu|zum|zur|sur|sobre";
 /* Between the subjects of a comparison. */
 static const char between[] = ",|and|or|und|oder|et|ou|y|o|with|vs|versus";
 
@@ -214,13 +229,19 @@ static bool add_subject(const struct phrase_words *words, struct phrase_range r,
                         struct question *out)
 {
     const bool is_name = out->kind == QUESTION_SUMMARY;
-    while (r.begin + 1 < r.end && (phrase__has(articles, &words->list[r.begin]) ||
-                                   (is_name && phrase__has(nouns, &words->list[r.begin])))) {
-        r.begin++;
+    bool has_noun = false;
+    for (; r.begin + 1 < r.end; r.begin++) {
+        const struct phrase_word *w = &words->list[r.begin];
+        if (is_name && phrase__has(nouns, w)) {
+            has_noun = true;
+        } else if (!phrase__has(articles, w) && !(has_noun && phrase__has(about, w))) {
+            break;
+        }
     }
-    while (is_name && r.begin + 1 < r.end && phrase__has(nouns, &words->list[r.end - 1])) {
-        r.end--;
+    for (; is_name && r.begin + 1 < r.end && phrase__has(nouns, &words->list[r.end - 1]); r.end--) {
+        has_noun = true;
     }
+    out->in_doubt = out->in_doubt && !has_noun;
     const bool is_generic = r.begin + 1 == r.end && phrase__has(nouns, &words->list[r.begin]);
     if (out->subjects_len == QUESTION_SUBJECTS_MAX || is_generic ||
         (out->kind == QUESTION_COMPARISON && r.end - r.begin > COMPARED_WORDS_MAX) ||
@@ -292,4 +313,35 @@ void question_read(struct slice text, struct question *out)
             }
         }
     }
+}
+
+bool question_wants_several(const struct question *q)
+{
+    struct phrase_words words;
+    if (q->kind != QUESTION_LIST || !q->in_doubt || !phrase__split(q->subjects[0], &words)) {
+        return q->kind != QUESTION_FACT && !q->in_doubt;
+    }
+    for (size_t i = 0; i < words.len; i++) {
+        const char *word = words.list[i].folded;
+        const char *ending = word + strlen(word) - 2;
+        if (strlen(word) > 3 &&
+            ((ending[1] == 's' && strchr("su'", ending[0]) == NULL) || strcmp(ending, "en") == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct slice question_matter(struct slice text)
+{
+    struct question q;
+    question_read(text, &q);
+    if (q.kind == QUESTION_FACT || q.in_doubt) {
+        return text;
+    }
+    if (q.subjects_len == 0) {
+        return slice_make(text.data, 0);
+    }
+    const struct slice last = q.subjects[q.subjects_len - 1];
+    return slice_make(q.subjects[0].data, (size_t)(last.data + last.len - q.subjects[0].data));
 }

@@ -38,5 +38,10 @@ struct question {
 };
 
 void question_read(struct slice text, struct question *out);
+/* Whether it wants several things: surely, or because it asks for a list in the plural. */
+bool question_wants_several(const struct question *q);
+/* Returns the part of the text from its first subject to its last, without words like "Summarise".
+ * That is the whole text if it may want a fact. */
+struct slice question_matter(struct slice text);
 
 #endif

@@ -71,6 +71,20 @@ static bool begins_as_prose(struct slice text)
     return step.kind == UTF8_CHAR && is_letter && !text_lines_begins_lower(text);
 }
 
+/* All sentences of all texts that stand alone. */
+struct sentence_list {
+    struct summary_sentence *list;
+    size_t len;
+    size_t most_before;
+    size_t lead_block; /* of the first of them */
+};
+
+/* The paragraph that a document's first sentence stands in tells what all of it is about. */
+static bool is_lead(const struct parts *p, size_t i, size_t text, const struct sentence_list *l)
+{
+    return text == 0 && l->len > 0 && l->lead_block == p->list[i].block;
+}
+
 static enum shoal_err stands_alone(const struct parts *p, size_t i, struct slice text,
                                    enum sentence_source wanted, struct arena *arena, bool *out)
 {
@@ -92,13 +106,6 @@ static enum shoal_err stands_alone(const struct parts *p, size_t i, struct slice
     return quote_is_prose(text, arena, out);
 }
 
-/* All sentences of all texts that stand alone. */
-struct sentence_list {
-    struct summary_sentence *list;
-    size_t len;
-    size_t most_before;
-};
-
 static enum shoal_err list_text(const struct summary_text *texts, size_t t,
                                 enum sentence_source wanted, struct arena *arena,
                                 struct sentence_list *l)
@@ -114,11 +121,13 @@ static enum shoal_err list_text(const struct summary_text *texts, size_t t,
     for (size_t i = 0; i < parts.len; i++) {
         const struct slice text = without_number(parts_text(&parts, i));
         bool alone = false;
-        rc = stands_alone(&parts, i, text, wanted, arena, &alone);
+        const bool is_opening = wanted == FIRST_SENTENCES && is_lead(&parts, i, t, l);
+        rc = stands_alone(&parts, i, text, is_opening ? SENTENCES : wanted, arena, &alone);
         if (rc != SHOAL_OK) {
             return rc;
         }
         if (alone && parts.list[i].begin >= texts[t].context) {
+            l->lead_block = l->len == 0 ? parts.list[i].block : l->lead_block;
             l->most_before = before > l->most_before ? before : l->most_before;
             l->list[l->len++] =
                 (struct summary_sentence){ .text = t, .sentence = text, .before = before++ };
@@ -207,18 +216,15 @@ static float worth(const struct summary_sentence *s, size_t i, float near, const
                    size_t dim, const bool *is_chosen, size_t len)
 {
     float like = 0;
-    bool same_section = false;
     for (size_t k = 0; k < len; k++) {
         if (is_chosen[k]) {
             const float alike = dot(vectors + i * dim, vectors + k * dim, dim);
             like = alike > like ? alike : like;
-            same_section = same_section || s[k].text == s[i].text;
         }
     }
-    return near + (i == 0 ? calibration.summary.first_bonus : 0) +
+    return near + calibration.summary.first_bonus / (float)(i + 1) +
            (s[i].before == 0 ? calibration.summary.section_first_bonus : 0) -
-           calibration.summary.repeat_penalty * like -
-           (same_section ? calibration.summary.same_section_penalty : 0);
+           calibration.summary.repeat_penalty * like;
 }
 
 void summary_choose(const struct summary_sentence *sentences, size_t len, const float *vectors,

@@ -273,14 +273,8 @@ static enum shoal_err put_choice(const struct compute_request *r, const struct q
                                  term_set rank, const struct passage *chosen,
                                  struct file_choice *out)
 {
-    const struct filter **parts = arena_array(r->ctx->arena, 2, sizeof(*parts));
-    enum shoal_err rc = parts == NULL ? SHOAL_ENOMEM
-                                      : filter_documents(chosen, 1, r->ctx->arena, &parts[1]);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    parts[0] = r->filter;
-    rc = filter_all(parts, 2, r->ctx->arena, &out->filter);
+    const enum shoal_err rc = documents_only(chosen->document, r->filter, r->ctx->arena,
+                                             &out->filter);
     if (rc != SHOAL_OK) {
         return rc;
     }

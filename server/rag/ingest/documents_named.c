@@ -27,6 +27,20 @@ enum shoal_err documents_beginnings(const struct filter *filter, struct arena *a
     return filter_all(parts, 2, arena, out);
 }
 
+enum shoal_err documents_only(struct slice document, const struct filter *filter,
+                              struct arena *arena, const struct filter **out)
+{
+    struct scalar *id = arena_array(arena, 1, sizeof(*id));
+    const struct filter *parts[2] = { NULL, filter };
+    if (id == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *id = (struct scalar){ .kind = SCALAR_TEXT, .text = document };
+    const enum shoal_err rc = filter_has_value(SLICE_LIT("document"), id, 1, false, arena,
+                                               &parts[0], NULL);
+    return rc == SHOAL_OK ? filter_all(parts, 2, arena, out) : rc;
+}
+
 /* Documents that have the name's words or letters in their id or title. */
 static enum shoal_err match_name(struct slice name, struct arena *arena, const struct filter **out)
 {
@@ -106,7 +120,7 @@ static enum shoal_err measure(struct slice name, struct arena *arena, struct fit
     const struct overlap_text asked = { .parts = { name } };
     for (size_t i = 0; i < len; i++) {
         const struct slice own[] = { fits[i].name.title, document_file(fits[i].name.id) };
-        const struct overlap_text both = { .parts = { own[0], own[1] } };
+        const struct overlap_text both = { .parts = { own[0], fits[i].name.id } };
         enum shoal_err rc = overlap_measure(name, &both, 1, arena, &fits[i].share, NULL);
         for (size_t k = 0; k < 2 && rc == SHOAL_OK; k++) {
             float whole = 0;
@@ -137,7 +151,7 @@ static enum shoal_err sort(struct slice name, struct arena *arena, struct docume
         return rc;
     }
     for (size_t i = 0; i < *len; i++) {
-        if (fits[i].share >= calibration.document_name_min) {
+        if (fits[i].share >= calibration.summary.name_min) {
             fits[kept++] = fits[i];
         }
     }

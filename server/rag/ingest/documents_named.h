@@ -37,6 +37,10 @@ SHOAL_MUST_CHECK enum shoal_err documents_beginnings(const struct filter *filter
                                                      struct arena *arena,
                                                      const struct filter **out);
 
+/* Passages of this document that match `filter`. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_only(struct slice document, const struct filter *filter,
+                                               struct arena *arena, const struct filter **out);
+
 /* The points of a document, at most `max`, spread evenly over it from the first on. Of a document
  * in many parts some parts are looked at, so that no document takes longer than another. */
 SHOAL_MUST_CHECK enum shoal_err documents_sample(const struct collection *c,

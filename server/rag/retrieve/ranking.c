@@ -38,16 +38,17 @@ struct candidate {
  * any size and subject. */
 static float relevance(const struct passage *p)
 {
-    return isnan(p->logit) ? ranking_probability(calibration.retrieved.bias +
-                                                 calibration.retrieved.cosine * p->score +
-                                                 calibration.retrieved.overlap * p->overlap)
+    return isnan(p->logit) ? ranking_probability(calibration.fitted.retrieved.bias +
+                                                 calibration.fitted.retrieved.cosine * p->score +
+                                                 calibration.fitted.retrieved.overlap * p->overlap)
                            : ranking_probability(calibration.fitted.reranked.bias +
                                                  calibration.fitted.reranked.logit * p->logit);
 }
 
 float ranking_answers(float logit)
 {
-    return ranking_probability(calibration.answers.bias + calibration.answers.logit * logit);
+    return ranking_probability(calibration.fitted.answers.bias +
+                               calibration.fitted.answers.logit * logit);
 }
 
 static int compare_candidates(const void *a, const void *b)

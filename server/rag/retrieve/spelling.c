@@ -218,7 +218,8 @@ static enum shoal_err search_variants(struct gateway *g, const struct collection
 
 enum shoal_err spelling_mend(struct gateway *g, const struct collection *c,
                              const struct query_context *ctx, const struct passages_query *q,
-                             const struct passages *found, struct slice *out, struct errbuf *why)
+                             struct slice part, const struct passages *found, struct slice *out,
+                             struct errbuf *why)
 {
     struct words words;
     struct suspects s;
@@ -226,6 +227,10 @@ enum shoal_err spelling_mend(struct gateway *g, const struct collection *c,
     enum shoal_err rc = words_of(q->text, ctx->arena, &words);
     if (rc != SHOAL_OK || found->len == 0) {
         return rc;
+    }
+    for (size_t i = 0; i < words.len; i++) {
+        const char *word = q->text.data + words.list[i].begin;
+        words.list[i].content &= word >= part.data && word < part.data + part.len;
     }
     list_suspects(model_router_for(gateway_model_router(g), ctx, c), c, ctx, q->text, &words, &s);
     if (s.len == 0) {

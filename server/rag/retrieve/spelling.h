@@ -11,11 +11,11 @@
 
 #include "server/rag/retrieve/passages.h"
 
-/* `found` are the passages that the query has found. *out is its text, mended or as it was. Errors
- * as passages_find's. */
+/* `found` are the passages that the query has found. *out is its text, in which only words of
+ * `part` are mended. Errors as passages_find's. */
 SHOAL_MUST_CHECK enum shoal_err spelling_mend(struct gateway *g, const struct collection *c,
                                               const struct query_context *ctx,
-                                              const struct passages_query *q,
+                                              const struct passages_query *q, struct slice part,
                                               const struct passages *found, struct slice *out,
                                               struct errbuf *why);
 

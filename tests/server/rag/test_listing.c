@@ -18,19 +18,48 @@ static void test_lists_are_found_with_what_introduces_them(void **state)
     struct listing lists[4];
     size_t len = 0;
     arena_init(&arena, 1u << 20);
-    assert_int_equal(listing_find(SLICE_LIT(text), 4, &arena, lists, &len), SHOAL_OK);
+    assert_int_equal(listing_find(SLICE_LIT(text), LISTING_ITEMS, 4, &arena, lists, &len),
+                     SHOAL_OK);
     assert_int_equal(len, 2);
     assert_true(slice_is(lists[0].above, "Bring these:"));
-    assert_true(slice_is(lists[0].whole, "- a vest\n- shoes"));
+    assert_true(slice_is(lists[0].items[0], "- a vest"));
     assert_int_equal(lists[0].items_len, 2);
     assert_true(slice_is(lists[0].items[1], "- shoes"));
     assert_true(slice_is(lists[1].above, ""));
     assert_true(slice_is(lists[1].items[1], "- Heron"));
-    assert_int_equal(listing_find(SLICE_LIT(text), 1, &arena, lists, &len), SHOAL_OK);
+    assert_int_equal(listing_find(SLICE_LIT(text), LISTING_ITEMS, 1, &arena, lists, &len),
+                     SHOAL_OK);
     assert_int_equal(len, 1);
-    assert_int_equal(listing_find(SLICE_LIT("Nobody swims."), 4, &arena, lists, &len), SHOAL_OK);
+    assert_int_equal(
+        listing_find(SLICE_LIT("Nobody swims."), LISTING_ITEMS, 4, &arena, lists, &len), SHOAL_OK);
     assert_int_equal(len, 0);
     arena_release(&arena);
+}
+
+/* The first list of this kind must have two items, of which this is the second. */
+static void check_second(const char *text, enum listing_kind kind, const char *second)
+{
+    struct arena arena;
+    struct listing list;
+    size_t len = 0;
+    arena_init(&arena, 1u << 20);
+    assert_int_equal(listing_find(slice_from_str(text), kind, 1, &arena, &list, &len), SHOAL_OK);
+    assert_int_equal(len, 1);
+    assert_int_equal(list.items_len, 2);
+    assert_true(slice_is(list.items[1], second));
+    arena_release(&arena);
+}
+
+static void test_rows_headings_and_paragraphs_are_lists_too(void **state)
+{
+    (void)state;
+    check_second("- Oars cost extra. Ask for them.\n- Vests are free.", LISTING_ITEMS,
+                 "- Vests are free.");
+    check_second("Boat: Pike | Day: 20\nBoat: Heron | Day: 90", LISTING_ROWS,
+                 "Boat: Heron | Day: 90");
+    check_second("Pike\n\nIt has oars.\n\nHeron\n\nIt has sails.", LISTING_HEADINGS, "Heron");
+    check_second("Ada led from 1990. She left.\n\nBo led from 1995.", LISTING_PARAGRAPHS,
+                 "Bo led from 1995.");
 }
 
 static float share(const char *subject, const char *text)
@@ -86,6 +115,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lists_are_found_with_what_introduces_them),
+        cmocka_unit_test(test_rows_headings_and_paragraphs_are_lists_too),
         cmocka_unit_test(test_general_words_say_nothing_of_the_subject),
         cmocka_unit_test(test_a_list_is_narrowed_by_words_that_tell_its_items_apart),
     };

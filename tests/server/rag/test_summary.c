@@ -113,8 +113,8 @@ static void test_all_sections_are_listed_from_alike(void **state)
         assert_in_range(found[i].text, i * 64 / SUMMARY_SENTENCES_MAX,
                         (i + 1) * 64 / SUMMARY_SENTENCES_MAX);
     }
-    assert_int_equal(list(texts, 10, &arena, found), 10);
-    assert_int_equal(list(texts, 3, &arena, found), 12); /* too few begin, so all have their say */
+    assert_int_equal(list(texts, 10, &arena, found), 13); /* The first paragraph is whole. */
+    assert_int_equal(list(texts, 3, &arena, found), 12);  /* too few begin, so all have their say */
     arena_release(&arena);
 }
 
