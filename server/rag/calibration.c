@@ -251,7 +251,7 @@ const struct calibration calibration = {
         .passage_margin = 5.0f,
         .entailed_min = 0.5f,
         .strict = { .contradicted_min = 0.5f, .overlap_min = 0.6f },
-        .trusted = { .contradicted_min = 0.9f, .overlap_min = 0.5f },
+        .trusted = { .contradicted_min = 0.99f, .overlap_min = 0.5f },
     },
     .summary = {
         .name_min = 0.75f,
