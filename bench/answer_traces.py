@@ -8,7 +8,7 @@ them; answer_sources.py makes such folders. In those of answers/folders/, docume
 files of packages instead (answer_documents.py). With --half, that half of the sets `qa` and
 `everyday` of part_answers.py is asked too. With --replies, the language model is one whose replies
 were recorded (answer_replies.py). Prompts without one go to OUT.missing, and fail the run.
-With --points, the questions are those of each points.jsonl: their sets are summary, comparison and list.
+With --points, the questions are those of each points.jsonl, in the sets summary, comparison, list.
 With --search, passages are only searched for, without a reranker.
 """
 

@@ -73,7 +73,7 @@ def put(name: str, value: float) -> None:
 
 
 def worth(traced: Traced, answer_min: float) -> float:
-    """A right answer is worth 1, a wrong one -1, and a refusal nothing. A list is worth its part."""
+    """A right answer is worth 1, a wrong one -1, and a refusal nothing. Lists count by share."""
     response = traced.response
     text = response["answer"]
     if response["abstained"]:

@@ -19,7 +19,9 @@
 /* Shoal begins a quote with these words. */
 #define QUOTE_LEAD " the documents say "
 
-const char *const match_rule_names[MATCH_RULES] = { "any", "all", "most", "number", "yes-no", "evidence", "reference" };
+const char *const match_rule_names[MATCH_RULES] = {
+    "any", "all", "most", "number", "yes-no", "evidence", "reference",
+};
 
 /* After a failure, which `rc` keeps, every text is empty. */
 struct matcher {

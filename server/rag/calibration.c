@@ -245,7 +245,7 @@ const struct calibration calibration = {
         .unread_logit = -11.0f,
         .other_code_penalty = 6.0f,
     },
-    .rival = { .confidence_min = 0.7f },
+    .rival = { .confidence_min = 0.3f },
     .parallel = { .margin = 0.2f },
     .support = {
         .passage_margin = 5.0f,

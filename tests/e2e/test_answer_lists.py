@@ -30,7 +30,9 @@ def ask(tmp_path_factory):
         server.wait_models()
         documents = [{"id": k, "text": v, "type": "text/markdown"} for k, v in FILES.items()]
         server.ok("PUT", "/v1/collections/c", {})
-        server.ok("PUT", "/v1/collections/c/documents", {"documents": documents}, timeout=scaled(60))
+        server.ok(
+            "PUT", "/v1/collections/c/documents", {"documents": documents}, timeout=scaled(60)
+        )
         yield lambda question: server.ok(
             "POST", "/v1/collections/c/ask?trace=true", {"question": question}, timeout=scaled(60)
         )

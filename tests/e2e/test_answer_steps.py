@@ -286,8 +286,8 @@ def test_an_edition_holds_until_the_next_one(ask_of):
 
 def test_the_old_edition_is_the_one_before_the_newest(ask_of):
     files = {
-        f"leave-{year}.md": f"# Leave policy\n\nEmployees get {days} days of holiday a year. The old "
-        f"office is closed for {days - 20} days.\n"
+        f"leave-{year}.md": f"# Leave policy\n\nEmployees get {days} days of holiday a year. "
+        f"The old office is closed for {days - 20} days.\n"
         for year, days in ((2019, 23), (2021, 25), (2024, 28))
     }
     answer = ask_of(files, "How many days of holiday did the old policy give?")
@@ -336,6 +336,12 @@ def test_yes_and_no_come_with_their_sentence(ask):
     assert answer["answer"].startswith("No. ") and "not allowed" in answer["answer"]
     assert answer["step"] == "entail"
     assert ask("Can visitors use the showers?")["answer"].startswith("Yes. ")
+
+
+def test_the_yes_of_a_document_is_not_said_twice(ask_of):
+    faq = "# FAQ\n\nIs the library thread-safe?\n\nYes. The library is thread-safe.\n"
+    said = ask_of({"faq.md": faq}, "Is the library thread-safe?")["answer"]
+    assert said.startswith("Yes.") and said.count("Yes") == 1
 
 
 def test_a_name_leads_to_a_second_document(ask):

@@ -1,6 +1,6 @@
 /* Answer list: all things of a kind that the documents name.
  *
- * Mostly they stand in a list, a table or a row of headings, which may go on over many passages
+ * Mostly they stand in a list, a table or a run of headings, which may go on over many passages
  * (lists.h). A regression tells which one is meant. All of it is the answer, or the items that have
  * what was asked for. Where there is none, the answer is the sentences of several passages that
  * speak of the subject.

@@ -1,5 +1,6 @@
 #include "server/rag/answer/candidate.h"
 
+#include "base/scan.h"
 #include "server/rag/answer/quote.h"
 #include "server/rag/answer/statement.h"
 #include "server/rag/answer/verify.h"
@@ -294,7 +295,7 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
         rc = quote_has_lines(q->text, arena, &is_block);
         (void)buf_append_str(&text, i == 0 ? "" : is_block || follows_block ? "\n\n" : " ");
         const size_t begin = text.len;
-        if (i == 0 && c->opening != NULL) {
+        if (i == 0 && c->opening != NULL && !line_begins(q->text, c->opening)) {
             (void)buf_printf(&text, "%s ", c->opening);
         }
         rc = rc == SHOAL_OK ? put_quote(c, q, is_block, arena, &text) : rc;
