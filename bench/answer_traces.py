@@ -163,7 +163,7 @@ def with_overlaps(passages: list[Line]) -> Iterator[Line]:
 
 def ask(server: Server, args: argparse.Namespace, question: Line) -> Line:
     path = f"/v1/collections/{answer_ask.COLLECTION}"
-    body = {key: question[key] for key in ("question", "messages", "filter") if key in question}
+    body: Line = {k: question[k] for k in ("question", "messages", "filter") if k in question}
     if args.search:
         text = body["messages"][-1]["content"] if "messages" in body else body["question"]
         found = server.call("POST", f"{path}/search", {"text": text, "rerank": False})

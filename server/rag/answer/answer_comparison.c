@@ -291,8 +291,7 @@ enum shoal_err answer_comparison(const struct answer_search *s, struct passages 
     if (there == 0 || (q->in_doubt && there < q->subjects_len)) {
         return SHOAL_OK;
     }
-    /* Without an aspect, all that the documents say of the things by their names is to the point.
-     */
+    /* Without an aspect, whatever the documents say of the things is to the point. */
     out->confidence = q->aspect.len > 0 ? least : fmaxf(least, calibration.fitted.answer_min);
     *found = *common; /* a copy, since citing sorts it */
     for (size_t i = 0; i < q->subjects_len; i++) {

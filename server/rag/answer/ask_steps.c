@@ -29,6 +29,7 @@ struct steps {
     struct slice topic;        /* the turn before the question, with its answer */
     struct slice with_subject; /* the question with the subject that it may have left out */
     struct slice translation;  /* of the question, while that is searched for; or empty */
+    bool has_guessed;          /* The draft answers `with_subject`, so it is not verified. */
     const struct filter *filter;
     struct passages *found;
     struct answer_draft *offer; /* room for the draft of the step under way */
@@ -356,7 +357,7 @@ static bool quote_alike(const struct answer_draft *a, const struct answer_draft 
 
 /* A follow-up may have too little confidence only because it has left its subject out. With the
  * subject, anything about that looks like an answer. So the second try counts only if it is sure,
- * or finds the sentence of the first. It is never verified. */
+ * or finds the sentence of the first. */
 static enum shoal_err read_with_subject(struct steps *s, struct errbuf *why)
 {
     struct answer_run *a = s->run;
@@ -365,9 +366,8 @@ static enum shoal_err read_with_subject(struct steps *s, struct errbuf *why)
     a->question = s->with_subject;
     (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "tried as \"%.*s\"", TEXT(a->question));
     const enum shoal_err rc = find_and_read_again(s, why);
-    const bool counts = is_verified(a) || (has_answer(a) && quote_alike(&a->draft, &first));
-    a->draft.confidence = fminf(a->draft.confidence, calibration_unverified_max());
-    if (!counts) {
+    s->has_guessed = is_verified(a) || (has_answer(a) && quote_alike(&a->draft, &first));
+    if (!s->has_guessed) {
         a->question = question;
         a->draft = first;
     }
@@ -433,7 +433,11 @@ static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
         a->draft.sentences_len > 0) {
         rc = read_with_subject(s, why);
     }
-    return rc == SHOAL_OK && wants_translation(s) ? read_translated(s, why) : rc;
+    rc = rc == SHOAL_OK && wants_translation(s) ? read_translated(s, why) : rc;
+    if (s->has_guessed) {
+        s->run->draft.confidence = fminf(a->draft.confidence, calibration_unverified_max());
+    }
+    return rc;
 }
 
 enum shoal_err answer__draft(struct answer_run *a, struct errbuf *why)

@@ -107,8 +107,7 @@ static struct slice find_earlier_thing(struct slice question, const char **noun)
     return (struct slice){ NULL, 0 };
 }
 
-/* Returns the newest edition of the first passage's document that is older than `limit`, if given.
- */
+/* Returns the newest edition of the first passage's document; with `limit`, one before that. */
 static const struct passage *find_newest(const struct passages *found, const struct passage *limit)
 {
     const struct slice no_year = SLICE_LIT("");

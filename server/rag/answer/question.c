@@ -322,10 +322,11 @@ bool question_wants_several(const struct question *q)
         return q->kind != QUESTION_FACT && !q->in_doubt;
     }
     for (size_t i = 0; i < words.len; i++) {
-        const char *word = words.list[i].folded;
-        const char *ending = word + strlen(word) - 2;
-        if (strlen(word) > 3 &&
-            ((ending[1] == 's' && strchr("su'", ending[0]) == NULL) || strcmp(ending, "en") == 0)) {
+        /* Plurals end in "s", or in German mostly in "en". */
+        const size_t len = strlen(words.list[i].folded);
+        const char *end = words.list[i].folded + len;
+        if (len > 3 &&
+            ((end[-1] == 's' && strchr("su'", end[-2]) == NULL) || strcmp(end - 2, "en") == 0)) {
             return true;
         }
     }

@@ -77,6 +77,7 @@ struct sentence_list {
     size_t len;
     size_t most_before;
     size_t lead_block; /* of the first of them */
+    size_t lead_len;   /* So many are listed only for standing in that block. */
 };
 
 /* The paragraph that a document's first sentence stands in tells what all of it is about. */
@@ -127,6 +128,7 @@ static enum shoal_err list_text(const struct summary_text *texts, size_t t,
             return rc;
         }
         if (alone && parts.list[i].begin >= texts[t].context) {
+            l->lead_len += is_opening;
             l->lead_block = l->len == 0 ? parts.list[i].block : l->lead_block;
             l->most_before = before > l->most_before ? before : l->most_before;
             l->list[l->len++] =
@@ -171,11 +173,11 @@ enum shoal_err summary_list(const struct summary_text *texts, size_t len, struct
     *out_len = 0;
     enum sentence_source w = FIRST_SENTENCES;
     do {
-        l.len = l.most_before = 0;
+        l.len = l.most_before = l.lead_len = 0;
         for (size_t t = 0; t < len && rc == SHOAL_OK; t++) {
             rc = list_text(texts, t, w, arena, &l);
         }
-    } while (rc == SHOAL_OK && l.len < enough[w++]);
+    } while (rc == SHOAL_OK && l.len - l.lead_len < enough[w++]);
     if (rc != SHOAL_OK) {
         return rc;
     }

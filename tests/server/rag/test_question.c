@@ -220,6 +220,25 @@ static void test_some_phrases_leave_a_doubt(void **state)
     }
 }
 
+static void test_a_list_in_the_plural_wants_several_things(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        bool several;
+    } list[] = {
+        { "List the staff", true },
+        { "Which ports does a node need?", true },
+        { "Which address does a node need?", false },
+        { "When do the ports open?", false },
+    };
+    for (size_t i = 0; i < sizeof(list) / sizeof(list[0]); i++) {
+        struct question q;
+        question_read(slice_from_str(list[i].text), &q);
+        assert_int_equal(question_wants_several(&q), list[i].several);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -228,6 +247,7 @@ int main(void)
         cmocka_unit_test(test_a_list_is_asked_for_by_all_its_things),
         cmocka_unit_test(test_what_only_looks_like_one_of_them_wants_a_fact),
         cmocka_unit_test(test_a_long_question_wants_a_fact),
+        cmocka_unit_test(test_a_list_in_the_plural_wants_several_things),
         cmocka_unit_test(test_some_phrases_leave_a_doubt),
     };
     return cmocka_run_group_tests_name("question", tests, NULL, NULL);
