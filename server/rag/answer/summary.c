@@ -156,7 +156,8 @@ static void keep_first(const struct sentence_list *l, struct summary_sentence *o
     }
     for (size_t i = 0, seen = 0; i < l->len; i++) {
         const bool at_level = l->list[i].before == level;
-        const bool is_taken = at_level && seen * room / there < (seen + 1) * room / there;
+        const bool is_taken = at_level && there > 0 &&
+                              seen * room / there < (seen + 1) * room / there;
         seen += at_level;
         if (l->list[i].before < level || is_taken) {
             out[(*out_len)++] = l->list[i];
