@@ -142,14 +142,11 @@ LIST = HEADINGS | {
     "items": 0,
     "of_headings": 0,
     "of_paragraphs": 0,
-    "wants_several": 1,
 }
 SIDE = HEADINGS | {
     "sentence_logit": 1,
     "is_first": 1,
     "begins": 1,
-    "opens": 1,
-    "opens_document": 1,
     "has_others": 0,
     "answer_bytes": 0,
 }

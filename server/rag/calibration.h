@@ -71,8 +71,6 @@
     X(OF_HEADINGS, of_headings)           /* Its items are headings. */                            \
     X(WANTS_SEVERAL, wants_several)       /* The question wants a list or a comparison. */         \
     X(BEGINS, begins)                     /* It begins with the compared thing. */                 \
-    X(OPENS, opens)                       /* It is the first sentence under its heading. */        \
-    X(OPENS_DOCUMENT, opens_document)     /* Its passage is the first of its document. */          \
     X(OF_PARAGRAPHS, of_paragraphs)       /* Its items are paragraphs. */                          \
     X(HAS_OTHERS, has_others)             /* It names the other things too. */
 

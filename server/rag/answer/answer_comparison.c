@@ -173,8 +173,6 @@ static enum shoal_err describe(const struct answer_search *s, const struct compa
     f[FEATURE_IS_FIRST] = (float)(found->len > 0 &&
                                   slice_equal(found->list[0].document, part->passage->document));
     f[FEATURE_BEGINS] = (float)m->is_begin;
-    f[FEATURE_OPENS] = (float)m->opens;
-    f[FEATURE_OPENS_DOCUMENT] = (float)(part->passage->begin == 0);
     f[FEATURE_HAS_OTHERS] = (float)part->has_all;
     f[FEATURE_NOT_PROSE] = (float)parts_is_row(m->text);
     f[FEATURE_ANSWER_BYTES] = logf((float)part->quote.len / 100);

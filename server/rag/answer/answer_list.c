@@ -135,7 +135,6 @@ static enum shoal_err describe(const struct list_search *l, struct list_candidat
     f[FEATURE_OF_HEADINGS] = (float)(list->kind == LISTING_HEADINGS);
     f[FEATURE_OF_PARAGRAPHS] = (float)(list->kind == LISTING_PARAGRAPHS);
     f[FEATURE_NOT_PROSE] = (float)(list->kind == LISTING_ROWS);
-    f[FEATURE_WANTS_SEVERAL] = (float)question_wants_several(&l->search->question);
     c->confidence = candidate_weigh(REGRESSION_LIST, f);
     return rc;
 }

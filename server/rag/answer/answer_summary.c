@@ -6,7 +6,6 @@
 #include "server/rag/ingest/documents_named.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define TEXT_MAX 65536
@@ -103,13 +102,6 @@ static enum shoal_err find_document(const struct answer_search *s, struct passag
 
 /* --- what it says --------------------------------------------------------------------------- */
 
-static int compare_places(const void *a, const void *b)
-{
-    const struct passage *x = a;
-    const struct passage *y = b;
-    return (x->begin > y->begin) - (x->begin < y->begin);
-}
-
 /* Passages of the document, in its order. */
 static enum shoal_err read_document(const struct answer_search *s, const struct document_name *name,
                                     struct passages *found, struct errbuf *why)
@@ -138,7 +130,7 @@ static enum shoal_err read_document(const struct answer_search *s, const struct 
     if (rc != SHOAL_OK) {
         return rc;
     }
-    qsort(found->list, found->len, sizeof(found->list[0]), compare_places);
+    passages_sort_by_place(found);
     return SHOAL_OK;
 }
 

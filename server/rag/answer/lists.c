@@ -3,7 +3,6 @@
 #include "base/buf.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 #define LISTS_EACH 6 /* of one kind in one passage */
 #define PIECES_MAX ((size_t)PASSAGES_MAX * (LISTING_KINDS * LISTS_EACH + 1))
@@ -17,14 +16,6 @@ struct list_piece {
     bool is_section;
     bool is_taken;
 };
-
-static int compare_places(const void *a, const void *b)
-{
-    const struct passage *x = a;
-    const struct passage *y = b;
-    const int documents = slice_compare(x->document, y->document);
-    return documents != 0 ? documents : (x->begin > y->begin) - (x->begin < y->begin);
-}
 
 /* A passage takes in the short sections that follow its own, so their headings are its siblings. */
 static enum shoal_err add_pieces(const struct passage *p, struct arena *arena,
@@ -119,7 +110,7 @@ enum shoal_err lists_find(struct passages *all, struct arena *arena, struct foun
     size_t pieces_len = 0;
     size_t items_len = 0;
     enum shoal_err rc = pieces == NULL ? SHOAL_ENOMEM : SHOAL_OK;
-    qsort(all->list, all->len, sizeof(all->list[0]), compare_places);
+    passages_sort_by_place(all);
     for (size_t i = 0; rc == SHOAL_OK && i < all->len; i++) {
         rc = add_pieces(&all->list[i], arena, pieces, &pieces_len);
     }

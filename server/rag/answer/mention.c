@@ -156,7 +156,6 @@ enum shoal_err mention_list(struct slice name, struct slice section, struct slic
         if (rc != SHOAL_OK) {
             return rc;
         }
-        m.opens = i == 0 || parts.list[i - 1].is_heading;
         m.paragraph = rest_of_paragraph(&parts, i);
         out[(*len)++] = m;
     }

@@ -26,7 +26,6 @@ struct mention {
     struct slice text;  /* a sentence, an item or a row */
     struct slice above; /* the heading or the sentence that it stands under; empty: none */
     bool is_begin;      /* it begins with the name, and so tells of the thing itself */
-    bool opens;         /* It is the first part of the text, or the first behind a heading. */
     struct slice
         paragraph; /* It begins with `text`, and goes to the end of that paragraph or item. */
 };

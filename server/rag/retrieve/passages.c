@@ -9,6 +9,7 @@
 
 #include <assert.h>
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Found each way, so that the right one is among them: of 625 it was always among the first 8. */
@@ -342,6 +343,19 @@ size_t passages_bring_forward(struct passages *found, size_t to, const struct pa
     memmove(&found->list[to + 1], &found->list[to], (at - to) * sizeof(brought));
     found->list[to] = brought;
     return to;
+}
+
+static int compare_places(const void *a, const void *b)
+{
+    const struct passage *x = a;
+    const struct passage *y = b;
+    const int documents = slice_compare(x->document, y->document);
+    return documents != 0 ? documents : (x->begin > y->begin) - (x->begin < y->begin);
+}
+
+void passages_sort_by_place(struct passages *found)
+{
+    qsort(found->list, found->len, sizeof(found->list[0]), compare_places);
 }
 
 struct slice passage_heading(const struct passage *p, struct slice *above)
