@@ -183,6 +183,14 @@ static enum shoal_err open_all(struct store *s, const struct store_config *confi
             return rc;
         }
     }
+    /* The last writer may have been killed between writing a commit and syncing it. Readers find
+     * that commit, and take it for durable. */
+    if (s->keeps_reserve && !is_made && config->sync == STORE_SYNC_FULL) {
+        rc = store_sync(s, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
     MDB_envinfo info;
     mdb_env_info(s->env, &info);
     s->map_bytes = info.me_mapsize;

@@ -39,7 +39,7 @@ struct clock;
 struct store_reserve;
 
 enum store_sync {
-    STORE_SYNC_FULL,    /* a commit that returned survives power loss */
+    STORE_SYNC_FULL,    /* a commit that returned or was found at opening survives power loss */
     STORE_SYNC_NO_META, /* power loss may undo the last commit, never an earlier one */
     STORE_SYNC_BUILD /* no sync until store_sync: for a file written aside that is not yet real */
 };

@@ -35,6 +35,7 @@ static char dir[PATH_BYTES];
 static size_t dir_len;
 static uint64_t records;
 static uint64_t kill_at;
+static bool kills_unsynced;
 static uint64_t syncs;
 
 /* --- the recording ---------------------------------------------------------------------------- */
@@ -59,6 +60,7 @@ __attribute__((constructor)) static void begin(void)
         give_up("the recording cannot be opened");
     }
     kill_at = at == NULL ? 0 : strtoull(at, NULL, 10);
+    kills_unsynced = getenv(RECORD_ENV_KILL_UNSYNCED) != NULL;
     memcpy(dir, below, strlen(below) + 1);
     dir_len = strlen(dir);
 }
@@ -72,6 +74,7 @@ struct record {
     const struct iovec *data;
     int data_len;
     size_t bytes; /* of the data, that count */
+    bool syncs_itself;
 };
 
 static void put(const struct record *r)
@@ -101,7 +104,7 @@ static void put(const struct record *r)
         give_up("the recording cannot be written");
     }
     records++;
-    if (records == kill_at) {
+    if (kill_at != 0 && records >= kill_at && (r->syncs_itself || !kills_unsynced)) {
         (void)syscall(SYS_kill, getpid(), SIGKILL);
     }
 }
@@ -291,7 +294,8 @@ static ssize_t write_at(int fd, const struct iovec *iov, int len, off_t at, bool
                               .at = (uint64_t)at,
                               .data = iov,
                               .data_len = len,
-                              .bytes = (size_t)n });
+                              .bytes = (size_t)n,
+                              .syncs_itself = (flags & O_DSYNC) != 0 });
         if ((flags & O_DSYNC) != 0) {
             put(&(struct record){ .kind = RECORD_WRITTEN, .file = t.file });
         }

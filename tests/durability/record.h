@@ -16,9 +16,10 @@
 /* What the shim looks for in its environment. */
 #define RECORD_ENV_DIR "SHOAL_RECORD_DIR" /* canonical path of the directory */
 #define RECORD_ENV_TO "SHOAL_RECORD_TO"   /* the recording; appended to */
-#define RECORD_ENV_KILL_AT                                                 \
-    "SHOAL_RECORD_KILL_AT" /* SIGKILL after so many records of the process \
-                            */
+/* SIGKILL comes after so many records of the process. */
+#define RECORD_ENV_KILL_AT "SHOAL_RECORD_KILL_AT"
+/* If this is set too, it waits for a write that syncs itself, and comes between the two. */
+#define RECORD_ENV_KILL_UNSYNCED "SHOAL_RECORD_KILL_UNSYNCED"
 
 enum record_kind {
     RECORD_CREATE = 1, /* path, file: a new file of this name */

@@ -40,10 +40,12 @@ def run(*args, seconds=60, env=None, stdin="\n"):
                           text=True, timeout=scaled(seconds), env=env or environment())
 
 
-def recorded_run(directory, recording, seed, steps, kill_at=0):
+def recorded_run(directory, recording, seed, steps, kill_at=0, unsynced=False):
     directory.mkdir(exist_ok=True)
     env = environment(LD_PRELOAD=str(RECORDER), SHOAL_RECORD_DIR=str(directory),
                       SHOAL_RECORD_TO=str(recording))
     if kill_at:
         env["SHOAL_RECORD_KILL_AT"] = str(kill_at)
+    if unsynced:
+        env["SHOAL_RECORD_KILL_UNSYNCED"] = "1"
     return run("run", directory, seed, steps, env=env)

@@ -75,6 +75,18 @@ def test_nor_when_the_process_was_killed_and_came_back_before(fast_dir):  # noqa
     assert done.returncode == 0, f"seed {SEED}:\n{done.stderr}"
 
 
+def test_nor_when_it_was_killed_before_a_commit_of_the_log_was_synced(fast_dir):  # noqa: F811
+    """The next process finds the entry, applies it, and acknowledges the repeated write without
+    logging anything."""
+    data, recording = fast_dir / "data", fast_dir / "recording"
+    assert recorded_run(data, recording, 1, 1).returncode == 0
+    assert recorded_run(data, recording, 1, 3, kill_at=1, unsynced=True).returncode == -9
+    assert recorded_run(data, recording, 1, 2).returncode == 0
+    done = images(recording, 100, seed=1)
+    assert done.returncode == 0, done.stderr
+    assert counts(done)["acknowledged"] == 2
+
+
 @pytest.fixture(scope="module")
 def recording(tmp_path_factory):
     path = tmp_path_factory.mktemp("recording")
