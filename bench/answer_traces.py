@@ -10,6 +10,7 @@ files of packages instead (answer_documents.py). With --half, that half of the s
 were recorded (answer_replies.py). Prompts without one go to OUT.missing, and fail the run.
 With --points, the questions are those of each points.jsonl, in the sets summary, comparison, list.
 With --search, passages are only searched for, without a reranker.
+With --among, all sets share one collection, which also has the files of that folder.
 """
 
 from __future__ import annotations
@@ -186,6 +187,10 @@ def ask_all(server: Server, args: argparse.Namespace) -> Iterator[Traced]:
     sets += [
         (name, name, own_questions(server, args, name)) for name in ("qa", "everyday") if args.half
     ]
+    if args.among:
+        answer_ask.COLLECTION = "among"
+        answer_ask.store_files(server, args.bin / "shoal", [args.among])
+        sets = [(name, "among", iter(list(questions))) for name, _, questions in sets]
     for name, collection, questions in sets:
         answer_ask.COLLECTION = collection
         for q in questions if args.points or name in (args.sets or [name]) else []:
@@ -209,6 +214,7 @@ def main() -> None:
     parser.add_argument("--sets", nargs="+", help="ask only these")
     parser.add_argument("--points", action="store_true")
     parser.add_argument("--search", action="store_true")
+    parser.add_argument("--among", type=Path)
     parser.add_argument("--qa", type=Path, default=ROOT.parent / "shared/data/qa")
     parser.add_argument("--effort", default="auto", choices=["quick", "auto", "thorough"])
     parser.add_argument("--bin", type=Path, default=ROOT / "build/bin")
