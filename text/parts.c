@@ -102,11 +102,15 @@ static void mark_headings(struct parts *p)
     }
 }
 
+bool parts_announces(const struct parts *p, size_t i)
+{
+    return i + 1 < p->len && parts_block_end(p, i) == i + 1 && ends_with_colon(parts_text(p, i));
+}
+
 static void mark_introductions(struct parts *p)
 {
     for (size_t i = 0; i < p->len; i++) {
-        p->list[i].introduces = i + 1 < p->len && !p->list[i].is_separate &&
-                                parts_block_end(p, i) == i + 1 && ends_with_colon(parts_text(p, i));
+        p->list[i].introduces = !p->list[i].is_separate && parts_announces(p, i);
     }
 }
 

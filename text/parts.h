@@ -40,6 +40,9 @@ SHOAL_MUST_CHECK enum shoal_err parts_of(struct slice text, size_t max, struct a
                                          struct parts *out);
 /* Where the block of this part ends: the index behind its last part. */
 size_t parts_block_end(const struct parts *p, size_t i);
+/* Tells whether it ends its block with a colon, and another block follows. Unlike `introduces`,
+ * this may be true of an item. */
+bool parts_announces(const struct parts *p, size_t i);
 
 /* Of parts first..last with what stands between them. */
 static inline size_t parts_bytes(const struct parts *p, size_t first, size_t last)

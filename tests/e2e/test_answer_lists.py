@@ -1,4 +1,5 @@
-"""Lists and comparisons in the forms that manuals have. The small models are the real ones."""
+"""Lists, procedures and comparisons in the forms that manuals have, and several questions at once.
+The small models are the real ones."""
 
 import pytest
 from shoald import ALL_ROLES, Shoald, scaled
@@ -7,8 +8,24 @@ DETAIL = "It is checked by the warden every week, and the result is written into
 TRAILS = ["Fox Trail", "Lake Loop", "Ridge Path", "Old Mine Walk", "Birch Way"]
 CHAIRS = ["Ada Berg", "Bo Lind", "Cleo Dahl", "Dag Holm", "Eva Nord", "Finn Moe"]
 OPTIONS = ["timeout", "retries", "verbose", "colour", "output", "locale", "threads"]
+CARE = "Check that the lamp on the front panel is green, and write the time into the log book."
+ACTS = ["Unplug", "Drain", "Open", "Rinse", "Dry", "Grease", "Close", "Fill", "Bleed", "Start"]
+STEPS = [f"{i}. {act} the pump. {CARE} {CARE}" for i, act in enumerate(ACTS, 1)]
+COMMANDS = ["freeze", "bump", "build", "sign", "upload", "tag", "announce", "thaw"]
 
 FILES = {
+    "pump.md": "# Pump\n\nTo replace the filter, follow these steps:\n\n"
+    + "\n".join(STEPS)
+    + "\n\nA filter lasts a year.\n",
+    "release.md": "# Deploy\n\n## Releasing a version\n\n"
+    + "".join(
+        f"{i}. Now {word} it. {CARE}\n\n   ```\n   cd /srv\n   relctl {word}\n   ```\n\n"
+        for i, word in enumerate(COMMANDS, 1)
+    ),
+    "app.md": "# App\n\n## Packaging\n\n1. Copy the binary.\n2. Remove the signature:\n"
+    "   - On macOS:\n\n     ```\n     codesign --remove-signature app\n     ```\n\n3. Zip it.\n",
+    "tent.md": "# Tent\n\nTo pitch the tent, do this:\n\n"
+    + "".join(f"{i}. Hammer peg {i} in. {CARE}\n" for i in range(1, 41)),
     "park.md": "# Park\n\n## Hiking trails\n\n"
     + "".join(f"### {name}\n\nThis one begins at the gate. {DETAIL}\n\n" for name in TRAILS),
     "chairs.md": "# Chairs of the club\n\n"
@@ -21,6 +38,12 @@ FILES = {
     "canoe.md": "# Canoe\n\nA canoe is an open boat. You kneel in it with a single paddle.\n",
     "words.md": "# Words\n\nWe summarize each season in a letter.\n",
 }
+BIRDS = [f"Ring {i} was seen on day {i} by the old warden at the hut." for i in range(90)]
+# The notes leave the search room for only some passages of the list.
+LARGE = {
+    "register.md": "# Register\n\n## Birds of the marsh\n\n- " + "\n- ".join(BIRDS),
+    **{f"note-{i}.md": f"Talk {i} was about birds of the marsh." for i in range(62)},
+}
 
 
 @pytest.fixture(scope="module")
@@ -28,13 +51,16 @@ def ask(tmp_path_factory):
     folder = tmp_path_factory.mktemp("lists")
     with Shoald(folder / "data", roles=ALL_ROLES, kinds=["embedder", "reranker"]) as server:
         server.wait_models()
-        documents = [{"id": k, "text": v, "type": "text/markdown"} for k, v in FILES.items()]
-        server.ok("PUT", "/v1/collections/c", {})
-        server.ok(
-            "PUT", "/v1/collections/c/documents", {"documents": documents}, timeout=scaled(60)
-        )
-        yield lambda question: server.ok(
-            "POST", "/v1/collections/c/ask?trace=true", {"question": question}, timeout=scaled(60)
+        for name, files in (("c", FILES), ("large", LARGE)):
+            path = f"/v1/collections/{name}"
+            documents = [{"id": k, "text": v, "type": "text/markdown"} for k, v in files.items()]
+            server.ok("PUT", path, {})
+            server.ok("PUT", f"{path}/documents", {"documents": documents}, timeout=scaled(60))
+        yield lambda question, collection="c": server.ok(
+            "POST",
+            f"/v1/collections/{collection}/ask?trace=true",
+            {"question": question},
+            timeout=scaled(60),
         )
 
 
@@ -74,3 +100,65 @@ def test_a_compared_thing_is_told_of_beyond_its_first_sentence(ask):
 def test_the_word_that_asks_for_a_summary_is_not_mended(ask):
     answer = ask("Summarise kayak.md")
     assert "understood" not in answer and "closed boat" in answer["answer"]
+
+
+def assert_cited(answer):
+    for sentence in answer["sentences"]:
+        assert sentence["text"] in answer["answer"]
+        assert sentence["quote"] in answer["passages"][sentence["passage"] - 1]["text"]
+
+
+def test_a_summary_is_not_verified(ask):
+    assert ask("Summarise kayak.md")["verdict"] == "unverified"
+
+
+def test_a_procedure_is_quoted_whole_from_all_its_passages(ask):
+    answer = ask("How do I replace the filter?")
+    assert "\n".join(STEPS) in answer["answer"] and "lasts a year" not in answer["answer"]
+    assert len(answer["citations"]) > 2 and not answer["notes"]
+    assert_cited(answer)
+
+
+@pytest.mark.parametrize(
+    "question", ["How do I release a version?", "List the steps of releasing a version"]
+)
+def test_each_step_keeps_the_lines_of_its_command(ask, question):
+    lines = ask(question)["answer"].splitlines()
+    assert [line.split()[1] for line in lines if line.startswith("relctl")] == COMMANDS
+
+
+def test_a_question_about_one_step_gets_all_of_that_step(ask):
+    said = ask("How do I remove the signature on macOS?")["answer"]
+    assert "codesign --remove-signature app" in said and "Copy the binary" not in said
+
+
+def test_a_long_list_is_counted_whole_though_the_search_finds_a_part(ask):
+    answer = ask("List the birds of the marsh", collection="large")
+    assert [s["text"] for s in answer["sentences"]] == BIRDS[:32]
+    assert answer["notes"] == [f"(The documents list {len(BIRDS) - 32} more.)"]
+
+
+def test_a_procedure_that_is_cut_says_so(ask):
+    answer = ask("How do I pitch the tent?")
+    assert "30. Hammer peg 30" in answer["answer"] and "peg 40" not in answer["answer"]
+    assert answer["notes"] == ["(The document has further steps.)"]
+
+
+def test_each_question_of_a_message_is_answered_with_its_citation(ask):
+    answer = ask("How long does a filter last? What are the options of sync? What is a kayak?")
+    cited = {s["text"]: answer["citations"][s["passage"] - 1] for s in answer["sentences"]}
+    assert list(dict.fromkeys(c["document"] for c in cited.values())) == [
+        "pump.md",
+        "sync.md",
+        "kayak.md",
+    ]
+    for text, citation in cited.items():
+        assert f"{text} [{citation['number']}]" in answer["answer"]
+    assert_cited(answer)
+
+
+def test_a_question_without_an_answer_is_named(ask):
+    answer = ask("How long does a filter last? Who painted the lighthouse?")
+    assert "a year" in answer["answer"] and answer["verdict"] == "unverified"
+    assert answer["notes"] == ['(No answer was found to "Who painted the lighthouse?")']
+    assert ask("Who painted the lighthouse? When was the bridge built?")["abstained"]

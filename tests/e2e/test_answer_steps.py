@@ -537,3 +537,12 @@ def test_a_trusted_models_answer_is_verified_if_it_answers(trusted, ask, model_s
     assert ask("Can visitors use the showers?", effort="auto")["verdict"] == "unverified"
     model_says("The harbour opens at six in the morning [1].")
     assert ask("Who is the harbour master?", effort="thorough")["verdict"] == "unverified"
+
+
+def test_a_model_that_refuses_one_of_two_questions_answers_the_other(ask, model_says, trusted):
+    provider = model_says(REFUSAL, " Fishing inside the harbour is not allowed.")
+    answer = ask("Who designed the kettle? Is fishing allowed in the harbour?", effort="auto")
+    assert answer["generated"] and answer["answer"].startswith("Fishing inside")
+    assert answer["notes"] == ["(This may not answer all of the questions.)"]
+    assert answer["verdict"] == "unverified"
+    assert provider.has_seen("Answer each question")

@@ -11,17 +11,6 @@ const char *answer_step_word(enum answer_step step)
     return step_words[step];
 }
 
-enum shoal_err answer_draft_init(struct answer_draft *d, enum answer_step step,
-                                 const struct passages *found, struct arena *arena)
-{
-    *d = (struct answer_draft){ .step = step, .passages = arena_alloc(arena, sizeof(*found)) };
-    if (d->passages == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    *d->passages = *found;
-    return SHOAL_OK;
-}
-
 /* --- passages --------------------------------------------------------------------------------- */
 
 static const struct json_key passages_keys[] = {

@@ -14,8 +14,7 @@
 
 #define ANSWER_SENTENCES_MAX 256
 #define ANSWER_NOTES_MAX 7
-#define ANSWER_DRAFT_SENTENCES_MAX 64
-#define ANSWER_TRACE_MAX 16
+#define ANSWER_TRACE_MAX 64
 
 /* The steps of an answer, in their order. Those from "files" to "write" can give one. */
 enum answer_step {
@@ -70,24 +69,6 @@ struct answer_sentence {
     struct slice quote;
 };
 
-/* What a step would answer. The one with most confidence is given. */
-struct answer_draft {
-    enum answer_step step;
-    float confidence;          /* 0..1 */
-    struct passages *passages; /* The first `cited_len` are cited. */
-    size_t cited_len;
-    struct slice text; /* empty: the step has no answer */
-    struct answer_sentence sentences[ANSWER_DRAFT_SENTENCES_MAX];
-    size_t sentences_len;
-    struct evidence evidence;
-    struct slice note; /* what makes it less than it seems; may be empty */
-    bool is_conflict;
-};
-
-/* Makes an empty draft with a copy of the passages. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err answer_draft_init(struct answer_draft *d, enum answer_step step,
-                                                  const struct passages *found,
-                                                  struct arena *arena);
 const char *answer_step_word(enum answer_step step);
 
 struct answer {

@@ -211,15 +211,39 @@ static enum answer_kind kind_of_words(const struct phrase_words *words, size_t b
     return cue != NULL ? cue->kind : ANSWER_KIND_ANY;
 }
 
+static const struct question_cue *find_written_cue(struct slice text)
+{
+    for (size_t i = 0; i < LEN_OF(written_cues); i++) {
+        const char *cue = written_cues[i].words;
+        if (memmem(text.data, text.len, cue, strlen(cue)) != NULL) {
+            return &written_cues[i];
+        }
+    }
+    return NULL;
+}
+
+bool answer_kind_has_cue(struct slice sentence)
+{
+    struct phrase_words words;
+    if (find_written_cue(sentence) != NULL) {
+        return true;
+    }
+    if (!phrase__split(sentence, &words) || words.len == 0) {
+        return false;
+    }
+    const size_t begin = skip_openings(&words);
+    return cue_at(&words, begin) != NULL || cue_at(&words, begin + 1) != NULL ||
+           (asks_yes_or_no(&words, begin) &&
+            !fits_at("you|anyone|anybody|someone|somebody", &words, begin + 1, 1));
+}
+
 enum answer_kind answer_kind_of(struct slice question, struct slice *asking)
 {
     struct phrase_words words;
     *asking = answer_kind_last_question(question);
-    for (size_t i = 0; i < LEN_OF(written_cues); i++) {
-        const char *cue = written_cues[i].words;
-        if (memmem(asking->data, asking->len, cue, strlen(cue)) != NULL) {
-            return written_cues[i].kind;
-        }
+    const struct question_cue *written = find_written_cue(*asking);
+    if (written != NULL) {
+        return written->kind;
     }
     if (!phrase__split(*asking, &words) || words.len == 0) {
         return ANSWER_KIND_ANY;

@@ -26,6 +26,9 @@ enum answer_kind {
 struct slice answer_kind_last_question(struct slice text);
 /* *asking is the part of the question that asks: its last question, without a polite opening. */
 enum answer_kind answer_kind_of(struct slice question, struct slice *asking);
+/* Tells whether a sentence begins as a question to the documents does. "Any ideas?" and "Can you
+ * help me?" do not. */
+bool answer_kind_has_cue(struct slice sentence);
 const char *answer_kind_word(enum answer_kind kind);
 
 /* An open question has no few words for an answer. */

@@ -3,6 +3,7 @@
 #include "server/rag/answer/candidate.h"
 #include "server/rag/answer/lists.h"
 #include "server/rag/answer/mention.h"
+#include "server/rag/answer/neighbours.h"
 #include "server/rag/calibration.h"
 #include "server/rag/compute/terms.h"
 #include "server/rag/retrieve/english.h"
@@ -25,6 +26,7 @@ struct list_candidate {
     struct slice text; /* its items, each in a line */
     float features[FEATURES_LEN];
     float confidence;
+    bool may_go_on; /* It reaches the end of the passages that were read. */
 };
 
 struct list_search {
@@ -206,6 +208,40 @@ static enum shoal_err find_lists(const struct list_search *l, struct passages *a
     return read_lists(l, *out, *len, points, why);
 }
 
+static bool has_item(const struct found_list *list, const struct list_item *item)
+{
+    for (const struct list_item *own = list->items; own < list->items + list->len; own++) {
+        if (own->passage->begin == item->passage->begin && slice_equal(own->text, item->text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* In a large collection the search finds only some passages of a long list. */
+static enum shoal_err complete(const struct list_search *l, struct list_candidate *c,
+                               struct errbuf *why)
+{
+    struct neighbours *around = NULL;
+    struct found_list *lists = NULL;
+    size_t len = 0;
+    enum shoal_err rc = neighbours_find(l->search, c->list.items[0].passage, &around, why);
+    rc = rc == SHOAL_OK ? lists_find(&around->found, l->search->ctx->arena, &lists, &len) : rc;
+    for (struct found_list *list = lists; rc == SHOAL_OK && list < lists + len; list++) {
+        if (list->kind != c->list.kind || !has_item(list, &c->list.items[0])) {
+            continue;
+        }
+        const struct passages *found = &around->found;
+        c->may_go_on = (around->has_earlier && list->items[0].passage == found->list) ||
+                       (around->has_later &&
+                        list->items[list->len - 1].passage == &found->list[found->len - 1]);
+        rc = list->kind == LISTING_ITEMS ? narrow(l, list) : SHOAL_OK;
+        c->list = list->len > c->list.len ? *list : c->list;
+        break;
+    }
+    return rc;
+}
+
 /* --- sentences ------------------------------------------------------------------------------ */
 
 /* Of each passage the first sentence that speaks of it, if it is likely to be an answer. `out` has
@@ -290,9 +326,11 @@ static enum shoal_err add_lists(const struct list_candidate *all, size_t len, st
     out->confidence = all[0].confidence;
     found->len = out->cited_len; /* The others were only looked through. */
     if (left_out == 0) {
+        out->note = all[0].may_go_on ? SLICE_LIT("(The documents may list more.)") : out->note;
         return SHOAL_OK;
     }
-    const int n = snprintf(note, sizeof(note), "(The documents list %zu more.)", left_out);
+    const int n = snprintf(note, sizeof(note), "(The documents list %s%zu more.)",
+                           all[0].may_go_on ? "at least " : "", left_out);
     out->note = slice_make(arena_strndup(arena, note, (size_t)n), (size_t)n);
     return out->note.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
@@ -325,6 +363,9 @@ enum shoal_err answer_list(const struct answer_search *s, struct passages *found
     struct list_candidate sentences = { .list = { .items = items },
                                         .confidence = calibration.fitted.answer_min };
     const bool has_list = len > 0 && lists[0].confidence >= sentences.confidence;
+    if (rc == SHOAL_OK && has_list && all->len == PASSAGES_MAX) {
+        rc = complete(&l, &lists[0], why);
+    }
     if (rc == SHOAL_OK && !has_list && !s->question.in_doubt) {
         rc = find_sentences(&l, all, &sentences.list, why);
     }

@@ -1,5 +1,6 @@
-/* Answer run: the state of one answer while it is made. ask_steps.c makes its drafts, write.c asks
- * a language model, and ask.c decides between them and hands the answer out.
+/* Answer run: the state of one answer while it is made. ask_steps.c makes its drafts, ask_each.c
+ * joins those of several questions, write.c asks a language model, and ask.c decides between them
+ * and hands the answer out.
  *
  * It is private to these files. Threads: that of the answer. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_RUN_H
@@ -8,6 +9,7 @@
 #include "server/models/model_router.h"
 #include "server/rag/answer/answer_kind.h"
 #include "server/rag/answer/ask.h"
+#include "server/rag/answer/draft.h"
 #include "server/rag/retrieve/passages.h"
 
 #define ANSWER_BYTES_MAX (1u << 20)
@@ -31,6 +33,8 @@ struct answer_run {
     struct answer *out;
     struct slice question;     /* as it was understood */
     struct answer_draft draft; /* the best so far; its passages are set once ask_steps.c is done */
+    bool has_several;          /* The message has more than one question. */
+    bool lacks_some;           /* What a language model has written may not answer them all. */
     bool has_writer;           /* The effort allows a language model, and there is one. */
     struct served_model writer;
     struct alias_plan *plan;     /* the models that may write; see escalate.c */
@@ -62,8 +66,12 @@ SHOAL_MUST_CHECK enum shoal_err answer__has_evidence(const struct answer_run *a,
 /* Returns the models that the collection may use, in the arena, or NULL if there is no memory. */
 const struct served_model *answer__list_models(const struct answer_run *a, size_t *len);
 
-/* Runs the steps up to "read", and leaves the best draft in a->draft. */
-SHOAL_MUST_CHECK enum shoal_err answer__draft(struct answer_run *a, struct errbuf *why);
+/* Runs the steps up to "read" for one question, and leaves the best draft in a->draft. */
+SHOAL_MUST_CHECK enum shoal_err answer__draft(struct answer_run *a, struct slice question,
+                                              const struct chat_message *history,
+                                              size_t history_len, struct errbuf *why);
+/* Does that for each question of the request's message, and leaves one draft for all. */
+SHOAL_MUST_CHECK enum shoal_err answer__draft_each(struct answer_run *a, struct errbuf *why);
 
 /* Sets a->writer to the generator that the effort allows, and returns whether there is one. */
 bool answer__choose_writer(struct answer_run *a);

@@ -59,7 +59,8 @@ static bool is_file_name(struct slice name)
            memchr(name.data, ' ', name.len) == NULL;
 }
 
-/* An empty id: none. A summary is as sure as it is that this document is meant. */
+/* An empty id: none. A summary is as sure as it is that this document is meant, but it is never
+ * verified, since no model checks that it has the main points. */
 static enum shoal_err find_document(const struct answer_search *s, struct passages *found,
                                     struct document_name *out, struct answer_points *points,
                                     struct errbuf *why)
@@ -69,7 +70,7 @@ static enum shoal_err find_document(const struct answer_search *s, struct passag
     size_t len = 0;
     size_t equal = 0;
     *out = (struct document_name){ .id = { NULL, 0 } };
-    points->confidence = 1;
+    points->confidence = calibration_unverified_max();
     if (q->subjects_len > 0) {
         const enum shoal_err rc = documents_named(s->collection, s->ctx, q->subjects[0], s->filter,
                                                   names, &len, &equal, why);
@@ -79,7 +80,6 @@ static enum shoal_err find_document(const struct answer_search *s, struct passag
         }
         if (len > 0) {
             *out = names[0];
-            points->confidence = equal > 1 ? calibration_unverified_max() : 1;
             return note_others(names, equal, s->ctx->arena, &points->note);
         }
     }
@@ -109,29 +109,9 @@ static enum shoal_err read_document(const struct answer_search *s, const struct 
     struct point_id ids[PASSAGES_MAX];
     size_t len = 0;
     found->len = 0;
-    enum shoal_err rc = documents_sample(s->collection, s->ctx, name->id, PASSAGES_MAX, ids, &len,
-                                         why);
-    if (rc != SHOAL_OK || len == 0) {
-        return rc;
-    }
-    struct passages_query q = { .text = name->title.len > 0 ? name->title : name->id,
-                                .limit = PASSAGES_MAX,
-                                .rerank = PASSAGES_RERANK_NOT };
-    const struct filter *parts[2] = { NULL, s->filter };
-    rc = filter_has_id(ids, len, s->ctx->arena, &parts[0]);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = filter_all(parts, 2, s->ctx->arena, &q.filter);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = passages_find(s->gateway, s->collection, s->ctx, &q, found, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    passages_sort_by_place(found);
-    return SHOAL_OK;
+    const enum shoal_err rc = documents_sample(s->collection, s->ctx, name->id, PASSAGES_MAX, ids,
+                                               &len, why);
+    return rc == SHOAL_OK && len > 0 ? answer_search_fetch(s, ids, len, found, why) : rc;
 }
 
 /* Keeps the passages that the chosen sentences stand in, and makes a point of each sentence. */

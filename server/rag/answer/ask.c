@@ -13,20 +13,13 @@
 
 /* --- the answer ----------------------------------------------------------------------------- */
 
-/* Steps and commands are never put into a model's words, nor is what has been calculated. */
 static enum shoal_err wants_writer(const struct answer_run *a, bool *out)
 {
     const struct answer_draft *d = &a->draft;
     const bool is_verified = d->confidence >= calibration.fitted.verified_min;
-    bool has_code = false;
-    const enum shoal_err rc = d->sentences_len == 0
-                                  ? SHOAL_OK
-                                  : quote_has_code(d->sentences[0].quote, a->ctx->arena, &has_code);
-    const bool is_exact = has_code || d->step == ANSWER_STEP_COMPUTE;
-    const bool is_of_editions = d->step == ANSWER_STEP_READ && d->note.len > 0;
-    const bool is_kept = d->step == ANSWER_STEP_FILES || d->is_conflict || is_of_editions ||
-                         (is_exact && d->confidence >= calibration.fitted.answer_min);
-    *out = d->passages->len > 0 && !is_kept &&
+    bool is_verbatim = false;
+    const enum shoal_err rc = answer_draft_is_verbatim(d, a->ctx->arena, &is_verbatim);
+    *out = d->passages->len > 0 && !is_verbatim &&
            (!is_verified || a->request->effort == ASK_EFFORT_THOROUGH);
     return rc;
 }
@@ -182,6 +175,9 @@ static enum shoal_err add_notes(struct answer_run *a)
     char text[ERRBUF_TEXT_MAX + 64];
     const bool has_note = a->draft.note.len > 0 && !a->out->abstained && !a->out->is_generated;
     enum shoal_err rc = has_note ? note(a, a->draft.note.data) : SHOAL_OK;
+    if (a->out->is_generated && a->lacks_some) {
+        rc = note(a, "(This may not answer all of the questions.)");
+    }
     if (rc == SHOAL_OK && a->out->passages.truncated) {
         rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
     }
@@ -309,7 +305,7 @@ static void show_passages(struct answer_run *a)
 static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct errbuf *why)
 {
     a->has_writer = answer__choose_writer(a);
-    enum shoal_err rc = answer__draft(a, why);
+    enum shoal_err rc = answer__draft_each(a, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -9,7 +9,8 @@
  *     write        a language model's sentences, as far as the passages bear them out (verify.h)
  *
  * A follow-up without an answer is retrieved and read again with its subject, and a question in
- * another language by its translation (translate.h).
+ * another language by its translation (translate.h). A quote of some numbered steps gets the others
+ * (answer_procedure.h). Each question of a message goes through the steps up to "read" by itself.
  *
  * Each step that can answer makes a draft with a confidence. A verified draft ends the question.
  * Otherwise the later steps try, and the language model is asked if the effort allows it. Below a

@@ -2,6 +2,7 @@
 #include "limit/budget.h"
 #include "server/models/alias_plan.h"
 #include "server/rag/answer/answer_points.h"
+#include "server/rag/answer/answer_procedure.h"
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/combine.h"
 #include "server/rag/answer/conversation.h"
@@ -26,6 +27,8 @@
 
 struct steps {
     struct answer_run *run;
+    const struct chat_message *history; /* the turns before the question */
+    size_t history_len;
     struct slice topic;        /* the turn before the question, with its answer */
     struct slice with_subject; /* the question with the subject that it may have left out */
     struct slice translation;  /* of the question, while that is searched for; or empty */
@@ -34,11 +37,6 @@ struct steps {
     struct passages *found;
     struct answer_draft *offer; /* room for the draft of the step under way */
 };
-
-static bool has_answer(const struct answer_run *a)
-{
-    return a->draft.text.len > 0 && a->draft.confidence >= calibration.fitted.answer_min;
-}
 
 static bool is_verified(const struct answer_run *a)
 {
@@ -59,10 +57,9 @@ static void take_if_better(const struct steps *s)
 static enum shoal_err understand(struct steps *s, struct errbuf *why)
 {
     struct answer_run *a = s->run;
-    const struct ask_request *r = a->request;
     struct follow_up whole;
     struct slice asking;
-    enum shoal_err rc = conversation_resolve(r->history, r->history_len, r->question, a->ctx->arena,
+    enum shoal_err rc = conversation_resolve(s->history, s->history_len, a->question, a->ctx->arena,
                                              &whole);
     rc = rc == SHOAL_OK ? parallel_replace(a->models, a->collection, a->ctx, &whole, why) : rc;
     if (rc == SHOAL_OK && whole.topic.len > 0) {
@@ -239,6 +236,17 @@ static enum shoal_err choose_edition(struct steps *s, struct errbuf *why)
 
 /* --- summaries, comparisons and lists --------------------------------------------------------- */
 
+static struct answer_search search_of(const struct steps *s)
+{
+    const struct answer_run *a = s->run;
+    return (struct answer_search){ .gateway = a->gateway,
+                                   .models = a->models,
+                                   .collection = a->collection,
+                                   .ctx = a->ctx,
+                                   .text = a->question,
+                                   .filter = s->filter };
+}
+
 /* *is_meant tells whether the question surely wants points, and has got them. */
 static enum shoal_err find_points(const struct steps *s, bool *is_meant, struct errbuf *why)
 {
@@ -246,12 +254,7 @@ static enum shoal_err find_points(const struct steps *s, bool *is_meant, struct 
     struct answer_draft *d = s->offer;
     struct answer_points points;
     struct buf text;
-    struct answer_search search = { .gateway = a->gateway,
-                                    .models = a->models,
-                                    .collection = a->collection,
-                                    .ctx = a->ctx,
-                                    .text = a->question,
-                                    .filter = s->filter };
+    struct answer_search search = search_of(s);
     enum shoal_err rc = answer_draft_init(d, ANSWER_STEP_POINTS, s->found, a->ctx->arena);
     rc = rc == SHOAL_OK ? answer_points_find(&search, d->passages, &points, why) : rc;
     if (rc != SHOAL_OK || points.len + points.weighed_len == 0) {
@@ -366,7 +369,8 @@ static enum shoal_err read_with_subject(struct steps *s, struct errbuf *why)
     a->question = s->with_subject;
     (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "tried as \"%.*s\"", TEXT(a->question));
     const enum shoal_err rc = find_and_read_again(s, why);
-    s->has_guessed = is_verified(a) || (has_answer(a) && quote_alike(&a->draft, &first));
+    s->has_guessed = is_verified(a) ||
+                     (answer_draft_answers(&a->draft) && quote_alike(&a->draft, &first));
     if (!s->has_guessed) {
         a->question = question;
         a->draft = first;
@@ -383,7 +387,7 @@ static bool wants_translation(const struct steps *s)
         a->question.len > TRANSLATE_BYTES_MAX || english_is(a->question)) {
         return false;
     }
-    return (!has_answer(a) || english_is(a->draft.passages->list[0].text)) &&
+    return (!answer_draft_answers(&a->draft) || english_is(a->draft.passages->list[0].text)) &&
            alias_plan_find(a->models, SLICE_LIT(""), &model, NULL) == SHOAL_OK;
 }
 
@@ -429,8 +433,8 @@ static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
         return rc;
     }
     rc = read_found(s, why);
-    if (rc == SHOAL_OK && !has_answer(a) && s->with_subject.len > 0 && s->found->is_scored &&
-        a->draft.sentences_len > 0) {
+    if (rc == SHOAL_OK && !answer_draft_answers(&a->draft) && s->with_subject.len > 0 &&
+        s->found->is_scored && a->draft.sentences_len > 0) {
         rc = read_with_subject(s, why);
     }
     rc = rc == SHOAL_OK && wants_translation(s) ? read_translated(s, why) : rc;
@@ -440,15 +444,22 @@ static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
     return rc;
 }
 
-enum shoal_err answer__draft(struct answer_run *a, struct errbuf *why)
+enum shoal_err answer__draft(struct answer_run *a, struct slice question,
+                             const struct chat_message *history, size_t history_len,
+                             struct errbuf *why)
 {
     struct steps s = { .run = a,
+                       .history = history,
+                       .history_len = history_len,
                        .filter = a->request->filter,
                        .found = arena_array(a->ctx->arena, 1, sizeof(*s.found)),
                        .offer = arena_array(a->ctx->arena, 1, sizeof(*s.offer)) };
     if (s.found == NULL || s.offer == NULL) {
         return SHOAL_ENOMEM;
     }
+    a->question = question;
     a->draft = (struct answer_draft){ .step = ANSWER_STEP_RETRIEVE, .passages = s.found };
-    return run_steps(&s, why);
+    const enum shoal_err rc = run_steps(&s, why);
+    const struct answer_search search = search_of(&s);
+    return rc == SHOAL_OK ? answer_procedure(&search, &a->draft, why) : rc;
 }

@@ -9,8 +9,8 @@
 #define SHOAL_SERVER_RAG_ANSWER_CANDIDATE_H
 
 #include "server/models/model_router.h"
-#include "server/rag/answer/answer.h"
 #include "server/rag/answer/answer_kind.h"
+#include "server/rag/answer/draft.h"
 #include "server/rag/calibration.h"
 
 #define CANDIDATES_MAX_LEN 48

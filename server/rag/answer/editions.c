@@ -293,6 +293,7 @@ enum shoal_err editions_draft(const struct candidates *all, struct answer_draft 
         said.quotes[1].heading = other->document;
     }
     rc = candidate_draft(&said, all->found, arena, out);
+    out->is_verbatim = order == 0 || !is_asked;
     if (order == 0) {
         out->is_conflict = true;
         out->note = SLICE_LIT("(The documents differ on this.)");

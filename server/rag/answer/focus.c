@@ -74,7 +74,7 @@ static size_t last_step(const struct parts *p, size_t first, size_t last)
 /* Returns parts first..last with what they introduce, as far as there is room for it. */
 static struct slice with_introduced(const struct parts *p, size_t first, size_t last)
 {
-    while (p->list[last].introduces) {
+    while (parts_announces(p, last)) {
         const size_t end = parts_block_end(p, last + 1);
         while (last + 1 < end && parts_bytes(p, first, last + 1) <= FOCUS_BYTES_MAX) {
             last++;

@@ -1,5 +1,6 @@
 #include "server/rag/answer/listing.h"
 
+#include "server/rag/answer/procedure.h"
 #include "server/rag/answer/quote.h"
 #include "text/parts.h"
 #include "text/words.h"
@@ -23,6 +24,12 @@ static bool is_of_kind(const struct parts *p, size_t i, enum listing_kind kind)
     return p->list[i].is_separate && parts_is_row(parts_text(p, i)) == (kind == LISTING_ROWS);
 }
 
+bool listing_counts_on(struct slice item, struct slice next)
+{
+    const unsigned number = procedure_step_number(item);
+    return number > 0 && procedure_step_number(next) == number + 1;
+}
+
 enum shoal_err listing_find(struct slice text, enum listing_kind kind, size_t max,
                             struct arena *arena, struct listing *out, size_t *len)
 {
@@ -44,7 +51,8 @@ enum shoal_err listing_find(struct slice text, enum listing_kind kind, size_t ma
             last = is_between && kind != LISTING_HEADINGS ? NULL : last;
             continue;
         }
-        if (last == NULL || last->above != part->above) {
+        const bool counts_on = *len > 0 && listing_counts_on(items[-1], parts_text(&parts, i));
+        if (!counts_on && (last == NULL || last->above != part->above)) {
             if (*len == max) {
                 break;
             }

@@ -32,6 +32,10 @@ struct listing {
 SHOAL_MUST_CHECK enum shoal_err listing_find(struct slice text, enum listing_kind kind, size_t max,
                                              struct arena *arena, struct listing *out, size_t *len);
 
+/* Tells whether two items have numbers, of which the second is the next. Such items are of one
+ * list, whatever stands between them. */
+bool listing_counts_on(struct slice item, struct slice next);
+
 /* How much of the subject a text has, 0 to 1. Of "file types" it is "file" alone, since a list of
  * them may as well say "kinds of files". SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err listing_share(struct slice subject, struct slice text,

@@ -59,11 +59,16 @@ static bool is_introduced_by(const struct list_piece *b, const struct list_piece
            (above.len > 0 && memmem(context.data, context.len, above.data, above.len) != NULL);
 }
 
-static bool is_same_list(const struct list_piece *a, const struct list_piece *b)
+/* `list` has the items so far of the list that `a` begins. A piece may repeat the last of them. */
+static bool is_same_list(const struct list_piece *a, const struct list_piece *b,
+                         const struct found_list *list)
 {
+    const struct slice next = b->listing.items[0];
+    const struct slice last = list->len > 0 ? list->items[list->len - 1].text : next;
     return a->kind == b->kind && slice_equal(a->passage->document, b->passage->document) &&
            slice_equal(a->section, b->section) &&
-           (is_introduced_by(a, b) || is_introduced_by(b, a));
+           (is_introduced_by(a, b) || is_introduced_by(b, a) || slice_equal(last, next) ||
+            listing_counts_on(last, next));
 }
 
 static enum shoal_err put_headings(const struct list_piece *first, struct arena *arena,
@@ -87,7 +92,7 @@ static enum shoal_err put_headings(const struct list_piece *first, struct arena 
 static void take_pieces(struct list_piece *pieces, size_t len, struct found_list *out)
 {
     for (struct list_piece *piece = pieces; piece < pieces + len; piece++) {
-        if (piece->is_taken || !is_same_list(pieces, piece)) {
+        if (piece->is_taken || !is_same_list(pieces, piece, out)) {
             continue;
         }
         piece->is_taken = true;

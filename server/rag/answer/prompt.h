@@ -70,6 +70,9 @@ SHOAL_MUST_CHECK enum shoal_err prompt_build(const struct prompt_config *config,
 
 /* Returns the form that the answer to this question must have. */
 struct slice prompt_form(struct slice question);
+/* This is the form for a message with several questions. */
+#define PROMPT_FORM_SEVERAL \
+    "Answer each question in its language, or say that the documents do not say."
 
 /* Never less than what the usual tokenizers need for ordinary text. */
 uint32_t prompt_estimate_tokens(struct slice text);

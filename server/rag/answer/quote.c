@@ -18,18 +18,18 @@ static bool has_option(struct slice text)
 /* The stop at the end of "$ pip install ." is an argument. */
 static bool has_prompt(struct slice text)
 {
-    return text.len > 2 && memcmp(text.data, "$ ", 2) == 0 && isalpha((unsigned char)text.data[2]);
+    return text.len > 2 && memcmp(text.data, "$ ", 2) == 0 &&
+           (isalpha((unsigned char)text.data[2]) || text.data[2] == '.' || text.data[2] == '/');
 }
 
 /* Is the block that begins with part i a command or a listing? Prose and lists are told by their
  * ends and beginnings; what a colon introduces and is neither, is meant to be typed or copied. */
 static bool is_code(const struct parts *p, size_t i)
 {
-    const size_t above = p->list[i].above;
     if (has_prompt(parts_text(p, i))) {
         return true;
     }
-    if ((above == PART_NONE || !p->list[above].introduces) && !has_option(parts_text(p, i))) {
+    if ((i == 0 || !parts_announces(p, i - 1)) && !has_option(parts_text(p, i))) {
         return false;
     }
     for (size_t k = i; k < parts_block_end(p, i); k++) {
@@ -41,6 +41,15 @@ static bool is_code(const struct parts *p, size_t i)
     return !p->list[i].is_separate;
 }
 
+static size_t count_items(const struct parts *p, size_t first, size_t end)
+{
+    size_t items = 0;
+    for (size_t i = first; i < end; i++) {
+        items += p->list[i].is_separate;
+    }
+    return items;
+}
+
 enum shoal_err quote_has_lines(struct slice part, struct arena *arena, bool *out)
 {
     struct parts p;
@@ -50,9 +59,9 @@ enum shoal_err quote_has_lines(struct slice part, struct arena *arena, bool *out
         return rc;
     }
     for (size_t i = 0; i < p.len && !*out; i = parts_block_end(&p, i)) {
-        *out = is_code(&p, i) ||
-               (i + 1 < p.len && p.list[i].is_separate && p.list[i + 1].is_separate);
+        *out = is_code(&p, i);
     }
+    *out = *out || count_items(&p, 0, p.len) > 1;
     return SHOAL_OK;
 }
 
@@ -119,11 +128,12 @@ static void put_block(const struct parts *p, size_t first, struct buf *out)
     const size_t end = parts_block_end(p, first);
     const struct slice block = slice_make(p->text.data + p->list[first].begin,
                                           p->list[end - 1].end - p->list[first].begin);
+    const bool is_prose = quote_ends_sentence(block) || block.data[block.len - 1] == ':';
     if (is_code(p, first)) {
         (void)buf_append_str(out, "```\n");
         clean_lines(block, out);
         (void)buf_append_str(out, "\n```");
-    } else if (p->list[first].is_separate) {
+    } else if (count_items(p, first, end) > 0 || !is_prose) {
         clean_lines(block, out);
     } else {
         clean_line(block, out);

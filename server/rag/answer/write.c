@@ -8,6 +8,7 @@
 #include "server/rag/answer/verify.h"
 #include "text/sentence.h"
 
+#include <math.h>
 #include <string.h>
 
 /* The model gets what this machine reads in so long. */
@@ -167,12 +168,14 @@ static enum shoal_err judge_sentence(struct model_writing *w, struct slice sente
 }
 
 /* A draft must be likelier to stand against a model that has found no answer. But "No, the
- * documents do not say so" speaks no more against it than for it. */
+ * documents do not say so" speaks no more against it than for it, and nor does a refusal of one
+ * question among several. */
 static void take_refusal(struct model_writing *w, struct slice sentence)
 {
     struct answer_run *a = w->run;
     const float verified = calibration.fitted.verified_min;
-    w->is_over = a->out->sentences_len == 0;
+    a->lacks_some = a->has_several;
+    w->is_over = a->out->sentences_len == 0 && !a->has_several;
     if (w->is_over && !(w->is_yes_no && opening_of(sentence) != NULL)) {
         a->draft_min = answer__writer_class(a) == WRITER_TRUSTED
                            ? verified
@@ -261,7 +264,7 @@ static enum shoal_err build_prompt(const struct model_writing *w, const struct s
     const bool is_thorough = a->request->effort == ASK_EFFORT_THOROUGH;
     const struct prompt_config config = {
         .question = a->request->question,
-        .form = prompt_form(a->question),
+        .form = a->has_several ? SLICE_LIT(PROMPT_FORM_SEVERAL) : prompt_form(a->question),
         .history = a->request->history,
         .history_len = a->request->history_len,
         .passages = list,
@@ -313,7 +316,8 @@ enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
     const struct served_model *model = &a->writer;
     struct model_writing w = { .run = a, .why = why };
     struct slice asking;
-    w.is_yes_no = answer_kind_of(a->question, &asking) == ANSWER_KIND_YES_NO;
+    a->lacks_some = false;
+    w.is_yes_no = !a->has_several && answer_kind_of(a->question, &asking) == ANSWER_KIND_YES_NO;
     buf_init(&w.written, ANSWER_BYTES_MAX);
     enum shoal_err rc = generate(&w, model);
     struct trace_step *entry = answer__trace(
@@ -325,7 +329,10 @@ enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
     if (rc == SHOAL_OK && a->out->sentences_len > 0) {
         a->out->is_generated = true;
         a->draft.cited_len = w.passages_len;
+        a->lacks_some |= a->has_several && w.left_out > 0;
         rc = answer__weigh_written(a, entry, &passes, why);
+        a->out->confidence = fminf(a->out->confidence,
+                                   a->lacks_some ? calibration_unverified_max() : 1);
     }
     if (rc == SHOAL_OK && !a->stopped && a->model_trouble.code == SHOAL_OK) {
         rollout_trial_note_answer(a->models, &a->plan->targets[a->plan->at], passes);

@@ -50,6 +50,13 @@ static void check_second(const char *text, enum listing_kind kind, const char *s
     arena_release(&arena);
 }
 
+static void test_numbered_items_are_one_list_whatever_stands_between(void **state)
+{
+    (void)state;
+    check_second("1. Fetch it.\n\nget all\n\nIt takes long.\n\n2. Build it.", LISTING_ITEMS,
+                 "2. Build it.");
+}
+
 static void test_rows_headings_and_paragraphs_are_lists_too(void **state)
 {
     (void)state;
@@ -115,6 +122,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lists_are_found_with_what_introduces_them),
+        cmocka_unit_test(test_numbered_items_are_one_list_whatever_stands_between),
         cmocka_unit_test(test_rows_headings_and_paragraphs_are_lists_too),
         cmocka_unit_test(test_general_words_say_nothing_of_the_subject),
         cmocka_unit_test(test_a_list_is_narrowed_by_words_that_tell_its_items_apart),

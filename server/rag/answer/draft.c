@@ -1,0 +1,47 @@
+#include "server/rag/answer/draft.h"
+
+#include "base/buf.h"
+#include "server/rag/answer/quote.h"
+
+enum shoal_err answer_draft_init(struct answer_draft *d, enum answer_step step,
+                                 const struct passages *found, struct arena *arena)
+{
+    *d = (struct answer_draft){ .step = step, .passages = arena_alloc(arena, sizeof(*found)) };
+    if (d->passages == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *d->passages = *found;
+    return SHOAL_OK;
+}
+
+bool answer_draft_answers(const struct answer_draft *d)
+{
+    return d->text.len > 0 && d->confidence >= calibration.fitted.answer_min;
+}
+
+/* Steps and commands are never put into a model's words, nor is what has been calculated. */
+enum shoal_err answer_draft_is_verbatim(const struct answer_draft *d, struct arena *arena,
+                                        bool *out)
+{
+    bool has_code = false;
+    const enum shoal_err rc = d->sentences_len == 0
+                                  ? SHOAL_OK
+                                  : quote_has_code(d->sentences[0].quote, arena, &has_code);
+    const bool is_exact = has_code || d->step == ANSWER_STEP_COMPUTE;
+    *out = d->is_verbatim || d->step == ANSWER_STEP_FILES || (is_exact && answer_draft_answers(d));
+    return rc;
+}
+
+enum shoal_err answer_draft_note(struct answer_draft *d, struct slice text, struct arena *arena)
+{
+    if (text.len == 0 ||
+        (d->note.len > 0 && memmem(d->note.data, d->note.len, text.data, text.len) != NULL)) {
+        return SHOAL_OK;
+    }
+    struct buf note;
+    buf_init(&note, d->note.len + text.len + 1);
+    (void)buf_append_slice(&note, d->note);
+    (void)buf_append_str(&note, d->note.len > 0 ? " " : "");
+    (void)buf_append_slice(&note, text);
+    return buf_keep(&note, arena, &d->note);
+}
