@@ -162,3 +162,21 @@ def test_a_question_without_an_answer_is_named(ask):
     assert "a year" in answer["answer"] and answer["verdict"] == "unverified"
     assert answer["notes"] == ['(No answer was found to "Who painted the lighthouse?")']
     assert ask("Who painted the lighthouse? When was the bridge built?")["abstained"]
+
+
+def test_a_procedure_is_whole_while_another_shard_is_away(tmp_path):
+    with (
+        Shoald(tmp_path / "a", name="a", roles=ALL_ROLES, kinds=["embedder", "reranker"]) as server,
+        Shoald(tmp_path / "b", name="b", roles="node", join=server.nng) as other,
+    ):
+        server.wait_models()
+        server.ok("PUT", "/v1/collections/c", {"shard_number": 2, "replication_factor": 1})
+        documents = [{"id": f"pump-{i}.md", "text": FILES["pump.md"]} for i in "abcdef"]
+        server.ok(
+            "PUT", "/v1/collections/c/documents", {"documents": documents}, timeout=scaled(60)
+        )
+        other.kill()
+        body = {"question": "How do I replace the filter?"}
+        answer = server.ok("POST", "/v1/collections/c/ask", body, timeout=scaled(60))
+    assert answer["coverage"]["shards_answered"] == 1
+    assert all(step in answer["answer"] for step in STEPS)

@@ -145,10 +145,12 @@ static bool is_covered(const struct answer_draft *d, size_t i, const struct wide
     const size_t own_len = i < len ? all[i].text.len : 0;
     for (size_t k = 0; k < len; k++) {
         const struct slice text = all[k].text;
+        if (text.len == 0 || text.len < own_len || (text.len == own_len && k >= i)) {
+            continue;
+        }
         const struct slice quote = joined_find(&all[k].joined, &d->passages->list[s->citation],
                                                s->quote);
-        if ((text.len > own_len || (text.len == own_len && k < i)) && text.len > 0 &&
-            quote.len > 0 && quote.data < text.data + text.len &&
+        if (quote.len > 0 && quote.data < text.data + text.len &&
             quote.data + quote.len > text.data) {
             return true;
         }

@@ -29,9 +29,9 @@ enum shoal_err neighbours_find(const struct answer_search *s, const struct passa
         n->middle++;
     }
     if (n->middle == n->found.len) {
-        n->found.list[0] = *p;
         n->found.len = 1;
         n->middle = 0;
     }
+    n->found.list[n->middle] = *p; /* This one has what the reranker has found. */
     return rc;
 }

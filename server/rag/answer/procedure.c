@@ -127,12 +127,12 @@ static struct slice find_introduction(struct slice text, size_t first)
     if (end == 0 || text.data[end - 1] != ':') {
         return part_of(text, first, first);
     }
-    size_t begin = end - 1;
-    while (begin > 0 && !(begin > 1 && memcmp(text.data + begin - 2, "\n\n", 2) == 0)) {
-        begin--;
+    for (size_t begin = end; begin-- > 0 && end - begin <= INTRODUCTION_BYTES_MAX;) {
+        if (begin == 0 || (begin > 1 && memcmp(text.data + begin - 2, "\n\n", 2) == 0)) {
+            return line_trim(part_of(text, begin, end));
+        }
     }
-    return end - begin <= INTRODUCTION_BYTES_MAX ? part_of(text, begin, end)
-                                                 : part_of(text, first, first);
+    return part_of(text, first, first);
 }
 
 /* Describes the procedure that begins with this step, and returns where all of it ends. */
