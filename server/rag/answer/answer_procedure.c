@@ -77,8 +77,8 @@ static enum shoal_err widen(const struct answer_search *s, const struct answer_d
     return rc;
 }
 
-/* Returns how many of the first quotes may be widened. A date, a number or a name is not in need of
- * steps, and a list is only if it has them one after the other. */
+/* Returns how many of the first quotes may be widened. An answer that is a date, a number or a name
+ * is never widened. A list is widened only if its items are numbered 1, 2, 3 and so on. */
 static size_t count_worth_widening(const struct answer_draft *d, enum answer_kind kind)
 {
     if (!answer_draft_answers(d) || d->is_conflict) {
@@ -99,10 +99,7 @@ static size_t count_worth_widening(const struct answer_draft *d, enum answer_kin
 static struct answer_sentence *begin_sentence(struct answer_draft *d, const struct passage *p,
                                               struct slice quote, const struct buf *text)
 {
-    const size_t cited = passages_bring_forward(d->passages, d->cited_len, p);
-    if (cited == d->cited_len) {
-        d->passages->list[d->cited_len++].quote = quote;
-    }
+    const size_t cited = answer_draft_cite(d, p, quote);
     d->sentences[d->sentences_len] =
         (struct answer_sentence){ .begin = text->len, .citation = cited, .quote = quote };
     return &d->sentences[d->sentences_len++];
@@ -136,8 +133,8 @@ static enum shoal_err put_widened(const struct widened_quote *w, struct arena *a
                : rc;
 }
 
-/* Tells whether the widened form of another quote has quote i. Of two that have each other, the
- * first stays. */
+/* Tells whether quote i overlaps the widened text of another quote. The longer text is kept, and
+ * among texts of equal length the first. */
 static bool is_covered(const struct answer_draft *d, size_t i, const struct widened_quote *all,
                        size_t len)
 {

@@ -63,8 +63,7 @@ static void put_draft(struct joined_draft *j, const struct answer_draft *d)
     struct answer_draft *to = &j->draft;
     size_t cited[PASSAGES_MAX];
     for (size_t i = 0; i < d->cited_len; i++) {
-        cited[i] = passages_bring_forward(to->passages, to->cited_len, &d->passages->list[i]);
-        to->cited_len += cited[i] == to->cited_len;
+        cited[i] = answer_draft_cite(to, &d->passages->list[i], d->passages->list[i].quote);
     }
     (void)buf_append_str(&j->text, j->text.len > 0 ? "\n\n" : "");
     bool has_citation = false;
@@ -96,7 +95,7 @@ static bool has_room(const struct answer_draft *to, const struct answer_draft *d
            to->cited_len + d->cited_len + SUBQUESTIONS_MAX <= PASSAGES_MAX;
 }
 
-/* The answer tells of the search that was least whole. */
+/* The answer reports the coverage of the search that the fewest shards have answered. */
 static void add_search(struct passages *to, const struct passages *found)
 {
     if (to->coverage.asked == 0 ||

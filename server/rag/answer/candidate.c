@@ -287,10 +287,7 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
     buf_init(&text, TEXT_BYTES_MAX);
     for (size_t i = 0; rc == SHOAL_OK && i < c->quotes_len; i++) {
         const struct candidate_quote *q = &c->quotes[i];
-        const size_t cited = passages_bring_forward(out->passages, out->cited_len, q->passage);
-        if (cited == out->cited_len) {
-            out->passages->list[out->cited_len++].quote = q->text;
-        }
+        const size_t cited = answer_draft_cite(out, q->passage, q->text);
         const bool follows_block = is_block;
         rc = quote_has_lines(q->text, arena, &is_block);
         (void)buf_append_str(&text, i == 0 ? "" : is_block || follows_block ? "\n\n" : " ");

@@ -14,6 +14,15 @@ enum shoal_err answer_draft_init(struct answer_draft *d, enum answer_step step,
     return SHOAL_OK;
 }
 
+size_t answer_draft_cite(struct answer_draft *d, const struct passage *p, struct slice quote)
+{
+    const size_t cited = passages_bring_forward(d->passages, d->cited_len, p);
+    if (cited == d->cited_len) {
+        d->passages->list[d->cited_len++].quote = quote;
+    }
+    return cited;
+}
+
 bool answer_draft_answers(const struct answer_draft *d)
 {
     return d->text.len > 0 && d->confidence >= calibration.fitted.answer_min;

@@ -26,6 +26,8 @@ struct answer_draft {
 SHOAL_MUST_CHECK enum shoal_err answer_draft_init(struct answer_draft *d, enum answer_step step,
                                                   const struct passages *found,
                                                   struct arena *arena);
+/* Puts the passage among the cited ones, and returns its index. A passage keeps its first quote. */
+size_t answer_draft_cite(struct answer_draft *d, const struct passage *p, struct slice quote);
 /* Tells whether it has the confidence that an answer needs. */
 bool answer_draft_answers(const struct answer_draft *d);
 /* Tells whether no language model may put it into other words. SHOAL_ENOMEM. */
