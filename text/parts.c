@@ -1,5 +1,7 @@
 #include "text/parts.h"
 
+#include "base/scan.h"
+#include "text/code_block.h"
 #include "text/sentence.h"
 
 #include <string.h>
@@ -24,33 +26,65 @@ bool parts_is_row(struct slice text)
     return memmem(text.data, text.len, " | ", 3) != NULL;
 }
 
-static enum shoal_err list_parts(struct slice text, size_t max, struct arena *arena,
-                                 struct parts *out)
+/* A chunk that begins within a listing has the listing's introduction as its first line, without an
+ * empty one behind it. Returns where such a listing begins, or 0. */
+static size_t find_continued_listing(struct slice text)
+{
+    const size_t end = line_end(text, 0);
+    if (end == text.len || !ends_with_any(slice_make(text.data, end), ".:") ||
+        code_block_likeness(slice_make(text.data, end)) != CODE_UNLIKELY) {
+        return 0;
+    }
+    const char *gap = memmem(text.data + end, text.len - end, "\n\n", 2);
+    const size_t len = (gap == NULL ? text.len : (size_t)(gap - text.data)) - end;
+    return len > 0 && code_block_likeness(slice_make(text.data + end + 1, len - 1)) == CODE_CERTAIN
+               ? end + 1
+               : 0;
+}
+
+static size_t count_sentences(struct slice text, size_t max)
 {
     struct sentence s;
     size_t len = 0;
     for (struct sentence_iter it = sentence_iter(text); len < max && sentence_next(&it, &s);) {
         len++;
     }
+    return len;
+}
+
+/* Adds the sentences of a piece of the text, which begins a block. */
+static void add_parts(struct parts *p, struct slice piece, size_t max)
+{
+    const size_t offset = (size_t)(piece.data - p->text.data);
+    size_t block = p->len == 0 ? 0 : p->list[p->len - 1].block + 1;
+    size_t before = 0;
+    struct sentence s;
+    for (struct sentence_iter it = sentence_iter(piece); p->len < max && sentence_next(&it, &s);) {
+        block += before > 0 && memmem(piece.data + before, s.begin - before, "\n\n", 2) != NULL;
+        p->list[p->len++] = (struct part){
+            .begin = offset + s.begin,
+            .end = offset + s.end,
+            .block = block,
+            .above = PART_NONE,
+            .is_separate = sentence_block_begins(piece, s.begin) ||
+                           parts_is_row(slice_make(piece.data + s.begin, s.end - s.begin)),
+        };
+        before = s.end;
+    }
+}
+
+static enum shoal_err list_parts(struct slice text, size_t max, struct arena *arena,
+                                 struct parts *out)
+{
+    const struct slice first = slice_make(text.data, find_continued_listing(text));
+    const struct slice rest = line_from(text, first.len);
+    const size_t len = count_sentences(first, max) + count_sentences(rest, max);
     *out = (struct parts){ .text = text, .list = arena_array(arena, len, sizeof(*out->list)) };
     if (out->list == NULL) {
         return SHOAL_ENOMEM;
     }
-    size_t block = 0;
-    size_t before = 0;
-    for (struct sentence_iter it = sentence_iter(text); out->len < len && sentence_next(&it, &s);) {
-        const struct slice gap = slice_make(text.data + before, s.begin - before);
-        block += out->len > 0 && memmem(gap.data, gap.len, "\n\n", 2) != NULL;
-        out->list[out->len++] = (struct part){
-            .begin = s.begin,
-            .end = s.end,
-            .block = block,
-            .above = PART_NONE,
-            .is_separate = sentence_block_begins(text, s.begin) ||
-                           parts_is_row(slice_make(text.data + s.begin, s.end - s.begin)),
-        };
-        before = s.end;
-    }
+    add_parts(out, first, max);
+    add_parts(out, rest, max);
     return SHOAL_OK;
 }
 
@@ -61,7 +95,7 @@ static bool looks_like_heading(const struct parts *p, size_t i)
     const struct slice text = parts_text(p, i);
     const bool alone = (i == 0 || p->list[i - 1].block != part->block) &&
                        (i + 1 == p->len || p->list[i + 1].block != part->block);
-    return alone && !part->is_separate && text.len <= HEADING_BYTES_MAX &&
+    return alone && !part->is_separate && !part->is_code && text.len <= HEADING_BYTES_MAX &&
            memchr(text.data, '\n', text.len) == NULL && !ends_with_any(text, ".!;,:") &&
            (unsigned char)text.data[text.len - 1] < 0x80;
 }
@@ -76,7 +110,8 @@ bool parts_asks(struct slice text)
 /* A question on its own, however long, heads its answer. */
 static bool asks(const struct parts *p, size_t i)
 {
-    return !p->list[i].is_separate && parts_asks(parts_text(p, parts_block_end(p, i) - 1));
+    return !p->list[i].is_separate && !p->list[i].is_code &&
+           parts_asks(parts_text(p, parts_block_end(p, i) - 1));
 }
 
 size_t parts_block_end(const struct parts *p, size_t i)
@@ -107,10 +142,64 @@ bool parts_announces(const struct parts *p, size_t i)
     return i + 1 < p->len && parts_block_end(p, i) == i + 1 && ends_with_colon(parts_text(p, i));
 }
 
+/* Judges the block that begins with part i, or returns CODE_UNLIKELY behind the last part. */
+static enum code_likeness judge_block(const struct parts *p, size_t i)
+{
+    if (i == p->len) {
+        return CODE_UNLIKELY;
+    }
+    size_t begin = p->list[i].begin;
+    while (begin > 0 && p->text.data[begin - 1] == ' ') {
+        begin--;
+    }
+    const size_t end = p->list[parts_block_end(p, i) - 1].end;
+    return code_block_likeness(slice_make(p->text.data + begin, end - begin));
+}
+
+/* What only may be code is so by its neighbours. A single line between code and prose is more often
+ * the next heading. */
+static bool is_listing(const struct parts *p, size_t i, enum code_likeness own,
+                       enum code_likeness next)
+{
+    const size_t end = parts_block_end(p, i);
+    const bool follows_code = i > 0 && p->list[i - 1].is_code;
+    const bool is_announced = i > 0 && parts_announces(p, i - 1);
+    const bool has_lines = memchr(parts_text(p, i).data, '\n', parts_bytes(p, i, end - 1)) != NULL;
+    switch (own) {
+    case CODE_CERTAIN: return true;
+    case CODE_LIKELY:
+        return is_announced || (follows_code && (end == p->len || next >= CODE_LIKELY));
+    case CODE_POSSIBLE:
+        return (is_announced && next == CODE_CERTAIN) || (follows_code && has_lines);
+    default: return false;
+    }
+}
+
+static void mark_code(struct parts *p)
+{
+    enum code_likeness next = judge_block(p, 0);
+    for (size_t i = 0, end = 0; i < p->len; i = end) {
+        const enum code_likeness own = next;
+        end = parts_block_end(p, i);
+        next = judge_block(p, end);
+        const bool is_code = is_listing(p, i, own, next);
+        const size_t block = i == 0 ? 0
+                                    : p->list[i - 1].block + !(is_code && p->list[i - 1].is_code);
+        for (struct part *part = &p->list[i]; part < &p->list[end]; part++) {
+            part->block = block;
+            part->is_code = is_code;
+            part->is_separate = part->is_separate && !is_code;
+        }
+    }
+}
+
 static void mark_introductions(struct parts *p)
 {
-    for (size_t i = 0; i < p->len; i++) {
-        p->list[i].introduces = !p->list[i].is_separate && parts_announces(p, i);
+    for (size_t i = 0; i + 1 < p->len; i++) {
+        struct part *part = &p->list[i];
+        const bool is_before_code = part[1].is_code && ends_with_any(parts_text(p, i), ".!");
+        part->introduces = !part->is_separate && !part->is_code &&
+                           (is_before_code || parts_announces(p, i));
     }
 }
 
@@ -142,6 +231,7 @@ enum shoal_err parts_of(struct slice text, size_t max, struct arena *arena, stru
     if (rc != SHOAL_OK) {
         return rc;
     }
+    mark_code(out);
     mark_introductions(out);
     mark_headings(out);
     find_above(out);

@@ -60,6 +60,10 @@ static void add_rest_of_item(const struct parts *p, size_t *first, size_t *last)
  * the part that introduces the last of those that follow part `last`. */
 static size_t last_step(const struct parts *p, size_t first, size_t last)
 {
+    const size_t end = parts_block_end(p, last) - 1;
+    if (p->list[end].introduces && parts_bytes(p, first, end) <= PROSE_BYTES_MAX) {
+        last = end;
+    }
     while (p->list[last].introduces && last + 1 < p->len) {
         const size_t next = parts_block_end(p, last + 1);
         if (next + 1 >= p->len || !p->list[next].introduces || p->list[next].is_heading ||
@@ -71,19 +75,55 @@ static size_t last_step(const struct parts *p, size_t first, size_t last)
     return last;
 }
 
-/* Returns parts first..last with what they introduce, as far as there is room for it. */
-static struct slice with_introduced(const struct parts *p, size_t first, size_t last)
+static struct slice text_of(const struct parts *p, size_t first, size_t last)
 {
-    while (parts_announces(p, last)) {
+    return slice_make(p->text.data + p->list[first].begin, parts_bytes(p, first, last));
+}
+
+/* Returns parts first..last with what a colon announces, as far as there is room for it. A listing
+ * is of no use in part, so it is taken whole. With `wants_listing` it needs no colon. */
+static struct slice with_introduced(const struct parts *p, size_t first, size_t last,
+                                    bool wants_listing)
+{
+    while (parts_announces(p, last) || (wants_listing && p->list[last].introduces)) {
         const size_t end = parts_block_end(p, last + 1);
-        while (last + 1 < end && parts_bytes(p, first, last + 1) <= FOCUS_BYTES_MAX) {
+        while (last + 1 < end &&
+               (p->list[last + 1].is_code || parts_bytes(p, first, last + 1) <= FOCUS_BYTES_MAX)) {
             last++;
         }
         if (last + 1 < end) {
             break;
         }
     }
-    return slice_make(p->text.data + p->list[first].begin, parts_bytes(p, first, last));
+    return text_of(p, first, last);
+}
+
+/* Whether part i + 1 is the next line of code behind part i. */
+static bool is_next_line(const struct parts *p, size_t i)
+{
+    return goes_on(p, i) && memmem(p->text.data + p->list[i].end,
+                                   p->list[i + 1].begin - p->list[i].end, "\n\n", 2) == NULL;
+}
+
+/* Returns the listing of part i with its introduction. A long one, such as a sample of all
+ * settings, is about many things, so only the lines between two empty ones are taken. */
+static struct slice listing_around(const struct parts *p, size_t i)
+{
+    size_t first = i;
+    size_t last = parts_block_end(p, i) - 1;
+    while (first > 0 && goes_on(p, first - 1)) {
+        first--;
+    }
+    if (parts_bytes(p, first, last) <= FOCUS_BYTES_MAX) {
+        return text_of(p, first - (first > 0 && p->list[first - 1].introduces), last);
+    }
+    for (first = i; first > 0 && is_next_line(p, first - 1);) {
+        first--;
+    }
+    for (last = i; is_next_line(p, last);) {
+        last++;
+    }
+    return text_of(p, first, last);
 }
 
 /* Whether parts i and i + 1 are sentences of one paragraph. */
@@ -108,15 +148,19 @@ struct slice focus_on(const struct parts *p, size_t i, enum answer_kind kind, co
     const size_t above = p->list[i].above;
     size_t first = i;
     size_t last = i;
+    if (p->list[i].is_code && !answer_kind_is_seen(kind)) {
+        return listing_around(p, i);
+    }
     add_rest_of_item(p, &first, &last);
-    const bool is_step = p->list[first].is_separate || !quote_ends_sentence(parts_text(p, i));
+    const bool is_step = (p->list[first].is_separate || !quote_ends_sentence(parts_text(p, i))) &&
+                         !parts_is_row(parts_text(p, i));
     if (is_open && is_step && above != PART_NONE && p->list[above].introduces &&
         parts_bytes(p, above, last) <= FOCUS_BYTES_MAX) {
         first = last = above;
     }
     first -= wants_previous(p, first, last, is_likely);
     while (last + 1 < p->len && !p->list[last].introduces && !p->list[last + 1].is_line &&
-           parts_bytes(p, first, last + 1) <= PROSE_BYTES_MAX) {
+           !p->list[last + 1].is_code && parts_bytes(p, first, last + 1) <= PROSE_BYTES_MAX) {
         const bool is_short = is_open && !parts_is_row(parts_text(p, first)) &&
                               (float)parts_bytes(p, first, last) <
                                   calibration.reading.open_bytes_min;
@@ -125,7 +169,8 @@ struct slice focus_on(const struct parts *p, size_t i, enum answer_kind kind, co
         }
         last++;
     }
-    return with_introduced(p, first, kind == ANSWER_KIND_STEPS ? last_step(p, first, last) : last);
+    last = kind == ANSWER_KIND_STEPS ? last_step(p, first, last) : last;
+    return with_introduced(p, first, last, is_open);
 }
 
 struct slice focus_alone(const struct parts *p, size_t i)
@@ -133,5 +178,5 @@ struct slice focus_alone(const struct parts *p, size_t i)
     size_t first = i;
     size_t last = i + (p->list[i].is_heading && parts_bytes(p, i, i + 1) <= FOCUS_BYTES_MAX);
     add_rest_of_item(p, &first, &last);
-    return with_introduced(p, first, last);
+    return with_introduced(p, first, last, false);
 }

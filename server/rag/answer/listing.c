@@ -17,8 +17,8 @@ static bool is_of_kind(const struct parts *p, size_t i, enum listing_kind kind)
         return p->list[i].is_heading;
     }
     if (kind == LISTING_PARAGRAPHS) {
-        return !p->list[i].is_separate && !p->list[i].is_line && !p->list[i].introduces &&
-               (i == 0 || p->list[i - 1].block != p->list[i].block) &&
+        return !p->list[i].is_separate && !p->list[i].is_line && !p->list[i].is_code &&
+               !parts_announces(p, i) && (i == 0 || p->list[i - 1].block != p->list[i].block) &&
                quote_ends_sentence(parts_text(p, i));
     }
     return p->list[i].is_separate && parts_is_row(parts_text(p, i)) == (kind == LISTING_ROWS);

@@ -133,7 +133,7 @@ enum shoal_err mention_list(struct slice name, struct slice section, struct slic
         const struct part *part = &parts.list[i];
         struct mention m = { .text = parts_text(&parts, i) };
         bool is_mentioned = false;
-        if (part->is_heading || part->introduces) {
+        if (part->is_heading || parts_announces(&parts, i)) {
             continue;
         }
         if (part->above != PART_NONE) {

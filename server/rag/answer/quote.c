@@ -1,36 +1,19 @@
 #include "server/rag/answer/quote.h"
 
 #include "text/clean.h"
+#include "text/code_block.h"
 #include "text/parts.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #define PARTS_MAX 256
-
-/* "shoal --watch notes", "make test  # all of them": nobody writes so but to be typed. */
-static bool has_option(struct slice text)
-{
-    return memmem(text.data, text.len, " --", 3) != NULL ||
-           memmem(text.data, text.len, "  # ", 4) != NULL;
-}
-
-/* The stop at the end of "$ pip install ." is an argument. */
-static bool has_prompt(struct slice text)
-{
-    return text.len > 2 && memcmp(text.data, "$ ", 2) == 0 &&
-           (isalpha((unsigned char)text.data[2]) || text.data[2] == '.' || text.data[2] == '/');
-}
 
 /* Is the block that begins with part i a command or a listing? Prose and lists are told by their
  * ends and beginnings; what a colon introduces and is neither, is meant to be typed or copied. */
 static bool is_code(const struct parts *p, size_t i)
 {
-    if (has_prompt(parts_text(p, i))) {
-        return true;
-    }
-    if ((i == 0 || !parts_announces(p, i - 1)) && !has_option(parts_text(p, i))) {
-        return false;
+    if (p->list[i].is_code || i == 0 || !parts_announces(p, i - 1)) {
+        return p->list[i].is_code;
     }
     for (size_t k = i; k < parts_block_end(p, i); k++) {
         const struct slice text = parts_text(p, k);
@@ -39,6 +22,17 @@ static bool is_code(const struct parts *p, size_t i)
         }
     }
     return !p->list[i].is_separate;
+}
+
+static struct slice block_at(const struct parts *p, size_t first)
+{
+    return slice_make(parts_text(p, first).data,
+                      parts_bytes(p, first, parts_block_end(p, first) - 1));
+}
+
+static bool is_prose(struct slice block)
+{
+    return quote_ends_sentence(block) || block.data[block.len - 1] == ':';
 }
 
 static size_t count_items(const struct parts *p, size_t first, size_t end)
@@ -59,7 +53,8 @@ enum shoal_err quote_has_lines(struct slice part, struct arena *arena, bool *out
         return rc;
     }
     for (size_t i = 0; i < p.len && !*out; i = parts_block_end(&p, i)) {
-        *out = is_code(&p, i);
+        const struct slice block = block_at(&p, i);
+        *out = is_code(&p, i) || (!is_prose(block) && memchr(block.data, '\n', block.len) != NULL);
     }
     *out = *out || count_items(&p, 0, p.len) > 1;
     return SHOAL_OK;
@@ -94,7 +89,7 @@ bool quote_ends_sentence(struct slice text)
     for (size_t i = 0; i < sizeof(stops) / sizeof(stops[0]); i++) {
         const size_t len = strlen(stops[i]);
         if (text.len >= len && memcmp(text.data + text.len - len, stops[i], len) == 0) {
-            return !has_prompt(text);
+            return !code_block_has_prompt(text); /* The stop of "$ pip install ." is an argument. */
         }
     }
     return false;
@@ -118,7 +113,7 @@ enum shoal_err quote_is_prose(struct slice part, struct arena *arena, bool *out)
     *out = p.len > 0;
     for (size_t i = 0; i < p.len && *out; i++) {
         const bool stands_alone = !p.list[i].is_separate || (i == 0 && !parts_is_row(part));
-        *out = stands_alone && quote_ends_sentence(parts_text(&p, i));
+        *out = stands_alone && !p.list[i].is_code && quote_ends_sentence(parts_text(&p, i));
     }
     return SHOAL_OK;
 }
@@ -126,14 +121,12 @@ enum shoal_err quote_is_prose(struct slice part, struct arena *arena, bool *out)
 static void put_block(const struct parts *p, size_t first, struct buf *out)
 {
     const size_t end = parts_block_end(p, first);
-    const struct slice block = slice_make(p->text.data + p->list[first].begin,
-                                          p->list[end - 1].end - p->list[first].begin);
-    const bool is_prose = quote_ends_sentence(block) || block.data[block.len - 1] == ':';
+    const struct slice block = block_at(p, first);
     if (is_code(p, first)) {
         (void)buf_append_str(out, "```\n");
         clean_lines(block, out);
         (void)buf_append_str(out, "\n```");
-    } else if (count_items(p, first, end) > 0 || !is_prose) {
+    } else if (count_items(p, first, end) > 0 || !is_prose(block)) {
         clean_lines(block, out);
     } else {
         clean_line(block, out);

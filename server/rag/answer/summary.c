@@ -91,7 +91,7 @@ static enum shoal_err stands_alone(const struct parts *p, size_t i, struct slice
 {
     const struct part *part = &p->list[i];
     *out = false;
-    if (part->is_heading || part->introduces || text.len > SENTENCE_BYTES_MAX) {
+    if (part->is_heading || parts_announces(p, i) || text.len > SENTENCE_BYTES_MAX) {
         return SHOAL_OK;
     }
     if (wanted == ROWS_TOO) {

@@ -8,9 +8,10 @@
 
 #include "server/rag/answer/focus.h"
 
+#include <stdio.h>
 #include <string.h>
 
-#define PARTS_MAX 32
+#define PARTS_MAX 64
 
 struct quoting {
     const char *text;
@@ -106,6 +107,32 @@ static void test_an_explanation_goes_on_but_a_row_stands_alone(void **state)
     check((struct quoting){ "ls | Lists files.\nmkdir | Makes folders.\nrm | Removes files.",
                             .at = "mkdir", .kind = ANSWER_KIND_EXPLANATION },
           "mkdir | Makes folders.");
+    check((struct quoting){ "They are:\n\nls | Lists files.\nmkdir | Makes folders.", .at = "mkdir",
+                            .kind = ANSWER_KIND_EXPLANATION },
+          "mkdir | Makes folders.");
+}
+
+static void test_steps_have_their_whole_listing(void **state)
+{
+    (void)state;
+#define EXAMPLE "A gate can be locked.\n\ngate = find(1)\n\n# For the night\ngate.lock(hours=8)"
+    static const char manual[] = EXAMPLE "\n\nKeys are kept in the office.";
+    check((struct quoting){ manual, .at = "locked", .kind = ANSWER_KIND_STEPS }, EXAMPLE);
+    check((struct quoting){ manual, .at = "hours", .kind = ANSWER_KIND_STEPS }, EXAMPLE);
+    check((struct quoting){ manual, .at = "locked" }, "A gate can be locked.");
+}
+
+static void test_of_a_long_listing_the_lines_around_the_answer_are_quoted(void **state)
+{
+    (void)state;
+    char text[2 * FOCUS_BYTES_MAX] = "These are all settings:";
+    for (int i = 0; strlen(text) < FOCUS_BYTES_MAX + 100; i++) {
+        const size_t len = strlen(text);
+        (void)snprintf(text + len, sizeof(text) - len,
+                       "\n\n// This is how wide gate %d is, in metres.\nwidth_%d = 3;", i, i);
+    }
+    check((struct quoting){ text, .at = "width_7", .kind = ANSWER_KIND_STEPS },
+          "// This is how wide gate 7 is, in metres.\nwidth_7 = 3;");
 }
 
 int main(void)
@@ -117,6 +144,8 @@ int main(void)
         cmocka_unit_test(test_an_item_is_quoted_whole),
         cmocka_unit_test(test_a_colon_brings_what_it_introduces),
         cmocka_unit_test(test_an_explanation_goes_on_but_a_row_stands_alone),
+        cmocka_unit_test(test_steps_have_their_whole_listing),
+        cmocka_unit_test(test_of_a_long_listing_the_lines_around_the_answer_are_quoted),
     };
     return cmocka_run_group_tests_name("focus", tests, NULL, NULL);
 }

@@ -41,6 +41,17 @@ static void test_a_command_can_be_copied(void **state)
     check("make test   # all of them", "The documents say:\n\n```\nmake test   # all of them\n```");
 }
 
+static void test_a_listing_has_one_fence(void **state)
+{
+    (void)state;
+    check("It can be locked.\n\n# First find it.\ngate = find(1)\n\ngate.lock(hours=8)",
+          "The documents say:\n\nIt can be locked.\n\n"
+          "```\n# First find it.\ngate = find(1)\n\ngate.lock(hours=8)\n```");
+    check("As root, run:\n\n# mount /srv",
+          "The documents say:\n\nAs root, run:\n\n```\n# mount /srv\n```");
+    check("*.o\n*.tmp\ncore", "The documents say:\n\n*.o\n*.tmp\ncore");
+}
+
 static bool has_code(const char *part)
 {
     struct arena arena;
@@ -111,6 +122,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_prose_goes_on_one_line),
         cmocka_unit_test(test_a_command_can_be_copied),
+        cmocka_unit_test(test_a_listing_has_one_fence),
         cmocka_unit_test(test_code_is_told_from_lists_and_prose),
         cmocka_unit_test(test_a_list_keeps_its_lines),
         cmocka_unit_test(test_a_note_behind_a_colon_is_no_command),
