@@ -1,9 +1,12 @@
 #include "server/rag/answer/answer_kind.h"
 
+#include "base/scan.h"
 #include "server/rag/answer/phrase.h"
 #include "server/rag/retrieve/english.h"
 #include "text/parts.h"
 #include "text/sentence.h"
+
+#include <ctype.h>
 
 #define DATE ANSWER_KIND_DATE
 #define NUMBER ANSWER_KIND_NUMBER
@@ -14,6 +17,7 @@
 
 /* "What is a shard?" wants an explanation. With more words it asks for a fact. */
 #define DEFINITION_WORDS_MAX 5
+#define HASH_DIGITS_MIN 7
 
 struct question_cue {
     enum answer_kind kind;
@@ -25,14 +29,17 @@ static const struct question_cue cues[] = {
     { DATE, "what|which year|date|day|month|time|century|decade" },
     { DATE, "what is|was the date|year" },
     { DATE, "what is|was the . date|year" },
-    { NUMBER, "what|which version|release|number|percentage|percent|amount|age|size|price|port" },
+    { ANSWER_KIND_VERSION, "what|which version|release" },
+    { NUMBER, "what|which number|percentage|percent|amount|age|size|price|port" },
     { NUMBER, "how many|much|long|old|far|big|large|high|tall|deep|often|fast|heavy|wide" },
     { STEPS, "how to" },
     { STEPS, "how do|can|should|would|could i|you|we|one" },
     { STEPS, "what steps" },
+    { STEPS, "example|examples" },
     { STEPS, "what is the process|procedure" },
     { STEPS, "what do|can|should i|we" },
     { EXPLANATION, "what are|were" },
+    { EXPLANATION, "what does . do" },
     { EXPLANATION, "what kind|kinds|type|types|happens|happened" },
     { DATE, "welchem|welches jahr|tag|datum|jahrhundert" },
     { NUMBER, "wie viel|viele|lange|lang|alt|weit|hoch|oft|tief" },
@@ -103,8 +110,8 @@ static const char *const numerals[] = { "一", "两", "二", "三", "四", "五"
 
 const char *answer_kind_word(enum answer_kind kind)
 {
-    static const char *const words[] = { "anything",  "a date", "a number",      "a name",
-                                         "yes or no", "steps",  "an explanation" };
+    static const char *const words[] = { "anything",  "a date", "a number",       "a name",
+                                         "yes or no", "steps",  "an explanation", "a version" };
     return words[kind];
 }
 
@@ -255,6 +262,13 @@ enum answer_kind answer_kind_of(struct slice question, struct slice *asking)
                                                                 : kind_of_words(&words, begin);
 }
 
+bool answer_kind_wants_section(struct slice question)
+{
+    struct slice asking;
+    const enum answer_kind kind = answer_kind_of(question, &asking);
+    return answer_kind_is_open(kind) || (kind == ANSWER_KIND_ANY && line_begins(asking, "what"));
+}
+
 static bool is_among(const char *list, struct slice word)
 {
     struct phrase_words one;
@@ -275,6 +289,29 @@ static bool is_of_kind(enum answer_kind kind, const struct word *w, struct slice
     return w->number || is_among(numbers, word) || (kind == DATE && is_among(dates, word));
 }
 
+/* A version has a point between digits, or is a number behind a name, as in "Windows 11". */
+static bool is_version(const struct words *said, size_t i, struct slice text)
+{
+    const struct word *w = &said->list[i];
+    const struct slice word = slice_make(text.data + w->begin, w->end - w->begin);
+    const bool has_v = word.len > 1 && word.data[0] == 'v' && isdigit((unsigned char)word.data[1]);
+    const bool is_named = i > 0 && w[-1].end + 1 == w->begin && text.data[w[-1].end] == ' ' &&
+                          (isupper((unsigned char)text.data[w[-1].begin]) ||
+                           is_among("version|release",
+                                    slice_make(text.data + w[-1].begin, w[-1].end - w[-1].begin)));
+    return has_v || (w->number && (is_named || memchr(word.data, '.', word.len) != NULL));
+}
+
+/* The "(#3139)" and the "(6b6b605)" of a changelog count nothing and date nothing. */
+static bool is_reference(const struct word *w, struct slice text)
+{
+    const bool is_hash = w->begin > 0 && text.data[w->begin - 1] == '(' && w->end < text.len &&
+                         text.data[w->end] == ')' && w->end - w->begin >= HASH_DIGITS_MIN &&
+                         line_has_only(slice_make(text.data + w->begin, w->end - w->begin),
+                                       "0123456789abcdef");
+    return is_hash || (w->begin > 0 && text.data[w->begin - 1] == '#');
+}
+
 enum shoal_err answer_kind_is_in(enum answer_kind kind, const struct words *asked,
                                  struct slice text, struct arena *arena, bool *out)
 {
@@ -283,8 +320,10 @@ enum shoal_err answer_kind_is_in(enum answer_kind kind, const struct words *aske
     const enum shoal_err rc = words_of(text, arena, &said);
     for (size_t i = 0; rc == SHOAL_OK && i < said.len && !*out; i++) {
         const struct word *w = &said.list[i];
-        *out = !words_has(asked, w->stem) &&
-               is_of_kind(kind, w, slice_make(text.data + w->begin, w->end - w->begin));
+        const struct slice word = slice_make(text.data + w->begin, w->end - w->begin);
+        *out = !words_has(asked, w->stem) && !is_reference(w, text) &&
+               (kind == ANSWER_KIND_VERSION ? is_version(&said, i, text)
+                                            : is_of_kind(kind, w, word));
     }
     return rc;
 }

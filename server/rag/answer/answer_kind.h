@@ -20,6 +20,7 @@ enum answer_kind {
     ANSWER_KIND_YES_NO, /* This is told in English alone. */
     ANSWER_KIND_STEPS,
     ANSWER_KIND_EXPLANATION,
+    ANSWER_KIND_VERSION,
 };
 
 /* Returns the last sentence that ends as a question does, or else the whole text. */
@@ -29,6 +30,9 @@ enum answer_kind answer_kind_of(struct slice question, struct slice *asking);
 /* Tells whether a sentence begins as a question to the documents does. "Any ideas?" and "Can you
  * help me?" do not. */
 bool answer_kind_has_cue(struct slice sentence);
+/* Tells whether a section whose heading has the question's keywords would answer it. "Gate" answers
+ * "What is the gate?", but need not answer "Where is the gate?". */
+bool answer_kind_wants_section(struct slice question);
 const char *answer_kind_word(enum answer_kind kind);
 
 /* An open question has no few words for an answer. */
@@ -40,11 +44,12 @@ static inline bool answer_kind_is_open(enum answer_kind kind)
 /* Whether words can be recognised as a thing of this kind. */
 static inline bool answer_kind_is_seen(enum answer_kind kind)
 {
-    return kind == ANSWER_KIND_DATE || kind == ANSWER_KIND_NUMBER || kind == ANSWER_KIND_NAME;
+    return kind == ANSWER_KIND_DATE || kind == ANSWER_KIND_NUMBER || kind == ANSWER_KIND_NAME ||
+           kind == ANSWER_KIND_VERSION;
 }
 
-/* Tells whether the text has a date, a number or a name that is not among the words of the
- * question. SHOAL_ENOMEM. */
+/* Tells whether the text has a date, a number, a name or a version that is not among the words of
+ * the question. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err answer_kind_is_in(enum answer_kind kind, const struct words *asked,
                                                   struct slice text, struct arena *arena,
                                                   bool *out);

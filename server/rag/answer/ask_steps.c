@@ -95,6 +95,7 @@ static enum shoal_err retrieve(struct steps *s, struct errbuf *why)
         .limit = limit == 0 || limit > PASSAGES_WORKED_WITH ? limit : PASSAGES_WORKED_WITH,
         .filter = s->filter,
         .rerank = PASSAGES_RERANK,
+        .matches_headings = answer_kind_wants_section(a->question),
     };
     struct slice mended = a->question;
     enum shoal_err rc = search(s, &q, why);

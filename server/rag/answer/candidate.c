@@ -216,8 +216,13 @@ void candidate_set_confidence(struct answer_candidate *c)
 {
     c->confidence = candidate_weigh(c->regression, c->features);
     /* A version or a part number means nothing to the models, and everything to who asks. */
-    if (c->features[FEATURE_HAS_CODE] > 0 && c->features[FEATURE_SENTENCE_LEAD] > 0 &&
-        c->features[FEATURE_KIND_MISSING] == 0 && c->step == ANSWER_STEP_READ) {
+    const bool has_code = c->features[FEATURE_HAS_CODE] > 0 &&
+                          c->features[FEATURE_SENTENCE_LEAD] > 0;
+    /* Nor do they see an answer in the "MIT" under the heading "License". */
+    const bool has_heading = c->features[FEATURE_HEADING_ASKED] > 0 &&
+                             c->regression == REGRESSION_FINAL;
+    if ((has_code || has_heading) && c->features[FEATURE_KIND_MISSING] == 0 &&
+        c->step == ANSWER_STEP_READ) {
         c->confidence = fmaxf(c->confidence, calibration.fitted.answer_min);
     }
     if (c->regression == REGRESSION_YES_NO || c->regression == REGRESSION_WORDS) {

@@ -131,6 +131,16 @@ static bool add_next(const struct candidates *all, struct answer_candidate *comb
     return next != NULL;
 }
 
+/* What stands before a document's first heading has no section of its own. */
+static bool has_headings(const struct passages *found, const struct passage *of)
+{
+    bool has = of->section.len > 0;
+    for (const struct passage *p = found->list; p < found->list + found->len; p++) {
+        has = has || (p->section.len > 0 && slice_equal(p->document, of->document));
+    }
+    return has;
+}
+
 void combine_likeliest(struct candidates *all)
 {
     const struct answer_candidate *best = candidates_best(all);
@@ -147,7 +157,7 @@ void combine_likeliest(struct candidates *all)
         added++;
     }
     combined.regression = REGRESSION_FINAL;
-    combined.features[FEATURE_HAS_SECTION] = (float)(p->section.len > 0);
+    combined.features[FEATURE_HAS_SECTION] = (float)has_headings(all->found, p);
     combined.features[FEATURE_WANTS_SEVERAL] = (float)question_wants_several(&question);
     combined.features[FEATURE_BEST_LOGIT] = candidate_logit_feature(best->confidence);
     candidate_set_confidence(&combined);

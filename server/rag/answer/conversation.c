@@ -98,7 +98,8 @@ static struct phrase_range without_verb(const struct phrase_words *words, struct
     }
     const size_t article = run.begin > 0 && has_at("the|a|an|my|our", words, run.begin - 1);
     const bool is_subject = run.begin > article &&
-                            has_at(before_subject, words, run.begin - article - 1);
+                            (has_at(before_subject, words, run.begin - article - 1) ||
+                             (run.begin == article + 1 && has_at("is|are|was|were", words, 0)));
     const bool has_verb = !has_at("have|be|do|get|need", words, run.end);
     run.end -= is_subject && has_verb && run.end - run.begin > 1 && !is_name(words, run.end - 1);
     return run;
@@ -280,6 +281,23 @@ static struct slice find_name(struct slice text, struct slice other, size_t firs
     return name;
 }
 
+/* After "How do I send logs to sentry?", "And slack?" more often means another target than other
+ * things to send. Returns the last words of such a question, or an empty text. */
+static struct slice find_target(struct slice question)
+{
+    struct phrase_words words;
+    struct slice asking;
+    if (answer_kind_of(question, &asking) != ANSWER_KIND_STEPS || !phrase__split(asking, &words)) {
+        return (struct slice){ NULL, 0 };
+    }
+    for (size_t i = 2; i + 1 < words.len; i++) {
+        if (has_at("to|with|on|in|from|for", &words, i) && run_end(&words, i + 1) == words.len) {
+            return phrase__text(&words, (struct phrase_range){ i + 1, words.len });
+        }
+    }
+    return (struct slice){ NULL, 0 };
+}
+
 /* After "When is the drill?", "And where?" asks the same with another first word. */
 static bool asks_circumstance(const struct talk_so_far *c, const struct phrase_words *words,
                               struct slice *old)
@@ -363,6 +381,7 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
         old = find_name(c->subject, subject, 0);
         old = old.len > 0 ? old : find_name(c->question, subject, 1);
         c->other = old.len == 0 ? subject : c->other;
+        old = old.len > 0 ? old : find_target(c->question);
         rc = replace(c->question, old.len == 0 ? c->subject : old, "", subject, "", c->arena, out);
     } else if (pronoun < words.len) {
         rc = fill_in_all(c, turn, &words, pronoun, out);

@@ -6,6 +6,7 @@
 #include "text/overlap.h"
 #include "text/parts.h"
 
+#include <ctype.h>
 #include <math.h>
 
 #define FIRSTS_MAX 2 /* The first passage of a pair is one of so many best ones. */
@@ -132,6 +133,13 @@ static bool is_everywhere(const struct hop *h, const struct hop_passage *of)
     return having > COMMON_TITLE_PASSAGES && 2 * having > h->len;
 }
 
+/* "See the changelog" names no thing, though a document has the title "Changelog". */
+static bool is_plain_word(const struct hop_passage *from, size_t at, const struct hop_passage *to)
+{
+    return to->title.len == 1 && isupper((unsigned char)to->passage->title.data[0]) &&
+           islower((unsigned char)from->passage->text.data[from->text.list[at].begin]);
+}
+
 /* Finds a name of two words or more that both passages have and the question has not. */
 static struct slice find_common_name(const struct hop *h, const struct hop_passage *from,
                                      const struct hop_passage *to)
@@ -161,7 +169,8 @@ static bool find_link(const struct hop *h, const struct hop_passage *a, const st
         const struct hop_passage *from = pair[i];
         const struct words *title = &pair[i + 1]->title;
         const size_t at = find_words(title, 0, title->len, &from->text);
-        if (at < from->text.len && !is_everywhere(h, pair[i + 1])) {
+        if (at < from->text.len && !is_plain_word(from, at, pair[i + 1]) &&
+            !is_everywhere(h, pair[i + 1])) {
             const struct slice name = words_text(from->passage->text, &from->text, at,
                                                  at + title->len);
             *out = (struct hop_link){ from, pair[i + 1], name, .is_title = true };
@@ -329,7 +338,8 @@ enum shoal_err hop_follow(struct candidates *all, struct slice *link_out, struct
         telling += all->asked.list[i].content;
     }
     if (all->len == 0 || all->list[0].regression != REGRESSION_FULL ||
-        telling < QUESTION_WORDS_MIN || answer_kind_is_open(all->kind)) {
+        all->list[0].features[FEATURE_HEADING_ASKED] > 0 || telling < QUESTION_WORDS_MIN ||
+        answer_kind_is_open(all->kind)) {
         return SHOAL_OK;
     }
     for (size_t i = 0; rc == SHOAL_OK && i < all->found->len && i < POOL_MAX - SECONDS_FOUND; i++) {

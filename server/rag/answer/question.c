@@ -45,6 +45,7 @@ static const struct {
     { SUMMARY, SURELY, "tldr|tl;dr of|for? _" },
     { SUMMARY, MAYBE, "what is|are _ about" },
     { SUMMARY, MAYBE, "what's _ about" },
+    { SUMMARY, SURELY, "what is|are all? this|these" },
     { SUMMARY, MAYBE, "what does|do _ say|cover" },
     { SUMMARY, MAYBE, "tell me about _" },
     { SUMMARY, MAYBE, "describe _" },
@@ -273,7 +274,6 @@ static bool take_subjects(const struct phrase_words *words, const struct phrase_
                           struct question *out)
 {
     const bool is_series = out->kind == QUESTION_COMPARISON && m->subjects_len == 1;
-    assert(m->subjects_len > 0);
     for (size_t i = 0; i < m->subjects_len; i++) {
         if (!(is_series ? add_all : add_subject)(words, m->subjects[i], out)) {
             return out->kind == QUESTION_SUMMARY; /* of all there is */

@@ -3,10 +3,10 @@
 #include "server/rag/answer/focus.h"
 #include "server/rag/answer/locate.h"
 #include "server/rag/answer/quote.h"
+#include "server/rag/retrieve/keywords.h"
 #include "server/rag/retrieve/ranking.h"
 #include "text/code.h"
 #include "text/date.h"
-#include "text/overlap.h"
 #include "text/parts.h"
 
 #include <math.h>
@@ -48,6 +48,7 @@ struct passage_reading {
     struct snippet snippets[SENTENCES_MAX]; /* of the sentences, with all that is above them */
     bool is_headed[SENTENCES_MAX]; /* What is above the sentence adds words of the question. */
     size_t len;
+    bool keeps_to_heading; /* Only what stands under a passage's `asked_heading` is read. */
     bool has_reader, has_reranker, has_probe;
 };
 
@@ -84,14 +85,14 @@ static enum shoal_err put_body(const struct passage *p, struct arena *arena, str
     return buf_keep(&text, arena, out);
 }
 
-static size_t count_worth_reading(const struct passages *found)
+static bool is_worth_reading(const struct passage_reading *r, const struct passage *p)
 {
-    size_t len = found->len < PASSAGES_READ_MIN ? found->len : PASSAGES_READ_MIN;
-    while (len < found->len && len < PASSAGES_READ_MAX &&
-           found->list[len].logit >= found->list[0].logit - calibration.reading.third_margin) {
-        len++;
+    if (r->keeps_to_heading) {
+        return p->asked_heading.len > 0 && r->passages_len < PASSAGES_READ_MAX;
     }
-    return len;
+    return r->passages_len < PASSAGES_READ_MIN ||
+           (r->passages_len < PASSAGES_READ_MAX &&
+            p->logit >= r->passages[0].passage->logit - calibration.reading.third_margin);
 }
 
 static enum shoal_err read_one(struct passage_reading *r, const struct passage *passage,
@@ -160,43 +161,6 @@ static bool is_marked(const struct passage_reading *r, const struct read_passage
            (r->has_probe && r->located[p - r->passages].likeliest == i);
 }
 
-/* Adds the sentences of the passage, up to its limit. Marked sentences come first, and then those
- * with the greatest overlap with the question. */
-static enum shoal_err add_sentences(struct passage_reading *r, struct read_passage *p)
-{
-    struct overlap_text texts[PARTS_MAX];
-    float worth[PARTS_MAX];
-    const size_t len = p->parts.len;
-    const size_t most = p == r->passages ? SENTENCES_OF_FIRST : SENTENCES_OF_OTHER;
-    for (size_t i = 0; i < len; i++) {
-        const size_t above = p->parts.list[i].above;
-        texts[i] = (struct overlap_text){ { parts_text(&p->parts, i) } };
-        texts[i].parts[1] = above == PART_NONE ? texts[i].parts[1] : parts_text(&p->parts, above);
-    }
-    const enum shoal_err rc = overlap_measure(r->all->question, texts, len, r->all->ctx->arena,
-                                              worth, NULL);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t i = 0; i < len; i++) {
-        const struct part *part = &p->parts.list[i];
-        const struct slice text = parts_text(&p->parts, i);
-        const bool says = !part->is_heading && !parts_asks(text) && !is_struck(text);
-        p->tells |= says && worth[i] > 0 && (part->introduces || quote_ends_sentence(text));
-        worth[i] = says ? worth[i] + (float)is_marked(r, p, i) : -1;
-    }
-    for (size_t i = 0; i < len; i++) {
-        size_t better = 0;
-        for (size_t k = 0; k < len; k++) {
-            better += worth[k] > worth[i] || (worth[k] == worth[i] && k < i);
-        }
-        if (worth[i] >= 0 && better < most) {
-            r->sentences[r->len++] = (struct read_sentence){ .of = p, .part = i };
-        }
-    }
-    return SHOAL_OK;
-}
-
 /* Finds the snippet that was made for the sentence, and takes the sentence before it out. */
 static struct snippet find_snippet(const struct read_sentence *s)
 {
@@ -211,6 +175,59 @@ static struct snippet find_snippet(const struct read_sentence *s)
         found.text = slice_make(own.data, (size_t)(found.text.data + found.text.len - own.data));
     }
     return found;
+}
+
+/* Headings and questions answer nothing. Nor does the introduction of a listing where it is
+ * repeated, in each further passage of the listing. */
+static bool may_answer(const struct passage_reading *r, const struct read_passage *p, size_t i)
+{
+    const struct part *part = &p->parts.list[i];
+    const struct slice text = parts_text(&p->parts, i);
+    const bool is_repeated = part->end <= p->passage->context.len && i + 1 < p->parts.len &&
+                             part[1].is_code;
+    if (part->is_heading || parts_asks(text) || is_struck(text) || is_repeated) {
+        return false;
+    }
+    const struct read_sentence s = { .of = p, .part = i };
+    return !r->keeps_to_heading || slice_equal(find_snippet(&s).heading, p->passage->asked_heading);
+}
+
+/* Adds the sentences of the passage, up to its limit. Marked sentences come first, and then those
+ * with the greatest overlap with the question. */
+static enum shoal_err add_sentences(struct passage_reading *r, struct read_passage *p)
+{
+    struct overlap_text texts[PARTS_MAX];
+    float worth[PARTS_MAX];
+    const size_t len = p->parts.len;
+    const size_t most = p == r->passages ? SENTENCES_OF_FIRST : SENTENCES_OF_OTHER;
+    for (size_t i = 0; i < len; i++) {
+        const size_t above = p->parts.list[i].above;
+        texts[i] = (struct overlap_text){ { parts_text(&p->parts, i) } };
+        texts[i].parts[1] = above == PART_NONE ? texts[i].parts[1] : parts_text(&p->parts, above);
+    }
+    const enum shoal_err rc = keywords_overlap(r->all->question, texts, len, r->all->ctx->arena,
+                                               worth, NULL);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < len; i++) {
+        const struct part *part = &p->parts.list[i];
+        const struct slice text = parts_text(&p->parts, i);
+        const bool says = may_answer(r, p, i);
+        p->tells |= says && worth[i] > 0 && (part->introduces || quote_ends_sentence(text));
+        const bool opens = r->keeps_to_heading && (i == 0 || worth[i - 1] < 0);
+        worth[i] = says ? worth[i] + (float)(is_marked(r, p, i) || opens) : -1;
+    }
+    for (size_t i = 0; i < len; i++) {
+        size_t better = 0;
+        for (size_t k = 0; k < len; k++) {
+            better += worth[k] > worth[i] || (worth[k] == worth[i] && k < i);
+        }
+        if (worth[i] >= 0 && better < most) {
+            r->sentences[r->len++] = (struct read_sentence){ .of = p, .part = i };
+        }
+    }
+    return SHOAL_OK;
 }
 
 static enum shoal_err score_sentences(struct passage_reading *r, struct errbuf *why)
@@ -272,7 +289,7 @@ static enum shoal_err add_headings(const struct candidates *all, const struct sn
                                    struct candidate_quote *q)
 {
     const struct slice texts[] = { q->text, s->heading, s->outer };
-    const bool is_wanted = all->kind == ANSWER_KIND_DATE || all->kind == ANSWER_KIND_NUMBER;
+    const bool is_wanted = answer_kind_is_seen(all->kind) && all->kind != ANSWER_KIND_NAME;
     bool has = !is_wanted || q->heading.len > 0;
     for (size_t i = 0; !has && i < sizeof(texts) / sizeof(texts[0]); i++) {
         const enum shoal_err rc = answer_kind_is_in(all->kind, &all->asked, texts[i],
@@ -311,11 +328,15 @@ static void set_features(const struct passage_reading *r, const struct read_sent
     const struct passage *passage = s->of->passage;
     const struct passages *found = r->all->found;
     float best_other = -2 * FEATURE_LOGIT_UNIT;
+    float own_logit = passage->logit;
     float best_logit = passage->logit;
     float best_overlap = 0;
     float best_topic = 0;
-    for (size_t i = 0; i < r->len; i++) {
-        best_other = &r->sentences[i] == s ? best_other : fmaxf(best_other, r->sentences[i].logit);
+    /* The search has had only a few sentences of each passage scored, and of some none. */
+    for (const struct read_sentence *o = r->sentences; o < r->sentences + r->len; o++) {
+        best_other = o == s ? best_other : fmaxf(best_other, o->logit);
+        own_logit = o->of == s->of ? fmaxf(own_logit, o->logit) : own_logit;
+        best_logit = fmaxf(best_logit, o->logit);
     }
     for (size_t i = 0; i < found->len; i++) {
         best_logit = fmaxf(best_logit, found->list[i].logit);
@@ -325,13 +346,14 @@ static void set_features(const struct passage_reading *r, const struct read_sent
     if (r->has_reranker && !isnan(passage->logit)) {
         f[FEATURE_SENTENCE_LOGIT] = s->logit / FEATURE_LOGIT_UNIT;
         f[FEATURE_SENTENCE_LEAD] = fminf(1, fmaxf(0, s->logit - best_other) / FEATURE_LOGIT_UNIT);
-        f[FEATURE_PASSAGE_LOGIT] = passage->logit / FEATURE_LOGIT_UNIT;
-        f[FEATURE_PASSAGE_GAP] = (best_logit - passage->logit) / FEATURE_LOGIT_UNIT;
+        f[FEATURE_PASSAGE_LOGIT] = own_logit / FEATURE_LOGIT_UNIT;
+        f[FEATURE_PASSAGE_GAP] = (best_logit - own_logit) / FEATURE_LOGIT_UNIT;
     }
     f[FEATURE_SENTENCE_OVERLAP] = s->overlap;
     f[FEATURE_PASSAGE_OVERLAP] = passage->overlap;
     f[FEATURE_OVERLAP_GAP] = best_overlap - passage->overlap;
     f[FEATURE_TOPIC_GAP] = best_topic - passage->topic;
+    f[FEATURE_HEADING_ASKED] = (float)r->keeps_to_heading;
     f[FEATURE_IS_FIRST] = (float)(s->of == &r->passages[0]);
 }
 
@@ -429,11 +451,25 @@ static enum shoal_err is_label(const struct candidates *all, const struct read_s
     return rc;
 }
 
+/* Returns all that the passage has under its `asked_heading`, from sentence `s` on. */
+static struct slice rest_of_section(const struct passage_reading *r, const struct read_sentence *s)
+{
+    const struct parts *parts = &s->of->parts;
+    size_t last = s->part;
+    while (last + 1 < parts->len && may_answer(r, s->of, last + 1)) {
+        last++;
+    }
+    return slice_make(parts_text(parts, s->part).data, parts_bytes(parts, s->part, last));
+}
+
 /* The reranker's doubts between neighbours do not count where the reader is sure. */
 static struct slice quote_of(const struct passage_reading *r, const struct read_sentence *s,
                              bool is_pointed)
 {
     bool is_likely[PARTS_MAX] = { false };
+    if (r->keeps_to_heading && r->all->kind == ANSWER_KIND_STEPS) {
+        return rest_of_section(r, s);
+    }
     for (const struct read_sentence *o = r->sentences; o < r->sentences + r->len; o++) {
         is_likely[o->part] |= o->of == s->of &&
                               o->logit >= s->logit - calibration.reading.sentence_margin;
@@ -486,15 +522,17 @@ static enum shoal_err propose(const struct passage_reading *r, size_t i, struct 
     return rc == SHOAL_OK ? candidates_add(r->all, c) : rc;
 }
 
-enum shoal_err read_passages(struct candidates *all, struct errbuf *why)
+static enum shoal_err read_and_propose(struct candidates *all, bool keeps_to_heading,
+                                       struct errbuf *why)
 {
     const struct passages *found = all->found;
     struct passage_reading r = { .all = all,
+                                 .keeps_to_heading = keeps_to_heading,
                                  .has_reader = found->is_english && all->kind != ANSWER_KIND_YES_NO,
                                  .has_reranker = found->is_scored };
     enum shoal_err rc = SHOAL_OK;
-    const size_t len = count_worth_reading(found);
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
+    for (size_t i = 0; rc == SHOAL_OK && i < found->len && is_worth_reading(&r, &found->list[i]);
+         i++) {
         rc = read_one(&r, &found->list[i], why);
     }
     rc = rc == SHOAL_OK && r.has_reranker && !found->is_english ? locate(&r, why) : rc;
@@ -512,9 +550,21 @@ enum shoal_err read_passages(struct candidates *all, struct errbuf *why)
             }
         }
         is_done[best] = true;
+        /* A section that is asked for is told from its beginning. */
+        if (keeps_to_heading && answer_kind_is_open(all->kind) && best > 0 &&
+            r.sentences[best - 1].of == r.sentences[best].of) {
+            continue;
+        }
         bool is_other = false;
         rc = is_of_other_section(&r, best, &is_other);
         rc = rc == SHOAL_OK && !is_other ? propose(&r, best, why) : rc;
     }
     return rc;
+}
+
+enum shoal_err read_passages(struct candidates *all, struct errbuf *why)
+{
+    const bool has_heading = all->found->len > 0 && all->found->list[0].asked_heading.len > 0;
+    const enum shoal_err rc = has_heading ? read_and_propose(all, true, why) : SHOAL_OK;
+    return rc == SHOAL_OK && all->len == 0 ? read_and_propose(all, false, why) : rc;
 }

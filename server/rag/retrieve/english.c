@@ -1,7 +1,5 @@
 #include "server/rag/retrieve/english.h"
 
-#include "shard/field/stop_words.h"
-
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -47,7 +45,7 @@ static bool begins_foreign(uint8_t byte, uint8_t next)
     return byte > 0xC9 && byte != 0xE2 && !(byte == 0xE1 && next >= 0xB8 && next <= 0xBB);
 }
 
-bool english_is(struct slice text)
+static struct counts count(struct slice text)
 {
     struct counts c = { .english = 0 };
     char word[WORD_BYTES_MAX];
@@ -73,14 +71,23 @@ bool english_is(struct slice text)
         }
         len = 0;
     }
-    if (2 * c.foreign > c.letters) {
-        return false;
-    }
+    return c;
+}
+
+stop_languages english_or_other(struct slice text)
+{
+    const struct counts c = count(text);
+    /* In a longer text one such word, as the "de" of a name, tells nothing. */
+    size_t most = c.english + c.letters / LETTERS_FOR_A_WORD;
+    const char *name = "english";
     for (size_t i = 0; i < OTHERS_LEN; i++) {
-        /* In a longer text one such word, as the "de" of a name, tells nothing. */
-        if (c.others[i] > c.english + c.letters / LETTERS_FOR_A_WORD) {
-            return false;
-        }
+        name = c.others[i] > most ? others[i] : name;
+        most = c.others[i] > most ? c.others[i] : most;
     }
-    return true;
+    return 2 * c.foreign > c.letters ? 0 : language(name);
+}
+
+bool english_is(struct slice text)
+{
+    return english_or_other(text) == language("english");
 }

@@ -6,9 +6,12 @@
 #define SHOAL_SERVER_RAG_RETRIEVE_ENGLISH_H
 
 #include "base/slice.h"
+#include "shard/field/stop_words.h"
 
 /* By its letters, and by the small words that every language has its own of. A text without any,
  * such as a name alone, counts as English. */
 bool english_is(struct slice text);
+/* Returns the language that the same signs point to, or none if the letters are not Latin. */
+stop_languages english_or_other(struct slice text);
 
 #endif

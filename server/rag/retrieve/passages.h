@@ -48,7 +48,8 @@ struct passage {
     float logit;        /* of its best snippet or its whole, by the reranker; NaN: not read */
     /* The parts of the text that answer best, best first. They are empty if it was not read. */
     struct snippet snippets[PASSAGE_SNIPPETS];
-    struct slice quote; /* of the text, what the question is about; empty: not looked for */
+    struct slice asked_heading; /* It says what was asked (heading_match.h); empty: none does. */
+    struct slice quote;         /* of the text, what the question is about; empty: not looked for */
 };
 
 struct passages {
@@ -80,6 +81,7 @@ struct passages_query {
     uint32_t limit;     /* 1..PASSAGES_MAX */
     const struct filter *filter; /* NULL: none */
     enum passages_rerank rerank;
+    bool matches_headings; /* Passages with an `asked_heading` come before all others. */
 };
 
 /* The text whose meaning and words are looked for. */

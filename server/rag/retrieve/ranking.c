@@ -3,8 +3,9 @@
 #include "server/models/metered.h"
 #include "server/rag/calibration.h"
 #include "server/rag/retrieve/english.h"
+#include "server/rag/retrieve/heading_match.h"
+#include "server/rag/retrieve/keywords.h"
 #include "text/code.h"
-#include "text/overlap.h"
 #include "text/snippet.h"
 
 #include <assert.h>
@@ -57,6 +58,10 @@ static int compare_candidates(const void *a, const void *b)
     const struct candidate *y = b;
     if (x->is_copy != y->is_copy) {
         return x->is_copy - y->is_copy;
+    }
+    const int is_asked = (y->passage.asked_heading.len > 0) - (x->passage.asked_heading.len > 0);
+    if (is_asked != 0) {
+        return is_asked;
     }
     return x->order != y->order ? (x->order < y->order) - (x->order > y->order)
                                 : point_id_compare(&x->passage.id, &y->passage.id);
@@ -147,6 +152,28 @@ static void move_copies_back(struct ranking *r)
     qsort(r->list, r->len, sizeof(*r->list), compare_candidates);
 }
 
+/* Of a long section only the beginning counts. */
+static enum shoal_err match_headings(const struct ranking *r)
+{
+    struct arena *arena = r->ctx->arena;
+    struct words asked;
+    enum shoal_err rc = keywords_of(r->query->text, arena, &asked);
+    for (struct candidate *c = r->list; rc == SHOAL_OK && c < r->list + r->len; c++) {
+        struct snippet *snippets = NULL;
+        size_t len = 0;
+        rc = ranking_snippets(&c->passage, arena, &snippets, &len);
+        rc = rc == SHOAL_OK ? heading_match(&asked, snippets, len, arena, &c->passage) : rc;
+    }
+    for (struct candidate *c = r->list; c < r->list + r->len; c++) {
+        for (const struct candidate *other = r->list; other < r->list + r->len; other++) {
+            if (heading_match_goes_on(&other->passage, &c->passage)) {
+                c->passage.asked_heading.len = 0;
+            }
+        }
+    }
+    return rc;
+}
+
 static enum shoal_err order_first(struct ranking *r)
 {
     struct arena *arena = r->ctx->arena;
@@ -160,10 +187,10 @@ static enum shoal_err order_first(struct ranking *r)
         const struct passage *p = &r->list[i].passage;
         texts[i] = (struct overlap_text){ .parts = { p->place, p->section, p->text } };
     }
-    enum shoal_err rc = overlap_measure(passages_wording(r->query), texts, r->len, arena, overlap,
-                                        NULL);
+    enum shoal_err rc = keywords_overlap(passages_wording(r->query), texts, r->len, arena, overlap,
+                                         NULL);
     if (rc == SHOAL_OK && r->query->topic.len > 0) {
-        rc = overlap_measure(r->query->topic, texts, r->len, arena, topic, NULL);
+        rc = keywords_overlap(r->query->topic, texts, r->len, arena, topic, NULL);
     }
     if (rc != SHOAL_OK) {
         return rc;
@@ -217,7 +244,7 @@ enum shoal_err ranking_trim(struct slice question, struct snippet *list, size_t 
             texts[WAYS * i + way] = (struct overlap_text){ { s->heading, added[way], s->text } };
         }
     }
-    const enum shoal_err rc = overlap_measure(question, texts, WAYS * len, arena, overlap, NULL);
+    const enum shoal_err rc = keywords_overlap(question, texts, WAYS * len, arena, overlap, NULL);
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
         const float *o = &overlap[WAYS * i];
         const float above = fmaxf(o[UNDER], o[PLACED]);
@@ -472,7 +499,8 @@ enum shoal_err ranking_sort(struct model_router *models, const struct query_cont
     for (size_t i = 0; i < len; i++) {
         r.list[i] = (struct candidate){ .passage = list[i], .second_logit = NAN };
     }
-    enum shoal_err rc = order_first(&r);
+    enum shoal_err rc = q->matches_headings ? match_headings(&r) : SHOAL_OK;
+    rc = rc == SHOAL_OK ? order_first(&r) : rc;
     out->is_scored = false;
     out->is_english = english_is(q->text) && (len == 0 || english_is(r.list[0].passage.text));
     if (rc == SHOAL_OK && len > 0 && q->rerank != PASSAGES_RERANK_NOT) {

@@ -27,7 +27,8 @@ static const struct passage mill = { .id = { .value.num = 3 },
                                      .document = TEXT("mill.md"),
                                      .text = TEXT("Carl built the mill.") };
 
-static struct candidates all;
+static const struct passages none;
+static struct candidates all = { .found = &none };
 
 static void add(const struct passage *p, const char *text, float confidence)
 {
@@ -46,7 +47,6 @@ static void add(const struct passage *p, const char *text, float confidence)
 /* This empties the list. */
 static void check(const char *wanted)
 {
-    static const struct passages none;
     static struct answer_draft draft;
     struct arena arena;
     arena_init(&arena, 1u << 20);

@@ -56,6 +56,7 @@ static void test_a_summary_is_asked_for_in_many_ways(void **state)
         { "Sum up the Dispatcher documentation", "Dispatcher", NULL },
         { "Summarise this document", "", NULL },
         { "What is it about?", "", NULL },
+        { "what is this?", "", NULL },
         { "What are these documents about?", "", NULL },
         { "Summarise everything", "", NULL },
         { "Fasse die Hausordnung zusammen", "Hausordnung", NULL },

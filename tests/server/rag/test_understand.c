@@ -80,6 +80,8 @@ static void test_a_follow_up_gets_its_subject(void **state)
         { { "How do I install larch on Arch Linux?", "Is it free?" }, "Is larch free?" },
         { { "Where is the larch cache on macOS?", "And on Windows?" },
           "Where is the larch cache on Windows?" },
+        { { "how do i send logs to larch", "what about birch" }, "how do i send logs to birch" },
+        { { "Is the sauna open?", "How much does it cost?" }, "How much does sauna cost?" },
         { { "How do I install larch?", "And on Windows?" }, "How do I install larch on Windows?" },
         { { "What does the kettle cost?", "And for the toaster?" }, "What does the toaster cost?" },
         { { "When does the pool open in the summer?", "And in winter?" },
@@ -169,7 +171,7 @@ static void test_the_kind_of_answer_is_told(void **state)
         { ANSWER_KIND_DATE, "Do you know when it opens?" },
         { ANSWER_KIND_DATE, "En quelle année le port a-t-il ouvert ?" },
         { ANSWER_KIND_DATE, "港口是什么时候开放的？" },
-        { ANSWER_KIND_NUMBER, "In which version was it added?" },
+        { ANSWER_KIND_VERSION, "In which version was it added?" },
         { ANSWER_KIND_NUMBER, "Wie viele Boote passen hinein?" },
         { ANSWER_KIND_NAME, "Who built it when he was young?" },
         { ANSWER_KIND_YES_NO, "That is fine. Is the harbour open on Sundays?" },
@@ -212,6 +214,17 @@ static void test_what_the_question_has_is_no_answer_to_it(void **state)
     assert_true(has_kind(ANSWER_KIND_NUMBER, "Combien de mois ?", "Il a duré huit mois."));
     assert_true(has_kind(ANSWER_KIND_NAME, "Who runs Norvik?", "Solberg runs Norvik."));
     assert_false(has_kind(ANSWER_KIND_NAME, "Who runs Norvik?", "The town of Norvik is well run."));
+}
+
+static void test_a_reference_of_a_changelog_is_no_answer(void **state)
+{
+    (void)state;
+    static const char entry[] = "Add export for HTTP/2 (#3139) (6b6b605)";
+    assert_false(has_kind(ANSWER_KIND_VERSION, "Which version added export?", entry));
+    assert_false(has_kind(ANSWER_KIND_DATE, "When was export for HTTP/2 added?", entry));
+    assert_true(has_kind(ANSWER_KIND_VERSION, "Which version added export?", "It came in 2.4."));
+    assert_true(has_kind(ANSWER_KIND_VERSION, "Which version added export?", "It came in v2."));
+    assert_true(has_kind(ANSWER_KIND_VERSION, "Which version do I need?", "It needs Debian 12."));
 }
 
 static void test_a_question_becomes_a_statement(void **state)
@@ -344,6 +357,7 @@ int main(void)
         TEST(test_a_whole_question_stays_and_has_a_topic),
         TEST(test_the_kind_of_answer_is_told),
         TEST(test_what_the_question_has_is_no_answer_to_it),
+        TEST(test_a_reference_of_a_changelog_is_no_answer),
         TEST(test_a_question_becomes_a_statement),
         TEST(test_a_question_and_its_answer_become_a_statement),
         TEST(test_slips_are_few_and_change_no_name),

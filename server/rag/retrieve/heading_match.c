@@ -1,0 +1,77 @@
+#include "server/rag/retrieve/heading_match.h"
+
+#include "server/rag/retrieve/keywords.h"
+
+#include <string.h>
+
+#define LEAD_BYTES_MIN 32 /* Less before the first heading is a title again, or a logo's text. */
+
+/* The number of "3.2 Usage" and the remark of "level (String)" need not be asked for. */
+static enum shoal_err is_all_asked(const struct words *asked, struct slice heading,
+                                   struct arena *arena, bool *out)
+{
+    const char *remark = memmem(heading.data, heading.len, " (", 2);
+    struct words own = { .len = 0 };
+    heading.len = remark == NULL ? heading.len : (size_t)(remark - heading.data);
+    const enum shoal_err rc = keywords_of(heading, arena, &own);
+    const size_t first = own.len > 1 && own.list[0].number;
+    *out = own.len > 0;
+    for (size_t i = first; i < own.len; i++) {
+        *out = *out && words_has(asked, own.list[i].stem);
+    }
+    return rc;
+}
+
+static enum shoal_err has_all_asked(const struct words *asked, const struct passage *p,
+                                    const struct snippet *s, struct arena *arena, bool *out)
+{
+    enum { TEXTS = 4 };
+    const struct slice texts[TEXTS] = { s->heading, s->outer, p->section, p->place };
+    struct words above[TEXTS];
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t k = 0; rc == SHOAL_OK && k < TEXTS; k++) {
+        rc = words_of(texts[k], arena, &above[k]);
+    }
+    *out = rc == SHOAL_OK;
+    for (size_t i = 0; *out && i < asked->len; i++) {
+        *out = false;
+        for (size_t k = 0; k < TEXTS; k++) {
+            *out = *out || words_has(&above[k], asked->list[i].stem);
+        }
+    }
+    return rc;
+}
+
+/* A passage that begins with a subheading, or with a line that looks like one, is still the
+ * beginning of its own section. */
+enum shoal_err heading_match(const struct words *asked, const struct snippet *snippets, size_t len,
+                             struct arena *arena, struct passage *p)
+{
+    enum shoal_err rc = SHOAL_OK;
+    if (p->section.len == 0 && p->text.len < LEAD_BYTES_MIN) {
+        return SHOAL_OK;
+    }
+    for (const struct snippet *s = snippets; rc == SHOAL_OK && s < snippets + len; s++) {
+        bool matches = false;
+        if (s->heading.len == 0 || (s > snippets && slice_equal(s->heading, s[-1].heading))) {
+            continue;
+        }
+        rc = is_all_asked(asked, s->heading, arena, &matches);
+        if (rc == SHOAL_OK && !matches && s == snippets) {
+            rc = is_all_asked(asked, passage_heading(p, NULL), arena, &matches);
+        }
+        rc = rc == SHOAL_OK && matches ? has_all_asked(asked, p, s, arena, &matches) : rc;
+        if (matches) {
+            p->asked_heading = s->heading;
+            break;
+        }
+    }
+    return rc;
+}
+
+bool heading_match_goes_on(const struct passage *earlier, const struct passage *later)
+{
+    return earlier->asked_heading.len > 0 && earlier->begin < later->begin &&
+           slice_equal(earlier->section, later->section) &&
+           slice_equal(earlier->document, later->document);
+}

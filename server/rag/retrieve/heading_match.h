@@ -1,0 +1,23 @@
+/* Heading match: a question that asks for nothing but what a heading says.
+ *
+ * "How do I install larch?" is answered under "Installation" in the document "larch". To the
+ * reranker, "To debug it, install larch-debug" is as good, or better. A heading matches if the
+ * question has all its keywords, and has no other keyword that the headings above it, the title and
+ * the path lack.
+ *
+ * Pure. Threads: any. */
+#ifndef SHOAL_SERVER_RAG_RETRIEVE_HEADING_MATCH_H
+#define SHOAL_SERVER_RAG_RETRIEVE_HEADING_MATCH_H
+
+#include "server/rag/retrieve/passages.h"
+#include "text/words.h"
+
+/* `asked` are the keywords of the question (keywords.h), and `snippets` are the passage's. Sets
+ * p->asked_heading to the first of their headings that matches. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err heading_match(const struct words *asked,
+                                              const struct snippet *snippets, size_t len,
+                                              struct arena *arena, struct passage *p);
+/* Tells whether `later` goes on with the matching section that `earlier` has. */
+bool heading_match_goes_on(const struct passage *earlier, const struct passage *later);
+
+#endif
