@@ -44,6 +44,15 @@ static inline struct slice lines_peek(const struct text_lines *l)
     return lines_next(&copy) ? copy.line : slice_make("", 0);
 }
 
+static inline size_t lines_count_ends(struct slice text)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        count += text.data[i] == '\n';
+    }
+    return count;
+}
+
 /* Returns where the line ends that goes through `at`: at its newline, or at the end of the text. */
 static inline size_t line_end(struct slice text, size_t at)
 {

@@ -60,8 +60,8 @@ struct extract_part {
     const char *type;  /* "text/plain", "text/markdown" or "text/html"; the same for all parts */
     struct slice text; /* UTF-8, borrowed during the call */
     uint32_t number;   /* from 0 */
-    uint32_t line;     /* of the file, with which plain text and Markdown begin, from 1; 0 in HTML,
-                          which says itself where it stands (markup.h) */
+    uint32_t line;     /* of the file, with which the text begins, from 1; the HTML of a converted
+                          file says itself where it stands (markup.h) */
     bool is_last;
     /* The last part tells what was not read of the file: a line for each warning, which ends in a
      * newline. UTF-8 without other control characters, borrowed during the call. */

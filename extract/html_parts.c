@@ -210,6 +210,26 @@ static void cut(struct html_page *page)
     if (!has_headings) {
         put_headings(page, out);
     }
+    /* What is repeated stands before the line at which the part goes on with the page. */
+    const size_t repeated = lines_count_ends(buf_slice(out));
+    page->parts->line -= repeated < page->parts->line ? (uint32_t)repeated : 0;
+}
+
+/* A comment keeps the lines that were skipped since the rest was `before`, so that later ones keep
+ * their numbers. */
+static void put_skipped_lines(struct html_page *page, struct slice before)
+{
+    size_t lines = lines_count_ends(slice_make(before.data, before.len - page->rest.len));
+    while (lines > 0 && page->parts->failed == SHOAL_OK) {
+        if (page->parts->text.len >= PATIENCE_BYTES) {
+            cut(page);
+        }
+        buf_append_str(&page->parts->text, "<!--");
+        for (size_t i = 0; i < VALUE_BYTES_MAX && lines > 0; i++, lines--) {
+            buf_append_char(&page->parts->text, '\n');
+        }
+        buf_append_str(&page->parts->text, "-->");
+    }
 }
 
 static void put_text(struct html_page *page, struct slice text)
@@ -256,7 +276,9 @@ static void remember(struct html_page *page, const struct tag *tag)
 static void put_element(struct html_page *page, const struct tag *tag)
 {
     if (!tag->is_end && is_one_of(tag->name, RAW)) {
+        const struct slice before = { tag->source.data, tag->source.len + page->rest.len };
         (void)skip_element(page, tag->name);
+        put_skipped_lines(page, before);
         return;
     }
     close_before(page, tag);
@@ -287,7 +309,9 @@ void html_parts__put(struct part_writer *p, struct slice html, void (*cut_part)(
             return;
         }
         if (line_begins(page.rest, "<!--")) {
+            const struct slice before = page.rest;
             skip_comment(&page);
+            put_skipped_lines(&page, before);
         } else if (read_tag(&page, &tag)) {
             put_element(&page, &tag);
         } else {

@@ -487,7 +487,9 @@ static void cut_html(void *arg)
 static void cut_web_page(void *arg)
 {
     struct markup *m = arg;
+    const size_t lines = lines_count_ends(buf_slice(&m->parts.text));
     part_writer__cut(&m->parts, false);
+    m->parts.line += (uint32_t)lines;
 }
 
 static void put_html(struct markup *m, struct slice html, void (*cut)(void *arg))

@@ -20,6 +20,7 @@ struct converted {
     struct buf text; /* of all parts, "\n=== " and the number before each but the first */
     const char *type;
     uint32_t parts;
+    uint32_t line; /* of the last part */
     bool had_last;
     char warnings[4096]; /* their lines, as far as they fit */
     struct errbuf why;
@@ -29,6 +30,7 @@ static inline enum shoal_err take_part(void *arg, const struct extract_part *par
 {
     struct converted *c = arg;
     assert_false(c->had_last);
+    c->line = part->line;
     assert_int_equal(part->number, c->parts);
     assert_true(part->text.len <= EXTRACT_PART_BYTES_MAX);
     assert_true(part->line > 0 && part->line < INT32_MAX);

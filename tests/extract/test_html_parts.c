@@ -42,6 +42,30 @@ static void test_open_elements_go_on(void **state)
     buf_release(&html);
 }
 
+static void test_lines_keep_their_numbers(void **state)
+{
+    (void)state;
+    struct converted c;
+    struct buf html;
+    size_t line = 6;
+    buf_init(&html, 64u << 20);
+    buf_append_str(&html, "<style>\np {}\n</style><!-- a\nremark -->\n<h1>One</h1>\n");
+    for (; html.len < 3u << 20; line++) {
+        buf_append_str(&html, "<p>This is one of very many paragraphs of the page.\n");
+    }
+    buf_append_str(&html, "<p>The end");
+    assert_int_equal(convert(&c, "a.html", NULL, buf_slice(&html)), SHOAL_OK);
+    assert_non_null(buf_cstr(&c.text));
+    assert_true(c.parts > 2);
+    size_t found = c.line;
+    for (const char *at = last_part(&c); strncmp(at, "<p>The end", 10) != 0; at++) {
+        found += *at == '\n';
+    }
+    assert_int_equal(found, line);
+    buf_release(&c.text);
+    buf_release(&html);
+}
+
 static void test_names_of_columns_go_on(void **state)
 {
     (void)state;
@@ -108,6 +132,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_open_elements_go_on),
+        cmocka_unit_test(test_lines_keep_their_numbers),
         cmocka_unit_test(test_names_of_columns_go_on),
         cmocka_unit_test(test_pictures_and_text_without_blocks),
         cmocka_unit_test(test_unfinished_elements),
