@@ -92,6 +92,25 @@ static bool opens_block(struct slice line, struct slice below)
            (count_words(own) == 1 || !sentence_block_begins(below, line_indent(below)));
 }
 
+/* The help of a command has lines like "Usage: ls [options]" and "  --all    Lists all files." */
+static bool is_help(struct slice line)
+{
+    const bool is_option = line.len > 1 && line.data[0] == '-' && line.data[1] != ' ';
+    return (is_option && has(line, "  ")) || (line_begins(line, "Usage: ") && has(line, "["));
+}
+
+/* The bars of "cat log | grep -c error" part no cells. */
+static bool is_pipeline(struct slice line)
+{
+    const char *bar = memmem(line.data, line.len, " | ", 3);
+    const struct slice rest = line_from(line,
+                                        bar == NULL ? line.len : (size_t)(bar - line.data) + 3);
+    const char *dash = memmem(rest.data, rest.len, " -", 2);
+    return dash != NULL && dash + 2 < line.data + line.len && isalpha((unsigned char)dash[2]) &&
+           islower((unsigned char)line.data[0]) && islower((unsigned char)rest.data[0]) &&
+           !has(line, ": ");
+}
+
 static enum code_likeness judge_line(struct slice indented, struct slice below)
 {
     const struct slice whole = line_trim(indented);
@@ -99,7 +118,8 @@ static enum code_likeness judge_line(struct slice indented, struct slice below)
     if (line.len == 0) {
         return CODE_POSSIBLE;
     }
-    if (code_block_has_prompt(line) || line_begins(line, "// ") || opens_block(indented, below)) {
+    if (code_block_has_prompt(line) || line_begins(line, "// ") || opens_block(indented, below) ||
+        is_help(line) || is_pipeline(line)) {
         return CODE_CERTAIN;
     }
     if (line.data[0] == '#') {

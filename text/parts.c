@@ -23,14 +23,15 @@ static bool ends_with_colon(struct slice text)
 
 bool parts_is_row(struct slice text)
 {
-    return memmem(text.data, text.len, " | ", 3) != NULL;
+    const bool is_item = line_begins(text, "- ") && !line_begins(text, "- | ");
+    return !is_item && memmem(text.data, text.len, " | ", 3) != NULL;
 }
 
 /* A chunk that begins within a listing has the listing's introduction as its first line, without an
  * empty one behind it. Returns where such a listing begins, or 0. */
 static size_t find_continued_listing(struct slice text)
 {
-    const size_t end = line_end(text, 0);
+    const size_t end = text.len == 0 ? 0 : line_end(text, 0);
     if (end == text.len || !ends_with_any(slice_make(text.data, end), ".:") ||
         code_block_likeness(slice_make(text.data, end)) != CODE_UNLIKELY) {
         return 0;
@@ -52,10 +53,9 @@ static size_t count_sentences(struct slice text, size_t max)
     return len;
 }
 
-/* Adds the sentences of a piece of the text, which begins a block. */
-static void add_parts(struct parts *p, struct slice piece, size_t max)
+/* Adds the sentences of a piece that stands at `offset` of the text, and begins a block. */
+static void add_parts(struct parts *p, struct slice piece, size_t offset, size_t max)
 {
-    const size_t offset = (size_t)(piece.data - p->text.data);
     size_t block = p->len == 0 ? 0 : p->list[p->len - 1].block + 1;
     size_t before = 0;
     struct sentence s;
@@ -83,8 +83,8 @@ static enum shoal_err list_parts(struct slice text, size_t max, struct arena *ar
     if (out->list == NULL) {
         return SHOAL_ENOMEM;
     }
-    add_parts(out, first, max);
-    add_parts(out, rest, max);
+    add_parts(out, first, 0, max);
+    add_parts(out, rest, first.len, max);
     return SHOAL_OK;
 }
 

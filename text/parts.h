@@ -53,7 +53,7 @@ static inline size_t parts_bytes(const struct parts *p, size_t first, size_t las
     return p->list[last].end - p->list[first].begin;
 }
 
-/* "Name: Tea | Price: 2" */
+/* "Name: Tea | Price: 2" is one, and the item "- size: int | None" is not. */
 bool parts_is_row(struct slice text);
 /* Does it end as questions do? */
 bool parts_asks(struct slice text);

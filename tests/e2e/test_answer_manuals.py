@@ -16,9 +16,15 @@ FILES = {
     "```python\nimport larch\n\n# Keep a week of them.\nlog = larch.open('boat.log', days=7)\n```\n",
     "limits.md": "# Limits of a client\n\nYou can set a timeout on a client:\n\n"
     "```\nclient = Client(timeout=10)\n```\n",
+    "terms.md": f"# Terms\n\n{NOTE}A spool is a file in which lines wait to be sent.\n",
+    **{f"spool-{i}.md": f"# Spool {i}\n\nThe spool. Spool {i} holds the spool.\n" for i in range(9)},
+    "quota-2023.md": "# Quotas\n\n## Daily limit\n\nThe daily limit is 500 lines.\n",
+    "quota-2025.md": "# Quotas\n\n## Lines\n\nThe daily limit is 800 lines.\n",
     "hints.md": f"# Hints\n\n{HINTS}",
     "CHANGELOG.md": "# Changelog\n\n## 2.4.0\n\n### Added\n\n- Add export to Parquet. (#3139)\n\n"
-    "## 2.3.0\n\n### Fixed\n\n- Fix colours on Windows. (#3002)\n",
+    f"### Fixed\n\n- Fix the clock. {NOTE}\n- Fix the bell. {NOTE}\n\n"
+    "## 2.3.0\n\n### Fixed\n\n- Fix colours on Windows. (#3002)\n\n"
+    "## 2.2.0\n\n- Python 2.7 is supported.\n",
 }
 
 
@@ -66,3 +72,30 @@ def test_an_example_is_quoted_whole_and_with_its_lines(ask):
 def test_an_entry_of_a_changelog_comes_with_its_version(ask):
     answer = ask("In which version was export to Parquet added?")["answer"]
     assert answer.startswith("2.4.0") and "Parquet" in answer
+
+
+def test_an_old_entry_is_not_said_without_its_version(ask):
+    assert "2.2.0" in ask("Which Python is supported?")["answer"]
+
+
+@pytest.mark.parametrize(
+    "question, wanted, unwanted",
+    [
+        ("what changed in 2.4.0", ["2.4.0", "Parquet", "clock", "bell"], "colours"),
+        ("What is the latest version?", ["2.4.0", "Parquet", "clock", "bell"], "colours"),
+        ("What's new in v2.3?", ["2.3.0", "colours"], "Parquet"),
+        ("what changed between 2.2.0 and 2.4.0", ["Parquet", "bell", "2.3.0: Fix colours"], "2.7"),
+    ],
+)
+def test_all_changes_of_a_version_are_told_once(ask, question, wanted, unwanted):
+    answer = ask(question)
+    assert [answer["answer"].count(text) for text in wanted] == [1] * len(wanted)
+    assert unwanted not in answer["answer"] and answer["verdict"] == "unverified"
+
+
+def test_a_definition_comes_before_passages_that_repeat_its_word(ask):
+    assert "lines wait to be sent" in ask("what is a spool")["answer"]
+
+
+def test_a_heading_does_not_hide_the_newer_edition(ask):
+    assert "800" in ask("What is the daily limit?")["answer"]

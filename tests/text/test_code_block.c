@@ -38,6 +38,9 @@ static void test_code_is_told_by_its_signs(void **state)
         "nav:\n  - Home: index.md",
         "export LARCH_HOME=/srv/larch",
         "larch make --all",
+        "cat boat.log | grep -c error",
+        "Usage: larch [options]",
+        "Options:\n  --all     Makes all of them.\n  -q        Says nothing.",
         "# mkdir work\n# cd work",
     };
     check(CODE_CERTAIN, blocks, LEN_OF(blocks));
@@ -52,6 +55,7 @@ static void test_prose_is_no_code_whatever_it_names(void **state)
         "(a) the seller pays for the freight, the duty and the insurance of all the goods",
         "- open(\"north\")\n- shut(\"north\")",
         "Name: open() | Default: width = 3",
+        "ls | Lists files, with -a all of them",
         "港口六点开门。",
     };
     check(CODE_UNLIKELY, blocks, LEN_OF(blocks));

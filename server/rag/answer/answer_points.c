@@ -1,5 +1,6 @@
 #include "server/rag/answer/answer_points.h"
 
+#include "server/rag/answer/answer_changes.h"
 #include "server/rag/answer/answer_comparison.h"
 #include "server/rag/answer/answer_list.h"
 #include "server/rag/answer/answer_summary.h"
@@ -23,6 +24,7 @@ enum shoal_err answer_points_find(struct answer_search *s, struct passages *foun
     case QUESTION_SUMMARY: return answer_summary(s, found, out, why);
     case QUESTION_COMPARISON: return answer_comparison(s, found, out, why);
     case QUESTION_LIST: return answer_list(s, found, out, why);
+    case QUESTION_CHANGES: return answer_changes(s, found, out, why);
     case QUESTION_FACT: break;
     }
     return SHOAL_OK;

@@ -95,7 +95,7 @@ static enum shoal_err retrieve(struct steps *s, struct errbuf *why)
         .limit = limit == 0 || limit > PASSAGES_WORKED_WITH ? limit : PASSAGES_WORKED_WITH,
         .filter = s->filter,
         .rerank = PASSAGES_RERANK,
-        .matches_headings = answer_kind_wants_section(a->question),
+        .names_subject = answer_kind_wants_section(a->question),
     };
     struct slice mended = a->question;
     enum shoal_err rc = search(s, &q, why);
@@ -280,7 +280,8 @@ static enum shoal_err find_points(const struct steps *s, bool *is_meant, struct 
     d->cited_len = points.cited_len;
     d->note = points.note;
     d->confidence = points.confidence;
-    *is_meant = (!search.question.in_doubt || search.question.kind == QUESTION_SUMMARY) &&
+    *is_meant = (!search.question.in_doubt || search.question.kind == QUESTION_SUMMARY ||
+                 search.question.kind == QUESTION_CHANGES) &&
                 d->confidence >= calibration.fitted.answer_min;
     take_if_better(s);
     return SHOAL_OK;

@@ -338,8 +338,7 @@ enum shoal_err hop_follow(struct candidates *all, struct slice *link_out, struct
         telling += all->asked.list[i].content;
     }
     if (all->len == 0 || all->list[0].regression != REGRESSION_FULL ||
-        all->list[0].features[FEATURE_HEADING_ASKED] > 0 || telling < QUESTION_WORDS_MIN ||
-        answer_kind_is_open(all->kind)) {
+        telling < QUESTION_WORDS_MIN || answer_kind_is_open(all->kind)) {
         return SHOAL_OK;
     }
     for (size_t i = 0; rc == SHOAL_OK && i < all->found->len && i < POOL_MAX - SECONDS_FOUND; i++) {

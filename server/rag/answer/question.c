@@ -7,6 +7,7 @@
 #define SUMMARY QUESTION_SUMMARY
 #define COMPARISON QUESTION_COMPARISON
 #define LIST QUESTION_LIST
+#define CHANGES QUESTION_CHANGES
 
 /* A fact may be asked for in the same way: "Is the limit greater than 5 MB?" */
 enum certainty { MAYBE, SURELY };
@@ -38,6 +39,13 @@ static const struct {
     { COMPARISON, MAYBE, "has|have _ a|an + * than _" },
     { COMPARISON, MAYBE, "which|what|who * + * , _ or _" },
     { COMPARISON, MAYBE, "which|what|who * + ,? _ or _" },
+    { CHANGES, MAYBE, "what|what's|whats has|is|was? changed|new between|from _ and|to _" },
+    { CHANGES, MAYBE,
+      "what|what's|whats has|is|was? changed|new in the latest|last version|release" },
+    { CHANGES, MAYBE, "what|what's|whats has|is|was? changed|new in _" },
+    { CHANGES, MAYBE, "latest|newest version|release" },
+    { CHANGES, MAYBE, "changelog for|of _" },
+    { CHANGES, MAYBE, "release notes for|of _" },
     { SUMMARY, SURELY, "summarise|summarize|recap _" },
     { SUMMARY, SURELY, "sum up _" },
     { SUMMARY, SURELY, "summary|overview|recap|gist of _" },

@@ -24,6 +24,7 @@ enum question_kind {
     QUESTION_SUMMARY,
     QUESTION_COMPARISON,
     QUESTION_LIST,
+    QUESTION_CHANGES, /* Its subjects are versions. Without one it wants the latest. */
 };
 
 /* Slices of the question. */

@@ -1,5 +1,6 @@
 #include "server/rag/answer/read.h"
 
+#include "server/rag/answer/changelog.h"
 #include "server/rag/answer/focus.h"
 #include "server/rag/answer/locate.h"
 #include "server/rag/answer/quote.h"
@@ -177,6 +178,12 @@ static struct snippet find_snippet(const struct read_sentence *s)
     return found;
 }
 
+static bool is_under_asked_heading(const struct read_sentence *s)
+{
+    const struct slice asked = s->of->passage->asked_heading;
+    return asked.len > 0 && slice_equal(find_snippet(s).heading, asked);
+}
+
 /* Headings and questions answer nothing. Nor does the introduction of a listing where it is
  * repeated, in each further passage of the listing. */
 static bool may_answer(const struct passage_reading *r, const struct read_passage *p, size_t i)
@@ -189,7 +196,7 @@ static bool may_answer(const struct passage_reading *r, const struct read_passag
         return false;
     }
     const struct read_sentence s = { .of = p, .part = i };
-    return !r->keeps_to_heading || slice_equal(find_snippet(&s).heading, p->passage->asked_heading);
+    return !r->keeps_to_heading || is_under_asked_heading(&s);
 }
 
 /* Adds the sentences of the passage, up to its limit. Marked sentences come first, and then those
@@ -283,8 +290,9 @@ static struct slice heading_with_words(const struct read_passage *p, const struc
 }
 
 /* Sets what stands above the quote. The nearest heading with a date or a number is said, if the
- * text lacks the one that is wanted, or else a file's name with a date. So is the name of a
- * function or an option, which the text below it describes without naming it. */
+ * text lacks the one that is wanted, or else a file's name with a date. So is the release of an
+ * entry in a changelog, which may no longer hold, and the name of a function or an option, which
+ * the text below it describes without naming it. */
 static enum shoal_err add_headings(const struct candidates *all, const struct snippet *s,
                                    struct candidate_quote *q)
 {
@@ -304,6 +312,7 @@ static enum shoal_err add_headings(const struct candidates *all, const struct sn
         date_find(q->passage->document, &date) && date.day > 0) {
         q->heading = q->passage->document;
     }
+    q->heading = q->heading.len > 0 ? q->heading : changelog_release_of(q->passage, s).heading;
     if (q->heading.len == 0 && s->heading.len > 0 && code_is_identifier(s->heading) &&
         memmem(q->text.data, q->text.len, s->heading.data, s->heading.len) == NULL) {
         q->heading = s->heading;
@@ -353,7 +362,7 @@ static void set_features(const struct passage_reading *r, const struct read_sent
     f[FEATURE_PASSAGE_OVERLAP] = passage->overlap;
     f[FEATURE_OVERLAP_GAP] = best_overlap - passage->overlap;
     f[FEATURE_TOPIC_GAP] = best_topic - passage->topic;
-    f[FEATURE_HEADING_ASKED] = (float)r->keeps_to_heading;
+    f[FEATURE_HEADING_ASKED] = (float)is_under_asked_heading(s);
     f[FEATURE_IS_FIRST] = (float)(s->of == &r->passages[0]);
 }
 
@@ -522,6 +531,15 @@ static enum shoal_err propose(const struct passage_reading *r, size_t i, struct 
     return rc == SHOAL_OK ? candidates_add(r->all, c) : rc;
 }
 
+/* A section that is asked for is told from its beginning. A text without headings is not, for it
+ * may be a web page that begins with its menu. */
+static bool is_within_section(const struct passage_reading *r, size_t i)
+{
+    const struct read_passage *p = r->sentences[i].of;
+    return r->keeps_to_heading && p->passage->section.len > 0 && i > 0 &&
+           r->sentences[i - 1].of == p;
+}
+
 static enum shoal_err read_and_propose(struct candidates *all, bool keeps_to_heading,
                                        struct errbuf *why)
 {
@@ -550,9 +568,7 @@ static enum shoal_err read_and_propose(struct candidates *all, bool keeps_to_hea
             }
         }
         is_done[best] = true;
-        /* A section that is asked for is told from its beginning. */
-        if (keeps_to_heading && answer_kind_is_open(all->kind) && best > 0 &&
-            r.sentences[best - 1].of == r.sentences[best].of) {
+        if (is_within_section(&r, best)) {
             continue;
         }
         bool is_other = false;
@@ -562,9 +578,11 @@ static enum shoal_err read_and_propose(struct candidates *all, bool keeps_to_hea
     return rc;
 }
 
+/* A fact is looked for in other passages too, since another edition may say it otherwise. */
 enum shoal_err read_passages(struct candidates *all, struct errbuf *why)
 {
-    const bool has_heading = all->found->len > 0 && all->found->list[0].asked_heading.len > 0;
+    const bool has_heading = answer_kind_is_open(all->kind) && all->found->len > 0 &&
+                             all->found->list[0].asked_heading.len > 0;
     const enum shoal_err rc = has_heading ? read_and_propose(all, true, why) : SHOAL_OK;
     return rc == SHOAL_OK && all->len == 0 ? read_and_propose(all, false, why) : rc;
 }

@@ -1,5 +1,6 @@
 #include "server/rag/retrieve/english.h"
 
+#include <ctype.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -57,8 +58,8 @@ static struct counts count(struct slice text)
         const uint8_t lower = byte >= 'A' && byte <= 'Z' ? (uint8_t)(byte + ('a' - 'A')) : byte;
         if (byte == 0xC2) { /* It begins a sign, such as the Spanish opening question mark. */
             i++;
-        } else if (byte >= 0x80 || (lower >= 'a' && lower <= 'z')) {
-            const bool begins = byte < 0x80 || byte >= 0xC0;
+        } else if (byte >= 0x80 || isalnum(byte)) {
+            const bool begins = (byte < 0x80 && !isdigit(byte)) || byte >= 0xC0;
             c.letters += begins;
             c.foreign += begins && byte >= 0x80 && begins_foreign(byte, next);
             if (len < sizeof(word)) {

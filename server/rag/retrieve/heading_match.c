@@ -1,5 +1,6 @@
 #include "server/rag/retrieve/heading_match.h"
 
+#include "base/scan.h"
 #include "server/rag/retrieve/keywords.h"
 
 #include <string.h>
@@ -20,6 +21,18 @@ static enum shoal_err is_all_asked(const struct words *asked, struct slice headi
         *out = *out && words_has(asked, own.list[i].stem);
     }
     return rc;
+}
+
+/* "Why larch?" has the keywords of "What is larch?", and another question word. */
+static bool asks_otherwise(struct slice question, struct slice heading)
+{
+    static const char *const words[] = { "why ", "when ", "where ", "who ", "how " };
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (line_begins(heading, words[i]) && line_begins(question, "what")) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static enum shoal_err has_all_asked(const struct words *asked, const struct passage *p,
@@ -44,8 +57,9 @@ static enum shoal_err has_all_asked(const struct words *asked, const struct pass
 
 /* A passage that begins with a subheading, or with a line that looks like one, is still the
  * beginning of its own section. */
-enum shoal_err heading_match(const struct words *asked, const struct snippet *snippets, size_t len,
-                             struct arena *arena, struct passage *p)
+enum shoal_err heading_match(struct slice question, const struct words *asked,
+                             const struct snippet *snippets, size_t len, struct arena *arena,
+                             struct passage *p)
 {
     enum shoal_err rc = SHOAL_OK;
     if (p->section.len == 0 && p->text.len < LEAD_BYTES_MIN) {
@@ -61,7 +75,8 @@ enum shoal_err heading_match(const struct words *asked, const struct snippet *sn
             rc = is_all_asked(asked, passage_heading(p, NULL), arena, &matches);
         }
         rc = rc == SHOAL_OK && matches ? has_all_asked(asked, p, s, arena, &matches) : rc;
-        if (matches) {
+        if (matches && !asks_otherwise(question, s->heading) &&
+            !asks_otherwise(question, passage_heading(p, NULL))) {
             p->asked_heading = s->heading;
             break;
         }

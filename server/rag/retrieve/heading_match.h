@@ -14,7 +14,7 @@
 
 /* `asked` are the keywords of the question (keywords.h), and `snippets` are the passage's. Sets
  * p->asked_heading to the first of their headings that matches. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err heading_match(const struct words *asked,
+SHOAL_MUST_CHECK enum shoal_err heading_match(struct slice question, const struct words *asked,
                                               const struct snippet *snippets, size_t len,
                                               struct arena *arena, struct passage *p);
 /* Tells whether `later` goes on with the matching section that `earlier` has. */

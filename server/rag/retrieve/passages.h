@@ -81,7 +81,9 @@ struct passages_query {
     uint32_t limit;     /* 1..PASSAGES_MAX */
     const struct filter *filter; /* NULL: none */
     enum passages_rerank rerank;
-    bool matches_headings; /* Passages with an `asked_heading` come before all others. */
+    /* The text may only name a subject. Passages with an `asked_heading` then come first, and next
+     * those that define the subject. */
+    bool names_subject;
 };
 
 /* The text whose meaning and words are looked for. */

@@ -2,6 +2,7 @@
 
 #include "server/models/metered.h"
 #include "server/rag/calibration.h"
+#include "server/rag/retrieve/definition.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/heading_match.h"
 #include "server/rag/retrieve/keywords.h"
@@ -33,6 +34,7 @@ struct candidate {
     float order;        /* greatest first */
     size_t first_rank;  /* its index before any was read */
     bool is_copy;       /* An earlier one has the same text. */
+    bool defines;       /* It says what the question's keywords are (definition.h). */
 };
 
 /* Where the model has read the passage, its finding decides: it means the same in collections of
@@ -52,6 +54,11 @@ float ranking_answers(float logit)
                                calibration.fitted.answers.logit * logit);
 }
 
+static int precedence(const struct candidate *c)
+{
+    return c->passage.asked_heading.len > 0 ? 2 : c->defines;
+}
+
 static int compare_candidates(const void *a, const void *b)
 {
     const struct candidate *x = a;
@@ -59,9 +66,8 @@ static int compare_candidates(const void *a, const void *b)
     if (x->is_copy != y->is_copy) {
         return x->is_copy - y->is_copy;
     }
-    const int is_asked = (y->passage.asked_heading.len > 0) - (x->passage.asked_heading.len > 0);
-    if (is_asked != 0) {
-        return is_asked;
+    if (precedence(x) != precedence(y)) {
+        return precedence(y) - precedence(x);
     }
     return x->order != y->order ? (x->order < y->order) - (x->order > y->order)
                                 : point_id_compare(&x->passage.id, &y->passage.id);
@@ -152,8 +158,8 @@ static void move_copies_back(struct ranking *r)
     qsort(r->list, r->len, sizeof(*r->list), compare_candidates);
 }
 
-/* Of a long section only the beginning counts. */
-static enum shoal_err match_headings(const struct ranking *r)
+/* Of a long section under a matching heading only the beginning counts. */
+static enum shoal_err find_precedences(const struct ranking *r)
 {
     struct arena *arena = r->ctx->arena;
     struct words asked;
@@ -162,7 +168,10 @@ static enum shoal_err match_headings(const struct ranking *r)
         struct snippet *snippets = NULL;
         size_t len = 0;
         rc = ranking_snippets(&c->passage, arena, &snippets, &len);
-        rc = rc == SHOAL_OK ? heading_match(&asked, snippets, len, arena, &c->passage) : rc;
+        rc = rc == SHOAL_OK
+                 ? heading_match(r->query->text, &asked, snippets, len, arena, &c->passage)
+                 : rc;
+        rc = rc == SHOAL_OK ? definition_is_in(&asked, c->passage.text, arena, &c->defines) : rc;
     }
     for (struct candidate *c = r->list; c < r->list + r->len; c++) {
         for (const struct candidate *other = r->list; other < r->list + r->len; other++) {
@@ -499,7 +508,7 @@ enum shoal_err ranking_sort(struct model_router *models, const struct query_cont
     for (size_t i = 0; i < len; i++) {
         r.list[i] = (struct candidate){ .passage = list[i], .second_logit = NAN };
     }
-    enum shoal_err rc = q->matches_headings ? match_headings(&r) : SHOAL_OK;
+    enum shoal_err rc = q->names_subject ? find_precedences(&r) : SHOAL_OK;
     rc = rc == SHOAL_OK ? order_first(&r) : rc;
     out->is_scored = false;
     out->is_english = english_is(q->text) && (len == 0 || english_is(r.list[0].passage.text));

@@ -27,6 +27,7 @@ static void test_english_is_told_by_its_small_words(void **state)
                                              "How do I use dpkg-statoverride",
                                              "umask",
                                              "XK-1042",
+                                             "2fa",
                                              "Where is the caf\xC3\xA9?",
                                              "" };
     check(true, questions, sizeof(questions) / sizeof(questions[0]));

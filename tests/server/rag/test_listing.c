@@ -62,6 +62,7 @@ static void test_rows_headings_and_paragraphs_are_lists_too(void **state)
     (void)state;
     check_second("- Oars cost extra. Ask for them.\n- Vests are free.", LISTING_ITEMS,
                  "- Vests are free.");
+    check_second("- int\n- str | None", LISTING_ITEMS, "- str | None");
     check_second("Boat: Pike | Day: 20\nBoat: Heron | Day: 90", LISTING_ROWS,
                  "Boat: Heron | Day: 90");
     check_second("Pike\n\nIt has oars.\n\nHeron\n\nIt has sails.", LISTING_HEADINGS, "Heron");

@@ -1,0 +1,36 @@
+/* Changelog: a document whose headings are versions, and what stands under each.
+ *
+ * It is known by a word like "changelog", "history" or "release" in its path, title or headings.
+ * Without that, "3.2 Usage" would be a version too.
+ *
+ * Private to the directory. Pure. Threads: any. */
+#ifndef SHOAL_SERVER_RAG_ANSWER_CHANGELOG_H
+#define SHOAL_SERVER_RAG_ANSWER_CHANGELOG_H
+
+#include "server/rag/retrieve/passages.h"
+
+struct release {
+    uint64_t version;     /* sorts as versions do; 0: there is no release */
+    struct slice heading; /* "2.4.0 (2024-05-01)" */
+};
+
+/* An item, or the first sentence of a paragraph. */
+struct change {
+    struct release release;
+    const struct passage *passage;
+    struct slice text;
+};
+
+bool changelog_is(const struct passage *p);
+/* Reads the version that the text has as its first or second word: "2.4", "Version 2.4.0" or
+ * "[v2.4.0]". Returns 0 if there is none. */
+uint64_t changelog_version(struct slice text);
+
+/* Returns the release that a snippet of the passage stands under. */
+struct release changelog_release_of(const struct passage *p, const struct snippet *s);
+/* Lists the changes of passages that follow one another in one document. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err changelog_list(const struct passage *passages, size_t len,
+                                               struct arena *arena, struct change **out,
+                                               size_t *out_len);
+
+#endif

@@ -1,0 +1,56 @@
+#include "server/rag/retrieve/definition.h"
+
+#include "base/scan.h"
+
+#define TERM_WORDS_MAX 3
+#define ARTICLES "a an the A An The"
+
+struct said {
+    struct slice text;
+    struct words words;
+};
+
+static bool is_at(const struct said *s, size_t i, const char *list)
+{
+    const struct word *w = &s->words.list[i < s->words.len ? i : 0];
+    return i < s->words.len &&
+           line_is_one_of(slice_make(s->text.data + w->begin, w->end - w->begin), list);
+}
+
+static bool has_term_at(const struct said *s, size_t at, const struct words *term)
+{
+    size_t i = 0;
+    while (i < term->len && at + i < s->words.len &&
+           s->words.list[at + i].stem == term->list[i].stem) {
+        i++;
+    }
+    return i == term->len;
+}
+
+static bool begins_sentence(const struct said *s, size_t i)
+{
+    const size_t gap = i == 0 ? 0 : s->words.list[i - 1].end;
+    const struct slice before = slice_make(s->text.data + gap, s->words.list[i].begin - gap);
+    return i == 0 || memchr(before.data, '\n', before.len) != NULL ||
+           memmem(before.data, before.len, ". ", 2) != NULL;
+}
+
+enum shoal_err definition_is_in(const struct words *term, struct slice text, struct arena *arena,
+                                bool *out)
+{
+    struct said s = { .text = text };
+    *out = false;
+    if (term->len == 0 || term->len > TERM_WORDS_MAX) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = words_of(text, arena, &s.words);
+    for (size_t i = 0; rc == SHOAL_OK && i < s.words.len && !*out; i++) {
+        const size_t first = i > 0 && is_at(&s, i - 1, ARTICLES) ? i - 1 : i;
+        const size_t verb = i + term->len;
+        const bool is_subject = begins_sentence(&s, first) && is_at(&s, verb, "is are") &&
+                                is_at(&s, verb + 1, ARTICLES);
+        *out = has_term_at(&s, i, term) &&
+               (is_subject || (first > 0 && is_at(&s, first - 1, "called")));
+    }
+    return rc;
+}
