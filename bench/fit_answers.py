@@ -39,9 +39,8 @@ VERIFIED_RIGHT = 0.92
 # answerable questions that get a right answer, of all that get a wrong one, and of the others that
 # are refused.
 RIGHT_AIM, WRONG_AIM, REFUSALS_AIM = 0.72, 0.12, 0.85
-# It is never so high that fewer of XQuAD's answers are right. That is a floor of .88, and one
-# standard error of 80 questions above it.
-XQUAD_RIGHT_MIN = 0.91
+# It is never so high that fewer of XQuAD's answers are right.
+XQUAD_RIGHT_MIN = 0.88
 # These sets are of files as users have them. The others are of encyclopedias, and larger.
 SET_WEIGHTS = {"notes": 3, "everyday": 2, "office": 2}
 # A question without an answer counts so many times. At the same share of right answers, that

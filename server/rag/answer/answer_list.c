@@ -177,6 +177,10 @@ static enum shoal_err read_lists(const struct list_search *l, struct list_candid
         c.features[FEATURE_QUOTE_LOGIT] = logits[i] / FEATURE_LOGIT_UNIT;
         c.features[FEATURE_PASSAGE_GAP] = fmaxf(0, best_other - logits[i]) / FEATURE_LOGIT_UNIT;
         all[i].confidence = answer_points_weigh(points, c, is_read);
+        /* As for a sentence (candidate.c), a heading that says just what is asked is enough. */
+        if (c.features[FEATURE_HEADING_ASKED] == 1 && c.features[FEATURE_NEAREST_SHARE] == 1) {
+            all[i].confidence = fmaxf(all[i].confidence, calibration.fitted.answer_min);
+        }
     }
     qsort(all, len, sizeof(*all), compare_confidences);
     return rc;

@@ -48,7 +48,7 @@ static uint64_t read_version(struct slice word)
         version |= number << (NUMBER_BITS * (NUMBERS_MAX - ++numbers));
         at += at < word.len && word.data[at] == '.';
     }
-    return numbers > 1 ? version : 0;
+    return numbers > 1 && word.data[at - 1] != '.' ? version : 0; /* "3.2." numbers a section. */
 }
 
 uint64_t changelog_version(struct slice text)

@@ -71,8 +71,9 @@ enum shoal_err listing_find(struct slice text, enum listing_kind kind, size_t ma
 /* Does the word tell what is meant? Not "types" of "file types", nor "de" and "in". */
 static bool tells(struct slice subject, const struct word *w)
 {
-    static const char *const general[] = { "type",  "types", "kind",  "kinds",  "sort",   "sorts",
-                                           "arten", "typen", "tipos", "method", "methods" };
+    static const char *const general[] = { "type",    "types",   "kind",  "kinds", "sort",
+                                           "sorts",   "arten",   "typen", "tipos", "method",
+                                           "methods", "entries", "items" };
     const struct slice word = slice_make(subject.data + w->begin, w->end - w->begin);
     bool is_general = word.len < WORD_BYTES_MIN;
     for (size_t i = 0; i < sizeof(general) / sizeof(general[0]) && !is_general; i++) {

@@ -578,7 +578,8 @@ static enum shoal_err read_and_propose(struct candidates *all, bool keeps_to_hea
     return rc;
 }
 
-/* A fact is looked for in other passages too, since another edition may say it otherwise. */
+/* Only an open question keeps to the heading that it asks for. A fact is looked for in other
+ * passages too, since another edition may give it otherwise. */
 enum shoal_err read_passages(struct candidates *all, struct errbuf *why)
 {
     const bool has_heading = answer_kind_is_open(all->kind) && all->found->len > 0 &&
