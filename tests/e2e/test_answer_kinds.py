@@ -149,8 +149,11 @@ def test_things_are_compared_in_the_aspect_that_is_asked_about(server):
 
 
 def test_a_sentence_that_compares_them_is_the_answer(server):
-    answer = ask(server, "Does a trip with the Otter take longer than one with the Heron?")
-    # The comparison and the step of yes or no find the same sentence, and are about as sure of it.
+    body = {"question": "Does a trip with the Otter take longer than one with the Heron?"}
+    answer = server.ok("POST", "/v1/collections/docs/ask?trace=true", body, timeout=scaled(120))
+    (compared,) = [step["detail"] for step in answer["trace"] if step["step"] == "points"]
+    assert compared.startswith("1 points")
+    # The step of yes or no finds the same sentence, and is about as sure of it.
     sentence = "A trip with the Otter takes longer than one with the Heron."
     assert answer["answer"] in (f"{sentence} [1]", f"Yes. {sentence}")
 
