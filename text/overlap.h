@@ -1,10 +1,9 @@
 /* Overlap: how much of what a question names is found in each of several texts.
  *
- * A word counts by how few of the texts have it: what a question is asked with ("what does the")
- * stands in most, whatever the language, and no list of such words is needed. Words need not be
- * equal. They are held against each other by their pairs of letters, so that "harbour" is found by
- * "harbours" and by "habrour"; but what has a digit in it is a name or a number, and has to be the
- * same.
+ * A word counts by how few of the texts have it, so that the small words of any language count
+ * little where the texts have them too. Words need not be equal. They are held against each other
+ * by their pairs of letters, so that "harbour" is found by "harbours" and by "habrour"; but what
+ * has a digit in it is a name or a number, and has to be the same.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_TEXT_OVERLAP_H

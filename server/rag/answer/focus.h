@@ -8,7 +8,8 @@
  *     one that ends with a colon with the command or the list behind it.
  *
  * Where steps or an explanation are wanted, a step also has its introduction, and a short sentence
- * has those behind it. A row of a table stands alone.
+ * has those behind it, and the listing that follows it. A line of code has its listing. A row of a
+ * table stands alone.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_FOCUS_H
@@ -17,7 +18,7 @@
 #include "server/rag/answer/answer_kind.h"
 #include "text/parts.h"
 
-/* Nothing is added to a part beyond this. */
+/* Nothing but a listing is added to a part beyond this. */
 #define FOCUS_BYTES_MAX 800
 
 /* Returns what to quote of part i, which is a piece of the parts' text. `is_likely` (may be NULL)

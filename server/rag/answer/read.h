@@ -5,6 +5,9 @@
  * scores their sentences. Each sentence is a candidate, together with what it needs to be
  * understood (focus.h), and with its heading or its file if the answer stands there.
  *
+ * If an open question asks for a heading (server/rag/retrieve/heading_match.h), only the beginning
+ * of that section is proposed.
+ *
  * The reader knows only English, and in other languages locate.h takes its place. A model that is
  * missing leaves the others to judge.
  *
