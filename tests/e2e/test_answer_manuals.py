@@ -1,10 +1,12 @@
-"""The first questions that people put to a manual of software. The small models are the real ones."""
+"""The first questions that people put to a manual. The small models are the real ones."""
 
 import pytest
 from shoald import ALL_ROLES, Shoald, scaled
 
 NOTE = "The warden checks it every week, and writes the result into the log book. " * 8
-HINTS = "".join(f"- Hint {i}: how I do a timeout is a thing that I do not log.\n" for i in range(14))
+HINTS = "".join(
+    f"- Hint {i}: how I do a timeout is a thing that I do not log.\n" for i in range(14)
+)
 
 FILES = {
     "README.md": "# larch\n\nA very small logger for boats.\n\n"
@@ -17,7 +19,9 @@ FILES = {
     "limits.md": "# Limits of a client\n\nYou can set a timeout on a client:\n\n"
     "```\nclient = Client(timeout=10)\n```\n",
     "terms.md": f"# Terms\n\n{NOTE}A spool is a file in which lines wait to be sent.\n",
-    **{f"spool-{i}.md": f"# Spool {i}\n\nThe spool. Spool {i} holds the spool.\n" for i in range(9)},
+    **{
+        f"spool-{i}.md": f"# Spool {i}\n\nThe spool. Spool {i} holds the spool.\n" for i in range(9)
+    },
     "quota-2023.md": "# Quotas\n\n## Daily limit\n\nThe daily limit is 500 lines.\n",
     "quota-2025.md": "# Quotas\n\n## Lines\n\nThe daily limit is 800 lines.\n",
     "hints.md": f"# Hints\n\n{HINTS}",
@@ -36,7 +40,9 @@ def ask(tmp_path_factory):
         server.wait_models()
         documents = [{"id": k, "text": v, "type": "text/markdown"} for k, v in FILES.items()]
         server.ok("PUT", "/v1/collections/c", {})
-        server.ok("PUT", "/v1/collections/c/documents", {"documents": documents}, timeout=scaled(60))
+        server.ok(
+            "PUT", "/v1/collections/c/documents", {"documents": documents}, timeout=scaled(60)
+        )
         yield lambda question: server.ok(
             "POST", "/v1/collections/c/ask", {"question": question}, timeout=scaled(60)
         )
@@ -65,8 +71,8 @@ def test_the_words_that_ask_find_no_passage(ask):
 
 
 def test_an_example_is_quoted_whole_and_with_its_lines(ask):
-    listing = "```\nimport larch\n\n# Keep a week of them.\nlog = larch.open('boat.log', days=7)\n```"
-    assert listing in ask("how to rotate the log file")["answer"]
+    code = "import larch\n\n# Keep a week of them.\nlog = larch.open('boat.log', days=7)"
+    assert f"```\n{code}\n```" in ask("how to rotate the log file")["answer"]
 
 
 def test_an_entry_of_a_changelog_comes_with_its_version(ask):

@@ -40,7 +40,7 @@ static bool read_range(const struct question *q, struct version_range *out)
 static enum shoal_err has_version(const struct passage *p, uint64_t version, struct arena *arena,
                                   bool *out)
 {
-    struct change *changes = NULL;
+    struct changelog_entry *changes = NULL;
     size_t len = 0;
     const enum shoal_err rc = changelog_list(p, 1, arena, &changes, &len);
     *out = false;
@@ -78,7 +78,8 @@ static enum shoal_err find_anchor(struct changelog_search *c, struct errbuf *why
 }
 
 /* A changelog mostly begins with its latest version. One that ends with it must be read whole. */
-static struct version_range find_latest(const struct change *changes, size_t len, bool is_whole)
+static struct version_range find_latest(const struct changelog_entry *changes, size_t len,
+                                        bool is_whole)
 {
     uint64_t latest = 0;
     for (size_t i = 0; i < len; i++) {
@@ -90,7 +91,7 @@ static struct version_range find_latest(const struct change *changes, size_t len
                    : (struct version_range){ .high = 0 };
 }
 
-static bool is_wanted(const struct version_range *range, const struct change *change)
+static bool is_wanted(const struct version_range *range, const struct changelog_entry *change)
 {
     return change->release.version > range->low && change->release.version <= range->high;
 }
@@ -112,11 +113,11 @@ static enum shoal_err put_note(const struct changelog_search *c, bool has_more, 
 
 /* Returns whether all had room. One release is the heading of its changes, and of several each
  * change names its own. */
-static bool add_points(const struct version_range *range, const struct change *changes, size_t len,
-                       struct passages *found, struct answer_points *out)
+static bool add_points(const struct version_range *range, const struct changelog_entry *changes,
+                       size_t len, struct passages *found, struct answer_points *out)
 {
     const bool is_one = range->low + 1 == range->high;
-    for (const struct change *change = changes; change < changes + len; change++) {
+    for (const struct changelog_entry *change = changes; change < changes + len; change++) {
         if (!is_wanted(range, change)) {
             continue;
         }
@@ -138,7 +139,7 @@ enum shoal_err answer_changes(const struct answer_search *s, struct passages *fo
 {
     struct changelog_search c = { .search = s };
     struct neighbours *around = NULL;
-    struct change *changes = NULL;
+    struct changelog_entry *changes = NULL;
     size_t len = 0;
     enum shoal_err rc = read_range(&s->question, &c.wanted) ? find_anchor(&c, why) : SHOAL_OK;
     if (rc != SHOAL_OK || c.anchor == NULL) {

@@ -99,7 +99,7 @@ static bool begins_change(const struct parts *p, size_t i)
 
 /* A passage repeats the end of the one before, which `end` tells. */
 static void add_changes(const struct passage *p, const struct parts *parts, uint64_t end,
-                        struct release *under, struct change *out, size_t *len)
+                        struct release *under, struct changelog_entry *out, size_t *len)
 {
     for (size_t i = 0; i < parts->len; i++) {
         const struct slice text = parts_text(parts, i);
@@ -110,13 +110,13 @@ static void add_changes(const struct passage *p, const struct parts *parts, uint
         const bool is_new = at >= p->context.len && p->begin + (at - p->context.len) >= end;
         if (under->version > 0 && is_new && begins_change(parts, i)) {
             const struct slice item = parts->list[i].is_separate ? focus_alone(parts, i) : text;
-            out[(*len)++] = (struct change){ *under, p, item };
+            out[(*len)++] = (struct changelog_entry){ *under, p, item };
         }
     }
 }
 
 enum shoal_err changelog_list(const struct passage *passages, size_t len, struct arena *arena,
-                              struct change **out, size_t *out_len)
+                              struct changelog_entry **out, size_t *out_len)
 {
     struct parts *parts = arena_array(arena, len, sizeof(*parts));
     enum shoal_err rc = parts == NULL ? SHOAL_ENOMEM : SHOAL_OK;

@@ -15,7 +15,7 @@ struct release {
 };
 
 /* An item, or the first sentence of a paragraph. */
-struct change {
+struct changelog_entry {
     struct release release;
     const struct passage *passage;
     struct slice text;
@@ -30,7 +30,7 @@ uint64_t changelog_version(struct slice text);
 struct release changelog_release_of(const struct passage *p, const struct snippet *s);
 /* Lists the changes of passages that follow one another in one document. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err changelog_list(const struct passage *passages, size_t len,
-                                               struct arena *arena, struct change **out,
+                                               struct arena *arena, struct changelog_entry **out,
                                                size_t *out_len);
 
 #endif

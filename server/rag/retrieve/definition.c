@@ -5,19 +5,19 @@
 #define TERM_WORDS_MAX 3
 #define ARTICLES "a an the A An The"
 
-struct said {
+struct worded_text {
     struct slice text;
     struct words words;
 };
 
-static bool is_at(const struct said *s, size_t i, const char *list)
+static bool is_at(const struct worded_text *s, size_t i, const char *list)
 {
     const struct word *w = &s->words.list[i < s->words.len ? i : 0];
     return i < s->words.len &&
            line_is_one_of(slice_make(s->text.data + w->begin, w->end - w->begin), list);
 }
 
-static bool has_term_at(const struct said *s, size_t at, const struct words *term)
+static bool has_term_at(const struct worded_text *s, size_t at, const struct words *term)
 {
     size_t i = 0;
     while (i < term->len && at + i < s->words.len &&
@@ -27,7 +27,7 @@ static bool has_term_at(const struct said *s, size_t at, const struct words *ter
     return i == term->len;
 }
 
-static bool begins_sentence(const struct said *s, size_t i)
+static bool begins_sentence(const struct worded_text *s, size_t i)
 {
     const size_t gap = i == 0 ? 0 : s->words.list[i - 1].end;
     const struct slice before = slice_make(s->text.data + gap, s->words.list[i].begin - gap);
@@ -38,7 +38,7 @@ static bool begins_sentence(const struct said *s, size_t i)
 enum shoal_err definition_is_in(const struct words *term, struct slice text, struct arena *arena,
                                 bool *out)
 {
-    struct said s = { .text = text };
+    struct worded_text s = { .text = text };
     *out = false;
     if (term->len == 0 || term->len > TERM_WORDS_MAX) {
         return SHOAL_OK;
