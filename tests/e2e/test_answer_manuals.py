@@ -15,7 +15,8 @@ FILES = {
     "debug.md": "# Debugging\n\nTo install larch with debugging, install larch-debug:\n\n"
     "```\npip install larch-debug\n```\n",
     "files.md": "# Files\n\nLarch can rotate its log file every night.\n\n"
-    "```python\nimport larch\n\n# Keep a week of them.\nlog = larch.open('boat.log', days=7)\n```\n",
+    "```python\nimport larch\n\n# Keep a week of them.\n"
+    "log = larch.open('boat.log', days=7)\n```\n",
     "limits.md": "# Limits of a client\n\nYou can set a timeout on a client:\n\n"
     "```\nclient = Client(timeout=10)\n```\n",
     "terms.md": f"# Terms\n\n{NOTE}A spool is a file in which lines wait to be sent.\n",
