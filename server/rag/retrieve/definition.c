@@ -27,11 +27,15 @@ static bool has_term_at(const struct worded_text *s, size_t at, const struct wor
     return i == term->len;
 }
 
+/* Words of Chinese and Japanese are pairs of characters, and overlap their neighbours. */
 static bool begins_sentence(const struct worded_text *s, size_t i)
 {
-    const size_t gap = i == 0 ? 0 : s->words.list[i - 1].end;
+    if (i == 0 || s->words.list[i].begin <= s->words.list[i - 1].end) {
+        return i == 0;
+    }
+    const size_t gap = s->words.list[i - 1].end;
     const struct slice before = slice_make(s->text.data + gap, s->words.list[i].begin - gap);
-    return i == 0 || memchr(before.data, '\n', before.len) != NULL ||
+    return memchr(before.data, '\n', before.len) != NULL ||
            memmem(before.data, before.len, ". ", 2) != NULL;
 }
 
