@@ -7,9 +7,8 @@
 #include <string.h>
 
 #define SENTENCE_WORDS_MIN 3
-#define COMMAND_WORDS_MAX                                                  \
-    12 /* More words without a sign of code are prose that lacks its stop. \
-        */
+/* More words without a sign of code are prose that lacks its stop. */
+#define COMMAND_WORDS_MAX 12
 
 static bool has(struct slice line, const char *text)
 {

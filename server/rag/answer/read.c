@@ -213,7 +213,7 @@ static enum shoal_err add_sentences(struct passage_reading *r, struct read_passa
         texts[i].parts[1] = above == PART_NONE ? texts[i].parts[1] : parts_text(&p->parts, above);
     }
     const enum shoal_err rc = keywords_overlap(r->all->question, texts, len, r->all->ctx->arena,
-                                               worth, NULL);
+                                               worth);
     if (rc != SHOAL_OK) {
         return rc;
     }

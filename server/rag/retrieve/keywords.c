@@ -54,10 +54,9 @@ enum shoal_err keywords_of(struct slice text, struct arena *arena, struct words 
 }
 
 enum shoal_err keywords_overlap(struct slice question, const struct overlap_text *texts, size_t len,
-                                struct arena *arena, float *out,
-                                const struct overlap_question **asked)
+                                struct arena *arena, float *out)
 {
     struct slice keywords;
     const enum shoal_err rc = blank_stop_words(question, arena, &keywords);
-    return rc == SHOAL_OK ? overlap_measure(keywords, texts, len, arena, out, asked) : rc;
+    return rc == SHOAL_OK ? overlap_measure(keywords, texts, len, arena, out, NULL) : rc;
 }

@@ -17,7 +17,6 @@ SHOAL_MUST_CHECK enum shoal_err keywords_of(struct slice text, struct arena *are
 /* Does as overlap_measure() with the question's keywords. */
 SHOAL_MUST_CHECK enum shoal_err keywords_overlap(struct slice question,
                                                  const struct overlap_text *texts, size_t len,
-                                                 struct arena *arena, float *out,
-                                                 const struct overlap_question **asked);
+                                                 struct arena *arena, float *out);
 
 #endif

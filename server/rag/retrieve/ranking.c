@@ -196,10 +196,9 @@ static enum shoal_err order_first(struct ranking *r)
         const struct passage *p = &r->list[i].passage;
         texts[i] = (struct overlap_text){ .parts = { p->place, p->section, p->text } };
     }
-    enum shoal_err rc = keywords_overlap(passages_wording(r->query), texts, r->len, arena, overlap,
-                                         NULL);
+    enum shoal_err rc = keywords_overlap(passages_wording(r->query), texts, r->len, arena, overlap);
     if (rc == SHOAL_OK && r->query->topic.len > 0) {
-        rc = keywords_overlap(r->query->topic, texts, r->len, arena, topic, NULL);
+        rc = keywords_overlap(r->query->topic, texts, r->len, arena, topic);
     }
     if (rc != SHOAL_OK) {
         return rc;
@@ -253,7 +252,7 @@ enum shoal_err ranking_trim(struct slice question, struct snippet *list, size_t 
             texts[WAYS * i + way] = (struct overlap_text){ { s->heading, added[way], s->text } };
         }
     }
-    const enum shoal_err rc = keywords_overlap(question, texts, WAYS * len, arena, overlap, NULL);
+    const enum shoal_err rc = keywords_overlap(question, texts, WAYS * len, arena, overlap);
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
         const float *o = &overlap[WAYS * i];
         const float above = fmaxf(o[UNDER], o[PLACED]);

@@ -15,7 +15,7 @@ static void check_prefers(const char *question, const char *better, const char *
     struct arena arena;
     float overlap[2];
     arena_init(&arena, 1u << 20);
-    assert_int_equal(keywords_overlap(slice_from_str(question), texts, 2, &arena, overlap, NULL),
+    assert_int_equal(keywords_overlap(slice_from_str(question), texts, 2, &arena, overlap),
                      SHOAL_OK);
     if (overlap[0] <= overlap[1]) {
         fail_msg("%s: %.2f, but %.2f", question, (double)overlap[0], (double)overlap[1]);
