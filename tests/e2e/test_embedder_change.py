@@ -269,6 +269,20 @@ def test_the_background_leaves_a_document_that_was_replaced_meanwhile(server, pr
     notes.check_vectors("old-embed", "new-embed")
 
 
+def test_the_vectors_of_an_earlier_change_do_not_count_as_progress(server, provider):
+    notes = Notes(server, "again").make(8, shard_number=4)
+    for turn in range(rounds(4, 20)):
+        model = ("twin-embed", "old-embed")[turn % 2]
+        _, may_go = hold_once(provider, model, "lies near")
+        notes.do("start", model=model)
+        status = notes.status()
+        may_go.set()
+        assert (status["state"], status["done"], status["missing"]) == ("filling", 0, 8)
+        notes.wait()
+        notes.do("switch")
+        notes.do("finish")
+
+
 def test_points_that_cannot_be_embedded_are_named_and_hold_up_no_others(server, provider):
     notes = Notes(server, "odd").make(5)
     points = [{"id": 1, "vector": vector_of("old-embed", "picture")}]

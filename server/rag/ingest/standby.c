@@ -328,6 +328,39 @@ static bool is_prefix(struct slice text)
            (text.len <= SETTINGS_EMBEDDER_TEXT_MAX && memchr(text.data, '\0', text.len) == NULL);
 }
 
+/* From the return on, every shard refuses documents that have only one vector. */
+static enum shoal_err tell_shards(const struct collection *c, const struct query_context *ctx,
+                                  struct errbuf *why)
+{
+    struct buf text;
+    struct json_writer w;
+    struct slice payload;
+    struct query_written written;
+    buf_init(&text, SCHEMA_TEXT_MAX);
+    json_writer_init(&w, &text);
+    schema_print(&w, &c->schema);
+    const struct op op = { .kind = OP_SET_SCHEMA, .payloads = &payload };
+    const enum shoal_err rc = buf_keep(&text, ctx->arena, &payload);
+    return rc == SHOAL_OK ? query_write(c, ctx, &op, SHARD_VISIBLE, &written, why) : rc;
+}
+
+/* A shard that has not heard of the new space would count the vectors of the last change as its
+ * progress. */
+static enum shoal_err tell_shards_of_start(struct gateway *g, struct slice name,
+                                           const struct query_context *ctx, struct errbuf *why)
+{
+    struct collection *changed = NULL;
+    enum shoal_err rc = gateway_collection(g, name, &changed, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = tell_shards(changed, ctx, why);
+    collection_unref(changed);
+    return rc == SHOAL_OK
+               ? rc
+               : err_prefix(why, rc, "the change has begun, but not all shards know of it yet");
+}
+
 static enum shoal_err start_change(struct gateway *g, const struct collection *c,
                                    const struct query_context *ctx,
                                    const struct standby_request *request, struct errbuf *why)
@@ -360,25 +393,12 @@ static enum shoal_err start_change(struct gateway *g, const struct collection *c
         return rc;
     }
     rc = set_texts(request, &start, ctx->arena);
-    return rc != SHOAL_OK ? rc
-                          : gateway_change_collection(g, slice_from_str(c->name), add_standby,
-                                                      &start, ctx->deadline_ns, why);
-}
-
-/* From the return on, every shard refuses documents that have only one vector. */
-static enum shoal_err tell_shards(const struct collection *c, const struct query_context *ctx,
-                                  struct errbuf *why)
-{
-    struct buf text;
-    struct json_writer w;
-    struct slice payload;
-    struct query_written written;
-    buf_init(&text, SCHEMA_TEXT_MAX);
-    json_writer_init(&w, &text);
-    schema_print(&w, &c->schema);
-    const struct op op = { .kind = OP_SET_SCHEMA, .payloads = &payload };
-    const enum shoal_err rc = buf_keep(&text, ctx->arena, &payload);
-    return rc == SHOAL_OK ? query_write(c, ctx, &op, SHARD_VISIBLE, &written, why) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct slice name = slice_from_str(c->name);
+    rc = gateway_change_collection(g, name, add_standby, &start, ctx->deadline_ns, why);
+    return rc == SHOAL_OK ? tell_shards_of_start(g, name, ctx, why) : rc;
 }
 
 static enum shoal_err check_filled(const struct collection *c, const struct query_context *ctx,
