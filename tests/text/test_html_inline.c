@@ -123,6 +123,9 @@ static void test_directives_in_markdown(void **state)
         { "```{warning}\n\nIt is *hot*.", "[]Warning:\n\nIt is hot." },
         { "```{python}\na *b*\n```", "[]a *b*" },
         { "````md\n```{note} a\n```\n````", "[]```{note} a\n```" },
+        { "Call {func}`open` ({py:class}`File`).", "[]Call open (File)." },
+        { "Both `{name}`s, {a}` b` and {c}.", "[]Both {name}s, {a} b and {c}." },
+        { "```\n{func}`open`\n```", "[]{func}`open`" },
     };
     CHECK(DOCUMENT_MARKDOWN, rows);
 }

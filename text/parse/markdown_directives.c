@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #define FENCE_MIN 3
@@ -69,6 +70,37 @@ static bool put_title(struct slice line, struct fence f, struct buf *out)
     return false;
 }
 
+/* The text begins with a brace. Returns the length of the "{func}" in "{func}`open`", or 0. */
+static size_t role_len(struct slice text)
+{
+    size_t end = 1;
+    while (end < text.len && (islower((unsigned char)text.data[end]) || text.data[end] == ':')) {
+        end++;
+    }
+    const struct slice rest = line_from(text, end);
+    const bool opens_span = line_begins(rest, "}`") && rest.len > 2 && !line_has_blank(rest, 2);
+    return end > 1 && opens_span ? end + 1 : 0;
+}
+
+/* A backtick in a span of code may end it, as in "`{name}`s", so no role begins there. */
+static void put_without_roles(struct slice line, struct buf *out)
+{
+    size_t span = 0; /* the number of backticks that have opened one */
+    size_t from = 0;
+    for (size_t at = 0; at < line.len;) {
+        const struct slice rest = line_from(line, at);
+        const size_t ticks = rest.data[0] == '`' ? line_run(rest) : 0;
+        const size_t role = span == 0 && rest.data[0] == '{' ? role_len(rest) : 0;
+        if (role > 0) {
+            (void)buf_append(out, line.data + from, at - from);
+            from = at + role;
+        }
+        span = span == 0 ? ticks : ticks == span ? 0 : span;
+        at += ticks > 0 ? ticks : 1;
+    }
+    (void)buf_append_slice(out, line_from(line, from));
+}
+
 void markdown__open_directives(struct slice source, struct buf *out)
 {
     struct fence open[DEPTH_MAX];
@@ -78,19 +110,17 @@ void markdown__open_directives(struct slice source, struct buf *out)
         const size_t end = line_end(source, at);
         const struct slice line = slice_make(source.data + at, end - at);
         const struct fence f = fence_of(line);
-        bool is_kept = true;
         if (code.len > 0) {
             code.len = closes(f, code) ? 0 : code.len;
+            (void)buf_append_slice(out, line);
         } else if (depth > 0 && closes(f, open[depth - 1])) {
             depth--;
-            is_kept = false;
         } else if (f.len > 0 && depth < DEPTH_MAX && put_title(line, f, out)) {
             open[depth++] = f;
-            is_kept = false;
         } else {
             code = f;
+            put_without_roles(line, out);
         }
-        (void)buf_append(out, line.data, is_kept ? line.len : 0);
         (void)buf_append_str(out, end < source.len ? "\n" : "");
         at = end + 1;
     }
