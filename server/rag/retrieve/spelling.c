@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "server/models/model_router.h"
 #include "server/rag/retrieve/english.h"
+#include "server/rag/retrieve/regional_spelling.h"
 #include "text/words.h"
 
 #include <ctype.h>
@@ -13,7 +14,8 @@
 #define LETTERS_FOR_A_CHANGE 6
 #define ENDING_LETTERS 2
 #define LETTERS_FOR_TWO_SLIPS 8
-#define SUSPECTS_MAX 6
+#define WORDS_MAX 64
+#define UNKNOWN_WORDS_MAX 6 /* Each costs a search. */
 #define VARIANTS_BYTES_MAX (1u << 17)
 #define PASSAGES_READ 32
 
@@ -23,10 +25,11 @@ struct suspect {
     size_t len;
     struct slice nearest; /* as a passage has it; empty: none is near */
     size_t slips;         /* 0: the word is right */
+    bool is_known;        /* It is no typing error, but the documents may spell it otherwise. */
 };
 
 struct suspects {
-    struct suspect list[SUSPECTS_MAX];
+    struct suspect list[WORDS_MAX];
     size_t len;
     bool is_english;
 };
@@ -84,6 +87,15 @@ static size_t lower_letters(struct slice text, const struct word *w, char out[LE
     return len;
 }
 
+static size_t slips_of(const struct suspect *s, struct slice meant)
+{
+    const struct slice typed = slice_make(s->letters, s->len);
+    if (s->is_known) {
+        return regional_spelling_differs(typed, meant) ? 1 : SIZE_MAX;
+    }
+    return spelling_slips(typed, meant, s->word->name);
+}
+
 static void compare_with(struct suspects *s, struct slice text, const struct words *words)
 {
     for (size_t i = 0; i < words->len; i++) {
@@ -99,7 +111,7 @@ static void compare_with(struct suspects *s, struct slice text, const struct wor
                                  (!s->is_english && meant.len >= root &&
                                   meant.len <= typed.len + ENDING_LETTERS &&
                                   memcmp(typed.data, meant.data, root) == 0);
-            const size_t slips = is_same ? 0 : spelling_slips(typed, meant, one->word->name);
+            const size_t slips = is_same ? 0 : slips_of(one, meant);
             if (slips < one->slips) {
                 one->slips = slips;
                 one->nearest = slice_make(text.data + w->begin, w->end - w->begin);
@@ -125,12 +137,11 @@ static enum shoal_err compare(struct suspects *s, const struct passages *found, 
     return SHOAL_OK;
 }
 
-/* Lists the words that the embedder splits into several tokens. If it cannot tell, none is. */
+/* The embedder knows a word if that is one token. If it cannot tell, no word is suspect. */
 static void list_suspects(struct model_router *models, const struct collection *c,
                           const struct query_context *ctx, struct slice question,
                           const struct words *words, struct suspects *out)
 {
-    enum { WORDS_MAX = 64 };
     struct suspect all[WORDS_MAX];
     struct slice texts[WORDS_MAX + 1];
     uint32_t tokens[WORDS_MAX + 1];
@@ -154,8 +165,12 @@ static void list_suspects(struct model_router *models, const struct collection *
     if (len == 0 || model_router_count(models, &asked, tokens, &tokens_max, NULL) != SHOAL_OK) {
         return;
     }
-    for (size_t i = 0; i < len && out->len < SUSPECTS_MAX; i++) {
-        if (tokens[i] > tokens[len]) {
+    size_t unknown = 0;
+    for (size_t i = 0; i < len; i++) {
+        all[i].is_known = tokens[i] <= tokens[len];
+        unknown += !all[i].is_known;
+        if (all[i].is_known ? out->is_english && !all[i].word->name
+                            : unknown <= UNKNOWN_WORDS_MAX) {
             out->list[out->len++] = all[i];
         }
     }
@@ -203,7 +218,7 @@ static enum shoal_err search_variants(struct gateway *g, const struct collection
     q.limit = PASSAGES_READ;
     q.rerank = PASSAGES_RERANK_NOT;
     for (size_t i = 0; rc == SHOAL_OK && i < s->len; i++) {
-        if (s->list[i].slips == 0) {
+        if (s->list[i].slips == 0 || s->list[i].is_known) {
             continue;
         }
         struct buf variants;
@@ -243,7 +258,7 @@ enum shoal_err spelling_mend(struct gateway *g, const struct collection *c,
     }
     struct buf mended;
     size_t at = 0;
-    buf_init(&mended, q->text.len + (size_t)SUSPECTS_MAX * LETTERS_MAX);
+    buf_init(&mended, q->text.len + s.len * LETTERS_MAX);
     for (size_t i = 0; i < s.len; i++) {
         if (s.list[i].slips > 0 && s.list[i].nearest.len > 0) {
             (void)buf_append(&mended, q->text.data + at, s.list[i].word->begin - at);

@@ -4,6 +4,7 @@
 #include "server/rag/answer/conversation.h"
 #include "server/rag/answer/statement.h"
 #include "server/rag/answer/verify.h"
+#include "server/rag/retrieve/regional_spelling.h"
 #include "server/rag/retrieve/spelling.h"
 #include "server/rag/retrieve/word_index.h"
 #include "tests/support/heap.h"
@@ -285,6 +286,27 @@ static void test_slips_are_few_and_change_no_name(void **state)
     assert_int_equal(slips("hanson", "hansen", true), SIZE_MAX);
 }
 
+static void test_british_and_american_spellings_are_one_word(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *a, *b;
+        bool differs;
+    } rows[] = {
+        { "licence", "license", true },   { "colors", "colours", true },
+        { "metre", "meter", true },       { "organisation", "organization", true },
+        { "catalog", "catalogue", true }, { "cancelled", "canceled", true },
+        { "license", "license", false },  { "four", "for", false },
+        { "prise", "prize", false },      { "filled", "filed", false },
+        { "colour", "colors", false },    { "valour", "color", false },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        assert_int_equal(
+            regional_spelling_differs(slice_from_str(rows[i].a), slice_from_str(rows[i].b)),
+            rows[i].differs);
+    }
+}
+
 static bool holds(const char *sentence, const char *passage)
 {
     const struct slice text = slice_from_str(passage);
@@ -361,6 +383,7 @@ int main(void)
         TEST(test_a_question_becomes_a_statement),
         TEST(test_a_question_and_its_answer_become_a_statement),
         TEST(test_slips_are_few_and_change_no_name),
+        TEST(test_british_and_american_spellings_are_one_word),
         TEST(test_numbers_and_names_are_checked_exactly),
         TEST(test_a_path_gives_its_words),
         TEST(test_any_words_are_taken),
