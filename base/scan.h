@@ -126,6 +126,11 @@ static inline bool line_begins(struct slice line, const char *word)
     return line.len >= len && strncasecmp(line.data, word, len) == 0;
 }
 
+static inline bool line_ends_with_any(struct slice line, const char *chars)
+{
+    return line.len > 0 && line_has_only(line_from(line, line.len - 1), chars);
+}
+
 /* Is the word in the list, whose words have a blank between them? */
 static inline bool line_is_one_of(struct slice word, const char *list)
 {

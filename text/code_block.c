@@ -15,11 +15,6 @@ static bool has(struct slice line, const char *text)
     return memmem(line.data, line.len, text, strlen(text)) != NULL;
 }
 
-static bool ends_with_one_of(struct slice line, const char *signs)
-{
-    return line.len > 0 && strchr(signs, line.data[line.len - 1]) != NULL;
-}
-
 static size_t count_words(struct slice line)
 {
     size_t words = 1;
@@ -65,28 +60,29 @@ static bool is_sentence(struct slice line)
 {
     const struct slice bare = line_strip(line, ")\"'*_");
     const bool is_ascii = bare.len == 0 || (unsigned char)bare.data[bare.len - 1] < 0x80;
-    return !is_ascii || (ends_with_one_of(bare, ".!?:") && count_words(line) >= SENTENCE_WORDS_MIN);
+    return !is_ascii ||
+           (line_ends_with_any(bare, ".!?:") && count_words(line) >= SENTENCE_WORDS_MIN);
 }
 
 static bool is_statement(struct slice line)
 {
-    const bool is_tag = line.data[0] == '<' && ends_with_one_of(line, ">") && has(line, "</");
+    const bool is_tag = line.data[0] == '<' && line_ends_with_any(line, ">") && has(line, "</");
     const bool has_values = has(line, "\"") || has(line, "'") || has(line, "=");
-    const bool is_call = follows_name(line, '(') && (ends_with_one_of(line, ";") ||
-                                                     (has_values && ends_with_one_of(line, ")")));
+    const bool is_call = follows_name(line, '(') && (line_ends_with_any(line, ";") ||
+                                                     (has_values && line_ends_with_any(line, ")")));
     const bool is_lower = islower((unsigned char)line.data[0]) != 0;
     const bool has_keyword = line_begins(line, "import ") || line_begins(line, "export ") ||
                              line_begins(line, "await ");
-    return is_tag || is_call || ends_with_one_of(line, "{[(\\") || line_has_only(line, "})];, ") ||
-           has(line, " = ") || has(line, " => ") || has(line, " := ") ||
-           (is_lower && (has_keyword || has(line, " --")));
+    return is_tag || is_call || line_ends_with_any(line, "{[(\\") ||
+           line_has_only(line, "})];, ") || has(line, " = ") || has(line, " => ") ||
+           has(line, " := ") || (is_lower && (has_keyword || has(line, " --")));
 }
 
 /* "with open(path) as file:" and YAML's "plugins:" have their lines indented below them. */
 static bool opens_block(struct slice line, struct slice below)
 {
     const struct slice own = without_comment(line);
-    return ends_with_one_of(own, ":") && islower((unsigned char)own.data[0]) &&
+    return line_ends_with_any(own, ":") && islower((unsigned char)own.data[0]) &&
            line_indent(below) > line_indent(line) &&
            (count_words(own) == 1 || !sentence_block_begins(below, line_indent(below)));
 }
@@ -131,7 +127,7 @@ static enum code_likeness judge_line(struct slice indented, struct slice below)
         return CODE_POSSIBLE;
     }
     if (is_item || has(line, " | ") || is_sentence(line) ||
-        (count_words(line) > COMMAND_WORDS_MAX && !ends_with_one_of(line, "{;\\"))) {
+        (count_words(line) > COMMAND_WORDS_MAX && !line_ends_with_any(line, "{;\\"))) {
         return CODE_UNLIKELY;
     }
     if (is_statement(line) || has(whole, "  # ")) {

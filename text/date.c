@@ -318,8 +318,7 @@ bool date_find(struct slice text, struct date *out)
 
 /* --- versions ------------------------------------------------------------------------------- */
 
-/* Reads numbers with points between them, and returns how many they are. */
-static size_t read_version(struct slice text, size_t at, struct version_number *out)
+size_t version_read(struct slice text, size_t at, struct version_number *out)
 {
     size_t parts = 0;
     out->key = 0;
@@ -354,7 +353,7 @@ bool version_find(struct slice text, struct version_number *out)
         const struct slice word = slice_make(text.data + before.begin, before.end - before.begin);
         const bool is_named = WORD_IS_AMONG(word, words) && f.begin - before.end <= 2;
         struct version_number found = { .begin = is_named ? before.begin : f.begin };
-        if (read_version(text, f.begin, &found) > 1 || is_named) {
+        if (version_read(text, f.begin, &found) > 1 || is_named) {
             *out = found;
             is_found = true;
         }

@@ -56,6 +56,9 @@ struct version_number {
     size_t begin, end; /* in the text, with the word before the number */
 };
 
+/* Reads the numbers with points between them that begin with the digit at `at`, and returns how
+ * many they are. It leaves out->begin as it is. */
+size_t version_read(struct slice text, size_t at, struct version_number *out);
 /* Finds the last version number of the text: "v2", "rev. 4", "version 1.10", or "1.2.3" if that is
  * no date. */
 bool version_find(struct slice text, struct version_number *out);

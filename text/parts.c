@@ -9,15 +9,10 @@
 /* A heading is a line; a longer one is a paragraph. */
 #define HEADING_BYTES_MAX 120
 
-static bool ends_with_any(struct slice text, const char *signs)
-{
-    return text.len > 0 && strchr(signs, text.data[text.len - 1]) != NULL;
-}
-
 /* "a:" and its full-width form. */
 static bool ends_with_colon(struct slice text)
 {
-    return ends_with_any(text, ":") ||
+    return line_ends_with_any(text, ":") ||
            (text.len >= 3 && memcmp(text.data + text.len - 3, "\xef\xbc\x9a", 3) == 0);
 }
 
@@ -32,7 +27,7 @@ bool parts_is_row(struct slice text)
 static size_t find_continued_listing(struct slice text)
 {
     const size_t end = text.len == 0 ? 0 : line_end(text, 0);
-    if (end == text.len || !ends_with_any(slice_make(text.data, end), ".:") ||
+    if (end == text.len || !line_ends_with_any(slice_make(text.data, end), ".:") ||
         code_block_likeness(slice_make(text.data, end)) != CODE_UNLIKELY) {
         return 0;
     }
@@ -96,14 +91,14 @@ static bool looks_like_heading(const struct parts *p, size_t i)
     const bool alone = (i == 0 || p->list[i - 1].block != part->block) &&
                        (i + 1 == p->len || p->list[i + 1].block != part->block);
     return alone && !part->is_separate && !part->is_code && text.len <= HEADING_BYTES_MAX &&
-           memchr(text.data, '\n', text.len) == NULL && !ends_with_any(text, ".!;,:") &&
+           memchr(text.data, '\n', text.len) == NULL && !line_ends_with_any(text, ".!;,:") &&
            (unsigned char)text.data[text.len - 1] < 0x80;
 }
 
 /* "a?" and its full-width form. */
 bool parts_asks(struct slice text)
 {
-    return ends_with_any(text, "?") ||
+    return line_ends_with_any(text, "?") ||
            (text.len >= 3 && memcmp(text.data + text.len - 3, "\xef\xbc\x9f", 3) == 0);
 }
 
@@ -197,7 +192,7 @@ static void mark_introductions(struct parts *p)
 {
     for (size_t i = 0; i + 1 < p->len; i++) {
         struct part *part = &p->list[i];
-        const bool is_before_code = part[1].is_code && ends_with_any(parts_text(p, i), ".!");
+        const bool is_before_code = part[1].is_code && line_ends_with_any(parts_text(p, i), ".!");
         part->introduces = !part->is_separate && !part->is_code &&
                            (is_before_code || parts_announces(p, i));
     }

@@ -252,3 +252,17 @@ bool words_has(const struct words *w, uint64_t stem)
     }
     return false;
 }
+
+size_t words_find(const struct words *text, size_t from, struct words part)
+{
+    for (size_t at = from; part.len > 0 && at + part.len <= text->len; at++) {
+        size_t i = 0;
+        while (i < part.len && part.list[i].stem == text->list[at + i].stem) {
+            i++;
+        }
+        if (i == part.len) {
+            return at;
+        }
+    }
+    return text->len;
+}

@@ -35,5 +35,8 @@ struct words {
 /* The words of the text in order. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err words_of(struct slice text, struct arena *arena, struct words *out);
 bool words_has(const struct words *w, uint64_t stem);
+/* Returns where the text next has all words of `part` in a row, from word `from` on. Returns
+ * text->len if it has not, or if `part` is empty. */
+size_t words_find(const struct words *text, size_t from, struct words part);
 
 #endif

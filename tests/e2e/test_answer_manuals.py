@@ -29,6 +29,7 @@ FILES = {
     "CHANGELOG.md": "# Changelog\n\n## 2.4.0\n\n### Added\n\n- Add export to Parquet. (#3139)\n\n"
     f"### Fixed\n\n- Fix the clock. {NOTE}\n- Fix the bell. {NOTE}\n\n"
     "## 2.3.0\n\n### Fixed\n\n- Fix colours on Windows. (#3002)\n\n"
+    "## 2.2.5\n\nThis release mends a leak. Every boat should upgrade.\n\n"
     "## 2.2.0\n\n- Python 2.7 is supported.\n",
 }
 
@@ -67,6 +68,11 @@ def test_a_heading_does_not_answer_what_is_asked_about_it(ask):
     assert ask("When was the license signed?")["abstained"]
 
 
+def test_a_question_takes_the_spelling_of_the_documents(ask):
+    assert ask("what is the licence of larch")["understood"].lower().endswith("license of larch")
+    assert "colours" in ask("were colors fixed on Windows")["understood"]
+
+
 def test_the_words_that_ask_find_no_passage(ask):
     assert "Client(timeout=10)" in ask("how do i set a timeout")["answer"]
 
@@ -91,6 +97,7 @@ def test_an_old_entry_is_not_said_without_its_version(ask):
         ("what changed in 2.4.0", ["2.4.0", "Parquet", "clock", "bell"], "colours"),
         ("What is the latest version?", ["2.4.0", "Parquet", "clock", "bell"], "colours"),
         ("What's new in v2.3?", ["2.3.0", "colours"], "Parquet"),
+        ("what changed in 2.2.5", ["mends a leak", "should upgrade"], "colours"),
         ("what changed between 2.2.0 and 2.4.0", ["Parquet", "bell", "2.3.0: Fix colours"], "2.7"),
     ],
 )
@@ -98,6 +105,11 @@ def test_all_changes_of_a_version_are_told_once(ask, question, wanted, unwanted)
     answer = ask(question)
     assert [answer["answer"].count(text) for text in wanted] == [1] * len(wanted)
     assert unwanted not in answer["answer"] and answer["verdict"] == "unverified"
+
+
+def test_no_other_version_answers_for_one_that_the_changelog_lacks(ask):
+    for version in ("2.3.1", "2.4.1", "2.5.0"):
+        assert ask(f"what changed in {version}")["abstained"]
 
 
 def test_a_definition_comes_before_passages_that_repeat_its_word(ask):

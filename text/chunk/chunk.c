@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "text/chunk/unit.h"
+#include "text/heading_path.h"
 
 #include <assert.h>
 #include <string.h>
@@ -17,7 +18,6 @@
 #define SMALL(words_max) ((words_max) / 3)
 #define OVERLAP(words_max) ((words_max) / 3)
 #define NEARLY_FULL(words_max) ((words_max)*2 / 3)
-#define PATH_SEPARATOR " > "
 #define ID_SEED_HIGH 0x6368756e6b2d6869u
 #define ID_SEED_LOW 0x6368756e6b2d6c6fu
 
@@ -174,13 +174,13 @@ static void pack_section(struct cutter *c, const struct section *section)
 /* What two paths share, in whole headings. */
 static size_t shared_path(struct slice a, struct slice b)
 {
-    size_t sep = sizeof(PATH_SEPARATOR) - 1;
+    size_t sep = HEADING_PATH_SEPARATOR_LEN;
     size_t shared = 0;
     for (size_t i = 0; i <= a.len && i <= b.len; i++) {
         bool a_ends = i == a.len ||
-                      (a.len - i >= sep && memcmp(a.data + i, PATH_SEPARATOR, sep) == 0);
+                      (a.len - i >= sep && memcmp(a.data + i, HEADING_PATH_SEPARATOR, sep) == 0);
         bool b_ends = i == b.len ||
-                      (b.len - i >= sep && memcmp(b.data + i, PATH_SEPARATOR, sep) == 0);
+                      (b.len - i >= sep && memcmp(b.data + i, HEADING_PATH_SEPARATOR, sep) == 0);
         shared = a_ends && b_ends ? i : shared;
         if (i == a.len || i == b.len || a.data[i] != b.data[i]) {
             break;
@@ -196,7 +196,8 @@ static size_t headings_begin(const struct cutter *c, const struct section *secti
     size_t at = section->begin;
     while (rest.len > 0 && at > section->head) {
         const char *newline = at < 2 ? NULL : memrchr(c->text.data, '\n', at - 2);
-        const char *next = memmem(rest.data + 1, rest.len - 1, PATH_SEPARATOR, 3);
+        const char *next = memmem(rest.data + 1, rest.len - 1, HEADING_PATH_SEPARATOR,
+                                  HEADING_PATH_SEPARATOR_LEN);
         at = newline == NULL ? 0 : (size_t)(newline - c->text.data) + 1;
         rest = next == NULL ? slice_make(NULL, 0)
                             : slice_make(next, (size_t)(rest.data + rest.len - next));
@@ -369,7 +370,7 @@ enum shoal_err chunk_put_embedded(const struct text_chunk *chunk, struct slice t
                      (title.len == 0 || memcmp(heading.data, title.data, title.len) == 0);
     if (!has_title) {
         buf_append_slice(out, title);
-        buf_append_str(out, heading.len > 0 ? PATH_SEPARATOR : "");
+        buf_append_str(out, heading.len > 0 ? HEADING_PATH_SEPARATOR : "");
     }
     buf_append_slice(out, heading);
     if (title.len > 0 || heading.len > 0) {

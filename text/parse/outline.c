@@ -1,12 +1,12 @@
 #include "text/parse/outline.h"
 
+#include "text/heading_path.h"
 #include "text/sentence.h"
 #include "text/utf8.h"
 
 #include <assert.h>
 #include <string.h>
 
-#define PATH_SEPARATOR " > "
 #define TITLE_BYTES_MAX 1024
 #define NO_TITLE (OUTLINE_LEVELS + 1)
 #define NONE SIZE_MAX
@@ -245,7 +245,7 @@ void outline__heading(struct outline *o, unsigned level, struct slice text)
     assert(o->path_len[level - 1] <= o->path.len);
     o->path.len = o->path_len[level - 1];
     if (o->path.len > 0) {
-        keep_error(o, buf_append_str(&o->path, PATH_SEPARATOR));
+        keep_error(o, buf_append_str(&o->path, HEADING_PATH_SEPARATOR));
     }
     keep_error(o, buf_append_slice(&o->path, cut(text, DOCUMENT_HEADING_BYTES_MAX)));
     for (unsigned i = level; i <= OUTLINE_LEVELS; i++) {

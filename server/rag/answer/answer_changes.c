@@ -7,35 +7,12 @@
 
 #define NOTE_BYTES_MAX 400
 
-/* The wanted versions are above `low`, up to `high`. */
-struct version_range {
-    uint64_t low, high;
-    struct slice high_text; /* as the question has it; empty: the latest is wanted */
-};
-
 struct changelog_search {
     const struct answer_search *search;
     struct version_range wanted;
     const struct passage *anchor; /* It has the highest wanted version, or begins the changelog. */
     const struct passage *rival;  /* the same of another document; NULL: none */
 };
-
-/* Returns false unless the question's subjects are versions. */
-static bool read_range(const struct question *q, struct version_range *out)
-{
-    *out = (struct version_range){ .low = UINT64_MAX };
-    for (size_t i = 0; i < q->subjects_len; i++) {
-        const uint64_t version = changelog_version(q->subjects[i]);
-        out->low = version < out->low ? version : out->low;
-        out->high_text = version > out->high ? q->subjects[i] : out->high_text;
-        out->high = version > out->high ? version : out->high;
-    }
-    if (out->low == 0) {
-        return false;
-    }
-    out->low -= out->low == out->high;
-    return true;
-}
 
 static enum shoal_err has_version(const struct passage *p, uint64_t version, struct arena *arena,
                                   bool *out)
@@ -93,7 +70,7 @@ static struct version_range find_latest(const struct changelog_entry *changes, s
 
 static bool is_wanted(const struct version_range *range, const struct changelog_entry *change)
 {
-    return change->release.version > range->low && change->release.version <= range->high;
+    return version_range_has(range, change->release.version);
 }
 
 static enum shoal_err put_note(const struct changelog_search *c, bool has_more, struct slice *out)
@@ -141,7 +118,8 @@ enum shoal_err answer_changes(const struct answer_search *s, struct passages *fo
     struct neighbours *around = NULL;
     struct changelog_entry *changes = NULL;
     size_t len = 0;
-    enum shoal_err rc = read_range(&s->question, &c.wanted) ? find_anchor(&c, why) : SHOAL_OK;
+    enum shoal_err rc = changelog_range_of(&s->question, &c.wanted) ? find_anchor(&c, why)
+                                                                    : SHOAL_OK;
     if (rc != SHOAL_OK || c.anchor == NULL) {
         return rc;
     }

@@ -2,12 +2,12 @@
 
 #include "base/scan.h"
 #include "server/rag/answer/focus.h"
+#include "text/date.h"
+#include "text/heading_path.h"
 
 #include <ctype.h>
 
 #define PARTS_MAX 256
-#define NUMBERS_MAX 4
-#define NUMBER_BITS 16
 
 static bool has_word(struct slice text, const char *word)
 {
@@ -24,53 +24,60 @@ bool changelog_is(const struct passage *p)
 {
     static const char *const words[] = { "changelog", "change log", "changes",   "history",
                                          "release",   "news",       "what's new" };
-    const char *end = memmem(p->section.data, p->section.len, " > ", 3);
-    const struct slice top = slice_make(p->section.data,
-                                        end == NULL ? 0 : (size_t)(end - p->section.data));
+    struct slice below = p->section;
+    struct slice top = { NULL, 0 };
+    const bool has_top = heading_path_next(&below, &top) && below.len > 0;
     bool is = false;
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-        is = is || has_word(p->place, words[i]) || has_word(top, words[i]);
+        is = is || has_word(p->place, words[i]) || (has_top && has_word(top, words[i]));
     }
     return is;
 }
 
-static uint64_t read_version(struct slice word)
+/* "3.2." is no version, but the number of a section. */
+static uint64_t leading_version(struct slice text)
 {
-    uint64_t version = 0;
-    size_t numbers = 0;
-    size_t at = 0;
-    word = line_strip(word, "[vV");
-    for (; numbers < NUMBERS_MAX && at < word.len && isdigit((unsigned char)word.data[at]);) {
-        uint64_t number = 0;
-        while (at < word.len && isdigit((unsigned char)word.data[at])) {
-            number = (10 * number + (uint64_t)(word.data[at++] - '0')) % (1u << NUMBER_BITS);
-        }
-        version |= number << (NUMBER_BITS * (NUMBERS_MAX - ++numbers));
-        at += at < word.len && word.data[at] == '.';
+    struct version_number v;
+    text = line_strip(text, "[vV");
+    if (text.len == 0 || !isdigit((unsigned char)text.data[0]) || version_read(text, 0, &v) < 2) {
+        return 0;
     }
-    return numbers > 1 && word.data[at - 1] != '.' ? version : 0; /* "3.2." numbers a section. */
+    return line_begins(line_from(text, v.end), ".") ? 0 : v.key;
 }
 
 uint64_t changelog_version(struct slice text)
 {
     const char *blank = memchr(text.data, ' ', text.len);
-    const uint64_t first = read_version(text);
+    const uint64_t first = leading_version(text);
     return first > 0 || blank == NULL
                ? first
-               : read_version(line_from(text, (size_t)(blank + 1 - text.data)));
+               : leading_version(line_from(text, (size_t)(blank + 1 - text.data)));
+}
+
+bool changelog_range_of(const struct question *q, struct version_range *out)
+{
+    *out = (struct version_range){ .low = UINT64_MAX };
+    for (size_t i = 0; i < q->subjects_len; i++) {
+        const uint64_t version = changelog_version(q->subjects[i]);
+        out->low = version < out->low ? version : out->low;
+        out->high_text = version > out->high ? q->subjects[i] : out->high_text;
+        out->high = version > out->high ? version : out->high;
+    }
+    if (q->kind != QUESTION_CHANGES || out->low == 0) {
+        return false;
+    }
+    out->low -= out->low == out->high;
+    return true;
 }
 
 /* Returns the innermost heading of the passage's section that is a release. */
 static struct release release_of_section(const struct passage *p)
 {
     struct release found = { .version = 0 };
-    for (struct slice rest = p->section; rest.len > 0;) {
-        const char *end = memmem(rest.data, rest.len, " > ", 3);
-        const struct slice heading = slice_make(rest.data,
-                                                end == NULL ? rest.len : (size_t)(end - rest.data));
+    struct slice rest = p->section;
+    for (struct slice heading; heading_path_next(&rest, &heading);) {
         const uint64_t version = changelog_version(heading);
         found = version > 0 ? (struct release){ version, heading } : found;
-        rest = line_from(rest, end == NULL ? rest.len : heading.len + 3);
     }
     return found;
 }
@@ -109,8 +116,7 @@ static void add_changes(const struct passage *p, const struct parts *parts, uint
         }
         const bool is_new = at >= p->context.len && p->begin + (at - p->context.len) >= end;
         if (under->version > 0 && is_new && begins_change(parts, i)) {
-            const struct slice item = parts->list[i].is_separate ? focus_alone(parts, i) : text;
-            out[(*len)++] = (struct changelog_entry){ *under, p, item };
+            out[(*len)++] = (struct changelog_entry){ *under, p, focus_paragraph(parts, i) };
         }
     }
 }

@@ -7,6 +7,7 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_CHANGELOG_H
 #define SHOAL_SERVER_RAG_ANSWER_CHANGELOG_H
 
+#include "server/rag/answer/question.h"
 #include "server/rag/retrieve/passages.h"
 
 struct release {
@@ -14,7 +15,18 @@ struct release {
     struct slice heading; /* "2.4.0 (2024-05-01)" */
 };
 
-/* An item, or the first sentence of a paragraph. */
+/* The versions above `low`, up to `high`. */
+struct version_range {
+    uint64_t low, high;
+    struct slice high_text; /* as the question has it; empty: the latest is wanted */
+};
+
+static inline bool version_range_has(const struct version_range *range, uint64_t version)
+{
+    return version > range->low && version <= range->high;
+}
+
+/* An item or a paragraph. */
 struct changelog_entry {
     struct release release;
     const struct passage *passage;
@@ -25,6 +37,8 @@ bool changelog_is(const struct passage *p);
 /* Reads the version that the text has as its first or second word: "2.4", "Version 2.4.0" or
  * "[v2.4.0]". Returns 0 if there is none. */
 uint64_t changelog_version(struct slice text);
+/* Returns false unless the question asks for changes, and its subjects are versions. */
+bool changelog_range_of(const struct question *q, struct version_range *out);
 
 /* Returns the release that a snippet of the passage stands under. */
 struct release changelog_release_of(const struct passage *p, const struct snippet *s);

@@ -180,3 +180,12 @@ struct slice focus_alone(const struct parts *p, size_t i)
     add_rest_of_item(p, &first, &last);
     return with_introduced(p, first, last, false);
 }
+
+struct slice focus_paragraph(const struct parts *p, size_t i)
+{
+    size_t last = i;
+    while (goes_on(p, last)) {
+        last++;
+    }
+    return with_introduced(p, i, last, false);
+}

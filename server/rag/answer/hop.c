@@ -102,25 +102,9 @@ static enum shoal_err search_again(struct hop *h, struct errbuf *why)
 
 /* --- links ------------------------------------------------------------------------------------ */
 
-/* Returns where words [first, end) of `name` stand in the text, or text->len. */
-static size_t find_words(const struct words *name, size_t first, size_t end,
-                         const struct words *text)
-{
-    for (size_t at = 0; first < end && at + end - first <= text->len; at++) {
-        size_t i = first;
-        while (i < end && name->list[i].stem == text->list[at + i - first].stem) {
-            i++;
-        }
-        if (i == end) {
-            return at;
-        }
-    }
-    return text->len;
-}
-
 static bool has_title(const struct words *text, const struct hop_passage *of)
 {
-    return find_words(&of->title, 0, of->title.len, text) < text->len;
+    return words_find(text, 0, of->title) < text->len;
 }
 
 /* A title that most passages have, such as that of a product in its manual, leads nowhere. */
@@ -150,7 +134,8 @@ static struct slice find_common_name(const struct hop *h, const struct hop_passa
         for (end = first; end < text->len && text->list[end].name; end++) {
             is_new = is_new || !words_has(&h->all->asked, text->list[end].stem);
         }
-        if (is_new && end - first > 1 && find_words(text, first, end, &to->text) < to->text.len) {
+        const struct words name = { text->list + first, end - first };
+        if (is_new && name.len > 1 && words_find(&to->text, 0, name) < to->text.len) {
             return words_text(from->passage->text, text, first, end);
         }
     }
@@ -168,7 +153,7 @@ static bool find_link(const struct hop *h, const struct hop_passage *a, const st
     for (size_t i = 0; i < 2; i++) {
         const struct hop_passage *from = pair[i];
         const struct words *title = &pair[i + 1]->title;
-        const size_t at = find_words(title, 0, title->len, &from->text);
+        const size_t at = words_find(&from->text, 0, *title);
         if (at < from->text.len && !is_plain_word(from, at, pair[i + 1]) &&
             !is_everywhere(h, pair[i + 1])) {
             const struct slice name = words_text(from->passage->text, &from->text, at,

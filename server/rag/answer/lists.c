@@ -1,6 +1,7 @@
 #include "server/rag/answer/lists.h"
 
 #include "base/buf.h"
+#include "text/heading_path.h"
 
 #include <math.h>
 
@@ -28,7 +29,7 @@ static enum shoal_err add_pieces(const struct passage *p, struct arena *arena,
     }
     *heading = passage_heading(p, NULL);
     if (heading->len < p->section.len) {
-        parent.len -= heading->len + strlen(" > ");
+        parent.len -= heading->len + HEADING_PATH_SEPARATOR_LEN;
         out[(*len)++] = (struct list_piece){ .passage = p,
                                              .kind = LISTING_HEADINGS,
                                              .section = parent,

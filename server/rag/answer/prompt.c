@@ -19,6 +19,7 @@
 #include "server/rag/answer/answer_kind.h"
 #include "server/rag/retrieve/english.h"
 #include "text/clean.h"
+#include "text/heading_path.h"
 #include "text/sentence.h"
 #include "text/utf8.h"
 
@@ -177,7 +178,7 @@ static enum shoal_err make_title(struct arena *arena, const struct prompt_passag
     buf_init(&title, PROMPT_BYTES_MAX);
     if (!is_in_section) {
         (void)buf_append_slice(&title, p->place);
-        (void)buf_append_str(&title, p->section.len > 0 ? " > " : "");
+        (void)buf_append_str(&title, p->section.len > 0 ? HEADING_PATH_SEPARATOR : "");
     }
     (void)buf_append_slice(&title, p->section);
     const enum shoal_err rc = buf_keep(&title, arena, out);

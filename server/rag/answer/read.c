@@ -8,6 +8,7 @@
 #include "server/rag/retrieve/ranking.h"
 #include "text/code.h"
 #include "text/date.h"
+#include "text/heading_path.h"
 #include "text/parts.h"
 
 #include <math.h>
@@ -72,15 +73,11 @@ static enum shoal_err put_body(const struct passage *p, struct arena *arena, str
     buf_init(&text, p->place.len + p->text.len + 2 * path.len + 4);
     (void)buf_append_slice(&text, p->place);
     (void)buf_append_str(&text, p->place.len > 0 ? "\n\n" : "");
-    while (path.len > 0) {
-        const char *end = memmem(path.data, path.len, " > ", 3);
-        const size_t len = end == NULL ? path.len : (size_t)(end - path.data);
-        const struct slice heading = slice_make(path.data, len);
+    for (struct slice heading; heading_path_next(&path, &heading);) {
         if (!slice_equal(heading, p->title)) {
             (void)buf_append_slice(&text, heading);
             (void)buf_append_str(&text, "\n\n");
         }
-        path = end == NULL ? (struct slice){ NULL, 0 } : slice_make(end + 3, path.len - len - 3);
     }
     (void)buf_append_slice(&text, p->text);
     return buf_keep(&text, arena, out);
@@ -418,6 +415,20 @@ static enum shoal_err is_of_other_section(const struct passage_reading *r, size_
     return rc;
 }
 
+/* The models take one version for another, so what has changed in 2.4 would answer for 2.9. */
+static bool is_of_other_release(const struct passage_reading *r, size_t i)
+{
+    const struct release own = changelog_release_of(r->sentences[i].of->passage, &r->snippets[i]);
+    struct question question;
+    struct version_range wanted;
+    if (own.version == 0) {
+        return false;
+    }
+    question_read(r->all->question, &question);
+    return changelog_range_of(&question, &wanted) && wanted.high_text.len > 0 &&
+           !version_range_has(&wanted, own.version);
+}
+
 /* The sentences come best first, so the first one that has grown to a text speaks for it. */
 static bool is_proposed(const struct candidates *all, const struct candidate_quote *q)
 {
@@ -568,7 +579,7 @@ static enum shoal_err read_and_propose(struct candidates *all, bool keeps_to_hea
             }
         }
         is_done[best] = true;
-        if (is_within_section(&r, best)) {
+        if (is_within_section(&r, best) || is_of_other_release(&r, best)) {
             continue;
         }
         bool is_other = false;

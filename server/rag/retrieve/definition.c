@@ -17,16 +17,6 @@ static bool is_at(const struct worded_text *s, size_t i, const char *list)
            line_is_one_of(slice_make(s->text.data + w->begin, w->end - w->begin), list);
 }
 
-static bool has_term_at(const struct worded_text *s, size_t at, const struct words *term)
-{
-    size_t i = 0;
-    while (i < term->len && at + i < s->words.len &&
-           s->words.list[at + i].stem == term->list[i].stem) {
-        i++;
-    }
-    return i == term->len;
-}
-
 /* Words of Chinese and Japanese are pairs of characters, and overlap their neighbours. */
 static bool begins_sentence(const struct worded_text *s, size_t i)
 {
@@ -48,13 +38,16 @@ enum shoal_err definition_is_in(const struct words *term, struct slice text, str
         return SHOAL_OK;
     }
     const enum shoal_err rc = words_of(text, arena, &s.words);
-    for (size_t i = 0; rc == SHOAL_OK && i < s.words.len && !*out; i++) {
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = words_find(&s.words, 0, *term); i < s.words.len && !*out;
+         i = words_find(&s.words, i + 1, *term)) {
         const size_t first = i > 0 && is_at(&s, i - 1, ARTICLES) ? i - 1 : i;
         const size_t verb = i + term->len;
         const bool is_subject = begins_sentence(&s, first) && is_at(&s, verb, "is are") &&
                                 is_at(&s, verb + 1, ARTICLES);
-        *out = has_term_at(&s, i, term) &&
-               (is_subject || (first > 0 && is_at(&s, first - 1, "called")));
+        *out = is_subject || (first > 0 && is_at(&s, first - 1, "called"));
     }
-    return rc;
+    return SHOAL_OK;
 }

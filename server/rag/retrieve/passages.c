@@ -6,6 +6,7 @@
 #include "server/rag/retrieve/ranking.h"
 #include "server/rag/retrieve/word_index.h"
 #include "text/document.h"
+#include "text/heading_path.h"
 
 #include <assert.h>
 #include <math.h>
@@ -360,19 +361,16 @@ void passages_sort_by_place(struct passages *found)
 
 struct slice passage_heading(const struct passage *p, struct slice *above)
 {
-    static const char between[] = " > ";
-    const struct slice path = p->section.len > 0 ? p->section : p->title;
-    const char *end = path.data + path.len;
-    const char *last = path.data;
+    struct slice path = p->section.len > 0 ? p->section : p->title;
+    struct slice last = path;
     struct slice before = { NULL, 0 };
-    for (const char *at; (at = memmem(last, (size_t)(end - last), between, 3)) != NULL;) {
-        before = slice_make(last, (size_t)(at - last));
-        last = at + strlen(between);
+    while (heading_path_next(&path, &last) && path.len > 0) {
+        before = last;
     }
     if (above != NULL) {
         *above = before;
     }
-    return slice_make(last, (size_t)(end - last));
+    return last;
 }
 
 /* --- as JSON -------------------------------------------------------------------------------- */
