@@ -5,6 +5,7 @@
 #include "extract/kind.h"
 #include "extract/markup/paragraph.h"
 #include "extract/markup/rst_table.h"
+#include "text/admonition.h"
 
 #include <ctype.h>
 
@@ -227,7 +228,10 @@ static void put_explicit(struct rst *r, size_t indent, unsigned lists)
         put_literal(r, indent);
         return;
     }
-    if (!slice_is(name, "figure")) {
+    if (admonition_put_title(name, argument, &r->paragraph.text)) {
+        r->paragraph.line = number;
+        r->paragraph.text.len = line_trim(buf_slice(&r->paragraph.text)).len;
+    } else if (!slice_is(name, "figure")) {
         paragraph__add(&r->paragraph, argument, number);
     }
     put_region(r, indent + 1, lists);
@@ -272,6 +276,19 @@ static size_t field_len(struct slice line)
     return is_field ? len : 0;
 }
 
+/* Tells whether the item that has just ended a sentence has a further paragraph. That often says
+ * nothing without the first one, so they stay together. */
+static bool item_goes_on(const struct rst *r, struct slice last, size_t indent)
+{
+    struct text_lines next = r->lines;
+    while (lines_next(&next) && line_is_blank(next.line)) {
+    }
+    const struct slice line = line_trim(next.line);
+    return r->paragraph.depth > 0 && line_ends_with_any(last, ".!?") &&
+           next.number > r->lines.number && line.len > 0 && line_indent(next.line) >= indent &&
+           isupper((unsigned char)line.data[0]);
+}
+
 /* Adds the lines of a paragraph. "::" at its end announces lines that stand as they are; an indent
  * right below a line, the definition of a term. */
 static void put_paragraph(struct rst *r, struct slice first, size_t indent, unsigned lists)
@@ -296,7 +313,9 @@ static void put_paragraph(struct rst *r, struct slice first, size_t indent, unsi
     if (is_literal) {
         r->paragraph.text.len -= slice_is(last, "::") ? 2 : 1;
     }
-    paragraph__end(&r->paragraph);
+    if (!item_goes_on(r, last, indent)) {
+        paragraph__end(&r->paragraph);
+    }
     if (is_literal) {
         put_literal(r, indent);
     }

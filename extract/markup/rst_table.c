@@ -1,6 +1,6 @@
 /* A grid is drawn with "+", "-" and "|"; in a simple table "=" underline the columns. In both a
  * border says where the columns stand, counted in characters, and a second "=" border that the rows
- * above it are names. A cell may have several lines. */
+ * above it are names. So is a first row in bold. A cell may have several lines. */
 #include "extract/markup/rst_table.h"
 
 #include "base/scan.h"
@@ -96,7 +96,10 @@ static void end_row(struct rst_table *t, bool are_names)
     struct slice cells[COLUMNS_MAX];
     struct markup *out = t->paragraph->out;
     size_t filled = 0;
+    size_t bold = 0;
     for (size_t i = 0; i < t->len; i++) {
+        const struct slice cell = buf_slice(&t->cells[i]);
+        bold += line_begins(cell, "**") && line_begins(line_from(cell, cell.len - 2), "**");
         t->shown[i].len = 0;
         t->paragraph->clean(buf_slice(&t->cells[i]), &t->shown[i]);
         cells[i] = buf_slice(&t->shown[i]);
@@ -109,6 +112,7 @@ static void end_row(struct rst_table *t, bool are_names)
     markup_line(out, t->line);
     t->line = 0;
     if (!t->has_begun) {
+        are_names = are_names || (bold == filled && filled > 1);
         markup_table_begin(out, slice_make("", 0), cells, are_names ? t->len : 0);
         t->has_begun = true;
         if (are_names) {

@@ -130,6 +130,28 @@ static void test_directives_in_markdown(void **state)
     CHECK(DOCUMENT_MARKDOWN, rows);
 }
 
+static void test_callouts_in_markdown(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { ":::warning[Hot]\n\nIt *is*.\n\n:::\n\nx", "[]Warning: Hot.\n\nIt is.\n\nx" },
+        { ":::{versionadded} 2.0\n:::", "[]Added in version 2.0." },
+        { "!!! tip \"Save\"\n\n    Use *less*.\n\n    - a\n\nx",
+          "[]Tip: Save.\n\nUse less.\n\n- a\n\nx" },
+        { "=== \"Linux\"\n\n    !!! note\n\n        ```\n        a\n          b\n        ```",
+          "[]Linux:\n\nNote:\n\na\n  b" },
+        { "> [!CAUTION]\n>\n> Hot.", "[]Caution:\n\nHot." },
+        { "{% hint style=\"info\" %}\r\n\r\nHot.\r\n{% endhint %}\r\n", "[]Note:\n\nHot." },
+        { "{% embed url=\"a.example/b\" %}", "[]a.example/b" },
+        { "{{< note >}}\n\nHot.\n{{< /note >}}", "[]Note:\n\nHot." },
+        { "## Setup {#setup}\n\nx", "[Setup]x" },
+        { "{% if a %}\n\n::: tip.models\n\n!!! wow\n\n{{< youtube a >}}",
+          "[]{% if a %}\n\n::: tip.models\n\n!!! wow\n\n{{< youtube a >}}" },
+        { "```\n:::note\n```\n\nx\n\n    !!! note", "[]:::note\n\nx\n\n!!! note" },
+    };
+    CHECK(DOCUMENT_MARKDOWN, rows);
+}
+
 static void test_words_in_angle_brackets(void **state)
 {
     (void)state;
@@ -175,10 +197,15 @@ static void test_line_breaks(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_links),           cmocka_unit_test(test_usual_targets),
-        cmocka_unit_test(test_pictures),        cmocka_unit_test(test_formulas_stand_once),
-        cmocka_unit_test(test_tex_in_markdown), cmocka_unit_test(test_words_in_angle_brackets),
-        cmocka_unit_test(test_line_breaks),     cmocka_unit_test(test_directives_in_markdown),
+        cmocka_unit_test(test_links),
+        cmocka_unit_test(test_usual_targets),
+        cmocka_unit_test(test_pictures),
+        cmocka_unit_test(test_formulas_stand_once),
+        cmocka_unit_test(test_tex_in_markdown),
+        cmocka_unit_test(test_words_in_angle_brackets),
+        cmocka_unit_test(test_line_breaks),
+        cmocka_unit_test(test_directives_in_markdown),
+        cmocka_unit_test(test_callouts_in_markdown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,35 +1,15 @@
 #include "text/parse/markdown_directives.h"
 
 #include "base/scan.h"
+#include "text/admonition.h"
+#include "text/parse/markdown_callout.h"
 
 #include <ctype.h>
 #include <string.h>
 
 #define FENCE_MIN 3
 #define DEPTH_MAX 8 /* A deeper directive stays code. */
-
-/* The title is `before`, the argument and `behind`. Other names, such as "{python}", are code. */
-static const struct directive {
-    const char *name, *before, *behind;
-} directives[] = {
-    { "{admonition}", "", ":" },
-    { "{attention}", "Attention: ", "" },
-    { "{caution}", "Caution: ", "" },
-    { "{danger}", "Danger: ", "" },
-    { "{deprecated}", "Deprecated since version ", "." },
-    { "{dropdown}", "", ":" },
-    { "{hint}", "Hint: ", "" },
-    { "{important}", "Important: ", "" },
-    { "{note}", "Note: ", "" },
-    { "{seealso}", "See also: ", "" },
-    { "{tab}", "", ":" },
-    { "{tab-item}", "", ":" },
-    { "{tab-set}", "", "" },
-    { "{tip}", "Tip: ", "" },
-    { "{versionadded}", "Added in version ", "." },
-    { "{versionchanged}", "Changed in version ", "." },
-    { "{warning}", "Warning: ", "" },
-};
+#define CONTENT_INDENT 4
 
 struct fence {
     char sign;
@@ -52,22 +32,13 @@ static bool closes(struct fence f, struct fence open)
     return f.sign == open.sign && f.len >= open.len && f.info.len == 0;
 }
 
-/* Returns false, and appends nothing, if the fence opens no directive of prose. */
-static bool put_title(struct slice line, struct fence f, struct buf *out)
+/* Returns false, and appends nothing, if the fence opens no directive of prose, as "{python}". */
+static bool put_title(struct fence f, struct buf *out)
 {
-    for (size_t i = 0; i < sizeof(directives) / sizeof(directives[0]); i++) {
-        const struct directive *d = &directives[i];
-        const size_t len = strlen(d->name);
-        if (f.info.len >= len && memcmp(f.info.data, d->name, len) == 0) {
-            const struct slice argument = line_trim(line_from(f.info, len));
-            (void)buf_append(out, line.data, line_indent(line));
-            (void)buf_append_str(out, d->before);
-            (void)buf_append_slice(out, argument);
-            (void)buf_append_str(out, argument.len > 0 ? d->behind : "");
-            return true;
-        }
-    }
-    return false;
+    const char *end = line_begins(f.info, "{") ? memchr(f.info.data, '}', f.info.len) : NULL;
+    const size_t len = end == NULL ? 0 : (size_t)(end - f.info.data);
+    return end != NULL && admonition_put_title(slice_make(f.info.data + 1, len - 1),
+                                               line_trim(line_from(f.info, len + 1)), out);
 }
 
 /* The text begins with a brace. Returns the length of the "{func}" in "{func}`open`", or 0. */
@@ -101,26 +72,70 @@ static void put_without_roles(struct slice line, struct buf *out)
     (void)buf_append_slice(out, line_from(line, from));
 }
 
+/* "## Setup {#setup}" names its anchor. */
+static struct slice without_anchor(struct slice line)
+{
+    const struct slice text = line_trim(line);
+    const char *open = line_begins(text, "#") && line_ends_with_any(text, "}")
+                           ? memrchr(text.data, '{', text.len)
+                           : NULL;
+    const bool is_anchor = open != NULL && open[-1] == ' ' && open[1] == '#' &&
+                           memchr(open, ' ', (size_t)(text.data + text.len - open)) == NULL;
+    return is_anchor ? slice_make(line.data, (size_t)(open - line.data)) : line;
+}
+
+struct directive_reading {
+    struct fence open[DEPTH_MAX];
+    size_t depth;
+    struct fence code;
+    size_t indents[DEPTH_MAX]; /* of the content of each callout that is open and indents it */
+    size_t indents_len;
+};
+
+/* CommonMark would take the indented content of a callout for code. */
+static struct slice without_content_indent(struct directive_reading *r, struct slice line)
+{
+    if (line_is_blank(line)) {
+        return line;
+    }
+    while (r->indents_len > 0 && line_indent(line) < r->indents[r->indents_len - 1]) {
+        r->indents_len--;
+    }
+    return line_from(line, CONTENT_INDENT * r->indents_len);
+}
+
+static void put_line(struct directive_reading *r, struct slice whole, struct buf *out)
+{
+    const struct slice line = without_content_indent(r, whole);
+    const struct slice text = line_from(line, line_indent(line));
+    const struct fence f = fence_of(line);
+    (void)buf_append(out, line.data, line_indent(line));
+    if (r->code.len > 0) {
+        r->code.len = closes(f, r->code) ? 0 : r->code.len;
+        (void)buf_append_slice(out, text);
+    } else if (r->depth > 0 && closes(f, r->open[r->depth - 1])) {
+        r->depth--;
+    } else if (f.len > 0 && r->depth < DEPTH_MAX && put_title(f, out)) {
+        r->open[r->depth++] = f;
+    } else {
+        const bool may_be_code = line_indent(line) >= CONTENT_INDENT;
+        const enum callout callout = may_be_code ? CALLOUT_NONE
+                                                 : markdown__put_callout(line_trim(text), out);
+        if (callout == CALLOUT_INDENTED && r->indents_len < DEPTH_MAX) {
+            r->indents[r->indents_len++] = line_indent(whole) + CONTENT_INDENT;
+        } else if (callout == CALLOUT_NONE) {
+            put_without_roles(without_anchor(text), out);
+        }
+        r->code = f;
+    }
+}
+
 void markdown__open_directives(struct slice source, struct buf *out)
 {
-    struct fence open[DEPTH_MAX];
-    struct fence code = { .len = 0 };
-    size_t depth = 0;
+    struct directive_reading r = { .depth = 0 };
     for (size_t at = 0; at < source.len;) {
         const size_t end = line_end(source, at);
-        const struct slice line = slice_make(source.data + at, end - at);
-        const struct fence f = fence_of(line);
-        if (code.len > 0) {
-            code.len = closes(f, code) ? 0 : code.len;
-            (void)buf_append_slice(out, line);
-        } else if (depth > 0 && closes(f, open[depth - 1])) {
-            depth--;
-        } else if (f.len > 0 && depth < DEPTH_MAX && put_title(line, f, out)) {
-            open[depth++] = f;
-        } else {
-            code = f;
-            put_without_roles(line, out);
-        }
+        put_line(&r, slice_make(source.data + at, end - at), out);
         (void)buf_append_str(out, end < source.len ? "\n" : "");
         at = end + 1;
     }

@@ -44,6 +44,12 @@ static void test_lists_and_definitions(void **state)
         { "port\n  A number.\n\n  More.\nhost:\n  A name.\n",
           "<p data-line=\"1\">port: A number.</p>\n<p data-line=\"4\">More.</p>\n"
           "<p data-line=\"5\">host: A name.</p>\n" },
+        { "- It is gone.\n\n    It may work.\n\n- Next\n\n  Text.\n",
+          "<ul><li data-line=\"1\">It is gone. It may work.</li>\n<li data-line=\"5\">Next</li>\n"
+          "</ul>\n<p data-line=\"7\">Text.</p>\n" },
+        { ".. deprecated:: 4.0\n\n   Use x.\n\n.. warning::\n\n   Hot.\n",
+          "<p data-line=\"1\">Deprecated since version 4.0. Use x.</p>\n"
+          "<p data-line=\"5\">Warning: Hot.</p>\n" },
         { ":Author: Anna\n:param x: the\n  first\n",
           "<p data-line=\"1\">Author: Anna</p>\n<p data-line=\"2\">param x: the first</p>\n" },
     };
@@ -60,7 +66,7 @@ static void test_lines_that_stand(void **state)
           "<p data-line=\"7\">After</p>\n" },
         { ".. code-block:: c\n   :linenos:\n\n   int x;\n\n.. note:: Beware\n   of it.\n\n   "
           "Really.\n",
-          "<pre data-line=\"4\">\n   int x;</pre>\n<p data-line=\"6\">Beware of it.</p>\n"
+          "<pre data-line=\"4\">\n   int x;</pre>\n<p data-line=\"6\">Note: Beware of it.</p>\n"
           "<p data-line=\"9\">Really.</p>\n" },
         { ">>> 1 + 1\n2\n\n.. toctree::\n   :maxdepth: 2\n\n   a\n   b\n",
           "<pre data-line=\"1\">\n&gt;&gt;&gt; 1 + 1\n2</pre>\n" },
@@ -78,6 +84,10 @@ static void test_tables(void **state)
           "<table data-line=\"2\"><thead><tr><th>Größe<th>b</thead>\n"
           "<tr data-line=\"4\"><td>1<td>two<br>lines\n"
           "<tr data-line=\"7\"><td>over both<td>\n</table>\n<p data-line=\"10\">end</p>\n" },
+        { "+-------+-------+\n| **a** | **b** |\n+-------+-------+\n| 1     | 2     "
+          "|\n+-------+-------+\n",
+          "<table data-line=\"2\"><thead><tr><th>a<th>b</thead>\n<tr "
+          "data-line=\"4\"><td>1<td>2\n</table>\n" },
         { "=====  ====\nä      b\n=====  ====\n1      2\n3      four and more\n       lines\n===== "
           " ====\n",
           "<table data-line=\"2\"><thead><tr><th>ä<th>b</thead>\n<tr data-line=\"4\"><td>1<td>2\n"
