@@ -1,5 +1,7 @@
 #include "server/rag/retrieve/english.h"
 
+#include "base/scan.h"
+
 #include <ctype.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -7,6 +9,7 @@
 
 #define WORD_BYTES_MAX 32
 #define LETTERS_FOR_A_WORD 50
+#define WORDS_FOR_CERTAINTY 3
 #define TEXT_BYTES_MAX 600 /* Of a longer text the beginning tells enough. */
 
 /* That have Latin letters, and lists of small words. */
@@ -17,9 +20,18 @@ static const char *const others[] = {
 };
 #define OTHERS_LEN (sizeof(others) / sizeof(others[0]))
 
+/* These are small words elsewhere, and words, names or abbreviations in English. */
+static const char also_english[] =
+    "ad ai also alt bare bat bin ca care cat ci cite come dies die dig dir dog door dos drug end "
+    "era eta etc eu face fan gain ham hat hay hotel ii ill ini inn io lap man men met min mine "
+    "mint mit mod mode moral multi name non num one op os pa par per pet pic pod pot res sale sea "
+    "sense sig sin sit son sub sue take tale tile till ton tons us van var want war";
+
 struct counts {
     size_t english;
     size_t others[OTHERS_LEN];
+    bool is_certain[OTHERS_LEN]; /* One of its words is none of English. */
+    bool has_marks;              /* on its letters */
     size_t letters;
     size_t foreign; /* letters that are not Latin */
 };
@@ -31,11 +43,17 @@ static stop_languages language(const char *name)
     return set;
 }
 
-static void count_word(struct slice word, struct counts *c)
+/* A single letter is a word of French before an apostrophe, and else more often a name. */
+static void count_word(struct slice word, bool is_elided, struct counts *c)
 {
-    c->english += stop_languages_have(language("english"), false, word);
+    const bool is_small = stop_languages_have(language("english"), false, word);
+    const bool is_letter = word.len == 1 && !is_elided && word.data[0] != 'y';
+    const bool may_be_english = is_small || is_letter || line_is_one_of(word, also_english);
+    c->english += is_small;
     for (size_t i = 0; i < OTHERS_LEN; i++) {
-        c->others[i] += stop_languages_have(language(others[i]), false, word);
+        const bool has = stop_languages_have(language(others[i]), false, word);
+        c->others[i] += has;
+        c->is_certain[i] = c->is_certain[i] || (has && !may_be_english);
     }
 }
 
@@ -61,6 +79,7 @@ static struct counts count(struct slice text)
         } else if (byte >= 0x80 || isalnum(byte)) {
             const bool begins = (byte < 0x80 && !isdigit(byte)) || byte >= 0xC0;
             c.letters += begins;
+            c.has_marks = c.has_marks || (byte >= 0xC3 && byte <= 0xC9);
             c.foreign += begins && byte >= 0x80 && begins_foreign(byte, next);
             if (len < sizeof(word)) {
                 word[len++] = (char)lower;
@@ -68,7 +87,7 @@ static struct counts count(struct slice text)
             continue;
         }
         if (len > 0) {
-            count_word(slice_make(word, len), &c);
+            count_word(slice_make(word, len), byte == '\'', &c);
         }
         len = 0;
     }
@@ -82,8 +101,11 @@ stop_languages english_or_other(struct slice text)
     size_t most = c.english + c.letters / LETTERS_FOR_A_WORD;
     const char *name = "english";
     for (size_t i = 0; i < OTHERS_LEN; i++) {
-        name = c.others[i] > most ? others[i] : name;
-        most = c.others[i] > most ? c.others[i] : most;
+        const bool counts = c.is_certain[i] || c.has_marks || c.others[i] >= WORDS_FOR_CERTAINTY;
+        if (counts && c.others[i] > most) {
+            name = others[i];
+            most = c.others[i];
+        }
     }
     return 2 * c.foreign > c.letters ? 0 : language(name);
 }

@@ -28,6 +28,10 @@ static void test_english_is_told_by_its_small_words(void **state)
                                              "umask",
                                              "XK-1042",
                                              "2fa",
+                                             "training budget per year",
+                                             "pod name",
+                                             "debug mode",
+                                             "c api",
                                              "Where is the caf\xC3\xA9?",
                                              "" };
     check(true, questions, sizeof(questions) / sizeof(questions[0]));
@@ -38,6 +42,9 @@ static void test_other_languages_are_told_by_theirs(void **state)
     (void)state;
     static const char *const questions[] = { "Wann macht der Hafen auf?",
                                              "Was ist das f\xC3\xBCr ein Turm?",
+                                             "Was war die Ursache?",
+                                             "die Kündigungsfrist",
+                                             "l'adresse",
                                              "Quand ouvre le port de la ville ?",
                                              "\xC2\xBF"
                                              "Cu\xC3\xA1ndo abre el puerto?",
