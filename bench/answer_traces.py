@@ -9,6 +9,7 @@ files of packages instead (answer_documents.py). With --half, that half of the s
 `everyday` of part_answers.py is asked too. With --replies, the language model is one whose replies
 were recorded (answer_replies.py). Prompts without one go to OUT.missing, and fail the run.
 With --points, the questions are those of each points.jsonl, in the sets summary, comparison, list.
+With --follow-ups, they are those of each follow_ups.jsonl, in a set for each of their kinds.
 With --search, passages are only searched for, without a reranker.
 With --among, all sets share one collection, which also has the files of that folder.
 """
@@ -174,7 +175,7 @@ def ask(server: Server, args: argparse.Namespace, question: Line) -> Line:
 
 
 def ask_all(server: Server, args: argparse.Namespace) -> Iterator[Traced]:
-    pattern = "*/points.jsonl" if args.points else "*/questions.jsonl"
+    is_by_kind = args.file != "questions"
     sets: list[tuple[str, str, Iterator[Line]]] = [
         (
             path.parent.name,
@@ -182,7 +183,7 @@ def ask_all(server: Server, args: argparse.Namespace) -> Iterator[Traced]:
             folder_questions(server, args.bin / "shoal", path),
         )
         for folder in args.folders
-        for path in sorted(folder.glob(pattern))
+        for path in sorted(folder.glob(f"*/{args.file}.jsonl"))
     ]
     sets += [
         (name, name, own_questions(server, args, name)) for name in ("qa", "everyday") if args.half
@@ -193,8 +194,8 @@ def ask_all(server: Server, args: argparse.Namespace) -> Iterator[Traced]:
         sets = [(name, "among", iter(list(questions))) for name, _, questions in sets]
     for name, collection, questions in sets:
         answer_ask.COLLECTION = collection
-        for q in questions if args.points or name in (args.sets or [name]) else []:
-            group = q["kind"] if args.points else name
+        for q in questions if is_by_kind or name in (args.sets or [name]) else []:
+            group = q["kind"] if is_by_kind else name
             if group in (args.sets or [group]):
                 yield Traced(group, q, ask(server, args, q))
 
@@ -212,7 +213,9 @@ def main() -> None:
     parser.add_argument("folders", type=Path, nargs="*")
     parser.add_argument("--half", choices=["tune", "judge"])
     parser.add_argument("--sets", nargs="+", help="ask only these")
-    parser.add_argument("--points", action="store_true")
+    parser.set_defaults(file="questions")
+    parser.add_argument("--points", dest="file", action="store_const", const="points")
+    parser.add_argument("--follow-ups", dest="file", action="store_const", const="follow_ups")
     parser.add_argument("--search", action="store_true")
     parser.add_argument("--among", type=Path)
     parser.add_argument("--qa", type=Path, default=ROOT.parent / "shared/data/qa")
