@@ -137,16 +137,22 @@ bool parts_announces(const struct parts *p, size_t i)
     return i + 1 < p->len && parts_block_end(p, i) == i + 1 && ends_with_colon(parts_text(p, i));
 }
 
+size_t parts_indent(const struct parts *p, size_t i)
+{
+    size_t begin = p->list[i].begin;
+    while (begin > 0 && (p->text.data[begin - 1] == ' ' || p->text.data[begin - 1] == '\t')) {
+        begin--;
+    }
+    return begin == 0 || p->text.data[begin - 1] == '\n' ? p->list[i].begin - begin : 0;
+}
+
 /* Judges the block that begins with part i, or returns CODE_UNLIKELY behind the last part. */
 static enum code_likeness judge_block(const struct parts *p, size_t i)
 {
     if (i == p->len) {
         return CODE_UNLIKELY;
     }
-    size_t begin = p->list[i].begin;
-    while (begin > 0 && p->text.data[begin - 1] == ' ') {
-        begin--;
-    }
+    const size_t begin = p->list[i].begin - parts_indent(p, i);
     const size_t end = p->list[parts_block_end(p, i) - 1].end;
     return code_block_likeness(slice_make(p->text.data + begin, end - begin));
 }
@@ -173,11 +179,19 @@ static bool is_listing(const struct parts *p, size_t i, enum code_likeness own,
 static void mark_code(struct parts *p)
 {
     enum code_likeness next = judge_block(p, 0);
+    /* A listing that is indented further than the prose before it goes on as long as it is. */
+    size_t prose_indent = SIZE_MAX;
+    bool is_set_off = false;
     for (size_t i = 0, end = 0; i < p->len; i = end) {
         const enum code_likeness own = next;
         end = parts_block_end(p, i);
         next = judge_block(p, end);
-        const bool is_code = is_listing(p, i, own, next);
+        const bool is_deeper = parts_indent(p, i) > prose_indent;
+        const bool is_code = (is_set_off && is_deeper) || is_listing(p, i, own, next);
+        is_set_off = is_code && is_deeper && (is_set_off || !p->list[i - 1].is_code);
+        prose_indent = is_code                  ? prose_indent
+                       : p->list[i].is_separate ? SIZE_MAX
+                                                : parts_indent(p, i);
         const size_t block = i == 0 ? 0
                                     : p->list[i - 1].block + !(is_code && p->list[i - 1].is_code);
         for (struct part *part = &p->list[i]; part < &p->list[end]; part++) {

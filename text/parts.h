@@ -46,6 +46,9 @@ size_t parts_block_end(const struct parts *p, size_t i);
  * this may be true of an item. */
 bool parts_announces(const struct parts *p, size_t i);
 
+/* Returns the blanks before the part if it begins a line, and else 0. */
+size_t parts_indent(const struct parts *p, size_t i);
+
 /* Of parts first..last with what stands between them. */
 static inline size_t parts_bytes(const struct parts *p, size_t first, size_t last)
 {

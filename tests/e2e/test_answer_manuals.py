@@ -25,6 +25,10 @@ FILES = {
     },
     "quota-2023.md": "# Quotas\n\n## Daily limit\n\nThe daily limit is 500 lines.\n",
     "quota-2025.md": "# Quotas\n\n## Lines\n\nThe daily limit is 800 lines.\n",
+    "crew.md": f"# Crew\n\n## Report 2025\n\nWe hired 32 deckhands. {NOTE}\n",
+    "tides.md": "# Tides\n\nTo print the table of tides, run this program:\n\n```python\n"
+    + "".join(f"height_{i} = tide.height(hour={i}, port='Kiel', unit='m')\n" for i in range(90))
+    + "```\n",
     "hints.md": f"# Hints\n\n{HINTS}",
     "CHANGELOG.md": "# Changelog\n\n## 2.4.0\n\n### Added\n\n- Add export to Parquet. (#3139)\n\n"
     f"### Fixed\n\n- Fix the clock. {NOTE}\n- Fix the bell. {NOTE}\n\n"
@@ -80,6 +84,17 @@ def test_the_words_that_ask_find_no_passage(ask):
 def test_an_example_is_quoted_whole_and_with_its_lines(ask):
     code = "import larch\n\n# Keep a week of them.\nlog = larch.open('boat.log', days=7)"
     assert f"```\n{code}\n```" in ask("how to rotate the log file")["answer"]
+
+
+def test_a_listing_that_is_quoted_in_part_says_so(ask):
+    assert "part of a longer listing" in ask("how to print the table of tides")["answer"]
+    assert ask("how to rotate the log file")["notes"] == []
+
+
+def test_an_answer_from_another_year_says_so_and_is_not_verified(ask):
+    answer = ask("How many deckhands did we hire in 2024?")
+    assert answer["answer"].startswith("Report 2025") and answer["verdict"] == "unverified"
+    assert ask("How many deckhands did we hire in 2025?")["verdict"] == "verified"
 
 
 def test_an_entry_of_a_changelog_comes_with_its_version(ask):

@@ -1,6 +1,7 @@
 /* The steps that make drafts of an answer before a language model writes. ask.h lists them. */
 #include "limit/budget.h"
 #include "server/models/alias_plan.h"
+#include "server/rag/answer/answer_cut.h"
 #include "server/rag/answer/answer_points.h"
 #include "server/rag/answer/answer_procedure.h"
 #include "server/rag/answer/answer_run.h"
@@ -461,7 +462,8 @@ enum shoal_err answer__draft(struct answer_run *a, struct slice question,
     }
     a->question = question;
     a->draft = (struct answer_draft){ .step = ANSWER_STEP_RETRIEVE, .passages = s.found };
-    const enum shoal_err rc = run_steps(&s, why);
+    enum shoal_err rc = run_steps(&s, why);
     const struct answer_search search = search_of(&s);
-    return rc == SHOAL_OK ? answer_procedure(&search, &a->draft, why) : rc;
+    rc = rc == SHOAL_OK ? answer_procedure(&search, &a->draft, why) : rc;
+    return rc == SHOAL_OK ? answer_cut_note(&search, &a->draft, why) : rc;
 }

@@ -131,14 +131,22 @@ static enum shoal_err measure_rest(const struct candidates *all, const struct pa
     return rc;
 }
 
-static enum shoal_err are_words_unfit(const struct candidates *all, struct slice words, bool *out)
+enum shoal_err candidates_is_echo(const struct candidates *all, struct slice text, bool *out)
 {
     struct words said;
-    bool fits = false;
-    enum shoal_err rc = words_of(words, all->ctx->arena, &said);
+    const enum shoal_err rc = words_of(text, all->ctx->arena, &said);
+    *out = true;
     for (size_t i = 0; rc == SHOAL_OK && i < said.len; i++) {
-        fits = fits || (said.list[i].content && !words_has(&all->asked, said.list[i].stem));
+        *out = *out && (!said.list[i].content || words_has(&all->asked, said.list[i].stem));
     }
+    return rc;
+}
+
+static enum shoal_err are_words_unfit(const struct candidates *all, struct slice words, bool *out)
+{
+    bool is_echo = false;
+    enum shoal_err rc = candidates_is_echo(all, words, &is_echo);
+    bool fits = !is_echo;
     if (rc == SHOAL_OK && answer_kind_is_seen(all->kind)) {
         rc = answer_kind_is_in(all->kind, &all->asked, words, all->ctx->arena, &fits);
     }
@@ -224,6 +232,10 @@ void candidate_set_confidence(struct answer_candidate *c)
     if ((has_code || has_heading) && c->features[FEATURE_KIND_MISSING] == 0 &&
         c->step == ANSWER_STEP_READ) {
         c->confidence = fmaxf(c->confidence, calibration.fitted.answer_min);
+    }
+    /* To the models one year is like another, so any other answer is better than this one. */
+    if (c->quotes[0].is_of_other_year) {
+        c->confidence = fminf(c->confidence, calibration.fitted.answer_min);
     }
     if (c->regression == REGRESSION_YES_NO || c->regression == REGRESSION_WORDS) {
         c->confidence = fminf(c->confidence, calibration_unverified_max());

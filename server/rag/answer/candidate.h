@@ -21,6 +21,7 @@ struct candidate_quote {
     struct slice heading; /* is said before the text, since the answer stands in it; may be empty */
     struct slice text;
     struct slice above; /* the headings that it stands under in its passage, which are not said */
+    bool is_of_other_year; /* Its heading has a year, and its passage lacks the question's. */
 };
 
 struct answer_candidate {
@@ -74,6 +75,9 @@ SHOAL_MUST_CHECK enum shoal_err candidate_check_words(const struct candidates *a
                                                       struct answer_candidate *c,
                                                       struct errbuf *why);
 float candidate_logit_feature(float probability);
+/* Tells whether the question has every word of the text that tells something. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err candidates_is_echo(const struct candidates *all, struct slice text,
+                                                   bool *out);
 
 /* Tells whether a model is missing, busy or late, so that an answer goes on without it. Then the
  * cause is cleared. */

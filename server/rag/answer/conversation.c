@@ -25,6 +25,8 @@ static const char small_talk[] = "thanks|thank|ok|okay|great|good|fine|nice|plea
                                  "gracias|,";
 /* What follows one of these is a verb. */
 static const char before_verb[] = "who|i|you|we|to|they";
+static const char after_empty_it[] = "is|was|be|take|takes|took|cost|costs|make|makes|mean|means|"
+                                     "help|helps|hurt|hurts|pay|pays|suffice|matter";
 /* Each of these asks for one circumstance of the same event. */
 static const char circumstances[] = "who|when|where|wer|wann|wo|quand|ou|cuando|donde";
 /* After one of these the subject is followed by its verb. */
@@ -150,11 +152,14 @@ static enum shoal_err replace(struct slice text, struct slice old, const char *b
     return buf_keep(&made, arena, out);
 }
 
-/* In "How long does it take to boil?" and "Is there a lid?" the words point at nothing. */
+/* In "How long does it take to boil?" and "Is there a lid?" the words point at nothing. In "Can it
+ * export to PDF?" the word does. */
 static bool points_back(const struct phrase_words *words, size_t i)
 {
     if (has_at("it", words, i)) {
-        return !has_at("to", words, i + 2) && !has_at("to", words, i + 3);
+        const bool may_be_empty = (i > 0 && has_at("is|was|isn't", words, i - 1)) ||
+                                  has_at(after_empty_it, words, i + 1);
+        return !may_be_empty || (!has_at("to", words, i + 2) && !has_at("to", words, i + 3));
     }
     if (has_at("there", words, i)) {
         static const char being[] = "is|are|was|were|be|been|a|an|any";

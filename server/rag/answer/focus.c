@@ -40,13 +40,26 @@ static bool shares_line(const struct parts *p, size_t i)
                                    p->list[i + 1].begin - p->list[i].end) == NULL;
 }
 
+/* Returns the part that begins the line of part i. Where that is a further paragraph of an item, it
+ * returns the part that begins the item. */
+static size_t find_head(const struct parts *p, size_t i)
+{
+    while (i > 0 && shares_line(p, i - 1)) {
+        i--;
+    }
+    const size_t indent = p->list[i].is_separate ? 0 : parts_indent(p, i);
+    for (size_t k = i; indent > 0 && k-- > 0;) {
+        if ((k == 0 || !shares_line(p, k - 1)) && parts_indent(p, k) < indent) {
+            return p->list[k].is_separate ? k : i;
+        }
+    }
+    return i;
+}
+
 /* "Default: 5." says nothing without the option that its item begins with. */
 static void add_rest_of_item(const struct parts *p, size_t *first, size_t *last)
 {
-    size_t head = *first;
-    while (head > 0 && shares_line(p, head - 1)) {
-        head--;
-    }
+    const size_t head = find_head(p, *first);
     if (!p->list[head].is_separate || parts_bytes(p, head, *last) > PROSE_BYTES_MAX) {
         return;
     }
@@ -75,9 +88,11 @@ static size_t last_step(const struct parts *p, size_t first, size_t last)
     return last;
 }
 
+/* The first line of code keeps its indent, as the others do. */
 static struct slice text_of(const struct parts *p, size_t first, size_t last)
 {
-    return slice_make(p->text.data + p->list[first].begin, parts_bytes(p, first, last));
+    const size_t indent = p->list[first].is_code ? parts_indent(p, first) : 0;
+    return slice_make(parts_text(p, first).data - indent, indent + parts_bytes(p, first, last));
 }
 
 /* Returns parts first..last with what a colon announces, as far as there is room for it. A listing

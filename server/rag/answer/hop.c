@@ -117,11 +117,16 @@ static bool is_everywhere(const struct hop *h, const struct hop_passage *of)
     return having > COMMON_TITLE_PASSAGES && 2 * having > h->len;
 }
 
-/* "See the changelog" names no thing, though a document has the title "Changelog". */
-static bool is_plain_word(const struct hop_passage *from, size_t at, const struct hop_passage *to)
+/* "See the changelog" names no thing, though a document has the title "Changelog". Nor does the
+ * same word with a capital in that passage, which may stand in a heading. */
+static bool is_plain_word(const struct hop_passage *from, const struct hop_passage *to)
 {
-    return to->title.len == 1 && isupper((unsigned char)to->passage->title.data[0]) &&
-           islower((unsigned char)from->passage->text.data[from->text.list[at].begin]);
+    bool is_lower = false;
+    for (const struct word *w = from->text.list; w < from->text.list + from->text.len; w++) {
+        is_lower = is_lower || (w->stem == to->title.list[0].stem &&
+                                islower((unsigned char)from->passage->text.data[w->begin]));
+    }
+    return is_lower && to->title.len == 1 && isupper((unsigned char)to->passage->title.data[0]);
 }
 
 /* Finds a name of two words or more that both passages have and the question has not. */
@@ -154,7 +159,7 @@ static bool find_link(const struct hop *h, const struct hop_passage *a, const st
         const struct hop_passage *from = pair[i];
         const struct words *title = &pair[i + 1]->title;
         const size_t at = words_find(&from->text, 0, *title);
-        if (at < from->text.len && !is_plain_word(from, at, pair[i + 1]) &&
+        if (at < from->text.len && !is_plain_word(from, pair[i + 1]) &&
             !is_everywhere(h, pair[i + 1])) {
             const struct slice name = words_text(from->passage->text, &from->text, at,
                                                  at + title->len);
@@ -210,14 +215,15 @@ static enum shoal_err choose_link(const struct hop *h, struct hop_link *out)
 
 /* Finds the sentence of the passage that has byte `at`. With NULL it finds the one that has most of
  * the question, and of equal ones the first, which tells what its document is about. */
-static enum shoal_err find_sentence(const struct candidates *all, const struct passage *p,
-                                    const char *at, struct slice *out)
+static enum shoal_err find_sentence(const struct candidates *all, const char *at,
+                                    struct candidate_quote *q)
 {
+    const struct passage *p = q->passage;
     struct overlap_text texts[PARTS_MAX];
     float overlap[PARTS_MAX];
     struct parts parts;
     size_t best = 0;
-    *out = p->text;
+    q->text = p->text;
     enum shoal_err rc = parts_of(p->text, PARTS_MAX, all->ctx->arena, &parts);
     if (rc != SHOAL_OK || parts.len == 0) {
         return rc;
@@ -231,7 +237,10 @@ static enum shoal_err find_sentence(const struct candidates *all, const struct p
                                           : overlap[i] > overlap[best];
         best = is_better ? i : best;
     }
-    *out = focus_alone(&parts, best);
+    if (parts.list[best].is_heading) {
+        q->heading = parts_text(&parts, best++);
+    }
+    q->text = focus_alone(&parts, best);
     return rc;
 }
 
@@ -239,14 +248,14 @@ static enum shoal_err add_quote(const struct candidates *all, const struct passa
                                 const char *at, struct answer_candidate *c)
 {
     struct candidate_quote q = { .passage = p };
-    const enum shoal_err rc = find_sentence(all, p, at, &q.text);
+    const enum shoal_err rc = find_sentence(all, at, &q);
     for (size_t i = 0; i < c->quotes_len; i++) {
         if (slice_equal(c->quotes[i].text, q.text)) {
             return rc;
         }
     }
     const bool is_first = c->quotes_len == 0 || c->quotes[c->quotes_len - 1].passage != p;
-    q.heading = is_first && focus_leans_back(q.text) ? p->title : q.heading;
+    q.heading = is_first && q.heading.len == 0 && focus_leans_back(q.text) ? p->title : q.heading;
     c->quotes[c->quotes_len++] = q;
     return rc;
 }

@@ -1,5 +1,6 @@
 #include "server/rag/answer/quote.h"
 
+#include "base/scan.h"
 #include "text/clean.h"
 #include "text/code_block.h"
 #include "text/parts.h"
@@ -118,14 +119,29 @@ enum shoal_err quote_is_prose(struct slice part, struct arena *arena, bool *out)
     return SHOAL_OK;
 }
 
+/* Takes off the indent that all lines share, for Python and YAML would not run with it. */
+static void put_code(struct slice code, struct buf *out)
+{
+    size_t shared = SIZE_MAX;
+    for (struct text_lines l = lines_of(code); lines_next(&l);) {
+        const size_t indent = line_indent(l.line);
+        shared = indent < l.line.len && indent < shared ? indent : shared;
+    }
+    (void)buf_append_str(out, "```\n");
+    for (struct text_lines l = lines_of(code); lines_next(&l);) {
+        clean_lines(line_from(l.line, shared), out);
+        (void)buf_append_char(out, '\n');
+    }
+    (void)buf_append_str(out, "```");
+}
+
 static void put_block(const struct parts *p, size_t first, struct buf *out)
 {
     const size_t end = parts_block_end(p, first);
     const struct slice block = block_at(p, first);
     if (is_code(p, first)) {
-        (void)buf_append_str(out, "```\n");
-        clean_lines(block, out);
-        (void)buf_append_str(out, "\n```");
+        const size_t indent = parts_indent(p, first);
+        put_code(slice_make(block.data - indent, block.len + indent), out);
     } else if (count_items(p, first, end) > 0 || !is_prose(block)) {
         clean_lines(block, out);
     } else {

@@ -4,10 +4,9 @@
 #include "server/rag/answer/focus.h"
 #include "server/rag/answer/locate.h"
 #include "server/rag/answer/quote.h"
+#include "server/rag/answer/quote_heading.h"
 #include "server/rag/retrieve/keywords.h"
 #include "server/rag/retrieve/ranking.h"
-#include "text/code.h"
-#include "text/date.h"
 #include "text/heading_path.h"
 #include "text/parts.h"
 
@@ -286,38 +285,6 @@ static struct slice heading_with_words(const struct read_passage *p, const struc
     return (struct slice){ NULL, 0 };
 }
 
-/* Sets what stands above the quote. The nearest heading with a date or a number is said, if the
- * text lacks the one that is wanted, or else a file's name with a date. So is the release of an
- * entry in a changelog, which may no longer hold, and the name of a function or an option, which
- * the text below it describes without naming it. */
-static enum shoal_err add_headings(const struct candidates *all, const struct snippet *s,
-                                   struct candidate_quote *q)
-{
-    const struct slice texts[] = { q->text, s->heading, s->outer };
-    const bool is_wanted = answer_kind_is_seen(all->kind) && all->kind != ANSWER_KIND_NAME;
-    bool has = !is_wanted || q->heading.len > 0;
-    for (size_t i = 0; !has && i < sizeof(texts) / sizeof(texts[0]); i++) {
-        const enum shoal_err rc = answer_kind_is_in(all->kind, &all->asked, texts[i],
-                                                    all->ctx->arena, &has);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        q->heading = has && i > 0 ? texts[i] : q->heading;
-    }
-    struct date date;
-    if (all->kind == ANSWER_KIND_DATE && q->heading.len == 0 && !date_find(q->text, &date) &&
-        date_find(q->passage->document, &date) && date.day > 0) {
-        q->heading = q->passage->document;
-    }
-    q->heading = q->heading.len > 0 ? q->heading : changelog_release_of(q->passage, s).heading;
-    if (q->heading.len == 0 && s->heading.len > 0 && code_is_identifier(s->heading) &&
-        memmem(q->text.data, q->text.len, s->heading.data, s->heading.len) == NULL) {
-        q->heading = s->heading;
-    }
-    const struct snippet above = { .outer = s->outer, .heading = s->heading, .lead = s->lead };
-    return snippet_join(&above, all->ctx->arena, &q->above);
-}
-
 /* --- candidates ------------------------------------------------------------------------------- */
 
 static enum regression regression_of(const struct passage_reading *r)
@@ -516,8 +483,10 @@ static enum shoal_err propose(const struct passage_reading *r, size_t i, struct 
     const struct slice heading = r->has_reader && !is_in_text
                                      ? heading_with_words(p, &r->snippets[i])
                                      : q->heading;
-    q->heading = p->score > 0 ? heading : q->heading;
-    enum shoal_err rc = add_headings(r->all, &r->snippets[i], q);
+    bool is_echo = false;
+    enum shoal_err rc = heading.len > 0 ? candidates_is_echo(r->all, p->words, &is_echo) : SHOAL_OK;
+    q->heading = p->score > 0 && !is_echo ? heading : q->heading;
+    rc = rc == SHOAL_OK ? quote_heading_set(r->all, &r->snippets[i], q) : rc;
     set_features(r, s, c.features);
     set_quote_features(r, q, c.features);
     if (r->has_probe) {

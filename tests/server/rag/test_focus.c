@@ -84,6 +84,9 @@ static void test_an_item_is_quoted_whole(void **state)
         check((struct quoting){ options, .at = "delay", .is_alone = is_alone },
               "- delay - How long to wait. Default: 2.");
     }
+#define ITEM "- Oars are no longer supported.\n\n  They may work."
+    check((struct quoting){ ITEM "\n\n- Sails are.", .at = "They" }, ITEM);
+    check((struct quoting){ "- Oars are gone.\n\nSails work.", .at = "Sails" }, "Sails work.");
 }
 
 static void test_a_colon_brings_what_it_introduces(void **state)

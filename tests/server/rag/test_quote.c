@@ -52,6 +52,16 @@ static void test_a_listing_has_one_fence(void **state)
     check("*.o\n*.tmp\ncore", "The documents say:\n\n*.o\n*.tmp\ncore");
 }
 
+static void test_an_indented_listing_is_whole_and_would_run(void **state)
+{
+    (void)state;
+    check("Write:\n\n    import time\n\n    def nap():\n        time.sleep(1)\n\n    It has slept "
+          "well.",
+          "The documents say:\n\nWrite:\n\n```\nimport time\n\ndef nap():\n    time.sleep(1)\n\nIt "
+          "has slept well.\n```");
+    check("    a = 1\n    b = 2", "The documents say:\n\n```\na = 1\nb = 2\n```");
+}
+
 static bool has_code(const char *part)
 {
     struct arena arena;
@@ -123,6 +133,7 @@ int main(void)
         cmocka_unit_test(test_prose_goes_on_one_line),
         cmocka_unit_test(test_a_command_can_be_copied),
         cmocka_unit_test(test_a_listing_has_one_fence),
+        cmocka_unit_test(test_an_indented_listing_is_whole_and_would_run),
         cmocka_unit_test(test_code_is_told_from_lists_and_prose),
         cmocka_unit_test(test_a_list_keeps_its_lines),
         cmocka_unit_test(test_a_note_behind_a_colon_is_no_command),

@@ -1,0 +1,71 @@
+#include "server/rag/answer/quote_heading.h"
+
+#include "server/rag/answer/changelog.h"
+#include "text/code.h"
+#include "text/date.h"
+
+static bool has_year(struct slice text, unsigned year)
+{
+    struct date date = { .end = 0 };
+    while (date_next(text, date.end, &date)) {
+        if (date.year == year) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the heading with a year above the snippet, if its passage has no year of the question.
+ * A title does not count, for "Rules of 2023" may hold in later years too. */
+static struct slice find_other_year(struct slice question, const struct passage *p,
+                                    const struct snippet *s)
+{
+    const struct slice above[] = { s->heading, s->outer };
+    const struct slice none = { NULL, 0 };
+    struct date date = { .end = 0 };
+    bool names_year = false;
+    while (date_next(question, date.end, &date)) {
+        if (has_year(p->text, date.year) || has_year(p->section, date.year) ||
+            has_year(p->place, date.year)) {
+            return none;
+        }
+        names_year = true;
+    }
+    for (size_t i = 0; names_year && i < sizeof(above) / sizeof(above[0]); i++) {
+        if (!slice_equal(above[i], p->title) && date_find(above[i], &date)) {
+            return above[i];
+        }
+    }
+    return none;
+}
+
+enum shoal_err quote_heading_set(const struct candidates *all, const struct snippet *s,
+                                 struct candidate_quote *q)
+{
+    const struct slice texts[] = { q->text, s->heading, s->outer };
+    const bool is_wanted = answer_kind_is_seen(all->kind) && all->kind != ANSWER_KIND_NAME;
+    bool has = !is_wanted || q->heading.len > 0;
+    for (size_t i = 0; !has && i < sizeof(texts) / sizeof(texts[0]); i++) {
+        const enum shoal_err rc = answer_kind_is_in(all->kind, &all->asked, texts[i],
+                                                    all->ctx->arena, &has);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        q->heading = has && i > 0 ? texts[i] : q->heading;
+    }
+    struct date date;
+    if (all->kind == ANSWER_KIND_DATE && q->heading.len == 0 && !date_find(q->text, &date) &&
+        date_find(q->passage->document, &date) && date.day > 0) {
+        q->heading = q->passage->document;
+    }
+    const struct slice dated = find_other_year(all->question, q->passage, s);
+    q->is_of_other_year = dated.len > 0;
+    q->heading = q->heading.len > 0 ? q->heading : dated;
+    q->heading = q->heading.len > 0 ? q->heading : changelog_release_of(q->passage, s).heading;
+    if (q->heading.len == 0 && s->heading.len > 0 && code_is_identifier(s->heading) &&
+        memmem(q->text.data, q->text.len, s->heading.data, s->heading.len) == NULL) {
+        q->heading = s->heading;
+    }
+    const struct snippet above = { .outer = s->outer, .heading = s->heading, .lead = s->lead };
+    return snippet_join(&above, all->ctx->arena, &q->above);
+}
