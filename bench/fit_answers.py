@@ -41,6 +41,8 @@ VERIFIED_RIGHT = 0.92
 RIGHT_AIM, WRONG_AIM, REFUSALS_AIM = 0.72, 0.12, 0.85
 # It is never so high that fewer of XQuAD's answers are right.
 XQUAD_RIGHT_MIN = 0.88
+# With such a step in its trace, a follow-up has more to it than its candidates.
+TRIES = ("tried as", "no passage has")
 # These sets are of files as users have them. The others are of encyclopedias, and larger.
 SET_WEIGHTS = {"notes": 3, "everyday": 2, "office": 2}
 # A question without an answer counts so many times. At the same share of right answers, that
@@ -275,7 +277,7 @@ def cross_validate(traces: list[Traced], samples: list[list[Sample]]) -> list[Ou
     outcomes = []
     for traced, own in zip(traces, samples, strict=True):
         outcome = as_given(traced)
-        is_tried = any(step["detail"].startswith("tried as") for step in traced.response["trace"])
+        is_tried = any(step["detail"].startswith(TRIES) for step in traced.response["trace"])
         if traced.response["step"] in ("read", "hop", "entail") and not is_tried:
             readings = [list(group) for _, group in groupby(own, lambda s: s.reading)]
             chosen = [choose(reading, weights[own[0].fold]) for reading in readings]

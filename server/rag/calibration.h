@@ -157,11 +157,14 @@ struct calibration {
         float confidence_min;
     } rival;
 
-    /* In "And on Sundays?" the new word replaces a word of the last question whose cosine with it
-     * is so far above all others' (answer/parallel.c). */
+    /* These choose the words of the last question that a follow-up replaces (answer/ellipsis.c). */
     struct {
-        float margin;
-    } parallel;
+        /* Their likeness to the new words is their cosine, plus these if both are numbers, names or
+         * identifiers, and if both follow the same preposition, or an article. */
+        float form_bonus, preposition_bonus, article_bonus;
+        float length_penalty; /* It loses this for each word that one has more. */
+        float likeness_min;   /* With less, the new words are more likely added. */
+    } ellipsis;
 
     /* These choose what a language model reads, and judge its sentences (answer/write.c, verify.c).
      * The recorded replies are a trusted model's, and hold only for their prompts. So `strict` and

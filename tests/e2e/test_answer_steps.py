@@ -201,6 +201,17 @@ def test_a_name_replaces_a_name_that_is_not_the_subject(ask):
     assert answer["understood"] == "Where is the first aid kit in Hitra?"
 
 
+def test_a_follow_up_may_ask_for_another_fact_of_the_subject(ask):
+    for words in ("And the warranty?", "warranty?"):
+        answer = ask("What does the Crisp toaster cost?", "59 euros.", words)
+        assert "five years" in answer["answer"]
+
+
+def test_a_follow_up_about_what_no_passage_has_does_not_get_the_last_answer(ask):
+    answer = ask("What does the Crisp toaster cost?", "59 euros.", "And in Reykjavik?")
+    assert answer["abstained"] and answer["nearest"]
+
+
 def test_a_follow_up_without_an_answer_is_tried_with_the_subject(ask):
     turns = ["Tell me about the Brook kettle", "It is popular."]
     answer = ask(*turns, "What is the capacity?")

@@ -1,6 +1,6 @@
 /* Ask: a question is answered from a collection of documents, in these steps:
  *
- *     understand   conversation.h, answer_kind.h, and later server/rag/retrieve/spelling.h
+ *     understand   understand.h, answer_kind.h, and later server/rag/retrieve/spelling.h
  *     files        a question about the documents themselves (server/rag/compute/files.h)
  *     retrieve     server/rag/retrieve/passages.h
  *     compute      a cell of a table, or a calculation (server/rag/compute/compute.h)
@@ -8,9 +8,10 @@
  *     read         the passages' own sentences (read.h, hop.h, yes_no.h, combine.h, editions.h)
  *     write        a language model's sentences, as far as the passages bear them out (verify.h)
  *
- * A follow-up without an answer is retrieved and read again with its subject, and a question in
- * another language by its translation (translate.h). A quote of some numbered steps gets the others
- * (answer_procedure.h). Each question of a message goes through the steps up to "read" by itself.
+ * A follow-up may be retrieved and read again in another reading, or with its subject, and a
+ * question in another language by its translation (translate.h). A quote of some numbered steps
+ * gets the others (answer_procedure.h). Each question of a message goes through the steps up to
+ * "read" by itself.
  *
  * Each step that can answer makes a draft with a confidence. A verified draft ends the question.
  * Otherwise the later steps try, and the language model is asked if the effort allows it. Below a

@@ -6,12 +6,11 @@
 #include "server/rag/answer/answer_procedure.h"
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/combine.h"
-#include "server/rag/answer/conversation.h"
 #include "server/rag/answer/editions.h"
 #include "server/rag/answer/hop.h"
-#include "server/rag/answer/parallel.h"
 #include "server/rag/answer/read.h"
 #include "server/rag/answer/translate.h"
+#include "server/rag/answer/understand.h"
 #include "server/rag/answer/yes_no.h"
 #include "server/rag/compute/files.h"
 #include "server/rag/ingest/documents_named.h"
@@ -30,10 +29,10 @@ struct steps {
     struct answer_run *run;
     const struct chat_message *history; /* the turns before the question */
     size_t history_len;
-    struct slice topic;        /* the turn before the question, with its answer */
-    struct slice with_subject; /* the question with the subject that it may have left out */
-    struct slice translation;  /* of the question, while that is searched for; or empty */
-    bool has_guessed;          /* The draft answers `with_subject`, so it is not verified. */
+    struct follow_up whole;
+    struct slice topic;       /* the turn before the question, with its answer */
+    struct slice translation; /* of the question, while that is searched for; or empty */
+    bool has_guessed; /* The question has its subject in brackets, so nothing is verified. */
     const struct filter *filter;
     struct passages *found;
     struct answer_draft *offer; /* room for the draft of the step under way */
@@ -58,19 +57,15 @@ static void take_if_better(const struct steps *s)
 static enum shoal_err understand(struct steps *s, struct errbuf *why)
 {
     struct answer_run *a = s->run;
-    struct follow_up whole;
     struct slice asking;
-    enum shoal_err rc = conversation_resolve(s->history, s->history_len, a->question, a->ctx->arena,
-                                             &whole);
-    rc = rc == SHOAL_OK ? parallel_replace(a->models, a->collection, a->ctx, &whole, why) : rc;
-    if (rc == SHOAL_OK && whole.topic.len > 0) {
-        rc = answer_join(whole.topic, " ", whole.answer, a->ctx->arena, &s->topic);
+    enum shoal_err rc = understand_follow_up(a, s->history, s->history_len, &s->whole, why);
+    if (rc == SHOAL_OK && s->whole.topic.len > 0) {
+        rc = answer_join(s->whole.topic, " ", s->whole.answer, a->ctx->arena, &s->topic);
     }
     if (rc != SHOAL_OK) {
         return rc;
     }
-    a->question = whole.question;
-    s->with_subject = whole.with_subject;
+    a->question = s->whole.question;
     (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "\"%.*s\" wants %s", TEXT(a->question),
                         answer_kind_word(answer_kind_of(a->question, &asking)));
     return SHOAL_OK;
@@ -369,7 +364,7 @@ static enum shoal_err read_with_subject(struct steps *s, struct errbuf *why)
     struct answer_run *a = s->run;
     const struct slice question = a->question;
     const struct answer_draft first = a->draft;
-    a->question = s->with_subject;
+    a->question = s->whole.with_subject;
     (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "tried as \"%.*s\"", TEXT(a->question));
     const enum shoal_err rc = find_and_read_again(s, why);
     s->has_guessed = is_verified(a) ||
@@ -415,12 +410,30 @@ static enum shoal_err read_translated(struct steps *s, struct errbuf *why)
 
 /* --- all of them ------------------------------------------------------------------------------ */
 
-static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
+/* After "How is it installed on Debian?", "And on Gentoo?" would get the answer for Debian again.
+ */
+static enum shoal_err check_news(const struct steps *s)
+{
+    struct answer_run *a = s->run;
+    bool has = false;
+    const enum shoal_err rc = understand_has_news(a->question, s->whole.topic, s->found,
+                                                  a->ctx->arena, &has);
+    if (rc == SHOAL_OK && !has && a->draft.step != ANSWER_STEP_COMPUTE) {
+        a->draft.confidence = 0;
+        (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "no passage has the new words");
+    }
+    return rc;
+}
+
+/* Makes the drafts for a->question. *is_settled tells whether a step before "read" has ended it. */
+static enum shoal_err try_reading(struct steps *s, bool is_ellipsis, bool *is_settled,
+                                  struct errbuf *why)
 {
     const struct answer_run *a = s->run;
     bool has_points = false;
-    enum shoal_err rc = understand(s, why);
-    rc = rc == SHOAL_OK ? compute(s, ANSWER_STEP_FILES, files_answer, why) : rc;
+    *is_settled = true;
+    s->has_guessed = slice_equal(a->question, s->whole.loose);
+    enum shoal_err rc = compute(s, ANSWER_STEP_FILES, files_answer, why);
     rc = rc == SHOAL_OK && a->draft.text.len == 0 ? choose_file(s, why) : rc;
     if (rc != SHOAL_OK || a->draft.text.len > 0) {
         return rc;
@@ -435,12 +448,48 @@ static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
     if (rc != SHOAL_OK || has_points || is_verified(a)) {
         return rc;
     }
+    *is_settled = false;
     rc = read_found(s, why);
-    if (rc == SHOAL_OK && !answer_draft_answers(&a->draft) && s->with_subject.len > 0 &&
-        s->found->is_scored && a->draft.sentences_len > 0) {
+    return rc == SHOAL_OK && is_ellipsis ? check_news(s) : rc;
+}
+
+/* The reading of an ellipsis that is answered with more confidence stays. */
+static enum shoal_err try_other_reading(struct steps *s, bool *is_settled, struct errbuf *why)
+{
+    struct answer_run *a = s->run;
+    const struct steps first = *s;
+    const struct slice question = a->question;
+    const struct answer_draft draft = a->draft;
+    s->filter = a->request->filter;
+    s->found = arena_array(a->ctx->arena, 1, sizeof(*s->found));
+    a->question = s->whole.other_reading;
+    a->draft = (struct answer_draft){ .step = ANSWER_STEP_RETRIEVE, .passages = s->found };
+    (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "tried as \"%.*s\"", TEXT(a->question));
+    const enum shoal_err rc = s->found == NULL ? SHOAL_ENOMEM
+                                               : try_reading(s, true, is_settled, why);
+    if (!answer_draft_answers(&a->draft) || a->draft.confidence <= draft.confidence) {
+        *s = first;
+        *is_settled = false;
+        a->question = question;
+        a->draft = draft;
+    }
+    return rc;
+}
+
+static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
+{
+    const struct answer_run *a = s->run;
+    bool is_settled = false;
+    enum shoal_err rc = understand(s, why);
+    rc = rc == SHOAL_OK ? try_reading(s, s->whole.is_ellipsis, &is_settled, why) : rc;
+    if (rc == SHOAL_OK && !is_settled && !is_verified(a) && s->whole.other_reading.len > 0) {
+        rc = try_other_reading(s, &is_settled, why);
+    }
+    if (rc == SHOAL_OK && !is_settled && !answer_draft_answers(&a->draft) &&
+        s->whole.with_subject.len > 0 && s->found->is_scored && a->draft.sentences_len > 0) {
         rc = read_with_subject(s, why);
     }
-    rc = rc == SHOAL_OK && wants_translation(s) ? read_translated(s, why) : rc;
+    rc = rc == SHOAL_OK && !is_settled && wants_translation(s) ? read_translated(s, why) : rc;
     if (s->has_guessed) {
         s->run->draft.confidence = fminf(a->draft.confidence, calibration_unverified_max());
     }

@@ -1,5 +1,6 @@
 #include "server/rag/answer/phrase.h"
 
+#include "base/buf.h"
 #include "text/utf8.h"
 
 #include <assert.h>
@@ -206,4 +207,19 @@ bool phrase__fits(const char *pattern, const struct phrase_words *words, struct 
     }
     *out = m;
     return true;
+}
+
+enum shoal_err phrase__replace(struct slice text, struct slice old, const char *before,
+                               struct slice with, const char *behind, struct arena *arena,
+                               struct slice *out)
+{
+    const size_t at = (size_t)(old.data - text.data);
+    struct buf made;
+    buf_init(&made, text.len + with.len + strlen(before) + strlen(behind));
+    (void)buf_append(&made, text.data, at);
+    (void)buf_append_str(&made, before);
+    (void)buf_append_slice(&made, with);
+    (void)buf_append_str(&made, behind);
+    (void)buf_append(&made, old.data + old.len, text.len - at - old.len);
+    return buf_keep(&made, arena, out);
 }

@@ -16,6 +16,8 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_PHRASE_H
 #define SHOAL_SERVER_RAG_ANSWER_PHRASE_H
 
+#include "base/arena.h"
+#include "base/err.h"
 #include "base/slice.h"
 
 #include <stdbool.h>
@@ -58,7 +60,18 @@ bool phrase__fits(const char *pattern, const struct phrase_words *words, struct 
 /* Is the word one of "a|b|c"? */
 bool phrase__has(const char *list, const struct phrase_word *word);
 
+/* Tells whether there is a word i, and it is one of "a|b|c". */
+static inline bool phrase__has_at(const char *list, const struct phrase_words *words, size_t i)
+{
+    return i < words->len && phrase__has(list, &words->list[i]);
+}
+
 /* As it stands in the question. The range is not empty. */
 struct slice phrase__text(const struct phrase_words *words, struct phrase_range range);
+/* Puts the three pieces in the place of `old`, which is a part of the text. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err phrase__replace(struct slice text, struct slice old,
+                                                const char *before, struct slice with,
+                                                const char *behind, struct arena *arena,
+                                                struct slice *out);
 
 #endif

@@ -1,5 +1,6 @@
 /* Understanding a question: its conversation, the kind of its answer, its statement, its slips. */
 #include "base/rand.h"
+#include "base/scan.h"
 #include "server/rag/answer/answer_kind.h"
 #include "server/rag/answer/conversation.h"
 #include "server/rag/answer/statement.h"
@@ -41,6 +42,30 @@ static void assert_text(struct slice text, const char *wanted)
     assert_string_equal(text.len == 0 ? "" : arena_strndup(&arena, text.data, text.len), wanted);
 }
 
+/* In place of an embedder: words of one row are alike, and others are not. */
+static enum shoal_err measure_likeness(void *arg, const struct slice *texts, size_t len,
+                                       float *cosines)
+{
+    static const char *const rows[] = { "kettle toaster",       "larch birch",
+                                        "adults children",      "upload download",
+                                        "pino-tee pino-caller", "desayuno" };
+    (void)arg;
+    for (size_t i = 0; i < len; i++) {
+        const char *blank = memrchr(texts[i].data, ' ', texts[i].len);
+        const struct slice last = line_from(
+            texts[i], blank == NULL ? 0 : (size_t)(blank + 1 - texts[i].data));
+        cosines[i] = 0.1f;
+        for (size_t k = 0; k < LEN_OF(rows); k++) {
+            const bool is_alike = line_is_one_of(texts[0], rows[k]) &&
+                                  line_is_one_of(last, rows[k]);
+            cosines[i] = is_alike ? 0.6f : cosines[i];
+        }
+    }
+    return SHOAL_OK;
+}
+
+static const struct likeness likeness = { .measure = measure_likeness };
+
 /* The last of the turns is the question. */
 static struct follow_up resolve(const char *const turns[TURNS_MAX])
 {
@@ -53,9 +78,9 @@ static struct follow_up resolve(const char *const turns[TURNS_MAX])
         history[2 * len + 1] = (struct chat_message){ .role = SLICE_LIT("assistant"),
                                                       .content = SLICE_LIT("Ask Someone Else.") };
     }
-    assert_int_equal(
-        conversation_resolve(history, 2 * len, slice_from_str(turns[len]), &arena, &whole),
-        SHOAL_OK);
+    assert_int_equal(conversation_resolve(history, 2 * len, slice_from_str(turns[len]), &likeness,
+                                          &arena, &whole),
+                     SHOAL_OK);
     return whole;
 }
 
@@ -90,7 +115,7 @@ static void test_a_follow_up_gets_its_subject(void **state)
         { { "What does the kettle cost?", "And for the toaster?" }, "What does the toaster cost?" },
         { { "When does the pool open in the summer?", "And in winter?" },
           "When does the pool open in winter?" },
-        { { "¿Cuánto cuesta sin desayuno?", "¿Y con desayuno?" }, "¿Y con desayuno?" },
+        { { "¿Cuánto cuesta sin desayuno?", "¿Y con desayuno?" }, "¿Cuánto cuesta con desayuno?" },
         { { "Who built the tower?", "And why?" }, "Who built the tower? And why?" },
         { { "When is the fire drill?", "Where?" }, "Where is the fire drill?" },
         { { "Wer hat Norvik gegründet?", "Und wann?" }, "wann hat Norvik gegründet?" },
@@ -106,6 +131,46 @@ static void test_a_follow_up_gets_its_subject(void **state)
     };
     for (size_t i = 0; i < LEN_OF(cases); i++) {
         assert_text(resolve(cases[i].turns).question, cases[i].whole);
+    }
+}
+
+static void test_an_ellipsis_has_two_readings(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *turns[TURNS_MAX];
+        const char *likelier, *other;
+    } cases[] = {
+        { { "Which option reports upload progress?", "same for download?" },
+          "Which option reports download progress?",
+          "download (option reports upload progress)" },
+        { { "kettle warranty years", "and the toaster" },
+          "toaster warranty years",
+          "toaster (kettle warranty years)" },
+        { { "What does pino-caller do?", "pino-tee too?" },
+          "What does pino-tee do?",
+          "pino-tee (pino-caller)" },
+        { { "When did Ben Collins lead Debian?", "and Chris Lamb?" },
+          "When did Chris Lamb lead Debian?",
+          "Chris Lamb (Ben Collins lead Debian)" },
+        { { "What is larch?", "and the default?" }, "default (larch)", "What is default?" },
+        { { "How do I post forms?", "And on old systems?" },
+          "How do I post forms on old systems?",
+          "How do I post old systems?" },
+        { { "Qui dirigeait en 2000 ?", "et en 2009 ?" },
+          "Qui dirigeait en 2009 ?",
+          "Qui dirigeait en 2000 en 2009 ?" },
+        { { "What does the kettle cost?", "Toaster?" }, "Toaster?", "Toaster (kettle)" },
+        { { "What did Norvik charge adults in 2023?", "And children?", "And 2024?" },
+          "What did Norvik charge children in 2024?",
+          "2024 (Norvik charge)" },
+        { { "What is larch?", "wifi password" }, "wifi password", "" },
+        { { "What is larch?", "And who sells birch?" }, "And who sells birch?", "" },
+    };
+    for (size_t i = 0; i < LEN_OF(cases); i++) {
+        const struct follow_up whole = resolve(cases[i].turns);
+        assert_text(whole.question, cases[i].likelier);
+        assert_text(whole.other_reading, cases[i].other);
     }
 }
 
@@ -132,9 +197,9 @@ static void test_he_and_she_are_whom_the_answer_has_named(void **state)
             { .role = SLICE_LIT("assistant"), .content = slice_from_str(cases[i][1]) },
         };
         struct follow_up whole;
-        assert_int_equal(
-            conversation_resolve(history, 2, slice_from_str(cases[i][2]), &arena, &whole),
-            SHOAL_OK);
+        assert_int_equal(conversation_resolve(history, 2, slice_from_str(cases[i][2]), &likeness,
+                                              &arena, &whole),
+                         SHOAL_OK);
         assert_text(whole.question, cases[i][3]);
     }
 }
@@ -378,6 +443,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_follow_up_gets_its_subject),
+        TEST(test_an_ellipsis_has_two_readings),
         TEST(test_he_and_she_are_whom_the_answer_has_named),
         TEST(test_a_whole_question_stays_and_has_a_topic),
         TEST(test_the_kind_of_answer_is_told),
