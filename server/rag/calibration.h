@@ -160,10 +160,12 @@ struct calibration {
     /* These choose the words of the last question that a follow-up replaces (answer/ellipsis.c). */
     struct {
         /* Their likeness to the new words is their cosine, plus these if both are numbers, names or
-         * identifiers, and if both follow the same preposition, or an article. */
-        float form_bonus, preposition_bonus, article_bonus;
+         * identifiers, if both follow the same preposition, and if they stand where a noun begins.
+         */
+        float form_bonus, preposition_bonus, noun_bonus;
         float length_penalty; /* It loses this for each word that one has more. */
         float likeness_min;   /* With less, the new words are more likely added. */
+        float likeness_sure;  /* With so much, adding them is not tried. */
     } ellipsis;
 
     /* These choose what a language model reads, and judge its sentences (answer/write.c, verify.c).

@@ -98,15 +98,15 @@ static bool is_within_name(const struct phrase_words *words, size_t i)
            without_genitive(words->list[i - 1].text).len == words->list[i - 1].text.len;
 }
 
-/* Returns where the slot begins with its article or preposition, if the new words have the like.
- * Before the same words, as in "And with breakfast?", any preposition will do. */
-static size_t find_lead(const struct ellipsis *e, const struct phrase_words *words,
-                        struct phrase_range slot)
+/* Returns where the slot begins with its preposition, if the new words have that too. Before the
+ * same words, as in "And with breakfast?", any preposition will do. */
+static size_t with_preposition(const struct ellipsis *e, const struct phrase_words *words,
+                               struct phrase_range slot)
 {
-    const size_t article = slot.begin - phrase__has_at(articles, words, slot.begin - 1);
     if (e->preposition.len == 0) {
-        return e->lead != NULL ? article : slot.begin;
+        return slot.begin;
     }
+    const size_t article = slot.begin - phrase__has_at(articles, words, slot.begin - 1);
     const char *leads = slice_equal(phrase__text(words, slot), e->words) ? prepositions : e->lead;
     return phrase__has_at(leads, words, article - 1) ? article - 1 : slot.begin;
 }
@@ -119,10 +119,13 @@ static float bonus_of(const struct ellipsis *e, const struct phrase_words *words
     const bool has_form = form != FORM_PLAIN &&
                           form == form_of(phrase__text(words, slot), slot.begin == 0);
     const float extra_words = fabsf((float)(slot.end - slot.begin) - (float)e->len);
-    const float lead_bonus = e->preposition.len > 0 ? calibration.ellipsis.preposition_bonus
-                                                    : calibration.ellipsis.article_bonus;
+    const bool has_preposition = with_preposition(e, words, slot) < slot.begin;
+    const bool begins_noun = phrase__has_at(prepositions, words, slot.begin - 1) ||
+                             phrase__has_at(articles, words, slot.begin - 1) ||
+                             phrase__has_at("do|does|did", words, slot.begin - 1);
     return calibration.ellipsis.form_bonus * (float)has_form +
-           lead_bonus * (float)(find_lead(e, words, slot) < slot.begin) -
+           calibration.ellipsis.preposition_bonus * (float)has_preposition +
+           calibration.ellipsis.noun_bonus * (float)begins_noun -
            calibration.ellipsis.length_penalty * extra_words;
 }
 
@@ -167,7 +170,7 @@ static enum shoal_err put_replacing(const struct ellipsis *e, struct slice quest
                                     const struct phrase_words *words, struct phrase_range slot,
                                     struct arena *arena, struct slice *out)
 {
-    const size_t begin = e->preposition.len > 0 ? find_lead(e, words, slot) : slot.begin;
+    const size_t begin = with_preposition(e, words, slot);
     const struct slice with = begin < slot.begin ? lines_between(e->preposition, e->words)
                                                  : e->words;
     const struct slice old = phrase__text(words, (struct phrase_range){ begin, slot.end });
@@ -212,6 +215,7 @@ enum shoal_err ellipsis_read(const struct ellipsis *e, struct slice question, st
     const bool replaces = worth >= calibration.ellipsis.likeness_min;
     out->likelier = replaces ? replacing : adding;
     out->other = replaces ? adding : replacing;
+    out->other.len = worth < calibration.ellipsis.likeness_sure ? out->other.len : 0;
     out->replaced = replaces ? phrase__text(&words, slot) : out->replaced;
     out->loose = e->preposition.len == 0 ? adding : out->loose;
     return SHOAL_OK;
