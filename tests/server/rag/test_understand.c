@@ -48,7 +48,7 @@ static enum shoal_err measure_likeness(void *arg, const struct slice *texts, siz
 {
     static const char *const rows[] = { "kettle toaster",       "larch birch",
                                         "adults children",      "upload download",
-                                        "pino-tee pino-caller", "desayuno" };
+                                        "pino-tee pino-caller", "desayuno", "Clara Ortiz" };
     (void)arg;
     for (size_t i = 0; i < len; i++) {
         const char *blank = memrchr(texts[i].data, ' ', texts[i].len);
