@@ -61,6 +61,15 @@ static size_t role_len(struct slice text)
                : 0;
 }
 
+/* A page shows ":pep:`8`" as "PEP 8". Returns what stands before the content of such a role. */
+static const char *role_prefix(struct slice role)
+{
+    return slice_is(role, ":pep:")                       ? "PEP "
+           : slice_is(role, ":rfc:")                     ? "RFC "
+           : line_is_one_of(role, ":issue: :pr: :pull:") ? "#"
+                                                         : "";
+}
+
 /* Goes past what stands between `mark` and the next one like it; 0 when there is no such. */
 static size_t marked_len(struct slice text, const char *mark)
 {
@@ -78,7 +87,12 @@ static void clean(struct slice text, struct buf *out)
     static const char *const marks[] = { "``", "**", "*" };
     for (size_t at = 0; at < text.len;) {
         struct slice rest = line_from(text, at);
-        at += role_len(rest);
+        const struct slice role = slice_make(rest.data, role_len(rest));
+        if (role.len > 0 && role.len + 1 < rest.len &&
+            isdigit((unsigned char)rest.data[role.len + 1])) {
+            buf_append_str(out, role_prefix(role));
+        }
+        at += role.len;
         rest = line_from(text, at);
         size_t len = 0;
         for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]) && len == 0; i++) {
@@ -194,6 +208,26 @@ static void put_literal(struct rst *r, size_t indent)
 
 static void put_region(struct rst *r, size_t indent, unsigned lists);
 
+/* Returns the next line that is not blank, or an empty one. */
+static struct slice next_text(struct text_lines lines)
+{
+    while (lines_next(&lines)) {
+        if (!line_is_blank(lines.line)) {
+            return lines.line;
+        }
+    }
+    return SLICE_LIT("");
+}
+
+/* ".. py:data:: DEBUG" and ".. option:: --force" describe a thing under its name. */
+static bool is_description(struct slice name)
+{
+    const char *colon = memrchr(name.data, ':', name.len);
+    return line_is_one_of(line_from(name, colon == NULL ? 0 : (size_t)(colon - name.data) + 1),
+                          "attribute class classmethod confval data decorator envvar exception "
+                          "function macro member method option property setting staticmethod type");
+}
+
 /* ".. note:: text", ".. code-block:: c", ".. _label:", ".. [1] footnote", and comments. */
 static void put_explicit(struct rst *r, size_t indent, unsigned lists)
 {
@@ -231,6 +265,9 @@ static void put_explicit(struct rst *r, size_t indent, unsigned lists)
     if (admonition_put_title(name, argument, &r->paragraph.text)) {
         r->paragraph.line = number;
         r->paragraph.text.len = line_trim(buf_slice(&r->paragraph.text)).len;
+    } else if (is_description(name) && argument.len > 0 &&
+               line_indent(next_text(r->lines)) > indent) {
+        paragraph__heading(&r->paragraph, LEVELS, argument, number);
     } else if (!slice_is(name, "figure")) {
         paragraph__add(&r->paragraph, argument, number);
     }
@@ -280,13 +317,9 @@ static size_t field_len(struct slice line)
  * nothing without the first one, so they stay together. */
 static bool item_goes_on(const struct rst *r, struct slice last, size_t indent)
 {
-    struct text_lines next = r->lines;
-    while (lines_next(&next) && line_is_blank(next.line)) {
-    }
-    const struct slice line = line_trim(next.line);
-    return r->paragraph.depth > 0 && line_ends_with_any(last, ".!?") &&
-           next.number > r->lines.number && line.len > 0 && line_indent(next.line) >= indent &&
-           isupper((unsigned char)line.data[0]);
+    const struct slice next = next_text(r->lines);
+    return r->paragraph.depth > 0 && line_ends_with_any(last, ".!?") && next.len > 0 &&
+           line_indent(next) >= indent && isupper((unsigned char)next.data[line_indent(next)]);
 }
 
 /* Adds the lines of a paragraph. "::" at its end announces lines that stand as they are; an indent

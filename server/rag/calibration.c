@@ -246,7 +246,14 @@ const struct calibration calibration = {
         .other_code_penalty = 6.0f,
     },
     .rival = { .confidence_min = 0.3f },
-    .ellipsis = { .form_bonus = 0.3f, .preposition_bonus = 0.25f, .noun_bonus = 0.1f, .length_penalty = 0.08f, .likeness_min = 0.35f, .likeness_sure = 0.8f },
+    .ellipsis = {
+        .form_bonus = 0.3f,
+        .preposition_bonus = 0.25f,
+        .noun_bonus = 0.1f,
+        .length_penalty = 0.08f,
+        .likeness_min = 0.35f,
+        .likeness_sure = 0.8f,
+    },
     .support = {
         .passage_margin = 5.0f,
         .entailed_min = 0.5f,

@@ -140,6 +140,8 @@ static void test_callouts_in_markdown(void **state)
           "[]Tip: Save.\n\nUse less.\n\n- a\n\nx" },
         { "=== \"Linux\"\n\n    !!! note\n\n        ```\n        a\n          b\n        ```",
           "[]Linux:\n\nNote:\n\na\n  b" },
+        { "1. Clean:\n\n    !!! tip\n\n        Use *less*.\n\n        Or `none`.\n\n2. Go.",
+          "[]1. Clean:\n\n  Tip:\n\n  Use less.\n\n  Or none.\n\n2. Go." },
         { "> [!CAUTION]\n>\n> Hot.", "[]Caution:\n\nHot." },
         { "{% hint style=\"info\" %}\r\n\r\nHot.\r\n{% endhint %}\r\n", "[]Note:\n\nHot." },
         { "{% embed url=\"a.example/b\" %}", "[]a.example/b" },

@@ -3,6 +3,7 @@
 #include "base/scan.h"
 #include "text/admonition.h"
 #include "text/parse/markdown_callout.h"
+#include "text/sentence.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -90,6 +91,7 @@ struct directive_reading {
     struct fence code;
     size_t indents[DEPTH_MAX]; /* of the content of each callout that is open and indents it */
     size_t indents_len;
+    size_t item_indent; /* of the content of the last item of a list; 0: there is no list */
 };
 
 /* CommonMark would take the indented content of a callout for code. */
@@ -102,6 +104,21 @@ static struct slice without_content_indent(struct directive_reading *r, struct s
         r->indents_len--;
     }
     return line_from(line, CONTENT_INDENT * r->indents_len);
+}
+
+/* Tells whether the line is indented as code is. Within a list that takes more blanks. */
+static bool may_be_code(struct directive_reading *r, struct slice line)
+{
+    const size_t indent = line_indent(line);
+    const bool is_deep = indent >= r->item_indent + CONTENT_INDENT;
+    const bool is_item = indent < line.len && strchr("#|", line.data[indent]) == NULL &&
+                         sentence_block_begins(line, indent);
+    if (is_item && !is_deep) {
+        r->item_indent = indent + CONTENT_INDENT;
+    } else if (indent == 0 && line.len > 0) {
+        r->item_indent = 0;
+    }
+    return is_deep;
 }
 
 static void put_line(struct directive_reading *r, struct slice whole, struct buf *out)
@@ -118,9 +135,9 @@ static void put_line(struct directive_reading *r, struct slice whole, struct buf
     } else if (f.len > 0 && r->depth < DEPTH_MAX && put_title(f, out)) {
         r->open[r->depth++] = f;
     } else {
-        const bool may_be_code = line_indent(line) >= CONTENT_INDENT;
-        const enum callout callout = may_be_code ? CALLOUT_NONE
-                                                 : markdown__put_callout(line_trim(text), out);
+        const enum callout callout = may_be_code(r, line)
+                                         ? CALLOUT_NONE
+                                         : markdown__put_callout(line_trim(text), out);
         if (callout == CALLOUT_INDENTED && r->indents_len < DEPTH_MAX) {
             r->indents[r->indents_len++] = line_indent(whole) + CONTENT_INDENT;
         } else if (callout == CALLOUT_NONE) {

@@ -242,8 +242,9 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
         *c = (struct talk_so_far){ .arena = c->arena, .likeness = c->likeness };
         return SHOAL_OK;
     }
-    /* One plain word, as in "What does a member pay?", does not change the subject. */
-    const struct slice own = find_subject(&words, c->subject.len == 0 ? 1 : 2);
+    /* One plain word, as in "What does a member pay?", does not change the subject. It does if
+     * it is the whole turn. */
+    const struct slice own = find_subject(&words, c->subject.len == 0 || words.len == 1 ? 1 : 2);
     const size_t pronoun = find_pronoun(&words);
     if (c->subject.len == 0) {
         subject = own;

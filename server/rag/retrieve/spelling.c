@@ -22,10 +22,10 @@
 struct suspect {
     const struct word *word; /* of the question */
     char letters[LETTERS_MAX];
+    bool is_known; /* It is no typing error, but the documents may spell it otherwise. */
     size_t len;
     struct slice nearest; /* as a passage has it; empty: none is near */
     size_t slips;         /* 0: the word is right */
-    bool is_known;        /* It is no typing error, but the documents may spell it otherwise. */
 };
 
 struct suspects {

@@ -46,8 +46,7 @@ static void test_other_languages_are_told_by_theirs(void **state)
                                              "die Kündigungsfrist",
                                              "l'adresse",
                                              "Quand ouvre le port de la ville ?",
-                                             "\xC2\xBF"
-                                             "Cu\xC3\xA1ndo abre el puerto?",
+                                             "¿Cuándo abre el puerto?",
                                              "¿Hasta cuándo puedo cancelar gratis?",
                                              "Quando apre il porto della citt\xC3\xA0?" };
     check(false, questions, sizeof(questions) / sizeof(questions[0]));

@@ -48,7 +48,8 @@ static enum shoal_err measure_likeness(void *arg, const struct slice *texts, siz
 {
     static const char *const rows[] = { "kettle toaster",       "larch birch",
                                         "adults children",      "upload download",
-                                        "pino-tee pino-caller", "desayuno", "Clara Ortiz" };
+                                        "pino-tee pino-caller", "desayuno",
+                                        "Clara Ortiz" };
     (void)arg;
     for (size_t i = 0; i < len; i++) {
         const char *blank = memrchr(texts[i].data, ' ', texts[i].len);
@@ -110,6 +111,8 @@ static void test_a_follow_up_gets_its_subject(void **state)
         { { "What is larch?", "Can it export to PDF?" }, "Can larch export to PDF?" },
         { { "What is larch?", "How long does it take to learn?" },
           "How long does it take to learn?" },
+        { { "What does the kettle cost?", "sauna", "When does it open?" },
+          "When does sauna open?" },
         { { "Is the sauna open?", "How much does it cost?" }, "How much does sauna cost?" },
         { { "How do I install larch?", "And on Windows?" }, "How do I install larch on Windows?" },
         { { "What does the kettle cost?", "And for the toaster?" }, "What does the toaster cost?" },
