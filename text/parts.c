@@ -171,7 +171,8 @@ static bool is_listing(const struct parts *p, size_t i, enum code_likeness own,
     case CODE_LIKELY:
         return is_announced || (follows_code && (end == p->len || next >= CODE_LIKELY));
     case CODE_POSSIBLE:
-        return (is_announced && next == CODE_CERTAIN) || (follows_code && has_lines);
+        return (is_announced && next == CODE_CERTAIN && (has_lines || !parts_announces(p, i))) ||
+               (follows_code && has_lines);
     default: return false;
     }
 }

@@ -22,7 +22,7 @@ static bool is_code(const struct parts *p, size_t i)
             return false;
         }
     }
-    return !p->list[i].is_separate;
+    return !p->list[i].is_separate && !parts_announces(p, i);
 }
 
 static struct slice block_at(const struct parts *p, size_t first)

@@ -37,6 +37,8 @@ static void test_a_command_can_be_copied(void **state)
           "The documents say:\n\nRun:\n\n```\n./configure\nmake\n  make install\n```");
     check("Add this:\n\nnav:\n  - Home: index.md\ntheme: plain",
           "The documents say:\n\nAdd this:\n\n```\nnav:\n  - Home: index.md\ntheme: plain\n```");
+    check("Remove it:\n\nOn Linux:\n\n$ rm larch",
+          "The documents say:\n\nRemove it:\n\nOn Linux:\n\n```\n$ rm larch\n```");
     check("tool --all notes", "The documents say:\n\n```\ntool --all notes\n```");
     check("make test   # all of them", "The documents say:\n\n```\nmake test   # all of them\n```");
 }
