@@ -4,7 +4,7 @@
 
 static const char small_talk[] = "thanks|thank|ok|okay|great|good|fine|nice|please|tell|know|want|"
                                  "would|could|like|need|get|much|many|long|also|what's|danke|merci|"
-                                 "gracias|,";
+                                 "gracias|thx|cheers|yes|yeah|wow|cool|awesome|perfect|excellent|,";
 
 bool telling_is_name(const struct phrase_words *words, size_t i)
 {

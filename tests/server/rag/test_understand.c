@@ -113,6 +113,7 @@ static void test_a_follow_up_gets_its_subject(void **state)
           "How long does it take to learn?" },
         { { "What does the kettle cost?", "sauna", "When does it open?" },
           "When does sauna open?" },
+        { { "Is the sauna open?", "Perfect!", "Is it free?" }, "Is sauna free?" },
         { { "Is the sauna open?", "How much does it cost?" }, "How much does sauna cost?" },
         { { "How do I install larch?", "And on Windows?" }, "How do I install larch on Windows?" },
         { { "What does the kettle cost?", "And for the toaster?" }, "What does the toaster cost?" },
@@ -412,9 +413,10 @@ static void test_a_path_gives_its_words(void **state)
 static void test_any_words_are_taken(void **state)
 {
     (void)state;
-    static const char *const pieces[] = { "is", "it",  "the",  "of",    "what",  "about", "and",
-                                          "do", "you", "Know", ",",     "?",     "\xff",  "l'",
-                                          "它", "lid", "that", "there", "can't", "tell",  "me" };
+    static const char *const pieces[] = { "is",  "it",  "the",  "of",    "what",  "about", "and",
+                                          "do",  "you", "Know", ",",     "?",     "\xff",  "l'",
+                                          "它",  "lid", "that", "there", "can't", "tell",  "me",
+                                          "and", "on",  "too",  "Ben's", "2" };
     struct rand_seeded r;
     rand_seeded_init(&r, test_seed());
     for (int round = 0; round < 300; round++) {
