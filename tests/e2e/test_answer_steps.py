@@ -201,6 +201,12 @@ def test_a_name_replaces_a_name_that_is_not_the_subject(ask):
     assert answer["understood"] == "Where is the first aid kit in Hitra?"
 
 
+def test_a_thing_replaces_the_named_thing_that_the_talk_is_about(ask):
+    answer = ask("How much does the Brook kettle cost?", "35 euros.", "What about the toaster?")
+    assert answer["understood"] == "How much does the toaster cost?"
+    assert "59" in answer["answer"]
+
+
 def test_a_follow_up_may_ask_for_another_fact_of_the_subject(ask):
     for words in ("And the warranty?", "warranty?"):
         answer = ask("What does the Crisp toaster cost?", "59 euros.", words)

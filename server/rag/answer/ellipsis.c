@@ -113,11 +113,16 @@ static size_t with_preposition(const struct ellipsis *e, const struct phrase_wor
 
 /* Returns what the words gain in likeness by their form and their place. */
 static float bonus_of(const struct ellipsis *e, const struct phrase_words *words,
-                      struct phrase_range slot)
+                      struct phrase_range slot, struct slice subject)
 {
+    const struct slice text = phrase__text(words, slot);
     const enum word_form form = form_of(e->words, e->is_bare);
-    const bool has_form = form != FORM_PLAIN &&
-                          form == form_of(phrase__text(words, slot), slot.begin == 0);
+    /* "The toaster" is like "the Brook kettle" that the talk is about, whatever the two mean. */
+    const bool is_like_subject = e->lead != NULL && e->preposition.len == 0 &&
+                                 slice_equal(text, subject) && telling_is_name(words, slot.begin) &&
+                                 phrase__has_at(articles, words, slot.begin - 1);
+    const bool has_form = is_like_subject ||
+                          (form != FORM_PLAIN && form == form_of(text, slot.begin == 0));
     const float extra_words = fabsf((float)(slot.end - slot.begin) - (float)e->len);
     const bool has_preposition = with_preposition(e, words, slot) < slot.begin;
     const bool begins_noun = phrase__has_at(prepositions, words, slot.begin - 1) ||
@@ -131,8 +136,8 @@ static float bonus_of(const struct ellipsis *e, const struct phrase_words *words
 
 /* Finds the run of telling words that is most like the new ones. It is empty if there is none. */
 static enum shoal_err find_slot(const struct ellipsis *e, const struct phrase_words *words,
-                                const struct likeness *likeness, struct phrase_range *out,
-                                float *worth)
+                                struct slice subject, const struct likeness *likeness,
+                                struct phrase_range *out, float *worth)
 {
     struct slice texts[SLOTS_MAX + 1] = { e->words };
     struct phrase_range slots[SLOTS_MAX + 1];
@@ -154,7 +159,7 @@ static enum shoal_err find_slot(const struct ellipsis *e, const struct phrase_wo
     *out = (struct phrase_range){ 0, 0 };
     *worth = -INFINITY;
     for (size_t i = 1; rc == SHOAL_OK && i < len; i++) {
-        const float own = cosines[i] + bonus_of(e, words, slots[i]);
+        const float own = cosines[i] + bonus_of(e, words, slots[i], subject);
         if (own > *worth && (e->preposition.len > 0 || !slice_equal(texts[i], e->words))) {
             *worth = own;
             *out = slots[i];
@@ -202,7 +207,7 @@ enum shoal_err ellipsis_read(const struct ellipsis *e, struct slice question, st
     if (!phrase__split(question, &words) || words.len == 0) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = find_slot(e, &words, likeness, &slot, &worth);
+    enum shoal_err rc = find_slot(e, &words, subject, likeness, &slot, &worth);
     if (rc == SHOAL_OK && slot.end > 0) {
         rc = put_replacing(e, question, &words, slot, arena, &replacing);
     }
