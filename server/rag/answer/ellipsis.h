@@ -3,8 +3,9 @@
  * After "What does a ticket cost for adults?" it has two readings:
  *
  *     the new words replace some     "What does a ticket cost for children?"
- *     they are added                 "children (ticket)", or with a preposition of
- * their own "What does a ticket cost for adults on Sundays?"
+ *     they are added                 "children (ticket)"
+ *
+ * With a preposition of their own they are added at the end: ".. for adults on Sundays?"
  *
  * The words that are replaced are those most like the new ones: in meaning, in their form, and in
  * the word before them. If none are like them enough, the second reading is the likelier one.

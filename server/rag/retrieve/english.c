@@ -48,12 +48,13 @@ static void count_word(struct slice word, bool is_elided, struct counts *c)
 {
     const bool is_small = stop_languages_have(language("english"), false, word);
     const bool is_letter = word.len == 1 && !is_elided && word.data[0] != 'y';
-    const bool may_be_english = is_small || is_letter || line_is_one_of(word, also_english);
     c->english += is_small;
     for (size_t i = 0; i < OTHERS_LEN; i++) {
-        const bool has = stop_languages_have(language(others[i]), false, word);
-        c->others[i] += has;
-        c->is_certain[i] = c->is_certain[i] || (has && !may_be_english);
+        if (stop_languages_have(language(others[i]), false, word)) {
+            c->others[i]++;
+            c->is_certain[i] = c->is_certain[i] ||
+                               !(is_small || is_letter || line_is_one_of(word, also_english));
+        }
     }
 }
 

@@ -104,6 +104,9 @@ static void compare_with(struct suspects *s, struct slice text, const struct wor
         const struct slice meant = slice_make(letters, lower_letters(text, w, letters));
         for (size_t k = 0; k < s->len; k++) {
             struct suspect *one = &s->list[k];
+            if (one->slips == 0) {
+                continue;
+            }
             const struct slice typed = slice_make(one->letters, one->len);
             /* It is the same word with another ending. The stems are those of English. */
             const size_t root = typed.len - ENDING_LETTERS;
