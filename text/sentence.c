@@ -8,7 +8,10 @@
  *
  * Abbreviations are of three classes: some never end a sentence ("Dr."), some not before a digit
  * ("No. 5"), and the rest only before a word that often begins one ("the U.S. The"), since a
- * capital alone says nothing there ("the U.S. Army"). */
+ * capital alone says nothing there ("the U.S. Army").
+ *
+ * German writes an ordinal with a point, and the noun behind it with a capital. Such a number is
+ * known by the article before it ("im 3. Stock") or by the month behind it ("ab 1. Mai"). */
 #include "text/sentence.h"
 
 #include "base/scan.h"
@@ -37,6 +40,10 @@ static const char starters[] =
     " the a an it this that these those he she they we you i in on at if when but and however for "
     "to there see as with by from its his her their our my after before no yes what how why who "
     "where while since also then thus each all some most many one use please note ";
+static const char german_articles[] =
+    " der die das dem den des am im vom zum zur beim jeden jedem ";
+static const char german_periods[] = " januar februar märz april mai juni juli august september "
+                                     "oktober november dezember quartal halbjahr ";
 
 struct glyph {
     uint32_t code;
@@ -209,6 +216,30 @@ static bool is_day(struct slice text, struct slice word, size_t next)
            date_next(slice_make(word.data, end - at), 0, &date) && date.begin == 0 && date.day > 0;
 }
 
+static struct slice word_at(struct slice text, size_t at)
+{
+    size_t end = at;
+    struct glyph g = glyph_at(text, end);
+    while (is_letter(g.code) || (g.code >= 0xC0 && g.code <= 0xFF)) {
+        end += g.len;
+        g = glyph_at(text, end);
+    }
+    return slice_make(text.data + at, end - at);
+}
+
+/* Is the word a German ordinal whose noun begins at `next`? */
+static bool is_german_ordinal(struct slice text, size_t begin, struct slice word, size_t next)
+{
+    if (word.len > ITEM_DIGITS_MAX || !line_has_only(word, "0123456789")) {
+        return false;
+    }
+    const size_t at = (size_t)(word.data - text.data);
+    const struct slice behind = word_at(text, next);
+    const bool has_article = at > begin && among(german_articles, word_before(text, begin, at - 1));
+    return among(german_periods, behind) ||
+           (has_article && !among(german_articles, behind) && !is_starter(text, next));
+}
+
 /* --- stops ---------------------------------------------------------------------------------- */
 
 /* "[2]" and "[2][3]" behind a stop cite for the sentence before them. */
@@ -257,7 +288,8 @@ static bool can_begin(struct slice text, size_t at)
 static bool is_abbreviation(struct slice text, size_t begin, size_t stop, size_t next)
 {
     struct slice word = word_before(text, begin, stop);
-    if (is_ordinal(text, begin, word) || among(never_end, word) || is_day(text, word, next)) {
+    if (is_ordinal(text, begin, word) || among(never_end, word) || is_day(text, word, next) ||
+        is_german_ordinal(text, begin, word, next)) {
         return true;
     }
     if (among(no_end_before_digit, word) && is_digit(glyph_at(text, next).code)) {

@@ -4,8 +4,8 @@
  * blank and a word that can begin one, at the full stops of Chinese, Japanese, Hindi, Arabic and
  * others, in Thai at a blank behind enough words, and at a line's end unless the next line goes on
  * with it (lines.h). A row of a table ("a | b") is one sentence. Not at abbreviations ("e.g.",
- * "Dr.", "U.S."), initials, decimals, file names and versions. Citation marks behind the stop ("It
- * is. [2] Then") belong to the sentence they follow.
+ * "Dr.", "U.S."), initials, German ordinals ("am 1. Mai"), decimals, file names and versions.
+ * Citation marks behind the stop ("It is. [2] Then") belong to the sentence they follow.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_TEXT_SENTENCE_H

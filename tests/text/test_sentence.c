@@ -76,6 +76,24 @@ static void test_other_points_do_not(void **state)
     CHECK(rows);
 }
 
+static void test_german_ordinals_do_not(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "Es gilt am 1. Mai. Dann nicht.", "Es gilt am 1. Mai.|Dann nicht." },
+        { "Ab 1. März oder bis 31. Dezember.", "Ab 1. März oder bis 31. Dezember." },
+        { "Im 3. Quartal des 50. Lebensjahres.", "Im 3. Quartal des 50. Lebensjahres." },
+        { "Im 1. und 2. Quartal (zum 100. Mal).", "Im 1. und 2. Quartal (zum 100. Mal)." },
+        { "Zahle am 15. Die Frist endet.", "Zahle am 15.|Die Frist endet." },
+        { "Es gilt Satz 1 und 2. Urlaub bleibt.", "Es gilt Satz 1 und 2.|Urlaub bleibt." },
+        { "Es gibt die 2024. Mai ist gut.", "Es gibt die 2024.|Mai ist gut." },
+        { "Für die\n1. Eltern\n2. Kinder", "Für die|1. Eltern|2. Kinder" },
+        { "The default is 10. Set it to 0.", "The default is 10.|Set it to 0." },
+        { "I am 12. She is 9.", "I am 12.|She is 9." },
+    };
+    CHECK(rows);
+}
+
 static void test_other_scripts(void **state)
 {
     (void)state;
@@ -178,6 +196,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_stops_end_sentences),
         cmocka_unit_test(test_other_points_do_not),
+        cmocka_unit_test(test_german_ordinals_do_not),
         cmocka_unit_test(test_other_scripts),
         cmocka_unit_test(test_blocks_end_sentences),
         cmocka_unit_test(test_lines_and_rows_end_sentences),
