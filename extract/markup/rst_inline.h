@@ -1,0 +1,11 @@
+/* reStructuredText's markup within a paragraph: emphasis, roles and links. For rst.c. */
+#ifndef SHOAL_EXTRACT_MARKUP_RST_INLINE_H
+#define SHOAL_EXTRACT_MARKUP_RST_INLINE_H
+
+#include "base/buf.h"
+#include "base/slice.h"
+
+/* Appends what a reader sees of the text. */
+void rst_inline__clean(struct slice text, struct buf *out);
+
+#endif
