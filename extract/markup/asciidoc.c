@@ -438,11 +438,17 @@ static void put_line(struct asciidoc *a)
     a->attributes = slice_make("", 0);
 }
 
+static void clean_paragraph(struct slice text, struct buf *out, const void *arg)
+{
+    (void)arg;
+    clean(text, out);
+}
+
 enum shoal_err kind__asciidoc(struct slice bytes, struct markup *out, struct errbuf *why)
 {
     (void)why;
     struct asciidoc a = { .lines = lines_of(bytes), .attributes = slice_make("", 0) };
-    paragraph__init(&a.paragraph, out, clean);
+    paragraph__init(&a.paragraph, out, clean_paragraph, NULL);
     buf_init(&a.expanded, PARAGRAPH_BYTES_MAX);
     while (lines_next(&a.lines)) {
         put_line(&a);

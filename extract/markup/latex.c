@@ -284,6 +284,12 @@ static void put_next(struct latex *t)
     }
 }
 
+static void clean_paragraph(struct slice text, struct buf *out, const void *arg)
+{
+    (void)arg;
+    tex__clean(text, out);
+}
+
 enum shoal_err kind__latex(struct slice bytes, struct markup *out, struct errbuf *why)
 {
     static const char begin[] = "\\begin{document}";
@@ -292,7 +298,7 @@ enum shoal_err kind__latex(struct slice bytes, struct markup *out, struct errbuf
     struct latex t = { .rest = bytes, .line = 1 };
     const char *body = memmem(bytes.data, bytes.len, begin, strlen(begin));
     const char *last = memmem(bytes.data, bytes.len, end, strlen(end));
-    paragraph__init(&t.paragraph, out, tex__clean);
+    paragraph__init(&t.paragraph, out, clean_paragraph, NULL);
     put_about(&t, bytes, "\\title");
     put_about(&t, bytes, "\\author");
     put_about(&t, bytes, "\\date");

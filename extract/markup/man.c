@@ -350,11 +350,17 @@ static void put_macro(struct man *m, struct slice line)
     }
 }
 
+static void clean_paragraph(struct slice text, struct buf *out, const void *arg)
+{
+    (void)arg;
+    clean(text, out);
+}
+
 enum shoal_err kind__man(struct slice bytes, struct markup *out, struct errbuf *why)
 {
     (void)why;
     struct man m = { .lines = lines_of(bytes) };
-    paragraph__init(&m.paragraph, out, clean);
+    paragraph__init(&m.paragraph, out, clean_paragraph, NULL);
     buf_init(&m.line, LINE_BYTES_MAX);
     buf_init(&m.standing, LINES_BYTES_MAX);
     while (lines_next(&m.lines)) {

@@ -4,10 +4,10 @@
 
 #include <stdio.h>
 
-void paragraph__init(struct paragraph *p, struct markup *out,
-                     void (*clean)(struct slice text, struct buf *out))
+void paragraph__init(struct paragraph *p, struct markup *out, paragraph_clean *clean,
+                     const void *arg)
 {
-    *p = (struct paragraph){ .out = out, .clean = clean };
+    *p = (struct paragraph){ .out = out, .clean = clean, .clean_arg = arg };
     buf_init(&p->text, PARAGRAPH_BYTES_MAX);
     buf_init(&p->shown, 2 * PARAGRAPH_BYTES_MAX);
 }
@@ -40,7 +40,7 @@ void paragraph__add(struct paragraph *p, struct slice line, uint32_t number)
 void paragraph__end(struct paragraph *p)
 {
     p->shown.len = 0;
-    p->clean(buf_slice(&p->text), &p->shown);
+    p->clean(buf_slice(&p->text), &p->shown, p->clean_arg);
     if (!line_is_blank(buf_slice(&p->shown))) {
         markup_line(p->out, p->line);
         if (p->depth > 0) {
@@ -57,7 +57,7 @@ void paragraph__heading(struct paragraph *p, unsigned level, struct slice text, 
 {
     paragraph__end(p);
     p->shown.len = 0;
-    p->clean(text, &p->shown);
+    p->clean(text, &p->shown, p->clean_arg);
     markup_line(p->out, line);
     markup_heading(p->out, level, buf_slice(&p->shown));
 }

@@ -14,10 +14,13 @@
 #define PARAGRAPH_BYTES_MAX (16u << 20)
 #define PARAGRAPH_MARKER_BYTES 16
 
+/* Appends what a reader sees of a text with its signs for emphasis, links and the like. */
+typedef void paragraph_clean(struct slice text, struct buf *out, const void *arg);
+
 struct paragraph {
     struct markup *out;
-    /* Appends what a reader sees of a text with its signs for emphasis, links and the like. */
-    void (*clean)(struct slice text, struct buf *out);
+    paragraph_clean *clean;
+    const void *clean_arg;
     struct buf text;
     struct buf shown;
     uint32_t line;                       /* with which it began */
@@ -25,8 +28,8 @@ struct paragraph {
     char marker[PARAGRAPH_MARKER_BYTES]; /* of the item */
 };
 
-void paragraph__init(struct paragraph *p, struct markup *out,
-                     void (*clean)(struct slice text, struct buf *out));
+void paragraph__init(struct paragraph *p, struct markup *out, paragraph_clean *clean,
+                     const void *arg);
 void paragraph__release(struct paragraph *p);
 
 /* The next paragraph is an item. After paragraph__end(). */

@@ -308,7 +308,7 @@ enum shoal_err kind__rst(struct slice bytes, struct markup *out, struct errbuf *
 {
     (void)why;
     struct rst r = { .lines = lines_of(bytes) };
-    paragraph__init(&r.paragraph, out, rst_inline__clean);
+    paragraph__init(&r.paragraph, out, rst_inline__clean, NULL);
     put_region(&r, 0, 0);
     paragraph__release(&r.paragraph);
     return SHOAL_OK;

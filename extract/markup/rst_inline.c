@@ -64,8 +64,9 @@ static size_t marked_len(struct slice text, const char *mark)
     return end == NULL || end == text.data + len ? 0 : (size_t)(end - text.data) + len;
 }
 
-void rst_inline__clean(struct slice text, struct buf *out)
+void rst_inline__clean(struct slice text, struct buf *out, const void *arg)
 {
+    (void)arg;
     static const char *const marks[] = { "``", "**", "*" };
     for (size_t at = 0; at < text.len;) {
         struct slice rest = line_from(text, at);

@@ -6,6 +6,6 @@
 #include "base/slice.h"
 
 /* Appends what a reader sees of the text. */
-void rst_inline__clean(struct slice text, struct buf *out);
+void rst_inline__clean(struct slice text, struct buf *out, const void *arg);
 
 #endif

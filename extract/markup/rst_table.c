@@ -101,7 +101,7 @@ static void end_row(struct rst_table *t, bool are_names)
         const struct slice cell = buf_slice(&t->cells[i]);
         bold += line_begins(cell, "**") && line_begins(line_from(cell, cell.len - 2), "**");
         t->shown[i].len = 0;
-        t->paragraph->clean(buf_slice(&t->cells[i]), &t->shown[i]);
+        t->paragraph->clean(buf_slice(&t->cells[i]), &t->shown[i], t->paragraph->clean_arg);
         cells[i] = buf_slice(&t->shown[i]);
         t->cells[i].len = 0;
         filled += cells[i].len > 0;
