@@ -6,6 +6,7 @@
 #include "extract/markup/paragraph.h"
 #include "extract/markup/rst_inline.h"
 #include "extract/markup/rst_table.h"
+#include "extract/markup/rst_targets.h"
 #include "text/admonition.h"
 
 #include <ctype.h>
@@ -308,8 +309,13 @@ enum shoal_err kind__rst(struct slice bytes, struct markup *out, struct errbuf *
 {
     (void)why;
     struct rst r = { .lines = lines_of(bytes) };
-    paragraph__init(&r.paragraph, out, rst_inline__clean, NULL);
-    put_region(&r, 0, 0);
-    paragraph__release(&r.paragraph);
-    return SHOAL_OK;
+    struct rst_targets targets;
+    const enum shoal_err rc = rst_targets__read(&targets, bytes, out);
+    if (rc == SHOAL_OK) {
+        paragraph__init(&r.paragraph, out, rst_inline__clean, &targets);
+        put_region(&r, 0, 0);
+        paragraph__release(&r.paragraph);
+    }
+    rst_targets__release(&targets);
+    return rc;
 }

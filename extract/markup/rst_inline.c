@@ -1,31 +1,104 @@
 #include "extract/markup/rst_inline.h"
 
 #include "base/scan.h"
+#include "extract/markup/rst_targets.h"
 
 #include <ctype.h>
 
 #define MARKED_BYTES_MAX 2000 /* between two signs for emphasis */
+#define ADDED_BYTES_MAX 500   /* for a name, which may stand any number of times */
 
-/* `text <target>` shows its text, and the target if that is an address. */
-static void append_link(struct slice text, struct buf *out)
+/* A name may add much more than it takes. That must not use up the room for the rest of the text,
+ * for which half of `out` is enough. */
+static bool has_room(const struct buf *out, struct slice added)
+{
+    return added.len <= ADDED_BYTES_MAX && out->len + added.len < out->max / 2;
+}
+
+/* A target is shown if it leads to another site. It may be wrapped, and have escapes. */
+static void append_address(struct slice target, struct buf *out)
+{
+    if (target.len == 0 || memmem(target.data, target.len, "://", 3) == NULL) {
+        return;
+    }
+    buf_append_str(out, " (");
+    for (size_t i = 0; i < target.len; i++) {
+        if (!line_has_blank(target, i) && target.data[i] != '\\') {
+            buf_append_char(out, target.data[i]);
+        }
+    }
+    buf_append_char(out, ')');
+}
+
+/* Returns the target that "name_" or "`a name`_" refers to, or NULL. */
+static const struct rst_target *find_target(const struct rst_targets *targets, struct slice link)
+{
+    if (link.len > ADDED_BYTES_MAX || !line_ends_with_any(link, "_")) {
+        return NULL;
+    }
+    return rst_targets__find(targets, line_strip(slice_make(link.data, link.len - 1), "`"));
+}
+
+/* The target may be NULL, or only name another one. */
+static void append_address_of(const struct rst_targets *targets, const struct rst_target *target,
+                              struct buf *out)
+{
+    const struct rst_target *other = target == NULL ? NULL : find_target(targets, target->address);
+    target = other == NULL ? target : other;
+    if (target != NULL && has_room(out, target->address)) {
+        append_address(target->address, out);
+    }
+}
+
+/* `text <target>` shows its text, and the address of the target. With `is_named`, a text that has
+ * no target behind it is the name of one. */
+static void append_link(const struct rst_targets *targets, struct slice text, bool is_named,
+                        struct buf *out)
 {
     const char *angle = text.len > 0 && text.data[text.len - 1] == '>'
                             ? memrchr(text.data, '<', text.len)
                             : NULL;
     if (angle == NULL) {
-        text = text.len > 0 && (text.data[0] == '~' || text.data[0] == '!') ? line_from(text, 1)
-                                                                            : text;
-        buf_append_slice(out, text);
+        buf_append_slice(out, line_from(text, text.data[0] == '~' || text.data[0] == '!'));
+        append_address_of(targets, is_named ? rst_targets__find(targets, text) : NULL, out);
         return;
     }
     struct slice shown = line_trim(slice_make(text.data, (size_t)(angle - text.data)));
     struct slice target = slice_make(angle + 1, (size_t)(text.data + text.len - angle) - 2);
     buf_append_slice(out, shown.len > 0 ? shown : target);
-    if (shown.len > 0 && memmem(target.data, target.len, "://", 3) != NULL) {
-        buf_append_str(out, " (");
-        buf_append_slice(out, target);
-        buf_append_char(out, ')');
+    if (shown.len > 0) {
+        append_address(target, out);
+        append_address_of(targets, find_target(targets, target), out);
     }
+}
+
+static bool is_in_word(struct slice text, size_t at)
+{
+    return at < text.len && (isalnum((unsigned char)text.data[at]) ||
+                             (unsigned char)text.data[at] >= 0x80 || text.data[at] == '_');
+}
+
+/* Appends a link of one word, "Python_", that begins at `at`, and returns its bytes. Returns 0 if
+ * the file has no such target, since names in programs also end so. */
+static size_t append_word_link(const struct rst_targets *targets, struct slice text, size_t at,
+                               struct buf *out)
+{
+    if (at > 0 && !line_has_blank(text, at - 1) && strchr("([\"'/", text.data[at - 1]) == NULL) {
+        return 0;
+    }
+    size_t end = at;
+    while (is_in_word(text, end) ||
+           (end > at && is_in_word(text, end + 1) && text.data[end - 1] != '_' &&
+            line_has_only(slice_make(text.data + end, 1), "-+.:"))) {
+        end++;
+    }
+    const struct rst_target *target = find_target(targets, slice_make(text.data + at, end - at));
+    if (target == NULL || end - at < 2) {
+        return 0;
+    }
+    buf_append(out, text.data + at, end - at - 1);
+    append_address_of(targets, target, out);
+    return end - at;
 }
 
 /* Bytes of ":role:" before a backquote; else 0. */
@@ -66,7 +139,7 @@ static size_t marked_len(struct slice text, const char *mark)
 
 void rst_inline__clean(struct slice text, struct buf *out, const void *arg)
 {
-    (void)arg;
+    const struct rst_targets *targets = arg;
     static const char *const marks[] = { "``", "**", "*" };
     for (size_t at = 0; at < text.len;) {
         struct slice rest = line_from(text, at);
@@ -86,10 +159,14 @@ void rst_inline__clean(struct slice text, struct buf *out, const void *arg)
             }
         }
         if (len == 0 && (len = marked_len(rest, "`")) > 0) {
-            append_link(slice_make(rest.data + 1, len - 2), out);
+            const bool is_named = line_begins(line_from(rest, len), "_");
+            append_link(targets, slice_make(rest.data + 1, len - 2), is_named, out);
             while (len < rest.len && rest.data[len] == '_') {
                 len++;
             }
+        }
+        if (len == 0) {
+            len = append_word_link(targets, text, at, out);
         }
         if (len == 0 && rest.len > 1 && memcmp(rest.data, "]_", 2) == 0) { /* [1]_ */
             buf_append_char(out, ']');

@@ -1,4 +1,5 @@
 /* reStructuredText: what a reader of the rendered page sees. */
+#include "extract/markup/rst_targets.h"
 #include "tests/extract/convert.h"
 
 struct row {
@@ -99,6 +100,42 @@ static void test_tables(void **state)
     check_rows(rows, sizeof(rows) / sizeof(rows[0]));
 }
 
+static void test_named_links(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "`Python`_, (python_) and `it <Python_>`_.\n\n.. _Python: https://p.org/\n",
+          "<p data-line=\"1\">Python (https://p.org/), (python (https://p.org/)) and it "
+          "(https://p.org/).</p>\n" },
+        { ".. _`The: Docs`:\n   https://a.b/\n   c\\_\n\nSee `the:\ndocs`_.\n",
+          "<p data-line=\"5\">See the: docs (https://a.b/c_).</p>\n" },
+        { "a_ b-2.x_ c_\n\n.. _a:\n.. _b-2.x: https://a.b\n.. _c: a_\n",
+          "<p data-line=\"1\">a (https://a.b) b-2.x (https://a.b) c (https://a.b)</p>\n" },
+        { "a_ `b`_ c_ class_ x_d_ d_x `d` ``d_``\n\n.. _a: a.html\n.. _c: c_\n.. _d: https://a.b\n",
+          "<p data-line=\"1\">a b c class_ x_d_ d_x d d_</p>\n" },
+        { "== ==\na_ b\n== ==\n\n.. _a: https://a.b\n",
+          "<table data-line=\"2\">\n<tr><td>a (https://a.b)<td>b\n</table>\n" },
+    };
+    check_rows(rows, sizeof(rows) / sizeof(rows[0]));
+}
+
+/* A search through the file for each link would take minutes here. */
+static void test_many_named_links(void **state)
+{
+    (void)state;
+    struct converted c;
+    struct buf text;
+    buf_init(&text, 64u << 20);
+    for (int i = 0; i <= RST_TARGETS_MAX; i++) {
+        buf_printf(&text, "n%d_\n\n.. _n%d: https://a.b\n", i, i);
+    }
+    assert_int_equal(convert(&c, "a.rst", NULL, buf_slice(&text)), SHOAL_OK);
+    assert_int_equal(count_words(&c, "(https://a.b)"), RST_TARGETS_MAX);
+    assert_non_null(strstr(c.warnings, "targets of links"));
+    buf_release(&c.text);
+    buf_release(&text);
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -126,6 +163,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_titles_and_text),  cmocka_unit_test(test_lists_and_definitions),
         cmocka_unit_test(test_lines_that_stand), cmocka_unit_test(test_tables),
+        cmocka_unit_test(test_named_links),      cmocka_unit_test(test_many_named_links),
         cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);

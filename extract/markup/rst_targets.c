@@ -1,0 +1,118 @@
+#include "extract/markup/rst_targets.h"
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "base/scan.h"
+
+#include <ctype.h>
+
+#define NAME_BYTES_MAX 256 /* Longer names are told apart by their beginnings. */
+
+static uint64_t hash_name(struct slice name)
+{
+    char folded[NAME_BYTES_MAX];
+    size_t len = 0;
+    name = line_trim(name);
+    for (size_t i = 0; i < name.len && len < sizeof(folded); i++) {
+        if (!line_has_blank(name, i)) {
+            folded[len++] = (char)tolower((unsigned char)name.data[i]);
+        } else if (!line_has_blank(name, i - 1)) {
+            folded[len++] = ' ';
+        }
+    }
+    return hash64(folded, len);
+}
+
+/* Reads the target that begins with the line just read, and leaves `lines` at its last line. */
+static bool read_target(struct text_lines *lines, struct rst_target *out)
+{
+    if (!line_begins(line_trim(lines->line), ".. _")) {
+        return false;
+    }
+    const size_t indent = line_indent(lines->line);
+    const struct slice text = line_from(lines->line, indent + strlen(".. _"));
+    const char *name_end = line_begins(text, "`") ? "`:" : ":";
+    const char *end = memmem(text.data, text.len, name_end, strlen(name_end));
+    if (end == NULL) {
+        return false;
+    }
+    while (!line_is_blank(lines_peek(lines)) && line_indent(lines_peek(lines)) > indent) {
+        (void)lines_next(lines);
+    }
+    const struct slice name = slice_make(text.data, (size_t)(end - text.data));
+    const struct slice all = lines_between(text, lines->line);
+    *out = (struct rst_target){
+        .name_hash = hash_name(line_strip(name, "`")),
+        .address = line_trim(line_from(all, name.len + strlen(name_end))),
+    };
+    return true;
+}
+
+static size_t list_len(const struct rst_targets *t)
+{
+    return t->list.len / sizeof(struct rst_target);
+}
+
+/* A target without an address stands for what follows it, which may be another target. */
+static void gather(struct rst_targets *t, struct slice text, struct markup *out)
+{
+    size_t waiting = 0; /* The targets from this one on do not know yet what follows them. */
+    for (struct text_lines lines = lines_of(text); lines_next(&lines);) {
+        struct rst_target next = { .name_hash = 0 };
+        const bool is_target = read_target(&lines, &next);
+        if (is_target && list_len(t) == RST_TARGETS_MAX) {
+            markup_warn(out, "only its first %d targets of links are read: split the file",
+                        RST_TARGETS_MAX);
+            return;
+        }
+        if (is_target) {
+            buf_append(&t->list, &next, sizeof(next));
+        }
+        if (is_target ? next.address.len == 0 : line_is_blank(lines.line)) {
+            continue;
+        }
+        for (struct rst_target *list = (void *)t->list.data; waiting < list_len(t); waiting++) {
+            list[waiting].address = next.address;
+        }
+    }
+}
+
+/* Returns the slot that has the name, or the free one that it would take. */
+static size_t find_slot(const struct rst_targets *t, uint64_t name_hash)
+{
+    const struct rst_target *list = (const void *)t->list.data;
+    size_t at = name_hash % t->slots_len;
+    while (t->slots[at] != 0 && list[t->slots[at] - 1].name_hash != name_hash) {
+        at = (at + 1) % t->slots_len;
+    }
+    return at;
+}
+
+enum shoal_err rst_targets__read(struct rst_targets *t, struct slice text, struct markup *out)
+{
+    buf_init(&t->list, RST_TARGETS_MAX * sizeof(struct rst_target));
+    gather(t, text, out);
+    t->slots_len = 2 * list_len(t) + 1;
+    t->slots = mem_calloc(t->slots_len, sizeof(*t->slots));
+    if (t->slots == NULL || t->list.failed != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    const struct rst_target *list = (const void *)t->list.data;
+    for (size_t i = list_len(t); i > 0; i--) {
+        t->slots[find_slot(t, list[i - 1].name_hash)] = (uint32_t)i;
+    }
+    return SHOAL_OK;
+}
+
+void rst_targets__release(struct rst_targets *t)
+{
+    buf_release(&t->list);
+    mem_free(t->slots);
+}
+
+const struct rst_target *rst_targets__find(const struct rst_targets *t, struct slice name)
+{
+    const struct rst_target *list = (const void *)t->list.data;
+    const uint32_t place = t->slots[find_slot(t, hash_name(name))];
+    return place == 0 ? NULL : &list[place - 1];
+}

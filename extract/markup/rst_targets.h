@@ -1,0 +1,40 @@
+/* The targets of a file of reStructuredText: what its links mean by a name.
+ *
+ *     .. _Python: https://python.org
+ *
+ * A link may stand before its target, so all targets are gathered before the text is read. Case and
+ * the kind of white space do not count in a name. Private to the room. Threads: one. */
+#ifndef SHOAL_EXTRACT_MARKUP_RST_TARGETS_H
+#define SHOAL_EXTRACT_MARKUP_RST_TARGETS_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/slice.h"
+#include "extract/markup.h"
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define RST_TARGETS_MAX 50000
+
+struct rst_target {
+    uint64_t name_hash;
+    struct slice address; /* as it is written, perhaps over several lines; may be empty */
+};
+
+struct rst_targets {
+    struct buf list; /* of struct rst_target, in the order of the file */
+    uint32_t *slots; /* a hash table of places in the list, from 1; 0: free */
+    size_t slots_len;
+};
+
+/* Takes linear time, and warns `out` of targets beyond the limit. The text must outlive `t`. Ends
+ * with rst_targets__release(), also after a failure. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err rst_targets__read(struct rst_targets *t, struct slice text,
+                                                  struct markup *out);
+void rst_targets__release(struct rst_targets *t);
+
+/* Returns the first target with this name, or NULL. */
+const struct rst_target *rst_targets__find(const struct rst_targets *t, struct slice name);
+
+#endif
