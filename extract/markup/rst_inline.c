@@ -6,7 +6,8 @@
 #include <ctype.h>
 
 #define MARKED_BYTES_MAX 2000 /* between two signs for emphasis */
-#define ADDED_BYTES_MAX 500   /* for a name, which may stand any number of times */
+#define ROLE_BYTES_MAX 64
+#define ADDED_BYTES_MAX 500 /* for a name, which may stand any number of times */
 
 /* A name may add much more than it takes. That must not use up the room for the rest of the text,
  * for which half of `out` is enough. */
@@ -105,15 +106,13 @@ static size_t append_word_link(const struct rst_targets *targets, struct slice t
 static size_t role_len(struct slice text)
 {
     size_t len = 1;
-    while (len < text.len &&
+    while (text.data[0] == ':' && len < text.len && len < ROLE_BYTES_MAX &&
            (isalnum((unsigned char)text.data[len]) ||
             (text.data[len] != '\0' && strchr("-_+.:", text.data[len]) != NULL))) {
         len++;
     }
-    return text.data[0] == ':' && len > 2 && text.data[len - 1] == ':' && len < text.len &&
-                   text.data[len] == '`'
-               ? len
-               : 0;
+    return len > 2 && text.data[len - 1] == ':' && len < text.len && text.data[len] == '`' ? len
+                                                                                           : 0;
 }
 
 /* A page shows ":pep:`8`" as "PEP 8". Returns what stands before the content of such a role. */

@@ -136,6 +136,22 @@ static void test_many_named_links(void **state)
     buf_release(&text);
 }
 
+/* Looking for the end of a role from each of these bytes would take many minutes. */
+static void test_long_word(void **state)
+{
+    (void)state;
+    struct converted c;
+    struct buf text;
+    buf_init(&text, 1u << 20);
+    for (int i = 0; i < 300000; i++) {
+        buf_append_str(&text, "ab:");
+    }
+    assert_int_equal(convert(&c, "a.rst", NULL, buf_slice(&text)), SHOAL_OK);
+    assert_true(c.text.len > text.len);
+    buf_release(&c.text);
+    buf_release(&text);
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -164,7 +180,7 @@ int main(void)
         cmocka_unit_test(test_titles_and_text),  cmocka_unit_test(test_lists_and_definitions),
         cmocka_unit_test(test_lines_that_stand), cmocka_unit_test(test_tables),
         cmocka_unit_test(test_named_links),      cmocka_unit_test(test_many_named_links),
-        cmocka_unit_test(test_odd_input),
+        cmocka_unit_test(test_long_word),        cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);
 }
