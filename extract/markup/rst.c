@@ -7,6 +7,7 @@
 #include "extract/markup/rst_inline.h"
 #include "extract/markup/rst_table.h"
 #include "extract/markup/rst_targets.h"
+#include "extract/markup/rst_title.h"
 #include "text/admonition.h"
 
 #include <ctype.h>
@@ -24,13 +25,6 @@ struct rst {
 };
 
 /* --- titles ----------------------------------------------------------------------------------- */
-
-/* A line of one sign: under or over a title, or between two passages. */
-static bool is_rule(struct slice line)
-{
-    line = line_trim(line);
-    return line.len >= 3 && ispunct((unsigned char)line.data[0]) && line_run(line) == line.len;
-}
 
 static unsigned level_of(struct rst *r, char sign, bool has_overline)
 {
@@ -50,27 +44,12 @@ static unsigned level_of(struct rst *r, char sign, bool has_overline)
 /* Reads a title that begins with the line just read. */
 static bool read_title(struct rst *r)
 {
-    struct text_lines ahead = r->lines;
-    struct slice line = r->lines.line;
-    bool has_overline = is_rule(line);
-    uint32_t number = r->lines.number + has_overline;
-    if (has_overline) {
-        char sign = line_trim(line).data[0];
-        if (!lines_next(&ahead) || line_is_blank(ahead.line) || !is_rule(lines_peek(&ahead)) ||
-            line_trim(lines_peek(&ahead)).data[0] != sign) {
-            return false;
-        }
-        line = ahead.line;
-    }
-    struct slice under = lines_peek(&ahead);
-    bool is_long = line_trim(under).len + 3 >= line_trim(line).len / 2;
-    if (!is_rule(under) || line_has_blank(under, 0) || !is_long) {
+    struct rst_title title;
+    if (!rst_title__read(&r->lines, &title)) {
         return false;
     }
-    (void)lines_next(&ahead);
-    r->lines = ahead;
-    paragraph__heading(&r->paragraph, level_of(r, under.data[0], has_overline), line_trim(line),
-                       number);
+    paragraph__heading(&r->paragraph, level_of(r, title.sign, title.has_overline), title.text,
+                       title.line);
     return true;
 }
 
@@ -261,7 +240,7 @@ static void put_block(struct rst *r, size_t indent, unsigned lists)
     struct slice marker;
     if (rst_table__begins(line)) {
         rst_table__put(&r->lines, &r->paragraph);
-    } else if ((indent == 0 && read_title(r)) || is_rule(line)) {
+    } else if ((indent == 0 && read_title(r)) || rst_title__is_rule(line)) {
         return;
     } else if (line_begins(line, ".. ") || slice_is(line, "..")) {
         put_explicit(r, indent, lists);
