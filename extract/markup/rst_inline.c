@@ -73,6 +73,18 @@ static void append_link(const struct rst_targets *targets, struct slice text, bo
     }
 }
 
+/* A page shows ":ref:`label`" as the title of that section. Returns false if it is not in this
+ * file. The title is cleaned without targets, since it may refer to itself. */
+static bool append_title(const struct rst_targets *targets, struct slice label, struct buf *out)
+{
+    const struct rst_target *target = rst_targets__find(targets, label);
+    if (target == NULL || target->title.len == 0 || !has_room(out, target->title)) {
+        return false;
+    }
+    rst_inline__clean(target->title, out, NULL);
+    return true;
+}
+
 static bool is_in_word(struct slice text, size_t at)
 {
     return at < text.len && (isalnum((unsigned char)text.data[at]) ||
@@ -158,8 +170,10 @@ void rst_inline__clean(struct slice text, struct buf *out, const void *arg)
             }
         }
         if (len == 0 && (len = marked_len(rest, "`")) > 0) {
-            const bool is_named = line_begins(line_from(rest, len), "_");
-            append_link(targets, slice_make(rest.data + 1, len - 2), is_named, out);
+            const struct slice inner = slice_make(rest.data + 1, len - 2);
+            if (!slice_is(role, ":ref:") || !append_title(targets, inner, out)) {
+                append_link(targets, inner, line_begins(line_from(rest, len), "_"), out);
+            }
             while (len < rest.len && rest.data[len] == '_') {
                 len++;
             }

@@ -5,7 +5,7 @@
 #include "base/buf.h"
 #include "base/slice.h"
 
-/* Appends what a reader sees of the text. `arg` is the file's struct rst_targets. */
+/* Appends what a reader sees of the text. `arg` is the file's struct rst_targets, or NULL. */
 void rst_inline__clean(struct slice text, struct buf *out, const void *arg);
 
 #endif

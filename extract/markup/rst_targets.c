@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/scan.h"
+#include "extract/markup/rst_title.h"
 
 #include <ctype.h>
 
@@ -71,8 +72,13 @@ static void gather(struct rst_targets *t, struct slice text, struct markup *out)
         if (is_target ? next.address.len == 0 : line_is_blank(lines.line)) {
             continue;
         }
+        struct rst_title title = { .line = 0 };
+        if (!is_target) {
+            (void)rst_title__read(&lines, &title);
+        }
         for (struct rst_target *list = (void *)t->list.data; waiting < list_len(t); waiting++) {
             list[waiting].address = next.address;
+            list[waiting].title = title.text;
         }
     }
 }
@@ -112,6 +118,9 @@ void rst_targets__release(struct rst_targets *t)
 
 const struct rst_target *rst_targets__find(const struct rst_targets *t, struct slice name)
 {
+    if (t == NULL) {
+        return NULL;
+    }
     const struct rst_target *list = (const void *)t->list.data;
     const uint32_t place = t->slots[find_slot(t, hash_name(name))];
     return place == 0 ? NULL : &list[place - 1];

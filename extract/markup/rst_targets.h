@@ -1,6 +1,7 @@
 /* The targets of a file of reStructuredText: what its links mean by a name.
  *
  *     .. _Python: https://python.org
+ *     .. _label-of-the-next-section:
  *
  * A link may stand before its target, so all targets are gathered before the text is read. Case and
  * the kind of white space do not count in a name. Private to the room. Threads: one. */
@@ -20,6 +21,7 @@
 struct rst_target {
     uint64_t name_hash;
     struct slice address; /* as it is written, perhaps over several lines; may be empty */
+    struct slice title;   /* of the section that it stands before; may be empty */
 };
 
 struct rst_targets {
@@ -34,7 +36,7 @@ SHOAL_MUST_CHECK enum shoal_err rst_targets__read(struct rst_targets *t, struct 
                                                   struct markup *out);
 void rst_targets__release(struct rst_targets *t);
 
-/* Returns the first target with this name, or NULL. */
+/* Returns the first target with this name, or NULL. `t` may be NULL, and then has none. */
 const struct rst_target *rst_targets__find(const struct rst_targets *t, struct slice name);
 
 #endif

@@ -152,6 +152,20 @@ static void test_long_word(void **state)
     buf_release(&text);
 }
 
+static void test_references(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { ":ref:`a-b`, :ref:`c`, :ref:`it <c>`, :term:`c`\n\n.. _a-b:\n.. _c:\n\n``x`` "
+          "y\n=======\n",
+          "<p data-line=\"1\">x y, x y, it, c</p>\n<h1 data-line=\"6\">x y</h1>\n" },
+        { ":ref:`far-away`, :doc:`/a/b`, :ref:`c`\n\n.. _c:\n\nText\n",
+          "<p data-line=\"1\">far-away, /a/b, c</p>\n<p data-line=\"5\">Text</p>\n" },
+        { ".. _a:\n\n==========\nb :ref:`a`\n==========\n", "<h1 data-line=\"4\">b b a</h1>\n" },
+    };
+    check_rows(rows, sizeof(rows) / sizeof(rows[0]));
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -180,7 +194,8 @@ int main(void)
         cmocka_unit_test(test_titles_and_text),  cmocka_unit_test(test_lists_and_definitions),
         cmocka_unit_test(test_lines_that_stand), cmocka_unit_test(test_tables),
         cmocka_unit_test(test_named_links),      cmocka_unit_test(test_many_named_links),
-        cmocka_unit_test(test_long_word),        cmocka_unit_test(test_odd_input),
+        cmocka_unit_test(test_long_word),        cmocka_unit_test(test_references),
+        cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);
 }
