@@ -1,25 +1,19 @@
 /* A grid is drawn with "+", "-" and "|"; in a simple table "=" underline the columns. In both a
  * border says where the columns stand, counted in characters, and a second "=" border that the rows
- * above it are names. So is a first row in bold. A cell may have several lines. */
+ * above it are names. A cell may have several lines. */
 #include "extract/markup/rst_table.h"
 
 #include "base/scan.h"
+#include "extract/markup/rst_rows.h"
 
 #include <assert.h>
 
-#define COLUMNS_MAX 64
-#define CELL_BYTES_MAX (1u << 20)
-
 struct rst_table {
-    size_t begins[COLUMNS_MAX]; /* of the columns, in characters */
-    size_t ends[COLUMNS_MAX];
+    size_t begins[RST_COLUMNS_MAX]; /* of the columns, in characters */
+    size_t ends[RST_COLUMNS_MAX];
     size_t len;
-    struct buf cells[COLUMNS_MAX]; /* of the row under way */
-    struct buf shown[COLUMNS_MAX];
-    uint32_t line; /* with which the row begins; 0: it has not */
     bool is_grid;
-    bool has_begun; /* the table in the output */
-    struct paragraph *paragraph;
+    struct rst_rows rows;
 };
 
 bool rst_table__begins(struct slice line)
@@ -54,7 +48,7 @@ static void read_border(struct rst_table *t, struct slice line)
     char gap = t->is_grid ? '+' : ' ';
     size_t at = line_indent(line) + t->is_grid;
     t->len = 0;
-    while (at < line.len && t->len < COLUMNS_MAX) {
+    while (at < line.len && t->len < RST_COLUMNS_MAX) {
         size_t end = at;
         while (end < line.len && line.data[end] != gap) {
             end++;
@@ -85,41 +79,9 @@ static void add_line(struct rst_table *t, struct slice line)
         }
         assert(first <= i && i < t->len);
         if (text.len > 0 && !line_has_only(text, "+-")) { /* else a border within the row */
-            buf_append_str(&t->cells[first], t->cells[first].len > 0 ? "\n" : "");
-            buf_append_slice(&t->cells[first], text);
+            rst_rows__add(&t->rows, first, "\n", text);
         }
     }
-}
-
-static void end_row(struct rst_table *t, bool are_names)
-{
-    struct slice cells[COLUMNS_MAX];
-    struct markup *out = t->paragraph->out;
-    size_t filled = 0;
-    size_t bold = 0;
-    for (size_t i = 0; i < t->len; i++) {
-        const struct slice cell = buf_slice(&t->cells[i]);
-        bold += line_begins(cell, "**") && line_begins(line_from(cell, cell.len - 2), "**");
-        t->shown[i].len = 0;
-        t->paragraph->clean(buf_slice(&t->cells[i]), &t->shown[i], t->paragraph->clean_arg);
-        cells[i] = buf_slice(&t->shown[i]);
-        t->cells[i].len = 0;
-        filled += cells[i].len > 0;
-    }
-    if (filled == 0) {
-        return;
-    }
-    markup_line(out, t->line);
-    t->line = 0;
-    if (!t->has_begun) {
-        are_names = are_names || (bold == filled && filled > 1);
-        markup_table_begin(out, slice_make("", 0), cells, are_names ? t->len : 0);
-        t->has_begun = true;
-        if (are_names) {
-            return;
-        }
-    }
-    markup_row(out, cells, t->len);
 }
 
 /* Are the rows below this border, up to the next one of "=", the body, and those above the names?
@@ -147,13 +109,10 @@ static bool has_names(struct text_lines lines, bool is_grid)
 
 void rst_table__put(struct text_lines *lines, struct paragraph *p)
 {
-    struct rst_table t = { .is_grid = line_trim(lines->line).data[0] == '+', .paragraph = p };
+    struct rst_table t = { .is_grid = line_trim(lines->line).data[0] == '+' };
     bool are_names = has_names(*lines, t.is_grid);
-    for (size_t i = 0; i < COLUMNS_MAX; i++) {
-        buf_init(&t.cells[i], CELL_BYTES_MAX);
-        buf_init(&t.shown[i], 2 * CELL_BYTES_MAX);
-    }
     read_border(&t, lines->line);
+    rst_rows__init(&t.rows, p, t.len);
     for (struct text_lines next = *lines; lines_next(&next); *lines = next) {
         struct slice line = line_trim(next.line);
         bool is_border = line_has_only(line, t.is_grid ? "+-=" : "= ");
@@ -161,7 +120,7 @@ void rst_table__put(struct text_lines *lines, struct paragraph *p)
             break;
         }
         if (is_border) {
-            end_row(&t, are_names);
+            rst_rows__write(&t.rows, are_names);
             are_names = false;
             if (!t.is_grid && line_is_blank(lines_peek(&next))) {
                 *lines = next;
@@ -171,17 +130,11 @@ void rst_table__put(struct text_lines *lines, struct paragraph *p)
         }
         bool goes_on = t.is_grid || line_is_blank(cut(next.line, t.begins[0], t.ends[0]));
         if (!goes_on && !are_names) {
-            end_row(&t, false);
+            rst_rows__write(&t.rows, false);
         }
-        t.line = t.line == 0 ? next.number : t.line;
+        t.rows.line = t.rows.line == 0 ? next.number : t.rows.line;
         add_line(&t, next.line);
     }
-    end_row(&t, are_names);
-    if (t.has_begun) {
-        markup_table_end(p->out);
-    }
-    for (size_t i = 0; i < COLUMNS_MAX; i++) {
-        buf_release(&t.cells[i]);
-        buf_release(&t.shown[i]);
-    }
+    rst_rows__write(&t.rows, are_names);
+    rst_rows__finish(&t.rows);
 }

@@ -1,0 +1,62 @@
+#include "extract/markup/rst_rows.h"
+
+#include "base/scan.h"
+
+#define CELL_BYTES_MAX (1u << 20)
+
+void rst_rows__init(struct rst_rows *t, struct paragraph *p, size_t columns)
+{
+    *t = (struct rst_rows){ .len = columns, .paragraph = p };
+    for (size_t i = 0; i < RST_COLUMNS_MAX; i++) {
+        buf_init(&t->cells[i], CELL_BYTES_MAX);
+        buf_init(&t->shown[i], 2 * CELL_BYTES_MAX);
+    }
+}
+
+void rst_rows__add(struct rst_rows *t, size_t column, const char *joint, struct slice text)
+{
+    buf_append_str(&t->cells[column], t->cells[column].len > 0 ? joint : "");
+    buf_append_slice(&t->cells[column], text);
+}
+
+void rst_rows__write(struct rst_rows *t, bool are_names)
+{
+    struct slice cells[RST_COLUMNS_MAX];
+    struct markup *out = t->paragraph->out;
+    size_t filled = 0;
+    size_t bold = 0;
+    for (size_t i = 0; i < t->len; i++) {
+        const struct slice cell = buf_slice(&t->cells[i]);
+        bold += line_begins(cell, "**") && line_begins(line_from(cell, cell.len - 2), "**");
+        t->shown[i].len = 0;
+        t->paragraph->clean(buf_slice(&t->cells[i]), &t->shown[i], t->paragraph->clean_arg);
+        cells[i] = buf_slice(&t->shown[i]);
+        t->cells[i].len = 0;
+        filled += cells[i].len > 0;
+    }
+    if (filled == 0) {
+        return;
+    }
+    markup_line(out, t->line);
+    t->line = 0;
+    if (!t->has_begun) {
+        are_names = are_names || (bold == filled && filled > 1);
+        markup_table_begin(out, slice_make("", 0), cells, are_names ? t->len : 0);
+        t->has_begun = true;
+        if (are_names) {
+            return;
+        }
+    }
+    markup_row(out, cells, t->len);
+}
+
+void rst_rows__finish(struct rst_rows *t)
+{
+    if (t->has_begun) {
+        markup_table_end(t->paragraph->out);
+    }
+    for (size_t i = 0; i < RST_COLUMNS_MAX; i++) {
+        buf_release(&t->cells[i]);
+        buf_release(&t->shown[i]);
+    }
+}
