@@ -53,11 +53,16 @@ void paragraph__end(struct paragraph *p)
     p->depth = 0;
 }
 
+struct slice paragraph__shown(struct paragraph *p, struct slice text)
+{
+    p->shown.len = 0;
+    p->clean(text, &p->shown, p->clean_arg);
+    return buf_slice(&p->shown);
+}
+
 void paragraph__heading(struct paragraph *p, unsigned level, struct slice text, uint32_t line)
 {
     paragraph__end(p);
-    p->shown.len = 0;
-    p->clean(text, &p->shown, p->clean_arg);
     markup_line(p->out, line);
-    markup_heading(p->out, level, buf_slice(&p->shown));
+    markup_heading(p->out, level, paragraph__shown(p, text));
 }

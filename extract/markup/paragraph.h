@@ -37,6 +37,8 @@ void paragraph__item(struct paragraph *p, unsigned depth, struct slice marker);
 void paragraph__add(struct paragraph *p, struct slice line, uint32_t number);
 /* Writes it, if it has text, and begins a paragraph. */
 void paragraph__end(struct paragraph *p);
+/* Returns the cleaned text, which lives until the next call with `p`. */
+struct slice paragraph__shown(struct paragraph *p, struct slice text);
 /* Writes a heading. Its text is cleaned as well. */
 void paragraph__heading(struct paragraph *p, unsigned level, struct slice text, uint32_t line);
 

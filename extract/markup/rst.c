@@ -6,6 +6,7 @@
 #include "extract/markup/paragraph.h"
 #include "extract/markup/rst_inline.h"
 #include "extract/markup/rst_table.h"
+#include "extract/markup/rst_table_directive.h"
 #include "extract/markup/rst_targets.h"
 #include "extract/markup/rst_title.h"
 #include "text/admonition.h"
@@ -111,7 +112,7 @@ static bool is_description(struct slice name)
 static void put_explicit(struct rst *r, size_t indent, unsigned lists)
 {
     static const char codes[] = "code code-block sourcecode literalinclude parsed-literal math "
-                                "csv-table doctest productionlist prompt";
+                                "doctest productionlist prompt";
     static const char unseen[] = "toctree include contents index raw meta only highlight "
                                  "currentmodule default-role image";
     struct slice text = line_from(line_trim(r->lines.line), 2);
@@ -132,6 +133,11 @@ static void put_explicit(struct rst *r, size_t indent, unsigned lists)
         return;
     }
     struct slice argument = line_trim(line_from(text, name_len + 2));
+    if (line_is_one_of(name, "list-table csv-table")) {
+        const struct text_lines body = { .rest = read_region(r, indent + 1), .number = number };
+        rst_table_directive__put(name, argument, body, &r->paragraph);
+        return;
+    }
     while (line_trim(lines_peek(&r->lines)).len > 1 &&
            line_trim(lines_peek(&r->lines)).data[0] == ':' &&
            line_indent(lines_peek(&r->lines)) > indent) {

@@ -15,6 +15,8 @@ void rst_rows__init(struct rst_rows *t, struct paragraph *p, size_t columns)
 
 void rst_rows__add(struct rst_rows *t, size_t column, const char *joint, struct slice text)
 {
+    column = column < RST_COLUMNS_MAX ? column : RST_COLUMNS_MAX - 1;
+    t->len = column < t->len ? t->len : column + 1;
     buf_append_str(&t->cells[column], t->cells[column].len > 0 ? joint : "");
     buf_append_slice(&t->cells[column], text);
 }
@@ -31,7 +33,10 @@ void rst_rows__write(struct rst_rows *t, bool are_names)
         t->shown[i].len = 0;
         t->paragraph->clean(buf_slice(&t->cells[i]), &t->shown[i], t->paragraph->clean_arg);
         cells[i] = buf_slice(&t->shown[i]);
-        t->cells[i].len = 0;
+        if (t->cells[i].failed != SHOAL_OK) {
+            markup_warn(out, "a very long cell of a table is cut");
+        }
+        buf_reset(&t->cells[i]);
         filled += cells[i].len > 0;
     }
     if (filled == 0) {
@@ -41,7 +46,8 @@ void rst_rows__write(struct rst_rows *t, bool are_names)
     t->line = 0;
     if (!t->has_begun) {
         are_names = are_names || (bold == filled && filled > 1);
-        markup_table_begin(out, slice_make("", 0), cells, are_names ? t->len : 0);
+        markup_table_begin(out, paragraph__shown(t->paragraph, t->caption), cells,
+                           are_names ? t->len : 0);
         t->has_begun = true;
         if (are_names) {
             return;
@@ -54,6 +60,8 @@ void rst_rows__finish(struct rst_rows *t)
 {
     if (t->has_begun) {
         markup_table_end(t->paragraph->out);
+    } else {
+        markup_paragraph(t->paragraph->out, paragraph__shown(t->paragraph, t->caption));
     }
     for (size_t i = 0; i < RST_COLUMNS_MAX; i++) {
         buf_release(&t->cells[i]);

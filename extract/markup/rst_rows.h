@@ -16,20 +16,23 @@
 struct rst_rows {
     struct buf cells[RST_COLUMNS_MAX]; /* of the row under way */
     struct buf shown[RST_COLUMNS_MAX];
-    size_t len;     /* of a row, in cells */
-    uint32_t line;  /* with which the row begins; 0: it has not */
-    bool has_begun; /* the table in the output */
+    struct slice caption; /* may be set before the first row is written */
+    size_t len;           /* of a row, in cells */
+    uint32_t line;        /* with which the row begins; 0: it has not */
+    bool has_begun;       /* the table in the output */
     struct paragraph *paragraph;
 };
 
 /* Ends with rst_rows__finish(). */
 void rst_rows__init(struct rst_rows *t, struct paragraph *p, size_t columns);
-/* Appends to a cell, behind `joint` if the cell has text. */
+/* Appends to a cell, behind `joint` if the cell has text. Columns beyond the limit go into the last
+ * one. */
 void rst_rows__add(struct rst_rows *t, size_t column, const char *joint, struct slice text);
 /* Writes the row unless it is empty. The first one names the columns if `are_names` is set or if it
  * is bold. */
 void rst_rows__write(struct rst_rows *t, bool are_names);
-/* Ends the table behind the last row that was written, and frees the memory. */
+/* Ends the table behind the last row that was written, and frees the memory. The caption of a table
+ * without rows becomes a paragraph. */
 void rst_rows__finish(struct rst_rows *t);
 
 #endif

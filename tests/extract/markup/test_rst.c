@@ -166,6 +166,54 @@ static void test_references(void **state)
     check_rows(rows, sizeof(rows) / sizeof(rows[0]));
 }
 
+static void test_list_tables(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { ".. list-table:: *Sizes*\n   :widths: 1\n      2\n   :header-rows: 1\n\n"
+          "   * - App\n     - Size\n\n   * - ``Mail``\n     - 17\n       MB\n\n       - or less\n"
+          "   * -\n     - -1\n\nend\n",
+          "<table data-line=\"6\"><caption>Sizes</caption><thead><tr><th>App<th>Size</thead>\n"
+          "<tr data-line=\"9\"><td>Mail<td>17 MB<br>- or less\n<tr data-line=\"14\"><td><td>-1\n"
+          "</table>\n<p data-line=\"17\">end</p>\n" },
+        { ".. list-table::\n  :header-rows: 2\n\n  * - a\n    - b\n  * -\n    - kg\n  *\n    - 1\n"
+          "    - 2\n",
+          "<table data-line=\"4\"><thead><tr><th>a<th>b kg</thead>\n"
+          "<tr data-line=\"8\"><td>1<td>2\n</table>\n" },
+        { ".. list-table::\n\n  no list\n",
+          "<table data-line=\"3\">\n<tr><td>no list\n</table>\n" },
+        { ".. list-table::\n  :header-rows: 9\n\n  * - a\n    - b\n",
+          "<table data-line=\"4\">\n<tr><td>a<td>b\n</table>\n" },
+    };
+    check_rows(rows, sizeof(rows) / sizeof(rows[0]));
+}
+
+static void test_csv_tables(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { ".. csv-table:: Sizes\n   :header: \"App\",\n      \"Size\"\n\n"
+          "   \"Mail, *new*\", \"17\" \n\n   \"a\n   b\", 2\n",
+          "<table data-line=\"1\"><caption>Sizes</caption><thead><tr><th>App<th>Size</thead>\n"
+          "<tr data-line=\"5\"><td>Mail, new<td>17\n<tr data-line=\"7\"><td>a<br>b<td>2\n"
+          "</table>\n" },
+        { ".. csv-table::\n   :header: a, b\n   :delim: tab\n\n   1\t2\n",
+          "<table data-line=\"1\"><thead><tr><th>a<th>b</thead>\n"
+          "<tr data-line=\"5\"><td>1<td>2\n</table>\n" },
+        { ".. csv-table::\n   :header-rows: 1\n   :delim: ;\n   :quote: '\n\n   a;b\n   "
+          "1,5;'2;3'\n",
+          "<table data-line=\"6\"><thead><tr><th>a<th>b</thead>\n"
+          "<tr data-line=\"7\"><td>1,5<td>2;3\n</table>\n" },
+    };
+    check_rows(rows, sizeof(rows) / sizeof(rows[0]));
+    struct converted c;
+    const struct slice included = SLICE_LIT(".. csv-table:: Sizes\n   :file: sizes.csv\n");
+    assert_int_equal(convert(&c, "a.rst", NULL, included), SHOAL_OK);
+    assert_int_equal(count_words(&c, "Sizes"), 1);
+    assert_non_null(strstr(c.warnings, "sizes.csv"));
+    buf_release(&c.text);
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -195,6 +243,7 @@ int main(void)
         cmocka_unit_test(test_lines_that_stand), cmocka_unit_test(test_tables),
         cmocka_unit_test(test_named_links),      cmocka_unit_test(test_many_named_links),
         cmocka_unit_test(test_long_word),        cmocka_unit_test(test_references),
+        cmocka_unit_test(test_list_tables),      cmocka_unit_test(test_csv_tables),
         cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);

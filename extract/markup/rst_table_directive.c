@@ -1,0 +1,170 @@
+/* The options say how many rows name the columns. A csv-table may have the names in an option:
+ *
+ *     .. list-table:: Sizes        .. csv-table:: Sizes
+ *        :header-rows: 1              :header: "App", "Size"
+ *
+ *        * - App                      "Mail", 17
+ *          - Size
+ *        * - Mail
+ *          - 17
+ */
+#include "extract/markup/rst_table_directive.h"
+
+#include "extract/data/csv.h"
+#include "extract/markup/rst_rows.h"
+
+struct table_directive {
+    struct rst_rows rows;
+    size_t rows_len;    /* that have begun */
+    size_t header_rows; /* that name the columns */
+    struct slice header;
+    char separator;
+    char quote;
+};
+
+static void set_option(struct table_directive *t, struct slice name, struct slice value)
+{
+    if (slice_is(name, "header-rows") && value.len == 1 && line_has_only(value, "123456789")) {
+        t->header_rows = (size_t)(value.data[0] - '0');
+    } else if (slice_is(name, "header")) {
+        t->header = value;
+    } else if (slice_is(name, "delim") && value.len == 1) {
+        t->separator = value.data[0];
+    } else if (slice_is(name, "delim") && line_is_one_of(value, "tab space")) {
+        t->separator = slice_is(value, "tab") ? '\t' : ' ';
+    } else if (slice_is(name, "quote") && value.len == 1) {
+        t->quote = value.data[0];
+    } else if (line_is_one_of(name, "file url")) {
+        markup_warn(t->rows.paragraph->out, "the table in %.*s is not read: add it as a document",
+                    (int)value.len, value.data);
+    }
+}
+
+/* The value of an option goes on in lines with a deeper indent. */
+static void read_options(struct table_directive *t, struct text_lines *body)
+{
+    for (;;) {
+        const size_t indent = line_indent(lines_peek(body));
+        const struct slice line = line_trim(lines_peek(body));
+        const char *colon = line_begins(line, ":") ? memchr(line.data + 1, ':', line.len - 1)
+                                                   : NULL;
+        if (colon == NULL) {
+            return;
+        }
+        do {
+            (void)lines_next(body);
+        } while (!line_is_blank(lines_peek(body)) && line_indent(lines_peek(body)) > indent);
+        const struct slice name = slice_make(line.data + 1, (size_t)(colon - line.data) - 1);
+        set_option(t, name, line_trim(line_from(lines_between(line, body->line), name.len + 2)));
+    }
+}
+
+/* Writes the row before. Several rows of names are gathered as one. */
+static void begin_row(struct table_directive *t, uint32_t line)
+{
+    if (t->rows_len >= t->header_rows) {
+        rst_rows__write(&t->rows, t->rows_len == t->header_rows);
+        t->rows.line = 0;
+    }
+    t->rows.line = t->rows.line == 0 ? line : t->rows.line;
+    t->rows_len++;
+}
+
+/* --- lists ------------------------------------------------------------------------------------ */
+
+static bool has_bullet(struct slice line, size_t at)
+{
+    return at < line.len && line_has_only(slice_make(line.data + at, 1), "*-+") &&
+           (at + 1 == line.len || line_has_blank(line, at + 1));
+}
+
+/* If an item of a list begins at *at, moves *at to its text. *indent is that of the list's bullets;
+ * deeper ones belong to an inner list. */
+static bool take_bullet(struct slice line, size_t *at, size_t *indent)
+{
+    if (!has_bullet(line, *at) || *at > *indent) {
+        return false;
+    }
+    *indent = *at;
+    *at += 1 + line_indent(line_from(line, *at + 1));
+    return true;
+}
+
+static void read_list(struct table_directive *t, struct text_lines body)
+{
+    size_t row_indent = SIZE_MAX;
+    size_t cell_indent = SIZE_MAX;
+    size_t cells = 0; /* that have begun in the row */
+    while (lines_next(&body)) {
+        size_t at = line_indent(body.line);
+        if (take_bullet(body.line, &at, &row_indent)) {
+            begin_row(t, body.number);
+            cell_indent = SIZE_MAX;
+            cells = 0;
+        }
+        cells += take_bullet(body.line, &at, &cell_indent);
+        if (at < body.line.len) {
+            t->rows.line = t->rows.line == 0 ? body.number : t->rows.line;
+            rst_rows__add(&t->rows, cells > 0 ? cells - 1 : 0,
+                          has_bullet(body.line, at) ? "\n" : " ",
+                          line_trim(line_from(body.line, at)));
+        }
+    }
+}
+
+/* --- CSV -------------------------------------------------------------------------------------- */
+
+/* The first line of `text` is line `first` of the file. Each line end in it is read as `end`. */
+static void read_csv(struct table_directive *t, struct slice text, uint32_t first, char separator,
+                     const char *end)
+{
+    struct buf trimmed;
+    struct csv csv;
+    buf_init(&trimmed, text.len + 1);
+    for (struct text_lines lines = lines_of(text); lines_next(&lines);) {
+        buf_append_slice(&trimmed, line_strip(lines.line, separator == '\t' ? " " : " \t"));
+        buf_append_str(&trimmed, lines.rest.len > 0 ? end : "");
+    }
+    enum shoal_err rc = csv_open(&csv, buf_slice(&trimmed));
+    rc = rc == SHOAL_OK ? trimmed.failed : rc;
+    csv.separator = separator;
+    csv.quote = t->quote;
+    while (rc == SHOAL_OK && csv_next(&csv, &rc)) {
+        if (csv.cells_len == 1 && line_is_blank(csv.cells[0])) {
+            continue;
+        }
+        begin_row(t, first + csv.line - 1);
+        for (size_t i = 0; i < csv.cells_len; i++) {
+            rst_rows__add(&t->rows, i, " ", line_trim(csv.cells[i]));
+        }
+    }
+    if (rc != SHOAL_OK) {
+        markup_warn(t->rows.paragraph->out, "a table is not read from line %u on: %s",
+                    first + csv.line - 1, err_text(rc));
+    }
+    csv_close(&csv);
+    buf_release(&trimmed);
+}
+
+void rst_table_directive__put(struct slice name, struct slice caption, struct text_lines body,
+                              struct paragraph *p)
+{
+    struct table_directive t = { .separator = ',', .quote = '"' };
+    const uint32_t line = body.number;
+    rst_rows__init(&t.rows, p, 0);
+    t.rows.caption = caption;
+    markup_line(p->out, line);
+    read_options(&t, &body);
+    if (slice_is(name, "list-table")) {
+        read_list(&t, body);
+    } else {
+        /* The names may stand between commas even if the rows have another separator. */
+        const bool has_separator = t.header.len > 0 &&
+                                   memchr(t.header.data, t.separator, t.header.len) != NULL;
+        t.header_rows += t.header.len > 0;
+        read_csv(&t, t.header, line, has_separator ? t.separator : ',', " ");
+        read_csv(&t, body.rest, body.number + 1, t.separator, "\n");
+    }
+    rst_rows__write(&t.rows, false);
+    rst_rows__finish(&t.rows);
+}

@@ -1,0 +1,14 @@
+/* reStructuredText's tables that are written as a list of lists or as CSV. For rst.c. */
+#ifndef SHOAL_EXTRACT_MARKUP_RST_TABLE_DIRECTIVE_H
+#define SHOAL_EXTRACT_MARKUP_RST_TABLE_DIRECTIVE_H
+
+#include "base/scan.h"
+#include "extract/markup/paragraph.h"
+
+/* Writes the table of the directive `name`, which is "list-table" or "csv-table". `body` has the
+ * options and the content, and the number of the directive's own line. What cannot be read becomes
+ * a warning. */
+void rst_table_directive__put(struct slice name, struct slice caption, struct text_lines body,
+                              struct paragraph *p);
+
+#endif
