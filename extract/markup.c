@@ -41,6 +41,8 @@ struct markup {
     struct buf headings[LEVELS]; /* escaped; empty: none holds */
     struct buf columns;          /* of the table under way: its name and columns */
 
+    unsigned resumed_level; /* of a heading to write again before the next block; 0: none */
+
     struct markup_list lists[LISTS_MAX]; /* that are open, outermost first */
     size_t lists_len;
     bool is_in_table;
@@ -218,6 +220,14 @@ static void close_lists(struct markup *m, size_t left_open)
     }
 }
 
+static void put_heading(struct markup *m, unsigned level)
+{
+    const char tag[] = { 'h', (char)('0' + level), '\0' };
+    open_block(m, tag);
+    buf_append_slice(&m->parts.text, buf_slice(&m->headings[level - 1]));
+    buf_printf(&m->parts.text, "</%s>\n", tag);
+}
+
 /* Puts what holds at this place at the beginning of a part. */
 static void begin_part(struct markup *m)
 {
@@ -251,7 +261,11 @@ static void begin_block(struct markup *m)
         close_lists(m, 0);
         part_writer__cut(&m->parts, false);
         begin_part(m);
+    } else if (m->resumed_level > 0) {
+        close_lists(m, 0);
+        put_heading(m, m->resumed_level);
     }
+    m->resumed_level = 0;
 }
 
 enum shoal_err markup_end(struct markup *m, struct errbuf *why)
@@ -349,24 +363,37 @@ void markup_box(struct markup *m, struct markup_box box)
 
 /* --- blocks ----------------------------------------------------------------------------------- */
 
-void markup_heading(struct markup *m, unsigned level, struct slice text)
+/* Ends the headings from this level down, in this part and the next. Returns the level that it has
+ * within the outermost document. */
+static unsigned end_headings(struct markup *m, unsigned level)
 {
     assert(level >= 1 && level <= LEVELS);
+    level = level + m->inner < LEVELS ? level + m->inner : LEVELS;
+    for (unsigned i = level - 1; i < LEVELS; i++) {
+        buf_reset(&m->headings[i]);
+    }
+    m->resumed_level = 0;
+    return level;
+}
+
+void markup_heading(struct markup *m, unsigned level, struct slice text)
+{
     if (line_is_blank(text)) {
         return;
     }
-    level = level + m->inner < LEVELS ? level + m->inner : LEVELS;
-    for (unsigned i = level - 1; i < LEVELS; i++) { /* end here, in this part and the next */
-        buf_reset(&m->headings[i]);
-    }
+    level = end_headings(m, level);
     begin_block(m);
     close_lists(m, 0);
-    struct buf *heading = &m->headings[level - 1];
-    const char tag[] = { 'h', (char)('0' + level), '\0' };
-    put_escaped(heading, as_heading(text), " ");
-    open_block(m, tag);
-    buf_append_slice(&m->parts.text, buf_slice(heading));
-    buf_printf(&m->parts.text, "</%s>\n", tag);
+    put_escaped(&m->headings[level - 1], as_heading(text), " ");
+    put_heading(m, level);
+}
+
+void markup_heading_resume(struct markup *m, unsigned level, struct slice text)
+{
+    if (!line_is_blank(text)) {
+        m->resumed_level = end_headings(m, level);
+        put_escaped(&m->headings[m->resumed_level - 1], as_heading(text), " ");
+    }
 }
 
 void markup_paragraph(struct markup *m, struct slice text)

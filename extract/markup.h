@@ -79,6 +79,9 @@ void markup_box(struct markup *m, struct markup_box box);
 /* --- blocks ----------------------------------------------------------------------------------- */
 
 void markup_heading(struct markup *m, unsigned level, struct slice text); /* level: 1..6 */
+/* Goes back under an earlier heading. It is written again, but only if a block comes before the
+ * next heading. */
+void markup_heading_resume(struct markup *m, unsigned level, struct slice text);
 void markup_paragraph(struct markup *m, struct slice text);
 /* Writes each line as a paragraph, and empties the buffer. */
 void markup_paragraphs(struct markup *m, struct buf *lines);

@@ -17,12 +17,18 @@
 #define DEPTH_MAX 24
 #define LEVELS 6
 
+struct rst_heading {
+    struct slice text; /* empty above the first one */
+    unsigned level;
+};
+
 struct rst {
     struct paragraph paragraph;
     struct text_lines lines;
     char styles[STYLES_MAX][2]; /* of titles, in order: the sign, and 'o' if it is above, too */
     unsigned styles_len;
-    unsigned depth; /* of regions */
+    struct rst_heading heading; /* under which the present line stands */
+    unsigned depth;             /* of regions */
 };
 
 /* --- titles ----------------------------------------------------------------------------------- */
@@ -49,8 +55,8 @@ static bool read_title(struct rst *r)
     if (!rst_title__read(&r->lines, &title)) {
         return false;
     }
-    paragraph__heading(&r->paragraph, level_of(r, title.sign, title.has_overline), title.text,
-                       title.line);
+    r->heading = (struct rst_heading){ title.text, level_of(r, title.sign, title.has_overline) };
+    paragraph__heading(&r->paragraph, r->heading.level, title.text, title.line);
     return true;
 }
 
@@ -108,6 +114,19 @@ static bool is_description(struct slice name)
                           "function macro member method option property setting staticmethod type");
 }
 
+/* The name is the heading of what is indented below it, and of nothing behind that. */
+static void put_description(struct rst *r, struct slice name, uint32_t line, size_t indent,
+                            unsigned lists)
+{
+    const struct rst_heading outer = r->heading;
+    r->heading = (struct rst_heading){ name, LEVELS };
+    paragraph__heading(&r->paragraph, LEVELS, name, line);
+    put_region(r, indent + 1, lists);
+    r->heading = outer;
+    markup_heading_resume(r->paragraph.out, outer.level,
+                          paragraph__shown(&r->paragraph, outer.text));
+}
+
 /* ".. note:: text", ".. code-block:: c", ".. _label:", ".. [1] footnote", and comments. */
 static void put_explicit(struct rst *r, size_t indent, unsigned lists)
 {
@@ -152,7 +171,8 @@ static void put_explicit(struct rst *r, size_t indent, unsigned lists)
         r->paragraph.text.len = line_trim(buf_slice(&r->paragraph.text)).len;
     } else if (is_description(name) && argument.len > 0 &&
                line_indent(next_text(r->lines)) > indent) {
-        paragraph__heading(&r->paragraph, LEVELS, argument, number);
+        put_description(r, argument, number, indent, lists);
+        return;
     } else if (!slice_is(name, "figure")) {
         paragraph__add(&r->paragraph, argument, number);
     }

@@ -214,6 +214,24 @@ static void test_csv_tables(void **state)
     buf_release(&c.text);
 }
 
+static void test_text_behind_descriptions(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "*Use*\n=====\n\n.. option:: -a\n\n   A.\n\n.. option:: -b\n\n   B.\n\n- Rest\n\nMore\n",
+          "<h1 data-line=\"1\">Use</h1>\n<h6 data-line=\"4\">-a</h6>\n<p data-line=\"6\">A.</p>\n"
+          "<h6 data-line=\"8\">-b</h6>\n<p data-line=\"10\">B.</p>\n<h1 data-line=\"12\">Use</h1>\n"
+          "<ul><li>Rest</li>\n</ul>\n<p data-line=\"14\">More</p>\n" },
+        { "Use\n===\n\n.. option:: -a\n\n   A.\n\n.. _label:\n\nNext\n====\n\nText\n",
+          "<h1 data-line=\"1\">Use</h1>\n<h6 data-line=\"4\">-a</h6>\n<p data-line=\"6\">A.</p>\n"
+          "<h1 data-line=\"10\">Next</h1>\n<p data-line=\"13\">Text</p>\n" },
+        { ".. class:: C\n\n   .. method:: m\n\n      M.\n\n   Rest\n",
+          "<h6 data-line=\"1\">C</h6>\n<h6 data-line=\"3\">m</h6>\n<p data-line=\"5\">M.</p>\n"
+          "<h6 data-line=\"7\">C</h6>\n<p>Rest</p>\n" },
+    };
+    check_rows(rows, sizeof(rows) / sizeof(rows[0]));
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -239,11 +257,17 @@ static void test_odd_input(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_titles_and_text),  cmocka_unit_test(test_lists_and_definitions),
-        cmocka_unit_test(test_lines_that_stand), cmocka_unit_test(test_tables),
-        cmocka_unit_test(test_named_links),      cmocka_unit_test(test_many_named_links),
-        cmocka_unit_test(test_long_word),        cmocka_unit_test(test_references),
-        cmocka_unit_test(test_list_tables),      cmocka_unit_test(test_csv_tables),
+        cmocka_unit_test(test_titles_and_text),
+        cmocka_unit_test(test_lists_and_definitions),
+        cmocka_unit_test(test_lines_that_stand),
+        cmocka_unit_test(test_tables),
+        cmocka_unit_test(test_named_links),
+        cmocka_unit_test(test_many_named_links),
+        cmocka_unit_test(test_long_word),
+        cmocka_unit_test(test_references),
+        cmocka_unit_test(test_list_tables),
+        cmocka_unit_test(test_csv_tables),
+        cmocka_unit_test(test_text_behind_descriptions),
         cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);
