@@ -11,7 +11,7 @@ compile() {
         -fno-sanitize-recover=all "$@"
 }
 # SIMDe writes a fused multiply-add as a product and a sum, which the compiler must fuse again.
-for name in tile tile_avx_vnni tile_avx512_vnni; do
+for name in tile tile_avx_vnni tile_avx512 tile_avx512_vnni; do
     compile -mfma -ffp-contract=fast -Itests/vnni -c "slm/kernel/$name.c" -o "build/vnni/$name.o"
 done
 compile -Wl,--gc-sections tests/slm/test_tile.c tests/support/seed.c build/vnni/*.o \

@@ -20,7 +20,7 @@ static bool has_avx_vnni(void)
 
 const struct tile_kernels *tile_kernels_at(size_t level)
 {
-    const struct tile_kernels *levels[5] = { &tile__plain };
+    const struct tile_kernels *levels[6] = { &tile__plain };
     size_t len = 1;
 #if defined(__x86_64__)
     if (__builtin_cpu_supports("ssse3")) {
@@ -31,6 +31,9 @@ const struct tile_kernels *tile_kernels_at(size_t level)
         if (has_avx_vnni()) {
             levels[len++] = &tile__avx_vnni;
         }
+    }
+    if (__builtin_cpu_supports("avx512bw")) {
+        levels[len++] = &tile__avx512;
     }
     if (__builtin_cpu_supports("avx512vnni")) {
         levels[len++] = &tile__avx512_vnni;

@@ -145,6 +145,7 @@ extern const struct tile_kernels tile__plain;
 extern const struct tile_kernels tile__ssse3;
 extern const struct tile_kernels tile__avx2;
 extern const struct tile_kernels tile__avx_vnni;
+extern const struct tile_kernels tile__avx512;
 extern const struct tile_kernels tile__avx512_vnni;
 extern const struct tile_kernels tile__neon;
 extern const struct tile_kernels tile__neon_dotprod;

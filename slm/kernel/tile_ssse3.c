@@ -13,30 +13,13 @@
 #define vec_all _mm_set1_ps
 #define vec_fma(a, b, c) ((a) * (b) + (c))
 #define vec_max _mm_max_ps
+#define vec_pin(x) __asm__("" : "+x"(x))
 #define float_of_half element_of_half
+#define pairs_multiply(w, a) _mm_maddubs_epi16((__m128i)(w), (__m128i)(a))
+#define pairs_add(a, b) (ivec) _mm_add_epi16((__m128i)(a), b)
+#define pairs_widen(a) (ivec) _mm_madd_epi16((__m128i)(a), _mm_set1_epi16(1))
 
-INLINE void block_dots(const struct code_block *a, const struct panel_block *w, ivec dots[ROWS])
-{
-#pragma GCC unroll 8
-    for (size_t half = 0; half < 2; half++) {
-        __m128i pairs[ROWS];
-#pragma GCC unroll 8
-        for (size_t i = 4 * half; i < 4 * half + 4; i++) {
-#pragma GCC unroll 8
-            for (size_t r = 0; r < ROWS; r++) {
-                const __m128i sum = i % 4 == 0 ? (__m128i)a->pair_offsets[half] : pairs[r];
-                const __m128i weights = (__m128i)vec_all(w[r].quads[i]);
-                pairs[r] = _mm_add_epi16(sum, _mm_maddubs_epi16(weights, (__m128i)a->quads[i]));
-                __asm__("" : "+x"(pairs[r])); /* The compiler must keep this order. */
-            }
-        }
-#pragma GCC unroll 8
-        for (size_t r = 0; r < ROWS; r++) {
-            const ivec sum = (ivec)_mm_madd_epi16(pairs[r], _mm_set1_epi16(1));
-            dots[r] = sum + (half == 0 ? (ivec){ 0 } : dots[r]);
-        }
-    }
-}
+#include "slm/kernel/tile_pairs.h"
 
 #include "slm/kernel/tile_body.h"
 

@@ -9,14 +9,26 @@
 
 #include "base/point/element.h"
 
+#include <assert.h>
+#include <math.h>
+#include <simde/x86/avx512/add.h>
 #include <simde/x86/avx512/dpbusd.h>
 #include <simde/x86/avx512/fmadd.h>
+#include <simde/x86/avx512/madd.h>
+#include <simde/x86/avx512/maddubs.h>
 #include <simde/x86/avx512/max.h>
 #include <simde/x86/avx512/set1.h>
 #include <simde/x86/f16c.h>
 
 #undef TARGET
 #define TARGET
+
+/* No register holds an emulated vector, so the kernels' hints to keep one there are dropped. */
+#define __asm__(...)
+
+/* SIMDe 0.7 gives this name the arguments of another function. */
+#undef _mm512_madd_epi16
+#define _mm512_madd_epi16 simde_mm512_madd_epi16
 
 /* SIMDe 0.7 lacks the following three. */
 #define _cvtsh_ss element_of_half
