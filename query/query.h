@@ -210,6 +210,13 @@ SHOAL_MUST_CHECK enum shoal_err query_write(const struct collection *c,
                                             const struct query_context *ctx, const struct op *op,
                                             enum shard_until until, struct query_written *out,
                                             struct errbuf *why);
+/* Tells every shard the schema that `c` has, as query_write would. `id` is that of the operation,
+ * or NULL. */
+SHOAL_MUST_CHECK enum shoal_err query_write_schema(const struct collection *c,
+                                                   const struct query_context *ctx,
+                                                   const uint8_t id[OP_ID_LEN],
+                                                   enum shard_until until,
+                                                   struct query_written *out, struct errbuf *why);
 /* As query_write with SHARD_VISIBLE. Each guard holds back the part of the shard that has its point
  * (base/point/shard_request.h). SHOAL_EEXISTS: a guard does not hold. SHOAL_ESCHEMA: the op has
  * vectors, and the embedders have changed since `c` was looked up. */

@@ -534,3 +534,21 @@ enum shoal_err query_write_guarded(const struct collection *c, const struct quer
                                                                          : 0 };
     return write_owned(c, ctx, op, terms, out, why);
 }
+
+enum shoal_err query_write_schema(const struct collection *c, const struct query_context *ctx,
+                                  const uint8_t id[OP_ID_LEN], enum shard_until until,
+                                  struct query_written *out, struct errbuf *why)
+{
+    struct buf text;
+    struct json_writer w;
+    struct slice payload;
+    struct op op = { .kind = OP_SET_SCHEMA, .payloads = &payload };
+    if (id != NULL) {
+        memcpy(op.id, id, OP_ID_LEN);
+    }
+    buf_init(&text, SCHEMA_TEXT_MAX);
+    json_writer_init(&w, &text);
+    schema_print(&w, &c->schema);
+    const enum shoal_err rc = buf_keep(&text, ctx->arena, &payload);
+    return rc == SHOAL_OK ? query_write(c, ctx, &op, until, out, why) : rc;
+}

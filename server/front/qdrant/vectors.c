@@ -12,26 +12,13 @@ enum shoal_err rest_tell_vectors(struct rest_call *call, enum shard_until until,
                                  struct query_written *out)
 {
     struct collection *c = NULL;
-    struct buf text;
-    struct json_writer w;
-    struct op op = { .kind = OP_SET_SCHEMA };
+    uint8_t id[OP_ID_LEN];
     enum shoal_err rc = call_collection(&call->base, &c);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    buf_init(&text, SCHEMA_TEXT_MAX);
-    json_writer_init(&w, &text);
-    schema_print(&w, &c->schema);
-    rc = text.failed;
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    const struct slice payload = buf_slice(&text);
-    op.payloads = &payload;
-    call_write_id(&call->base, op.id);
-    rc = query_write(c, &call->base.ctx, &op, until, out, &call->base.why);
-done:
-    buf_release(&text);
+    call_write_id(&call->base, id);
+    rc = query_write_schema(c, &call->base.ctx, id, until, out, &call->base.why);
     return rc == SHOAL_OK ? rc
                           : err_prefix(&call->base.why, rc,
                                        "the collection is changed, but not all of its shards know "

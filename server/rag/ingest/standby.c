@@ -329,32 +329,18 @@ static bool is_prefix(struct slice text)
 }
 
 /* From the return on, every shard refuses documents that have only one vector. */
-static enum shoal_err tell_shards(const struct collection *c, const struct query_context *ctx,
-                                  struct errbuf *why)
-{
-    struct buf text;
-    struct json_writer w;
-    struct slice payload;
-    struct query_written written;
-    buf_init(&text, SCHEMA_TEXT_MAX);
-    json_writer_init(&w, &text);
-    schema_print(&w, &c->schema);
-    const struct op op = { .kind = OP_SET_SCHEMA, .payloads = &payload };
-    const enum shoal_err rc = buf_keep(&text, ctx->arena, &payload);
-    return rc == SHOAL_OK ? query_write(c, ctx, &op, SHARD_VISIBLE, &written, why) : rc;
-}
-
 /* A shard that has not heard of the new space would count the vectors of the last change as its
  * progress. */
 static enum shoal_err tell_shards_of_start(struct gateway *g, struct slice name,
                                            const struct query_context *ctx, struct errbuf *why)
 {
     struct collection *changed = NULL;
+    struct query_written written;
     enum shoal_err rc = gateway_collection(g, name, &changed, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = tell_shards(changed, ctx, why);
+    rc = query_write_schema(changed, ctx, NULL, SHARD_VISIBLE, &written, why);
     collection_unref(changed);
     return rc == SHOAL_OK
                ? rc
@@ -405,7 +391,8 @@ static enum shoal_err check_filled(const struct collection *c, const struct quer
                                    struct errbuf *why)
 {
     uint64_t lacking = 0;
-    enum shoal_err rc = tell_shards(c, ctx, why);
+    struct query_written written;
+    enum shoal_err rc = query_write_schema(c, ctx, NULL, SHARD_VISIBLE, &written, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
