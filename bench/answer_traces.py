@@ -10,6 +10,7 @@ files of packages instead (answer_documents.py). With --half, that half of the s
 were recorded (answer_replies.py). Prompts without one go to OUT.missing, and fail the run.
 With --points, the questions are those of each points.jsonl, in the sets summary, comparison, list.
 With --follow-ups, they are those of each follow_ups.jsonl, in a set for each of their kinds.
+With --own-answers, the earlier turns of a conversation are answered by Shoal, as in a chat.
 With --search, passages are only searched for, without a reranker.
 With --among, all sets share one collection, which also has the files of that folder.
 """
@@ -171,6 +172,10 @@ def ask(server: Server, args: argparse.Namespace, question: Line) -> Line:
         found = server.call("POST", f"{path}/search", {"text": text, "rerank": False})
         return {"passages": list(with_overlaps(found["passages"]))}
     body["effort"] = args.effort
+    for i, message in enumerate(body.get("messages", []) if args.own_answers else []):
+        if message["role"] == "assistant":
+            earlier = body | {"messages": body["messages"][:i]}
+            message["content"] = server.call("POST", f"{path}/ask?timeout=600", earlier)["answer"]
     return dict(server.call("POST", f"{path}/ask?trace=true&timeout=600", body))
 
 
@@ -216,6 +221,7 @@ def main() -> None:
     parser.set_defaults(file="questions")
     parser.add_argument("--points", dest="file", action="store_const", const="points")
     parser.add_argument("--follow-ups", dest="file", action="store_const", const="follow_ups")
+    parser.add_argument("--own-answers", action="store_true")
     parser.add_argument("--search", action="store_true")
     parser.add_argument("--among", type=Path)
     parser.add_argument("--qa", type=Path, default=ROOT.parent / "shared/data/qa")

@@ -42,7 +42,7 @@ RIGHT_AIM, WRONG_AIM, REFUSALS_AIM = 0.72, 0.12, 0.85
 # It is never so high that fewer of XQuAD's answers are right.
 XQUAD_RIGHT_MIN = 0.88
 # With such a step in its trace, a follow-up has more to it than its candidates.
-TRIES = ("tried as", "no passage has")
+TRIES = ("tried as", "no passage has", "the draft repeats")
 # These sets are of files as users have them. The others are of encyclopedias, and larger.
 SET_WEIGHTS = {"notes": 3, "everyday": 2, "office": 2}
 # A question without an answer counts so many times. At the same share of right answers, that

@@ -29,6 +29,8 @@ FILES = {
     "tides.md": "# Tides\n\nTo print the table of tides, run this program:\n\n```python\n"
     + "".join(f"height_{i} = tide.height(hour={i}, port='Kiel', unit='m')\n" for i in range(90))
     + "```\n",
+    "options.md": "# Options\n\n## depthLimit\n\nDefault: 5\n\n"
+    "It limits how deep objects are printed.\n",
     "hints.md": f"# Hints\n\n{HINTS}",
     "CHANGELOG.md": "# Changelog\n\n## 2.4.0\n\n### Added\n\n- Add export to Parquet. (#3139)\n\n"
     f"### Fixed\n\n- Fix the clock. {NOTE}\n- Fix the bell. {NOTE}\n\n"
@@ -133,3 +135,7 @@ def test_a_definition_comes_before_passages_that_repeat_its_word(ask):
 
 def test_a_heading_does_not_hide_the_newer_edition(ask):
     assert "800" in ask("What is the daily limit?")["answer"]
+
+
+def test_a_line_with_a_default_is_said_with_the_text_below_it(ask):
+    assert "Default: 5" in ask("depthlimit default")["answer"]

@@ -218,6 +218,17 @@ def test_a_follow_up_about_what_no_passage_has_does_not_get_the_last_answer(ask)
     assert answer["abstained"] and answer["nearest"]
 
 
+@pytest.mark.parametrize(
+    "follow_up, is_repeat",
+    [("Why?", True), ("Who is the harbour master?", False), ("Is Solberg the master?", False)],
+)
+def test_an_answer_that_only_repeats_the_last_one_says_so(ask, follow_up, is_repeat):
+    first = "Who is the harbour master?"
+    answer = ask(first, ask(first)["answer"], follow_up)
+    assert "Solberg" in answer["answer"] and ("said before" in answer["answer"]) == is_repeat
+    assert not is_repeat or answer["verdict"] == "unverified"
+
+
 def test_a_follow_up_without_an_answer_is_tried_with_the_subject(ask):
     turns = ["Tell me about the Brook kettle", "It is popular."]
     answer = ask(*turns, "What is the capacity?")

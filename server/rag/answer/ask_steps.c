@@ -476,6 +476,22 @@ static enum shoal_err try_other_reading(struct steps *s, bool *is_settled, struc
     return rc;
 }
 
+/* The sentence that has answered the last question looks like an answer to most follow-ups. It is
+ * one less than half of the time, unless it has their words. */
+static enum shoal_err check_repeat(const struct steps *s)
+{
+    struct answer_run *a = s->run;
+    bool is_repeat = false;
+    const enum shoal_err rc = understand_is_repeat(&s->whole, &a->draft, a->ctx->arena, &is_repeat);
+    if (rc != SHOAL_OK || !is_repeat) {
+        return rc;
+    }
+    a->draft.confidence = calibration.fitted.answer_min;
+    (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "the draft repeats the last answer");
+    return answer_draft_note(
+        &a->draft, SLICE_LIT("(This was said before; nothing better was found.)"), a->ctx->arena);
+}
+
 static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
 {
     const struct answer_run *a = s->run;
@@ -493,7 +509,7 @@ static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
     if (s->has_guessed) {
         s->run->draft.confidence = fminf(a->draft.confidence, calibration_unverified_max());
     }
-    return rc;
+    return rc == SHOAL_OK ? check_repeat(s) : rc;
 }
 
 enum shoal_err answer__draft(struct answer_run *a, struct slice question,

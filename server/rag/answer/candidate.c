@@ -284,7 +284,8 @@ static enum shoal_err put_quote(const struct answer_candidate *c, const struct c
     if (before.len > 0) {
         quote_put_line(before, out);
         const bool has_stop = strchr(".!?:", before.data[before.len - 1]) != NULL;
-        (void)buf_append_str(out, has_stop ? "" : is_sentence ? ":" : ".");
+        const bool has_colon = memmem(before.data, before.len, ": ", 2) != NULL;
+        (void)buf_append_str(out, has_stop ? "" : is_sentence && !has_colon ? ":" : ".");
         (void)buf_append_str(out, is_sentence ? " " : "\n\n");
     }
     if (is_sentence) {

@@ -36,6 +36,7 @@ struct talk_so_far {
     struct slice other_reading; /* of the last turn, if that is an ellipsis; may be empty */
     struct slice loose;         /* as in struct ellipsis_readings */
     bool is_ellipsis;           /* The last turn is, and no question of its own. */
+    bool is_prompting;          /* The last turn only asks for more. */
     struct slice with_subject;  /* the last turn with the subject that it may have left out */
 };
 
@@ -236,7 +237,7 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
     enum shoal_err rc = SHOAL_OK;
     *out = turn;
     c->other_reading = c->loose = c->with_subject = (struct slice){ NULL, 0 };
-    c->is_ellipsis = false;
+    c->is_ellipsis = c->is_prompting = false;
     const struct slice asking = answer_kind_last_question(turn);
     if (turn.len > TURN_BYTES_MAX || !phrase__split(asking, &words)) {
         *c = (struct talk_so_far){ .arena = c->arena, .likeness = c->likeness };
@@ -253,6 +254,7 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
                              out);
     } else if (!telling_is_any(&words, 0) || has_written_pronoun(turn)) {
         /* Small talk asks nothing, and does not change the subject either. */
+        c->is_prompting = parts_asks(turn) && !has_written_pronoun(turn);
         return parts_asks(turn) ? phrase__replace(turn, slice_make(turn.data, 0), "", c->question,
                                                   " ", c->arena, out)
                                 : SHOAL_OK;
@@ -332,6 +334,7 @@ enum shoal_err conversation_resolve(const struct chat_message *history, size_t l
     out->other_reading = c.other_reading;
     out->loose = c.loose;
     out->is_ellipsis = c.is_ellipsis;
+    out->is_prompting = c.is_prompting;
     out->with_subject = c.with_subject;
     return rc;
 }

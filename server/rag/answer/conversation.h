@@ -27,6 +27,7 @@ struct follow_up {
     struct slice other_reading; /* What an ellipsis may mean instead; may be empty. */
     struct slice loose; /* whichever reading of it has the subject in brackets; may be empty */
     bool is_ellipsis;   /* `question` is the likelier reading of one. */
+    bool is_prompting;  /* It only asks for more, as "Why?" does. */
     /* If the question has stayed as it is and lacks the subject, this has both. Else it is empty.
      */
     struct slice with_subject;

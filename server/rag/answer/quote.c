@@ -17,8 +17,7 @@ static bool is_code(const struct parts *p, size_t i)
         return p->list[i].is_code;
     }
     for (size_t k = i; k < parts_block_end(p, i); k++) {
-        const struct slice text = parts_text(p, k);
-        if (text.len > 0 && strchr(".!?", text.data[text.len - 1])) {
+        if (line_ends_with_any(parts_text(p, k), ".!?")) {
             return false;
         }
     }

@@ -39,6 +39,19 @@ static struct slice find_other_year(struct slice question, const struct passage 
     return none;
 }
 
+/* A line such as "Default: 5" looks like a heading of what follows, and may be what is asked. */
+static enum shoal_err is_asked_field(const struct candidates *all, struct slice heading, bool *out)
+{
+    const char *colon = heading.len == 0 ? NULL : memmem(heading.data, heading.len, ": ", 2);
+    struct words name = { .len = 0 };
+    const enum shoal_err rc = colon == NULL ? SHOAL_OK
+                                            : words_of(slice_make(heading.data,
+                                                                  (size_t)(colon - heading.data)),
+                                                       all->ctx->arena, &name);
+    *out = rc == SHOAL_OK && words_find(&all->asked, 0, name) < all->asked.len;
+    return rc;
+}
+
 enum shoal_err quote_heading_set(const struct candidates *all, const struct snippet *s,
                                  struct candidate_quote *q)
 {
@@ -58,6 +71,12 @@ enum shoal_err quote_heading_set(const struct candidates *all, const struct snip
         date_find(q->passage->document, &date) && date.day > 0) {
         q->heading = q->passage->document;
     }
+    bool is_field = false;
+    const enum shoal_err rc = is_asked_field(all, s->heading, &is_field);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    q->heading = q->heading.len == 0 && is_field ? s->heading : q->heading;
     const struct slice dated = find_other_year(all->question, q->passage, s);
     q->is_of_other_year = dated.len > 0;
     q->heading = q->heading.len > 0 ? q->heading : dated;

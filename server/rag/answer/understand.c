@@ -51,19 +51,31 @@ static bool has_root(struct slice text, const struct words *words, const char *w
     return has;
 }
 
-/* `news` are words of the question. */
-static enum shoal_err find_in(const struct passage *p, struct slice question,
-                              const struct words *news, struct arena *arena, bool *out)
+/* Finds the words of the question that tell something, and that the question before it lacks. */
+static enum shoal_err find_news(struct slice question, struct slice before, struct arena *arena,
+                                struct words *out)
 {
-    const struct slice texts[] = { p->place, p->section, p->text };
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; rc == SHOAL_OK && i < sizeof(texts) / sizeof(texts[0]); i++) {
-        struct words words;
-        rc = words_of(texts[i], arena, &words);
-        for (size_t k = 0; rc == SHOAL_OK && k < news->len && !*out; k++) {
-            const struct word *w = &news->list[k];
-            *out = has_root(texts[i], &words, question.data + w->begin, w);
+    struct words old;
+    size_t len = 0;
+    enum shoal_err rc = words_of(before, arena, &old);
+    rc = rc == SHOAL_OK ? words_of(question, arena, out) : rc;
+    for (size_t i = 0; rc == SHOAL_OK && i < out->len; i++) {
+        if (out->list[i].content && !words_has(&old, out->list[i].stem)) {
+            out->list[len++] = out->list[i];
         }
+    }
+    out->len = len;
+    return rc;
+}
+
+/* Sets *has if the text has one of `news`, which are words of the question. */
+static enum shoal_err find_in(struct slice text, struct slice question, const struct words *news,
+                              struct arena *arena, bool *has)
+{
+    struct words words;
+    const enum shoal_err rc = words_of(text, arena, &words);
+    for (size_t i = 0; rc == SHOAL_OK && i < news->len && !*has; i++) {
+        *has = has_root(text, &words, question.data + news->list[i].begin, &news->list[i]);
     }
     return rc;
 }
@@ -72,22 +84,37 @@ enum shoal_err understand_has_news(struct slice question, struct slice before,
                                    const struct passages *found, struct arena *arena, bool *out)
 {
     struct words news;
-    struct words old;
-    enum shoal_err rc = words_of(question, arena, &news);
-    rc = rc == SHOAL_OK ? words_of(before, arena, &old) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    size_t len = 0;
-    for (size_t i = 0; i < news.len; i++) {
-        if (news.list[i].content && !words_has(&old, news.list[i].stem)) {
-            news.list[len++] = news.list[i];
+    enum shoal_err rc = find_news(question, before, arena, &news);
+    *out = news.len == 0;
+    for (size_t i = 0; rc == SHOAL_OK && i < found->len && !*out; i++) {
+        const struct passage *p = &found->list[i];
+        const struct slice texts[] = { p->place, p->section, p->text };
+        for (size_t k = 0; rc == SHOAL_OK && k < sizeof(texts) / sizeof(texts[0]); k++) {
+            rc = find_in(texts[k], question, &news, arena, out);
         }
     }
-    news.len = len;
-    *out = len == 0;
-    for (size_t i = 0; rc == SHOAL_OK && i < found->len && !*out; i++) {
-        rc = find_in(&found->list[i], question, &news, arena, out);
+    return rc;
+}
+
+enum shoal_err understand_is_repeat(const struct follow_up *f, const struct answer_draft *d,
+                                    struct arena *arena, bool *out)
+{
+    struct words news;
+    struct words told;
+    struct words quoted;
+    *out = false;
+    if (f->answer.len == 0 || d->step != ANSWER_STEP_READ || !answer_draft_answers(d)) {
+        return SHOAL_OK;
     }
+    enum shoal_err rc = find_news(f->question, f->topic, arena, &news);
+    rc = rc == SHOAL_OK ? words_of(f->answer, arena, &told) : rc;
+    rc = rc == SHOAL_OK ? words_of(d->sentences[0].quote, arena, &quoted) : rc;
+    if (rc != SHOAL_OK || words_find(&told, 0, quoted) == told.len) {
+        return rc;
+    }
+    /* Without new words the question is asked again, and may well get the same answer. */
+    bool is_answered = news.len == 0 && !f->is_prompting;
+    rc = find_in(d->text, f->question, &news, arena, &is_answered);
+    *out = !is_answered;
     return rc;
 }

@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 #include "server/rag/retrieve/keywords.h"
+#include "text/heading_path.h"
 
 #include <string.h>
 
@@ -35,17 +36,35 @@ static bool asks_otherwise(struct slice question, struct slice heading)
     return false;
 }
 
+/* "Windows" under "Uninstallation" does not say how to install on Windows. */
+static enum shoal_err asks_opposite(const struct words *asked, struct slice headings,
+                                    const struct words *words, struct arena *arena, bool *out)
+{
+    enum shoal_err rc = SHOAL_OK;
+    for (const struct word *w = words->list; rc == SHOAL_OK && w < words->list + words->len; w++) {
+        const struct slice text = slice_make(headings.data + w->begin, w->end - w->begin);
+        struct words undone;
+        if (line_begins(text, "un") && !words_has(asked, w->stem)) {
+            rc = words_of(line_from(text, 2), arena, &undone);
+            *out = *out || (rc == SHOAL_OK && words_find(asked, 0, undone) < asked->len);
+        }
+    }
+    return rc;
+}
+
 static enum shoal_err has_all_asked(const struct words *asked, const struct passage *p,
                                     const struct snippet *s, struct arena *arena, bool *out)
 {
     enum { TEXTS = 4 };
     const struct slice texts[TEXTS] = { s->heading, s->outer, p->section, p->place };
     struct words above[TEXTS];
+    bool is_opposite = false;
     enum shoal_err rc = SHOAL_OK;
     for (size_t k = 0; rc == SHOAL_OK && k < TEXTS; k++) {
         rc = words_of(texts[k], arena, &above[k]);
+        rc = rc == SHOAL_OK ? asks_opposite(asked, texts[k], &above[k], arena, &is_opposite) : rc;
     }
-    *out = rc == SHOAL_OK;
+    *out = rc == SHOAL_OK && !is_opposite;
     for (size_t i = 0; *out && i < asked->len; i++) {
         *out = false;
         for (size_t k = 0; k < TEXTS; k++) {
@@ -55,11 +74,11 @@ static enum shoal_err has_all_asked(const struct words *asked, const struct pass
     return rc;
 }
 
-/* A passage that begins with a subheading, or with a line that looks like one, is still the
+/* A passage that begins with a subheading, or with a line that looks like one, may still be the
  * beginning of its own section. */
 enum shoal_err heading_match(struct slice question, const struct words *asked,
-                             const struct snippet *snippets, size_t len, struct arena *arena,
-                             struct passage *p)
+                             const struct snippet *snippets, size_t len, bool may_begin,
+                             struct arena *arena, struct passage *p)
 {
     enum shoal_err rc = SHOAL_OK;
     if (p->section.len == 0 && p->text.len < LEAD_BYTES_MIN) {
@@ -71,7 +90,7 @@ enum shoal_err heading_match(struct slice question, const struct words *asked,
             continue;
         }
         rc = is_all_asked(asked, s->heading, arena, &matches);
-        if (rc == SHOAL_OK && !matches && s == snippets) {
+        if (rc == SHOAL_OK && !matches && s == snippets && may_begin) {
             rc = is_all_asked(asked, passage_heading(p, NULL), arena, &matches);
         }
         rc = rc == SHOAL_OK && matches ? has_all_asked(asked, p, s, arena, &matches) : rc;
@@ -84,9 +103,21 @@ enum shoal_err heading_match(struct slice question, const struct words *asked,
     return rc;
 }
 
+bool heading_match_follows(const struct passage *earlier, const struct passage *later)
+{
+    struct slice path = earlier->section;
+    struct slice wanted = later->section;
+    struct slice own;
+    bool is_within = earlier->begin < later->begin &&
+                     slice_equal(earlier->document, later->document);
+    for (struct slice heading; is_within && heading_path_next(&wanted, &heading);) {
+        is_within = heading_path_next(&path, &own) && slice_equal(own, heading);
+    }
+    return is_within;
+}
+
 bool heading_match_goes_on(const struct passage *earlier, const struct passage *later)
 {
-    return earlier->asked_heading.len > 0 && earlier->begin < later->begin &&
-           slice_equal(earlier->section, later->section) &&
-           slice_equal(earlier->document, later->document);
+    return earlier->asked_heading.len > 0 && slice_equal(earlier->section, later->section) &&
+           heading_match_follows(earlier, later);
 }

@@ -167,10 +167,14 @@ static enum shoal_err find_precedences(const struct ranking *r)
     for (struct candidate *c = r->list; rc == SHOAL_OK && c < r->list + r->len; c++) {
         struct snippet *snippets = NULL;
         size_t len = 0;
+        bool may_begin = true;
+        for (const struct candidate *other = r->list; other < r->list + r->len; other++) {
+            may_begin = may_begin && !heading_match_follows(&other->passage, &c->passage);
+        }
         rc = ranking_snippets(&c->passage, arena, &snippets, &len);
-        rc = rc == SHOAL_OK
-                 ? heading_match(r->query->text, &asked, snippets, len, arena, &c->passage)
-                 : rc;
+        rc = rc == SHOAL_OK ? heading_match(r->query->text, &asked, snippets, len, may_begin, arena,
+                                            &c->passage)
+                            : rc;
         rc = rc == SHOAL_OK ? definition_is_in(&asked, c->passage.text, arena, &c->defines) : rc;
     }
     for (struct candidate *c = r->list; c < r->list + r->len; c++) {
