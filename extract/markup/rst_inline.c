@@ -1,6 +1,7 @@
 #include "extract/markup/rst_inline.h"
 
 #include "base/scan.h"
+#include "extract/markup/rst_icon.h"
 #include "extract/markup/rst_targets.h"
 
 #include <ctype.h>
@@ -171,7 +172,9 @@ void rst_inline__clean(struct slice text, struct buf *out, const void *arg)
         }
         if (len == 0 && (len = marked_len(rest, "`")) > 0) {
             const struct slice inner = slice_make(rest.data + 1, len - 2);
-            if (!slice_is(role, ":ref:") || !append_title(targets, inner, out)) {
+            if (rst_icon__is_role(role)) {
+                buf_append_slice(out, rst_icon__word(inner));
+            } else if (!slice_is(role, ":ref:") || !append_title(targets, inner, out)) {
                 append_link(targets, inner, line_begins(line_from(rest, len), "_"), out);
             }
             while (len < rest.len && rest.data[len] == '_') {

@@ -232,6 +232,23 @@ static void test_text_behind_descriptions(void **state)
     check_rows(rows, sizeof(rows) / sizeof(rows[0]));
 }
 
+static void test_icons(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { ":fas:`rocket;fa-3x` Start, :fab:`gitlab`, :material-outlined:`data_usage;2em`\n",
+          "<p data-line=\"1\">rocket Start, gitlab, data_usage</p>\n" },
+        { ":octicon:`thumbsup;2em;green` :octicon:`check-circle-fill` :fa-solid:`circle-check` "
+          ":material-regular:`check_circle`\n",
+          "<p data-line=\"1\">yes yes yes yes</p>\n" },
+        { ":octicon:`x` :far:`thumbs-down` :fa:`times-circle` :fas:`circle-xmark;red`\n",
+          "<p data-line=\"1\">no no no no</p>\n" },
+        { ":octicon:`checklist` :fas:`x-ray` :fas:`circle` :math:`x` :fact:`a;b` `check`\n",
+          "<p data-line=\"1\">checklist x-ray circle x a;b check</p>\n" },
+    };
+    check_rows(rows, sizeof(rows) / sizeof(rows[0]));
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -268,6 +285,7 @@ int main(void)
         cmocka_unit_test(test_list_tables),
         cmocka_unit_test(test_csv_tables),
         cmocka_unit_test(test_text_behind_descriptions),
+        cmocka_unit_test(test_icons),
         cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);
