@@ -22,12 +22,19 @@ struct rst_heading {
     unsigned level;
 };
 
+/* A box of sphinx-design, which may be a link as a whole. */
+struct rst_card {
+    struct slice address; /* that is yet to be written; may be empty */
+    uint32_t line;        /* of its directive; 0: there is no card */
+};
+
 struct rst {
     struct paragraph paragraph;
     struct text_lines lines;
     char styles[STYLES_MAX][2]; /* of titles, in order: the sign, and 'o' if it is above, too */
     unsigned styles_len;
     struct rst_heading heading; /* under which the present line stands */
+    struct rst_card card;       /* in which the present line stands */
     unsigned depth;             /* of regions */
 };
 
@@ -127,6 +134,63 @@ static void put_description(struct rst *r, struct slice name, uint32_t line, siz
                           paragraph__shown(&r->paragraph, outer.text));
 }
 
+/* The address of a card stands behind its title, or else behind its first paragraph. */
+static void add_card_address(struct rst *r)
+{
+    struct buf *text = &r->paragraph.text;
+    if (r->card.address.len > 0) {
+        paragraph__add(&r->paragraph, SLICE_LIT("("), r->card.line);
+        buf_append_slice(text, r->card.address);
+        buf_append_char(text, ')');
+        r->card.address.len = 0;
+    }
+}
+
+/* "^^^" ends the header of a card, and "+++" begins its footer. */
+static bool is_card_separator(const struct rst *r, struct slice line)
+{
+    return r->card.line > 0 && rst_title__is_rule(line) && line_has_only(line_trim(line), "^+");
+}
+
+/* Like every link, that of a card is shown only if it leads to another site. */
+static void put_card(struct rst *r, struct slice title, struct rst_card card, size_t indent,
+                     unsigned lists)
+{
+    add_card_address(r); /* The card around this one may have had no text yet. */
+    paragraph__end(&r->paragraph);
+    const struct rst_card outer = r->card;
+    if (memmem(card.address.data, card.address.len, "://", 3) == NULL) {
+        card.address.len = 0;
+    }
+    r->card = card;
+    if (title.len > 0) {
+        paragraph__add(&r->paragraph, title, card.line);
+        add_card_address(r);
+        paragraph__end(&r->paragraph);
+    }
+    put_region(r, indent + 1, lists);
+    add_card_address(r);
+    paragraph__end(&r->paragraph);
+    r->card = outer;
+}
+
+/* Reads past the options of a directive. Returns the value of ":link:", which may be empty. */
+static struct slice read_options(struct rst *r, size_t indent)
+{
+    struct slice link = SLICE_LIT("");
+    for (;;) {
+        const struct slice option = line_trim(lines_peek(&r->lines));
+        if (option.len < 2 || option.data[0] != ':' ||
+            line_indent(lines_peek(&r->lines)) <= indent) {
+            return link;
+        }
+        (void)lines_next(&r->lines);
+        if (line_begins(option, ":link:")) {
+            link = line_trim(line_from(option, strlen(":link:")));
+        }
+    }
+}
+
 /* ".. note:: text", ".. code-block:: c", ".. _label:", ".. [1] footnote", and comments. */
 static void put_explicit(struct rst *r, size_t indent, unsigned lists)
 {
@@ -157,10 +221,10 @@ static void put_explicit(struct rst *r, size_t indent, unsigned lists)
         rst_table_directive__put(name, argument, body, &r->paragraph);
         return;
     }
-    while (line_trim(lines_peek(&r->lines)).len > 1 &&
-           line_trim(lines_peek(&r->lines)).data[0] == ':' &&
-           line_indent(lines_peek(&r->lines)) > indent) {
-        (void)lines_next(&r->lines); /* its options */
+    const struct slice link = read_options(r, indent);
+    if (line_is_one_of(name, "card grid-item-card")) {
+        put_card(r, argument, (struct rst_card){ link, number }, indent, lists);
+        return;
     }
     if (line_is_one_of(name, codes)) {
         put_literal(r, indent);
@@ -242,7 +306,8 @@ static void put_paragraph(struct rst *r, struct slice first, size_t indent, unsi
         return;
     }
     while (!line_is_blank(lines_peek(&r->lines)) && line_indent(lines_peek(&r->lines)) == indent &&
-           field_len(line_trim(lines_peek(&r->lines))) == 0) {
+           field_len(line_trim(lines_peek(&r->lines))) == 0 &&
+           !is_card_separator(r, lines_peek(&r->lines))) {
         (void)lines_next(&r->lines);
         last = line_trim(r->lines.line);
         paragraph__add(&r->paragraph, last, r->lines.number);
@@ -251,6 +316,7 @@ static void put_paragraph(struct rst *r, struct slice first, size_t indent, unsi
     if (is_literal) {
         r->paragraph.text.len -= slice_is(last, "::") ? 2 : 1;
     }
+    add_card_address(r);
     if (!item_goes_on(r, last, indent)) {
         paragraph__end(&r->paragraph);
     }
@@ -264,7 +330,7 @@ static void put_block(struct rst *r, size_t indent, unsigned lists)
 {
     struct slice line = line_trim(r->lines.line);
     struct slice marker;
-    if (rst_table__begins(line)) {
+    if (rst_table__begins(line) && !is_card_separator(r, line)) {
         rst_table__put(&r->lines, &r->paragraph);
     } else if ((indent == 0 && read_title(r)) || rst_title__is_rule(line)) {
         return;

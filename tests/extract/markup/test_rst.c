@@ -249,6 +249,26 @@ static void test_icons(void **state)
     check_rows(rows, sizeof(rows) / sizeof(rows[0]));
 }
 
+static void test_cards(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { ".. card:: Shop\n   :link: https://a.b/c\n   :link-alt: d\n\n   Head\n   ^^^\n   Body\n"
+          "   +++++\n   Foot\n",
+          "<p data-line=\"1\">Shop (https://a.b/c)</p>\n<p data-line=\"5\">Head</p>\n"
+          "<p data-line=\"7\">Body</p>\n<p data-line=\"9\">Foot</p>\n" },
+        { ".. grid:: \n\n   .. grid-item-card::\n      :link: https://a.b\n\n      **A**\n      b\n"
+          "      ^^^\n\n      C\n",
+          "<p data-line=\"6\">A b (https://a.b)</p>\n<p data-line=\"10\">C</p>\n" },
+        { ".. card::\n   :link: https://a.b\n\n   .. card::\n      :link: https://c.d\n\nEnd\n",
+          "<p data-line=\"1\">(https://a.b)</p>\n<p data-line=\"4\">(https://c.d)</p>\n"
+          "<p data-line=\"7\">End</p>\n" },
+        { ".. card:: A\n   :link: label\n\n.. note:: a\n\n   b\n   +++\n",
+          "<p data-line=\"1\">A</p>\n<p data-line=\"4\">Note: a b +++</p>\n" },
+    };
+    check_rows(rows, sizeof(rows) / sizeof(rows[0]));
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -286,6 +306,7 @@ int main(void)
         cmocka_unit_test(test_csv_tables),
         cmocka_unit_test(test_text_behind_descriptions),
         cmocka_unit_test(test_icons),
+        cmocka_unit_test(test_cards),
         cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);
