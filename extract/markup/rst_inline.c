@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 #include "extract/markup/rst_icon.h"
+#include "extract/markup/rst_substitution.h"
 #include "extract/markup/rst_targets.h"
 
 #include <ctype.h>
@@ -9,6 +10,11 @@
 #define MARKED_BYTES_MAX 2000 /* between two signs for emphasis */
 #define ROLE_BYTES_MAX 64
 #define ADDED_BYTES_MAX 500 /* for a name, which may stand any number of times */
+
+#define NESTING_BYTES 32 /* that a substitution counts for at least, which bounds their depth */
+
+static void clean(const struct rst_targets *targets, struct slice text, size_t *budget,
+                  struct buf *out);
 
 /* A name may add much more than it takes. That must not use up the room for the rest of the text,
  * for which half of `out` is enough. */
@@ -115,6 +121,39 @@ static size_t append_word_link(const struct rst_targets *targets, struct slice t
     return end - at;
 }
 
+/* Appends what "|name|" or "|name|_" at `at` stands for, and returns its bytes. Returns 0 if the
+ * file does not define it, since formulas also have bars. Substitutions may refer to each other,
+ * so those within one share its budget of bytes. `budget` is NULL outside of them. */
+static size_t append_substitution(const struct rst_targets *targets, struct slice text, size_t at,
+                                  size_t *budget, struct buf *out)
+{
+    const struct slice name = rst_substitution__name(line_from(text, at));
+    if (name.len == 0 || (at > 0 && isalnum((unsigned char)text.data[at - 1]))) {
+        return 0;
+    }
+    const struct rst_target *target = rst_targets__find(targets, name);
+    if (target == NULL) { /* Manuals often define "|br|" once for all their files. */
+        buf_append_str(out, slice_is(name, "|br|") ? "\n" : "");
+        return slice_is(name, "|br|") ? name.len : 0;
+    }
+    size_t whole = RST_SUBSTITUTION_BYTES_MAX;
+    budget = budget == NULL ? &whole : budget;
+    const size_t cost = target->text_len > NESTING_BYTES ? target->text_len : NESTING_BYTES;
+    if (cost > *budget || out->len + cost >= out->max / 2) {
+        return 0;
+    }
+    *budget -= cost;
+    clean(targets, rst_targets__text(targets, target), budget, out);
+    size_t len = name.len;
+    while (at + len < text.len && text.data[at + len] == '_') {
+        len++;
+    }
+    if (len > name.len) {
+        append_address_of(targets, rst_targets__find(targets, line_strip(name, "|")), out);
+    }
+    return len;
+}
+
 /* Bytes of ":role:" before a backquote; else 0. */
 static size_t role_len(struct slice text)
 {
@@ -149,9 +188,9 @@ static size_t marked_len(struct slice text, const char *mark)
     return end == NULL || end == text.data + len ? 0 : (size_t)(end - text.data) + len;
 }
 
-void rst_inline__clean(struct slice text, struct buf *out, const void *arg)
+static void clean(const struct rst_targets *targets, struct slice text, size_t *budget,
+                  struct buf *out)
 {
-    const struct rst_targets *targets = arg;
     static const char *const marks[] = { "``", "**", "*" };
     for (size_t at = 0; at < text.len;) {
         struct slice rest = line_from(text, at);
@@ -182,6 +221,9 @@ void rst_inline__clean(struct slice text, struct buf *out, const void *arg)
             }
         }
         if (len == 0) {
+            len = append_substitution(targets, text, at, budget, out);
+        }
+        if (len == 0) {
             len = append_word_link(targets, text, at, out);
         }
         if (len == 0 && rest.len > 1 && memcmp(rest.data, "]_", 2) == 0) { /* [1]_ */
@@ -197,4 +239,9 @@ void rst_inline__clean(struct slice text, struct buf *out, const void *arg)
         }
         at += len;
     }
+}
+
+void rst_inline__clean(struct slice text, struct buf *out, const void *arg)
+{
+    clean(arg, text, NULL, out);
 }

@@ -1,4 +1,4 @@
-/* reStructuredText's markup within a paragraph: emphasis, roles and links. For rst.c. */
+/* reStructuredText's markup within a paragraph: emphasis, roles, links and substitutions. */
 #ifndef SHOAL_EXTRACT_MARKUP_RST_INLINE_H
 #define SHOAL_EXTRACT_MARKUP_RST_INLINE_H
 

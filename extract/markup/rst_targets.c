@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/scan.h"
+#include "extract/markup/rst_substitution.h"
 #include "extract/markup/rst_title.h"
 
 #include <ctype.h>
@@ -14,9 +15,11 @@ static uint64_t hash_name(struct slice name)
     char folded[NAME_BYTES_MAX];
     size_t len = 0;
     name = line_trim(name);
+    const bool keeps_case = line_begins(name, "|");
     for (size_t i = 0; i < name.len && len < sizeof(folded); i++) {
         if (!line_has_blank(name, i)) {
-            folded[len++] = (char)tolower((unsigned char)name.data[i]);
+            folded[len++] = (char)(keeps_case ? name.data[i]
+                                              : tolower((unsigned char)name.data[i]));
         } else if (!line_has_blank(name, i - 1)) {
             folded[len++] = ' ';
         }
@@ -49,6 +52,20 @@ static bool read_target(struct text_lines *lines, struct rst_target *out)
     return true;
 }
 
+static bool read_substitution(struct rst_targets *t, struct text_lines *lines,
+                              struct rst_target *target, struct markup *out)
+{
+    const size_t begin = t->texts.len;
+    struct slice name;
+    if (!rst_substitution__read(lines, &name, &t->texts, out)) {
+        return false;
+    }
+    *target = (struct rst_target){ .name_hash = hash_name(name),
+                                   .text_begin = begin,
+                                   .text_len = t->texts.len - begin };
+    return true;
+}
+
 static size_t list_len(const struct rst_targets *t)
 {
     return t->list.len / sizeof(struct rst_target);
@@ -60,10 +77,13 @@ static void gather(struct rst_targets *t, struct slice text, struct markup *out)
     size_t waiting = 0; /* The targets from this one on do not know yet what follows them. */
     for (struct text_lines lines = lines_of(text); lines_next(&lines);) {
         struct rst_target next = { .name_hash = 0 };
-        const bool is_target = read_target(&lines, &next);
+        const bool is_target = read_target(&lines, &next) ||
+                               read_substitution(t, &lines, &next, out);
         if (is_target && list_len(t) == RST_TARGETS_MAX) {
-            markup_warn(out, "only its first %d targets of links are read: split the file",
-                        RST_TARGETS_MAX);
+            markup_warn(
+                out,
+                "only its first %d targets of links and substitutions are read: split the file",
+                RST_TARGETS_MAX);
             return;
         }
         if (is_target) {
@@ -97,10 +117,11 @@ static size_t find_slot(const struct rst_targets *t, uint64_t name_hash)
 enum shoal_err rst_targets__read(struct rst_targets *t, struct slice text, struct markup *out)
 {
     buf_init(&t->list, RST_TARGETS_MAX * sizeof(struct rst_target));
+    buf_init(&t->texts, text.len); /* No substitution is longer than its definition. */
     gather(t, text, out);
     t->slots_len = 2 * list_len(t) + 1;
     t->slots = mem_calloc(t->slots_len, sizeof(*t->slots));
-    if (t->slots == NULL || t->list.failed != SHOAL_OK) {
+    if (t->slots == NULL || t->list.failed != SHOAL_OK || t->texts.failed != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     const struct rst_target *list = (const void *)t->list.data;
@@ -113,6 +134,7 @@ enum shoal_err rst_targets__read(struct rst_targets *t, struct slice text, struc
 void rst_targets__release(struct rst_targets *t)
 {
     buf_release(&t->list);
+    buf_release(&t->texts);
     mem_free(t->slots);
 }
 
@@ -124,4 +146,9 @@ const struct rst_target *rst_targets__find(const struct rst_targets *t, struct s
     const struct rst_target *list = (const void *)t->list.data;
     const uint32_t place = t->slots[find_slot(t, hash_name(name))];
     return place == 0 ? NULL : &list[place - 1];
+}
+
+struct slice rst_targets__text(const struct rst_targets *t, const struct rst_target *target)
+{
+    return buf_part(&t->texts, target->text_begin, target->text_len);
 }

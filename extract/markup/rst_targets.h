@@ -1,10 +1,12 @@
-/* The targets of a file of reStructuredText: what its links mean by a name.
+/* The targets of a file of reStructuredText: what its links and substitutions mean by a name.
  *
  *     .. _Python: https://python.org
  *     .. _label-of-the-next-section:
+ *     .. |version| replace:: 2.0
  *
  * A link may stand before its target, so all targets are gathered before the text is read. Case and
- * the kind of white space do not count in a name. Private to the room. Threads: one. */
+ * the kind of white space do not count in the name of a link. The name of a substitution includes
+ * its bars, and its case counts. Private to the room. Threads: one. */
 #ifndef SHOAL_EXTRACT_MARKUP_RST_TARGETS_H
 #define SHOAL_EXTRACT_MARKUP_RST_TARGETS_H
 
@@ -22,12 +24,15 @@ struct rst_target {
     uint64_t name_hash;
     struct slice address; /* as it is written, perhaps over several lines; may be empty */
     struct slice title;   /* of the section that it stands before; may be empty */
+    size_t text_begin;    /* of a substitution, in rst_targets.texts */
+    size_t text_len;
 };
 
 struct rst_targets {
     struct buf list; /* of struct rst_target, in the order of the file */
     uint32_t *slots; /* a hash table of places in the list, from 1; 0: free */
     size_t slots_len;
+    struct buf texts; /* that the substitutions stand for */
 };
 
 /* Takes linear time, and warns `out` of targets beyond the limit. The text must outlive `t`. Ends
@@ -38,5 +43,8 @@ void rst_targets__release(struct rst_targets *t);
 
 /* Returns the first target with this name, or NULL. `t` may be NULL, and then has none. */
 const struct rst_target *rst_targets__find(const struct rst_targets *t, struct slice name);
+/* Returns what a substitution of `t` stands for, with its inline markup. It lives as long as `t`.
+ */
+struct slice rst_targets__text(const struct rst_targets *t, const struct rst_target *target);
 
 #endif

@@ -269,6 +269,47 @@ static void test_cards(void **state)
     check_rows(rows, sizeof(rows) / sizeof(rows[0]));
 }
 
+static void test_substitutions(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "|the\napp| (|v|), |V|_.\n\n.. |the app| replace:: *Mail*\n   |v|\n.. |v| replace:: 2.0\n"
+          ".. |V| replace:: vendor\n.. _v: https://a.b\n",
+          "<p data-line=\"1\">Mail 2.0 (2.0), vendor (https://a.b).</p>\n" },
+        { "a |br| b |nl| c\n\n.. |nl| raw:: html\n\n   <br/>\n",
+          "<p data-line=\"1\">a <br> b <br> c</p>\n" },
+        { "|ok| |logo|\n\n.. |ok| image:: a.png\n.. |logo| image:: b.png\n   :alt: A\n      fish\n"
+          "   :width: 2\n",
+          "<p data-line=\"1\">ok A fish</p>\n" },
+        { "|c|\n\n.. |c| unicode:: U+A9 0x41 &#x42; 67 xyz .. a comment\n   :trim:\n",
+          "<p data-line=\"1\">©ABCxyz</p>\n" },
+        { "|x| a|v|b | v | ``|v|`` \\|v|\n\n.. |v| replace:: 2\n",
+          "<p data-line=\"1\">|x| a|v|b | v | |v| |v|</p>\n" },
+        { ".. _a:\n.. |v| replace:: 2\n\nUse\n===\n\n:ref:`a` |v|\n",
+          "<h1 data-line=\"4\">Use</h1>\n<p data-line=\"7\">Use 2</p>\n" },
+    };
+    check_rows(rows, sizeof(rows) / sizeof(rows[0]));
+}
+
+static void test_substitutions_that_are_not_read(void **state)
+{
+    (void)state;
+    struct converted c;
+    struct buf text;
+    buf_init(&text, 1u << 20);
+    buf_printf(&text,
+               "|loop| |raw| |long|\n\n.. |loop| replace:: |loop| |loop|\n"
+               ".. |raw| raw:: html\n\n   <hr>\n\n.. |long| replace:: %02000d\n",
+               1);
+    assert_int_equal(convert(&c, "a.rst", NULL, buf_slice(&text)), SHOAL_OK);
+    assert_true(c.text.len < 2000);
+    assert_int_equal(count_words(&c, "raw"), 0);
+    assert_non_null(strstr(c.warnings, "|raw|"));
+    assert_non_null(strstr(c.warnings, "|long|"));
+    buf_release(&c.text);
+    buf_release(&text);
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -307,6 +348,8 @@ int main(void)
         cmocka_unit_test(test_text_behind_descriptions),
         cmocka_unit_test(test_icons),
         cmocka_unit_test(test_cards),
+        cmocka_unit_test(test_substitutions),
+        cmocka_unit_test(test_substitutions_that_are_not_read),
         cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);
