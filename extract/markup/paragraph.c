@@ -33,8 +33,16 @@ void paragraph__add(struct paragraph *p, struct slice line, uint32_t number)
     if (p->text.len + line.len >= PARAGRAPH_BYTES_MAX) { /* no paragraph is that long */
         paragraph__end(p);
     }
-    buf_append_str(&p->text, p->text.len > 0 ? " " : "");
+    const bool goes_on = p->text.len > 0 && p->text.data[p->text.len - 1] != '\n';
+    buf_append_str(&p->text, goes_on ? " " : "");
     buf_append_slice(&p->text, line);
+}
+
+void paragraph__break(struct paragraph *p)
+{
+    if (p->text.len > 0) {
+        buf_append_char(&p->text, '\n');
+    }
 }
 
 void paragraph__end(struct paragraph *p)

@@ -35,6 +35,8 @@ void paragraph__release(struct paragraph *p);
 /* The next paragraph is an item. After paragraph__end(). */
 void paragraph__item(struct paragraph *p, unsigned depth, struct slice marker);
 void paragraph__add(struct paragraph *p, struct slice line, uint32_t number);
+/* The next line that is added stays a line of its own. */
+void paragraph__break(struct paragraph *p);
 /* Writes it, if it has text, and begins a paragraph. */
 void paragraph__end(struct paragraph *p);
 /* Returns the cleaned text, which lives until the next call with `p`. */

@@ -291,10 +291,32 @@ static bool item_goes_on(const struct rst *r, struct slice last, size_t indent)
            line_indent(next) >= indent && isupper((unsigned char)next.data[line_indent(next)]);
 }
 
+/* Writes a line block, whose first line has lost its bar. A line without a bar only wraps. */
+static void put_line_block(struct rst *r, struct slice first, size_t indent)
+{
+    paragraph__add(&r->paragraph, first, r->lines.number);
+    for (struct text_lines next = r->lines;
+         lines_next(&next) && !line_is_blank(next.line) && line_indent(next.line) >= indent &&
+         !is_card_separator(r, next.line);
+         r->lines = next) {
+        struct slice line = line_trim(next.line);
+        if (rst_inline__take_bar(&line)) {
+            paragraph__break(&r->paragraph);
+        }
+        paragraph__add(&r->paragraph, line, next.number);
+    }
+    add_card_address(r);
+    paragraph__end(&r->paragraph);
+}
+
 /* Adds the lines of a paragraph. "::" at its end announces lines that stand as they are; an indent
  * right below a line, the definition of a term. */
 static void put_paragraph(struct rst *r, struct slice first, size_t indent, unsigned lists)
 {
+    if (rst_inline__take_bar(&first)) {
+        put_line_block(r, first, indent);
+        return;
+    }
     struct slice last = first;
     paragraph__add(&r->paragraph, first, r->lines.number);
     struct slice below = lines_peek(&r->lines);
@@ -352,7 +374,6 @@ static void put_block(struct rst *r, size_t indent, unsigned lists)
         put_region(r, indent + 1, lists + 1);
     } else {
         size_t name = field_len(line);
-        line = line_begins(line, "| ") ? line_from(line, 2) : line;
         put_paragraph(r, name > 0 ? line_from(line, 1) : line, indent, lists);
     }
 }

@@ -245,3 +245,12 @@ void rst_inline__clean(struct slice text, struct buf *out, const void *arg)
 {
     clean(arg, text, NULL, out);
 }
+
+bool rst_inline__take_bar(struct slice *line)
+{
+    if (!slice_is(*line, "|") && !line_begins(*line, "| ")) {
+        return false;
+    }
+    *line = line_trim(line_from(*line, 1));
+    return true;
+}

@@ -14,8 +14,10 @@
 #define RST_COLUMNS_MAX 64
 
 struct rst_rows {
-    struct buf cells[RST_COLUMNS_MAX]; /* of the row under way */
+    struct buf cells[RST_COLUMNS_MAX]; /* of the row under way, each as its lines */
     struct buf shown[RST_COLUMNS_MAX];
+    struct buf joined;    /* scratch */
+    const char *joint;    /* between the wrapped lines of a cell; a newline unless it is set */
     struct slice caption; /* may be set before the first row is written */
     size_t len;           /* of a row, in cells */
     uint32_t line;        /* with which the row begins; 0: it has not */
@@ -25,9 +27,9 @@ struct rst_rows {
 
 /* Ends with rst_rows__finish(). */
 void rst_rows__init(struct rst_rows *t, struct paragraph *p, size_t columns);
-/* Appends to a cell, behind `joint` if the cell has text. Columns beyond the limit go into the last
- * one. */
-void rst_rows__add(struct rst_rows *t, size_t column, const char *joint, struct slice text);
+/* Appends a line to a cell, behind `indent` blanks. The line may be blank. Columns beyond the limit
+ * go into the last one. */
+void rst_rows__add(struct rst_rows *t, size_t column, size_t indent, struct slice line);
 /* Writes the row unless it is empty. The first one names the columns if `are_names` is set or if it
  * is bold. */
 void rst_rows__write(struct rst_rows *t, bool are_names);

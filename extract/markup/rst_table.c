@@ -72,14 +72,14 @@ static void add_line(struct rst_table *t, struct slice line)
         while (t->is_grid && i + 1 < t->len && !slice_is(cut(line, end, end + 1), "|")) {
             end = t->ends[++i]; /* a cell over several columns */
         }
-        struct slice text = line_trim(cut(line, begin, end));
+        const struct slice text = cut(line, begin, end);
         size_t first = i;
         while (t->begins[first] != begin) {
             first--;
         }
         assert(first <= i && i < t->len);
-        if (text.len > 0 && !line_has_only(text, "+-")) { /* else a border within the row */
-            rst_rows__add(&t->rows, first, "\n", text);
+        if (!line_has_only(line_trim(text), "+-")) { /* else a border within the row */
+            rst_rows__add(&t->rows, first, 0, text);
         }
     }
 }

@@ -11,6 +11,7 @@
 #include "extract/markup/rst_table_directive.h"
 
 #include "extract/data/csv.h"
+#include "extract/markup/rst_cell.h"
 #include "extract/markup/rst_rows.h"
 
 struct table_directive {
@@ -72,17 +73,11 @@ static void begin_row(struct table_directive *t, uint32_t line)
 
 /* --- lists ------------------------------------------------------------------------------------ */
 
-static bool has_bullet(struct slice line, size_t at)
-{
-    return at < line.len && line_has_only(slice_make(line.data + at, 1), "*-+") &&
-           (at + 1 == line.len || line_has_blank(line, at + 1));
-}
-
 /* If an item of a list begins at *at, moves *at to its text. *indent is that of the list's bullets;
  * deeper ones belong to an inner list. */
 static bool take_bullet(struct slice line, size_t *at, size_t *indent)
 {
-    if (!has_bullet(line, *at) || *at > *indent) {
+    if (!rst_cell__has_bullet(line, *at) || *at > *indent) {
         return false;
     }
     *indent = *at;
@@ -103,12 +98,12 @@ static void read_list(struct table_directive *t, struct text_lines body)
             cells = 0;
         }
         cells += take_bullet(body.line, &at, &cell_indent);
-        if (at < body.line.len) {
-            t->rows.line = t->rows.line == 0 ? body.number : t->rows.line;
-            rst_rows__add(&t->rows, cells > 0 ? cells - 1 : 0,
-                          has_bullet(body.line, at) ? "\n" : " ",
-                          line_trim(line_from(body.line, at)));
+        if (at < body.line.len && t->rows.line == 0) {
+            t->rows.line = body.number;
         }
+        /* Bullets count as indent. A line without them keeps its own, which may have tabs. */
+        const size_t skipped = at > line_indent(body.line) ? at : 0;
+        rst_rows__add(&t->rows, cells > 0 ? cells - 1 : 0, skipped, line_from(body.line, skipped));
     }
 }
 
@@ -135,7 +130,7 @@ static void read_csv(struct table_directive *t, struct slice text, uint32_t firs
         }
         begin_row(t, first + csv.line - 1);
         for (size_t i = 0; i < csv.cells_len; i++) {
-            rst_rows__add(&t->rows, i, " ", line_trim(csv.cells[i]));
+            rst_rows__add(&t->rows, i, 0, line_trim(csv.cells[i]));
         }
     }
     if (rc != SHOAL_OK) {
@@ -156,6 +151,7 @@ void rst_table_directive__put(struct slice name, struct slice caption, struct te
     markup_line(p->out, line);
     read_options(&t, &body);
     if (slice_is(name, "list-table")) {
+        t.rows.joint = " ";
         read_list(&t, body);
     } else {
         /* The names may stand between commas even if the rows have another separator. */

@@ -310,6 +310,22 @@ static void test_substitutions_that_are_not_read(void **state)
     buf_release(&text);
 }
 
+static void test_line_blocks(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "| one\n  more\n|\n|   two\n\n- | a\n  | b\n\nc\n| d\n",
+          "<p data-line=\"1\">one more<br><br>two</p>\n<ul><li data-line=\"6\">a<br>b</li>\n</ul>\n"
+          "<p data-line=\"9\">c | d</p>\n" },
+        { ".. list-table::\n\n   * - | a\n         b\n       | c\n\n       d\n       | e\n     - "
+          "|\n",
+          "<table data-line=\"3\">\n<tr><td>a b<br>c d | e<td>|\n</table>\n" },
+        { "+---+-----+\n| a | | b |\n|   | | c |\n+---+-----+\n",
+          "<table data-line=\"2\">\n<tr><td>a<td>b<br>c\n</table>\n" },
+    };
+    check_rows(rows, sizeof(rows) / sizeof(rows[0]));
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -350,6 +366,7 @@ int main(void)
         cmocka_unit_test(test_cards),
         cmocka_unit_test(test_substitutions),
         cmocka_unit_test(test_substitutions_that_are_not_read),
+        cmocka_unit_test(test_line_blocks),
         cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);
