@@ -101,6 +101,20 @@ static void put_literal(struct rst *r, size_t indent)
 
 static void put_region(struct rst *r, size_t indent, unsigned lists);
 
+static void put_cell(void *arg, struct text_lines cell)
+{
+    struct rst *r = arg;
+    const struct text_lines outer = r->lines;
+    r->lines = cell;
+    put_region(r, 0, 0);
+    r->lines = outer;
+}
+
+static struct rst_writer writer_of(struct rst *r)
+{
+    return (struct rst_writer){ .paragraph = &r->paragraph, .put_blocks = put_cell, .arg = r };
+}
+
 /* Returns the next line that is not blank, or an empty one. */
 static struct slice next_text(struct text_lines lines)
 {
@@ -218,7 +232,7 @@ static void put_explicit(struct rst *r, size_t indent, unsigned lists)
     struct slice argument = line_trim(line_from(text, name_len + 2));
     if (line_is_one_of(name, "list-table csv-table")) {
         const struct text_lines body = { .rest = read_region(r, indent + 1), .number = number };
-        rst_table_directive__put(name, argument, body, &r->paragraph);
+        rst_table_directive__put(name, argument, body, writer_of(r));
         return;
     }
     const struct slice link = read_options(r, indent);
@@ -353,12 +367,14 @@ static void put_block(struct rst *r, size_t indent, unsigned lists)
     struct slice line = line_trim(r->lines.line);
     struct slice marker;
     if (rst_table__begins(line) && !is_card_separator(r, line)) {
-        rst_table__put(&r->lines, &r->paragraph);
-    } else if ((indent == 0 && read_title(r)) || rst_title__is_rule(line)) {
+        paragraph__end(&r->paragraph);
+        rst_table__put(&r->lines, writer_of(r));
+    } else if ((r->depth == 1 && indent == 0 && read_title(r)) || rst_title__is_rule(line)) {
         return;
     } else if (line_begins(line, ".. ") || slice_is(line, "..")) {
         put_explicit(r, indent, lists);
     } else if (line_begins(line, ">>> ")) {
+        paragraph__end(&r->paragraph);
         uint32_t number = r->lines.number;
         const char *begin = r->lines.line.data;
         while (!line_is_blank(lines_peek(&r->lines))) {
@@ -381,6 +397,7 @@ static void put_block(struct rst *r, size_t indent, unsigned lists)
 static void put_region(struct rst *r, size_t indent, unsigned lists)
 {
     if (++r->depth > DEPTH_MAX) {
+        paragraph__end(&r->paragraph);
         markup_lines(r->paragraph.out, read_region(r, indent));
     }
     for (struct text_lines next = r->lines; lines_next(&next); next = r->lines) {

@@ -9,6 +9,29 @@ bool rst_cell__has_bullet(struct slice line, size_t at)
            (at + 1 == line.len || line_has_blank(line, at + 1));
 }
 
+/* Directives that give no text do not count. As text they at least say what stands there. */
+static bool is_directive(struct slice line)
+{
+    const struct slice text = line_begins(line, ".. ") ? line_from(line, 3) : SLICE_LIT("");
+    const char *colons = memmem(text.data, text.len, "::", 2);
+    return colons != NULL && !line_is_one_of(slice_make(text.data, (size_t)(colons - text.data)),
+                                             "figure image include only raw");
+}
+
+bool rst_cell__has_blocks(struct slice cell)
+{
+    for (struct text_lines lines = lines_of(line_trim(cell)); lines_next(&lines);) {
+        const struct slice line = line_trim(lines.line);
+        const bool announces_listing = line.len >= 2 &&
+                                       slice_is(line_from(line, line.len - 2), "::") &&
+                                       lines.rest.len > 0 && line_is_blank(lines_peek(&lines));
+        if (announces_listing || is_directive(line) || line_begins(line, ">>> ")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void rst_cell__join(struct slice cell, const char *joint, struct buf *out)
 {
     const size_t begin = out->len;

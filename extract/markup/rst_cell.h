@@ -12,6 +12,9 @@
 /* Tells whether an item of a list begins at this byte of the line. */
 bool rst_cell__has_bullet(struct slice line, size_t at);
 
+/* Tells whether the cell has a listing or a directive, which one line cannot hold. */
+bool rst_cell__has_blocks(struct slice cell);
+
 /* Appends the cell as one text, still with inline markup. An item of a list and a line of a line
  * block begin a new line. `joint` stands between all other lines. */
 void rst_cell__join(struct slice cell, const char *joint, struct buf *out);

@@ -1,9 +1,15 @@
-/* The rows of a table of reStructuredText, each gathered piece by piece and then written. Private
- * to the room. Threads: one. */
+/* The rows of a table of reStructuredText, each gathered piece by piece and then written.
+ *
+ * A row of the output is one line, in which a listing cannot keep its own lines. So a row that has
+ * blocks in a cell interrupts the table. It begins like any row, "System: Debian | Steps:", as a
+ * paragraph that introduces those blocks.
+ *
+ * Private to the room. Threads: one. */
 #ifndef SHOAL_EXTRACT_MARKUP_RST_ROWS_H
 #define SHOAL_EXTRACT_MARKUP_RST_ROWS_H
 
 #include "base/buf.h"
+#include "base/scan.h"
 #include "base/slice.h"
 #include "extract/markup/paragraph.h"
 
@@ -13,23 +19,40 @@
 
 #define RST_COLUMNS_MAX 64
 
+/* Where a table is written. */
+struct rst_writer {
+    struct paragraph *paragraph;
+    /* Writes the lines of a cell as blocks, and ends the paragraph. It must not keep the lines. */
+    void (*put_blocks)(void *arg, struct text_lines cell);
+    void *arg;
+};
+
+struct rst_column {
+    struct buf name;  /* with its inline markup; may be empty */
+    struct buf cell;  /* of the row under way, as its lines */
+    uint32_t line;    /* with which the cell begins */
+    struct buf shown; /* scratch */
+};
+
 struct rst_rows {
-    struct buf cells[RST_COLUMNS_MAX]; /* of the row under way, each as its lines */
-    struct buf shown[RST_COLUMNS_MAX];
+    struct rst_column columns[RST_COLUMNS_MAX];
     struct buf joined;    /* scratch */
     const char *joint;    /* between the wrapped lines of a cell; a newline unless it is set */
     struct slice caption; /* may be set before the first row is written */
     size_t len;           /* of a row, in cells */
+    size_t names_len;     /* 0: the columns have no names */
     uint32_t line;        /* with which the row begins; 0: it has not */
-    bool has_begun;       /* the table in the output */
-    struct paragraph *paragraph;
+    bool has_begun;       /* A row or the names have been written. */
+    bool is_open;         /* The output is within a table. */
+    struct rst_writer writer;
 };
 
 /* Ends with rst_rows__finish(). */
-void rst_rows__init(struct rst_rows *t, struct paragraph *p, size_t columns);
-/* Appends a line to a cell, behind `indent` blanks. The line may be blank. Columns beyond the limit
- * go into the last one. */
-void rst_rows__add(struct rst_rows *t, size_t column, size_t indent, struct slice line);
+void rst_rows__init(struct rst_rows *t, struct rst_writer writer, size_t columns);
+/* Appends line `number` of the file to a cell, behind `indent` blanks. The line may be blank.
+ * Columns beyond the limit go into the last one. */
+void rst_rows__add(struct rst_rows *t, size_t column, size_t indent, struct slice line,
+                   uint32_t number);
 /* Writes the row unless it is empty. The first one names the columns if `are_names` is set or if it
  * is bold. */
 void rst_rows__write(struct rst_rows *t, bool are_names);

@@ -64,7 +64,7 @@ static void read_border(struct rst_table *t, struct slice line)
     }
 }
 
-static void add_line(struct rst_table *t, struct slice line)
+static void add_line(struct rst_table *t, struct slice line, uint32_t number)
 {
     for (size_t i = 0; i < t->len; i++) {
         size_t begin = t->begins[i];
@@ -79,7 +79,7 @@ static void add_line(struct rst_table *t, struct slice line)
         }
         assert(first <= i && i < t->len);
         if (!line_has_only(line_trim(text), "+-")) { /* else a border within the row */
-            rst_rows__add(&t->rows, first, 0, text);
+            rst_rows__add(&t->rows, first, 0, text, number);
         }
     }
 }
@@ -107,12 +107,12 @@ static bool has_names(struct text_lines lines, bool is_grid)
     return borders > 2;
 }
 
-void rst_table__put(struct text_lines *lines, struct paragraph *p)
+void rst_table__put(struct text_lines *lines, struct rst_writer writer)
 {
     struct rst_table t = { .is_grid = line_trim(lines->line).data[0] == '+' };
     bool are_names = has_names(*lines, t.is_grid);
     read_border(&t, lines->line);
-    rst_rows__init(&t.rows, p, t.len);
+    rst_rows__init(&t.rows, writer, t.len);
     for (struct text_lines next = *lines; lines_next(&next); *lines = next) {
         struct slice line = line_trim(next.line);
         bool is_border = line_has_only(line, t.is_grid ? "+-=" : "= ");
@@ -133,7 +133,7 @@ void rst_table__put(struct text_lines *lines, struct paragraph *p)
             rst_rows__write(&t.rows, false);
         }
         t.rows.line = t.rows.line == 0 ? next.number : t.rows.line;
-        add_line(&t, next.line);
+        add_line(&t, next.line, next.number);
     }
     rst_rows__write(&t.rows, are_names);
     rst_rows__finish(&t.rows);

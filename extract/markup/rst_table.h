@@ -3,7 +3,7 @@
 #define SHOAL_EXTRACT_MARKUP_RST_TABLE_H
 
 #include "base/scan.h"
-#include "extract/markup/paragraph.h"
+#include "extract/markup/rst_rows.h"
 
 #include <stdbool.h>
 
@@ -11,6 +11,6 @@
 bool rst_table__begins(struct slice line);
 
 /* Writes the table whose first line `lines` has just read, and leaves `lines` at its last one. */
-void rst_table__put(struct text_lines *lines, struct paragraph *p);
+void rst_table__put(struct text_lines *lines, struct rst_writer writer);
 
 #endif

@@ -36,8 +36,9 @@ static void set_option(struct table_directive *t, struct slice name, struct slic
     } else if (slice_is(name, "quote") && value.len == 1) {
         t->quote = value.data[0];
     } else if (line_is_one_of(name, "file url")) {
-        markup_warn(t->rows.paragraph->out, "the table in %.*s is not read: add it as a document",
-                    (int)value.len, value.data);
+        markup_warn(t->rows.writer.paragraph->out,
+                    "the table in %.*s is not read: add it as a document", (int)value.len,
+                    value.data);
     }
 }
 
@@ -103,7 +104,8 @@ static void read_list(struct table_directive *t, struct text_lines body)
         }
         /* Bullets count as indent. A line without them keeps its own, which may have tabs. */
         const size_t skipped = at > line_indent(body.line) ? at : 0;
-        rst_rows__add(&t->rows, cells > 0 ? cells - 1 : 0, skipped, line_from(body.line, skipped));
+        rst_rows__add(&t->rows, cells > 0 ? cells - 1 : 0, skipped, line_from(body.line, skipped),
+                      body.number);
     }
 }
 
@@ -130,11 +132,11 @@ static void read_csv(struct table_directive *t, struct slice text, uint32_t firs
         }
         begin_row(t, first + csv.line - 1);
         for (size_t i = 0; i < csv.cells_len; i++) {
-            rst_rows__add(&t->rows, i, 0, line_trim(csv.cells[i]));
+            rst_rows__add(&t->rows, i, 0, line_trim(csv.cells[i]), first + csv.line - 1);
         }
     }
     if (rc != SHOAL_OK) {
-        markup_warn(t->rows.paragraph->out, "a table is not read from line %u on: %s",
+        markup_warn(t->rows.writer.paragraph->out, "a table is not read from line %u on: %s",
                     first + csv.line - 1, err_text(rc));
     }
     csv_close(&csv);
@@ -142,13 +144,13 @@ static void read_csv(struct table_directive *t, struct slice text, uint32_t firs
 }
 
 void rst_table_directive__put(struct slice name, struct slice caption, struct text_lines body,
-                              struct paragraph *p)
+                              struct rst_writer writer)
 {
     struct table_directive t = { .separator = ',', .quote = '"' };
     const uint32_t line = body.number;
-    rst_rows__init(&t.rows, p, 0);
+    rst_rows__init(&t.rows, writer, 0);
     t.rows.caption = caption;
-    markup_line(p->out, line);
+    markup_line(writer.paragraph->out, line);
     read_options(&t, &body);
     if (slice_is(name, "list-table")) {
         t.rows.joint = " ";

@@ -3,12 +3,12 @@
 #define SHOAL_EXTRACT_MARKUP_RST_TABLE_DIRECTIVE_H
 
 #include "base/scan.h"
-#include "extract/markup/paragraph.h"
+#include "extract/markup/rst_rows.h"
 
 /* Writes the table of the directive `name`, which is "list-table" or "csv-table". `body` has the
  * options and the content, and the number of the directive's own line. What cannot be read becomes
  * a warning. */
 void rst_table_directive__put(struct slice name, struct slice caption, struct text_lines body,
-                              struct paragraph *p);
+                              struct rst_writer writer);
 
 #endif

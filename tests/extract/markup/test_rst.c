@@ -326,6 +326,58 @@ static void test_line_blocks(void **state)
     check_rows(rows, sizeof(rows) / sizeof(rows[0]));
 }
 
+static void test_cells_with_blocks(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { ".. list-table::\n   :header-rows: 1\n\n   * - *System*\n     - Steps\n   * - A\n     - "
+          "None\n"
+          "   * - B\n     - .. code-block:: sh\n          :linenos:\n\n          # first\n"
+          "          get *it*\n\n          run\n\n       Done.\n   * - C\n     - Wait\n",
+          "<table data-line=\"4\"><thead><tr><th>System<th>Steps</thead>\n"
+          "<tr data-line=\"6\"><td>A<td>None\n</table>\n<p data-line=\"8\">System: B | Steps:</p>\n"
+          "<pre data-line=\"12\">\n          # first\n          get *it*\n\n          run</pre>\n"
+          "<p data-line=\"17\">Done.</p>\n"
+          "<table data-line=\"18\"><thead><tr><th>System<th>Steps</thead>\n<tr><td>C<td>Wait\n"
+          "</table>\n" },
+        { "+---+--------+---+\n| A | Type:: | z |\n|   |        |   |\n|   |   a    |   |\n"
+          "|   |    b   |   |\n+---+--------+---+\n\nend\n",
+          "<p data-line=\"2\">A: Type:</p>\n<pre data-line=\"4\">\n   a    \n    b</pre>\n"
+          "<p data-line=\"2\">z</p>\n<p data-line=\"8\">end</p>\n" },
+        { "= =====\nA >>> 1\n  1\n= =====\n",
+          "<p data-line=\"2\">A:</p>\n<pre>\n&gt;&gt;&gt; 1\n1</pre>\n" },
+        { ".. list-table:: Keys\n\n   * - A\n     - Old.\n\n       .. deprecated:: 2\n",
+          "<p data-line=\"3\">Keys</p>\n<p>A: Old.</p>\n"
+          "<p data-line=\"6\">Deprecated since version 2.</p>\n" },
+        { ".. list-table::\n\n   * - fe80::\n     - ..\n",
+          "<table data-line=\"3\">\n<tr><td>fe80::<td>..\n</table>\n" },
+    };
+    check_rows(rows, sizeof(rows) / sizeof(rows[0]));
+}
+
+/* A long name is not repeated for each row, and tables within tables end at some depth. */
+static void test_many_cells_with_blocks(void **state)
+{
+    (void)state;
+    struct converted c;
+    struct buf text;
+    buf_init(&text, 1u << 20);
+    buf_printf(&text, ".. list-table:: %03000d\n :header-rows: 1\n\n * - %03000d\n", 1, 2);
+    for (int i = 0; i < 500; i++) {
+        buf_append_str(&text, " * - >>> a\n * - b\n");
+    }
+    for (int i = 0; i < 100; i++) {
+        buf_printf(&text, "%*s* - .. list-table::\n\n", 1 + 5 * i, "");
+    }
+    buf_printf(&text, "%*s* - innermost\n", 501, "");
+    assert_int_equal(convert(&c, "a.rst", NULL, buf_slice(&text)), SHOAL_OK);
+    assert_int_equal(count_words(&c, "<pre"), 501);
+    assert_int_equal(count_words(&c, "innermost"), 1);
+    assert_true(c.text.len < 4 * text.len);
+    buf_release(&c.text);
+    buf_release(&text);
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -367,6 +419,8 @@ int main(void)
         cmocka_unit_test(test_substitutions),
         cmocka_unit_test(test_substitutions_that_are_not_read),
         cmocka_unit_test(test_line_blocks),
+        cmocka_unit_test(test_cells_with_blocks),
+        cmocka_unit_test(test_many_cells_with_blocks),
         cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);
