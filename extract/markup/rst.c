@@ -15,12 +15,6 @@
 
 #define STYLES_MAX 16
 #define DEPTH_MAX 24
-#define LEVELS 6
-
-struct rst_heading {
-    struct slice text; /* empty above the first one */
-    unsigned level;
-};
 
 /* A box of sphinx-design, which may be a link as a whole. */
 struct rst_card {
@@ -52,7 +46,7 @@ static unsigned level_of(struct rst *r, char sign, bool has_overline)
         r->styles[i][1] = over;
         r->styles_len++;
     }
-    return i + 1 < LEVELS ? i + 1 : LEVELS;
+    return i + 1 < RST_LEVELS ? i + 1 : RST_LEVELS;
 }
 
 /* Reads a title that begins with the line just read. */
@@ -112,7 +106,9 @@ static void put_cell(void *arg, struct text_lines cell)
 
 static struct rst_writer writer_of(struct rst *r)
 {
-    return (struct rst_writer){ .paragraph = &r->paragraph, .put_blocks = put_cell, .arg = r };
+    return (struct rst_writer){
+        .paragraph = &r->paragraph, .heading = &r->heading, .put_blocks = put_cell, .arg = r
+    };
 }
 
 /* Returns the next line that is not blank, or an empty one. */
@@ -140,8 +136,8 @@ static void put_description(struct rst *r, struct slice name, uint32_t line, siz
                             unsigned lists)
 {
     const struct rst_heading outer = r->heading;
-    r->heading = (struct rst_heading){ name, LEVELS };
-    paragraph__heading(&r->paragraph, LEVELS, name, line);
+    r->heading = (struct rst_heading){ name, RST_LEVELS };
+    paragraph__heading(&r->paragraph, RST_LEVELS, name, line);
     put_region(r, indent + 1, lists);
     r->heading = outer;
     markup_heading_resume(r->paragraph.out, outer.level,

@@ -3,7 +3,7 @@
 #include "extract/markup/rst_cell.h"
 
 #define CELL_BYTES_MAX (1u << 20)
-#define REPEATED_BYTES_MAX 200 /* A longer caption or name is written only once. */
+#define REPEATED_BYTES_MAX 200 /* A longer caption, name or heading is written only once. */
 
 void rst_rows__init(struct rst_rows *t, struct rst_writer writer, size_t columns)
 {
@@ -102,10 +102,9 @@ static void add_colon(struct paragraph *p)
     }
 }
 
-static void put_row_as_blocks(struct rst_rows *t)
+static void put_cells_as_blocks(struct rst_rows *t)
 {
     struct paragraph *p = t->writer.paragraph;
-    close_table(t);
     for (size_t i = 0; i < t->len; i++) {
         const struct rst_column *c = &t->columns[i];
         if (c->cell.len == 0) {
@@ -128,6 +127,40 @@ static void put_row_as_blocks(struct rst_rows *t)
         }
     }
     paragraph__end(p);
+}
+
+/* Takes off the "(https://...)" behind a link that ends the text. */
+static struct slice without_address(struct slice text)
+{
+    const char *blank = text.len == 0 ? NULL : memrchr(text.data, ' ', text.len);
+    const size_t len = blank == NULL ? text.len : (size_t)(blank - text.data);
+    const struct slice last = line_from(text, len);
+    const bool is_address = line_begins(last, " (") &&
+                            memmem(last.data, last.len, "://", 3) != NULL;
+    return is_address ? slice_make(text.data, len) : text;
+}
+
+/* A heading ends only where the one above it is written again, so a row without such a one gets
+ * none. */
+static void put_row_as_blocks(struct rst_rows *t)
+{
+    struct paragraph *p = t->writer.paragraph;
+    const struct rst_heading outer = *t->writer.heading;
+    const struct slice first = line_trim(buf_slice(&t->columns[0].cell));
+    const bool may_resume = outer.level > 0 && outer.level < RST_LEVELS &&
+                            outer.text.len <= REPEATED_BYTES_MAX;
+    close_table(t);
+    if (!may_resume || first.len == 0 || first.len > REPEATED_BYTES_MAX ||
+        rst_cell__has_blocks(first)) {
+        put_cells_as_blocks(t);
+        return;
+    }
+    *t->writer.heading = (struct rst_heading){ first, RST_LEVELS };
+    markup_heading(p->out, RST_LEVELS,
+                   without_address(paragraph__shown(p, join(t, &t->columns[0], " "))));
+    put_cells_as_blocks(t);
+    *t->writer.heading = outer;
+    markup_heading_resume(p->out, outer.level, paragraph__shown(p, outer.text));
 }
 
 void rst_rows__write(struct rst_rows *t, bool are_names)

@@ -2,7 +2,8 @@
  *
  * A row of the output is one line, in which a listing cannot keep its own lines. So a row that has
  * blocks in a cell interrupts the table. It begins like any row, "System: Debian | Steps:", as a
- * paragraph that introduces those blocks.
+ * paragraph that introduces those blocks. Its first cell is also their heading, so that an answer
+ * does not mix them with those of the next row.
  *
  * Private to the room. Threads: one. */
 #ifndef SHOAL_EXTRACT_MARKUP_RST_ROWS_H
@@ -12,6 +13,7 @@
 #include "base/scan.h"
 #include "base/slice.h"
 #include "extract/markup/paragraph.h"
+#include "extract/markup/rst_title.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,6 +24,7 @@
 /* Where a table is written. */
 struct rst_writer {
     struct paragraph *paragraph;
+    struct rst_heading *heading; /* under which the present line stands */
     /* Writes the lines of a cell as blocks, and ends the paragraph. It must not keep the lines. */
     void (*put_blocks)(void *arg, struct text_lines cell);
     void *arg;

@@ -8,6 +8,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define RST_LEVELS 6
+
+struct rst_heading {
+    struct slice text; /* empty above the first one */
+    unsigned level;
+};
+
 struct rst_title {
     struct slice text;
     uint32_t line;

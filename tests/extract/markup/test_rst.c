@@ -378,6 +378,22 @@ static void test_many_cells_with_blocks(void **state)
     buf_release(&text);
 }
 
+static void test_headings_of_rows(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "Use\n===\n\n.. list-table::\n\n   * - `A (b) <https://a.b>`_\n     - >>> 1\n   * - C\n"
+          "     - d\n   * - >>> 2\n",
+          "<h1 data-line=\"1\">Use</h1>\n<h6 data-line=\"6\">A (b)</h6>\n"
+          "<p>A (b) (https://a.b):</p>\n<pre data-line=\"7\">\n       &gt;&gt;&gt; 1</pre>\n"
+          "<h1 data-line=\"8\">Use</h1>\n<table>\n<tr><td>C<td>d\n</table>\n"
+          "<pre data-line=\"10\">\n       &gt;&gt;&gt; 2</pre>\n" },
+        { ".. option:: -a\n\n   = =====\n   A >>> 1\n   = =====\n",
+          "<h6 data-line=\"1\">-a</h6>\n<p data-line=\"4\">A:</p>\n<pre>\n&gt;&gt;&gt; 1</pre>\n" },
+    };
+    check_rows(rows, sizeof(rows) / sizeof(rows[0]));
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -421,6 +437,7 @@ int main(void)
         cmocka_unit_test(test_line_blocks),
         cmocka_unit_test(test_cells_with_blocks),
         cmocka_unit_test(test_many_cells_with_blocks),
+        cmocka_unit_test(test_headings_of_rows),
         cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);
