@@ -9,6 +9,8 @@
 #define LABEL_BYTES_MAX 200 /* A longer cell is prose, and names nothing. */
 #define ASIDE_WEIGHT 0.15f  /* of a word that people leave out when they name the label */
 #define MISSING_MAX 0.76f
+#define FREE_TEXT_WORDS_MIN 4 /* in lower case; a long name has capitals */
+#define FRAGMENT_WEIGHT 0.25f /* of a word that matches a part of free text */
 #define TOPIC_MISSING_MIN \
     0.3f /* Words of the caption do name a label that they nearly spell out. */
 
@@ -246,12 +248,14 @@ static struct link_candidate align(const struct linker *l, const struct label_wo
 }
 
 /* Words that a better link has taken count little, so that "basic and diluted earnings" names two
- * rows. */
+ * rows. A part of free text counts little too, so that a cell which is named whole goes first. */
 static float gain(const struct link_candidate *c, term_set taken)
 {
     const float words = (float)terms_count(c->terms & ~taken) +
                         0.1f * (float)terms_count(c->terms & taken);
-    return words * (1 - 0.7f * c->missing) - 0.3f * fminf(c->disorder, 4) - (c->negated ? 0.1f : 0);
+    const float gained = words * (1 - 0.7f * c->missing) - 0.3f * fminf(c->disorder, 4) -
+                         (c->negated ? 0.1f : 0);
+    return link_is_fragment(c) ? FRAGMENT_WEIGHT * gained : gained;
 }
 
 /* Many values may share a word. They give way to each other, and not to other labels. */
@@ -303,6 +307,16 @@ static bool has_distant_operator(const struct linker *l, term_set terms)
     return false;
 }
 
+static bool is_free_text(struct slice text)
+{
+    struct word_token word;
+    size_t words = 0;
+    for (struct tokenizer it = { .text = text }; token_next(&it, &word);) {
+        words += !word.has_capital && !word.is_number && !word.is_sign && !word.is_aside;
+    }
+    return words >= FREE_TEXT_WORDS_MIN;
+}
+
 static void add_candidates(const struct linker *l, struct slice text, size_t column, size_t value,
                            struct link_candidates *out)
 {
@@ -325,6 +339,7 @@ static void add_candidates(const struct linker *l, struct slice text, size_t col
         }
         c.column = (uint32_t)column;
         c.value = (uint32_t)value;
+        c.is_free_text = value != 0 && !l->table->is_report && is_free_text(text);
         if (c.missing < (is_telling ? MISSING_MAX : 0.2f) && !label.lacks_percent &&
             !(value == 0 && has_distant_operator(l, c.terms))) {
             keep(out, c);

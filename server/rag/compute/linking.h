@@ -19,10 +19,17 @@ struct link_candidate {
     uint32_t column;
     uint32_t value; /* 0: the name of the column */
     term_set terms;
-    term_set negated; /* terms that match without their prefix, as "unpaid" matches "paid" */
-    float missing;    /* the share of its words that the question lacks */
-    float disorder;   /* words that stand in between, or have a typing error */
+    term_set negated;  /* terms that match without their prefix, as "unpaid" matches "paid" */
+    float missing;     /* the share of its words that the question lacks */
+    float disorder;    /* words that stand in between, or have a typing error */
+    bool is_free_text; /* It is a value of a record that reads like a sentence, and is no name. */
 };
+
+/* A few words of a note may well be in the question by chance. */
+static inline bool link_is_fragment(const struct link_candidate *c)
+{
+    return c->is_free_text && c->missing > 0;
+}
 
 struct link_candidates {
     struct link_candidate list[LINK_CANDIDATES_MAX];

@@ -512,7 +512,8 @@ static bool asks_for_prose(struct query_planner *p)
     return planner__has(p, ROLE_PROSE);
 }
 
-/* The name of a group or a column is often given in part, and so is a value of a record. */
+/* The name of a group or a column is often given in part, and so is a value of a record. A part of
+ * free text is only a guess: its doubt keeps the answer from being verified. */
 static void doubt_links(struct query_planner *p)
 {
     for (size_t i = 0; i < p->links_len; i++) {
@@ -529,6 +530,7 @@ static void doubt_links(struct query_planner *p)
         p->out->labels |= only_qualifies ? 0 : l->terms;
         p->out->doubts.of[DOUBT_DISORDER] += best->disorder < 2 ? best->disorder : 2;
         planner__doubt(p, DOUBT_MISSING_WORDS, share * best->missing);
+        planner__doubt(p, DOUBT_GUESSED_ROW, link_is_fragment(best) ? 0.85f : 0);
     }
 }
 

@@ -42,6 +42,20 @@ static void read_table(struct slice text, struct arena *arena, struct table *out
     assert_int_equal(table_read(&extent, arena, out), SHOAL_OK);
 }
 
+static struct table_answer answer_of(const char *text, const char *question)
+{
+    const struct table_context context = { .prose = SLICE_LIT("") };
+    struct arena arena;
+    struct table table;
+    struct question_terms terms;
+    struct table_answer a;
+    read_table(slice_from_str(text), &arena, &table);
+    assert_true(terms_read(slice_from_str(question), &terms));
+    assert_int_equal(table_answer_find(&table, &terms, &context, &a, NULL), SHOAL_OK);
+    arena_release(&arena);
+    return a;
+}
+
 static void check(struct slice text, const struct table_case *cases, size_t len)
 {
     const struct table_context context = { .prose = text.len < 4096 ? text : SLICE_LIT("") };
@@ -354,6 +368,35 @@ static void test_when_has_all_dates_unless_one_is_named(void **state)
     CHECK(models, cases);
 }
 
+static void test_a_part_of_free_text_gives_only_a_draft(void **state)
+{
+    (void)state;
+    static const char tickets[] =
+        "Ticket: 1 | Client: Harbour Inn Hotel and Spa | Hours: 2 | Notes: Waits for a new toner\n"
+        "Ticket: 2 | Client: Mill | Hours: 5 | Notes: The paper jam came back after a day\n"
+        "Ticket: 3 | Client: Mill | Hours: 1 | Notes: Waits for a new toner";
+    static const struct table_case cases[] = {
+        { "How many tickets wait for a new toner?",
+          "Count (Notes: Waits for a new toner): 2 (1, 3)" },
+        { "What are the total hours for Harbour Inn?", "Ticket 1, Hours: 2" },
+    };
+    const float confidence = answer_of(tickets, "Total hours for the paper jam").confidence;
+    assert_true(confidence >= 0.5f && confidence < SURE);
+    CHECK(tickets, cases);
+}
+
+static void test_a_whole_cell_goes_before_a_part_of_free_text(void **state)
+{
+    (void)state;
+    const struct table_answer a = answer_of(
+        "Type: python | Name: CPython | Notes: At least version 3.10\n"
+        "Type: runtime | Name: tomli | Notes: Only required on python_version<\"3.11\"\n"
+        "Type: runtime | Name: lxml | Notes: Used for processing HTML and XML data",
+        "What python version do I need?");
+    assert_int_equal(a.result.first.rows, 1);
+    assert_int_equal(a.result.first.items[0].row, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -369,6 +412,8 @@ int main(void)
         cmocka_unit_test(test_a_table_with_too_many_columns_is_refused),
         cmocka_unit_test(test_a_model_may_only_name_what_table_and_question_have),
         cmocka_unit_test(test_when_has_all_dates_unless_one_is_named),
+        cmocka_unit_test(test_a_part_of_free_text_gives_only_a_draft),
+        cmocka_unit_test(test_a_whole_cell_goes_before_a_part_of_free_text),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
 }
