@@ -214,6 +214,7 @@ static void put_candidate(struct table_search *s, const struct table_candidate *
         return;
     }
     put_cited(s, c, w, t, out);
+    table_wording_put_left_out(&s->terms, c->answer.left_out, &t->text);
     if (c->source->state == SOURCE_PARTIAL && !c->answer.names_rows) {
         (void)buf_printf(&t->text,
                          "\n(Only %zu rows of the table could be read; it may have more.)",

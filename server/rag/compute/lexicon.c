@@ -290,6 +290,10 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "plus,moins",
         "mas,menos",
     },
+    [LIST_PREPOSITIONS] = { "by,to,from,for,at,in,on,with", "", "", "" },
+    [LIST_PARTICIPLES] = {
+        "done,sent,paid,written,taken,built,brought,run,won,taught,kept,seen,lent", "", "", "",
+    },
 };
 /* clang-format on */
 
@@ -372,6 +376,16 @@ size_t lexicon_place(enum lexicon_language language, enum lexicon_list list, str
         }
     }
     return 0;
+}
+
+bool lexicon_is_participle(enum lexicon_language language, const struct word_token *token)
+{
+    /* "Fred", "bed" and "speed" are none. */
+    const bool is_regular = language == IN_ENGLISH && token->len > 3 &&
+                            strcmp(token->text + token->len - 2, "ed") == 0 &&
+                            token->text[token->len - 3] != 'e';
+    return !token->has_capital &&
+           (is_regular || lexicon_place(language, LIST_PARTICIPLES, token_slice(token)) > 0);
 }
 
 const char *lexicon_say(enum lexicon_language language, enum answer_word word)

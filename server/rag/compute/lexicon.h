@@ -105,17 +105,21 @@ enum lexicon_list {
     LIST_AGAINST, /* words before what a number is compared with */
     LIST_WHO,
     LIST_EDITIONS,
-    LIST_MEETINGS,    /* words for a meeting and for its record */
-    LIST_STORED,      /* what is said of files that are in the collection */
-    LIST_MONEY_NAMES, /* further words in the name of a column of money */
-    LIST_ANY_AMOUNT,  /* words for money that fit every row of a report */
-    LIST_NUMBERS,     /* from two on */
-    LIST_BY_PRICE,    /* superlatives that rank by money */
-    LIST_BY_QUANTITY, /* those that rank by how much there is of something */
+    LIST_MEETINGS,     /* words for a meeting and for its record */
+    LIST_STORED,       /* what is said of files that are in the collection */
+    LIST_MONEY_NAMES,  /* further words in the name of a column of money */
+    LIST_ANY_AMOUNT,   /* words for money that fit every row of a report */
+    LIST_NUMBERS,      /* from two on */
+    LIST_BY_PRICE,     /* superlatives that rank by money */
+    LIST_BY_QUANTITY,  /* those that rank by how much there is of something */
+    LIST_PREPOSITIONS, /* between a participle and its object */
+    LIST_PARTICIPLES,  /* the irregular ones that have no role */
     LEXICON_LISTS
 };
 /* Returns the place of the word in the list, from 1, or 0 if it is not there. */
 size_t lexicon_place(enum lexicon_language language, enum lexicon_list list, struct slice word);
+/* Returns whether the token looks like a past participle. Only English ones are known. */
+bool lexicon_is_participle(enum lexicon_language language, const struct word_token *token);
 
 enum answer_word {
     SAY_COUNT,

@@ -295,6 +295,7 @@ static enum shoal_err take_query(const struct table *t, const struct question_te
         const bool is_complete = answer->doubts.of[DOUBT_UNKNOWN_NAME] == 0 &&
                                  answer->doubts.of[DOUBT_LOST_FILTER] == 0;
         chosen.confidence = is_agreed && is_complete ? CONFIDENCE_AGREED : CONFIDENCE_ALONE;
+        chosen.left_out = is_agreed ? answer->left_out : 0;
         if (chosen.confidence > answer->confidence) {
             *answer = chosen;
         }

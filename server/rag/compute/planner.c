@@ -150,20 +150,20 @@ static size_t take_period_grouping(struct query_planner *p, size_t term)
     return column;
 }
 
-/* Reads "per customer" and "per month". */
+/* Reads "per customer" and "per month", but not "done by the mechanic Nina". */
 static size_t take_grouping(struct query_planner *p)
 {
     for (size_t i = 0; i < p->question->len && !p->table->is_report; i++) {
-        const size_t link = p->question->roles[i] == ROLE_EACH ? planner__link_after(p, i)
-                                                               : LINK_NONE;
+        if (p->question->roles[i] != ROLE_EACH || (term_bit(i) & p->out->verbs << 1) != 0) {
+            continue;
+        }
+        const size_t link = planner__link_after(p, i);
         if (planner__names(p, link, COLUMN_TEXT) &&
             !table_is_unique(p->table, p->links[link].column)) {
             p->uses[link] = LINK_QUALIFIES;
             return p->links[link].column;
         }
-        const size_t dates = p->question->roles[i] == ROLE_EACH
-                                 ? take_period_grouping(p, planner__word_after(p, i))
-                                 : TABLE_NONE;
+        const size_t dates = take_period_grouping(p, planner__word_after(p, i));
         if (dates != TABLE_NONE) {
             return dates;
         }
@@ -564,6 +564,7 @@ bool planner_make(const struct planner_input *in, struct planned_query *out)
     }
     planner__drop_rivals(&p, has_two &&
                                  (p.periods_len < 2 || out->query.arithmetic >= ARITHMETIC_RATIO));
+    planner__find_verbs(&p);
     const size_t opener = find_opener(&p);
     const size_t subject = find_subject(&p, opener);
     if (!planner__read_negations(&p, subject) || !plan_operation(&p, opener, subject) ||

@@ -40,9 +40,9 @@ struct table_condition *planner__condition_for(struct table_selection *s, size_t
 
 bool planner__take_negation(struct query_planner *p, size_t term)
 {
-    term_set names = 0;
+    term_set passed = p->out->verbs;
     for (size_t i = 0; i < p->links_len; i++) {
-        names |= p->links[i].names_columns ? p->links[i].terms : 0;
+        passed |= p->links[i].names_columns ? p->links[i].terms : 0;
     }
     while (term-- > 0) {
         const enum word_role role = p->question->roles[term];
@@ -51,7 +51,7 @@ bool planner__take_negation(struct query_planner *p, size_t term)
             p->out->used |= phrase;
             return true;
         }
-        if ((phrase & names) == 0 && (role == ROLE_CONTENT || role_operates(role))) {
+        if ((phrase & passed) == 0 && (role == ROLE_CONTENT || role_operates(role))) {
             break;
         }
     }
@@ -202,6 +202,30 @@ static bool has_alternatives(const struct query_planner *p)
         }
     }
     return false;
+}
+
+/* Returns whether a value follows the term, perhaps behind the name of its column. A value that
+ * names the record does not count: "refunded for order 7" asks for what the verb says. */
+static bool precedes_value(const struct query_planner *p, size_t term)
+{
+    size_t link = planner__link_after(p, term);
+    if (planner__names(p, link, COLUMN_TEXT)) {
+        link = planner__link_after(p, terms_last(p->links[link].own));
+    }
+    return planner__has_values(p, link) && p->links[link].column != p->table->key;
+}
+
+void planner__find_verbs(struct query_planner *p)
+{
+    const struct question_terms *q = p->question;
+    for (size_t i = 0; i + 1 < q->len && !p->table->is_report; i++) {
+        if (q->roles[i] == ROLE_CONTENT && (term_bit(i) & p->linked) == 0 &&
+            lexicon_is_participle(q->language, &q->tokens[i]) &&
+            lexicon_place(q->language, LIST_PREPOSITIONS, token_slice(&q->tokens[i + 1])) > 0 &&
+            precedes_value(p, i + 1)) {
+            p->out->verbs |= term_bit(i);
+        }
+    }
 }
 
 bool planner__read_negations(struct query_planner *p, size_t subject)

@@ -96,6 +96,8 @@ void planner__drop_rivals(struct query_planner *p, bool keeps_pair);
 bool planner__are_joined(const struct query_planner *p, size_t first, size_t second);
 bool planner__read_comparisons(struct query_planner *p);
 
+/* Sets the query's `verbs`. */
+void planner__find_verbs(struct query_planner *p);
 bool planner__read_negations(struct query_planner *p, size_t subject);
 bool planner__select_rows(struct query_planner *p, struct left_out without,
                           struct table_selection *out);
@@ -107,7 +109,8 @@ struct table_condition *planner__condition_for(struct table_selection *s, size_t
                                                enum table_test test, bool is_negated);
 /* `c` may be NULL. */
 bool planner__add_value(struct table_condition *c, uint32_t value);
-/* Uses a "not" before the term, if only small words and names of columns stand between. */
+/* Uses a "not" before the term, if only small words, names of columns and the query's `verbs`
+ * stand between. */
 bool planner__take_negation(struct query_planner *p, size_t term);
 
 /* --- planner_compare.c ---------------------------------------------------------------------- */

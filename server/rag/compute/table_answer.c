@@ -11,6 +11,9 @@
 
 #define READINGS ((size_t)OPERATOR_READINGS * 4)
 #define CAPTION_BYTES_MAX (1u << 20)
+/* A verb that is left out counts as so much of an unknown word. Alone it leaves the answer
+ * verified, and with a guess beside it does not. */
+#define VERB_WEIGHT 0.35f
 
 struct table_solver {
     const struct table *table;
@@ -192,9 +195,11 @@ static float weight_of_operator(const struct table_solver *s, size_t term)
 }
 
 static void doubt_words(const struct table_solver *s, const struct planned_query *plan,
-                        const struct table_result *r, struct doubts *d)
+                        struct table_answer *a)
 {
     const struct question_terms *q = s->question;
+    const struct table_result *r = &a->result;
+    struct doubts *d = &a->doubts;
     const term_set in_result = terms_in_result(s, &r->first) | terms_in_result(s, &r->second);
     const term_set in_table = s->candidates.in_names | s->candidates.in_values;
     bool has_lost_word = false;
@@ -208,6 +213,11 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
         const float weight = weight_of(s, plan, i);
         if ((bit & s->in_caption) != 0) {
             d->of[DOUBT_CAPTION_WORD] += weight;
+            continue;
+        }
+        if ((bit & plan->verbs & ~in_table) != 0) {
+            d->of[DOUBT_UNKNOWN_WORD] += VERB_WEIGHT;
+            a->left_out |= bit;
             continue;
         }
         has_lost_word = has_lost_word || weight > 0;
@@ -360,7 +370,7 @@ static enum shoal_err try_reading(struct table_solver *s, const struct planner_i
     if (!judge_shape(s->table, plan, &a)) {
         return SHOAL_OK;
     }
-    doubt_words(s, plan, &a.result, &a.doubts);
+    doubt_words(s, plan, &a);
     a.doubts.of[DOUBT_SENTENCE] = s->has_sentence && !is_calculated(&a.query) ? 1 : 0;
     a.confidence = doubts_confidence(&a.doubts);
     if (a.confidence > best->confidence) {

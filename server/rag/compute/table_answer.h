@@ -20,9 +20,10 @@ struct table_answer {
     struct table_query query;
     struct table_result result;
     struct doubts doubts;
-    float confidence; /* 0: the table has no answer */
-    bool names_rows;  /* The question names each row that the result rests on. */
-    bool is_linked;   /* The question names a column or a value of the table. */
+    term_set left_out; /* verbs that the table lacks, and that the answer must say it ignores */
+    float confidence;  /* 0: the table has no answer */
+    bool names_rows;   /* The question names each row that the result rests on. */
+    bool is_linked;    /* The question names a column or a value of the table. */
 };
 
 /* SHOAL_ENOMEM. */

@@ -510,6 +510,14 @@ void table_wording_put(const struct table *t, const struct table_query *q,
     }
 }
 
+void table_wording_put_left_out(const struct question_terms *q, term_set terms, struct buf *out)
+{
+    for (; terms != 0; terms &= terms - 1) {
+        (void)buf_printf(out, "\n(The table does not say \"%s\", so that word was left out.)",
+                         q->tokens[terms_first(terms)].text);
+    }
+}
+
 void table_wording_put_query(const struct table *t, const struct table_query *q, struct buf *out)
 {
     static const char *const aggregates[] = { "select", "count", "sum", "average" };

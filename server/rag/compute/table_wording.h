@@ -13,6 +13,7 @@
 #include "base/buf.h"
 #include "server/rag/compute/lexicon.h"
 #include "server/rag/compute/table_query.h"
+#include "server/rag/compute/terms.h"
 
 #define WORDING_SOURCES_MAX (2 * SELECTED_ITEMS_MAX)
 
@@ -31,6 +32,8 @@ struct table_wording {
 void table_wording_put(const struct table *t, const struct table_query *q,
                        const struct table_result *r, enum lexicon_language language,
                        struct table_wording *out);
+/* Appends a line for each of these words of the question, which says that it was left out. */
+void table_wording_put_left_out(const struct question_terms *q, term_set terms, struct buf *out);
 /* Appends the query in a notation like SQL's, for a trace. */
 void table_wording_put_query(const struct table *t, const struct table_query *q, struct buf *out);
 

@@ -72,6 +72,7 @@ static void check(struct slice text, const struct table_case *cases, size_t len)
         buf_init(&w.text, 1u << 20);
         if (a.confidence > 0) {
             table_wording_put(&table, &a.query, &a.result, terms.language, &w);
+            table_wording_put_left_out(&terms, a.left_out, &w.text);
             assert_true(w.sources_len > 0);
         }
         if (c->answer == NULL ? a.confidence >= SURE
@@ -397,6 +398,48 @@ static void test_a_whole_cell_goes_before_a_part_of_free_text(void **state)
     assert_int_equal(a.result.first.items[0].row, 0);
 }
 
+static void test_a_participle_before_a_value_is_left_out(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "Total amount of orders sent to Birch Cafe",
+          "Sum (Amount; Customer: Birch Cafe): 120 + 30 + 65 = 215\n"
+          "(The table does not say \"sent\", so that word was left out.)" },
+        { "Total amount of orders not sent to Birch Cafe",
+          "Sum (Amount; Customer: not Birch Cafe): 45 + 260 = 305\n"
+          "(The table does not say \"sent\", so that word was left out.)" },
+        { "How many orders were not received from the customer Birch Cafe or Harbour Inn?",
+          "Count (Customer: not Birch Cafe, not Harbour Inn): 1 (1004)\n"
+          "(The table does not say \"received\", so that word was left out.)" },
+        { "Total amount of orders not collected by the customer Birch Cafe",
+          "Sum (Amount; Customer: not Birch Cafe): 45 + 260 = 305\n"
+          "(The table does not say \"collected\", so that word was left out.)" },
+        { "How many orders were paid by Birch Cafe?",
+          "Count (Status: paid; Customer: Birch Cafe): 2 (1001, 1003)" },
+    };
+    CHECK(orders, cases);
+}
+
+static void test_other_unknown_words_may_be_conditions(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "Total amount of cancelled orders from Birch Cafe", NULL },
+        { "Total amount of orders sent to Rose Garden", NULL },
+        { "How many orders were sent late to Birch Cafe?", NULL },
+        { "How many orders are delayed and open?", NULL },
+        { "How much was refunded to Birch Cafe?", NULL },
+        { "What is the amount refunded for order 1004?", NULL },
+        { "What is the average amount of speed for Birch Cafe?", NULL },
+        { "What is the total amount of Fred at Birch Cafe?", NULL },
+    };
+    static const struct table_case in_notes[] = { { "How many jobs were refused by Nina?", NULL } };
+    CHECK(orders, cases);
+    CHECK("Job: 1 | Mechanic: Nina | Notes: Refused because spare parts cost far too much\n"
+          "Job: 2 | Mechanic: Nina | Notes: Fine",
+          in_notes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -414,6 +457,8 @@ int main(void)
         cmocka_unit_test(test_when_has_all_dates_unless_one_is_named),
         cmocka_unit_test(test_a_part_of_free_text_gives_only_a_draft),
         cmocka_unit_test(test_a_whole_cell_goes_before_a_part_of_free_text),
+        cmocka_unit_test(test_a_participle_before_a_value_is_left_out),
+        cmocka_unit_test(test_other_unknown_words_may_be_conditions),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
 }
